@@ -4,7 +4,8 @@ use super::statement::Statement;
 use anyhow::{Context, Result};
 
 /// The columns of a trade's row that are compared with the log.
-const TRADED: &str = "time symbol price qty aggressor buy_firm buy_account buy_order_id \
+const TRADED: &str = "time symbol price qty aggressor multiplier currency \
+                      buy_firm buy_account buy_order_id \
                       buy_cl_ord_id buy_fix_account sell_firm sell_account sell_order_id \
                       sell_cl_ord_id sell_fix_account sell_short_sale";
 
@@ -36,7 +37,7 @@ impl Row {
 
     /// What a row of `gavel venue positions` says.
     pub(super) fn position(&self) -> Statement {
-        let subject = format!("position {}", self.joined("account symbol_id"));
+        let subject = format!("position {}", self.joined("account symbol_id currency"));
         Statement { subject, content: self.joined("bought sold") }
     }
 }

@@ -1,7 +1,7 @@
 //! An operator, who goes through situations in random order, and through all before any repeats.
 
-use super::site::{self, FIRMS, INSTRUMENTS, NODES, PATIENCE, Site, today};
-use super::situations::{Situation, Step, UPGRADE};
+use super::site::{self, FIRMS, INSTRUMENTS, NODES, PATIENCE, SIGNED, Site, today};
+use super::situations::{CHANGES, PRODUCTS, Situation, Step, UPGRADE};
 use super::{disks, restarted};
 use crate::drill::fault::is_whole;
 use crate::pause::{Wait, pause};
@@ -10,7 +10,8 @@ use gavel_api::lock;
 use gavel_client::Key;
 use gavel_lab::Signal;
 use gavel_lab::node::{PrivateNode, own_binary};
-use gavel_types::{Random, RulesVersion};
+use gavel_node::history::Amount;
+use gavel_types::{Random, RulesVersion, SymbolId};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -18,6 +19,7 @@ use std::time::{Duration, Instant, SystemTime};
 const PAUSE_MS_MAX: u64 = 300;
 /// The longest time for which a node is frozen (ms).
 const FROZEN_MS_MAX: u64 = 1_000;
+const LINGER: Duration = Duration::from_secs(2);
 const RECOVERY: Wait = Wait { within: PATIENCE, every: Duration::from_millis(50) };
 
 pub(super) struct Operator<'a> {
@@ -34,6 +36,8 @@ pub(super) struct Operator<'a> {
     spare: Option<(PrivateNode, SocketAddr)>,
     /// The trades that this operator has busted.
     busted: Vec<String>,
+    /// True once this operator has applied products.toml.
+    has_products: bool,
     /// The number of situations begun, and of commands accepted.
     pub(super) begun: u64,
     pub(super) accepted: u64,
@@ -45,8 +49,20 @@ impl<'a> Operator<'a> {
         let both = |orders| Some((orders, cluster.peer_addr(orders)?));
         let addresses = cluster.addrs().into_iter().filter_map(both).collect();
         let (deck, situations) = situations.into_iter().partition(|it| it.0 == UPGRADE);
-        let (node, spare, busted, begun, accepted) = Default::default();
-        Self { site, random, situations, deck, addresses, node, spare, busted, begun, accepted }
+        let (node, spare, busted, has_products, begun, accepted) = Default::default();
+        Self {
+            site,
+            random,
+            situations,
+            deck,
+            addresses,
+            node,
+            spare,
+            busted,
+            has_products,
+            begun,
+            accepted,
+        }
     }
 
     /// Begins one situation after another until this time, and finishes the last.
@@ -57,12 +73,20 @@ impl<'a> Operator<'a> {
             }
             let (name, steps) = self.deck.swap_remove(self.random.index(self.deck.len()));
             let choices = self.begin(steps);
+            if !self.has_products && CHANGES.iter().any(|it| it.0 == name) && self.has_new_rules() {
+                self.take(PRODUCTS, choices.clone())?;
+                self.has_products = true;
+            }
             for step in steps {
                 pause(Duration::from_millis(self.random.below(PAUSE_MS_MAX)));
                 self.take(*step, choices.clone()).with_context(|| format!("situation {name}"))?;
             }
         }
         Ok(())
+    }
+
+    fn has_new_rules(&self) -> bool {
+        self.site.primary().is_some_and(|it| it.matching_rules == RulesVersion::CURRENT.0)
     }
 
     /// Chooses a situation's node, and returns the source of its other placeholders' values.
@@ -77,7 +101,11 @@ impl<'a> Operator<'a> {
 
     pub(super) fn take(&mut self, step: Step, choices: Random) -> Result<()> {
         match step {
-            Step::Change(words) => self.change(&self.fill(words, choices)?),
+            Step::Change(words) => self.change(words, &choices),
+            Step::Linger => {
+                pause(LINGER);
+                Ok(())
+            }
             Step::Run(words) => self.run(&self.fill(words, choices)?),
             Step::Try(words) => {
                 let words = self.fill(words, choices)?;
@@ -85,19 +113,16 @@ impl<'a> Operator<'a> {
                 self.accepted += u64::from(self.site.gavel(&words).is_ok());
                 Ok(())
             }
-            Step::Bust => self.bust(),
-            Step::ScheduleReset(name) => self.schedule_reset(&self.fill(name, choices)?),
+            Step::Bust => self.bust(&choices),
+            Step::ScheduleReset(name) => self.schedule_reset(name, &choices),
             Step::RestartProgram => {
                 let firm = self.fill("{firm}", choices)?;
                 self.site.note(&format!("a program of {firm} lists and cancels its orders"));
                 site::retry(|| restarted::run(self.site, &firm))
             }
-            Step::AwaitRules => RECOVERY.until("the newest matching rules", || {
-                Ok(self
-                    .site
-                    .primary()
-                    .is_some_and(|it| it.matching_rules == RulesVersion::CURRENT.0))
-            }),
+            Step::AwaitRules => {
+                RECOVERY.until("the newest matching rules", || Ok(self.has_new_rules()))
+            }
             Step::Recover => self.recover(),
             Step::Rot => disks::rot(self.site, self.node + 1),
             Step::Rehearse => disks::rehearse(self.site, self.node + 1),
@@ -131,19 +156,31 @@ impl<'a> Operator<'a> {
 
     /// Replaces a command's placeholders. The same `choices` give the same values.
     fn fill(&self, words: &str, mut choices: Random) -> Result<String> {
-        let (symbol, (firm, _)) = (choices.index(2), choices.pick(&FIRMS));
+        let symbols = &[SymbolId(1), SymbolId(2), SIGNED][..2 + usize::from(self.has_products)];
+        let (symbol, (firm, _)) = (choices.pick(symbols), choices.pick(&FIRMS));
+        let (name, scale) = INSTRUMENTS[symbol.0 as usize - 1];
+        let [low, middle, high] =
+            if symbol == SIGNED { ["-0.05", "0", "0.05"] } else { ["99.95", "100", "100.05"] };
         let (orders, peers) = self.addresses[self.node];
         let now = SystemTime::UNIX_EPOCH.elapsed()?.as_secs();
         let mut filled = String::new();
         for (nth, piece) in words.split(['{', '}']).enumerate() {
             filled += &match piece {
                 _ if nth % 2 == 0 => piece.into(),
-                "symbol" => format!("id:{}", symbol + 1),
-                "id" => (symbol + 1).to_string(),
+                "symbol" => format!("id:{symbol}"),
+                "id" => symbol.to_string(),
                 "directory" => {
                     self.site.neighbour.as_ref().context("no directory runs")?.endpoint.to_string()
                 }
-                "name" => INSTRUMENTS[symbol].0.into(),
+                "name" => name.into(),
+                "low" => low.into(),
+                "middle" => middle.into(),
+                "high" => high.into(),
+                "qty" => Amount::new(30_u64, scale).to_string(),
+                "ticks" => if self.has_products { "products.toml" } else { "ticks.csv" }.into(),
+                "today" => today(),
+                "soon" => gavel_text::utc((now + LINGER.as_secs()) * 1_000_000_000).to_string(),
+                "account" => site::account_of(firm).to_string(),
                 "firm" => firm.into(),
                 "session" => site::session_of(firm).to_string(),
                 "n" => self.begun.to_string(),
@@ -163,10 +200,12 @@ impl<'a> Operator<'a> {
 
     /// Makes a change. After a failure the audit trail says whether it has happened. An
     /// Idempotency-Key would not: a primary that has answered 503 repeats that during its term.
-    fn change(&mut self, words: &str) -> Result<()> {
-        self.site.note(&format!("gavel {words}"));
+    fn change(&mut self, words: &str, choices: &Random) -> Result<()> {
+        // Each attempt has its own times, because an expiry that has passed is refused.
+        let filled = || self.fill(words, choices.clone());
+        self.site.note(&format!("gavel {}", filled()?));
         let reason = format!("(change-{})", self.accepted);
-        site::retry(|| match self.site.gavel(&format!("{words} --reason {reason}")) {
+        site::retry(|| match self.site.gavel(&format!("{} --reason {reason}", filled()?)) {
             Err(error) if !self.site.insist("venue audit --json")?.contains(&reason) => Err(error),
             _ => Ok(()),
         })?;
@@ -181,14 +220,14 @@ impl<'a> Operator<'a> {
         Ok(())
     }
 
-    fn schedule_reset(&mut self, name: &str) -> Result<()> {
+    fn schedule_reset(&mut self, name: &str, choices: &Random) -> Result<()> {
         let at = SystemTime::UNIX_EPOCH.elapsed()?.as_secs() + 2;
         let time = SystemTime::UNIX_EPOCH + Duration::from_secs(at);
-        lock(&self.site.resets).insert(name.into(), time);
-        self.change(&format!("fix change {name} --reset {}", time_of_day(at)))
+        lock(&self.site.resets).insert(self.fill(name, choices.clone())?, time);
+        self.change(&format!("fix change {name} --reset {}", time_of_day(at)), choices)
     }
 
-    fn bust(&mut self) -> Result<()> {
+    fn bust(&mut self, choices: &Random) -> Result<()> {
         // The clearing job may fail during a fault. It must succeed at the next quiet point.
         let _ = self.site.clear();
         let (day, cleared) = (today(), lock(&self.site.cleared));
@@ -199,7 +238,7 @@ impl<'a> Operator<'a> {
         trades.retain(|id| !self.busted.contains(id));
         let Some(trade) = trades.get(self.random.index(trades.len())) else { return Ok(()) };
         self.busted.push(trade.clone());
-        let result = self.change(&format!("venue bust {trade}"));
+        let result = self.change(&format!("venue bust {trade}"), choices);
         if today() == day { result } else { Ok(()) }
     }
 

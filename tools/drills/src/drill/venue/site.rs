@@ -14,7 +14,7 @@ use gavel_lab::gateways::PrivateGateways;
 use gavel_lab::node::{own_binary, scratch_dir};
 use gavel_node::control::Status;
 use gavel_text::hex;
-use gavel_types::{Random, SessionUuid};
+use gavel_types::{Random, SessionUuid, SymbolId};
 use std::collections::HashMap;
 use std::fs::{self, File};
 use std::io::Write;
@@ -26,7 +26,10 @@ use std::time::{Duration, Instant, SystemTime};
 
 pub(super) const NODES: u8 = 3;
 /// The name and the quantity scale of each instrument of venue.toml. Their ids count from 1.
-pub(super) const INSTRUMENTS: [(&str, u8); 3] = [("ACME", 0), ("COIN", 3), ("DAY", 0)];
+pub(super) const INSTRUMENTS: [(&str, u8); 4] =
+    [("ACME", 0), ("COIN", 3), ("DAY", 0), ("POWER", 0)];
+/// The instrument that trades around 0. The others trade around 100.
+pub(super) const SIGNED: SymbolId = SymbolId(4);
 /// The firms that have a binary session, a FIX session and a drop copy, and what the copy gets.
 pub(super) const FIRMS: [(&str, &str); 2] = [("alpha", "all"), ("beta", "fills")];
 pub(super) const PYTHON_FIRM: &str = "gamma";
@@ -51,6 +54,14 @@ const FEED_AND_ARCHIVE: &str = "feed.enabled = true\narchive.delay_s = 1\n";
 const CLUSTER_KEYS: &str = "retain_mib = 1\n";
 /// Holds a node at the oldest matching rules that have firms and FIX sessions.
 const OLD_RULES: &str = "matching_rules_max = 4\n";
+
+/// The files that situations name, with their contents.
+const FILES: [(&str, &str); 4] = [
+    ("products.toml", include_str!("products.toml")),
+    ("ticks.csv", "name,tick\nACME,0.01\nCOIN,0.01\n"),
+    ("table.toml", "[[tick_table]]\nname = 'near-zero'\nrows = [{ from = '0', tick = '0.02' }]\n"),
+    ("holidays.csv", "2030-12-25\n2030-12-26\n"),
+];
 
 /// The latest scheduled reset of each FIX session that has one, by the session's name.
 pub(super) type Resets = Arc<Mutex<HashMap<String, SystemTime>>>;
@@ -146,9 +157,15 @@ impl Site {
             text += &format!("{both}name = '{firm}-copy'\ndrop_copy = '{copied}'\n");
         }
         fs::write(self.dir.join("venue.toml"), text)?;
-        fs::write(self.dir.join("ticks.csv"), "name,tick\nACME,0.01\nCOIN,0.01\n")?;
+        FILES.iter().try_for_each(|(name, text)| fs::write(self.dir.join(name), text))?;
         if let Some(Neighbour { endpoint, .. }) = &self.neighbour {
             self.insist("venue apply venue.toml --admin ./neighbour/node-1")?;
+            self.insist("venue apply products.toml --admin ./neighbour/node-1")?;
+            // A counted position moves only to a cluster that counts for its account too.
+            for account in FIRMS.map(|(firm, _)| account_of(firm)) {
+                let words = format!("venue set-position DAY 0 --account {account}");
+                self.insist(&format!("{words} --admin ./neighbour/node-1"))?;
+            }
             for id in 1..=INSTRUMENTS.len() {
                 self.insist(&format!("directory symbols assign {id} home --endpoints {endpoint}"))?;
             }

@@ -1,21 +1,24 @@
 //! What the operators do. A *situation* is a series of steps after which the venue trades again.
 //!
-//! A command may have these placeholders. All but `{+N}` keep their value through a situation.
+//! A command may have these placeholders. All but the times keep their value through a situation.
 //!
 //! | placeholder | stands for |
 //! |---|---|
 //! | `{symbol}`, `{name}` | the id and the name of an instrument without a calendar |
 //! | `{id}`, `{directory}` | that id as a plain number, and the directory's address |
-//! | `{firm}`, `{session}` | a firm, and its binary session |
+//! | `{low}`, `{middle}`, `{high}`, `{qty}` | prices and a quantity among those of its orders |
+//! | `{ticks}` | the file that has its usual ticks |
+//! | `{firm}`, `{account}`, `{session}` | a firm, its account and its binary session |
 //! | `{n}`, `{key}` | a number and a public key that were not used before |
 //! | `{+N}` | the time of day in N seconds |
+//! | `{today}`, `{soon}` | the date, and an instant that has passed after [`Linger`] |
 //! | `{node}`, `{peers}`, `{orders}` | the id and the addresses of the chosen node |
 //! | `{spare}` | the flags with the addresses of node 4 |
 
 use Step::{
     AwaitRules, Bust, Change, CopyArchive, EndSpare, Erase, Freeze, Kill, KillAll, KillGateway,
-    Next, OfferRules, Recover, Rehearse, RestartProgram, RevertArchive, Rot, Run, ScheduleReset,
-    Start, StartSpare, Stop, Trade, Try, Wipe,
+    Linger, Next, OfferRules, Recover, Rehearse, RestartProgram, RevertArchive, Rot, Run,
+    ScheduleReset, Start, StartSpare, Stop, Trade, Try, Wipe,
 };
 
 /// A situation's name and its steps.
@@ -37,6 +40,8 @@ pub(super) enum Step {
     RestartProgram,
     /// Waits until the newest matching rules are in force.
     AwaitRules,
+    /// Lets the firms trade for two seconds.
+    Linger,
     /// SIGKILL for the chosen node, which is the primary more often than not.
     Kill,
     KillAll,
@@ -81,6 +86,10 @@ pub(super) const UPGRADE: &str = "upgrade";
 /// The situation for which a second cluster and a directory run.
 pub(super) const MOVE: &str = "move";
 
+/// Gives every instrument its usual product. It also precedes the first situation that finds the
+/// newest rules in force.
+pub(super) const PRODUCTS: Step = Change("venue apply products.toml --cancel-orders");
+
 #[rustfmt::skip]
 pub(super) const CHANGES: &[Situation] = &[
     ("auction", &[
@@ -92,16 +101,36 @@ pub(super) const CHANGES: &[Situation] = &[
     ("close", &[
         Change("venue phase {symbol} closing-auction"),
         Change("venue phase {symbol} closed"),
-        Change("venue phase {symbol} pre-open --reference 100"),
+        Change("venue phase {symbol} pre-open --reference {middle}"),
         Change("venue phase {symbol} continuous"),
     ]),
     ("day", &[Change(
         "venue calendar set quick --opening-auction {+1} --begins {+2} --closing-auction {+7} \
          --ends {+8} --reopen --cancel-orders --uncross",
     )]),
+    ("special-day", &[
+        Change(
+            "venue calendar set quick --special-days {today}={+1}-{+3} --reopen --cancel-orders \
+             --uncross",
+        ),
+        Linger,
+        Change("venue calendar set quick --special-days= --reopen --cancel-orders --uncross"),
+    ]),
+    ("night", &[
+        AwaitRules,
+        Change(
+            "venue calendar set nights --weekdays mon,tue,wed,thu,fri,sat,sun --begins {+60} \
+             --ends {+1} --night-auction {+2} --night {+3}-{+4} --reopen",
+        ),
+        Change("venue instrument change DAY --calendar nights --cancel-orders --uncross"),
+        Linger,
+        Linger,
+        Change("venue instrument change DAY --calendar quick --cancel-orders --uncross"),
+        Change("venue calendar remove nights"),
+    ]),
     ("suspension", &[
         Change("venue instrument suspend {symbol}"),
-        Change("venue instrument resume {symbol}"),
+        Change("venue instrument resume {symbol} --uncross"),
     ]),
     ("frozen-auction", &[
         Change("venue phase {symbol} opening-auction"),
@@ -120,7 +149,42 @@ pub(super) const CHANGES: &[Situation] = &[
     ]),
     ("tick", &[
         Change("venue instrument change {symbol} --tick 0.05 --cancel-orders"),
-        Change("venue apply ticks.csv --cancel-orders"),
+        Change("venue apply {ticks} --cancel-orders"),
+    ]),
+    ("tick-table", &[
+        AwaitRules,
+        PRODUCTS,
+        Change("venue instrument change {symbol} --ticks rts11-6 --cancel-orders"),
+        Change("venue instrument change {symbol} --ticks near-zero --cancel-orders"),
+        Change("venue apply table.toml --cancel-orders"),
+        PRODUCTS,
+    ]),
+    ("sign", &[
+        AwaitRules,
+        Change("venue instrument change POWER --price-min 0 --cancel-orders"),
+        Change("venue instrument change POWER --price-min 0.01 --cancel-orders"),
+        Bust,
+        PRODUCTS,
+    ]),
+    ("contract", &[
+        AwaitRules,
+        Change("venue instrument change {symbol} --qty-min {qty} --value-min 0.2"),
+        Change("venue instrument change {symbol} --multiplier 25 --currency USD --cancel-orders"),
+        Bust,
+        PRODUCTS,
+    ]),
+    ("expiry", &[
+        AwaitRules,
+        Change("venue instrument change {symbol} --expires {soon}"),
+        Linger,
+        Change("venue instrument change {symbol} --expires none"),
+        Change("venue instrument resume {symbol}"),
+    ]),
+    ("split", &[
+        AwaitRules,
+        Change("venue instrument split {symbol} 3:2 --cancel-orders"),
+        Bust,
+        Change("venue instrument split {symbol} 2:3 --cancel-orders"),
     ]),
     ("scale", &[
         // Older rules do not check the marks of orders.
@@ -134,12 +198,13 @@ pub(super) const CHANGES: &[Situation] = &[
     ]),
     ("calendar", &[
         Change("venue calendar set spare --ends 17:30 --add-holidays 2030-01-01"),
+        Change("venue calendar set spare --dated-by-end --holidays-file holidays.csv"),
         Change("venue calendar adopt-tzdata"),
         Change("venue calendar remove spare"),
     ]),
     ("bands", &[
-        Change("venue bands {symbol} --low 99.95 --high 100.05 --dynamic 0.03 --cancel-orders"),
-        Change("venue bands {symbol} --low 0 --high 0 --dynamic 0"),
+        Change("venue bands {symbol} --low {low} --high {high} --dynamic 0.03 --cancel-orders"),
+        Change("venue bands {symbol} --low none --high none --dynamic 0"),
     ]),
     ("volatility", &[
         AwaitRules,
@@ -147,11 +212,24 @@ pub(super) const CHANGES: &[Situation] = &[
             "venue bands {symbol} --dynamic 0.02% --static 0.05 --extension 0.04 --action auction \
              --call-seconds 1",
         ),
+        Linger,
+        Bust,
         Change("venue bands {symbol} --dynamic 0 --static 0 --extension 0 --action reject"),
     ]),
     ("limits", &[
         Change("venue limits --firm {firm} --orders-max 10 --position-max 200"),
         Change("venue limits --firm {firm} --orders-max 0 --position-max 0"),
+    ]),
+    ("scoped-limits", &[
+        AwaitRules,
+        Change("venue limits {account} --instrument {symbol} --qty-max {qty} --position-max 900"),
+        Change("venue limits --firm {firm} --currency EUR --notional-max 0.3"),
+        Change("venue limits --firm {firm} --collar 0.05%"),
+        Change("venue set-position {symbol} -900 --account {account}"),
+        Change("venue set-position {symbol} {qty} --firm {firm}"),
+        Change("venue limits {account} --instrument {symbol} --qty-max 0 --position-max 0"),
+        Change("venue limits --firm {firm} --currency EUR --notional-max 0"),
+        Change("venue limits --firm {firm} --collar 0%"),
     ]),
     ("shares", &[Change("venue firm default-shares off"), Change("venue firm default-shares on")]),
     ("self-trade", &[

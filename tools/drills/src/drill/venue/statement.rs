@@ -1,5 +1,6 @@
 //! The common form of all that a party is told, and its comparison with what the log says.
 
+use gavel_types::Product;
 use std::collections::{HashMap, HashSet};
 
 /// One fact, such as a report or a row of an export.
@@ -8,6 +9,11 @@ pub(super) struct Statement {
     /// What the statement is about, such as "execution 17". A party hears of each subject once.
     pub(super) subject: String,
     pub(super) content: String,
+}
+
+/// What a product adds to the statement of its instrument's notice.
+pub(super) fn product_words(product: &Product) -> String {
+    format!(" {:?} {}", product.contract, product.ticks)
 }
 
 /// Describes the first difference between what a party was `told` and what is `logged` for it. The

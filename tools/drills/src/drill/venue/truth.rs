@@ -10,7 +10,7 @@ use super::intents::{Intent, Intents};
 use super::moved::Moved;
 use super::restarted;
 use super::site::{FIRMS, PYTHON_FIRM, session_of};
-use super::statement::Statement;
+use super::statement::{Statement, product_words};
 use anyhow::{Result, ensure};
 use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;
@@ -21,8 +21,8 @@ use gavel_node::stored::{Moment, Span, StoredArchive};
 use gavel_session::{FeedCheck, Sessioned};
 use gavel_types::{
     Account, Body, CancelReason, ClOrdId, ExecTrade, FeedChannel, FeedMessage, FirmId, Index,
-    LogRecord, Nanos, OpenOrder, OrderId, OrderState, Qty, Report, ReportBody, SessionSlot, Side,
-    SymbolId,
+    LogRecord, Nanos, OpenOrder, OrderId, OrderState, Product, Qty, Report, ReportBody,
+    SessionSlot, Side, SymbolId, TrdMatchId,
 };
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
@@ -35,6 +35,9 @@ const SUM_SCALE: u8 = 9;
 
 /// The size and the number of orders of each price level, by side and price, all as FIX fields.
 pub(super) type Levels = BTreeMap<String, String>;
+
+/// An account, an instrument and a currency.
+type Position = (Account, SymbolId, String);
 
 pub(super) struct Truth {
     machine: Sessioned<ReferenceBook>,
@@ -49,10 +52,12 @@ pub(super) struct Truth {
     pub(super) feed_untruth: Option<String>,
     /// The sessions of the ITCH channel, oldest first.
     pub(super) itch_sessions: Vec<SessionName>,
+    /// The currency that each trade was made in.
+    currencies: HashMap<TrdMatchId, String>,
     /// The quantity scale that each order was accepted under, or has arrived with.
     scales: HashMap<OrderId, u8>,
     /// The quantities bought and sold, with [`SUM_SCALE`] decimals.
-    positions: BTreeMap<(Account, SymbolId), [i128; 2]>,
+    positions: BTreeMap<Position, [i128; 2]>,
     /// The ids of this history, and of the lost ones.
     pub(super) ids: Ids,
     pub(super) moved: Moved,
@@ -70,6 +75,15 @@ pub(super) struct Truth {
 struct Made {
     reports: Vec<(Report, Account)>,
     messages: Vec<FeedMessage>,
+}
+
+impl Made {
+    /// The product in the further parts of an instrument's notice.
+    fn product(&self, notice: &Report) -> Product {
+        let all = self.reports.iter().map(|(report, _)| *report);
+        let parts = all.filter(|it| (it.session, it.number) == (notice.session, notice.number));
+        Product::from_parts(&Vec::from_iter(parts))
+    }
 }
 
 impl Outbox for Made {
@@ -114,6 +128,7 @@ impl Truth {
             intents,
             unmeant: None,
             prints: HashMap::new(),
+            currencies: HashMap::new(),
         }
     }
 
@@ -160,11 +175,11 @@ impl Truth {
         self.publisher.feed().session.name(channel)
     }
 
-    /// The positions, sorted by account and instrument.
+    /// The positions, sorted by account, instrument and currency.
     pub(super) fn positions(&self) -> Vec<Statement> {
         let held = self.positions.iter().filter(|(_, sums)| **sums != [0; 2]);
-        let statements = held.map(|((account, symbol), sums)| Statement {
-            subject: format!("position {account} {symbol}"),
+        let statements = held.map(|((account, symbol, currency), sums)| Statement {
+            subject: format!("position {account} {symbol} {currency}"),
             content: sums.map(|sum| Amount::new(sum, SUM_SCALE).to_string()).join(" "),
         });
         statements.collect()
@@ -230,7 +245,9 @@ impl Truth {
                 }
                 ReportBody::Bust(bust) => {
                     let (order, qty) = (bust.order_id, bust.last_qty);
-                    self.count((bust.account, bust.symbol), bust.side, order, -i128::from(qty.0));
+                    let position =
+                        (bust.account, bust.symbol, self.currencies[&bust.trd_match_id].clone());
+                    self.count(position, bust.side, order, -i128::from(qty.0));
                     if bust.side == Side::Buy {
                         let (price, qty) = (bust.last_px.decimal(), self.units(order, qty));
                         let subject = format!("trade {} busted", bust.trd_match_id);
@@ -240,7 +257,7 @@ impl Truth {
                 }
                 _ => {}
             }
-            self.deliver(report, body);
+            self.deliver(report, body, &made);
         }
         match record.command.parse() {
             Ok(Body::Move(step)) => {
@@ -316,7 +333,7 @@ impl Truth {
     }
 
     /// Adds a quantity of this order to what an account has bought or sold.
-    fn count(&mut self, position: (Account, SymbolId), side: Side, order: OrderId, qty: i128) {
+    fn count(&mut self, position: Position, side: Side, order: OrderId, qty: i128) {
         let sum = &mut self.positions.entry(position).or_default()[usize::from(side == Side::Sell)];
         *sum += qty * 10_i128.pow((SUM_SCALE - self.scales[&order]).into());
     }
@@ -337,6 +354,10 @@ impl Truth {
         }
         let mut content =
             format!("{:.9} {name} {price} {qty} {aggressor}", gavel_text::utc(time.0));
+        let contract = self.machine.machine().product(order.symbol).unwrap_or_default().contract;
+        let currency = contract.currency.as_str();
+        content += &format!(" {} {currency}", Amount::multiplier(contract.multiplier));
+        self.currencies.insert(trd_match_id, currency.into());
         fills.sort_by_key(|(fill, ..)| fill.order.side == Side::Sell);
         for (ExecTrade { order, .. }, account, session) in fills {
             let firm = self.firm_name(self.machine.machine().firm_of(account));
@@ -346,14 +367,15 @@ impl Truth {
             if order.side == Side::Sell {
                 content += if intent.is_short_sale { " SESH" } else { " " };
             }
-            self.count((account, order.symbol), order.side, order.order_id, last_qty.0.into());
+            let position = (account, order.symbol, currency.into());
+            self.count(position, order.side, order.order_id, last_qty.0.into());
         }
         let subject = format!("trade {trd_match_id} traded");
         self.owe(CLEARING.into(), Statement { subject, content });
     }
 
     /// Adds a report to the statements of its session, and of its firm's drop copy.
-    fn deliver(&mut self, report: &Report, body: ReportBody<'_>) {
+    fn deliver(&mut self, report: &Report, body: ReportBody<'_>, made: &Made) {
         let session = &self.machine.sessions()[report.session.0 as usize];
         let (firm, is_fix) = (self.firm_name(session.firm), session.uuid.fix_id().is_some());
         if let (PYTHON_FIRM, ReportBody::Trade(fill)) = (firm.as_str(), body) {
@@ -365,7 +387,10 @@ impl Truth {
         let is_list = matches!(body, ReportBody::OpenOrder(_) | ReportBody::OpenOrdersEnd(_));
         if !is_fix && !is_list && !matches!(body, ReportBody::Product(_)) {
             let (subject, stamp) = (format!("report {}", report.number), report.stamp);
-            let content = format!("{stamp:?} {body:?}");
+            let mut content = format!("{stamp:?} {body:?}");
+            if matches!(body, ReportBody::Instrument(_)) {
+                content += &product_words(&made.product(report));
+            }
             self.owe(self.party(report.session), Statement { subject, content });
         }
         let Some(execution) = self.execution(report.session, body) else { return };

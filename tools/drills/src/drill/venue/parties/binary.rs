@@ -4,7 +4,7 @@ use super::requests::{Requests, instrument, intent};
 use super::{ROLLBACK_NEWS, Session};
 use crate::drill::venue::intents::{Intent, Intents};
 use crate::drill::venue::site::{Site, session_of};
-use crate::drill::venue::statement::Statement;
+use crate::drill::venue::statement::{Statement, product_words};
 use anyhow::Result;
 use gavel_client::{Application, Client, Event, Instruments, NoticeBody};
 use gavel_types::{ClOrdId, InstrumentNotice, Random, SymbolId};
@@ -102,11 +102,13 @@ impl Session for Firm {
         })?;
         // The SDK queues notices apart from the other reports.
         while let Some(it) = self.client.take_notice() {
+            let mut content = format!("{:?} {:?}", it.stamp, it.body);
             if let NoticeBody::Instrument(definition) = it.body {
                 self.newest.insert(definition.symbol, definition);
+                content += &product_words(&it.product);
             }
             let at = new.partition_point(|(number, _)| *number < it.number);
-            new.insert(at, (it.number, format!("{:?} {:?}", it.stamp, it.body)));
+            new.insert(at, (it.number, content));
         }
         for (number, content) in new {
             self.told.push(Statement { subject: format!("report {number}"), content });

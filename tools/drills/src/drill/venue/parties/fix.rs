@@ -294,11 +294,16 @@ fn terms(order: &NewOrder) -> String {
         exec_inst::ALL_OR_NONE => Some("G"),
         _ => None,
     };
+    let time_in_force = match order.exec_inst {
+        exec_inst::AT_OPEN => b'2',
+        exec_inst::AT_CLOSE => b'7',
+        _ => order.time_in_force.code(),
+    };
     let (expires, stp) = (order.expire_time.0, order.stp.code());
     let fields = [
         (38, qty(order.qty)),
         (40, code(order.ord_type.code())),
-        (59, code(order.time_in_force.code())),
+        (59, code(time_in_force)),
         (44, is(OrdType::Limit).then(|| order.price.decimal().to_string())),
         (99, is(OrdType::Stop).then(|| order.stop_px.decimal().to_string())),
         (110, qty(order.min_qty)),

@@ -1,12 +1,12 @@
 //! Random requests of every kind. They ignore the market's state, so the venue rejects some.
 
 use crate::drill::venue::intents::Intent;
-use crate::drill::venue::site::INSTRUMENTS;
+use crate::drill::venue::site::{INSTRUMENTS, SIGNED};
 use gavel_client::{Application, MassCancel, Order, Reduce, StatusOf};
 use gavel_node::history::Amount;
 use gavel_types::{
     ClOrdId, Nanos, NewOrder, OrdType, OrderId, Price, Qty, Random, ReplaceOrder, Side,
-    StpInstruction, SymbolId, TimeInForce,
+    StpInstruction, SymbolId, TimeInForce, exec_inst,
 };
 use std::collections::VecDeque;
 use std::time::SystemTime;
@@ -58,15 +58,17 @@ impl Requests {
             }
             25..80 => {
                 self.recent.push_back(NewOrder { cl_ord_id, ..old });
+                let is_for_auction =
+                    old.exec_inst & (exec_inst::AT_OPEN | exec_inst::AT_CLOSE) != 0;
                 Application::Replace(ReplaceOrder {
                     cl_ord_id,
                     orig_cl_ord_id,
                     order_id,
-                    price: self.price(side),
+                    price: self.price(symbol, side),
                     qty: Qty(self.random.between(1, 50)),
                     symbol,
                     side,
-                    time_in_force: TimeInForce::Gtc,
+                    time_in_force: if is_for_auction { TimeInForce::Day } else { TimeInForce::Gtc },
                     exec_inst: 0,
                     reserved: 0,
                     stop_px: Price(0),
@@ -76,23 +78,24 @@ impl Requests {
         }
     }
 
-    /// A price near 100. One in three is on the other side of 100, and so is likely to trade.
-    fn price(&mut self, side: Side) -> Price {
+    /// A price near 100 or 0. One in three is on the other side of that, and so is likely to trade.
+    fn price(&mut self, symbol: SymbolId, side: Side) -> Price {
+        let middle = if symbol == SIGNED { 0 } else { 10_000 };
         let away = self.random.below(15) as i64 - 5;
-        Price(CENT * if side == Side::Buy { 10_000 - away } else { 10_000 + away })
+        Price(CENT * if side == Side::Buy { middle - away } else { middle + away })
     }
 
     fn order(&mut self, id: ClOrdId) -> NewOrder {
         let symbol = SymbolId(1 + self.random.index(INSTRUMENTS.len()) as u32);
         let side = self.random.pick(&[Side::Buy, Side::Sell]);
-        let (price, stop_px) = (self.price(side), self.price(side.opposite()));
+        let (price, stop_px) = (self.price(symbol, side), self.price(symbol, side.opposite()));
         let qty = Qty(self.random.between(10, 50));
         let (limit, market) =
             (Order::limit(id, symbol, side, qty, price), Order::market(id, symbol, side, qty));
         let now_ms = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
-        let order = NewOrder::from(match self.random.below(24) {
+        let order = NewOrder::from(match self.random.below(28) {
             0 => market,
-            1 => market.fill_or_kill().cash_order_qty(qty.0 * price.0 as u64),
+            1 => market.fill_or_kill().cash_order_qty(qty.0 * price.0.unsigned_abs()),
             2 => Order::stop(id, symbol, side, qty, stop_px),
             3 => Order::stop_limit(id, symbol, side, qty, stop_px, price),
             4 => limit.time_in_force(TimeInForce::Ioc),
@@ -110,6 +113,10 @@ impl Requests {
                 StpInstruction::Decrement,
             ])),
             13..18 => limit.time_in_force(TimeInForce::Gtc),
+            18 => limit.at_open(),
+            19 => limit.at_close(),
+            20 => market.at_open(),
+            21 => market.at_close(),
             _ => limit,
         });
         if order.ord_type == OrdType::Limit {
