@@ -11,8 +11,9 @@ use gavel_contract::{
 };
 use gavel_types::{
     Account, Body, CancelReason, Command, Event, ExecId, FirmId, LogRecord, Nanos, NewOrder,
-    OpenOrder, OrderId, OrderSelection, Participant, Price, Qty, Regime, ReplaceOrder, Report,
-    ReportBody, SessionSlot, Side, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    OpenOrder, OrderId, OrderSelection, Participant, Price, Product, Qty, Regime, ReplaceOrder,
+    Report, ReportBody, SessionSlot, Side, Stamp, SteeringResult, SymbolId, TrdMatchId,
+    VenueLimits,
 };
 use std::cell::Cell;
 
@@ -246,6 +247,10 @@ impl OrderMachine for SimBook {
 
     fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
         self.book.nth_symbol(nth)
+    }
+
+    fn product(&self, symbol: SymbolId) -> Option<Product> {
+        self.book.product(symbol)
     }
 
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {

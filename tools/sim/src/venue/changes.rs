@@ -8,8 +8,8 @@
 //! instrument or another firm's account, or from a revoked key or a stopped or killed firm.
 
 use super::fault_schedule::Class;
-use super::variety;
 use super::world::{MS, START_UTC_NS, World};
+use super::{products, variety};
 use crate::shared::check::{Verdict, Violation};
 use crate::shared::flow::{Flow, SYMBOLS};
 use gavel_book::Book;
@@ -21,14 +21,14 @@ use gavel_types::{
     Account, BandAction, Body, BustEntry, BustSide, CalendarId, Command, ConnId, DefineSymbol,
     ExecTrade, FeedCommand, FeedSession, FeedZone, FirmEntry, FirmId, InstrumentEntry, KeyEntry,
     KeyRole, KillScope, Listing, LogRecord, Name, Nanos, NegotiateSession, NewOrder,
-    OperatorAction, Price, Qty, Random, Ranges, Report, ReportBody, RiskLimits, SeqNo, SessionSlot,
-    SessionUuid, SetBands, SettingsEntry, Side, StpInstruction, SymbolId, Table, TradingDay,
-    TradingPhase, Turn, Width,
+    OperatorAction, Price, Qty, Random, Ranges, Report, ReportBody, Reprice, RiskLimits, SeqNo,
+    SessionSlot, SessionUuid, SetBands, SettingsEntry, Side, StpInstruction, SymbolId, Table,
+    TradingDay, TradingPhase, Turn, VenueStep, Width,
 };
 use std::collections::{BTreeSet, VecDeque};
 
 /// The number of firms. Firm n has key n and account n; account 3 moves between the firms.
-const FIRMS: u32 = 2;
+pub(super) const FIRMS: u32 = 2;
 /// The length of a trading day (s).
 const DAY_S: u32 = 20;
 /// The longest time between two actions of the operator.
@@ -47,6 +47,11 @@ pub(super) struct Clerk {
     applied: BTreeSet<u64>,
     flows: [Flow; FIRMS as usize],
     has_feed: bool,
+    has_products: bool,
+    /// The time of the last record that was followed.
+    now: Nanos,
+    /// The kinds of steps of the log's last change.
+    steps: Vec<VenueStep>,
     /// With a feed: the fills of an auction's trade, which is the next to be busted.
     crossed: Option<[(ExecTrade, BustSide); 2]>,
     random: Random,
@@ -85,7 +90,8 @@ impl World {
             return Ok(false);
         }
         let (time, primary) = (self.time(), self.primary().map(|(at, _)| at));
-        let new = || Clerk::new(&self.setting.plan, self.random.split());
+        let has_products = self.profile.has(Class::Products);
+        let new = || Clerk::new(&self.setting.plan, has_products, self.random.split());
         let clerk = self.clerk.get_or_insert_with(new);
         for record in &self.history.committed[clerk.machine.applied().0 as usize..] {
             clerk.follow(record, &mut self.setting.checkers.borrow_mut().sights)?;
@@ -95,7 +101,8 @@ impl World {
         };
         let is_founded = clerk.machine.regime().has_limits() && clerk.machine.has_register();
         if self.is_storm && is_founded && clerk.queue.is_empty() && time >= clerk.acts_at {
-            clerk.acts_at = time + clerk.random.below(ACT_NS);
+            clerk.acts_at =
+                time + clerk.random.below(if has_products { ACT_NS / 5 } else { ACT_NS });
             clerk.act();
         }
         // Send one record per call, so that faults can fall into the middle of a change.
@@ -106,7 +113,7 @@ impl World {
 }
 
 impl Clerk {
-    fn new(plan: &Plan, random: Random) -> Self {
+    fn new(plan: &Plan, has_products: bool, random: Random) -> Self {
         Self {
             machine: Sessioned::new(&plan.session, Book::new(&plan.book)),
             fills: VecDeque::new(),
@@ -116,6 +123,9 @@ impl Clerk {
             applied: BTreeSet::new(),
             flows: Default::default(),
             has_feed: plan.feed.is_some(),
+            has_products,
+            now: Nanos(0),
+            steps: Vec::new(),
             crossed: None,
             random,
         }
@@ -128,19 +138,33 @@ impl Clerk {
     fn follow(&mut self, record: &LogRecord, sights: &mut crate::shared::check::Sights) -> Verdict {
         let mut heard = Heard::default();
         self.machine.apply_whole(record, &mut heard);
+        self.now = record.stamp.time;
+        match record.command.parse() {
+            Ok(Body::Venue(it)) if it.step == VenueStep::Begin => self.steps.clear(),
+            Ok(Body::Venue(it)) if self.has_products => self.steps.push(it.step),
+            _ => {}
+        }
         if let Some(receipt) =
             self.machine.register().receipt().filter(|it| it.stamp == record.stamp)
         {
             let outcome =
                 receipt.outcome.map_or_else(|why| format!("{why:?}"), |()| "applied".into());
             sights.see(&format!("change {}", outcome.split(['(', ' ']).next().unwrap_or_default()));
+            for step in self.steps.iter().filter(|_| receipt.outcome.is_ok()) {
+                sights.see(&format!("step {step:?}"));
+            }
             if receipt.outcome.is_ok() && !self.applied.insert(receipt.request_id) {
                 return fail(format!("change {} is applied twice", receipt.request_id));
             }
         }
         for (report, account) in heard.0 {
             match report.parse() {
-                Ok(ReportBody::Trade(fill)) => self.remember(fill, report.session, account),
+                Ok(ReportBody::Trade(fill)) => {
+                    if fill.last_px < Price(0) {
+                        sights.see("a trade below zero");
+                    }
+                    self.remember(fill, report.session, account);
+                }
                 Ok(ReportBody::New(_)) => self.judge_order(record)?,
                 Ok(ReportBody::Bust(_)) => sights.see("a bust is told"),
                 Ok(ReportBody::Instrument(_)) => sights.see("an instrument is told"),
@@ -225,6 +249,8 @@ impl Clerk {
             let zone = FeedZone { changes_at: Nanos(u64::MAX), offset_s, next_offset_s: offset_s };
             let next = FeedCommand::new(ends, (231_114, Nanos(START_UTC_NS)), zone);
             return self.queue.push_back(Command::feed(&next));
+        } else if self.has_products && self.random.one_in(4) {
+            products::steer(&self.machine, self.now, &mut draft, &mut self.random);
         } else if self.has_feed && variety::steer(&self.machine, &mut draft, &mut self.random) {
             if self.random.one_in(2) {
                 self.bust(&mut draft);
@@ -270,6 +296,8 @@ impl Clerk {
                 }),
                 other => other,
             };
+            let message =
+                if self.has_products { products::vary(message, &mut self.random) } else { message };
             let message =
                 if self.has_feed { variety::vary(message, &mut self.random) } else { message };
             self.queue.push_back(message.command(slot, SeqNo(seq)));
@@ -368,6 +396,9 @@ impl Clerk {
             draft.remove(Table::Bust, stale);
         }
         draft.bust(fill.trd_match_id, &entry, &sides);
+        if self.has_products {
+            draft.reprice(&Reprice { busted: price, instead: Price::NULL, symbol, reserved: 0 });
+        }
     }
 }
 
@@ -407,7 +438,7 @@ fn found(draft: &mut Draft) {
     draft.settings(&SettingsEntry::default());
 }
 
-fn instrument(symbol: SymbolId, listing: Listing) -> InstrumentEntry {
+pub(super) fn instrument(symbol: SymbolId, listing: Listing) -> InstrumentEntry {
     let (calendar, name) = (CalendarId(symbol.0 % 3), Name::cut(&format!("SYM{symbol}")));
     InstrumentEntry { calendar, listing, reserved: [0; 3], name }
 }

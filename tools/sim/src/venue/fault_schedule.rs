@@ -62,6 +62,8 @@ pub(super) enum Class {
     Operators,
     /// No fault: the venue has a feed, and the firms send orders of every kind.
     Feed,
+    /// No fault: the operator and the firms use products, scoped limits and auction orders.
+    Products,
     /// No fault: elections, heartbeats and leases have a node's default timings.
     Shipped,
 }

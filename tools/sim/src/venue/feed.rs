@@ -220,7 +220,14 @@ impl Audience {
             count => messages.eq(rest.iter().take(count.into()).map(Vec::as_slice)),
         });
         if !is_true {
-            return fail(format!("{header:?} is not of the {} committed messages", made.len()));
+            let sent = mold::split(packet).into_iter().flat_map(|(_, messages)| messages);
+            let wrong = sent.zip(rest.unwrap_or_default()).find(|(sent, made)| sent != made);
+            let both =
+                wrong.map(|(sent, made)| [sent, made].map(|it| decode(channel, it).ok_or(it)));
+            return fail(format!(
+                "{header:?} is not of the {} committed messages: {both:?}",
+                made.len()
+            ));
         }
         if self.random.one_in(LOST_ONE_IN) {
             return Ok(());

@@ -23,6 +23,7 @@ mod grey;
 mod member;
 mod operator;
 pub(crate) mod ports;
+mod products;
 mod profile;
 mod reads;
 mod restore;

@@ -168,6 +168,19 @@ pub const PROFILES: &[Profile] = &[
         ..QUORUM
     },
     Profile {
+        name: "venue-products",
+        about: "as venue-feed, with tick tables, signed prices, contracts and auction orders",
+        faults: &[
+            Class::Single,
+            Class::Correlated,
+            Class::DiskLoss,
+            Class::Operators,
+            Class::Feed,
+            Class::Products,
+        ],
+        ..QUORUM
+    },
+    Profile {
         name: "venue-shipped",
         about: "any faults together, one disk lost at a time, with a node's default timings",
         faults: &[

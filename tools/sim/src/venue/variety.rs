@@ -15,7 +15,7 @@ use gavel_types::{
 /// changes.rs assigns calendars by id, and this id gets the one with auctions.
 pub(super) const ITCH_SYMBOL: SymbolId = SymbolId(SYMBOLS + 4);
 /// The factor that scales the clients' tick of 10 to ITCH's price unit.
-const FACTOR: i64 = ITCH_PRICE_UNIT.0 / 10;
+pub(super) const FACTOR: i64 = ITCH_PRICE_UNIT.0 / 10;
 
 pub(super) fn itch_symbol(like: DefineSymbol) -> DefineSymbol {
     let (tick, price_max) = (ITCH_PRICE_UNIT, Price(20_000 * FACTOR));

@@ -55,6 +55,10 @@ profiles! {
     feed: ["itch Executed", "itch Cross", "wide Broken", "re-request Answered"],
     feed_local: ["itch Added", "met local"],
     feed_upgrade: ["itch Added", "upgrade_rules"],
+    products: [
+        "a trade below zero", "step Specify", "step Sift", "step Split", "step Limit",
+        "step Position", "step Reprice", "a snapshot is installed"
+    ],
     shipped: ["met quorum"],
     memory: ["met memory", "met held"],
     memory_crashes: ["met memory", "RolledBack"],
