@@ -5,6 +5,7 @@
 
 mod books;
 mod floods;
+mod products;
 mod requests;
 
 use crate::venue::Venue;
@@ -74,6 +75,16 @@ pub(crate) const ROWS: &[Row] = &[
         requests::imbalances,
     ),
     row("uncross", "that auction ends", books::uncross),
+    row("volatility", "a volatility auction of that size ends by itself", products::volatility),
+    row("at-close", "orders for the close wake, and trade or expire", products::at_close),
+    row(
+        "finer-ticks",
+        "a tick table keeps all orders of the large instrument",
+        products::finer_ticks,
+    ),
+    row("coarser-ticks", "a tick table cancels half of them", products::coarser_ticks),
+    row("split", "the large instrument is split", products::split),
+    row("contract-expiry", "its contract expires", products::expiry),
     row("symbol-cancel", "a mass cancel of the large instrument", books::symbol_cancel),
     row("delisting", "the large instrument is delisted", books::delisting),
     row("mass-cancel", "a mass cancel of all orders", books::mass_cancel),

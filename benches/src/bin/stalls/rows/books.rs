@@ -14,7 +14,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 const CLOSE_LEAD_S: u64 = 3;
 
 /// The method and path of the admin request that changes the instrument [`LARGE`].
-fn change_large() -> String {
+pub(super) fn change_large() -> String {
     format!("PATCH /admin/instruments/{LARGE}")
 }
 

@@ -22,7 +22,7 @@ fn trade(market: &Market, orders: impl IntoIterator<Item = Order>, trades: u64) 
 }
 
 /// Makes a trade of one lot in [`LARGE`], `cents` above the mid price and within the spread.
-fn print(market: &Market, cents: i64) -> Result<()> {
+pub(super) fn print(market: &Market, cents: i64) -> Result<()> {
     trade(market, [Sell, Buy].map(|side| market.order(LARGE, side, 1, cents)), 1)
 }
 
@@ -142,7 +142,7 @@ pub(super) fn begin_auction(market: &Market) -> Result<()> {
 }
 
 /// `count` orders that cross the book: buys at the offers' prices, and sells at the bids' prices.
-fn crossing(market: &Market, count: u64) -> impl Iterator<Item = Order> {
+pub(super) fn crossing(market: &Market, count: u64) -> impl Iterator<Item = Order> {
     (0..count as i64).map(|n| match (n % 2 == 0, BEYOND_CENTS - n / 2 % LEVELS) {
         (true, cents) => market.order(LARGE, Buy, QTY, cents),
         (false, cents) => market.order(LARGE, Sell, QTY, -cents),
