@@ -12,6 +12,7 @@ mod cluster;
 mod consent;
 mod disks;
 mod drill;
+mod examples;
 mod fail_over;
 mod feed;
 mod firm_orders;
