@@ -297,7 +297,10 @@ impl Link {
         } else {
             let end = self.live_end;
             let cleared = self.gate.and_then(|gate| gate.cleared);
-            let is_as_kept = self.numbers != Numbers::Early && cleared.is_none();
+            let is_retold = self.numbers == Numbers::Early
+                || self.numbers == Numbers::WithNotices
+                    && windows.has_definition_from(slot, cursor.number);
+            let is_as_kept = !is_retold && cleared.is_none();
             let bytes = match (is_as_kept, end) {
                 (true, None) => windows.pending(slot, &mut cursor),
                 (true, Some(end)) => windows.pending_until(slot, &mut cursor, end),

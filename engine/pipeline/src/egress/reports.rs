@@ -7,7 +7,8 @@ use crate::connection::FromEgress;
 use crate::counts::ReportCounts;
 use gavel_contract::Egress as Port;
 use gavel_types::{
-    ConnId, EstablishmentAccepted, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot, planted,
+    ConnId, EstablishmentAccepted, Index, Nanos, Report, ReportBody, ReportKind, ReportNo,
+    SessionSlot, planted,
 };
 use gavel_wire::server::{self, Stamps};
 
@@ -195,6 +196,9 @@ impl<P: Port> Egress<P> {
                 return;
             }
             parts = &self.parts;
+        }
+        if parts[0].kind == ReportKind::Instrument.code() {
+            self.windows.note_definition(report.session, report.number);
         }
         self.windows.append(report.session, report.number, |out| {
             let bytes = server::encode_report(parts, &stamps.envelope(report.stamp.index), out);

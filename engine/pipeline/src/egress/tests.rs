@@ -10,8 +10,9 @@ use gavel_contract::{Deadline, Sent};
 use gavel_journal::memory::{MemoryDisk, MemoryFiles, Random};
 use gavel_link::{LogPosition, WatermarkWriter, ring, watermark};
 use gavel_types::{
-    EstablishmentAccepted, ExecNew, ExecRestated, Index, ReportNo, RetransmitRejectCode, SeqNo,
-    SessionSlot, Stamp, Term, TerminationCode,
+    EstablishmentAccepted, ExecNew, ExecRestated, Index, InstrumentNotice, Listing, Name, Price,
+    Product, Qty, ReportNo, RetransmitRejectCode, SeqNo, SessionSlot, Stamp, StpInstruction,
+    SymbolId, Term, TerminationCode, TickTable, TradingPhase,
 };
 use gavel_wire::client::RetransmitRequest;
 use gavel_wire::frame::split_server;
@@ -130,7 +131,11 @@ impl Bench {
     }
 
     fn establish(&mut self, session: u64) {
-        let (conn, numbers) = (conn_of(session), Self::numbers(session));
+        self.establish_with(session, Self::numbers(session));
+    }
+
+    fn establish_with(&mut self, session: u64, numbers: Numbers) {
+        let conn = conn_of(session);
         self.requests.push(ToEgress::Reads { conn, numbers, takes_memory: false });
         let body = EstablishmentAccepted {
             uuid: uuid(session),
@@ -611,4 +616,36 @@ fn retransmissions_share_a_budget_and_a_live_report_does_not_wait_for_them() {
     let passed_over = served(&mut bench).iter().position(|is_served| !is_served).unwrap();
     bench.cycle();
     assert!(served(&mut bench)[passed_over]);
+}
+
+#[test]
+fn a_live_definition_has_the_length_of_its_clients_version() {
+    for (numbers, expected) in [(Numbers::WithNotices, (3, 152)), (Numbers::WithOrders, (4, 500))] {
+        let mut bench = Bench::new(&small());
+        bench.establish_with(0, numbers);
+        bench.settle();
+        bench.got(0);
+        let notice = InstrumentNotice {
+            tick: Price(1),
+            price_min: Price(1),
+            price_max: Price(1),
+            lot: Qty(1),
+            qty_max: Qty(1),
+            protection: Price(0),
+            symbol: SymbolId(1),
+            qty_scale: 0,
+            stp: StpInstruction::Allow,
+            phase: TradingPhase::Halt,
+            listing: Listing::Listed,
+            name: Name::cut("A"),
+        };
+        let product =
+            Product { ticks: TickTable::built_in("rts11-1").unwrap(), ..Product::default() };
+        for part in notice.parts(&product, bench.stamp(), SessionSlot(0)) {
+            bench.reports.push(Report { number: ReportNo(1), ..part });
+        }
+        bench.settle();
+        let bytes = bench.wire.0.lock().unwrap()[0].bytes.clone();
+        assert_eq!((split_server(&bytes).unwrap().unwrap().version, bytes.len()), expected);
+    }
 }

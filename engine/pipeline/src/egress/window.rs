@@ -44,6 +44,8 @@ struct Chain {
     tail: u32,
     chunks: u32,
     next: ReportNo,
+    /// The newest SecurityDefinition, which is shorter for a client of version 3; 0 if none.
+    definition: ReportNo,
     /// Bytes ever appended.
     total_bytes: u64,
 }
@@ -131,7 +133,14 @@ impl Windows {
             first: ReportNo(0),
             epoch: 0,
         };
-        let empty = Chain { head: NONE, tail: NONE, chunks: 0, next: ReportNo(1), total_bytes: 0 };
+        let empty = Chain {
+            head: NONE,
+            tail: NONE,
+            chunks: 0,
+            next: ReportNo(1),
+            definition: ReportNo(0),
+            total_bytes: 0,
+        };
         Self {
             // Not zero, so that the pages are touched now and not on the first order.
             pool: vec![0xA5; count * plan.chunk_bytes],
@@ -166,6 +175,7 @@ impl Windows {
         let chain = &mut self.chains[slot.0 as usize];
         let mut head = chain.head;
         (chain.head, chain.tail, chain.chunks, chain.next) = (NONE, NONE, 0, next);
+        chain.definition = ReportNo(0);
         while head != NONE {
             let chunk = &mut self.chunks[head as usize];
             let after = chunk.next;
@@ -201,6 +211,15 @@ impl Windows {
         let chain = &mut self.chains[slot.0 as usize];
         chain.next = ReportNo(number.0 + 1);
         chain.total_bytes += bytes as u64;
+    }
+
+    pub(super) fn note_definition(&mut self, slot: SessionSlot, number: ReportNo) {
+        self.chains[slot.0 as usize].definition = number;
+    }
+
+    /// True if this report or a later one is a SecurityDefinition.
+    pub(super) fn has_definition_from(&self, slot: SessionSlot, number: ReportNo) -> bool {
+        self.chains[slot.0 as usize].definition >= number
     }
 
     fn grow(&mut self, slot: SessionSlot, first: ReportNo) -> u32 {
