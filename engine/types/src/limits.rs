@@ -54,7 +54,7 @@ pub fn firm_accounts_max(accounts_max: u32) -> u32 {
 }
 
 /// The most orders that one [`crate::VenueStep::Sift`] cancels.
-pub const SIFTED_MAX: u32 = 1_024;
+pub const SIFTED_MAX: u32 = 256;
 
 /// Most calendars.
 pub const CALENDARS_MAX: u32 = 128;

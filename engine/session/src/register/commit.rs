@@ -200,6 +200,9 @@ impl<M: OrderMachine> Sessioned<M> {
         let author =
             commit.read::<[u64; 3]>().map(|[.., author]| author).filter(|_| self.has_shares());
         let Register { trail, staged, revisions, .. } = &mut self.register;
+        if staged.steps.last().is_some_and(|it| (it.step, it.part) == (VenueStep::Sift, 0)) {
+            return;
+        }
         trail.add_change(stamp, author, &staged.note);
         if author.is_some() {
             revisions.note_change(trail.last, &staged.steps);

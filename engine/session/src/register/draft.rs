@@ -163,6 +163,13 @@ impl Draft {
         self
     }
 
+    /// Makes a draft of one sift the sequel of another. The audit trail then notes only the first.
+    #[must_use]
+    pub fn sequel(mut self) -> Self {
+        self.steps.iter_mut().filter(|it| it.step == VenueStep::Sift).for_each(|it| it.part = 0);
+        self
+    }
+
     /// Adds bytes for a later step, unless all are zero, and returns where they begin.
     fn data(&mut self, bytes: &[u8]) -> Option<usize> {
         let at = bytes.iter().any(|byte| *byte != 0).then_some(self.steps.len())?;

@@ -135,6 +135,8 @@ fn a_contract_that_is_moving_expires_where_its_move_ends() {
 #[test]
 fn an_expired_contract_gives_its_place_to_the_next() {
     let mut venue = watched(BookPlan { symbols_max: 2, ..on_itch(&[SYMBOL]) });
+    // The reference book makes no events, so its feed would not hear that a place is free.
+    venue.naive = None;
     let like = venue.definition(SYMBOL);
     for id in 2..6 {
         venue.must(|draft| list(draft, &like, id, &until(id.into())));
@@ -156,6 +158,12 @@ fn a_sift_cancels_the_misfits_so_that_a_table_needs_no_consent() {
     venue.must(|draft| draft.sift(&like, &tabled()));
     assert_eq!(venue.heard(), ["1: canceled Killed"]);
     assert_eq!(venue.fast.machine().product(SYMBOL), Some(Product::default()));
+    let revision = venue.fast.register().revision();
+    venue.must(|draft| {
+        *draft = draft.sift(&like, &tabled()).clone().sequel();
+        draft
+    });
+    assert_eq!(venue.fast.register().revision(), revision);
     venue.must(|draft| draft.specify(&like, &tabled(), false));
     assert_eq!((venue.told().as_str(), venue.book().len()), ("D7", 2));
 }

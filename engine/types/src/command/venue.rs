@@ -54,6 +54,7 @@ code! {
         /// and of its tick table begin, or 0. If `part` is 1, orders that do not fit are cancelled.
         Specify = 31,
         /// As Specify, but it only cancels some of the orders that do not fit.
+        /// A change that ends with one whose `part` is 0 goes on with another, and is not audited.
         Sift = 32,
         /// A [`crate::ScopedLimits`].
         Limit = 33,

@@ -128,7 +128,9 @@ impl Plan {
         } else {
             let mut sift = Draft::default();
             sift.sift(&new.definition, &new.product);
-            self.sifts.extend(std::iter::repeat_n(sift, count.div_ceil(SIFTED_MAX) as usize));
+            self.sifts.push(sift.clone());
+            self.sifts
+                .extend(std::iter::repeat_n(sift.sequel(), ((count - 1) / SIFTED_MAX) as usize));
         }
         count
     }
