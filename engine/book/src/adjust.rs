@@ -63,9 +63,11 @@ impl Book {
     /// Multiplies a symbol's net positions and limits on quantity by a fraction.
     pub(crate) fn rescale(&mut self, place: BookIndex, [above, below]: [u64; 2]) {
         let scaled = |it: i128| it.saturating_mul(above.into()) / i128::from(below);
+        let rescaled = &mut self.books[place.index()].guards.rescaled;
+        let [former, ..] = core::mem::replace(rescaled, [self.counters.trd_match, above, below]);
         for position in self.risk.positions.list_mut().iter_mut().filter(|it| it.book == place) {
             position.net = scaled(position.net).clamp(-NET_MAX, NET_MAX);
-            position.since = self.counters.trd_match;
+            position.since = position.since.max(former);
         }
         let symbol = self.books[place.index()].rules.symbol;
         let own = self.risk.scoped.iter_mut().filter(|it| it.symbol == symbol);

@@ -52,11 +52,12 @@ impl Book {
     /// The best auction price for the current book; `None` if nothing would trade.
     pub(crate) fn auction(&self, place: BookIndex) -> Option<Auction> {
         let book = &self.books[place.index()];
-        let market = book.reference_first();
+        let market = self.auction_reference(place);
         let [mut demand, mut supply] =
             [Side::Buy, Side::Sell].map(|side| self.market_qty(place, side));
         // Only a market order reaches the limit orders outside the static band.
-        let is_guarded = demand | supply != 0 && self.band_guards_trades();
+        let has_market = demand | supply != 0;
+        let is_guarded = has_market && self.band_guards_trades();
         // Above the highest bid and below the lowest ask, only market orders trade.
         let mut bids = self.collected(place, BIDS);
         let mut bid = bids.next();
@@ -69,7 +70,8 @@ impl Book {
             (supply, levels) = (supply + qty, levels + 1);
         }
         let mut ask = self.ask_below(place, top + 1);
-        let wanted = market.filter(|&price| book.rules.is_legal_price(price));
+        let on_grid = |it| if has_market { book.rules.price(book.rules.ticks(it)) } else { it };
+        let wanted = market.map(on_grid).filter(|&price| book.rules.is_legal_price(price));
         let mut wanted = wanted.map(|price| book.rules.ticks(price)).filter(|&ticks| ticks <= top);
         let mut best: Option<Auction> = None;
 
@@ -101,6 +103,12 @@ impl Book {
         best.map(|best| Auction { levels, ..best })
     }
 
+    /// The price that breaks ties. Older rules prefer the reference to a later trade.
+    fn auction_reference(&self, place: BookIndex) -> Option<Price> {
+        let book = &self.books[place.index()];
+        book.price_or_market(if self.is_bounded() { book.last } else { book.reference })
+    }
+
     /// The open quantity of a side's market orders in the call.
     pub(crate) fn market_qty(&self, book: BookIndex, side: Side) -> u64 {
         self.market_orders(book, side).map_or(0, |level| level.qty.0)
@@ -125,7 +133,7 @@ impl Book {
             Ordering::Equal
         };
         gain.then(surplus)
-            .then_with(|| match book.reference_first() {
+            .then_with(|| match self.auction_reference(place) {
                 // Prefer the price nearer to the reference; on a tie, the higher one.
                 Some(market) => {
                     let far =

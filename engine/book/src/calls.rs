@@ -35,6 +35,8 @@ pub(crate) struct Guards {
     has_anchor: bool,
     reserved: [u8; 6],
     pub(crate) notes: GuardNotes,
+    /// The last split or change of scale: the last TrdMatchID before it, and its new and old units.
+    pub(crate) rescaled: [u64; 3],
 }
 
 /// What operators need to know of a symbol's guards. No rule reads it, and no move carries it.

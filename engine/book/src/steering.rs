@@ -13,9 +13,9 @@ use crate::moves::Custody;
 use crate::onsets::throw;
 use crate::reports::{Emit, Steered};
 use crate::risk::Limits;
-use crate::rules::Rules;
+use crate::rules::{Rules, SCALE_MAX};
 use crate::symbol::{Bands, SymbolBook};
-use gavel_contract::{OrderMachine, Outbox, SymbolSpec};
+use gavel_contract::{Outbox, SymbolSpec};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
     Account, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Product, Qty, Ranges,
@@ -83,7 +83,13 @@ impl Book {
 
     /// The product that a symbol keeps under a definition alone. A new tick replaces a table.
     pub(crate) fn kept_product(&self, asked: &DefineSymbol) -> Product {
-        let old = self.product(asked.symbol).unwrap_or_default();
+        let Some(place) = self.book_of(asked.symbol) else { return Product::default() };
+        let rules = &self.books[place.index()].rules;
+        let (mut old, power) =
+            (rules.product(), |scale: u8| 10_u128.pow(scale.min(SCALE_MAX).into()));
+        let least = u128::from(old.contract.qty_min.0) * power(asked.qty_scale);
+        old.contract.qty_min.0 =
+            least.div_ceil(power(rules.qty_scale)).try_into().unwrap_or(u64::MAX);
         let keeps_table = old.ticks.unit() == Some(asked.tick);
         if keeps_table { old } else { Product { contract: old.contract, ..Product::default() } }
     }

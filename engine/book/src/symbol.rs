@@ -270,12 +270,6 @@ impl SymbolBook {
         if price == Price::NULL { self.market() } else { Some(price) }
     }
 
-    /// The price that breaks ties in auctions: the reference price, else the last trade price.
-    pub(crate) fn reference_first(&self) -> Option<Price> {
-        let known = |price: Price| (price != Price::NULL).then_some(price);
-        known(self.reference).or(known(self.last))
-    }
-
     /// True if a limit price is within the static band.
     #[inline]
     pub(crate) fn is_within_band(&self, price: Price) -> bool {

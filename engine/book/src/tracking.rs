@@ -283,13 +283,18 @@ impl Book {
     /// Takes a busted fill out of the positions that were counted when it traded.
     pub(crate) fn unwind(&mut self, fill: &BustedFill) {
         let Some(book) = self.book_of(fill.symbol) else { return };
+        let [after, new, old] = self.books[book.index()].guards.rescaled;
+        let converted = (u128::from(fill.qty.0) * u128::from(new)).checked_div(old.into());
+        let qty = converted
+            .filter(|_| fill.trade.0 <= after)
+            .map_or(fill.qty, |it| Qty(it.try_into().unwrap_or(u64::MAX)));
         let firm =
             self.risk.firms.firm(fill.firm).is_tracked.then(|| AccountIndex::of_firm(fill.firm));
         for of in self.risk.account(fill.account).into_iter().chain(firm) {
             let (key, since) = (self.risk.key(of, book), self.risk.party(of).since);
             let position = self.risk.positions.find_mut(key);
             if let Some(position) = position.filter(|it| fill.trade.0 > since.max(it.since)) {
-                position.add_net(fill.side.opposite(), fill.qty);
+                position.add_net(fill.side.opposite(), qty);
             }
         }
     }

@@ -103,16 +103,21 @@ pub fn moving_account(command: &MoveCommand) -> Option<Account> {
     (command.step == MoveStep::Order).then_some(account)
 }
 
-/// True if these steps of a move bring ranges or a timed call, which older rules would drop.
+/// True if these steps of a move bring ranges, a timed call or an auction order.
+/// Older rules would drop those.
 #[must_use]
 pub fn moves_guards(commands: &[MoveCommand]) -> bool {
     const AT: usize = core::mem::offset_of!(MarketRow, guards) - MoveCommand::PAYLOAD_BYTES;
     const SEED: usize = core::mem::offset_of!(Guards, ranges.seed);
     let is_set = |(at, byte): (usize, &u8)| *byte != 0 && !(SEED..SEED + 8).contains(&at);
-    commands.windows(2).any(|pair| {
-        (pair[0].step, pair[1].step) == (MoveStep::Extension, MoveStep::Market)
-            && pair[0].payload[AT..].iter().enumerate().any(is_set)
-    })
+    let is_for_auction = |it: &MoveCommand| {
+        it.step == MoveStep::Order && it.payload[core::mem::offset_of!(OrderRow, call)] != 0
+    };
+    commands.iter().any(is_for_auction)
+        || commands.windows(2).any(|pair| {
+            (pair[0].step, pair[1].step) == (MoveStep::Extension, MoveStep::Market)
+                && pair[0].payload[AT..].iter().enumerate().any(is_set)
+        })
 }
 
 impl MarketRow {

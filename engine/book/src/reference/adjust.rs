@@ -156,9 +156,12 @@ impl ReferenceBook {
 
     /// Converts "net positions and scoped quantities and positions, towards 0".
     pub(super) fn convert(&mut self, symbol: SymbolId, new: i128, old: i128) {
+        let former = self.symbol(symbol).guards.rescaled[0];
+        self.symbol_mut(symbol).guards.rescaled = [self.matches, new as u64, old as u64];
         for (key, net) in self.positions.iter_mut().filter(|(key, _)| key.1 == symbol) {
             *net = (net.saturating_mul(new) / old).clamp(-(1 << 119), 1 << 119);
-            self.shares.since.insert(*key, self.matches);
+            let since = self.shares.since.entry(*key).or_default();
+            *since = former.max(*since);
         }
         let scoped = self.scoped.iter_mut().filter(|it| it.symbol == symbol);
         for limit in scoped.flat_map(|it| [&mut it.qty_max.0, &mut it.position_max.0]) {

@@ -279,13 +279,19 @@ impl ReferenceBook {
 
     /// "A bust takes the trade out of the positions that counted it."
     fn unwind(&mut self, fill: &BustedFill) {
+        let qty = match self.symbols.get(&fill.symbol).map(|it| it.guards.rescaled) {
+            Some([after, new, old @ (1..)]) if fill.trade.0 <= after => {
+                (i128::from(fill.qty.0) * i128::from(new) / i128::from(old)).min(u64::MAX.into())
+            }
+            _ => fill.qty.0.into(),
+        };
         for holder in [Holder::Account(fill.account), Holder::Firm(fill.firm)] {
             let has_counted = self.party(holder).is_some_and(|party| party.since < fill.trade.0)
                 && self.shares.since.get(&(holder, fill.symbol)) < Some(&fill.trade.0);
             if let Some(net) =
                 self.positions.get_mut(&(holder, fill.symbol)).filter(|_| has_counted)
             {
-                *net += i128::from(fill.qty.0) * if fill.side == Side::Buy { -1 } else { 1 };
+                *net += qty * if fill.side == Side::Buy { -1 } else { 1 };
             }
         }
     }

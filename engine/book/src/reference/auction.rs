@@ -24,11 +24,17 @@ impl ReferenceBook {
     /// The auction price, which maximises the volume; `None` if nothing would trade.
     pub(super) fn uncross_price(&self, symbol: SymbolId) -> Option<Price> {
         let known = self.symbol(symbol);
-        let anchor = known.reference.or(known.last);
+        let anchor = if self.is_bounded() {
+            known.last_or_reference()
+        } else {
+            known.reference.or(known.last)
+        };
         let orders: Vec<&Order> = self.live.iter().filter(|o| takes_part(o, symbol)).collect();
         let mut prices: BTreeSet<Price> = orders.iter().filter_map(|o| o.price).collect();
-        prices.extend(anchor.filter(|&anchor| known.is_legal(anchor)));
-        if self.band_guards_trades() && orders.iter().any(|o| o.price.is_none()) {
+        let has_market = orders.iter().any(|o| o.price.is_none());
+        let rounded = anchor.map(|it| Price(known.terms.round_down(it.0.into()) as i64));
+        prices.extend(if has_market { rounded } else { anchor }.filter(|&it| known.is_legal(it)));
+        if self.band_guards_trades() && has_market {
             prices.retain(|&price| known.is_within_static_band(Some(price)));
         }
         let open_of = |side: Side, price: Price| -> u128 {

@@ -108,6 +108,9 @@ impl ReferenceBook {
         let mut product = Product::default();
         if let Some(Symbol { terms, .. }) = self.symbols.get(&asked.symbol) {
             product.contract = terms.product.contract;
+            let least = &mut product.contract.qty_min.0;
+            (terms.qty_scale..asked.qty_scale).for_each(|_| *least = least.saturating_mul(10));
+            (asked.qty_scale..terms.qty_scale).for_each(|_| *least = least.div_ceil(10));
             if terms.tick == asked.tick.0 {
                 product.ticks = terms.product.ticks;
             }

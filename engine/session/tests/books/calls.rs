@@ -160,10 +160,14 @@ fn a_calendars_auction_takes_over_from_a_call_in_the_same_phase() {
 }
 
 #[test]
-fn a_seed_alone_may_move_to_older_rules() {
+fn a_seed_alone_may_move_to_older_rules_but_no_order_for_the_close() {
     let mut source = Cluster::guarded(BandAction::Reject, Ranges { seed: u64::MAX, ..zeroed() });
     source.step(MoveStep::Freeze, 1).unwrap();
     assert!(!gavel_book::moves_guards(&source.export(|_| {}).unwrap()));
+    source.step(MoveStep::Thaw, 1).unwrap();
+    source.enter(1, NewOrder { exec_inst: exec_inst::AT_CLOSE, ..order(1, Buy, 1, 99) });
+    source.step(MoveStep::Freeze, 2).unwrap();
+    assert!(gavel_book::moves_guards(&source.export(|_| {}).unwrap()));
 }
 
 #[test]

@@ -87,7 +87,53 @@ fn a_collar_in_percent_bounds_a_market_order_before_the_first_trade<M: Subject>(
     assert_eq!(desk.enter(A, of_account(market(buy(1, 3, 0)), 7))[5..], ["A canceled 1 PriceBand"]);
 }
 
+fn a_bust_after_a_split_unwinds_the_new_units<M: Subject>() {
+    let mut desk = Desk::<M>::new();
+    desk.set(Amendment::Limit(ScopedLimits { position_max: Qty(10), ..scope(ONE, "") }));
+    desk.rest(&[(B, sell(1, 10, 100))]);
+    bid(&mut desk, 10, 100);
+    desk.set(Amendment::Split(Split { symbol: ONE, new: 4, old: 1 }));
+    let (HolderId { firm, account }, trade) = (HOLDER, TrdMatchId(1));
+    desk.set(Amendment::Unwind(gavel_contract::BustedFill {
+        trade,
+        symbol: ONE,
+        side: Side::Buy,
+        qty: Qty(10),
+        account,
+        firm,
+    }));
+    assert_eq!(bid(&mut desk, 40, 25), "A new 1 40@25");
+    assert_eq!(bid(&mut desk, 41, 25), "A rejected 1 RiskPosition");
+}
+
+fn a_definition_alone_keeps_the_size_of_the_least_quantity<M: Subject>() {
+    let mut desk = Desk::<M>::new();
+    desk.set(with_contract(Contract { qty_min: Qty(5), ..<_>::default() }));
+    let definition = DefineSymbol { qty_scale: 1, ..plan().symbols[0].definition() };
+    desk.set(Amendment::Define { definition, cancels: false });
+    assert_eq!(bid(&mut desk, 49, 25), "A rejected 1 IncorrectQuantity");
+    assert_eq!(bid(&mut desk, 50, 25), "A new 1 50@25");
+}
+
+fn market_orders_alone_cross_at_the_last_price_on_its_new_tick<M: Subject>() {
+    let mut desk = Desk::<M>::new();
+    desk.phase(TradingPhase::Continuous, Some(100));
+    desk.rest(&[(B, sell(1, 1, 111))]);
+    bid(&mut desk, 1, 111);
+    let definition = DefineSymbol { tick: Price(2), ..plan().symbols[0].definition() };
+    desk.set(Amendment::Define { definition, cancels: false });
+    desk.phase(TradingPhase::ClosingAuction, None);
+    for (who, order) in [(A, buy(2, 5, 0)), (B, sell(2, 5, 0))] {
+        desk.enter(who, NewOrder { time_in_force: TimeInForce::Day, ..market(order) });
+    }
+    let told = desk.phase(TradingPhase::Closed, None);
+    assert!(told[0].contains("5@110"), "{told:?}");
+}
+
 examples!(
+    a_bust_after_a_split_unwinds_the_new_units,
+    a_definition_alone_keeps_the_size_of_the_least_quantity,
+    market_orders_alone_cross_at_the_last_price_on_its_new_tick,
     removing_a_limit_needs_no_place,
     an_accounts_limits_end_when_its_firm_leaves,
     a_collar_in_percent_bounds_a_market_order_before_the_first_trade,
