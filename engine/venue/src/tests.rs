@@ -157,8 +157,8 @@ fn a_change_keeps_the_meaning_of_what_it_does_not_name() {
         .unwrap();
     let change = venue.apply("[[instrument]]\nname = 'A'\ntick = '0.25'\nqty_scale = 3").unwrap();
     let expected = "Instrument A changes: price_max 10.1 -> 10, price_min 0.01 -> 0.25, qty_scale 1 \
-                    -> 3, tick 0.01 -> 0.25. Its counted positions and its own limits keep their \
-                    size. Its resting orders (0) stay.";
+                    -> 3, tick 0.01 -> 0.25. Its counted positions and its own limits are rounded \
+                    to the new scale. Its resting orders (0) stay.";
     assert_eq!(change, [expected]);
     let saved = venue.shown();
     for (state, phase) in [

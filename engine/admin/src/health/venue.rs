@@ -45,7 +45,8 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
     if let Some(names) = first_names(&venue.halted) {
         let summary = format!("Trading is halted in {names}.");
         let action = "A price band or an operator did that, and only an operator ends it: run \
-                      `gavel venue phase SYMBOL continuous`.";
+                      `gavel venue phase SYMBOL opening-auction`, check its price, and then set \
+                      the phase continuous.";
         found.add(Warning, "symbols_halted", summary, action);
     }
     if let Some(names) = first_names(&venue.calls_overdue) {

@@ -115,7 +115,7 @@ documents! {
         pub breached: bool,
     }
 
-    /// What an auction would do if it ended now. The quantities leave out icebergs' reserves.
+    /// What an auction would do if it ended now. It counts icebergs' reserves if the feed does.
     pub struct AuctionQuote {
         /// The price.
         pub price: String,

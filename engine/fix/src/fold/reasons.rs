@@ -46,7 +46,9 @@ pub(crate) fn order_rejected(code: u8) -> &'static str {
         Why::UnknownOrder => "Unknown order",
         Why::DuplicateOrder => "A live order has this ClOrdID",
         Why::UnsupportedOrderCharacteristic => "This combination of fields is not supported",
-        Why::IncorrectQuantity => "The quantity is zero, too large or not a multiple of the lot",
+        Why::IncorrectQuantity => {
+            "The quantity is too small, too large or not a multiple of the lot"
+        }
         Why::PriceExceedsBand => "The price is outside the price band",
         Why::InvalidPriceIncrement => "The price is out of range or not a multiple of the tick",
         Why::BookFull => "The book is full",

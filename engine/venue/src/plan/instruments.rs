@@ -63,7 +63,11 @@ impl Planner<'_> {
                 problem
             })?;
             let listed = Instrument { state: one.state.or(Some(Listing::Listed)), ..one.clone() };
-            let one = if returns { &listed } else { one };
+            let one = if returns || known.is_some_and(|id| self.is_renewed(id, one)) {
+                &listed
+            } else {
+                one
+            };
             let symbol = known.unwrap_or_else(|| {
                 last_id = last_id.saturating_add(1);
                 SymbolId(last_id)
@@ -285,7 +289,7 @@ impl Planner<'_> {
         let mut change = format!("Instrument {label} {verb}: {fields}.");
         change.extend(phase.map(|phase| format!(" Its phase is {}.", snake_case(&phase))));
         if rescales && self.before.has_shares {
-            change += " Its counted positions and its own limits keep their size.";
+            change += " Its counted positions and its own limits are rounded to the new scale.";
         }
         if self.context.has_feed && was_on != Some(FeedChannel::of(&new.definition, &entry.name)) {
             change += &channel_words(&new.definition, &entry.name);

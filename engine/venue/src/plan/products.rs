@@ -110,6 +110,15 @@ impl Planner<'_> {
             && (is_delisted || own.is_none_or(|it| self.is_past(it)))
     }
 
+    /// True if an entry gives a contract that has expired a later expiry, and so lists it again.
+    pub(super) fn is_renewed(&self, symbol: SymbolId, given: &Instrument) -> bool {
+        let asked = given.expires.as_ref().and_then(|it| parse_expiry(it).ok());
+        self.before
+            .symbol_settings(symbol)
+            .is_some_and(|it| self.is_past(it.product.contract.expires))
+            && asked > Some(self.context.now)
+    }
+
     fn is_past(&self, expires: Nanos) -> bool {
         expires != Nanos(0) && expires <= self.context.now
     }

@@ -166,3 +166,13 @@ fn a_dynamic_band_without_a_seed_gets_one() {
     assert!(settings(&venue).ranges.seed != 0 && settings(&venue).bands == bands);
     assert!(crate::seeding(&venue.in_force()).changes.is_empty());
 }
+
+#[test]
+fn a_later_expiry_lists_an_expired_contract_again() {
+    let mut venue = Venue::founded("", "");
+    venue.apply(&format!("{A}tick = 1\nexpires = 2026-01-05T13:00:00Z")).unwrap();
+    venue.pass(1);
+    venue.shows(&["state = delisted"]);
+    venue.apply(&format!("{A}expires = 2026-02-05T13:00:00Z")).unwrap();
+    assert!(!venue.shown().contains("delisted"));
+}

@@ -17,7 +17,9 @@ use gavel_contract::{Clock, OrderMachine};
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
 use gavel_session::register::Register;
-use gavel_types::{CalendarId, Decimal, Listing, Name, Nanos, Price, Side, SymbolId, TradingPhase};
+use gavel_types::{
+    CalendarId, Decimal, Imbalances, Listing, Name, Nanos, Price, Side, SymbolId, TradingPhase,
+};
 use gavel_venue::{instant, snake_case};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
@@ -110,7 +112,7 @@ impl Wanted {
             self.calendars.iter().map(|id| day(register, *id, self.now)).collect();
         let line = |entry: &Entry| {
             let at = self.calendars.iter().position(|id| *id == entry.calendar);
-            entry.line(book, &authors, at.and_then(|at| calendars[at].calendar.clone()))
+            entry.line(machine, &authors, at.and_then(|at| calendars[at].calendar.clone()))
         };
         Ok(Market {
             index: machine.applied().0,
@@ -139,7 +141,13 @@ impl Entry {
     }
 
     /// The instrument as it is shown if it has no trades.
-    fn line(&self, book: &Book, authors: &Authors, calendar: Option<String>) -> Option<MarketLine> {
+    fn line(
+        &self,
+        machine: &Sessioned<Book>,
+        authors: &Authors,
+        calendar: Option<String>,
+    ) -> Option<MarketLine> {
+        let (book, venue) = (machine.machine(), machine.register().settings().unwrap_or_default());
         let SymbolSummary { symbol, phase, is_killed, .. } = self.summary;
         let settings = book.symbol_settings(symbol)?;
         let (scale, currency) = (settings.definition.qty_scale, settings.product.contract.currency);
@@ -150,7 +158,9 @@ impl Entry {
         let (last, reference) = (book.last_price(symbol), known(settings.phase.reference));
         let change = last.zip(reference).map(|(to, from)| i128::from(to.0) - i128::from(from.0));
         let may_cross = phase.is_collecting() || phase == TradingPhase::Halt;
-        let auction = may_cross.then(|| book.indicative(symbol, false)).flatten();
+        let auction = may_cross
+            .then(|| book.indicative(symbol, venue.imbalances == Imbalances::Full))
+            .flatten();
         Some(MarketLine {
             id: symbol.0,
             name: self.name.as_str().into(),
