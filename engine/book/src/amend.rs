@@ -217,6 +217,8 @@ impl Book {
             }
             Amendment::Sift(definition, product) => self.sift(definition, product),
             Amendment::Expire(symbol) => {
+                // The record that finds a contract expired has work of its own to do.
+                self.cut_budget(self.bounds.tick_step);
                 self.book_of(*symbol).map_or(Step::Done, |it| self.queue_change(it, Change::EXPIRY))
             }
             Amendment::Bands(asked, ranges) => self.set_bands(none, asked, *ranges, emit),

@@ -295,6 +295,9 @@ impl Book {
             self.note_given_reference(place);
         }
         let mut from = self.books[place.index()].phase;
+        if change.is_expiry && from.is_collecting() && self.is_crossed(place) {
+            self.note_dropped_auction(place);
+        }
         if !keeps_call {
             self.drop_call(place);
         }

@@ -198,6 +198,14 @@ impl Book {
         self.work.is_unlimited = false;
     }
 
+    /// Cuts the rest of the record's budget to this, unless it is less already.
+    pub(crate) fn cut_budget(&mut self, reports: u64) {
+        let left = self.work.stop.wrapping_sub(self.spent()).cast_signed();
+        if left > (reports * LOOKS_PER_REPORT).cast_signed() {
+            self.grant(reports);
+        }
+    }
+
     /// Lets the record finish its work, whatever that costs.
     pub(crate) fn lift_budget(&mut self) {
         self.grant(ANY);

@@ -6,6 +6,7 @@ use super::{Change, Leaving, Stage, phase_event};
 use crate::book::Book;
 use crate::orders::{Slot, flag};
 use crate::reports::{Emit, Steered};
+use crate::risk::Limits;
 use crate::symbol::{ASKS, BIDS, BookIndex};
 use gavel_contract::Outbox;
 use gavel_types::{
@@ -91,7 +92,9 @@ impl Book {
         let qty = if price == order.price { self.orders.open(slot) } else { order.qty };
         let is_worse =
             order.price == Price::NULL && (Some(price) > market) == (order.side == Side::Buy);
-        let is_far = is_worse && self.limits_of(&order).is_far(price, market);
+        let protection = Limits { collar: symbol.rules.protection, ..Limits::default() };
+        let is_far =
+            is_worse && self.limits_of(&order).tightened(&protection).is_far(price, market);
         if is_far || !order.is(flag::ALL_OR_NONE) && self.exceeds_value(&order, qty, price) {
             self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
             leaving.has_cancelled = true;

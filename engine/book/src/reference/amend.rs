@@ -143,6 +143,18 @@ impl ReferenceBook {
         )
     }
 
+    fn end_contract(&mut self, symbol: SymbolId) {
+        let stop = self.work.stop;
+        self.grant(16);
+        self.work.stop = stop.into_iter().chain(self.work.stop).min();
+        if self.symbols.contains_key(&symbol) {
+            self.queue_change(
+                symbol,
+                Change { is_expiry: true, ..Change::to(TradingPhase::Closed) },
+            );
+        }
+    }
+
     pub(super) fn apply_amendment(&mut self, amendment: &Amendment) {
         // `Control` skips `vet`: `operate` makes its own checks, which need less room in the
         // tables. `Specify` holds even if an earlier part of its change has moved orders.
@@ -176,11 +188,7 @@ impl ReferenceBook {
                 self.specify(definition.symbol, &Terms::asked(&definition, &product))
             }
             Amendment::Sift(asked, it) => self.sift(asked.symbol, &Terms::asked(&asked, &it)),
-            Amendment::Expire(symbol) if !self.symbols.contains_key(&symbol) => {}
-            Amendment::Expire(symbol) => self.queue_change(
-                symbol,
-                Change { is_expiry: true, ..Change::to(TradingPhase::Closed) },
-            ),
+            Amendment::Expire(symbol) => self.end_contract(symbol),
             Amendment::Limit(asked) => self.set_limit(&asked),
             Amendment::Position(asked) => self.set_position(&asked),
             Amendment::Split(asked) => self.split(asked),

@@ -97,6 +97,7 @@ impl ReferenceBook {
             if order.side == Side::Buy { above } else { -above }
         });
         self.exceeds_value(order, qty, price)
+            || (1..worse_by).contains(&self.symbol(order.symbol).terms.protection.into())
             || self.limits_of(order).iter().any(|it| it.collar != 0 && worse_by > it.collar.into())
     }
 }

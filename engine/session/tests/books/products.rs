@@ -98,6 +98,7 @@ fn a_closing_auction_trades_at_the_expiry_but_not_after_it() {
         venue.cross(1, 7);
         assert_eq!(venue.tick_at(record).0, Closed);
         assert_eq!(venue.heard().contains(&"2: trade 1".into()), trades, "{expiry} {record}");
+        assert_eq!(venue.fast.machine().guard_notes(SYMBOL).dropped_at_s == 0, trades);
         assert_eq!((venue.tick_at(120).0, venue.book()), (Closed, vec![]));
     }
 }

@@ -130,7 +130,21 @@ fn market_orders_alone_cross_at_the_last_price_on_its_new_tick<M: Subject>() {
     assert!(told[0].contains("5@110"), "{told:?}");
 }
 
+fn a_market_order_keeps_its_protection_in_an_auction<M: Subject>() {
+    for (ask, first) in [(105, "5@105"), (106, "A canceled 1 PriceBand")] {
+        let mut desk = Desk::<M>::new();
+        let definition = DefineSymbol { protection: Price(5), ..plan().symbols[0].definition() };
+        desk.set(Amendment::Define { definition, cancels: false });
+        desk.phase(TradingPhase::OpeningAuction, Some(100));
+        desk.rest(&[(B, sell(1, 5, ask))]);
+        desk.enter(A, NewOrder { time_in_force: TimeInForce::Day, ..market(buy(1, 5, 0)) });
+        let told = desk.phase(TradingPhase::Continuous, None);
+        assert!(told[0].contains(first), "{told:?}");
+    }
+}
+
 examples!(
+    a_market_order_keeps_its_protection_in_an_auction,
     a_bust_after_a_split_unwinds_the_new_units,
     a_definition_alone_keeps_the_size_of_the_least_quantity,
     market_orders_alone_cross_at_the_last_price_on_its_new_tick,
