@@ -62,7 +62,8 @@ impl Planner<'_> {
                 }
                 problem
             })?;
-            let listed = Instrument { state: one.state.or(Some(Listing::Listed)), ..one.clone() };
+            let state = if returns { Listing::Listed } else { Listing::Suspended };
+            let listed = Instrument { state: one.state.or(Some(state)), ..one.clone() };
             let one = if returns || known.is_some_and(|id| self.is_renewed(id, one)) {
                 &listed
             } else {
@@ -248,6 +249,9 @@ impl Planner<'_> {
         self.plan.touches_risk |= ![Name::default(), new.product.contract.currency]
             .contains(&currency)
             && self.before.scoped.iter().any(|it| it.currency == currency);
+        // A multiplier changes what every limit on value allows.
+        self.plan.touches_risk |= self.before.symbols.contains_key(&symbol)
+            && new.product.contract.multiplier != old.product.contract.multiplier;
         self.after.take_symbol(symbol, *new);
     }
 

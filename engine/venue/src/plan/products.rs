@@ -110,7 +110,7 @@ impl Planner<'_> {
             && (is_delisted || own.is_none_or(|it| self.is_past(it)))
     }
 
-    /// True if an entry gives a contract that has expired a later expiry, and so lists it again.
+    /// True if an entry gives a contract that has expired a later expiry.
     pub(super) fn is_renewed(&self, symbol: SymbolId, given: &Instrument) -> bool {
         let asked = given.expires.as_ref().and_then(|it| parse_expiry(it).ok());
         self.before

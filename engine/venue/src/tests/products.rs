@@ -118,6 +118,7 @@ fn scoped_limits_need_the_role_risk_and_are_counted_ahead() {
     venue.apply(&format!("{A}tick = 1\ncurrency = 'EUR'\n{firm}{own}")).unwrap();
     assert!(venue.planned(&format!("{firm}accounts = [1]")).touches_risk);
     assert!(venue.planned(&format!("{A}currency = 'USD'")).touches_risk);
+    assert!(venue.planned(&format!("{A}multiplier = 0.5")).touches_risk);
 }
 
 #[test]
@@ -168,11 +169,11 @@ fn a_dynamic_band_without_a_seed_gets_one() {
 }
 
 #[test]
-fn a_later_expiry_lists_an_expired_contract_again() {
+fn a_later_expiry_brings_an_expired_contract_back_suspended() {
     let mut venue = Venue::founded("", "");
     venue.apply(&format!("{A}tick = 1\nexpires = 2026-01-05T13:00:00Z")).unwrap();
     venue.pass(1);
     venue.shows(&["state = delisted"]);
     venue.apply(&format!("{A}expires = 2026-02-05T13:00:00Z")).unwrap();
-    assert!(!venue.shown().contains("delisted"));
+    venue.shows(&["state = suspended"]);
 }

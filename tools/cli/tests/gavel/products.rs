@@ -112,3 +112,11 @@ fn a_limit_of_100_is_100_in_each_instrument_and_a_position_follows_a_split() {
     node.stop().unwrap();
     assert!(text(&venue, "journal cat data").contains("collar_millionths"));
 }
+
+#[test]
+fn a_definition_with_a_new_scale_keeps_the_least_quantity() {
+    let venue = Venue::new();
+    let _node = venue.node("data");
+    run(&venue, "instrument add Q --tick 1 --qty-min 100");
+    assert_eq!(run(&venue, "define Q --qty-scale 3")["symbol"]["product"]["qty_min"], "100");
+}

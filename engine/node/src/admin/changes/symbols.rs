@@ -62,6 +62,11 @@ impl Service {
         let named = [new.price_min.is_some() && !was_signed, new.price_max.is_some()];
         gavel_venue::check_definition(&definition, named).map_err(Problem::invalid)?;
         let mut product = base.product;
+        let least = quantity(product.contract.qty_min.0, base.definition.qty_scale);
+        product.contract.qty_min.0 =
+            gavel_venue::parse_quantity("qty_min", &least, definition.qty_scale).map_err(
+                |Flaw { key, what, fix }| Problem::invalid(format!("{key} {what}. {fix}.")),
+            )?;
         if definition.tick != base.definition.tick {
             product.ticks = TickTable::default();
         }
