@@ -12,8 +12,8 @@ use crate::{Session, Sessioned};
 use alloc::vec::Vec;
 use gavel_contract::{Amendment, BustedFill, OrderMachine, Outbox, StepResult};
 use gavel_types::{
-    BustSide, ExecBust, FirmId, InstrumentNotice, InstrumentQuery, InstrumentsEnd, Listing,
-    LogRecord, Name, Report, SessionSlot, Side, Stamp, SymbolId, TrdMatchId, planted,
+    BustSide, Contract, ExecBust, FirmId, InstrumentNotice, InstrumentQuery, InstrumentsEnd,
+    Listing, LogRecord, Name, Report, SessionSlot, Side, Stamp, SymbolId, TrdMatchId, planted,
 };
 
 /// Most instruments that are listed between two pauses. A pause can end the executor's duty cycle,
@@ -139,8 +139,12 @@ impl<M: OrderMachine> Sessioned<M> {
                 query.subscribes.into_iter().for_each(|is_on| self.subscribe(slot, is_on));
                 return StepResult::Done;
             };
-            let product = self.machine.product(notice.symbol).unwrap_or_default();
-            notice.parts(&product, stamp, slot).for_each(|part| self.push(part, out));
+            match &self.machine.product(notice.symbol) {
+                Some(it) if it.contract != Contract::default() || !it.ticks.rows().is_empty() => {
+                    notice.parts(it, stamp, slot).for_each(|part| self.push(part, out));
+                }
+                _ => self.push(Report::instrument(stamp, slot, &notice), out),
+            }
             listed += 1;
         }
         (self.notices.listed, self.pause) = (Some(listed), Some(Pause::Waiting(*record)));
