@@ -7,8 +7,9 @@ import http.server
 import sys
 import threading
 
-import gavel
 from playwright.sync_api import Page, expect, sync_playwright
+
+import gavel
 
 CHROMIUM, URL, ORDERS, SYMBOL = sys.argv[1:]
 TIMEOUT_MS = 90_000
