@@ -245,6 +245,9 @@ impl<M: OrderMachine> Sessioned<M> {
             } else {
                 self.feed.on_event(event, sink);
             }
+            if event.kind == EventKind::Phase.code() && self.has_expired(event.symbol) {
+                self.note_for_feed(event.symbol, sink);
+            }
         }
     }
 

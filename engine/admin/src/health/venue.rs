@@ -56,9 +56,10 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
         found.add(Warning, "call_overdue", summary, action);
     }
     if let Some(names) = first_names(&venue.auctions_dropped) {
-        let summary = format!("The day has ended without its closing auction in {names}.");
-        let action = "Its price was out of range, or orders were stopped. Check the closing price. \
-                      An extension needs two call lengths before the calendar's next day.";
+        let summary = format!("The day has ended without its last auction in {names}.");
+        let action = "Its price was out of range, orders were stopped, or its contract expired. \
+                      Check the closing price. An extension needs two call lengths before the \
+                      calendar's next day.";
         found.add(Warning, "auction_dropped", summary, action);
     }
 }

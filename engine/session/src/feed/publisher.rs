@@ -337,8 +337,12 @@ impl Publisher {
                 None => Body::Crossed { order, qty, trade, price },
                 Some(_) => Body::Reduced { order, qty },
             },
-            // An auction trade of an order that is not shown yet counts only in the cross message.
-            (EventKind::Execute, None) if is_auction && stage != Stage::Shown => return,
+            // An auction trade of an order that is not shown counts only in the cross message.
+            (EventKind::Execute, None)
+                if is_auction && (stage != Stage::Shown || self.is_bounded) =>
+            {
+                return;
+            }
             (EventKind::Execute, Some(order)) => Body::Executed { order, qty, trade },
             (EventKind::Execute, None) => {
                 return self.send_trade(at, Body::Hidden { qty, price, trade }, sink);

@@ -136,18 +136,30 @@ impl<M: OrderMachine> Sessioned<M> {
         if matches!(self.move_state(symbol).0, MoveState::Importing | MoveState::Sealed) {
             (notice.listing, notice.phase) = (Listing::Delisted, TradingPhase::Closed);
         }
-        // A requested phase is published only after the auction's cross.
+        // A requested phase, or an expiry, is published only after the auction's cross.
         notice.phase = match self.feed.running_auction(symbol) {
             _ if notice.phase.is_collecting() => notice.phase,
             Some(CrossType::Closing) => TradingPhase::ClosingAuction,
             Some(_) => TradingPhase::OpeningAuction,
             None => notice.phase,
         };
+        if notice.phase != state.phase && notice.phase.is_collecting() && self.has_expired(symbol) {
+            notice.listing = Listing::Listed;
+        }
         let is_blocked = self.shows_block(&state) && !planted!(self, FeedHidesBlocks);
         let channel = FeedChannel::of(&state.definition, notice.name.as_str());
         let product = (channel == FeedChannel::Wide).then(|| self.machine.product(symbol));
         let product = product.flatten().filter(|it| *it != Product::default());
         Some(Wanted { notice, is_blocked, channel, product })
+    }
+
+    #[cold]
+    pub(super) fn has_expired(&self, symbol: SymbolId) -> bool {
+        self.register.listing(symbol) == Listing::Delisted
+            && self
+                .machine
+                .symbol_state(symbol)
+                .is_some_and(|it| (Nanos(1)..=self.feed.stamp.time).contains(&it.expires))
     }
 
     /// Queues an instrument for comparison with what the feed has published. If the book no longer

@@ -172,10 +172,9 @@ impl<M: OrderMachine> Sessioned<M> {
             self.turns.of_symbol = self.turns.by_calendar[calendar.0 as usize];
         }
         let due = self.turns.of_symbol;
-        // A late record must not run an auction that was to end after the contract's expiry.
-        if self.turns.expiry < due.last_at
-            && self.expiry_of(symbol).is_some_and(|it| it.0 < due.last_at)
-        {
+        // No auction ends after its contract's expiry, and no phase begins at it.
+        let until = Nanos(due.last_at.0 + step as u64 % 2);
+        if self.turns.expiry < until && self.expiry_of(symbol).is_some_and(|it| it.0 < until) {
             return StepResult::Done;
         }
         let ends_day = due.ends_day && !(planted!(self, MissedDayGoesOn) && due.phase.is_some());

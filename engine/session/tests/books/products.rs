@@ -89,6 +89,29 @@ fn a_contract_expires_before_the_first_record_of_its_time_also_after_a_snapshot(
 }
 
 #[test]
+fn a_large_last_auction_is_published_once_and_before_its_contract_is_delisted() {
+    for renews in [false, true] {
+        let mut venue = watched(BookPlan { orders_max: 1_024, ..on_itch(&[SYMBOL]) });
+        let (like, follows) = (venue.definition(SYMBOL), entry("", 1, Listing::Listed));
+        venue.must(|draft| list(draft, &like, SYMBOL.0, &until(80)));
+        venue.must(|it| it.schedule(CalendarId(1), &days(2)).instrument(SYMBOL, &follows));
+        venue.tick_at(70);
+        for (name, side) in (1..=600).zip([Buy, Sell].into_iter().cycle()) {
+            venue.tells(order(name, side, 1, 5));
+        }
+        venue.tick_at(80);
+        if renews {
+            venue.change_session(270_105);
+        }
+        venue.restart();
+        (0..50).for_each(|_| _ = venue.tick_at(80));
+        let told = venue.told();
+        let before = told.strip_suffix("Q 300@5 Closing, H1 Closed, H1 Delisted");
+        assert!(before.is_some_and(|it| !it.contains("Delisted")), "{told}");
+    }
+}
+
+#[test]
 fn a_closing_auction_trades_at_the_expiry_but_not_after_it() {
     for (expiry, record, trades) in [(80, 80, true), (79, 79, false), (79, 80, false)] {
         let mut venue = expiring_at(expiry);

@@ -138,7 +138,10 @@ impl Audience {
         }
         let is_off = self.machine.feed().session == FeedSession::NONE;
         let may_differ = self.note_ending() || is_off || self.machine.feed_is_catching_up();
-        if may_differ { Ok(()) } else { self.compare(record) }
+        // A contract that has expired stays on the feed until its last auction has traded.
+        let may_cross =
+            !self.ending.is_empty() && self.machine.machine().changing_since().is_some();
+        if may_differ || may_cross { Ok(()) } else { self.compare(record) }
     }
 
     /// Updates `ending`. True if one of those orders is in an instrument that is listed again. It
