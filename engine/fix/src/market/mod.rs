@@ -141,6 +141,7 @@ impl Market {
     pub fn join(&mut self, channel: FeedChannel, session: SessionName, has_gap: bool) {
         let new = Channel { session, ..Channel::default() };
         let old = std::mem::replace(&mut self.channels[channel as usize], new);
+        old.books.values().for_each(|book| self.tapes.note_session(&book.name));
         if has_gap {
             // A name that is not listed may come back, as after a restore.
             let is_listed = |name: &_| self.channels.iter().any(|it| it.listed.contains_key(name));

@@ -5,7 +5,7 @@
 
 use super::FeedName;
 use gavel_types::{Nanos, Price, Qty, TrdMatchId};
-use gavel_wire::feed::CROSS_NUMBERS;
+use gavel_wire::feed::{CORRECTED_NUMBERS, CROSS_NUMBERS};
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
@@ -46,6 +46,8 @@ struct Tape {
     prints: VecDeque<Print>,
     /// The number of prints so far, including those that are dropped.
     count: usize,
+    /// `count` when the feed began its present session.
+    joined: usize,
     has_gap: bool,
     /// How often the feed has delisted the name, and `count` at the last time.
     ends: (u64, usize),
@@ -65,6 +67,11 @@ impl Tapes {
 
     pub(super) fn names(&self) -> impl Iterator<Item = FeedName> {
         self.by_name.keys().cloned()
+    }
+
+    pub(super) fn note_session(&mut self, name: &FeedName) {
+        let tape = self.tape(name);
+        tape.joined = tape.count;
     }
 
     pub(super) fn note_gap(&mut self, name: &FeedName) {
@@ -100,11 +107,39 @@ impl Tapes {
         let prints = &mut self.tape(name).prints;
         if let Some(last) = prints.back_mut().filter(|it| (it.id, it.time) == (id, time)) {
             // The feed prints an auction's trade only to bust it. That is no new trade.
-            (last.kind, last.size) = (Kind::Bust, None);
+            let size = last.size.take();
+            last.kind = Kind::Bust;
+            size.and_then(|size| self.correct_auction(name, (id, time), size));
             return;
         }
         let size = prints.iter().rfind(|it| it.id == id).and_then(|it| it.size);
         self.push(name, Print { kind: Kind::Bust, id, time, size, follows_gap: false });
+    }
+
+    /// Takes a busted trade out of its auction, if that is of an earlier session of the feed. The
+    /// feed corrects only its own day's volume, but a subscription outlasts midnight.
+    fn correct_auction(
+        &mut self,
+        name: &FeedName,
+        (id, time): (TrdMatchId, Nanos),
+        (price, qty, scale): (Price, Qty, u8),
+    ) -> Option<()> {
+        let Tape { prints, count, joined, .. } = self.tape(name);
+        let numbers = CROSS_NUMBERS..=CROSS_NUMBERS + id.0;
+        let mut at =
+            prints.iter().rposition(|it| it.kind == Kind::Trade && numbers.contains(&it.id.0))?;
+        (*count - prints.len() + at < *joined).then_some(())?;
+        while let Some(gone) = (at + 1..prints.len()).find(|it| prints[*it].id == prints[at].id) {
+            let mut of_bust =
+                (gone..prints.len()).take_while(|it| prints[*it].time == prints[gone].time);
+            at = of_bust.find(|it| prints[*it].kind == Kind::Correction)?;
+        }
+        let auction = Print { kind: Kind::Bust, time, ..prints[at] };
+        let (_, volume, _) = auction.size.filter(|it| (it.0, it.2) == (price, scale))?;
+        let rest = Qty(volume.0.checked_sub(qty.0)?);
+        self.push(name, auction);
+        let id = TrdMatchId(CORRECTED_NUMBERS + id.0);
+        (rest > Qty(0)).then(|| self.trade(name, time, Trade { id, price, qty: rest }, scale))
     }
 
     fn push(&mut self, name: &FeedName, print: Print) {
@@ -144,5 +179,25 @@ impl Tapes {
             *seen = *count;
         }
         new
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn busts_after_midnight_correct_the_auction_before_it() {
+        let (mut tapes, name, mut seen) = (Tapes::default(), FeedName::from("A"), Some(1));
+        let trade = |id, qty| Trade { id: TrdMatchId(id), price: Price(5), qty: Qty(qty) };
+        tapes.trade(&name, Nanos(0), trade(CROSS_NUMBERS + 1, 7), 0);
+        tapes.note_session(&name);
+        for (id, qty, told) in [(2, 2, "Bust 7, Correction 5"), (1, 5, "Bust 5")] {
+            tapes.trade(&name, Nanos(qty), trade(id, qty), 0);
+            tapes.bust(&name, Nanos(qty), TrdMatchId(id));
+            let prints = tapes.read(&name, &mut seen).into_iter();
+            let sized = prints.filter_map(|it| Some(format!("{:?} {}", it.kind, it.size?.1)));
+            assert_eq!(Vec::from_iter(sized).join(", "), told);
+        }
     }
 }

@@ -19,13 +19,11 @@ use gavel_types::{
     BustEntry, Event, EventKind, FeedChannel, ITCH_PRICE_MAX, ITCH_PRICE_UNIT, Qty, TrdMatchId,
     planted,
 };
-use gavel_wire::feed::{Body, CROSS_NUMBERS};
+use gavel_wire::feed::{Body, CORRECTED_NUMBERS};
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// How many of the latest crosses with volume can be corrected after a bust.
 pub(super) const PRINTED_MAX: usize = 32_768;
-/// A corrected cross's match number is this plus the TrdMatchID of the busted trade.
-const CORRECTED_NUMBERS: u64 = CROSS_NUMBERS + CROSS_NUMBERS / 2;
 
 /// A cross that was published.
 #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]

@@ -17,6 +17,8 @@ use gavel_types::{
 
 /// A match number from here on is that of a cross with trades, and no TrdMatchID.
 pub const CROSS_NUMBERS: u64 = 1 << 62;
+/// A corrected cross's match number is this plus the TrdMatchID of the busted trade.
+pub const CORRECTED_NUMBERS: u64 = CROSS_NUMBERS + CROSS_NUMBERS / 2;
 
 /// A buffer for the longest message.
 pub type Buffer = [u8; FEED_MESSAGE_BYTES_MAX];
