@@ -8,7 +8,7 @@ use crate::mass::MassCancel;
 use crate::orders::Slot;
 use crate::symbol::BookIndex;
 use gavel_contract::Additions;
-use gavel_types::{Price, Reprice, SetPosition, Split, SteeringResult as No};
+use gavel_types::{Centre, Price, Reprice, SetPosition, Split, SteeringResult as No};
 
 /// A rescaled position is cut to this, which a snapshot and a move still hold.
 const NET_MAX: i128 = 1 << 119;
@@ -76,17 +76,28 @@ impl Book {
         }
     }
 
-    pub(crate) fn reprice(&mut self, &Reprice { busted, instead, symbol, .. }: &Reprice) {
+    pub(crate) fn reprice(&mut self, asked: &Reprice) {
+        let Reprice { busted, instead, symbol, of, .. } = *asked;
         let Some(place) = self.book_of(symbol) else { return };
         let book = &mut self.books[place.index()];
-        if book.market() != Some(busted) || instead == busted {
-            return;
-        }
-        let mut middles = book.guards.anchor().into_iter().chain([book.reference]);
-        book.guards.anchor_at(middles.find(|it| ![busted, Price::NULL].contains(it)));
-        book.last = Price::NULL;
-        if instead != Price::NULL && book.rules.takes_reference(instead) {
-            book.reference = instead;
+        let instead =
+            Some(instead).filter(|it| *it != Price::NULL && book.rules.takes_reference(*it));
+
+        match of {
+            Centre::Market if book.market() == Some(busted) && instead != Some(busted) => {
+                if core::mem::replace(&mut book.last, Price::NULL) == Price::NULL {
+                    book.reference = Price::NULL;
+                }
+                book.guards.anchor_at(book.static_middle());
+                book.reference = instead.unwrap_or(book.reference);
+            }
+            Centre::Middle if book.static_middle() == Some(busted) => {
+                book.guards.anchor_at(instead)
+            }
+            Centre::Reference if book.reference == busted && book.last != Price::NULL => {
+                book.reference = instead.unwrap_or(Price::NULL)
+            }
+            _ => {}
         }
     }
 }

@@ -47,6 +47,8 @@ pub(crate) struct Guards {
 pub struct GuardNotes {
     given: Price,
     given_after: u64,
+    /// The venue's last TrdMatchID when the symbol's day last ended.
+    pub closed_after: u64,
     /// When a price guard last ended a day without its auction (seconds since 1970); 0 for never.
     pub dropped_at_s: u32,
     has_given: bool,
@@ -121,10 +123,14 @@ impl SymbolBook {
 
     #[inline]
     fn each_range(&self) -> [(i64, i64); 2] {
-        let (ranges, reference) = (&self.guards.ranges, Some(self.reference));
+        let ranges = &self.guards.ranges;
         let dynamic = self.range(ranges.dynamic(self.bands.dynamic), self.market());
-        let middle = self.guards.anchor().or(reference.filter(|it| *it != Price::NULL));
-        [dynamic, self.range(ranges.fixed, middle)]
+        [dynamic, self.range(ranges.fixed, self.static_middle())]
+    }
+
+    #[inline]
+    pub(crate) fn static_middle(&self) -> Option<Price> {
+        self.guards.anchor().or(Some(self.reference).filter(|it| *it != Price::NULL))
     }
 }
 
@@ -184,15 +190,12 @@ impl Book {
         self.book_of(symbol).map(|it| self.books[it.index()].guards.notes).unwrap_or_default()
     }
 
-    /// The prices on which a symbol's ranges can be centred: the last trade's, the static range's
-    /// own, and the reference price.
+    /// The prices that a bust may correct, in the order of [`gavel_types::Centre`].
     #[must_use]
-    pub fn guard_prices(&self, symbol: SymbolId) -> [Option<Price>; 3] {
-        let Some(book) = self.book_of(symbol).map(|it| &self.books[it.index()]) else {
-            return [None; 3];
-        };
-        let known = |price: Price| (price != Price::NULL).then_some(price);
-        [known(book.last), book.guards.anchor(), known(book.reference)]
+    pub fn centres(&self, symbol: SymbolId) -> Option<[Option<Price>; 3]> {
+        let book = &self.books[self.book_of(symbol)?.index()];
+        let middle = book.static_middle().filter(|_| book.guards.ranges.fixed != Width::ANY);
+        Some([book.market(), middle, (book.last != Price::NULL).then_some(book.reference)])
     }
 
     /// When the first timed call ends; `u64::MAX` if there is none.

@@ -125,7 +125,7 @@ mod session;
 mod steering;
 mod symbol_move;
 mod venue;
-pub use adjustments::{HolderId, Reprice, ScopedLimits, SetPosition, Split};
+pub use adjustments::{Centre, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use application::{
     CancelOrder, MarketDataQuery, MassAction, Memo, NewOrder, OrderStatusQuery, ReduceOrder,
     ReplaceOrder,

@@ -40,7 +40,7 @@ pub use command::{
     ReplaceOrder, RiskLimits, SetAck, SetBands, SetPhase, SetRisk, SkipSequence, VenueCommand,
     VenueStep, routing,
 };
-pub use command::{FeedCommand, HolderId, Reprice, ScopedLimits, SetPosition, Split};
+pub use command::{Centre, FeedCommand, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use decimal::Decimal;
 pub use event::{Event, EventKind};
 pub use feed::{

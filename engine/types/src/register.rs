@@ -242,10 +242,13 @@ row! {
         qty: Qty,
         symbol: SymbolId,
         day: TradingDay,
-        /// The decimal places of `qty`. Used only once the symbol's definition has been dropped.
+        /// The decimal places of `qty`. Builds without version 5 of the rules wrote 0.
         qty_scale: u8,
         /// Must be zero.
         reserved: u8,
+        /// The contract's multiplier and currency at the time of the trade.
+        multiplier: u64,
+        currency: Name<8>,
     }
 }
 row! {

@@ -4,10 +4,10 @@ use super::flow::{ACCOUNTS, Flow};
 use gavel_book::Book;
 use gavel_contract::{Amendment, BookPlan, BustedFill, OrderMachine};
 use gavel_types::{
-    Account, BandAction, Body, Command, DefineSymbol, FirmId, HolderId, Name, Nanos, NewOrder,
-    OrdType, Price, Product, Qty, Random, Ranges, Reprice, ScopedLimits, SetBands, SetPosition,
-    Side, Split, StpInstruction, SymbolId, TickRow, TickTable, TimeInForce, TradingPhase,
-    TrdMatchId, Width, exec_inst,
+    Account, BandAction, Body, Centre, Command, DefineSymbol, FirmId, HolderId, Name, Nanos,
+    NewOrder, OrdType, Price, Product, Qty, Random, Ranges, Reprice, ScopedLimits, SetBands,
+    SetPosition, Side, Split, StpInstruction, SymbolId, TickRow, TickTable, TimeInForce,
+    TradingPhase, TrdMatchId, Width, exec_inst,
 };
 
 const CURRENCIES: [&str; 3] = ["", "EUR", "USD"];
@@ -135,7 +135,8 @@ impl Market {
             33 | 34 => {
                 let busted = book.last_price(symbol).filter(|_| !random.one_in(5)).unwrap_or(near);
                 let instead = random.pick(&[near, near, Price(0), Price::NULL]);
-                Amendment::Reprice(Reprice { busted, instead, symbol, reserved: 0 })
+                let of = random.pick(&[Centre::Market, Centre::Middle, Centre::Reference]);
+                Amendment::Reprice(Reprice { of, ..Reprice::new(symbol, busted, instead) })
             }
             35 => {
                 let trade = TrdMatchId(book.last_trade().0.saturating_sub(random.below(20)));

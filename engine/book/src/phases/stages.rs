@@ -146,6 +146,9 @@ impl Book {
         if self.regime.rules >= RulesVersion::TRADING_DAYS {
             self.books[book.index()].turn_prices();
         }
+        if self.is_bounded() {
+            self.books[book.index()].guards.notes.closed_after = self.counters.trd_match;
+        }
         leaving.at = self.first_from(book, Some(BIDS));
         Stage::DayEnd
     }

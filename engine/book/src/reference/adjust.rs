@@ -10,8 +10,8 @@ use crate::Holder;
 use gavel_contract::Additions;
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
-    Account, CancelReason, FirmId, HolderId, OrderRejectReason, Price, Reprice, ScopedLimits,
-    SetPosition, Split, SteeringResult as No, SymbolId, Width,
+    Account, CancelReason, Centre, FirmId, HolderId, OrderRejectReason, Price, Reprice,
+    ScopedLimits, SetPosition, Split, SteeringResult as No, SymbolId, Width,
 };
 
 pub(super) fn holder_of(id: HolderId) -> Holder {
@@ -173,12 +173,23 @@ impl ReferenceBook {
 
     pub(super) fn reprice(&mut self, asked: &Reprice) {
         let Some(symbol) = self.symbols.get_mut(&asked.symbol) else { return };
-        if symbol.last_or_reference() != Some(asked.busted) || asked.instead == asked.busted {
+        let instead = some_price(asked.instead).filter(|it| symbol.takes_reference(*it));
+        let present = match asked.of {
+            Centre::Market => symbol.last_or_reference().filter(|it| *it != asked.instead),
+            Centre::Middle => symbol.static_middle(),
+            Centre::Reference => symbol.last.and(symbol.reference),
+        };
+        if present != Some(asked.busted) {
             return;
         }
-        let stands = |price: Option<Price>| price.filter(|it| *it != asked.busted);
-        symbol.guards.anchor_at(stands(symbol.guards.anchor()).or(stands(symbol.reference)));
-        let instead = some_price(asked.instead).filter(|it| symbol.takes_reference(*it));
-        (symbol.last, symbol.reference) = (None, instead.or(symbol.reference));
+        if asked.of == Centre::Middle {
+            return symbol.guards.anchor_at(instead);
+        }
+        let stands = asked.of == Centre::Market && symbol.last.is_some();
+        if stands {
+            symbol.guards.anchor_at(symbol.static_middle());
+            symbol.last = None;
+        }
+        symbol.reference = instead.or(symbol.reference.filter(|_| stands));
     }
 }

@@ -39,7 +39,7 @@ impl ReferenceBook {
             put(id.0.into());
             words(self.symbol(*id).terms.product.as_bytes()).for_each(&mut put);
             symbol_words(self.symbol(*id)).into_iter().for_each(&mut put);
-            let guards: [u64; 13] = zerocopy::transmute!(self.symbol(*id).guards);
+            let guards: [u64; 14] = zerocopy::transmute!(self.symbol(*id).guards);
             guards.into_iter().for_each(&mut put);
         }
         put(self.sessions.len() as u64);

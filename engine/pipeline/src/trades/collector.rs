@@ -209,7 +209,12 @@ impl Collector {
             return;
         }
         for &id in &self.busts {
-            let Some((entry, sides)) = machine.register().bust(id) else { continue };
+            let Some((mut entry, sides)) = machine.register().bust(id) else { continue };
+            if !machine.has_shares()
+                && let Some((scale, _)) = units(machine.machine(), entry.symbol)
+            {
+                entry.qty_scale = scale;
+            }
             visit(&Trade { nth, is_bust: true, ..self.named(machine, stamp, id, entry, sides) });
             nth += 1;
         }
@@ -243,7 +248,20 @@ impl Collector {
         let before = is_uncross
             .then(|| self.days_before.get(&machine.register().calendar_of(symbol)).copied());
         let day = before.flatten().unwrap_or_else(|| self.day(machine, symbol, time));
-        let entry = BustEntry { time, price, qty, symbol, day, qty_scale: 0, reserved: 0 };
+        let known = self.units_before.get(&symbol).copied();
+        let (qty_scale, Contract { multiplier, currency, .. }) =
+            known.or_else(|| units(machine.machine(), symbol)).unwrap_or_default();
+        let entry = BustEntry {
+            time,
+            price,
+            qty,
+            symbol,
+            day,
+            qty_scale,
+            reserved: 0,
+            multiplier,
+            currency,
+        };
         let aggressor = if order.detail == b'Y' { order.side.code() } else { 0 };
         let (cum_qty, leaves_qty) =
             (fills.map(|it| it.body.order.cum_qty), fills.map(|it| it.body.order.leaves_qty));
@@ -251,18 +269,15 @@ impl Collector {
         Trade { aggressor, cum_qty, leaves_qty, ..named }
     }
 
-    /// Builds a [`Trade`], adding the instrument's and the firms' names and the units.
+    /// Builds a [`Trade`], adding the instrument's and the firms' names.
     fn named<M: OrderMachine>(
         &self,
         machine: &Sessioned<M>,
         stamp: Stamp,
         id: TrdMatchId,
-        BustEntry { time, price, qty, symbol, day, qty_scale, .. }: BustEntry,
+        BustEntry { time, price, qty, symbol, day, qty_scale, multiplier, currency, .. }: BustEntry,
         sides: [BustSide; 2],
     ) -> Trade {
-        let known = self.units_before.get(&symbol).copied();
-        let known = known.or_else(|| units(machine.machine(), symbol));
-        let (qty_scale, contract) = known.unwrap_or((qty_scale, Contract::default()));
         let firm_name = |side: BustSide| {
             machine.register().firm(side.firm).map_or(Name([0; 64]), |firm| firm.name)
         };
@@ -284,8 +299,8 @@ impl Collector {
             reserved: [0; 3],
             symbol_name: self.names.of(machine, symbol),
             firm_names: sides.map(firm_name),
-            multiplier: contract.multiplier,
-            currency: contract.currency,
+            multiplier,
+            currency,
         }
     }
 
@@ -337,9 +352,10 @@ mod tests {
         Term, VenueLimits,
     };
 
-    #[test]
-    fn an_old_record_with_very_many_trades_is_collected_in_bounded_memory() {
-        const LOTS: u64 = 3 * FILLS_MAX as u64;
+    const LOTS: u64 = 3 * FILLS_MAX as u64;
+
+    /// An empty machine, and the command that starts it under these rules.
+    fn venue(rules: RulesVersion) -> (Sessioned<Book>, Command) {
         let symbol = SymbolSpec {
             symbol: SymbolId(1),
             name: "A".into(),
@@ -353,15 +369,42 @@ mod tests {
             protection: Price(0),
         };
         let book = Book::new(&BookPlan { symbols: vec![symbol], ..plan().book });
-        let (mut machine, mut collector) =
-            (Sessioned::new(&plan().session, book), Collector::default());
-        let regime = Regime { rules: RulesVersion::REGISTER, limits: VenueLimits::default() };
+
+        let regime = Regime { rules, limits: VenueLimits::default() };
         let start = AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms: 0, regime };
+        (
+            Sessioned::new(&plan().session, book),
+            Command::admin_start(SessionSlot::NONE, SeqNo(0), &start),
+        )
+    }
+
+    #[test]
+    fn a_bust_has_the_units_of_its_trade_and_not_the_present_ones() {
+        let ((mut machine, start), mut collector) =
+            (venue(RulesVersion::CURRENT), Collector::default());
+        let zero: Trade = zerocopy::try_transmute!([0_u8; size_of::<Trade>()]).unwrap();
+        let (symbol, currency) = (SymbolId(1), Name::cut("EUR"));
+        let entry = Trade { symbol, qty_scale: 3, multiplier: 25, currency, ..zero }.bust_entry();
+        let mut draft = gavel_session::register::Draft::default();
+        let commands = draft.bust(TrdMatchId(1), &entry, &zero.sides).commands(1, None, b"");
+        let mut busts = Vec::new();
+        for (index, command) in (1..).map(Index).zip([start].into_iter().chain(commands)) {
+            let stamp = Stamp { index, term: Term(1), time: Nanos(1) };
+            _ = collector.apply(&mut machine, &LogRecord { stamp, command }, &mut Discard);
+            collector.trades(&machine, |it| busts.push(it.bust_entry()));
+        }
+        assert_eq!(busts, [entry]);
+    }
+
+    #[test]
+    fn an_old_record_with_very_many_trades_is_collected_in_bounded_memory() {
+        let ((mut machine, start), mut collector) =
+            (venue(RulesVersion::REGISTER), Collector::default());
         let first = order(0, 1, LOTS);
         let Ok(Body::NewOrder(buy)) = first.parse() else { panic!("{first:?}") };
         let iceberg = NewOrder { side: Side::Sell, display_qty: Qty(1), ..*buy };
         let commands = [
-            Command::admin_start(SessionSlot::NONE, SeqNo(0), &start),
+            start,
             negotiate(0),
             Command::new_order(SessionSlot(0), SeqNo(1), &iceberg),
             order(0, 2, LOTS),

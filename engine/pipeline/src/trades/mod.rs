@@ -85,8 +85,8 @@ impl Trade {
     /// The register's entry that busts this trade.
     #[must_use]
     pub const fn bust_entry(&self) -> BustEntry {
-        let Self { time, price, qty, symbol, day, qty_scale, .. } = *self;
-        BustEntry { time, price, qty, symbol, day, qty_scale, reserved: 0 }
+        let Self { time, price, qty, symbol, day, qty_scale, multiplier, currency, .. } = *self;
+        BustEntry { time, price, qty, symbol, day, qty_scale, reserved: 0, multiplier, currency }
     }
 }
 

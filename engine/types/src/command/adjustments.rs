@@ -69,14 +69,36 @@ body! {
     }
 }
 
+/// The price that a [`Reprice`] corrects.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Hash, TryFromBytes, IntoBytes, Immutable, KnownLayout,
+)]
+#[repr(u8)]
+pub enum Centre {
+    /// The last trade's, or without one the reference price.
+    Market = 0,
+    /// The static range's.
+    Middle = 1,
+    /// The reference price, while there is a last trade.
+    Reference = 2,
+}
+
 body! {
-    /// Takes the price of an instrument's latest trade, which is busted, out of its guards.
+    /// Takes the price of an instrument's busted trade out of its guards.
     Reprice {
         busted: Price,
         /// The price of the latest trade that stands; [`Price::NULL`] if none is known.
         instead: Price,
         symbol: SymbolId,
+        of: Centre,
         /// Must be zero.
-        reserved: u32,
+        reserved: [u8; 3],
+    }
+}
+
+impl Reprice {
+    #[must_use]
+    pub const fn new(symbol: SymbolId, busted: Price, instead: Price) -> Self {
+        Self { busted, instead, symbol, of: Centre::Market, reserved: [0; 3] }
     }
 }

@@ -87,8 +87,8 @@ fn adjustment(step: &VenueCommand) -> Option<Value> {
         }
         VenueStep::Split => step.read().map(|it: Split| json!({ "new": it.new, "old": it.old }))?,
         VenueStep::Reprice => {
-            let Reprice { busted, instead, .. } = step.read()?;
-            json!({ "busted": price(busted), "instead": price(instead) })
+            let Reprice { busted, instead, of, .. } = step.read()?;
+            json!({ "busted": price(busted), "instead": price(instead), "of": format!("{of:?}") })
         }
         _ => return None,
     })

@@ -2,7 +2,7 @@
 
 use crate::closes::after_close;
 use crate::consent::run;
-use crate::venue::{Venue, trade};
+use crate::venue::{Venue, trade, trade_with};
 use gavel_lab::node::PrivateNode;
 
 pub(crate) fn cross(node: &PrivateNode, prices: &[u32]) {
@@ -75,6 +75,22 @@ fn the_static_range_leaves_the_price_of_an_auction_that_was_busted_first() {
 }
 
 #[test]
+fn the_static_range_leaves_an_auction_with_its_last_trade_although_later_trades_stand() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    run(&venue, "bands ACME --static 5");
+    for prices in [&[100][..], &[108, 108]] {
+        run(&venue, "phase ACME opening-auction");
+        cross(&node, prices);
+        run(&venue, "phase ACME continuous");
+    }
+    cross(&node, &[104]);
+    assert_eq!([3, 2].map(|id| bust(&venue, id).contains("static range")), [false, true]);
+    cross(&node, &[95]);
+    assert_eq!(run(&venue, "trades")["trades"][4]["price"], "95");
+}
+
+#[test]
 fn the_close_can_be_busted_in_the_next_day_and_other_trades_within_the_set_hours() {
     for hours in [0, 1] {
         let (venue, _node) = after_close(0, |venue, node| {
@@ -97,4 +113,69 @@ fn the_close_can_be_busted_in_the_next_day_and_other_trades_within_the_set_hours
         assert_eq!(positions["positions"][0]["bought"], (2 - hours).to_string());
         assert_eq!(run(&venue, "summary")["summary"], serde_json::json!([]));
     }
+}
+
+#[test]
+fn a_bust_of_the_last_close_corrects_the_reference_of_a_day_that_has_traded() {
+    let (venue, node) = after_close(0, |venue, node| {
+        cross(node, &[100]);
+        run(venue, "phase ACME closing-auction");
+        cross(node, &[110]);
+    });
+    cross(&node, &[101]);
+    bust(&venue, 2);
+    assert_eq!(reference(&venue), "100");
+}
+
+#[test]
+fn a_bust_corrects_no_guard_that_has_the_same_price_from_another_trade() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    cross(&node, &[100, 110]);
+    for line in ["phase ACME closed", "phase ACME continuous", "bands ACME --static 10%"] {
+        run(&venue, line);
+    }
+    cross(&node, &[110, 120, 110]);
+    assert!(bust(&venue, 5).ends_with("110. The reference price becomes 120."));
+    cross(&node, &[99]);
+    assert!([6, 4].map(|id| bust(&venue, id))[1].ends_with("becomes 110."));
+    assert!(bust(&venue, 2).ends_with("110. The static range's middle becomes 100."));
+    cross(&node, &[90]);
+    assert_eq!(run(&venue, "trades")["trades"][6]["price"], "90");
+}
+
+#[test]
+fn no_guard_keeps_a_busted_price_with_or_without_a_first_reference() {
+    for (first, later) in
+        ["", " --reference 100"].into_iter().flat_map(|it| [0, 150, 155].map(|later| (it, later)))
+    {
+        let venue = Venue::new();
+        let node = venue.node("data");
+        run(&venue, &format!("phase ACME continuous{first}"));
+        cross(&node, &[150, 160]);
+        bust(&venue, 2);
+        run(&venue, "bands ACME --static 20");
+        cross(&node, &Vec::from_iter((later > 0).then_some(later)));
+        bust(&venue, 1);
+        if later > 0 {
+            bust(&venue, 3);
+        }
+        assert_eq!(reference(&venue).as_str(), first.strip_prefix(" --reference "));
+        cross(&node, &[100]);
+        assert_eq!(run(&venue, "summary")["summary"][0]["close"], "100");
+    }
+}
+
+#[test]
+fn a_static_range_stays_while_a_trade_at_its_middle_stands() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    cross(&node, &[100]);
+    for line in ["phase ACME closed", "phase ACME continuous", "bands ACME --static 20"] {
+        run(&venue, line);
+    }
+    cross(&node, &[100]);
+    bust(&venue, 1);
+    let said = trade_with(node.addr(), &[], b"sell 1 @ 150\nbuy 1 @ 150\n").1;
+    assert!(said.contains("PriceBand"), "{said}");
 }

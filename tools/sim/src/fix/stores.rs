@@ -95,8 +95,17 @@ impl Stores {
             sides.reverse();
         }
         let (price, qty, symbol) = (trade.last_px, trade.last_qty, trade.order.symbol);
-        let entry =
-            BustEntry { time, price, qty, symbol, day: TradingDay(0), qty_scale: 0, reserved: 0 };
+        let entry = BustEntry {
+            time,
+            price,
+            qty,
+            symbol,
+            day: TradingDay(0),
+            qty_scale: 0,
+            reserved: 0,
+            multiplier: 0,
+            currency: <_>::default(),
+        };
         let mut draft = Draft::default();
         draft.bust(trade.trd_match_id, &entry, &sides);
         draft.commands(node.index, None, b"").into_iter().for_each(|command| node.apply(command));

@@ -375,6 +375,8 @@ impl Clerk {
         let sides = if fill.order.side == Side::Buy { [first, second] } else { [second, first] };
         let (price, qty, symbol) = (fill.last_px, fill.last_qty, fill.order.symbol);
         let entry = BustEntry {
+            multiplier: 0,
+            currency: Name::default(),
             time: Nanos(0),
             price,
             qty,
@@ -397,7 +399,7 @@ impl Clerk {
         }
         draft.bust(fill.trd_match_id, &entry, &sides);
         if self.has_products {
-            draft.reprice(&Reprice { busted: price, instead: Price::NULL, symbol, reserved: 0 });
+            draft.reprice(&Reprice::new(symbol, price, Price::NULL));
         }
     }
 }

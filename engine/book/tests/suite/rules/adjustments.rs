@@ -58,7 +58,7 @@ fn a_bust_takes_its_price_out_of_the_guards_and_elects_no_stop<M: Subject>() {
     desk.enter(C, buy(1, 1, 500));
     for (busted, answer) in [(499, "A rejected 1 RiskCollar"), (500, "A new 1 1@110")] {
         let (busted, instead) = (Price(busted), Price(100));
-        desk.set(Amendment::Reprice(Reprice { busted, instead, symbol: ONE, reserved: 0 }));
+        desk.set(Amendment::Reprice(Reprice::new(ONE, busted, instead)));
         assert_eq!(bid(&mut desk, 1, 110), answer);
     }
     assert_eq!(bid(&mut desk, 1, 111), "A rejected 1 RiskCollar");

@@ -1,4 +1,5 @@
-//! Finds the price to which a bust takes an instrument's guards back.
+//! Finds the prices to which a bust takes an instrument's guards back. Each *centre* is the price
+//! of the latest trade of some kind, and is found anew whenever a trade at its price is busted.
 //!
 //! Invariants: the search ends at a reference price that an operator or a split has set, so no
 //! older price comes back. It uses no price from before trades that the store lacks.
@@ -8,29 +9,31 @@ use crate::history::selection::Store;
 use gavel_book::Book;
 use gavel_pipeline::trades::{Cursor, Filter, Trade};
 use gavel_session::register::Draft;
-use gavel_types::{Price, Reprice, SymbolId, TradingDay, TrdMatchId};
+use gavel_types::{Centre, Price, Reprice, SymbolId, TradingDay, TrdMatchId};
 
 /// Most chunks of the trade store that are searched for a trade that stands.
 const CHUNKS_MAX: usize = 512;
 
 /// What an instrument's guards are centred on.
 pub(super) struct Centres {
-    market: Option<Price>,
-    /// The prices that the static range has, or falls back on.
-    middles: [Option<Price>; 2],
+    prices: [Option<Price>; 3],
     /// The last reference price that was set, or [`Price::NULL`], and the last trade before it.
     given: (Price, TrdMatchId),
+    /// The last trade before the instrument's last close.
+    closed_after: u64,
 }
 
 impl Centres {
     pub(super) fn of(book: &Book, symbol: SymbolId) -> Self {
-        let [last, anchor, reference] = book.guard_prices(symbol);
-        let given = book.guard_notes(symbol).given_reference();
-        let given = given.unwrap_or((Price::NULL, TrdMatchId(0)));
-        Self { market: last.or(reference), middles: [anchor, reference], given }
+        let (notes, prices) = (book.guard_notes(symbol), book.centres(symbol).unwrap_or_default());
+        Self {
+            prices,
+            given: notes.given_reference().unwrap_or((Price::NULL, TrdMatchId(0))),
+            closed_after: notes.closed_after,
+        }
     }
 
-    /// Adds the correction for the bust of `trade` to a draft, and returns a sentence about it.
+    /// Adds the corrections for the bust of `trade` to a draft, and returns sentences about them.
     /// `unseen` are the trades whose busts are newer than `self` and `store`.
     pub(super) fn correct(
         &self,
@@ -41,57 +44,71 @@ impl Centres {
         if trade.id <= self.given.1 {
             return " The reference price was set after it, and stays.".into();
         }
-        let mut is_busted = [false; 2];
-        let (instead, after) = self.latest(trade, (store, unseen), |price| {
-            (0..2).for_each(|nth| is_busted[nth] |= self.middles[nth] == Some(price));
-        });
-        let is_centre = self.market == Some(trade.price) || !unseen.is_empty();
-        if after > trade.id || instead == trade.price || !is_centre {
-            return " The price guards stay as they are.".into();
+        let (mut said, mut latest) = (String::new(), |of| self.latest(of, trade, store, unseen));
+        for of in [Centre::Middle, Centre::Reference, Centre::Market] {
+            if !self.prices[of as usize].is_some_and(|it| it == trade.price || !unseen.is_empty()) {
+                continue;
+            }
+            let instead = match (of, latest(of)) {
+                // Without an auction or a reference, the range has taken some trade's price.
+                (Centre::Middle, Some(Price::NULL)) => {
+                    latest(Centre::Market).unwrap_or(Price::NULL)
+                }
+                (Centre::Market, None) => Price::NULL,
+                (_, None) => {
+                    said.extend(self.is_source(of, trade).then(|| sentence(of, Price::NULL)));
+                    continue;
+                }
+                (_, Some(price)) => price,
+            };
+            // A middle that stays is set too, or it would follow the reference's correction.
+            draft.reprice(&Reprice { of, ..Reprice::new(trade.symbol, trade.price, instead) });
+            said.extend((instead != trade.price).then(|| sentence(of, instead)));
         }
-        // A middle that is the price of an earlier bust goes only if a step names it as busted.
-        let spoilt = (0..2).filter(|nth| is_busted[*nth]).filter_map(|nth| self.middles[nth]);
-        let mut busted = trade.price;
-        for next in spoilt.filter(|_| instead != Price::NULL).chain([instead]) {
-            draft.reprice(&Reprice { busted, instead: next, symbol: trade.symbol, reserved: 0 });
-            busted = next;
-        }
-        match instead {
-            Price::NULL => " No earlier price is known for the price guards: set one with \
-                            `gavel venue phase --reference`."
-                .into(),
-            price => format!(" The reference price becomes {}.", price.decimal()),
-        }
+        if said.is_empty() { " The price guards stay as they are.".into() } else { said }
     }
 
-    /// The latest price that stands without `trade`, and the trade from which on it holds.
-    /// `pass` gets the prices of the busted trades since, newest first.
+    /// True for a trade of the kind from which a centre takes its price.
+    fn is_source(&self, of: Centre, trade: &Trade) -> bool {
+        of == Centre::Market
+            || trade.id.0 <= self.closed_after
+            || of == Centre::Middle && trade.aggressor().is_none()
+    }
+
+    /// The price that a centre has without `trade`; `None` if the store cannot tell.
     fn latest(
         &self,
+        of: Centre,
         trade: &Trade,
-        (store, unseen): (&mut Store, &[TrdMatchId]),
-        mut pass: impl FnMut(Price),
-    ) -> (Price, TrdMatchId) {
-        let Store { stored, files, codec } = store;
-        let unknown = (Price::NULL, TrdMatchId(0));
+        Store { stored, files, codec }: &mut Store,
+        unseen: &[TrdMatchId],
+    ) -> Option<Price> {
         let lost = stored.gaps(Cursor::START).into_iter().rfind(|gap| !gap.ids.is_empty());
         let floor = lost.map_or(0, |gap| *gap.ids.end()).max(self.given.1.0);
         let (days, mut wanted) = (TradingDay(0)..=TradingDay(u16::MAX), Filter::default());
         wanted.add_symbol(trade.symbol);
+        let stands = |id| id != trade.id && stored.busted_by(id).is_none() && !unseen.contains(&id);
         let pieces = stored.pieces(Cursor::START).filter(|it| *it.extent().ids.end() > floor);
         let pieces = Vec::from_iter(pieces.filter(|it| it.may_have(&days, &wanted)));
         for (nth, piece) in pieces.iter().rev().enumerate() {
-            let Some(rows) = piece.read(files, codec).ok().filter(|_| nth < CHUNKS_MAX) else {
-                return unknown;
-            };
-            let own = rows.iter().rev().filter(|it| it.symbol == trade.symbol && !it.is_bust);
-            for &Trade { id, price, .. } in own.filter(|it| it.id.0 > floor) {
-                if id != trade.id && stored.busted_by(id).is_none() && !unseen.contains(&id) {
-                    return (price, id);
-                }
-                pass(price);
+            let rows = piece.read(files, codec).ok().filter(|_| nth < CHUNKS_MAX)?;
+            let mut own = rows.iter().filter(|it| it.symbol == trade.symbol && !it.is_bust);
+            if let Some(it) =
+                own.rfind(|it| it.id.0 > floor && self.is_source(of, it) && stands(it.id))
+            {
+                return Some(it.price);
             }
         }
-        if floor == self.given.1.0 { self.given } else { unknown }
+        (floor == self.given.1.0).then_some(self.given.0)
+    }
+}
+
+fn sentence(of: Centre, price: Price) -> String {
+    let name = ["reference price", "static range's middle", "day's first reference"][of as usize];
+    match price {
+        Price::NULL => {
+            format!(" No earlier price is known for the {name}: see `gavel venue phase`.")
+        }
+        _ => format!(" The {name} becomes {}.", price.decimal()),
     }
 }
