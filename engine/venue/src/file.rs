@@ -155,7 +155,11 @@ pub fn dates(path: &Path) -> Result<Vec<String>> {
     let (mut table, mut dates) = (Table::new(source.lines()?), Vec::new());
     while let Some(row) = table.next_row()? {
         let text = row.field(0).unwrap_or_default().to_owned();
+        let next = row.field(1).map(|it| parse_date("holidays", &it.to_owned().into()));
         match parse_date("holidays", &text.clone().into()) {
+            Ok(_) if matches!(next, Some(Ok(_))) => {
+                bail!("{}: write one date on each line.", table.place())
+            }
             Ok(_) => dates.push(text),
             Err(_) if dates.is_empty() && !text.contains(|it: char| it.is_ascii_digit()) => {}
             Err(flaw) => bail!("{}: {} is no date. {}.", table.place(), shown(&text), flaw.fix),

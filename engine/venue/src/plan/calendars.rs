@@ -131,12 +131,16 @@ impl Planner<'_> {
         for (id, consent) in calendars {
             let [from, to] = [before, &self.after].map(|it| phase_at(&it.calendars[id].1, now));
             let ends_day = to == TradingPhase::Closed && from != to;
+            // After a long outage, the machine may not have applied the last turns yet.
+            let has_run_out = before.calendars[id].1.last().is_some_and(|it| it.at() <= now);
             for (&symbol, (settings, _)) in &before.symbols {
                 let phase = settings.phase.phase;
                 let follows =
                     |it: &InForce| it.calendar_id(symbol) == *id && it.follows_turns(symbol);
                 let call_yields = settings.after_call == Some(from) && to != from;
-                let moves = phase == from || call_yields || ends_day && phase != TradingPhase::Halt;
+                let moves = phase == from
+                    || call_yields
+                    || (ends_day || has_run_out) && phase != TradingPhase::Halt;
                 if moves && follows(before) && follows(&self.after) {
                     self.plan.draft.align(symbol, false);
                     consent.iter().for_each(|consent| self.note_turn(symbol, to, consent));

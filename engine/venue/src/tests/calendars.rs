@@ -138,3 +138,20 @@ fn a_day_takes_busts_for_the_set_hours_and_never_again() {
         assert_eq!(first.0 - TradingDay::utc(NOON).0, day, "{set} {passed}");
     }
 }
+
+#[test]
+fn a_venue_that_was_down_past_its_last_turn_opens_with_its_renewal() {
+    let mut venue = Venue::founded("", "");
+    let hours = "[[calendar]]\nname = 'c'\nbegins = '09:00'\nends = '17:00'\n";
+    venue.apply(&format!("{hours}[[instrument]]\nname = 'G'\ntick = 1\ncalendar = 'c'")).unwrap();
+    venue.now.0 += 24 * 7 * 30 * HOUR_NS;
+    venue.commit(&renewal(&venue.in_force(), venue.context()).0);
+    assert_eq!(venue.phase("G"), TradingPhase::Continuous);
+}
+
+#[test]
+fn a_second_holiday_on_a_line_is_refused() {
+    let list = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&list, "2027-02-09,2027-02-10\n").unwrap();
+    assert!(file::dates(list.path()).unwrap_err().to_string().contains("one date on each"));
+}
