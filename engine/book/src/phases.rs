@@ -280,6 +280,16 @@ impl Book {
             }
             return self.drop_call(place);
         }
+        let is_put_off = book.phase == TradingPhase::ClosingAuction && next.spares_halt;
+        let resumes = next.phase == TradingPhase::Continuous
+            && (book.phase == TradingPhase::Halt || is_put_off);
+        if resumes && book.auction_orders > 0 && !next.passes_over(book.phase) {
+            // Orders for the close expire before the auction that resumes trading.
+            let change =
+                Change { asked_at: self.now, phase: TradingPhase::OpeningAuction, ..Change::NONE };
+            return backlog.leaving =
+                Leaving { change, stage: Stage::Move, from: book.phase, ..Leaving::NONE };
+        }
         let change = core::mem::replace(&mut backlog.waiting[0], Change::NONE);
         backlog.waiting.rotate_left(1);
         backlog.waiting_count -= 1;
@@ -303,7 +313,7 @@ impl Book {
         }
         if change.phase == TradingPhase::Continuous
             && !from.is_collecting()
-            && (self.is_crossed(place) || self.books[place.index()].auction_orders > 0)
+            && self.is_crossed(place)
         {
             from = TradingPhase::OpeningAuction;
             self.move_to(place, from, emit);

@@ -4,9 +4,10 @@
 //! Limits: only [`Book::orders_beyond`] is cheap enough for the matching thread.
 
 use crate::book::Book;
-use crate::symbol::BookIndex;
+use crate::orders::flag;
+use crate::symbol::{BookIndex, waiting};
 use alloc::vec::Vec;
-use gavel_types::{Account, Price, SetBands, Side, SymbolId, TimeInForce};
+use gavel_types::{Account, Price, SetBands, Side, SymbolId, TimeInForce, TradingPhase};
 
 impl Book {
     /// How many resting orders these bands would cancel.
@@ -29,6 +30,48 @@ impl Book {
         market.map(|it| it.count).sum::<u32>()
             + self.count_best(book, Side::Buy, |price| price >= at)
             + self.count_best(book, Side::Sell, |price| price <= at)
+    }
+
+    /// How many auction orders would not outlast a change to this phase.
+    #[must_use]
+    pub fn orders_of_call(&self, symbol: SymbolId, to: TradingPhase) -> u32 {
+        let book = self.book_of(symbol).filter(|it| self.books[it.index()].auction_orders > 0);
+        let (Some(book), mut count) = (book, 0) else { return 0 };
+        self.for_each_of(book, |slot| {
+            count += u32::from(self.call_of(slot).is_active() && !self.call_of(slot).suits(to));
+        });
+        count
+    }
+
+    /// How many stop orders the last trade has reached, while trading was interrupted.
+    #[must_use]
+    pub fn stops_reached(&self, symbol: SymbolId) -> u32 {
+        let Some((book, last)) = self.book_of(symbol).zip(self.last_price(symbol)) else {
+            return 0;
+        };
+        let count = |side: &Side| {
+            let levels =
+                self.books[book.index()].ladders[waiting(*side).index()].levels(&self.pages);
+            let reached = levels.map(|id| self.levels.level(id)).filter(|level| {
+                let at = self.orders.extra(level.head).stop_px;
+                at != Price::NULL && if *side == Side::Buy { at <= last } else { at >= last }
+            });
+            reached.map(|it| it.count).sum::<u32>()
+        };
+        Side::ALL.iter().map(count).sum()
+    }
+
+    /// How many resting all-or-none orders could fill now.
+    #[must_use]
+    pub fn all_or_none_filled(&self, symbol: SymbolId) -> u32 {
+        let book = self.book_of(symbol).filter(|it| self.books[it.index()].all_or_none > 0);
+        let (Some(book), mut count) = (book, 0) else { return 0 };
+        self.for_each_of(book, |slot| {
+            let order = self.orders.order(slot);
+            let partners = || self.find_partners(slot, &self.terms(order, self.smp_id(slot)), None);
+            count += u32::from(order.is(flag::ALL_OR_NONE) && partners().is_some());
+        });
+        count
     }
 
     /// How many orders would expire if the symbol's trading day ended now.

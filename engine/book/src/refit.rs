@@ -46,6 +46,13 @@ impl Book {
         count
     }
 
+    /// True if this definition and product would make their record finish a change of phase.
+    #[must_use]
+    pub fn refit_waits(&self, asked: &DefineSymbol, product: &Product) -> bool {
+        let book = self.specified(asked, product).and_then(|rules| self.narrowed_by(&rules));
+        book.is_some_and(|it| self.backlog(it).changes().next().is_some())
+    }
+
     pub(crate) fn vet_product(
         &self,
         (asked, product): (&DefineSymbol, &Product),

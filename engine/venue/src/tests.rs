@@ -30,7 +30,8 @@ impl Venue {
     }
 
     fn founded_under(rules: RulesVersion, configuration: &str, keys: &str) -> Self {
-        let settings = Settings::parse("node.toml", &format!("{SMALL}{configuration}")).unwrap();
+        let book = if configuration.starts_with("[book]") { "" } else { SMALL };
+        let settings = Settings::parse("node.toml", &format!("{book}{configuration}")).unwrap();
         let machine = Sessioned::new(&settings.plan.session, Book::new(&settings.plan.book));
         let sessions_max = settings.plan.session.sessions_max;
         let limits = VenueLimits { sessions_max, ..settings.plan.book.limits() };

@@ -184,8 +184,12 @@ impl ReferenceBook {
         let Change { phase, by_hours, spares_halt, .. } = self.backlog(id).waiting[0];
         let repeats = phase == self.symbol(id).phase && !by_hours && !spares_halt;
         let is_other = phase != TradingPhase::Closed && !repeats;
+        let left = if spares_halt { TradingPhase::ClosingAuction } else { TradingPhase::Halt };
+        let resumes =
+            (self.symbol(id).phase, phase) == (left, TradingPhase::Continuous) && !by_hours;
         let mut change = match self.symbol(id).guards.call_closes && is_other {
             true => Change { spares_halt: true, ..Change::to(TradingPhase::Closed) },
+            false if resumes && self.has_called(id) => Change::to(TradingPhase::OpeningAuction),
             false => self.backlog_mut(id).waiting.pop_front().expect("a change waits"),
         };
         let (rules, symbol) = (self.rules, self.symbol_mut(id));
@@ -207,10 +211,7 @@ impl ReferenceBook {
         }
         // "A crossed book passes through OpeningAuction on its way to Continuous."
         let is_stopped = [TradingPhase::Halt, TradingPhase::Closed].contains(&from);
-        if is_stopped
-            && change.phase == TradingPhase::Continuous
-            && (self.is_crossed(id) || self.has_called(id))
-        {
+        if is_stopped && change.phase == TradingPhase::Continuous && self.is_crossed(id) {
             (from, change.by_hours) = (TradingPhase::OpeningAuction, false);
             self.symbol_mut(id).phase = from;
         }

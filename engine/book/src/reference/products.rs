@@ -160,7 +160,7 @@ impl ReferenceBook {
 
     pub(super) fn sift(&mut self, id: SymbolId, terms: &Terms) {
         if self.may_define(terms) && !self.is_uncrossing(id) {
-            self.cancel_misfits(id, terms, 1_024);
+            self.cancel_misfits(id, terms, 256);
         }
     }
 

@@ -143,6 +143,21 @@ pub(super) fn least_quantity(
     Ok(Qty(least))
 }
 
+/// Refuses a `value_min` that the largest order does not reach.
+pub(super) fn check_least_value(new: &DefineSymbol, contract: &Contract) -> Result<(), Flaw> {
+    let (weight, units) = contract.fraction(new.qty_scale).unwrap_or((1, 1));
+    let price = new.price_min.0.unsigned_abs().max(new.price_max.0.unsigned_abs());
+    let most = (u128::from(price) * u128::from(new.qty_max.0)).saturating_mul(weight.into());
+    if most >= u128::from(contract.value_min) * u128::from(units) {
+        return Ok(());
+    }
+    Err(Flaw::new(
+        "value_min",
+        "is above the largest order's value",
+        "Lower it, or raise qty_max or price_max",
+    ))
+}
+
 /// The new `qty_scale`, `lot` and `qty_max`: from the request, else from `old`, else the defaults.
 fn quantities(
     old: Option<&DefineSymbol>,

@@ -4,7 +4,7 @@
 //! contract is listed after its expiry.
 //! Limits: [`TICK_TABLES_MAX`].
 
-use super::definitions::{closed, definition, least_quantity, within_itch};
+use super::definitions::{check_least_value, closed, definition, least_quantity, within_itch};
 use super::side_effects::Consent;
 use super::{Expects, Place, Planner, check_name};
 use crate::product::{is_signed, overlay, parse_expiry};
@@ -138,6 +138,9 @@ impl Planner<'_> {
         product.contract.qty_min = least_quantity(old, given, &definition)?;
         if self.context.has_feed && old.is_none() && given.price_max.is_none() {
             definition = within_itch(&definition, &entry.name).unwrap_or(definition);
+        }
+        if old.is_none_or(|it| (it.definition, it.product) != (definition, product)) {
+            check_least_value(&definition, &product.contract)?;
         }
         let mut new = SymbolSettings {
             definition,

@@ -23,6 +23,10 @@ pub(super) enum Effect {
     /// The orders of these sorted accounts are cancelled by a step that is drafted already.
     Cancel(Vec<Account>),
     Uncross(SymbolId),
+    /// Stop orders that the last trade has reached are triggered, and all-or-none orders retried.
+    Waiting(SymbolId),
+    /// Auction orders that this phase does not take end.
+    CallEnd(SymbolId, TradingPhase),
     /// The instrument's Day orders expire.
     DayEnd(SymbolId),
     /// The orders of these sorted accounts, which their firm loses, are cancelled.
@@ -63,6 +67,12 @@ impl Planner<'_> {
         if to == TradingPhase::Continuous || closes && !self.before.has_shares {
             self.note(Effect::Uncross(symbol), self.after.label(symbol), consent);
         }
+        if to == TradingPhase::Continuous {
+            self.note(Effect::Waiting(symbol), self.after.label(symbol), consent);
+        }
+        if to != TradingPhase::Halt {
+            self.note(Effect::CallEnd(symbol, to), self.after.label(symbol), consent);
+        }
         if closes {
             self.note(Effect::DayEnd(symbol), self.after.label(symbol), consent);
         }
@@ -79,18 +89,29 @@ impl Plan {
     /// Completes the plan with what it does to the orders in `book`.
     ///
     /// # Errors
-    /// If it would trade or cancel orders without consent.
+    /// If it would trade or cancel orders without consent, or give new terms to a busy instrument.
     pub fn weigh(mut self, book: &Book) -> Result<Self, Problem> {
         let mut room = SIFTED_MAX;
         for SideEffect { effect, whose, consent } in std::mem::take(&mut self.side_effects) {
             let (count, what) = match &effect {
                 Effect::Bands(it) => (book.orders_beyond(it), "cancels the orders beyond the band"),
+                Effect::Misfits(it) if book.refit_waits(&it.definition, &it.product) => {
+                    let detail = format!("The phase of {whose} is still changing. Try again.");
+                    return Err(Problem::conflict("busy", detail));
+                }
                 Effect::Misfits(it) => (
                     self.sift(it, book, &mut room),
                     "cancels the orders that do not fit the new terms",
                 ),
                 Effect::Cancel(it) => (book.orders_of_accounts(it).0, "cancels the orders"),
-                Effect::Uncross(it) => (book.orders_in_uncross(*it), "uncrosses the orders"),
+                Effect::Uncross(it) => (book.orders_in_uncross(*it), "may uncross the orders"),
+                Effect::Waiting(it) => (
+                    book.stops_reached(*it) + book.all_or_none_filled(*it),
+                    "may trade the stop or all-or-none orders",
+                ),
+                Effect::CallEnd(it, to) => {
+                    (book.orders_of_call(*it, *to), "ends the auction orders")
+                }
                 Effect::DayEnd(it) => (book.orders_of_day(*it), "ends the Day orders"),
                 Effect::Disown(it) => {
                     (self.disown(it, book), "cancels the orders in lost accounts")
@@ -99,8 +120,8 @@ impl Plan {
             let what = format!("change {what} of {whose} ({count})");
             match (effect, consent.uncross, consent.cancel_orders) {
                 _ if count == 0 => continue,
-                (Effect::Uncross(_), Some(true), _) => {}
-                (Effect::Uncross(_), ..) => {
+                (Effect::Uncross(_) | Effect::Waiting(_), Some(true), _) => {}
+                (Effect::Uncross(_) | Effect::Waiting(_), ..) => {
                     let fix =
                         "Add --uncross to let them trade; `instrument resume` also takes --auction";
                     let flaw = Flaw::new("uncross", format!("is not set, and the {what}"), fix);

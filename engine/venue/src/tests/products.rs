@@ -2,7 +2,10 @@
 
 use super::*;
 use gavel_api::model::{Instrument, Split};
-use gavel_types::{Price, SetBands, SymbolId, VenueStep};
+use gavel_types::{
+    ClOrdId, ConnId, KeyRole, NegotiateSession, NewOrder, Price, Qty, SessionUuid, SetBands, Side,
+    SymbolId, VenueStep,
+};
 
 const A: &str = "[[instrument]]\nname = 'A'\n";
 const HK: &str = "[[tick_table]]\nname = 'hk'\n";
@@ -176,4 +179,63 @@ fn a_later_expiry_brings_an_expired_contract_back_suspended() {
     venue.shows(&["state = delisted"]);
     venue.apply(&format!("{A}expires = 2026-02-05T13:00:00Z")).unwrap();
     venue.shows(&["state = suspended"]);
+}
+
+#[test]
+fn some_order_must_reach_the_least_value() {
+    let mut venue = Venue::founded("", "");
+    venue.apply(&format!("{A}tick = 1\nprice_max = 9\nqty_max = 10\nvalue_min = 90")).unwrap();
+    for change in ["value_min = 91", "qty_max = 9", "multiplier = 0.5"] {
+        assert!(venue.apply(&format!("{A}{change}")).unwrap_err().contains("largest order"));
+    }
+}
+
+/// A venue with the instrument A, whose id is 9, and one session.
+fn with_session() -> Venue {
+    let mut venue = Venue::founded("[book]\norders_max = 1024\n", "");
+    venue.apply(&format!("{A}id = 9\ntick = 1")).unwrap();
+    let (uuid, conn, role) = (SessionUuid([1; 16]), ConnId(1), KeyRole::Trade);
+    let session =
+        NegotiateSession { uuid, conn, timestamp: NOON, key_id: 0, role, reserved: [0; 7] };
+    venue.log(Command::negotiate(SessionSlot::NONE, SeqNo(0), &session));
+    venue
+}
+
+fn turn(venue: &mut Venue, phase: TradingPhase) {
+    let mut plan = Plan::default();
+    plan.draft.phase(SymbolId(9), phase, None);
+    venue.commit(&plan);
+}
+
+#[test]
+fn resuming_trades_stop_and_all_or_none_orders_only_with_consent() {
+    let (mut venue, price) = (with_session(), Price(2_000_000_000));
+    for (id, side) in (1..).zip([Side::Buy, Side::Sell, Side::Buy, Side::Sell, Side::Sell]) {
+        let mut order = NewOrder::limit(ClOrdId(id), SymbolId(9), side, Qty(1), price);
+        match id {
+            3 => order.exec_inst = gavel_types::exec_inst::ALL_OR_NONE,
+            4 => turn(&mut venue, TradingPhase::OpeningAuction),
+            5 => (order.ord_type, order.stop_px) = (gavel_types::OrdType::StopLimit, price),
+            _ => {}
+        }
+        venue.log(Command::new_order(SessionSlot(0), SeqNo(id), &order));
+    }
+    venue.apply(&format!("{A}state = 'suspended'")).unwrap();
+    let refusal = venue.planned(&format!("{A}state = 'listed'")).weigh(venue.machine.machine());
+    assert!(refusal.unwrap_err().detail.contains("all-or-none orders of A (2)"));
+}
+
+#[test]
+fn new_ticks_wait_for_the_end_of_a_large_uncross() {
+    let mut venue = with_session();
+    turn(&mut venue, TradingPhase::OpeningAuction);
+    for (id, side) in (1..=601).zip(Side::ALL.iter().cycle()) {
+        let order = NewOrder::limit(ClOrdId(id), SymbolId(9), *side, Qty(1), Price(2_000_000_000));
+        venue.log(Command::new_order(SessionSlot(0), SeqNo(id), &order));
+    }
+    turn(&mut venue, TradingPhase::Continuous);
+    let weigh = |it: &Venue| it.planned(&format!("{A}tick = 2")).weigh(it.machine.machine());
+    assert_eq!(weigh(&venue).unwrap_err().code, "busy");
+    (0..20).for_each(|_| venue.pass(0));
+    assert!(weigh(&venue).is_ok());
 }

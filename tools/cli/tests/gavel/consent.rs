@@ -146,3 +146,20 @@ fn dry_runs_give_the_number_of_orders() {
         assert!(said.contains(count), "{line}: {said}");
     }
 }
+
+#[test]
+fn resuming_ends_auction_orders_only_with_consent_and_trades_none_for_the_close() {
+    let venue = Venue::new();
+    let node = venue.node("data");
+    let all = gavel_config::WEEKDAYS.join(",");
+    run(&venue, &format!("calendar set days --ends 00:00 --weekdays {all}"));
+    for change in ["resume ACME", "change ACME --calendar days"] {
+        run(&venue, "phase ACME closing-auction");
+        trade(node.addr(), "buy 5 @ 9 close\nsell 3 @ 9\n");
+        if change.starts_with("resume") {
+            run(&venue, "instrument suspend ACME");
+        }
+        consents(&venue, &format!("instrument {change} --uncross"), "--cancel-orders", "(1)");
+    }
+    assert_eq!(run(&venue, "trades")["trades"], serde_json::json!([]));
+}

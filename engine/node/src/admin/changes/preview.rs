@@ -52,7 +52,9 @@ impl Service {
         let counted = self.registrar.ask_within(PREVIEW_WAIT, move |machine, _| {
             let crossed = if trades { machine.machine().orders_in_uncross(symbol) } else { 0 };
             let ended = if ends_day { machine.machine().orders_of_day(symbol) } else { 0 };
-            format!(" In an uncross: {crossed}. Day orders that end: {ended}.")
+            let called = if to == Halt { 0 } else { machine.machine().orders_of_call(symbol, to) };
+            let called = format!(" Auction orders that end: {called}.");
+            format!(" In an uncross: {crossed}. Day orders that end: {ended}.{called}")
         });
         Ok(self.resting_in(symbol)? + counted.as_deref().unwrap_or(UNCOUNTED))
     }

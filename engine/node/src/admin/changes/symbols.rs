@@ -146,7 +146,8 @@ impl Service {
                 |slot, seq| Command::set_phase(slot, seq, &command),
                 Draft::default().phase(symbol, phase, reference),
             ),
-            |now| now.phase.phase == phase,
+            // The first trades may have begun a volatility auction.
+            |now| now.phase.phase == phase || now.after_call == Some(phase),
             caller,
             dry_run,
         )?;

@@ -130,14 +130,14 @@ pub(super) const CHANGES: &[Situation] = &[
     ]),
     ("suspension", &[
         Change("venue instrument suspend {symbol}"),
-        Change("venue instrument resume {symbol} --uncross"),
+        Change("venue instrument resume {symbol} --uncross --cancel-orders"),
     ]),
     ("frozen-auction", &[
         Change("venue phase {symbol} opening-auction"),
         Change("venue instrument suspend {symbol}"),
-        Change("venue instrument resume {symbol} --auction"),
+        Change("venue instrument resume {symbol} --auction --cancel-orders"),
         Change("venue instrument suspend {symbol}"),
-        Change("venue instrument resume {symbol} --uncross"),
+        Change("venue instrument resume {symbol} --uncross --cancel-orders"),
     ]),
     ("delisting", &[
         Change("venue instrument delist {symbol} --cancel-orders"),
