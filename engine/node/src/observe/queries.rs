@@ -8,7 +8,7 @@ use gavel_api::model::DEPTH_MAX;
 use gavel_book::{Book, Controls, SymbolSettings};
 use gavel_link::{Reader, Writer, ring};
 use gavel_session::moves::{MoveReceipt, MoveState};
-use gavel_session::register::Register;
+use gavel_session::register::{ChangeReceipt, Register};
 use gavel_session::{Session, Sessioned};
 use gavel_types::{
     ClOrdId, DefineSymbol, FirmId, Index, MdLevel, OrderState, Price, Qty, SessionSlot,
@@ -32,6 +32,8 @@ pub(crate) enum Query {
     Move(SymbolId),
     /// Starts exporting the book of a symbol that leaves this cluster. The `u32` numbers the move.
     Export(SymbolId, u32),
+    /// Asks for the receipt of the last change of the venue.
+    Change,
     /// Asks only for the applied index.
     Position,
 }
@@ -54,6 +56,7 @@ pub(crate) struct Answer {
     pub(crate) firm: Option<Controls>,
     pub(crate) definition: SteeringResult,
     pub(crate) beyond_bands: u32,
+    pub(crate) change: Option<ChangeReceipt>,
     /// `None` if the matching rules in force do not support symbol moves.
     pub(crate) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
 }
@@ -107,6 +110,7 @@ impl Responder {
             firm: None,
             definition: SteeringResult::Done,
             beyond_bands: 0,
+            change: None,
             symbol_move: None,
         };
         match query {
@@ -153,6 +157,7 @@ impl Responder {
                     has_moves.then(|| (machine.move_state(symbol), machine.move_receipt()));
             }
             Query::Export(symbol, of_move) => self.exporter.begin(number, symbol, of_move),
+            Query::Change => answer.change = machine.change_receipt(),
             Query::Position => {}
         }
         self.answers.push(answer);

@@ -7,9 +7,10 @@
 
 use super::registrar::Registrar;
 use crate::observe::observers::ExecutorSample;
+use crate::observe::queries::Query;
 use crate::observe::values::old_rules;
 use crate::wait::{CHANGE_TIMEOUT, wait_closely};
-use gavel_api::model::Note;
+use gavel_api::model::{Consistency, Note};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_link::Writer;
@@ -68,13 +69,28 @@ impl Registrar {
         let ended_units = self.in_force().units_ended_by(draft);
         let mut ring = lock(&self.commands);
         let request_id = self.clock.now().utc.0;
-        let author = BuildHasherDefault::<DefaultHasher>::default().hash_one(&note.user);
+        let author = author(note);
         let note = encode(&Note { ended_units, ..note.clone() });
         let commands = draft.commands_by(author, request_id, revision, &note);
         let receipt = self.log(&mut ring, commands, |sample| {
             sample.change.filter(|it| it.request_id == request_id).map(|it| (it.stamp, it))
         })?;
         Ok(self.finish_within(FINISH_ALONE, receipt))
+    }
+
+    /// Logs one of the many sifts before a change. It asks the executor for the receipt, which is
+    /// far quicker than waiting for its figures. Other changes get their turn during the commit.
+    pub(crate) fn sift(&self, draft: &Draft, note: &Note) -> Result<ChangeReceipt, Problem> {
+        self.require_register()?;
+        let (mut ring, request_id) = (lock(&self.commands), self.clock.now().utc.0);
+        push(&mut ring, draft.commands_by(author(note), request_id, None, &encode(note)))?;
+        let receipt = wait_closely(CHANGE_TIMEOUT, || {
+            let last = self.query(Query::Change, Consistency::Stale).ok()?.change;
+            last.filter(|it| it.request_id == request_id)
+        });
+        drop(ring);
+        self.query(Query::Position, Consistency::Linearizable)?;
+        receipt.ok_or_else(not_committed)
     }
 
     /// Logs commands, and waits until they are committed in this term. Returns their *receipt* (the
@@ -89,13 +105,7 @@ impl Registrar {
         receipt_in: impl Fn(&ExecutorSample) -> Option<(Stamp, R)>,
     ) -> Result<R, Problem> {
         let term = self.monitor().replication(&self.start).term;
-        for command in commands {
-            // Giving up midway is safe: a change has no effect without its last record.
-            wait_closely(CHANGE_TIMEOUT, || ring.has_room(1).then_some(())).ok_or_else(|| {
-                Problem::conflict("busy", "The log takes no records. See /healthz.")
-            })?;
-            ring.push(command);
-        }
+        push(ring, commands)?;
         let committed = wait_closely(CHANGE_TIMEOUT, || {
             let monitor = self.monitor();
             let view = monitor.replication(&self.start);
@@ -145,6 +155,23 @@ impl Registrar {
         };
         wait_closely(timeout, newer).unwrap_or(receipt)
     }
+}
+
+fn push(
+    ring: &mut Writer<Command>,
+    commands: impl IntoIterator<Item = Command>,
+) -> Result<(), Problem> {
+    for command in commands {
+        // Giving up midway is safe: a change has no effect without its last record.
+        wait_closely(CHANGE_TIMEOUT, || ring.has_room(1).then_some(()))
+            .ok_or_else(|| Problem::conflict("busy", "The log takes no records. See /healthz."))?;
+        ring.push(command);
+    }
+    Ok(())
+}
+
+fn author(note: &Note) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(&note.user)
 }
 
 /// Explains why the machine has refused a change.

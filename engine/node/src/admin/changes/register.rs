@@ -64,7 +64,10 @@ impl Service {
             if !change.is_quick_stop() {
                 lock(&self.stops).check(&plan.draft, &after, caller.received())?;
             }
-            let (summary, is_read) = (summary(&plan, change, &venue), turn.is_none());
+            let (mut summary, is_read) = (summary(&plan, change, &venue), turn.is_none());
+            if let Some(count @ 1..) = cleared {
+                summary += &format!(" Orders that were cancelled ahead of it: {count}.");
+            }
             let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
             if !applied.changed || dry_run {
                 drop(turn);
@@ -193,13 +196,18 @@ impl Service {
         let note = caller.note("The orders that new definitions do not fit are cancelled.");
         // Omit the request's Idempotency-Key, or a retry would take the whole change as done.
         let note = Note { idempotency: None, ..note };
-        let mut cancelled = Some(0);
-        for draft in plan.sifts.iter().chain([&plan.clearing]).filter(|it| !it.steps().is_empty()) {
-            let receipt = self.registrar.commit(draft, None, &note)?;
+        let mut sifted = 0;
+        for draft in &plan.sifts {
+            let receipt = self.registrar.sift(draft, &note)?;
             receipt.outcome.map_err(|why| refusal(why, venue))?;
-            cancelled = cancelled.zip(self.registrar.finish(receipt)).map(|(sum, more)| sum + more);
+            sifted += u64::from(receipt.cancelled);
         }
-        Ok(cancelled)
+        if plan.clearing.steps().is_empty() {
+            return Ok(Some(sifted));
+        }
+        let receipt = self.registrar.commit(&plan.clearing, None, &note)?;
+        receipt.outcome.map_err(|why| refusal(why, venue))?;
+        Ok(self.registrar.finish(receipt).map(|more| sifted + more))
     }
 }
 
