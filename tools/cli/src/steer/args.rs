@@ -9,7 +9,7 @@ use anyhow::Result;
 use clap::builder::ArgGroup;
 use clap::{Args, Subcommand, ValueEnum};
 use gavel_client::{Application, Bands, KillParty, RiskParty, Steer};
-use gavel_config::parse_decimal;
+use gavel_config::{parse_decimal, parse_signed_decimal};
 use gavel_types::{Account, BandAction, KillAction, Price, SessionSlot, SymbolId, TradingPhase};
 use std::path::PathBuf;
 
@@ -89,7 +89,8 @@ pub(crate) struct PhaseArgs {
     /// The phase.
     phase: Phase,
     /// Reference price; unchanged if left out.
-    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
+    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
+    #[arg(value_parser = parse_signed_decimal)]
     reference: Option<Price>,
 }
 
@@ -100,11 +101,13 @@ pub(crate) struct BandsArgs {
     /// The symbol's name or number.
     #[arg(long, value_name = "SYMBOL")]
     symbol: String,
-    /// Lowest limit price accepted.
-    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
+    /// Lowest limit price accepted; 0 for none.
+    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
+    #[arg(value_parser = parse_signed_decimal)]
     low: Option<Price>,
     /// Highest limit price accepted.
-    #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
+    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
+    #[arg(value_parser = parse_signed_decimal)]
     high: Option<Price>,
     /// Maximum distance of a trade from the last trade's price.
     #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
@@ -404,6 +407,10 @@ mod tests {
             (
                 "phase --symbol 7 closing-auction --reference 1.5",
                 Steer(1).phase(symbol, TradingPhase::ClosingAuction, Some(Price(one * 3 / 2))),
+            ),
+            (
+                "bands --symbol 7 --low -1",
+                Steer(1).bands(symbol, &Bands { low: Price(-one), ..bands }),
             ),
             ("bands --symbol 7 --low 90", Steer(1).bands(symbol, &bands)),
             ("bands --symbol 7 --low 9e1", Steer(1).bands(symbol, &bands)),
