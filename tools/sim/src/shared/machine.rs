@@ -12,8 +12,8 @@ use gavel_contract::{
 use gavel_types::{
     Account, Body, CancelReason, Command, Event, ExecId, FirmId, LogRecord, Nanos, NewOrder,
     OpenOrder, OrderId, OrderSelection, Participant, Price, Product, Qty, Regime, ReplaceOrder,
-    Report, ReportBody, SessionSlot, Side, Stamp, SteeringResult, SymbolId, TrdMatchId,
-    VenueLimits,
+    Report, ReportBody, SessionSlot, SharesEntry, Side, Stamp, SteeringResult, SymbolId,
+    TrdMatchId, VenueLimits,
 };
 use std::cell::Cell;
 
@@ -247,6 +247,10 @@ impl OrderMachine for SimBook {
 
     fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
         self.book.nth_symbol(nth)
+    }
+
+    fn set_shares(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, SharesEntry)>) {
+        self.book.set_shares(has_default, set);
     }
 
     fn product(&self, symbol: SymbolId) -> Option<Product> {

@@ -2,8 +2,8 @@
 
 use super::trades::order_for;
 use super::{Api, eventually, start};
-use crate::support::Client;
-use gavel_types::Side;
+use crate::support::{Client, say};
+use gavel_types::{Price, Side};
 use serde_json::{Value, json};
 
 const SYMBOL: &str = "[[symbol]]\nid = 1\nname = 'A'\ntick = '1'\nlot = 1\nprice_min = '1'\n\
@@ -71,4 +71,17 @@ fn a_thinned_chart_keeps_a_spike_until_it_is_busted() {
     assert!(chart().len() <= 128 && chart().iter().any(|it| it[1] == "900"));
     api.ok("POST /admin/trades/77/bust?reason=wrong", "");
     assert!(chart().iter().all(|it| it[1] == "100"));
+}
+
+#[test]
+fn an_auction_shows_an_icebergs_reserve_only_if_the_feed_does() {
+    let (_place, node, api) = start(SYMBOL);
+    api.ok("POST /admin/symbols/A/phase", r#"{"phase":"opening_auction"}"#);
+    let mut client = Client::begin(node.address, 1);
+    client.send(&say::iceberg(1, Price(5_000_000_000), (9, 2)));
+    order_for(&mut client, (2, 0), Side::Sell, 5, 1);
+    for (mode, imbalance) in [("displayed", "1"), ("full", "2")] {
+        api.ok("PATCH /admin/venue", &json!({ "venue": { "imbalances": mode } }).to_string());
+        assert_eq!(line(&api)["auction"]["imbalance"], imbalance);
+    }
 }

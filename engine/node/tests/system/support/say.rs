@@ -112,6 +112,13 @@ pub(crate) fn order_for(
     frame(|out| client::encode_new_order(&order, TIMESTAMP, out))
 }
 
+/// A bid that displays a part of its quantity.
+pub(crate) fn iceberg(cl_ord_id: u64, price: Price, (qty, displayed): (u64, u64)) -> Vec<u8> {
+    let plain = NewOrder::limit(ClOrdId(cl_ord_id), SYMBOL, Side::Buy, Qty(qty), price);
+    let order = NewOrder { display_qty: Qty(displayed), ..plain };
+    frame(|out| client::encode_new_order(&order, TIMESTAMP, out))
+}
+
 /// An order that rests: a bid of one at one tick.
 pub(crate) fn bid(cl_ord_id: u64) -> Vec<u8> {
     order(cl_ord_id, Side::Buy, ticks(1), 1)
