@@ -78,8 +78,8 @@ impl Registrar {
         Ok(self.finish_within(FINISH_ALONE, receipt))
     }
 
-    /// Logs one of the many sifts before a change. It asks the executor for the receipt, which is
-    /// far quicker than waiting for its figures. Other changes get their turn during the commit.
+    /// Logs one of the many sifts before a change. It asks the executor for the receipt, and does
+    /// not wait for its next figures. Other changes get their turn during the commit.
     pub(crate) fn sift(&self, draft: &Draft, note: &Note) -> Result<ChangeReceipt, Problem> {
         self.require_register()?;
         let (mut ring, request_id) = (lock(&self.commands), self.clock.now().utc.0);
