@@ -1,9 +1,9 @@
 //! What the session layer and a machine exchange when an operator or a calendar changes the venue.
 
 use gavel_types::{
-    Account, DefineSymbol, FirmId, HolderId, Nanos, OperatorCommand, Product, Qty, Ranges, Reprice,
-    ScopedLimits, SetBands, SetPhase, SetPosition, Side, Split, StpInstruction, SymbolId,
-    TradingPhase, TrdMatchId,
+    Account, AccountRange, Asset, DefineSymbol, Fees, FirmId, HolderId, Nanos, OperatorCommand,
+    Product, Qty, Ranges, Reprice, ScopedLimits, SetBands, SetPhase, SetPosition, Side, Split,
+    StpInstruction, SymbolId, TradeFunds, TradingPhase, TrdMatchId,
 };
 
 /// One part of a change of the venue. It has no report of its own.
@@ -63,6 +63,16 @@ pub enum Amendment {
     Keep(SymbolId),
     /// Takes one side of a busted trade out of the positions that counted it.
     Unwind(BustedFill),
+    /// Posts the opposite of what a busted trade has moved between its buyer and its seller.
+    Reverse(TradeFunds, [Account; 2]),
+    /// Adds the asset with the next id.
+    Asset(Asset),
+    /// Sets or removes a firm's own fee rates.
+    Fees(FirmId, Option<Fees>),
+    /// Sets or removes a firm's range of accounts.
+    Range(FirmId, Option<AccountRange>),
+    /// Lets withdrawals pass again after a rollback.
+    Reconcile,
     /// The last amendment of a change. It must follow whenever any other amendment was applied.
     End,
 }
@@ -102,6 +112,11 @@ pub struct Additions {
     pub positions: u32,
     /// The account of the last scoped limits or position, which `accounts` counts once.
     pub holder: Option<HolderId>,
+    pub assets: u32,
+    /// Balances that new assets and busts may need.
+    pub balances: u32,
+    /// What busts may take from accounts.
+    pub lent: i128,
 }
 
 /// A symbol's definition and phase.

@@ -46,4 +46,6 @@ pub enum MoveRefusal {
     SessionLimits,
     /// A row is invalid, or the checksum differs.
     Damaged,
+    /// The symbol is funded at the source or the target. One balance cannot back two logs.
+    Funded,
 }

@@ -1,8 +1,8 @@
 //! What the session layer needs of a machine beyond [`Machine`]: its sessions' orders and symbols.
 
 use crate::{
-    Additions, Amendment, BadState, Machine, MoveRefusal, MoveRow, Outbox, StateSink, StepResult,
-    SymbolState,
+    Additions, Amendment, BadState, Ledger, Machine, MoveRefusal, MoveRow, Outbox, StateSink,
+    StepResult, SymbolState,
 };
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -132,6 +132,15 @@ pub trait OrderMachine: Machine {
     /// machine does not save them.
     fn set_shares(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, SharesEntry)>) {
         let _ = (has_default, set);
+    }
+
+    /// The machine's ledger, if it has one.
+    fn ledger(&self) -> Option<&dyn Ledger> {
+        None
+    }
+
+    fn ledger_mut(&mut self) -> Option<&mut dyn Ledger> {
+        None
     }
 
     /// The number of live orders of all sessions.

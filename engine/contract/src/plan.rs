@@ -113,6 +113,10 @@ pub struct BookPlan {
     pub accounts_max: u32,
     /// Most positions (an account in a symbol) that are counted.
     pub positions_max: u32,
+    /// Most balances (an account in an asset); a power of two.
+    pub balances_max: u32,
+    /// Most text ids of transfers; a power of two.
+    pub transfer_ids_max: u32,
     pub conventions: Conventions,
     /// The execution reports after which a record leaves its work to later records. Every node has
     /// [`BookPlan::STEP_REPORTS`]; tests take less, so that small books have steps.
@@ -145,6 +149,8 @@ impl BookPlan {
             pages_max: self.pages_max,
             accounts_max: self.accounts_max,
             positions_max: self.positions_max,
+            balances_max: self.balances_max,
+            transfer_ids_max: self.transfer_ids_max,
         }
     }
 
@@ -160,6 +166,8 @@ impl BookPlan {
             pages_max: orders_max.saturating_mul(2).clamp(64, 1 << 20),
             accounts_max: 64,
             positions_max: 256,
+            balances_max: 256,
+            transfer_ids_max: 256,
             conventions: Conventions::default(),
             step_reports: Self::STEP_REPORTS,
         }

@@ -50,6 +50,10 @@ code! {
         OpenOrders = 24,
         /// FirmCancelRequest; from version 5 of the rules on.
         FirmCancel = 25,
+        /// TransferRequest, or a transfer of the admin API; from version 5 of the rules on.
+        Transfer = 26,
+        /// BalanceRequest; from version 5 of the rules on.
+        Balances = 27,
         /// SecurityDefinitionRequest: adds a symbol, or changes one.
         DefineSymbol = 32,
         /// SecurityStatusRequest: moves a symbol to a phase.
@@ -119,6 +123,7 @@ mod adjustments;
 mod application;
 mod feed;
 mod firm_orders;
+mod ledger;
 mod opening;
 mod operator;
 mod session;
@@ -132,6 +137,7 @@ pub use application::{
 };
 pub use feed::FeedCommand;
 pub use firm_orders::{OrderSelection, Participant};
+pub use ledger::{BalanceQuery, Transfer, TransferKind, TransferResult};
 pub use opening::Opening;
 pub use operator::{OperatorAction, OperatorCommand, RiskLimits};
 pub use session::{
@@ -183,6 +189,10 @@ pub enum Body<'a> {
     OpenOrders(&'a OrderSelection),
     /// FirmCancelRequest.
     FirmCancel(&'a OrderSelection),
+    /// TransferRequest.
+    Transfer(&'a Transfer),
+    /// BalanceRequest.
+    Balances(&'a BalanceQuery),
     /// SecurityDefinitionRequest.
     DefineSymbol(&'a DefineSymbol),
     /// SecurityStatusRequest.
@@ -253,6 +263,10 @@ constructors! {
     open_orders(OpenOrders, OrderSelection),
     /// FirmCancelRequest.
     firm_cancel(FirmCancel, OrderSelection),
+    /// TransferRequest.
+    transfer(Transfer, Transfer),
+    /// BalanceRequest.
+    balances(Balances, BalanceQuery),
     /// SecurityDefinitionRequest.
     define_symbol(DefineSymbol, DefineSymbol),
     /// SecurityStatusRequest.
@@ -373,6 +387,8 @@ impl Command {
             CommandKind::Memo => view!(Memo, Memo),
             CommandKind::OpenOrders => view!(OpenOrders, OrderSelection),
             CommandKind::FirmCancel => view!(FirmCancel, OrderSelection),
+            CommandKind::Transfer => view!(Transfer, Transfer),
+            CommandKind::Balances => view!(Balances, BalanceQuery),
             CommandKind::DefineSymbol => view!(DefineSymbol, DefineSymbol),
             CommandKind::SetPhase => view!(SetPhase, SetPhase),
             CommandKind::SetBands => view!(SetBands, SetBands),

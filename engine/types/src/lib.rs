@@ -17,6 +17,7 @@ mod feed;
 mod feed_zone;
 pub mod limits;
 mod mark;
+mod money;
 mod number;
 mod order;
 mod place;
@@ -40,6 +41,7 @@ pub use command::{
     ReplaceOrder, RiskLimits, SetAck, SetBands, SetPhase, SetRisk, SkipSequence, VenueCommand,
     VenueStep, routing,
 };
+pub use command::{BalanceQuery, Transfer, TransferKind, TransferResult};
 pub use command::{Centre, FeedCommand, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use decimal::Decimal;
 pub use event::{Event, EventKind};
@@ -49,9 +51,11 @@ pub use feed::{
 };
 pub use feed_zone::FeedZone;
 pub use mark::SecurityMark;
+pub use money::{AccountRange, Asset, Fees, Funding, FundingFault, Money, TradeFunds};
 pub use number::{
-    Account, CalendarId, ClOrdId, ConnId, ExecId, FirmId, Index, MdReqId, Nanos, NodeId, OrderId,
-    Price, Qty, ReportNo, SeqNo, SessionSlot, SessionUuid, SymbolId, Term, TradingDay, TrdMatchId,
+    Account, AssetId, CalendarId, ClOrdId, ConnId, ExecId, FirmId, Index, MdReqId, Nanos, NodeId,
+    OrderId, Price, Qty, ReportNo, SeqNo, SessionSlot, SessionUuid, SymbolId, Term, TradingDay,
+    TrdMatchId,
 };
 pub use order::{
     BandAction, KillAction, KillScope, MassActionRejectReason, MassActionResponse, MassActionScope,
@@ -68,18 +72,19 @@ pub use reason::{
     EstablishmentRejectCode, NegotiationRejectCode, OrderRejectReason, TerminationCode,
 };
 pub use record::{LogRecord, Stamp};
-pub use regime::{NamedLimit, Regime, RulesVersion, VenueLimits};
+pub use regime::{NamedLimit, Regime, RulesVersion, StoredRegime, VenueLimits};
 pub use register::{
     BustEntry, BustSide, FirmEntry, FixEntry, Imbalances, InstrumentEntry, KeyEntry, Listing, Name,
     ROW_BYTES, SessionControl, SettingsEntry, SharesEntry, Sharing, Table, Turn,
 };
 pub use report::{
-    BadReport, BusinessReject, CancelReject, ConnectionClosed, EstablishmentAccepted,
-    EstablishmentRefused, ExecBust, ExecCanceled, ExecNew, ExecRejected, ExecReplaced,
-    ExecRestated, ExecStatus, ExecTrade, ExecTriggered, FlowFinished, InstrumentNotice,
-    InstrumentsEnd, MarketDataPart, MassActionReport, MdLevel, NegotiationAccepted,
-    NegotiationRefused, NotAppliedRange, OpenOrder, OpenOrderPart, OpenOrdersEnd, OrderState,
-    ProductPart, Report, ReportBody, ReportKind, SteeringReport,
+    BadReport, Balance, BalancesEnd, BusinessReject, CancelReject, ConnectionClosed,
+    EstablishmentAccepted, EstablishmentRefused, ExecBust, ExecCanceled, ExecNew, ExecRejected,
+    ExecReplaced, ExecRestated, ExecStatus, ExecTrade, ExecTriggered, FlowFinished,
+    InstrumentNotice, InstrumentsEnd, MarketDataPart, MassActionReport, MdLevel,
+    NegotiationAccepted, NegotiationRefused, NotAppliedRange, OpenOrder, OpenOrderPart,
+    OpenOrdersEnd, OrderState, ProductPart, Report, ReportBody, ReportKind, Settlement,
+    SteeringReport, TransferReport,
 };
 pub use session::{
     AckRule, ExecType, FlowType, Identity, IntakeReason, IntakeState, KeyRole, RetransmitRejectCode,

@@ -56,6 +56,18 @@ pub fn firm_accounts_max(accounts_max: u32) -> u32 {
 /// The most orders that one [`crate::VenueStep::Sift`] cancels.
 pub const SIFTED_MAX: u32 = 256;
 
+/// Most assets.
+pub const ASSETS_MAX: u32 = 4_096;
+
+/// The most of an asset, in its smallest unit, that a venue may hold: 10^15 at 18 decimals.
+pub const AMOUNT_MAX: i128 = 10_i128.pow(33);
+
+/// The most numbers of one sender whose transfers' outcomes are kept.
+pub const TRANSFER_WINDOW_MAX: u32 = 16_384;
+
+/// Most balances in one page. A page is written in one step.
+pub const PAGE_BALANCES_MAX: u64 = BURST as u64 - 4;
+
 /// Most calendars.
 pub const CALENDARS_MAX: u32 = 128;
 

@@ -44,6 +44,10 @@ number! {
     FirmId(u32)
 }
 number! {
+    /// An asset, from 1 to [`crate::limits::ASSETS_MAX`]; 0 is none.
+    AssetId(u16)
+}
+number! {
     /// A calendar, from 1 to [`crate::limits::CALENDARS_MAX`]; 0 is none.
     CalendarId(u32)
 }

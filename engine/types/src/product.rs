@@ -3,7 +3,7 @@
 //! Invariants: the layouts are part of the log format. All zeros mean that nothing is set.
 //! Limits: [`TICK_ROWS_MAX`].
 
-use crate::{Name, Nanos, Price, Qty};
+use crate::{Funding, Name, Nanos, Price, Qty};
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 /// The most rows of a tick table. Those of RTS 11 have up to 19.
@@ -113,6 +113,7 @@ pub struct Contract {
     pub value_min: u64,
     /// Currency (FIX tag 15) of prices and values; empty for none.
     pub currency: Name<8>,
+    pub funding: Funding,
 }
 
 impl Contract {

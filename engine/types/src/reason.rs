@@ -10,7 +10,7 @@ code! {
         UnknownSymbol = 1,
         /// The symbol's trading phase does not allow the order.
         ExchangeClosed = 2,
-        /// The order exceeds a limit of the symbol.
+        /// The account cannot pay for the order, or owes.
         OrderExceedsLimit = 3,
         /// The order's ExpireTime has passed.
         TooLateToEnter = 4,

@@ -34,6 +34,7 @@ code! {
         /// By key id: a [`KeyEntry`], then text that the machine does not read.
         Key = 7,
         /// By TrdMatchID: a [`BustEntry`], then a [`BustSide`] for the buyer and the seller.
+        /// A trade of a funded instrument has its [`crate::TradeFunds`] as a fourth row.
         Bust = 8,
         /// By [`SessionUuid::fix_id`]: a [`FixEntry`], then text that the machine does not read.
         Fix = 9,
@@ -41,6 +42,12 @@ code! {
         Shares = 10,
         /// By any id: a [`crate::TickTable`] that instruments may name. Each has its own copy.
         Ticks = 11,
+        /// By asset: a [`crate::Asset`]. It is never changed or removed.
+        Asset = 12,
+        /// By firm: the [`crate::Fees`] that it pays in place of the instruments' own.
+        Fees = 13,
+        /// By firm: an [`crate::AccountRange`] that it owns beside its listed accounts.
+        Range = 14,
     }
 }
 
@@ -219,6 +226,10 @@ row! {
         /// An operator has revoked the key by name, so no key file brings it back.
         /// False before version 5 of the rules.
         is_final: bool,
+        /// The key may move money and see every balance. Its `role` is Read.
+        is_custodian: bool,
+        /// Must be zero.
+        reserved: [u8; 3],
     }
 }
 row! {

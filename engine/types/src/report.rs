@@ -69,6 +69,14 @@ code! {
         OpenOrdersEnd = 33,
 /// A further part of a SecurityDefinition.
 Product = 34,
+        /// The second part of a Trade or a Bust in a funded instrument.
+        Settlement = 35,
+        /// BalanceReport.
+        Balance = 36,
+        /// BalancesEnd.
+        BalancesEnd = 37,
+        /// TransferReport.
+        Transfer = 38,
     }
 }
 
@@ -118,6 +126,7 @@ macro_rules! body {
 }
 
 mod connection;
+mod ledger;
 mod notice;
 mod open_order;
 mod typed;
@@ -125,6 +134,7 @@ pub use connection::{
     ConnectionClosed, EstablishmentAccepted, EstablishmentRefused, FlowFinished,
     NegotiationAccepted, NegotiationRefused,
 };
+pub use ledger::{Balance, BalancesEnd, Settlement, TransferReport};
 pub use notice::{ExecBust, InstrumentNotice, InstrumentsEnd, ProductPart};
 pub use open_order::{OpenOrder, OpenOrderPart, OpenOrdersEnd};
 pub use typed::ReportBody;

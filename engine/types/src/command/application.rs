@@ -44,6 +44,7 @@ body! {
         reserved: [u8; 3],
         /// CashOrderQty (FIX tag 152) of a fill-or-kill market order: the most that a buy may cost,
         /// the least that a sale must bring, in units of 10^-9 of the quote currency; 0 if none.
+        /// In a funded instrument, any market order may have it in place of a quantity.
         budget: u64,
     }
 }

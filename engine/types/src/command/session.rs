@@ -2,8 +2,8 @@
 
 use crate::limits::COMMAND_BODY_BYTES;
 use crate::{
-    BusinessRejectReason, ConnId, DisconnectCause, Index, KeyRole, Nanos, Regime, ReportNo, SeqNo,
-    SessionUuid, Term, TerminationCode,
+    BusinessRejectReason, ConnId, DisconnectCause, Index, KeyRole, Nanos, ReportNo, SeqNo,
+    SessionUuid, StoredRegime, Term, TerminationCode,
 };
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
@@ -20,7 +20,7 @@ body! {
         idle_expiry_ms: u64,
         /// The limits and rules for the following records. All zero in older logs, whose body ends
         /// before this field.
-        regime: Regime,
+        regime: StoredRegime,
     }
 }
 

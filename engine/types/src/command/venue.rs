@@ -64,6 +64,8 @@ code! {
         Split = 35,
         /// A [`crate::Reprice`].
         Reprice = 36,
+        /// Lets withdrawals pass again after a rollback.
+        Reconcile = 37,
     }
 }
 

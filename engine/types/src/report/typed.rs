@@ -60,6 +60,14 @@ pub enum ReportBody<'a> {
     OpenOrdersEnd(&'a OpenOrdersEnd),
     /// A further part of a SecurityDefinition.
     Product(&'a ProductPart),
+    /// The second part of a funded fill or bust.
+    Settlement(&'a Settlement),
+    /// BalanceReport.
+    Balance(&'a Balance),
+    /// BalancesEnd.
+    BalancesEnd(&'a BalancesEnd),
+    /// TransferReport.
+    Transfer(&'a TransferReport),
 }
 
 macro_rules! constructors {
@@ -144,4 +152,12 @@ constructors! {
     open_orders_end(OpenOrdersEnd, OpenOrdersEnd),
     /// A further part of a SecurityDefinition; see [`InstrumentNotice::parts`].
     product(Product, ProductPart),
+    /// The second part of a funded fill or bust.
+    settlement(Settlement, Settlement),
+    /// BalanceReport.
+    balance(Balance, Balance),
+    /// BalancesEnd.
+    balances_end(BalancesEnd, BalancesEnd),
+    /// TransferReport.
+    transfer(Transfer, TransferReport),
 }

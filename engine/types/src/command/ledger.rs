@@ -1,0 +1,162 @@
+//! Requests to the ledger: money that enters, leaves or changes hands, and queries for balances.
+
+use crate::limits::{AMOUNT_MAX, COMMAND_BODY_BYTES};
+use crate::order::code;
+use crate::{Account, Asset, Money, Name};
+use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
+
+code! {
+    /// What a [`Transfer`] does. Values are part of the log format.
+    TransferKind {
+        Deposit = 1,
+        Withdraw = 2,
+        /// Moves available funds to another account.
+        Move = 3,
+        /// Holds funds for a withdrawal.
+        Reserve = 4,
+        /// Withdraws up to what a reservation holds, and releases the rest.
+        Complete = 5,
+        /// Ends a reservation, and withdraws nothing.
+        Release = 6,
+    }
+}
+
+code! {
+    /// The outcome of a [`Transfer`]. An id keeps any outcome whose code is below 16.
+    TransferResult {
+        Done = 0,
+        UnknownAsset = 1,
+        /// The amount is not above 0, has a fraction of a unit, or is beyond [`AMOUNT_MAX`].
+        BadAmount = 2,
+        /// An account is 0, or a move names one account twice.
+        BadAccount = 3,
+        InsufficientFunds = 4,
+        /// The account owes in some asset.
+        Owes = 5,
+        /// The account has no open reservation of the asset under that id.
+        UnknownReservation = 6,
+        /// The amount is more than is reserved; or, in a release, less.
+        NotAsReserved = 7,
+        /// The id is empty.
+        NoId = 16,
+        /// The id was used for a different transfer.
+        IdReused = 17,
+        /// The number is before its sender's window, so its outcome is not known any more.
+        TooOld = 18,
+        /// The venue was rolled back, and no operator has reconciled it since.
+        Unreconciled = 19,
+        IdsFull = 20,
+        SendersFull = 21,
+        BalancesFull = 22,
+        ReservationsFull = 23,
+    }
+}
+
+body! {
+    /// TransferRequest. `id` and `number` together identify it in the whole venue.
+    Transfer {
+        /// 0 for a text id. Otherwise `id` names a sender, and this is one of its rising numbers.
+        number: u64,
+        /// The amount in units of 10^-`decimals`, whatever the asset's own decimals are.
+        amount: Money,
+        /// A move's receiving account; the [`Transfer::key`] of the reservation to end; else 0.
+        other: u64,
+        account: Account,
+        asset: Name<12>,
+        /// See [`Transfer::id_of`].
+        id: Name<36>,
+        decimals: u8,
+        kind: TransferKind,
+        /// An operator enters again what a rollback has undone. A client cannot set this.
+        is_reentry: bool,
+        /// Must be zero.
+        reserved: u8,
+    }
+}
+
+body! {
+    /// BalanceRequest: one page of balances, and whether the session hears of their changes.
+    #[derive(Default)]
+    BalanceQuery {
+        request_id: u64,
+        /// 0, or the cursor with which the page before ended.
+        cursor: u64,
+        /// 0 for all accounts of the session's firm.
+        account: Account,
+        /// 1 subscribes to the changes of all accounts that the session may see; 2 ends that.
+        subscribes: u8,
+        /// Must be zero.
+        reserved: [u8; 3],
+    }
+}
+
+impl TransferResult {
+    /// True if the transfer's id keeps this outcome.
+    #[must_use]
+    pub const fn is_kept(self) -> bool {
+        self.code() < Self::NoId.code()
+    }
+}
+
+/// FNV-1a of 128 bits, which a client in any language computes in three lines.
+fn fnv<'a>(bytes: impl IntoIterator<Item = &'a u8>) -> u128 {
+    const BASIS: u128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
+    const PRIME: u128 = 1 << 88 | 0x13b;
+    bytes.into_iter().fold(BASIS, |hash, byte| (hash ^ u128::from(*byte)).wrapping_mul(PRIME))
+}
+
+impl Transfer {
+    /// A transfer of so many of an asset's smallest units, under a text id.
+    #[must_use]
+    pub fn new(kind: TransferKind, id: &str, account: Account, units: i128, of: &Asset) -> Self {
+        Self {
+            number: 0,
+            amount: Money::new(units),
+            other: 0,
+            account,
+            asset: of.name,
+            id: Self::id_of(id),
+            decimals: of.decimals,
+            kind,
+            is_reentry: false,
+            reserved: 0,
+        }
+    }
+
+    /// An id as the log keeps it. A longer one than 36 bytes becomes its first 11 bytes, `~`, and
+    /// the first 24 hexadecimal digits of its hash.
+    #[must_use]
+    pub fn id_of(text: &str) -> Name<36> {
+        if text.len() <= 36 {
+            return Name::cut(text);
+        }
+        let (mut id, end, hash) = ([b'~'; 36], text.floor_char_boundary(11), fnv(text.as_bytes()));
+        id[..end].copy_from_slice(&text.as_bytes()[..end]);
+        for (nth, digit) in id[12..].iter_mut().enumerate() {
+            *digit = b"0123456789abcdef"[(hash >> (124 - 4 * nth)) as usize & 15];
+        }
+        Name(id)
+    }
+
+    /// The number by which a completion or a release names the reservation with this id. Never 0.
+    #[must_use]
+    pub fn key(id: &Name<36>, number: u64) -> u64 {
+        let hash = fnv(number.as_bytes().iter().chain(&id.0));
+        ((hash >> 64) as u64 ^ hash as u64).max(1)
+    }
+
+    /// The amount in the asset's smallest unit; `None` for a [`TransferResult::BadAmount`].
+    #[must_use]
+    pub fn units(&self, asset: &Asset) -> Option<i128> {
+        let (digits, decimals) = self.amount.shortest(self.decimals);
+        let factor = 10_i128.checked_pow(asset.decimals.checked_sub(decimals)?.into())?;
+        digits.get().checked_mul(factor).filter(|it| (1..=AMOUNT_MAX).contains(it))
+    }
+
+    /// The form in which a transfer and its repeat are equal.
+    #[must_use]
+    pub fn content(&self) -> Self {
+        let (amount, decimals) = self.amount.shortest(self.decimals);
+        Self { amount, decimals, is_reentry: false, reserved: 0, ..*self }
+    }
+}
