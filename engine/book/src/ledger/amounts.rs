@@ -1,0 +1,138 @@
+//! The arithmetic of funded orders: from prices and quantities to units of assets, and fees.
+//!
+//! Invariants: results are exact up to [`VALUE_MAX`], which no account can pay.
+
+use super::LENT_MAX;
+use gavel_types::{AssetId, Fees, Funding};
+use zerocopy::{FromBytes, Immutable, IntoBytes};
+
+const VALUE_MAX: u128 = 10 * LENT_MAX.unsigned_abs();
+
+const WHOLE: u64 = Fees::WHOLE as u64;
+
+/// The number that gives 1 when it is multiplied by 5, modulo 2^128.
+const FIFTH: u128 = u128::MAX / 5 * 4 + 1;
+
+/// Multiplies by a power of ten. A negative one is a shift and a modular inverse, with no division.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Scale {
+    factor: u128,
+    /// The count that stands for every larger one.
+    most: u128,
+    shift: u32,
+}
+
+impl Scale {
+    fn new(exponent: i32) -> Self {
+        let (size, power) = (exponent.unsigned_abs(), 10_u128.pow(exponent.unsigned_abs()));
+        if exponent >= 0 {
+            return Self { factor: power, most: VALUE_MAX / power, shift: 0 };
+        }
+        Self {
+            factor: FIFTH.wrapping_pow(size),
+            most: VALUE_MAX.saturating_mul(power),
+            shift: size,
+        }
+    }
+
+    /// Scales a count whose result is a whole number.
+    #[inline(always)]
+    pub(super) fn exact(&self, mut count: u128) -> i128 {
+        if count > self.most {
+            core::hint::cold_path();
+            count = self.most;
+        }
+        (count >> (self.shift % 64)).wrapping_mul(self.factor) as i128
+    }
+
+    /// Scales any count, and rounds up.
+    pub(super) fn up(&self, count: u128) -> i128 {
+        self.exact(count.next_multiple_of(10_u128.pow(self.shift)))
+    }
+}
+
+/// A funded symbol's assets and rates, in the form that its orders read.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pair {
+    /// From a quantity to units of the base asset.
+    pub(super) size: Scale,
+    /// From a price times a quantity to units of the quote asset.
+    pub(super) value: Scale,
+    pub(super) fees: Fees,
+    pub(crate) assets: [AssetId; 2],
+}
+
+impl Pair {
+    pub(crate) fn new(funding: &Funding, qty_scale: u8) -> Self {
+        let [size, value] = funding.exponents(qty_scale).map(Scale::new);
+        Self { size, value, fees: funding.fees, assets: [funding.base.id, funding.quote.id] }
+    }
+
+    #[inline(always)]
+    pub(crate) fn is_funded(&self) -> bool {
+        self.assets[0] != AssetId(0)
+    }
+}
+
+/// A live order's rates, and how far its fees have been rounded up.
+#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(super) struct Stake {
+    pub(super) fees: Fees,
+    /// What the order has paid beyond its exact fees, in billionths of a unit; less than one unit.
+    pub(super) credit: u32,
+}
+
+impl Stake {
+    /// The fee of a further fill of this value, and the credit after it.
+    #[inline(always)]
+    pub(super) fn fee(&self, value: i128, rate: i32) -> (i128, u32) {
+        let (billions, rest) = match u64::try_from(value) {
+            Ok(value) => (i128::from(value / WHOLE), value % WHOLE),
+            Err(_) => {
+                core::hint::cold_path();
+                (value / i128::from(WHOLE), (value % i128::from(WHOLE)) as u64)
+            }
+        };
+        // The offset of WHOLE units keeps a rebate's sum above 0, for an unsigned division.
+        let due = rest as i64 * i64::from(rate) - i64::from(self.credit);
+        let raised = (WHOLE * WHOLE + WHOLE - 1).wrapping_add_signed(due);
+        let units = (raised / WHOLE) as i64 - WHOLE as i64;
+        (billions * i128::from(rate) + i128::from(units), (WHOLE - 1 - raised % WHOLE) as u32)
+    }
+
+    /// A value, with the most that its fills can cost in fees.
+    #[inline(always)]
+    pub(super) fn with_fee(&self, value: i128) -> i128 {
+        let Fees { maker, taker, auction } = self.fees;
+        value + self.fee(value, maker.max(taker).max(auction)).0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn scaling_down_is_a_division(count: u128, size in 0..=27_u32) {
+            let (count, scale) = (count / 2, Scale::new(-(size as i32)));
+            let wanted = count.div_ceil(10_u128.pow(size)).min(VALUE_MAX);
+            prop_assert_eq!(scale.up(count) as u128, wanted);
+        }
+
+        #[test]
+        fn fees_sum_to_the_exact_sum_rounded_up(
+            fills in prop::collection::vec((any::<u128>(), 40..128, -Fees::WHOLE..=Fees::WHOLE), 1..20),
+        ) {
+            let (mut stake, mut paid, mut exact) = (Stake { fees: Fees::default(), credit: 0 }, 0, 0);
+            for (bits, shift, rate) in fills {
+                let value = (bits >> shift) as i128;
+                let (fee, credit) = stake.fee(value, rate);
+                (stake.credit, paid, exact) = (credit, paid + fee, exact + value * i128::from(rate));
+                prop_assert_eq!(paid, -i128::div_euclid(-exact, WHOLE.into()));
+            }
+        }
+    }
+}

@@ -1,0 +1,200 @@
+//! The table of balances, the debts among them, and the list of those that have changed.
+//!
+//! Invariants: a balance has a row exactly while it is not zero or is *pinned*. A live order pins
+//! both of its balances, so that no trade needs room.
+//! Limits: callers keep the rows below [`with_reserve`].
+
+use super::table::{GOLDEN, NEIGHBOURS, Row, Table};
+use alloc::vec::Vec;
+use gavel_types::{Account, AssetId};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+use zerocopy::{FromBytes, Immutable, IntoBytes};
+
+/// An account and an asset, which sort in that order.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, FromBytes, IntoBytes, Immutable,
+)]
+#[repr(transparent)]
+pub(super) struct Key(u64);
+
+impl Key {
+    #[inline(always)]
+    pub(super) fn of(account: Account, asset: AssetId) -> Self {
+        Self(u64::from(account.0) << 32 | u64::from(asset.0))
+    }
+
+    pub(super) fn account(self) -> Account {
+        Account((self.0 >> 32) as u32)
+    }
+
+    pub(super) fn asset(self) -> AssetId {
+        AssetId(self.0 as u16)
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, FromBytes)]
+#[repr(C)]
+pub(super) struct Entry {
+    pub(super) key: Key,
+    pub(super) pins: i64,
+    /// What the account has, the held part included.
+    pub(super) total: i128,
+    pub(super) held: i128,
+}
+
+impl Row for Entry {
+    type Key = Key;
+
+    #[inline(always)]
+    fn key(&self) -> Key {
+        self.key
+    }
+
+    /// An account's balances in neighbouring assets share cache lines.
+    #[inline(always)]
+    fn hash(Key(key): Key) -> (u64, usize) {
+        let group = key & !(NEIGHBOURS as u64 - 1);
+        (group.rotate_left(32).wrapping_mul(GOLDEN), key as usize % NEIGHBOURS)
+    }
+}
+
+impl Entry {
+    #[inline(always)]
+    pub(super) fn available(&self) -> i128 {
+        self.total - self.held
+    }
+
+    pub(super) fn digest(&self) -> u64 {
+        xxh3_64_with_seed([self.total, self.held].as_bytes(), self.key.0)
+    }
+}
+
+/// The rows that there may be, with those that only busts take.
+pub(super) fn with_reserve(balances_max: u32) -> u32 {
+    balances_max + balances_max / 8 + 4
+}
+
+#[derive(Debug)]
+pub(super) struct Balances {
+    pub(super) table: Table<Entry>,
+    /// The balances of which less than nothing is available, ascending.
+    pub(super) debts: Vec<Key>,
+    /// For each change, the digests before and after it, xored. Changes that undo each other cancel.
+    changes: Vec<(Key, u64)>,
+    are_changes_merged: bool,
+    is_watched: bool,
+    /// False only if there is neither a watcher nor a debt.
+    is_observed: bool,
+}
+
+impl Balances {
+    pub(super) fn new(balances_max: u32) -> Self {
+        let most = with_reserve(balances_max) as usize;
+        Self {
+            table: Table::new(balances_max),
+            debts: Vec::with_capacity(most),
+            // Beside the rows that there are, a record changes only those that it creates.
+            changes: Vec::with_capacity(most + most / 4 + 16),
+            are_changes_merged: true,
+            is_watched: false,
+            is_observed: false,
+        }
+    }
+
+    pub(super) fn get(&self, key: Key) -> Entry {
+        self.table.get(key).copied().unwrap_or(Entry { key, ..Entry::default() })
+    }
+
+    /// How many of these balances have no row.
+    pub(super) fn missing(&self, keys: &[Key]) -> u32 {
+        keys.iter().filter(|key| self.table.seek(**key).is_err()).count() as u32
+    }
+
+    #[inline(always)]
+    pub(super) fn owes(&self, account: Account) -> bool {
+        !self.debts.is_empty()
+            && self.debts.binary_search_by_key(&account, |it| it.account()).is_ok()
+    }
+
+    /// Adds to any balance's total, held part and pins.
+    #[inline(never)]
+    pub(super) fn post(&mut self, key: Key, change: (i128, i128), pins: i64) {
+        if self.table.seek(key).is_err() {
+            self.table.insert(Entry { key, ..Entry::default() });
+        }
+        self.is_observed = true;
+        self.post_pinned(key, change, pins);
+    }
+
+    /// As [`Self::post`], for a balance that has a row and does not begin to owe.
+    #[inline(always)]
+    pub(super) fn post_pinned(&mut self, key: Key, change: (i128, i128), pins: i64) {
+        let at = self.table.seek(key).expect("a pinned balance has a row");
+        self.post_at(at, change, pins);
+        let entry = &self.table.rows[at];
+        if i128::from(entry.pins as u64) | entry.total == 0 && entry.held == 0 {
+            self.table.remove(key);
+        }
+    }
+
+    /// As [`Self::post_pinned`], for a row that stays pinned.
+    #[inline(always)]
+    pub(super) fn post_at(&mut self, at: usize, (total, held): (i128, i128), pins: i64) {
+        if self.is_observed {
+            self.observe(at, total, held);
+        }
+        let entry = &mut self.table.rows[at];
+        (entry.total, entry.held) = (entry.total + total, entry.held + held);
+        entry.pins += pins;
+    }
+
+    /// Notes a change that is about to be made, for the debts and for the watcher.
+    #[cold]
+    #[inline(never)]
+    fn observe(&mut self, at: usize, total: i128, held: i128) {
+        let old = self.table.rows[at];
+        let new = Entry { total: old.total + total, held: old.held + held, ..old };
+        if (old.available() < 0) != (new.available() < 0) {
+            match self.debts.binary_search(&old.key) {
+                Ok(at) => _ = self.debts.remove(at),
+                Err(at) => self.debts.insert(at, old.key),
+            }
+        }
+        if self.is_watched && total | held != 0 {
+            if self.changes.len() == self.changes.capacity() {
+                self.merge_changes();
+            }
+            self.changes.push((old.key, old.digest() ^ new.digest()));
+            self.are_changes_merged = false;
+        }
+        self.is_observed = self.is_watched || !self.debts.is_empty();
+    }
+
+    /// Leaves one change for each balance that differs, descending.
+    fn merge_changes(&mut self) {
+        self.changes.sort_unstable_by(|a, b| b.cmp(a));
+        self.changes.dedup_by(|next, kept| (next.0 == kept.0).then(|| kept.1 ^= next.1).is_some());
+        self.changes.retain(|(_, difference)| *difference != 0);
+        self.are_changes_merged = true;
+    }
+
+    /// Begins or ends the watch, and returns whether there was one.
+    pub(super) fn watch(&mut self, is_on: bool) -> bool {
+        self.changes.truncate(if is_on { usize::MAX } else { 0 });
+        self.is_observed |= is_on;
+        core::mem::replace(&mut self.is_watched, is_on)
+    }
+
+    pub(super) fn next_changed(&mut self) -> Option<Key> {
+        if !self.are_changes_merged {
+            self.merge_changes();
+        }
+        self.changes.pop().map(|(key, _)| key)
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.table.memory_bytes()
+            + self.debts.capacity() * size_of::<Key>()
+            + self.changes.capacity() * size_of::<(Key, u64)>()
+    }
+}
