@@ -1,0 +1,87 @@
+//! Market orders that name an amount of the quote asset in place of a quantity.
+//!
+//! Inputs -> outputs: such an order -> the fill-or-kill order that it stands for.
+//! Limits: it reads as many orders as a fill-or-kill order does.
+
+use super::holds::paying;
+use crate::book::Book;
+use crate::entry::order_of;
+use crate::order_kinds::is_supported;
+use crate::orders::{Order, Slot, flag};
+use crate::terms::Terms;
+use gavel_types::{
+    Fees, NewOrder, OrderRejectReason as No, Price, Qty, SessionSlot, Side, StpInstruction,
+    TimeInForce, TradingPhase,
+};
+
+impl Book {
+    /// Gives an order without a quantity the one that its amount pays for. `None` for an order that
+    /// the usual checks are to refuse.
+    #[cold]
+    pub(crate) fn sized(
+        &self,
+        session: SessionSlot,
+        asked: &NewOrder,
+    ) -> Option<Result<NewOrder, No>> {
+        let book = self.book_of(asked.symbol).filter(|it| self.is_funded(*it))?;
+        let lot = Qty(self.books[book.index()].rules.lot);
+        let whole = NewOrder { qty: lot, time_in_force: TimeInForce::Fok, ..*asked };
+        if asked.budget == 0
+            || asked.time_in_force == TimeInForce::Gtd
+            || !is_supported(&whole, true)
+        {
+            return None;
+        }
+        if self.coming_phase(book) != TradingPhase::Continuous {
+            return Some(Err(No::ExchangeClosed));
+        }
+        if self.is_busy(book) {
+            return Some(Err(No::FillOrKill));
+        }
+        let order = order_of(session, book, &whole, 0);
+        let value = self.value_of_amount(&order, asked.budget);
+        Some(match self.quantity_for(&self.terms(&order, asked.stp_id), value) {
+            (Qty(0), true) => Err(No::IncorrectQuantity),
+            (Qty(0), false) => Err(No::NoLiquidity),
+            (_, false) if asked.time_in_force == TimeInForce::Fok => Err(No::FillOrKill),
+            (qty, _) => Ok(NewOrder { qty, budget: 0, ..whole }),
+        })
+    }
+
+    /// The value that costs a buyer `amount` with its fee, or brings a seller that after its fee.
+    fn value_of_amount(&self, order: &Order, amount: u64) -> i128 {
+        let quote = self.books[order.book.index()].rules.contract.funding.quote;
+        let (whole, rate) =
+            (i128::from(Fees::WHOLE), i128::from(self.fees_for(order).taker.max(0)));
+        let units = i128::from(amount) * 10_i128.pow(quote.decimals.into()) / whole;
+        let share = if order.side == Side::Buy { whole + rate } else { whole - rate };
+        (units * whole).checked_div(share).unwrap_or(0)
+    }
+
+    /// The quantity that is reached within `value`, and whether that is used up.
+    fn quantity_for(&self, terms: &Terms, mut value: i128) -> (Qty, bool) {
+        let rules = &self.books[terms.book.index()].rules;
+        let (mut at, mut qty, mut is_spent) = (self.first_in(terms.book, terms.other()), 0, false);
+        for _ in 0..self.bounds.meetings_max {
+            if at == Slot::NIL || is_spent {
+                break;
+            }
+            self.note_effort(1);
+            let (order, is_own) = (self.orders.order(at), self.prevents(terms, at));
+            let ticks = rules.ticks(order.price);
+            let ends = is_own && terms.stp != StpInstruction::CancelResting;
+            if ends || order.price < Price(0) || !terms.reaches(ticks) || !terms.allows(ticks) {
+                break;
+            }
+            if !is_own && !order.is(flag::ALL_OR_NONE) {
+                let each = rules.pair.value.exact(paying(Side::Buy, order.price, Qty(rules.lot)));
+                let offered = self.orders.open(at).0.min(rules.qty_max - qty) / rules.lot;
+                let lots = (value / each).min(offered.into());
+                (value, qty) = (value - lots * each, qty + lots as u64 * rules.lot);
+                is_spent = value < each;
+            }
+            at = self.following(at);
+        }
+        (Qty(qty), is_spent)
+    }
+}
