@@ -37,7 +37,7 @@ impl Book {
 
     pub(crate) fn vet_split(&self, asked: &Split) -> Result<(), No> {
         let book = self.book_of(asked.symbol).ok_or(No::UnknownSymbol)?;
-        if asked.new == 0 || asked.old == 0 || !self.is_bounded() {
+        if asked.new == 0 || asked.old == 0 || !self.is_bounded() || self.is_funded(book) {
             return Err(No::ValueIncorrect);
         }
         self.backlog(book).changes().next().map_or(Ok(()), |_| Err(No::OrdersLive))

@@ -16,12 +16,16 @@ use crate::steering::are_bands;
 use gavel_contract::{Additions, Amendment, Outbox};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
 use gavel_types::{
-    Account, DefineSymbol, FirmId, HolderId, KillScope, OperatorAction, OperatorCommand, Price,
-    ScopedLimits, SessionSlot, SteeringResult as No, SymbolId,
+    Account, AccountRange, DefineSymbol, FirmId, HolderId, KillScope, OperatorAction,
+    OperatorCommand, Price, ScopedLimits, SessionSlot, SteeringResult as No, SymbolId,
 };
 
 fn need(holds: bool, why: No) -> Result<(), No> {
     if holds { Ok(()) } else { Err(why) }
+}
+
+fn valid(holds: bool) -> Result<(), No> {
+    need(holds, No::ValueIncorrect)
 }
 
 impl Book {
@@ -48,9 +52,16 @@ impl Book {
             Amendment::Limit(asked) => self.vet_scoped(asked, additions),
             Amendment::Position(asked) => self.vet_position(asked, additions),
             Amendment::Split(asked) => self.vet_split(asked),
-            Amendment::Sift(..) | Amendment::Expire(_) | Amendment::Reprice(_) => {
-                need(self.is_bounded(), No::ValueIncorrect)
+            Amendment::Asset(asset) => self.vet_asset(asset, additions),
+            Amendment::Reverse(funds, sides) => self.vet_reversal(funds, *sides, additions),
+            Amendment::Fees(firm, fees) => {
+                valid(is_firm(*firm) && fees.is_none_or(|it| it.check().is_ok()))
             }
+            Amendment::Range(firm, range) => valid(self.risk.firms.takes_range(*firm, *range)),
+            Amendment::Sift(..)
+            | Amendment::Expire(_)
+            | Amendment::Reprice(_)
+            | Amendment::Reconcile => valid(self.is_bounded()),
             Amendment::Keep(symbol) => {
                 need(!is_spare(*symbol) || self.claim_place(additions), No::NoRoom)
             }
@@ -74,9 +85,7 @@ impl Book {
                     .and(check_limits(&OperatorCommand { scope: KillScope::Account, ..*command }))
             }
             Amendment::CountAccount(account) => need(*account != Account(0), No::ValueIncorrect),
-            Amendment::Firm(firm, _) | Amendment::CountFirm(firm) => {
-                need(is_firm(*firm), No::ValueIncorrect)
-            }
+            Amendment::Firm(firm, _) | Amendment::CountFirm(firm) => valid(is_firm(*firm)),
             Amendment::Own(account, firm) => {
                 need(is_firm(*firm) && *account != Account(0), No::ValueIncorrect)?;
                 additions.firm_accounts += 1;
@@ -84,7 +93,7 @@ impl Book {
                 need(owned <= firm_accounts_max(limits.accounts_max).into(), No::NoRoom)
             }
             Amendment::Disown(account, firm) => {
-                additions.firm_accounts -= i64::from(self.risk.firms.of(*account) == *firm);
+                additions.firm_accounts -= i64::from(self.risk.firms.listing(*account) == *firm);
                 Ok(())
             }
             Amendment::Leave(_)
@@ -147,7 +156,7 @@ impl Book {
         match *amendment {
             Amendment::Own(account, firm) if !is_refused() => self.reown(account, firm),
             Amendment::Disown(account, firm)
-                if is_firm(firm) && self.risk.firms.of(account) == firm =>
+                if is_firm(firm) && self.risk.firms.listing(account) == firm =>
             {
                 self.reown(account, FirmId::NONE)
             }
@@ -181,6 +190,11 @@ impl Book {
                 self.drop_scoped(|it| it.holder == HolderId { firm: FirmId::NONE, account });
             }
             Amendment::Unwind(fill) => self.unwind(&fill),
+            Amendment::Reverse(funds, sides) if !is_refused() => self.reverse(&funds, sides),
+            Amendment::Asset(asset) if !is_refused() => self.funds.add_asset(asset),
+            Amendment::Fees(firm, fees) if !is_refused() => self.funds.set_fees(firm, fees),
+            Amendment::Range(firm, range) if !is_refused() => self.set_range(firm, range),
+            Amendment::Reconcile => self.funds.is_unreconciled = false,
             Amendment::End => {
                 self.recount();
                 self.work.watch();
@@ -192,15 +206,7 @@ impl Book {
             | Amendment::Bands(..)
             | Amendment::Phase(_)
             | Amendment::Turn { .. } => return self.amend_symbol(amendment, emit),
-            Amendment::Own(..)
-            | Amendment::Disown(..)
-            | Amendment::Firm(..)
-            | Amendment::CountFirm(_)
-            | Amendment::FirmControl(_)
-            | Amendment::Limit(_)
-            | Amendment::Position(_)
-            | Amendment::Split(_)
-            | Amendment::Reprice(_) => {}
+            _ => {}
         }
         Step::Done
     }
@@ -240,19 +246,35 @@ impl Book {
     }
 
     fn reown(&mut self, account: Account, firm: FirmId) {
-        self.note_disowned(account, self.risk.firms.of(account));
-        if let Some(at) = self.risk.account(account) {
-            self.shares.reown(at, [self.risk.firms.of(account), firm]);
+        let former = self.risk.firms.of(account);
+        self.note_disowned(account, former);
+        match firm {
+            FirmId::NONE => self.risk.firms.disown(account),
+            _ => self.risk.firms.own(account, firm),
         }
-        for firm in [self.risk.firms.of(account), firm] {
+        let both = [former, self.risk.firms.of(account)];
+        if let Some(at) = self.risk.account(account) {
+            self.shares.reown(at, both);
+        }
+        for firm in both {
             if self.risk.firms.firm(firm).is_tracked {
                 self.recount_for(account, AccountIndex::of_firm(firm));
             }
         }
+    }
+
+    fn set_range(&mut self, firm: FirmId, range: Option<AccountRange>) {
         let firms = &mut self.risk.firms;
-        match firm {
-            FirmId::NONE => firms.disown(account),
-            _ => firms.own(account, firm),
+        for (at, &(account, _)) in (0..).zip(&self.risk.accounts) {
+            let former = firms.of(account);
+            if firms.listing(account) == FirmId::NONE && [FirmId::NONE, firm].contains(&former) {
+                let owner = range.filter(|it| it.contains(account)).map_or(FirmId::NONE, |_| firm);
+                self.shares.reown(AccountIndex(at), [former, owner]);
+            }
+        }
+        firms.set_range(firm, range);
+        if firms.firm(firm).is_tracked {
+            self.risk.mark_stale(AccountIndex::of_firm(firm));
         }
     }
 

@@ -150,7 +150,7 @@ impl Book {
     ) -> Step {
         let wanted = self.orders.order(row.slot).qty.0;
         while row.left > 0 && row.at != row.closer {
-            if !emit.has_room(2) {
+            if !emit.has_room(self.trade_slots()) {
                 return self.pause(Task::AonMatch(row));
             }
             let at = row.at;
@@ -163,7 +163,7 @@ impl Book {
                 }
             }
         }
-        if !emit.has_room(2) {
+        if !emit.has_room(self.trade_slots()) {
             return self.pause(Task::AonMatch(row));
         }
         let rest = self.orders.order(row.slot).leaves;

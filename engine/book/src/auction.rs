@@ -11,6 +11,7 @@
 
 use crate::book::Book;
 use crate::grid::TOP;
+use crate::ledger::Roles;
 use crate::levels::LevelId;
 use crate::orders::{Slot, flag};
 use crate::reports::{Aggressor, Emit, Match};
@@ -154,7 +155,7 @@ impl Book {
 
     /// A level's auction quantity: includes hidden quantity, excludes all-or-none orders.
     #[inline]
-    fn seen(&self, place: BookIndex, id: LevelId) -> u64 {
+    pub(crate) fn seen(&self, place: BookIndex, id: LevelId) -> u64 {
         let displayed = self.levels.level(id).qty.0;
         if self.books[place.index()].has_plain_levels() {
             return displayed;
@@ -215,11 +216,14 @@ impl Book {
         symbol.guards.anchor_at(Some(price));
         self.count_positions([bid, ask], Slot::NIL);
         let matched = Match { id: self.counters.trd_match(), price, qty };
+        let both =
+            self.is_funded(book).then(|| self.settle_trade([bid, ask], matched, Roles::Auction));
         for slot in [bid, ask] {
             self.fill_collected(slot, matched, emit);
         }
-        for slot in [bid, ask] {
-            emit.trade(self.counters.exec(), self.view(slot), matched, Aggressor::No);
+        for (nth, slot) in [bid, ask].into_iter().enumerate() {
+            let settled = both.as_ref().map(|it| &it[nth]);
+            emit.trade(self.counters.exec(), self.view(slot), matched, (Aggressor::No, settled));
             if self.orders.order(slot).is(flag::RISK_TRACKED) {
                 self.count_trade(slot, qty);
             }

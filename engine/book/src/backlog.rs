@@ -205,7 +205,7 @@ impl Book {
             if !self.has_budget() {
                 return self.list(book);
             }
-            if !emit.has_room(2) {
+            if !emit.has_room(self.trade_slots()) {
                 break;
             }
             self.charge_for(book, action);

@@ -16,6 +16,7 @@ use crate::cl_ord_ids::ClOrdIds;
 use crate::digest::StateDigest;
 use crate::ended::Ended;
 use crate::leap;
+use crate::ledger::Funds;
 use crate::levels::Levels;
 use crate::onsets::Onsets;
 use crate::orders::Orders;
@@ -68,6 +69,7 @@ pub struct Book {
     pub(crate) ended: Ended,
     pub(crate) timers: Timers,
     pub(crate) risk: Risk,
+    pub(crate) funds: Funds,
     pub(crate) shares: Shares,
     pub(crate) reusable: Reusable,
     pub(crate) work: Work,
@@ -96,7 +98,7 @@ pub struct Book {
     pub(crate) has_fast_path: bool,
     /// False if any work may be left for later records.
     pub(crate) is_calm: bool,
-    /// True if the book has the fast path, is calm, and has no paused record.
+    /// True if the book has the fast path, is calm, and has neither a paused record nor an asset.
     pub(crate) takes_fast_path: bool,
     /// The reads and the ExecID when the present call began; `None` if its reads are not bounded.
     pub(crate) metered: Option<(u64, u64)>,
@@ -139,6 +141,7 @@ impl Book {
             ended: Ended::new(plan.sessions_max),
             timers: Timers::new(plan.orders_max, symbols_max),
             risk: Risk::new(&limits),
+            funds: Funds::new(&limits),
             work: Work::new(&limits),
             shares: Shares::new(plan.levels_max, plan.accounts_max),
             reusable: Reusable::new(symbols_max, plan.accounts_max, plan.symbols.len()),
@@ -374,6 +377,10 @@ impl Machine for Book {
             return self.apply_fast(record, out);
         }
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
+        if self.funds.is_on && self.is_calm && self.has_fast_path && self.timers.due() > self.now {
+            self.begin_metering();
+            return self.apply_by_kind::<true, true>(record, out);
+        }
         self.apply_general(record, out)
     }
 
@@ -423,6 +430,7 @@ impl Machine for Book {
     fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64 {
         let mut digest = StateDigest::new();
         self.for_each_live(|order| digest.order(order, session_key(order.session)));
+        digest.ledger(self);
         digest.finish()
     }
 
@@ -434,6 +442,7 @@ impl Machine for Book {
         let Counters { exec, trd_match, mass } = &mut self.counters;
         [*exec, *trd_match, *mass] = leap::counters([*exec, *trd_match, *mass], began_us);
         self.orders.leap(leap::generations(self.orders.leapt(), self.now, began_us));
+        self.funds.is_unreconciled = self.funds.is_on;
     }
 
     fn memory_bytes(&self) -> usize {
@@ -450,6 +459,7 @@ impl Machine for Book {
             + self.ended.memory_bytes()
             + self.timers.memory_bytes()
             + self.risk.memory_bytes()
+            + self.funds.memory_bytes()
             + self.shares.memory_bytes()
             + self.reusable.memory_bytes()
             + self.work.memory_bytes()

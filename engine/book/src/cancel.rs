@@ -105,6 +105,7 @@ impl Book {
     }
 
     fn hide_less(&mut self, slot: Slot, by: Qty) {
+        self.hold_less(slot, by);
         let open = self.orders.open(slot);
         if self.orders.order(slot).is(flag::RISK_TRACKED) {
             self.opened(slot, open, Qty(open.0 - by.0));

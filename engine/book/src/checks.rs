@@ -57,11 +57,7 @@ impl Book {
         (new, asked): (&Order, &ReplaceOrder),
         then: Then,
     ) -> Result<(), CancelRejectReason> {
-        let stop_px = if new.is(flag::WAITS) {
-            asked.stop_px.optional().unwrap_or(self.orders.extra(slot).stop_px)
-        } else {
-            Price::NULL
-        };
+        let stop_px = self.stop_px_after(slot, asked);
         let request = Request { stop_px, replaced: self.orders.open(slot), is_new: false, then };
         self.check_order(new, request).map(|_| ()).map_err(of_replace)
     }

@@ -1,4 +1,4 @@
-//! The book digest: a hash of all live orders, equal for equal books whatever their history.
+//! The book digest: a hash of all live orders and balances, whatever their history.
 //!
 //! Inputs -> outputs: live orders in canonical order -> XXH3-64 over 48 bytes per order, plus 16
 //! bytes for an order with hidden quantity or an untriggered stop.
@@ -10,8 +10,10 @@
 //! Source: XXH3, seed 0, of the xxHash specification.
 
 use crate::orders::{Slot, flag};
-use gavel_types::{ClOrdId, Price, Qty, SessionSlot, Side, SymbolId};
-use xxhash_rust::xxh3::Xxh3Default;
+use gavel_contract::Ledger;
+use gavel_types::{AssetId, ClOrdId, Price, Qty, SessionSlot, Side, SymbolId};
+use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
+use zerocopy::IntoBytes;
 
 /// The fields of a live order that are equal in every run of the same commands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,6 +70,21 @@ impl StateDigest {
             row[8..16].copy_from_slice(&order.stop_px.0.to_le_bytes());
             self.hash.update(&row);
         }
+    }
+
+    /// Adds the assets, balances and reservations of a ledger, if it has an asset.
+    pub(crate) fn ledger(&mut self, ledger: &dyn Ledger) {
+        let (assets, mut sum) = (ledger.status().assets as u16, 0_u64);
+        if assets == 0 {
+            return;
+        }
+        for totals in (1..=assets).filter_map(|id| ledger.totals(AssetId(id))) {
+            self.hash.update(totals.asset.as_bytes());
+            self.hash.update(totals.supply.as_bytes());
+        }
+        ledger.for_each_balance(&mut |it| sum = sum.wrapping_add(xxh3_64(it.as_bytes())));
+        ledger.for_each_reservation(&mut |it| sum = sum.wrapping_add(xxh3_64(it.as_bytes())));
+        self.hash.update(sum.as_bytes());
     }
 
     pub(crate) fn finish(&self) -> u64 {

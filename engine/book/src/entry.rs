@@ -48,6 +48,14 @@ impl Book {
         asked: &NewOrder,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
+        match (asked.qty == Qty(0)).then(|| self.sized(session, asked)).flatten() {
+            Some(Ok(sized)) => return self.enter(session, &sized, emit),
+            Some(Err(reason)) => {
+                self.reject(session, asked, reason, emit);
+                return Step::Done;
+            }
+            None => {}
+        }
         match self.admit(session, asked) {
             Ok((vacancy, order)) => {
                 let is_behind = self.is_busy(order.book);
@@ -57,6 +65,9 @@ impl Book {
                 if order.is(flag::EXTRA) {
                     let call = self.call_for(order.book, asked);
                     self.insert_extra(slot, &Extra { call, ..extra_of(asked) });
+                }
+                if self.is_funded(order.book) {
+                    self.hold(slot, &order, asked.stop_px, true);
                 }
                 emit.accepted(self.counters.exec(), self.view(slot));
                 match is_behind {
@@ -190,7 +201,8 @@ impl Book {
         {
             return Err(No::BookFull);
         }
-        self.check_reach(order, asked)
+        self.check_reach(order, asked)?;
+        if self.is_funded(order.book) { self.check_funds(order, asked) } else { Ok(()) }
     }
 
     /// Rejects a post-only order that would trade, or reprices it if it asked to slide.
@@ -297,8 +309,8 @@ impl Book {
         if is_behind {
             return Err(why);
         }
-        let cost = self.fillable(&self.terms(order, asked.stp_id), order.qty, needed).ok_or(why)?;
-        let cost = self.books[order.book.index()].rules.compare_cost(cost, asked.budget);
+        let reach = self.reach(&self.terms(order, asked.stp_id), order.qty, needed).ok_or(why)?;
+        let cost = self.books[order.book.index()].rules.compare_cost(reach.cost, asked.budget);
         let is_kept = if order.side == Side::Buy { cost.is_le() } else { cost.is_ge() };
         if asked.budget == 0 || is_kept { Ok(()) } else { Err(No::FillOrKill) }
     }

@@ -84,38 +84,38 @@ impl Book {
     pub(crate) fn apply_fast(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         if self.risk.is_armed {
             cold_path();
-            return self.apply_by_kind::<true>(record, out);
+            return self.apply_by_kind::<true, false>(record, out);
         }
-        self.apply_by_kind::<false>(record, out)
+        self.apply_by_kind::<false, false>(record, out)
     }
 
     #[inline(always)]
-    fn apply_by_kind<const RISK: bool>(
+    pub(crate) fn apply_by_kind<const RISK: bool, const FUNDS: bool>(
         &mut self,
         record: &LogRecord,
         out: &mut impl Outbox,
     ) -> StepResult {
         match record.command.kind {
-            NEW => self.apply_kind::<NEW, RISK>(record, out),
-            CANCEL => self.apply_kind::<CANCEL, RISK>(record, out),
+            NEW => self.apply_kind::<NEW, RISK, FUNDS>(record, out),
+            CANCEL => self.apply_kind::<CANCEL, RISK, FUNDS>(record, out),
             REPLACE => {
                 cold_path();
-                self.apply_kind::<REPLACE, RISK>(record, out)
+                self.apply_kind::<REPLACE, RISK, FUNDS>(record, out)
             }
             _ => self.fall_back(record, out),
         }
     }
 
-    /// Compiled once per command kind, with and without risk checks, so that each copy gets its own
-    /// register allocation.
+    /// Compiled once per command kind: plain, with risk checks, and with the ledger too. So each copy
+    /// gets its own register allocation.
     #[inline(never)]
-    fn apply_kind<const KIND: u8, const RISK: bool>(
+    fn apply_kind<const KIND: u8, const RISK: bool, const FUNDS: bool>(
         &mut self,
         record: &LogRecord,
         out: &mut impl Outbox,
     ) -> StepResult {
         let mut emit = Emit::begin(out, &record.stamp);
-        match self.try_kind::<KIND, RISK>(&record.command, &mut emit) {
+        match self.try_kind::<KIND, RISK, FUNDS>(&record.command, &mut emit) {
             Some(Step::Done) => StepResult::Done,
             Some(step) => {
                 cold_path();
@@ -136,22 +136,22 @@ impl Book {
     // Not `inline(always)`: rustc would inline it before LLVM, and drop the fact that stores to the
     // slabs cannot change `self`. For the same reason the cold functions it calls are `#[inline]`.
     #[inline]
-    fn try_kind<const KIND: u8, const RISK: bool>(
+    fn try_kind<const KIND: u8, const RISK: bool, const FUNDS: bool>(
         &mut self,
         command: &Command,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Option<Step> {
         match KIND {
-            NEW => self.enter_fast::<RISK>(command.session, plain_order(command)?, emit),
-            CANCEL => self.cancel_fast::<RISK>(command.session, body_of(command)?, emit),
-            _ => self.replace_fast::<RISK>(command.session, body_of(command)?, emit),
+            NEW => self.enter_fast::<RISK, FUNDS>(command.session, plain_order(command)?, emit),
+            CANCEL => self.cancel_fast::<RISK, FUNDS>(command.session, body_of(command)?, emit),
+            _ => self.replace_fast::<RISK, FUNDS>(command.session, body_of(command)?, emit),
         }
     }
 
     /// The fast path of a new order. Returns `None`, with nothing changed, if the general path is
     /// needed.
     #[inline(always)]
-    fn enter_fast<const RISK: bool>(
+    fn enter_fast<const RISK: bool, const FUNDS: bool>(
         &mut self,
         session: SessionSlot,
         asked: &NewOrder,
@@ -170,8 +170,12 @@ impl Book {
         }
         let stays = asked.time_in_force != TimeInForce::Ioc;
         let rests = stays & !book.other(asked.side).reaches(ticks);
+        let claim = match FUNDS && book.rules.pair.is_funded() {
+            true => Some(self.claim(&order_of(session, place, asked, 0), Price::NULL, None)?),
+            false => None,
+        };
         let mut flags = 0;
-        if RISK {
+        if RISK && (!FUNDS || self.risk.is_armed) {
             match self.check_new(&order_of(session, place, asked, 0), asked, Then::Accept) {
                 Ok(known) => flags = known,
                 Err(reason) => {
@@ -181,12 +185,15 @@ impl Book {
             }
         }
         let slot = self.orders.next_slot();
+        if let Some(claim) = &claim {
+            self.take_claim(slot, claim, 1);
+        }
         if !rests {
             cold_path();
             let order = order_of(session, place, asked, flags);
             self.accept_fast(&order, asked.symbol, (LevelId::NIL, Slot::NIL), emit);
             let mut incoming = Incoming { slot, ticks, vacancy: Some(vacancy) };
-            return Some(emit.lend(|emit| self.cross(&mut incoming, emit)));
+            return Some(emit.lend(|emit| self.cross::<FUNDS>(&mut incoming, emit)));
         }
         // This does the work of `index_live` and `rest_fast`, but stores the order only once.
         let (book, ladder) = (&mut self.books[place.index()], resting(asked.side));
@@ -238,7 +245,7 @@ impl Book {
     /// The fast path of a cancel. Returns `None`, with nothing changed, if the general path is
     /// needed.
     #[inline(always)]
-    fn cancel_fast<const RISK: bool>(
+    fn cancel_fast<const RISK: bool, const FUNDS: bool>(
         &mut self,
         session: SessionSlot,
         asked: &CancelOrder,
@@ -268,6 +275,9 @@ impl Book {
         if RISK && flags & flag::RISK_TRACKED != 0 {
             self.uncount_live(slot);
         }
+        if FUNDS && self.is_funded(place) {
+            self.release_hold(slot, leaves);
+        }
         self.release_resting(slot);
         Some(Step::Done)
     }
@@ -287,7 +297,7 @@ impl Book {
     /// The fast path of a replace that requeues the order. Returns `None`, with nothing changed, if
     /// the general path is needed.
     #[inline(always)]
-    fn replace_fast<const RISK: bool>(
+    fn replace_fast<const RISK: bool, const FUNDS: bool>(
         &mut self,
         session: SessionSlot,
         asked: &ReplaceOrder,
@@ -319,11 +329,18 @@ impl Book {
             true => None,
             false => Some(self.cl_ord_ids.vacancy_at_home(session, asked.cl_ord_id)?),
         };
-        if RISK {
-            let ReplaceOrder { price, qty, time_in_force, .. } = *asked;
-            let new = Order { price, qty, leaves: Qty(qty.0 - filled), time_in_force, ..*old };
+        let ReplaceOrder { price, qty, time_in_force, .. } = *asked;
+        let new = Order { price, qty, leaves: Qty(qty.0 - filled), time_in_force, ..*old };
+        let claim = match FUNDS && book.rules.pair.is_funded() {
+            true => Some(self.claim(&new, Price::NULL, Some(slot))?),
+            false => None,
+        };
+        if RISK && (!FUNDS || self.risk.is_armed) {
             // A failed check takes no rate token, so the general path can repeat and report it.
             self.check_replace(slot, (&new, asked), Then::Accept).ok()?;
+        }
+        if let Some(claim) = &claim {
+            self.take_claim(slot, claim, 0);
         }
         if let Some(vacancy) = vacancy {
             self.cl_ord_ids.clear(spot);
@@ -331,12 +348,12 @@ impl Book {
             let shown = self.shown_as(slot, self.orders.order(slot));
             self.ended.push(session, EndedOrder::of(shown, None));
         }
-        Some(self.move_fast::<RISK>(slot, asked, ticks, emit))
+        Some(self.move_fast::<RISK, FUNDS>(slot, asked, ticks, emit))
     }
 
     /// Removes a replaced order from its queue, then matches or rests it at the new price.
     #[inline(always)]
-    fn move_fast<const RISK: bool>(
+    fn move_fast<const RISK: bool, const FUNDS: bool>(
         &mut self,
         slot: Slot,
         asked: &ReplaceOrder,
@@ -362,8 +379,9 @@ impl Book {
         }
         if self.books[place.index()].other(side).reaches(ticks) {
             self.orders.link(slot, LevelId::NIL, Slot::NIL);
-            return emit
-                .lend(|emit| self.cross(&mut Incoming { slot, ticks, vacancy: None }, emit));
+            return emit.lend(|emit| {
+                self.cross::<FUNDS>(&mut Incoming { slot, ticks, vacancy: None }, emit)
+            });
         }
         self.rest_fast(slot, (place, side, ticks), leaves, emit)
     }

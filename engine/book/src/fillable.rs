@@ -8,37 +8,49 @@
 use crate::book::Book;
 #[cfg(doc)]
 use crate::bounds::Bounds;
+use crate::ledger::paying;
 use crate::levels::{Level, LevelId};
 use crate::orders::Slot;
 use crate::terms::Terms;
-use gavel_types::{Qty, StpInstruction};
+use gavel_types::{Price, Qty, Side, StpInstruction};
 
 /// The progress of a walk over the other side.
 #[derive(Clone, Copy, Debug)]
-struct Walk {
+pub(crate) struct Walk {
     /// The order's quantity that is still open, and how much of it must still fill.
     wanted: u64,
     needed: u64,
     /// Sum of price * quantity.
-    cost: i128,
+    pub(crate) cost: i128,
+    /// The part of that sum, as an absolute value, that the order pays for the needed quantity.
+    pub(crate) paid: u128,
+    side: Side,
     /// The orders and refills that were met.
     meetings: u64,
 }
 
 impl Walk {
-    fn add(&mut self, qty: u64, price: i128) {
+    fn add(&mut self, qty: u64, price: Price) {
         let qty = qty.min(self.wanted);
+        self.paid += paying(self.side, price, Qty(qty.min(self.needed)));
         (self.wanted, self.needed) = (self.wanted - qty, self.needed.saturating_sub(qty));
-        self.cost += price * i128::from(qty);
+        self.cost += i128::from(price.0) * i128::from(qty);
     }
 }
 
 impl Book {
     /// The cost of an order of `wanted`, if at least `needed` of it can trade now. See RULES.md,
     /// *Reach*.
-    pub(crate) fn fillable(&self, terms: &Terms, wanted: Qty, needed: Qty) -> Option<i128> {
+    pub(crate) fn reach(&self, terms: &Terms, wanted: Qty, needed: Qty) -> Option<Walk> {
         let (book, most) = (&self.books[terms.book.index()], self.bounds.meetings_max);
-        let start = Walk { wanted: wanted.0, needed: needed.0, cost: 0, meetings: 0 };
+        let start = Walk {
+            wanted: wanted.0,
+            needed: needed.0,
+            cost: 0,
+            paid: 0,
+            side: terms.side,
+            meetings: 0,
+        };
         let levels = || {
             let levels = book.other(terms.side).levels(&self.pages).take(most as usize);
             let levels = levels.map(|id| (id, self.levels.level(id)));
@@ -48,7 +60,7 @@ impl Book {
                 terms.reaches(*ticks) && (terms.allows(*ticks) || may_pass(*ticks))
             })
         };
-        let price = |ticks| i128::from(book.rules.price(ticks).0);
+        let price = |ticks| book.rules.price(ticks);
         let mut totals = start;
         levels().find(|(id, level)| {
             self.note_effort(1);
@@ -59,16 +71,33 @@ impl Book {
         })?;
         if book.has_plain_levels() && terms.stp == StpInstruction::Allow && totals.meetings <= most
         {
-            return Some(totals.cost);
+            return Some(totals);
         }
         let mut walk = start;
         levels().find(|(id, level)| !self.walk_level(terms, *id, price(level.ticks), &mut walk));
         self.note_effort(walk.meetings.min(most));
-        (walk.needed == 0 && walk.meetings <= most).then_some(walk.cost)
+        (walk.needed == 0 && walk.meetings <= most).then_some(walk)
+    }
+
+    /// What an order would pay, and for how much of it, by the totals of the levels that it reaches.
+    pub(crate) fn estimate(&self, terms: &Terms, wanted: Qty) -> (u128, Qty) {
+        let (book, mut paid, mut left) = (&self.books[terms.book.index()], 0, wanted.0);
+        for id in book.other(terms.side).levels(&self.pages).take(self.bounds.meetings_max as usize)
+        {
+            let ticks = self.levels.level(id).ticks;
+            if left == 0 || !terms.reaches(ticks) || !terms.allows(ticks) {
+                break;
+            }
+            self.note_effort(1);
+            let qty = self.seen(terms.book, id).min(left);
+            (paid, left) =
+                (paid + paying(terms.side, book.rules.price(ticks), Qty(qty)), left - qty);
+        }
+        (paid, Qty(wanted.0 - left))
     }
 
     /// Adds one level's liquidity. Returns false if the walk ends here.
-    fn walk_level(&self, terms: &Terms, id: LevelId, price: i128, walk: &mut Walk) -> bool {
+    fn walk_level(&self, terms: &Terms, id: LevelId, price: Price, walk: &mut Walk) -> bool {
         let refills = |slot: Slot, needed: u64| match self.orders.hidden(slot).0.min(needed) {
             0 => 0,
             hidden => hidden.div_ceil(self.orders.extra(slot).display.0),

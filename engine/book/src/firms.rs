@@ -10,7 +10,7 @@ use crate::risk::{AccountIndex, Party, UNLIMITED};
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_types::limits::FIRMS_MAX;
-use gavel_types::{Account, FirmId, StpInstruction};
+use gavel_types::{Account, AccountRange, FirmId, StpInstruction};
 
 /// A firm's positions are stored under this number plus its id, beyond every account's index.
 const FIRST_INDEX: u32 = 1 << 31;
@@ -34,6 +34,8 @@ pub(crate) struct Firms {
     owners: Vec<[u32; 2]>,
     /// The number of accounts that firms own.
     pub(crate) owned: u32,
+    /// The firms' ranges of accounts, ascending. They do not overlap.
+    pub(crate) ranges: Vec<(AccountRange, FirmId)>,
     /// True if any firm is tracked.
     pub(crate) tracks_any: bool,
     /// False only if no firm has a self-trade prevention of its own.
@@ -47,6 +49,7 @@ impl Firms {
             list: Vec::with_capacity(FIRMS_MAX as usize + 1),
             owners,
             owned: 0,
+            ranges: Vec::with_capacity(FIRMS_MAX as usize),
             tracks_any: false,
             prevents_any: false,
         }
@@ -55,7 +58,37 @@ impl Firms {
     /// The firm that owns an account, or [`FirmId::NONE`].
     #[inline(always)]
     pub(crate) fn of(&self, account: Account) -> FirmId {
+        match self.listing(account) {
+            FirmId::NONE if !self.ranges.is_empty() => self.ranging(account),
+            firm => firm,
+        }
+    }
+
+    /// The firm that owns an account by itself, and not as a part of its range.
+    #[inline(always)]
+    pub(crate) fn listing(&self, account: Account) -> FirmId {
         FirmId(self.owners[self.seek(account)][1])
+    }
+
+    #[inline(never)]
+    fn ranging(&self, account: Account) -> FirmId {
+        let next = self.ranges.get(self.ranges.partition_point(|(it, _)| it.last < account));
+        next.filter(|(it, _)| it.contains(account)).map_or(FirmId::NONE, |(_, firm)| *firm)
+    }
+
+    /// True if a firm may have this range, or none, in place of its present one.
+    pub(crate) fn takes_range(&self, firm: FirmId, range: Option<AccountRange>) -> bool {
+        let mut others = self.ranges.iter().filter(|(_, owner)| *owner != firm);
+        is_firm(firm)
+            && range.is_none_or(|it| it.is_valid() && !others.any(|other| other.0.overlaps(&it)))
+    }
+
+    pub(crate) fn set_range(&mut self, firm: FirmId, range: Option<AccountRange>) {
+        self.ranges.retain(|(_, owner)| *owner != firm);
+        if let Some(range) = range {
+            let at = self.ranges.partition_point(|(it, _)| it.first < range.first);
+            self.ranges.insert(at, (range, firm));
+        }
     }
 
     /// The firm that owns an account, if that firm is tracked.
@@ -130,7 +163,9 @@ impl Firms {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.list.capacity() * size_of::<Firm>() + size_of_val(&self.owners[..])
+        self.list.capacity() * size_of::<Firm>()
+            + size_of_val(&self.owners[..])
+            + self.ranges.capacity() * size_of::<(AccountRange, FirmId)>()
     }
 }
 

@@ -53,6 +53,7 @@ mod firms;
 mod grid;
 mod ladder;
 mod leap;
+mod ledger;
 mod levels;
 mod lifecycle;
 mod lookup;

@@ -73,6 +73,9 @@ impl Book {
         if flags & (flag::EXTRA | flag::RISK_TRACKED) != 0 {
             self.remove_rare(slot, flags);
         }
+        if self.funds.is_on {
+            self.release_any_hold(slot);
+        }
         self.orders.release(slot);
     }
 

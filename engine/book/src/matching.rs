@@ -26,6 +26,7 @@
 //! ```
 
 use crate::book::{Book, Step, Task};
+use crate::ledger::Roles;
 use crate::orders::{Order, Slot, flag};
 use crate::reports::{Aggressor, Emit, Match};
 use crate::symbol::BookIndex;
@@ -142,7 +143,7 @@ impl Book {
             if !self.has_budget() && self.orders.order(slot).time_in_force != TimeInForce::Fok {
                 return self.park(&sweep);
             }
-            if !emit.has_room(2) {
+            if !emit.has_room(self.trade_slots()) {
                 return self.pause(Task::Sweep(sweep));
             }
             if u64::from(sweep.meetings) >= self.bounds.sweep_max {
@@ -165,6 +166,11 @@ impl Book {
                 let leaves = |slot| self.orders.order(slot).leaves;
                 let qty = leaves(slot).min(leaves(maker));
                 sweep.traded_at = self.orders.order(maker).price;
+                if !self.can_pay_for(slot, sweep.traded_at, qty) {
+                    let own_name = self.orders.order(slot).cl_ord_id;
+                    self.cancel_aggressor(slot, CancelReason::PriceBand, own_name, emit);
+                    return self.finish_symbol(book);
+                }
                 self.trade(slot, maker, qty, emit);
             }
             sweep.at = self.cursor(maker, behind);
@@ -237,19 +243,23 @@ impl Book {
         emit: &mut Emit<'_, impl Outbox>,
     ) {
         self.mark_if_recounting([slot, maker]);
-        let Order { price, flags, .. } = *self.orders.order(maker);
+        let Order { price, flags, book, .. } = *self.orders.order(maker);
         let known = (flags | self.orders.order(slot).flags) & flag::RISK_TRACKED;
         if known != 0 {
             self.count_positions([slot, maker], slot);
         }
         let matched = Match { id: self.counters.trd_match(), price, qty };
+        let both = self
+            .is_funded(book)
+            .then(|| self.settle_trade([slot, maker], matched, Roles::TakerAndMaker));
+        let settled = |nth: usize| both.as_ref().map(|it| &it[nth]);
         self.orders.order_mut(slot).leaves.0 -= qty.0;
         let aggressor = *self.orders.order(slot);
-        let book = aggressor.book;
+
         self.books[book.index()].last = price;
         let is_gone = self.fill_resting(maker, qty);
-        emit.trade(self.counters.exec(), self.view(slot), matched, Aggressor::Yes);
-        emit.trade(self.counters.exec(), self.view(maker), matched, Aggressor::No);
+        emit.trade(self.counters.exec(), self.view(slot), matched, (Aggressor::Yes, settled(0)));
+        emit.trade(self.counters.exec(), self.view(maker), matched, (Aggressor::No, settled(1)));
         self.publish_trade(maker, matched, aggressor.side.code(), emit);
         if known != 0 {
             self.count_trades([slot, maker], qty);
@@ -372,6 +382,7 @@ impl Book {
             self.cancel_aggressor(slot, why, aggressor.cl_ord_id, emit);
             return true;
         }
+        self.hold_less(slot, by);
         let order = self.orders.order_mut(slot);
         order.qty.0 -= by.0;
         order.leaves.0 -= by.0;
@@ -384,6 +395,7 @@ impl Book {
 
     /// Reduces a resting order's total and displayed quantity; it keeps its queue position.
     pub(crate) fn lessen(&mut self, slot: Slot, by: Qty) {
+        self.hold_less(slot, by);
         let open = self.orders.open(slot);
         if self.orders.order(slot).is(flag::RISK_TRACKED) {
             self.opened(slot, open, Qty(open.0 - by.0));
@@ -398,7 +410,7 @@ impl Book {
         let slot = sweep.slot;
         if sweep.rests_at_last && sweep.traded_at != Price::NULL {
             let order = Order { price: sweep.traded_at, ..*self.orders.order(slot) };
-            if self.has_level(&order, 0) {
+            if self.has_level(&order, 0) && self.hold_at(slot, order.price) {
                 self.orders.order_mut(slot).price = order.price;
             }
         }

@@ -79,6 +79,8 @@ impl Book {
         assert!(self.is_between_records(), "a paused record is finished before another one enters");
         // A step of a move reads the symbol's orders in one record.
         self.metered = None;
+        let is_funded = self.book_of(row.symbol).is_some_and(|it| self.is_funded(it));
+        require(!is_funded, MoveRefusal::Funded)?;
         if row.step == MoveStep::Definition {
             self.import_definition(row)?;
         }

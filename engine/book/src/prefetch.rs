@@ -75,6 +75,9 @@ impl Book {
         if self.risk.is_armed {
             self.prefetch_parties(records, slots);
         }
+        if self.funds.is_on {
+            self.prefetch_funds(records, slots);
+        }
         if live >= self.prefetch_from.orders_many {
             self.prefetch_around(records, slots);
         }
@@ -97,6 +100,21 @@ impl Book {
         for &slot in slots {
             let order = self.orders.order(slot);
             self.risk.prefetch(order.account, order.book);
+        }
+    }
+
+    /// Prefetches the balances of new orders and of the orders in `slots`.
+    #[inline(never)]
+    fn prefetch_funds(&self, records: &[LogRecord], slots: &[Slot]) {
+        for record in select(records, Command::enters) {
+            if let Some((asked, place)) = self.order_of(record) {
+                self.prefetch_balances(asked.account, place);
+            }
+        }
+        for &slot in slots {
+            let order = self.orders.order(slot);
+            self.prefetch_stake(slot);
+            self.prefetch_balances(order.account, order.book);
         }
     }
 

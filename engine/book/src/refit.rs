@@ -59,7 +59,9 @@ impl Book {
         cancels: bool,
         additions: &mut Additions,
     ) -> Result<(), No> {
-        let rules = self.specified(asked, product).ok_or(No::ValueIncorrect)?;
+        let has_assets = self.funds.knows(&product.contract.funding, additions.assets);
+        let rules =
+            self.specified(asked, product).filter(|_| has_assets).ok_or(No::ValueIncorrect)?;
         let Some(book) = self.narrowed_by(&rules) else { return Ok(()) };
         let has_misfit = || {
             self.next_misfit(self.first_from(book, Some(BIDS)), &rules) != Slot::NIL
@@ -86,7 +88,10 @@ impl Book {
         product: &Product,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        let Some(rules) = self.specified(asked, product) else { return Step::Done };
+        let has_assets = self.funds.knows(&product.contract.funding, 0);
+        let Some(rules) = self.specified(asked, product).filter(|_| has_assets) else {
+            return Step::Done;
+        };
         if let Some(book) = self.narrowed_by(&rules) {
             self.lift_budget();
             self.coming_rules = Some(rules);

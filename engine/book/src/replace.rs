@@ -247,6 +247,9 @@ impl Book {
         }
         self.may_take_terms(slot, new, asked)?;
         self.note_accepted(new, None);
+        if self.is_funded(new.book) {
+            self.hold(slot, new, self.stop_px_after(slot, asked), false);
+        }
         self.books[new.book.index()].focus(new.price);
         Ok(Effect::Moves)
     }
@@ -275,7 +278,19 @@ impl Book {
         } else {
             !new.may_rest() || self.has_level(new, freed)
         };
-        if has_room { Ok(()) } else { Err(No::BookFull) }
+        has_room.then_some(()).ok_or(No::BookFull)?;
+        let claim = || self.claim(new, self.stop_px_after(slot, asked), Some(slot));
+        if self.is_funded(new.book) && claim().is_none() { Err(No::RiskNotional) } else { Ok(()) }
+    }
+
+    /// The StopPx at which an order waits after a replace; null if there is none.
+    #[inline]
+    pub(crate) fn stop_px_after(&self, slot: Slot, asked: &ReplaceOrder) -> Price {
+        if self.orders.order(slot).is(flag::WAITS) {
+            asked.stop_px.optional().unwrap_or(self.orders.extra(slot).stop_px)
+        } else {
+            Price::NULL
+        }
     }
 }
 

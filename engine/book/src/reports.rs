@@ -15,8 +15,8 @@ use gavel_types::{
     ExecId, ExecNew, ExecRejected, ExecReplaced, ExecRestated, ExecStatus, ExecTrade,
     ExecTriggered, MassAction, MassActionRejectReason, MassActionReport, MassActionResponse,
     MassActionScope, NewOrder, OrdStatus, OrderId, OrderRejectReason, OrderState, OrderStatusQuery,
-    Price, Qty, Report, RulesVersion, SessionSlot, Stamp, SteeringReport, SteeringResult, SymbolId,
-    TrdMatchId,
+    Price, Qty, Report, RulesVersion, SessionSlot, Settlement, Stamp, SteeringReport,
+    SteeringResult, SymbolId, TrdMatchId,
 };
 
 /// The last ExecID, TrdMatchID and mass action report id that were assigned.
@@ -212,7 +212,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
         exec_id: ExecId,
         shown: OrderView<'_>,
         matched: Match,
-        aggressor: Aggressor,
+        (aggressor, settled): (Aggressor, Option<&Settlement>),
     ) {
         let body = ExecTrade {
             order: shown.now(aggressor as u8),
@@ -224,7 +224,10 @@ impl<'a, O: Outbox> Emit<'a, O> {
         assert!(self.room > 0, "room is looked for before a step");
         self.room -= 1;
         let report = Report::exec_trade(*self.stamp, shown.order.session, &body);
-        self.out.fill(report, shown.order.account);
+        let Some(settled) = settled else { return self.out.fill(report, shown.order.account) };
+        let [first, second] = settled.parts(report);
+        self.out.fill(first, shown.order.account);
+        self.push(second);
     }
 
     #[inline(always)]

@@ -4,6 +4,7 @@
 //! Not here: the numbering of prices (grid.rs).
 
 use crate::grid::{Grid, TOP};
+use crate::ledger::Pair;
 use gavel_types::{Contract, DefineSymbol, Price, Product, Qty, StpInstruction, SymbolId};
 
 /// Largest scale: 10^18 is the largest power of ten in an i64.
@@ -24,6 +25,7 @@ pub(crate) struct Rules {
     pub(crate) price_max: i64,
     pub(crate) qty_max: u64,
     pub(crate) protection: i64,
+    pub(crate) pair: Pair,
     pub(crate) contract: Contract,
     pub(crate) grid: Grid,
 }
@@ -41,7 +43,9 @@ impl Rules {
         let quantities = asked.lot >= Qty(1)
             && asked.qty_max >= contract.qty_min.max(Qty(1))
             && asked.qty_max.0.checked_mul(weight).is_some();
-        let rest = asked.qty_scale <= SCALE_MAX && asked.stp != StpInstruction::Default;
+        let rest = asked.qty_scale <= SCALE_MAX
+            && asked.stp != StpInstruction::Default
+            && contract.check_funding(asked).is_ok();
         let rules = (prices && quantities && rest).then(|| Self {
             symbol: asked.symbol,
             tick: asked.tick.0,
@@ -54,6 +58,7 @@ impl Rules {
             protection: asked.protection.0,
             weight,
             units,
+            pair: Pair::new(&contract.funding, asked.qty_scale),
             contract: *contract,
             grid: Grid::new(asked.tick, ticks, asked.price_min < Price(1)),
         })?;
@@ -129,6 +134,7 @@ impl Rules {
     pub(crate) fn keeps_quantities(&self, old: &Self) -> bool {
         (self.qty_scale, self.weight, self.units) == (old.qty_scale, old.weight, old.units)
             && [<_>::default(), self.contract.currency].contains(&old.contract.currency)
+            && self.pair.assets == old.pair.assets
             && old.lot.is_multiple_of(self.lot)
             && self.qty_max >= old.qty_max
     }
@@ -137,6 +143,7 @@ impl Rules {
     pub(crate) fn is_legal_price(&self, price: Price) -> bool {
         (self.price_min..=self.price_max).contains(&price.0)
             && self.price(self.ticks(price)) == price
+            && (price != Price(0) || !self.pair.is_funded())
     }
 
     /// True if `qty` is whole lots and at most `qty_max`. Callers decide whether 0 is acceptable.

@@ -20,6 +20,7 @@
 //!                          each, the order in which they trade; then the deferred ones
 //! SectionHead extras       an ExtraRow for each live order that has one, in the same order
 //! SectionHead entered      slots of live orders: sessions ascending; of each, order of entry
+//! the sections of ledger/state.rs, only if WorkHead says so
 //! SectionHead sessions     a PartyRow for each session that has limits or a switch
 //! SectionHead accounts     a PartyRow for each account that was named, in that order
 //! FirmsHead, and the next three sections, only if Head2 says so
@@ -48,6 +49,7 @@ mod work;
 
 pub(crate) use restore::restore;
 pub(crate) use save::save;
+pub(crate) use sections::{put_rows, take_rows};
 
 use crate::book::Book;
 use crate::firms::Firm;
@@ -57,7 +59,7 @@ use crate::risk::{Limits, NO_ORDER, Party, UNLIMITED};
 use crate::symbol::{Bands, SymbolBook};
 use gavel_contract::BadState;
 use gavel_types::{Account, ClOrdId, Nanos, Price, Qty, SessionSlot, Side, SymbolId};
-use sections::{put_rows, take_rows};
+
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout};
 
 const MAGIC: u32 = u32::from_le_bytes(*b"GVBK");
@@ -293,7 +295,7 @@ layout! {
 /// The kinds of sections, with their stored codes.
 #[derive(Clone, Copy)]
 #[repr(u32)]
-enum Section {
+pub(crate) enum Section {
     Symbols = 1,
     Generations = 2,
     Freed = 3,
@@ -319,6 +321,14 @@ enum Section {
     Guards = 28,
     Products = 29,
     Scoped = 30,
+    Ranges = 31,
+    Fees = 32,
+    Assets = 33,
+    Balances = 34,
+    Stakes = 35,
+    Reservations = 36,
+    Ids = 37,
+    Numbers = 38,
 }
 
 impl SectionHead {

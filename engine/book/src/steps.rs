@@ -247,7 +247,7 @@ impl Book {
         self.end_metering();
         self.work.is_overdue = self.timers.first_due(self.now).is_some();
         self.is_calm = !self.work.is_pending() && !self.risk.is_recounting();
-        self.takes_fast_path = self.is_calm && self.has_fast_path;
+        self.takes_fast_path = self.is_calm && self.has_fast_path && !self.funds.is_on;
     }
 
     /// Ends a timed call, or else starts a Tick's three steps.

@@ -51,7 +51,8 @@ impl Book {
         }
         if order.time_in_force == TimeInForce::Fok {
             let terms = self.terms(order, self.smp_id(slot));
-            if self.fillable(&terms, order.leaves, order.leaves).is_none() {
+            let reach = self.reach(&terms, order.leaves, order.leaves);
+            if reach.is_none_or(|it| !self.can_pay_all(slot, it.paid)) {
                 return Some(CancelReason::FillOrKill);
             }
         }

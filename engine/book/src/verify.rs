@@ -19,6 +19,7 @@ impl Book {
     /// # Panics
     /// If an invariant is violated, which is a bug.
     pub fn verify(&self) {
+        assert_eq!(gavel_contract::Ledger::check(self), Ok(()));
         let (mut orders, mut levels, mut pages) = (0, 0, 0);
         for place in self.book_indices() {
             let book = &self.books[place.index()];

@@ -100,6 +100,8 @@ pub(crate) fn plan(random: &mut Random) -> BookPlan {
         pages_max: 16 + random.below(90) as u32,
         accounts_max: 3,
         positions_max: 4,
+        balances_max: 32,
+        transfer_ids_max: 64,
         conventions,
         step_reports: BookPlan::STEP_REPORTS,
     }

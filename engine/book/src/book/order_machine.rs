@@ -9,7 +9,7 @@ use crate::mass::MassCancel;
 use crate::reports::Emit;
 use alloc::vec::Vec;
 use gavel_contract::{
-    Additions, Amendment, BadState, Indicative, MoveRefusal, MoveRow, OrderMachine, Outbox,
+    Additions, Amendment, BadState, Indicative, Ledger, MoveRefusal, MoveRow, OrderMachine, Outbox,
     StateSink, StepResult, SymbolState,
 };
 use gavel_types::{
@@ -105,6 +105,14 @@ impl OrderMachine for Book {
 
     fn set_shares(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, SharesEntry)>) {
         self.take_shares(has_default, set);
+    }
+
+    fn ledger(&self) -> Option<&dyn Ledger> {
+        Some(self)
+    }
+
+    fn ledger_mut(&mut self) -> Option<&mut dyn Ledger> {
+        Some(self)
     }
 
     fn all_live_orders(&self) -> u32 {

@@ -5,6 +5,7 @@
 use super::Incoming;
 use crate::book::{Book, Step};
 use crate::ended::EndedOrder;
+use crate::ledger::Roles;
 use crate::matching::Sweep;
 use crate::orders::{Node, Order, Slot, flag, handle};
 use crate::reports::{Aggressor, Emit, Match, OrderView};
@@ -12,13 +13,13 @@ use crate::symbol::BookIndex;
 use core::hint::cold_path;
 use gavel_contract::Outbox;
 use gavel_types::{
-    CancelReason, OrdStatus, Price, Qty, Side, StpInstruction, SymbolId, TimeInForce,
+    CancelReason, OrdStatus, Price, Qty, Settlement, Side, StpInstruction, SymbolId, TimeInForce,
 };
 
 impl Book {
     /// Matches an order that crosses or cannot rest.
     #[inline(never)]
-    pub(super) fn cross(
+    pub(super) fn cross<const FUNDS: bool>(
         &mut self,
         incoming: &mut Incoming,
         emit: &mut Emit<'_, impl Outbox>,
@@ -45,14 +46,18 @@ impl Book {
             let order = self.orders.order(maker);
             let is_own = stp != StpInstruction::Allow
                 && self.owner(order, 0) == self.owner(self.orders.order(incoming.slot), 0);
-            if !order.is_plain() || is_own || self.counters.exec >= step_end || !emit.has_room(2) {
+            if !order.is_plain()
+                || is_own
+                || self.counters.exec >= step_end
+                || !emit.has_room(if FUNDS { 4 } else { 2 })
+            {
                 return self.leave_to_sweep(incoming, step_end, emit);
             }
             let qty = leaves.min(order.leaves);
             leaves.0 -= qty.0;
-            self.match_first((incoming.slot, flags), maker, qty, emit);
+            self.match_first::<FUNDS>((incoming.slot, flags), maker, qty, emit);
         }
-        self.settle_fast(incoming, step_end, emit)
+        self.settle_fast::<FUNDS>(incoming, step_end, emit)
     }
 
     /// True for a buy that finds an ask below 0, where it may be worth more than at its own price.
@@ -109,7 +114,7 @@ impl Book {
 
     /// Executes one trade against `maker`, a plain order at the head of its level.
     #[inline(always)]
-    fn match_first(
+    fn match_first<const FUNDS: bool>(
         &mut self,
         (slot, flags): (Slot, u8),
         maker: Slot,
@@ -131,12 +136,15 @@ impl Book {
             }
         }
         let matched = Match { id: self.counters.trd_match(), price, qty };
+        let both = (FUNDS && self.is_funded(place))
+            .then(|| self.settle_trade([slot, maker], matched, Roles::TakerAndMaker));
+        let settled = |nth: usize| both.as_ref().map(|it| &it[nth]);
         let book = &mut self.books[place.index()];
         book.last = price;
         let symbol = book.rules.symbol;
         self.levels.shrink(level, qty);
-        self.fill_fast((slot, symbol), matched, Aggressor::Yes, emit);
-        self.fill_fast((maker, symbol), matched, Aggressor::No, emit);
+        self.fill_fast((slot, symbol), matched, (Aggressor::Yes, settled(0)), emit);
+        self.fill_fast((maker, symbol), matched, (Aggressor::No, settled(1)), emit);
         self.publish_trade(maker, matched, side.opposite().code(), emit);
         if is_tracked {
             cold_path();
@@ -153,6 +161,9 @@ impl Book {
                 cold_path();
                 self.uncount_live(maker);
             }
+            if both.is_some() {
+                self.release_hold(maker, Qty(0));
+            }
             self.release_resting(maker);
         }
     }
@@ -163,18 +174,18 @@ impl Book {
         &mut self,
         (slot, symbol): (Slot, SymbolId),
         matched: Match,
-        aggressor: Aggressor,
+        role: (Aggressor, Option<&Settlement>),
         emit: &mut Emit<'_, impl Outbox>,
     ) {
         let Node { order, generation, .. } = self.orders.node_mut(slot);
         order.leaves.0 -= matched.qty.0;
         let shown = OrderView { order, id: handle(*generation, slot), symbol, open: order.leaves };
-        emit.trade(self.counters.exec(), shown, matched, aggressor);
+        emit.trade(self.counters.exec(), shown, matched, role);
     }
 
     /// After matching, rests the incoming order's remainder or ends the order.
     #[inline(always)]
-    fn settle_fast(
+    fn settle_fast<const FUNDS: bool>(
         &mut self,
         incoming: &mut Incoming,
         step_end: u64,
@@ -201,6 +212,9 @@ impl Book {
         self.ended.push(order.session, EndedOrder::of(shown, Some(status)));
         match incoming.vacancy {
             Some(_) => {
+                if FUNDS {
+                    self.release_any_hold(incoming.slot);
+                }
                 self.orders.release_plain(incoming.slot);
             }
             None => self.remove_live(incoming.slot),

@@ -71,6 +71,7 @@ impl SymbolBook {
     fn window_at(&self, Price(price): Price) -> Window {
         let (rules, size) = (&self.rules, price.abs());
         let (mut near, mut far, tick) = rules.grid.stretch(size);
+        near = near.max(rules.pair.is_funded().into());
         let mut qty_min = rules.contract.qty_min.0.max(1);
         if rules.contract.value_min != 0 {
             // The least quantity is that of the lowest price, so the window must be narrow.

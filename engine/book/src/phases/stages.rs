@@ -67,7 +67,7 @@ impl Book {
         Stage::Vet
     }
 
-    /// Cancels the next order if its limits do not allow the auction's price.
+    /// Cancels the next order if its limits or its funds do not allow the auction's price.
     fn vet_next(
         &mut self,
         book: BookIndex,
@@ -95,7 +95,10 @@ impl Book {
         let protection = Limits { collar: symbol.rules.protection, ..Limits::default() };
         let is_far =
             is_worse && self.limits_of(&order).tightened(&protection).is_far(price, market);
-        if is_far || !order.is(flag::ALL_OR_NONE) && self.exceeds_value(&order, qty, price) {
+        if is_far
+            || !order.is(flag::ALL_OR_NONE) && self.exceeds_value(&order, qty, price)
+            || !self.hold_at(slot, price)
+        {
             self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
             leaving.has_cancelled = true;
         }

@@ -31,6 +31,11 @@ impl ReferenceBook {
         let is_signed = |id| if defined == Some(id) { more.is_signed } else { self.is_signed(id) };
         let is_firm = |firm: u32| ensure((1..=FIRMS_MAX).contains(&firm), No::ValueIncorrect);
         match *amendment {
+            Amendment::Reverse(..)
+            | Amendment::Asset(_)
+            | Amendment::Fees(..)
+            | Amendment::Range(..)
+            | Amendment::Reconcile => unreachable!("TEMP44"),
             Amendment::Define { definition, cancels } => {
                 let terms = self.defined_terms(&definition);
                 self.check_definition(definition.symbol, &terms, cancels)?;
@@ -163,6 +168,11 @@ impl ReferenceBook {
             return;
         }
         match *amendment {
+            Amendment::Reverse(..)
+            | Amendment::Asset(_)
+            | Amendment::Fees(..)
+            | Amendment::Range(..)
+            | Amendment::Reconcile => unreachable!("TEMP44"),
             Amendment::Define { definition, cancels } => self.redefine(&definition, cancels),
             Amendment::Bands(asked, ranges) => self.set_bands(SessionSlot::NONE, &asked, ranges),
             Amendment::Phase(asked) => self.set_phase((SessionSlot::NONE, false), &asked),

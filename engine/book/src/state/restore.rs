@@ -62,6 +62,11 @@ pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<()
     take_freed(book, &head, from)?;
     orders::take(book, (&head, &head2), work.map_or(0, |work| work.deferred), from)?;
     orders::take_entered(book, &head, from)?;
+    if work.is_some_and(|it| it.has_ledger == 1) {
+        book.take_ledger(from)?;
+    }
+    let has_assets = book.books.iter().all(|it| book.funds.knows(&it.rules.contract.funding, 0));
+    check(has_assets, "a symbol's definition, phase, prices or bands are invalid")?;
     if head.version != VERSION_1 {
         parties::take(book, &head2, from)?;
     }

@@ -82,6 +82,9 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     });
     follow(lists, |slot| book.session_orders.after(slot), &mut slots);
     put_rows(out, Section::Entered, head.live, slots.iter().map(|slot| slot.0));
+    if book.has_ledger() {
+        book.save_ledger(out);
+    }
     put_rows(out, Section::Sessions, head2.sessions, sessions.into_iter());
     let accounts = book.risk.accounts.iter();
     let accounts = accounts.map(|(account, party)| PartyRow::of(account.0, party, book));

@@ -11,7 +11,7 @@ use gavel_contract::{BadState, StateSink, StateSource};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
 /// Writes a section of `count` rows, a chunk at a time.
-pub(super) fn put_rows<T: IntoBytes + Immutable>(
+pub(crate) fn put_rows<T: IntoBytes + Immutable>(
     out: &mut impl StateSink,
     section: Section,
     count: u32,
@@ -33,7 +33,7 @@ pub(super) fn put_rows<T: IntoBytes + Immutable>(
 }
 
 /// Reads a section of `count` rows, and passes them to `each` a chunk at a time.
-pub(super) fn take_rows<T: FromBytes + IntoBytes + Copy>(
+pub(crate) fn take_rows<T: FromBytes + IntoBytes + Copy>(
     from: &mut impl StateSource,
     section: Section,
     count: u32,

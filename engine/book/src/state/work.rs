@@ -44,7 +44,9 @@ pub(super) struct WorkHead {
     disowned: u32,
     /// The generations that every order slot has skipped.
     pub(super) leapt: u32,
-    scoped: u64,
+    scoped: u32,
+    /// 1 if the snapshot has the sections of the ledger.
+    pub(super) has_ledger: u32,
 }
 
 #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]
@@ -63,9 +65,10 @@ impl WorkHead {
     pub(super) fn of(book: &Book) -> Option<Self> {
         let work = &book.work;
         let has_since = book.risk.positions.list().iter().any(|it| it.since != 0);
-        let (leapt, scoped) = (book.orders.leapt(), book.risk.scoped.len() as u64);
-        (work.serial != 0 || work.is_pending() || has_since || leapt > 0 || scoped > 0).then(|| {
-            Self {
+        let (leapt, scoped) = (book.orders.leapt(), book.risk.scoped.len() as u32);
+        let has_ledger = u32::from(book.has_ledger());
+        (work.serial != 0 || work.is_pending() || has_since || leapt | scoped | has_ledger != 0)
+            .then(|| Self {
                 serial: work.serial,
                 served: work.served,
                 cancels: work.cancels.len() as u32,
@@ -75,8 +78,8 @@ impl WorkHead {
                 disowned: work.disowned.len() as u32,
                 leapt,
                 scoped,
-            }
-        })
+                has_ledger,
+            })
     }
 
     pub(super) fn save_sections(&self, book: &Book, out: &mut impl StateSink) {
@@ -89,7 +92,7 @@ impl WorkHead {
         put_rows(out, Section::Disowned, self.disowned, disowned);
         let since = book.risk.positions.list().iter().map(|position| position.since);
         put_rows(out, Section::PositionsSince, since.len() as u32, since);
-        put_rows(out, Section::Scoped, self.scoped as u32, book.risk.scoped.iter().copied());
+        put_rows(out, Section::Scoped, self.scoped, book.risk.scoped.iter().copied());
         if self.leapt > 0 {
             let owed = book.orders.owed();
             put_rows(out, Section::Owed, owed.len() as u32, owed.iter().copied());
@@ -104,7 +107,7 @@ impl WorkHead {
             && work.cancels as usize <= MASS_CANCELS_MAX
             && work.deferred <= head.live
             && work.leapt <= LEAPT_MAX
-            && u32::try_from(work.scoped).is_ok();
+            && work.has_ledger <= 1;
         check(fits, "a counter is out of range").map(|()| work)
     }
 
@@ -157,7 +160,7 @@ impl WorkHead {
             })
         })?;
         self.take_parties(book, from)?;
-        take_scoped(book, self.scoped as u32, from)?;
+        take_scoped(book, self.scoped, from)?;
         if self.leapt > 0 { take_owed(book, from) } else { Ok(()) }
     }
 
