@@ -79,6 +79,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
             + self.register.memory_bytes()
             + self.order_shares.memory_bytes()
             + self.feed.memory_bytes()
+            + self.teller.memory_bytes()
             + self.rollbacks.memory_bytes()
             + self.term_runs.capacity() * size_of::<TermRun>()
     }
@@ -130,6 +131,8 @@ impl Right {
             | Body::Fragment(_)
             | Body::Memo(_)
             | Body::OpenOrders(_)
+            | Body::Transfer(_)
+            | Body::Balances(_)
             | Body::Tick
             | Body::Skip(_)
             | Body::Rejected(_) => None,
@@ -232,7 +235,10 @@ impl<M: OrderMachine> Sessioned<M> {
         if progress == StepResult::Paused {
             return progress;
         }
-        if self.notices.may_have_subscribers && self.tell(stamp, out) == StepResult::Paused {
+        if self.notices.may_have_subscribers && self.tell(stamp, out) == StepResult::Paused
+            || !self.teller.listeners.is_empty()
+                && self.tell_balances(stamp, out) == StepResult::Paused
+        {
             self.pause = Some(Pause::Telling(stamp));
             return StepResult::Paused;
         }
@@ -305,6 +311,8 @@ impl<M: OrderMachine> Sessioned<M> {
             Body::Rejected(rejected) => self.rejected(record, rejected, out),
             Body::Memo(memo) => self.memo(record, memo, out),
             Body::OpenOrders(asked) => self.list_orders(record, asked, out),
+            Body::Transfer(asked) => self.transfer(record, asked, out),
+            Body::Balances(asked) => self.list_balances(record, asked, out),
             Body::Move(step) => self.move_step(record, step, out),
             Body::Venue(step) => self.venue_step(record, step, out),
             Body::Feed(command) => self.ask_feed(stamp, command),

@@ -63,7 +63,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let was_kept = self.gives_way();
         let is_said = start.regime.rules != RulesVersion::default();
         let rules = if is_said { start.regime.rules } else { RulesVersion::FIRST };
-        if self.govern(&Regime { rules, ..start.regime }).is_err() {
+        if self.govern(&Regime { rules, ..start.regime.get() }).is_err() {
             // The new limits conflict with a symbol that was listed after they were configured.
             // Every node reaches the same result, and keeps its current limits.
             let kept = self.govern(&Regime { rules, ..self.regime });
@@ -239,6 +239,7 @@ impl<M: OrderMachine> Sessioned<M> {
             session.is_finished &= !reopens;
             session.reads_notices = reads_notices;
             session.is_subscribed &= reads_notices;
+            session.hears_balances &= reads_notices;
             session.role = ask.role;
             session.cod_type = ask.cod_type;
             session.cod_window_ns = ask.cod_window_ms.saturating_mul(1_000_000);
@@ -250,6 +251,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         let session = self.sessions[slot.0 as usize];
         self.machine.set_participant(slot, session.participant());
+        self.review_listener(slot.0 as usize);
         let has_firm_orders = self.regime.rules >= RulesVersion::BOUNDED;
         out.push(Report::establishment_accepted(
             stamp,

@@ -51,6 +51,7 @@ extern crate alloc;
 mod apply;
 mod connect;
 mod feed;
+mod ledger;
 pub mod moves;
 mod numbering;
 mod open_orders;
@@ -171,6 +172,8 @@ pub struct Session {
     pub reads_notices: bool,
     /// The session is told of every change of an instrument.
     pub is_subscribed: bool,
+    /// The session is told of every change of a balance that it may see.
+    pub hears_balances: bool,
     /// The session has expired, and only its limits or its kill switch are kept.
     pub is_dormant: bool,
     /// False only if all its live orders are for accounts that it may trade for now.
@@ -200,6 +203,7 @@ impl Session {
         default_account: Account(0),
         reads_notices: false,
         is_subscribed: false,
+        hears_balances: false,
         is_dormant: false,
         may_have_strays: false,
         is_kept: false,
@@ -261,6 +265,7 @@ pub struct Sessioned<M> {
     register: Register,
     turns: Turns,
     notices: Notices,
+    teller: ledger::Teller,
     page: Option<open_orders::Page>,
     order_shares: OrderShares,
     feed: feed::Publisher,
@@ -297,6 +302,7 @@ impl<M: OrderMachine> Sessioned<M> {
             register: Register::new(M::HAS_VENUE),
             turns: Turns::new(),
             notices: Notices::new(places),
+            teller: ledger::Teller::new(places),
             page: None,
             order_shares: OrderShares::new(places),
             term_runs: Vec::with_capacity(TERM_RUNS_MAX),
@@ -439,6 +445,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let at = self.free.partition_point(|other| *other > slot);
         self.free.insert(at, slot);
         self.moves.forget(slot);
+        self.review_listener(slot.0 as usize);
         if self.gives_way() {
             self.machine.forget_session(slot);
         }

@@ -30,6 +30,7 @@ mod shares;
 mod state;
 mod turns;
 
+pub(crate) use admission::TAG_ACCOUNT;
 pub use audit::{AuditCause, AuditEntry};
 pub use check::{ChangeRefusal, product_of};
 pub use commit::ChangeReceipt;
@@ -47,9 +48,10 @@ use gavel_types::limits::{
     AUDIT_BYTES_MAX, CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX, STOP_ROWS_MAX,
 };
 use gavel_types::{
-    Account, BustEntry, BustSide, CalendarId, FirmEntry, FirmId, FixEntry, Index, InstrumentEntry,
-    KeyEntry, Listing, Nanos, ROW_BYTES, SessionUuid, SettingsEntry, Share, SharesEntry, Sharing,
-    Stamp, SymbolId, Table, TickTable, TradingDay, TrdMatchId, Turn, VenueCommand,
+    Account, AccountRange, Asset, AssetId, BustEntry, BustSide, CalendarId, Fees, FirmEntry,
+    FirmId, FixEntry, Index, InstrumentEntry, KeyEntry, Listing, Nanos, ROW_BYTES, SessionUuid,
+    SettingsEntry, Share, SharesEntry, Sharing, Stamp, SymbolId, Table, TickTable, TradeFunds,
+    TradingDay, TrdMatchId, Turn, VenueCommand,
 };
 use revisions::Revisions;
 use rows::Rows;
@@ -247,6 +249,30 @@ impl Register {
     /// A firm's accounts, in the order in which they were stored.
     pub fn accounts(&self, firm: FirmId) -> impl Iterator<Item = Account> + '_ {
         self.rows.entry(Table::Accounts, firm.0.into()).flat_map(accounts_in)
+    }
+
+    /// The range of accounts that a firm owns beside those.
+    #[must_use]
+    pub fn range(&self, firm: FirmId) -> Option<AccountRange> {
+        self.first(Table::Range, firm.0.into())
+    }
+
+    /// The fee rates that a firm has of its own.
+    #[must_use]
+    pub fn fees(&self, firm: FirmId) -> Option<Fees> {
+        self.first(Table::Fees, firm.0.into())
+    }
+
+    #[must_use]
+    pub fn asset(&self, id: AssetId) -> Option<Asset> {
+        self.first(Table::Asset, id.0.into())
+    }
+
+    /// What a busted trade had moved, and its base and quote asset, if its instrument was funded.
+    #[must_use]
+    pub fn bust_funds(&self, trade: TrdMatchId) -> Option<(TradeFunds, [Asset; 2])> {
+        let funds: TradeFunds = self.rows.entry(Table::Bust, trade.0).nth(3)?.read()?;
+        Some((funds, [self.asset(funds.base)?, self.asset(funds.quote)?]))
     }
 
     #[must_use]

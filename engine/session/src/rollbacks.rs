@@ -278,10 +278,10 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// Notes that a session has shown a lost report. True if the venue believes that: of a gateway,
-    /// of a client that could halt it anyway, and of a second firm.
+    /// of a custodian, of a client that could halt it anyway, and of a second firm.
     fn add_witness(&mut self, stamp: Stamp, slot: SessionSlot, role: KeyRole) -> bool {
         let session = Session { role, ..self.sessions[slot.0 as usize] };
-        if self.is_fix(&session.uuid) || session.may(Right::Steer) {
+        if self.is_fix(&session.uuid) || session.may(Right::Steer) || self.is_custodian(&session) {
             return true;
         }
         let key_id = if session.firm == FirmId::NONE { session.key_id } else { 0 };

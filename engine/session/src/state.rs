@@ -20,7 +20,7 @@ use super::{NEVER, Session, Sessioned, TERM_RUNS_MAX};
 use gavel_contract::{BadState, CopyRule, CopyRuleAt, OrderMachine, StateSink, StateSource};
 use gavel_types::{
     ConnId, Index, KeyRole, Nanos, Regime, ReportNo, RulesVersion, SeqNo, SessionSlot, SessionUuid,
-    SetAck, Term, TermRun,
+    SetAck, StoredRegime, Term, TermRun,
 };
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
@@ -64,7 +64,8 @@ struct SavedSession {
     is_subscribed: u8,
     is_dormant: u8,
     may_have_strays: u8,
-    reserved: u8,
+    /// 0 before version 5 of the rules.
+    hears_balances: u8,
 }
 
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout)]
@@ -137,7 +138,7 @@ impl SavedSession {
             is_subscribed: session.is_subscribed.into(),
             is_dormant: session.is_dormant.into(),
             may_have_strays: session.may_have_strays.into(),
-            reserved: 0,
+            hears_balances: session.hears_balances.into(),
         }
     }
 
@@ -145,9 +146,10 @@ impl SavedSession {
         let uuid = SessionUuid(self.uuid);
         need(self.is_finished <= 1, "a session's finished flag is neither 0 nor 1")?;
         need(self.cod_type <= COD_TYPE_MAX, "a cancel-on-disconnect type is unknown")?;
-        need(self.reserved == 0, "a session has reserved bytes set")?;
+
         let are_flags = self.is_subscribed <= self.reads_notices
-            && self.reads_notices | self.is_dormant | self.may_have_strays <= 1;
+            && self.reads_notices | self.is_dormant | self.hears_balances | self.may_have_strays
+                <= 1;
         need(are_flags, "a session's flags of notices or dormancy are invalid")?;
         need(self.expected_seq > 0 && self.next_number > 0, "a session's sequence number is 0")?;
         let session = Session {
@@ -166,6 +168,7 @@ impl SavedSession {
             reads_notices: self.reads_notices == 1,
             is_subscribed: self.is_subscribed == 1,
             is_dormant: self.is_dormant == 1,
+            hears_balances: self.hears_balances == 1,
             may_have_strays: self.may_have_strays == 1,
             ..Session::FREE
         };
@@ -207,7 +210,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     fn save_regime(&self, out: &mut impl StateSink) {
-        out.put(self.regime.as_bytes());
+        out.put(self.regime.stored().as_bytes());
         for session in &self.sessions {
             let is_awaited = session.is_awaited.into();
             out.put(SavedAbsence { away_since: session.away_since.0, is_awaited }.as_bytes());
@@ -275,9 +278,9 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     fn restore_regime(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
-        let mut bytes = [0; size_of::<Regime>()];
+        let mut bytes = [0; size_of::<StoredRegime>()];
         from.take(&mut bytes)?;
-        let regime = Regime::try_read_from_bytes(&bytes).map_err(|_| bad("no regime"))?;
+        let regime = StoredRegime::try_read_from_bytes(&bytes).map_err(|_| bad("no regime"))?.get();
         let is_known = (RulesVersion::FIRST..=RulesVersion::CURRENT).contains(&regime.rules);
         need(is_known, "this build does not have the state's rules version")?;
         // Store the limits before applying them, so that the caller can name the one that does not

@@ -110,12 +110,8 @@ fn disconnect(conn: u64, cause: DisconnectCause) -> Command {
 }
 
 fn start(idle_expiry_ms: u64) -> Command {
-    let body = AdminStart {
-        incarnation: 1,
-        configuration: 0,
-        idle_expiry_ms,
-        regime: gavel_types::Regime::default(),
-    };
+    let body =
+        AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms, regime: <_>::default() };
     Command::admin_start(SessionSlot::NONE, SeqNo(0), &body)
 }
 

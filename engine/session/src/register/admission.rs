@@ -19,7 +19,7 @@ use gavel_types::{
 use gavel_wire::client::refusal;
 
 /// FIX tag of Account.
-const TAG_ACCOUNT: u32 = 1;
+pub(crate) const TAG_ACCOUNT: u32 = 1;
 
 /// The keys, FIX sessions and firms that a change names, as a set of bits in which ids may collide.
 struct Concerned([u64; 256]);
@@ -36,7 +36,7 @@ impl Concerned {
             match Table::from_code(step.table) {
                 Some(table @ (Table::Key | Table::Fix | Table::Firm)) => set.add(table, step.id),
                 // Sessions without a firm trade for the accounts that no firm has.
-                Some(Table::Accounts) => {
+                Some(Table::Accounts | Table::Range) => {
                     [0, step.id].into_iter().for_each(|id| set.add(Table::Firm, id))
                 }
                 _ => {}
@@ -110,6 +110,7 @@ impl<M: OrderMachine> Sessioned<M> {
         (session.firm, session.is_kept) = (firm, entry.is_some() && !has_left);
         session.default_account = own.map_or(Account(0), |it| it.default_account);
         self.machine.set_participant(SessionSlot(slot as u32), session.participant());
+        self.review_listener(slot);
     }
 
     pub(crate) fn firm_of_key(&self, key_id: u64) -> FirmId {
@@ -129,9 +130,8 @@ impl<M: OrderMachine> Sessioned<M> {
     pub(super) fn review_sessions(&mut self) {
         let concerned = Concerned::by(&self.register.staged.steps, !self.has_shares());
         let mut regrouped = [false; FIRMS_MAX as usize + 1];
-        for step in
-            self.register.staged.steps.iter().filter(|it| it.table == Table::Accounts.code())
-        {
+        let tables = [Table::Accounts, Table::Range].map(Table::code);
+        for step in self.register.staged.steps.iter().filter(|it| tables.contains(&it.table)) {
             // Sessions without a firm trade for the accounts that no firm has.
             regrouped[0] = true;
             regrouped.get_mut(step.id as usize).into_iter().for_each(|it| *it = true);
@@ -144,6 +144,7 @@ impl<M: OrderMachine> Sessioned<M> {
                     self.sessions[at].role =
                         self.role_of(&uuid, key_id, role).unwrap_or(KeyRole::Read);
                 }
+                self.review_listener(at);
                 let session = &mut self.sessions[at];
                 let is_changed = (firm, role) != (session.firm, session.role)
                     || regrouped.get(firm.0 as usize) == Some(&true);

@@ -12,9 +12,9 @@ use gavel_types::limits::{
     CALENDARS_MAX, CHANGE_STEPS_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, STOP_ROWS_MAX,
 };
 use gavel_types::{
-    Account, BustEntry, BustSide, DefineSymbol, FirmEntry, FirmId, FixEntry, InstrumentEntry,
-    KeyEntry, Listing, Product, Ranges, SetBands, SettingsEntry, SteeringResult, SymbolId, Table,
-    TradingPhase, TrdMatchId, VenueCommand, VenueStep,
+    Account, AccountRange, Asset, BustEntry, BustSide, DefineSymbol, FirmEntry, FirmId, FixEntry,
+    InstrumentEntry, KeyEntry, Listing, Product, Ranges, SetBands, SettingsEntry, SteeringResult,
+    SymbolId, Table, TradeFunds, TradingPhase, TrdMatchId, VenueCommand, VenueStep,
 };
 use zerocopy::{FromBytes, IntoBytes, TryFromBytes};
 
@@ -68,11 +68,7 @@ impl<M: OrderMachine> Sessioned<M> {
         for (at, step) in steps.iter().enumerate() {
             match step.step {
                 VenueStep::Put | VenueStep::Remove => self.check_row(step, &mut tally)?,
-                VenueStep::Bust => {
-                    let last_row = (VenueStep::Put, Table::Bust.code(), step.id, 2);
-                    let previous = tally.previous.map(|it| (it.step, it.table, it.id, it.part));
-                    (previous == Some(last_row)).then_some(()).ok_or(invalid(step))?;
-                }
+                VenueStep::Bust => self.check_bust(step, &steps[..at], &mut tally)?,
                 VenueStep::Revise => {
                     let is_fix =
                         self.has_shares() && (step.table, step.part) == (Table::Fix.code(), 0);
@@ -94,6 +90,32 @@ impl<M: OrderMachine> Sessioned<M> {
         match tally.rows > tally.stop_rows && rows > REGISTER_ROWS_MAX as i64 {
             true => Err(ChangeRefusal::RegisterFull),
             false => Ok(()),
+        }
+    }
+
+    /// Checks that a Bust step follows its entry, and that its money can be moved back.
+    fn check_bust(
+        &self,
+        step: &VenueCommand,
+        before: &[VenueCommand],
+        tally: &mut Tally<'_>,
+    ) -> Result<(), ChangeRefusal> {
+        let is_row = |it: &VenueCommand, part| {
+            (it.step, it.table, it.id, it.part)
+                == (VenueStep::Put, Table::Bust.code(), step.id, part)
+        };
+        match before {
+            [.., seller] if is_row(seller, 2) => Ok(()),
+            [.., buyer, seller, funds] if is_row(funds, 3) => {
+                let account =
+                    |row: &VenueCommand| row.read().map_or(Account(0), |it: BustSide| it.account);
+                let reverse = Amendment::Reverse(
+                    funds.read().unwrap_or_default(),
+                    [buyer, seller].map(account),
+                );
+                self.check_amendment(step, &reverse, tally)
+            }
+            _ => Err(invalid(step)),
         }
     }
 
@@ -155,7 +177,7 @@ impl<M: OrderMachine> Sessioned<M> {
             let gained = accounts_in(row).map(|it| Amendment::Own(it, firm));
             lost.chain(gained).try_for_each(|it| self.check_amendment(row, &it, tally))?;
         }
-        Ok(())
+        amendment_of_row(row).map_or(Ok(()), |it| self.check_amendment(row, &it, tally))
     }
 
     fn check_command(
@@ -234,11 +256,23 @@ pub(super) fn amendment_of(step: &VenueCommand, before: &[VenueCommand]) -> Opti
         VenueStep::Position => Amendment::Position(step.read()?),
         VenueStep::Split => Amendment::Split(step.read()?),
         VenueStep::Reprice => Amendment::Reprice(step.read()?),
+        VenueStep::Reconcile => Amendment::Reconcile,
         VenueStep::Phase => Amendment::Phase(step.read()?),
         VenueStep::Control => Amendment::Control(step.read()?),
         VenueStep::FirmControl => Amendment::FirmControl(step.read()?),
         VenueStep::CountAccount => Amendment::CountAccount(Account(step.id.try_into().ok()?)),
         VenueStep::CountFirm => Amendment::CountFirm(FirmId(step.id.try_into().ok()?)),
+        _ => return None,
+    })
+}
+
+/// What the Put or Remove of an asset, a firm's fees or its range asks of the inner machine.
+pub(super) fn amendment_of_row(row: &VenueCommand) -> Option<Amendment> {
+    let (firm, put) = (FirmId(row.id as u32), Some(row).filter(|it| it.step == VenueStep::Put));
+    Some(match Table::from_code(row.table)? {
+        Table::Asset => Amendment::Asset(put.and_then(VenueCommand::read).unwrap_or_default()),
+        Table::Fees => Amendment::Fees(firm, put.and_then(VenueCommand::read)),
+        Table::Range => Amendment::Range(firm, put.and_then(VenueCommand::read)),
         _ => return None,
     })
 }
@@ -276,7 +310,11 @@ pub(super) fn is_valid(row: &VenueCommand) -> bool {
                 && turns.all(|it| it.is_some_and(|it| it.phase != TradingPhase::Halt))
         }
         (Table::Firm, 0) => is_up_to(FIRMS_MAX) && row.read::<FirmEntry>().is_some(),
-        (Table::Accounts, _) | (Table::Shares, 0) => is_up_to(FIRMS_MAX),
+        (Table::Accounts, _) | (Table::Shares | Table::Fees, 0) => is_up_to(FIRMS_MAX),
+        (Table::Range, 0) => {
+            is_up_to(FIRMS_MAX) && row.read().is_some_and(|it: AccountRange| it.is_valid())
+        }
+        (Table::Asset, 0) => row.read().is_some_and(|it: Asset| row.id == u64::from(it.id.0)),
         (Table::Key, 0) => {
             row.id != 0 && row.read::<KeyEntry>().is_some_and(|it| it.firm.0 <= FIRMS_MAX)
         }
@@ -286,8 +324,7 @@ pub(super) fn is_valid(row: &VenueCommand) -> bool {
         (Table::Key | Table::Fix | Table::Ticks, _) => true,
         (Table::Bust, 0) => row.read::<BustEntry>().is_some(),
         (Table::Bust, 1 | 2) => row.read::<BustSide>().is_some(),
-        (Table::Settings | Table::Instrument | Table::Firm | Table::Bust | Table::Shares, _) => {
-            false
-        }
+        (Table::Bust, 3) => row.read().is_some_and(|it: TradeFunds| it.is_valid()),
+        _ => false,
     }
 }

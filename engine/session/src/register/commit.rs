@@ -4,7 +4,7 @@
 //! Invariants: a Commit applies all of its change's steps before any other record is applied.
 //! Limits: a Commit pauses after [`STEPS_PER_CALL`] steps, so that other agents get their turn.
 
-use super::check::{ChangeRefusal, allows, amendment_of, symbol_of};
+use super::check::{ChangeRefusal, allows, amendment_of, amendment_of_row, symbol_of};
 use super::draft::ANY_REVISION;
 use super::{Register, accounts_in};
 use crate::numbering::Numbering;
@@ -233,7 +233,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let changes =
             |table: Table| self.register.staged.steps.iter().any(|it| it.table == table.code());
         let (of_keys, of_turns) = (
-            [Table::Key, Table::Fix, Table::Firm, Table::Accounts, Table::Settings]
+            [Table::Key, Table::Fix, Table::Firm, Table::Range, Table::Accounts, Table::Settings]
                 .into_iter()
                 .any(changes),
             changes(Table::Schedule),
@@ -373,7 +373,7 @@ impl<M: OrderMachine> Sessioned<M> {
                     register.firm(firm).map_or(StpInstruction::Default, |it: FirmEntry| it.stp);
                 amend(Amendment::Firm(firm, stp));
             }
-            _ => {}
+            _ => amendment_of_row(row).into_iter().for_each(amend),
         }
     }
 

@@ -7,11 +7,12 @@
 use alloc::vec::Vec;
 use gavel_types::limits::NOTE_BYTES_MAX;
 use gavel_types::{
-    Account, BustEntry, BustSide, CalendarId, Command, DefineSymbol, FirmEntry, FirmId, FixEntry,
-    InstrumentEntry, KeyEntry, KillScope, OperatorAction, OperatorCommand, Price, Product,
-    ROW_BYTES, Ranges, Reprice, RiskLimits, ScopedLimits, SessionControl, SessionUuid, SetBands,
-    SetPhase, SetPosition, SettingsEntry, SharesEntry, Split, SymbolId, Table, TickTable,
-    TradingPhase, TrdMatchId, Turn, VenueCommand, VenueStep,
+    Account, AccountRange, Asset, BustEntry, BustSide, CalendarId, Command, DefineSymbol, Fees,
+    FirmEntry, FirmId, FixEntry, InstrumentEntry, KeyEntry, KillScope, OperatorAction,
+    OperatorCommand, Price, Product, ROW_BYTES, Ranges, Reprice, RiskLimits, ScopedLimits,
+    SessionControl, SessionUuid, SetBands, SetPhase, SetPosition, SettingsEntry, SharesEntry,
+    Split, SymbolId, Table, TickTable, TradeFunds, TradingPhase, TrdMatchId, Turn, VenueCommand,
+    VenueStep,
 };
 use zerocopy::IntoBytes;
 
@@ -98,6 +99,26 @@ impl Draft {
         self.put(Table::Accounts, firm.0.into(), &[accounts.as_bytes()])
     }
 
+    /// Sets or removes a firm's range of accounts.
+    pub fn range(&mut self, firm: FirmId, range: Option<&AccountRange>) -> &mut Self {
+        self.put(Table::Range, firm.0.into(), range.map(IntoBytes::as_bytes).as_slice())
+    }
+
+    /// Sets or removes a firm's own fee rates.
+    pub fn fees(&mut self, firm: FirmId, fees: Option<&Fees>) -> &mut Self {
+        self.put(Table::Fees, firm.0.into(), fees.map(IntoBytes::as_bytes).as_slice())
+    }
+
+    /// Adds an asset, which must have the next id.
+    pub fn asset(&mut self, asset: &Asset) -> &mut Self {
+        self.put(Table::Asset, asset.id.0.into(), &[asset.as_bytes()])
+    }
+
+    /// Lets withdrawals pass again after a rollback.
+    pub fn reconcile(&mut self) -> &mut Self {
+        self.step(VenueStep::Reconcile, 0, &[])
+    }
+
     /// Stores a key, and text about it that the machine keeps but does not read.
     pub fn key(&mut self, key_id: u64, entry: &KeyEntry, text: &str) -> &mut Self {
         self.put(Table::Key, key_id, &[entry.as_bytes(), text.as_bytes()])
@@ -115,17 +136,19 @@ impl Draft {
         self
     }
 
-    /// Busts a trade. `sides` are the buyer and the seller. A second bust of a trade is refused.
+    /// Busts a trade. `funds` are what it has moved. A second bust of a trade is refused.
     pub fn bust(
         &mut self,
         trade: TrdMatchId,
         entry: &BustEntry,
-        sides: &[BustSide; 2],
+        [buyer, seller]: &[BustSide; 2],
+        funds: Option<&TradeFunds>,
     ) -> &mut Self {
+        let funds = funds.map_or(&[][..], IntoBytes::as_bytes);
         self.put(
             Table::Bust,
             trade.0,
-            &[entry.as_bytes(), sides[0].as_bytes(), sides[1].as_bytes()],
+            &[entry.as_bytes(), buyer.as_bytes(), seller.as_bytes(), funds],
         );
         self.step(VenueStep::Bust, trade.0, &[])
     }

@@ -192,10 +192,16 @@ impl<M: OrderMachine> Sessioned<M> {
         })
     }
 
-    /// Applies a Bust step: corrects the positions, and reports to both sides.
+    /// Applies a Bust step: corrects positions and balances, and reports to both sides.
     pub(super) fn bust(&mut self, stamp: Stamp, trade: TrdMatchId, out: &mut impl Outbox) {
         let Some((entry, sides)) = self.register.bust(trade) else { return };
         self.tell_feed_of_bust(trade, &entry, out);
+        let funded = self.register.bust_funds(trade);
+        if let Some((funds, _)) = funded {
+            let progress =
+                self.amend(stamp, &Amendment::Reverse(funds, sides.map(|it| it.account)), out);
+            assert!(progress == StepResult::Done, "a bust changes no order");
+        }
         let told = if planted!(self, BustTellsBuyerOnly) { 1 } else { 2 };
         for (nth, (side, of)) in [Side::Buy, Side::Sell].into_iter().zip(sides).enumerate() {
             let (symbol, qty, account) = (entry.symbol, entry.qty, of.account);
@@ -218,7 +224,13 @@ impl<M: OrderMachine> Sessioned<M> {
                 side,
                 reserved: [0; 7],
             };
-            self.push(Report::exec_bust(stamp, slot, &report), out);
+            let report = Report::exec_bust(stamp, slot, &report);
+            match funded.map(|(funds, assets)| funds.opposite().settlement(side, account, assets)) {
+                Some(settled) => {
+                    settled.parts(report).into_iter().for_each(|it| self.push(it, out))
+                }
+                None => self.push(report, out),
+            }
         }
     }
 

@@ -116,7 +116,8 @@ fn operators_get_reserved_slots_when_all_sessions_are_connected() {
 }
 
 fn start_under(regime: Regime) -> Command {
-    let body = AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms: 0, regime };
+    let body =
+        AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms: 0, regime: regime.stored() };
     Command::admin_start(SessionSlot::NONE, SeqNo(0), &body)
 }
 

@@ -42,7 +42,7 @@ fn a_change_survives_a_restart_in_its_middle_but_no_new_leader_and_no_rival() {
     let mut venue = with_firms();
     let commands = named("A").commands(1, Some(1), b"");
     let (commit, steps) = commands.split_last().unwrap();
-    let start = AdminStart { regime: *venue.fast.regime(), ..zeroed() };
+    let start = AdminStart { regime: venue.fast.regime().stored(), ..zeroed() };
     let start = Command::admin_start(SessionSlot::NONE, SeqNo(0), &start);
     assert_eq!(venue.commit(&[steps, &[start, *commit]].concat()), Err(ChangeRefusal::Incomplete));
     assert_eq!(venue.commit(&[steps[0], *commit]), Err(ChangeRefusal::Incomplete));

@@ -252,7 +252,7 @@ fn a_session_of_the_former_rules_still_begins_within_one_record() {
     old.apply(Command::admin_start(
         SessionSlot::NONE,
         SeqNo(0),
-        &AdminStart { regime, ..zeroed() },
+        &AdminStart { regime: regime.stored(), ..zeroed() },
     ));
     run.venue = old;
     (0..ORDERS).for_each(|_| run.enter(0));

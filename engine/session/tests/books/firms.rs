@@ -141,7 +141,8 @@ fn a_killed_member_halts_no_symbol() {
 fn a_sessions_kill_switch_outlasts_its_expiry_and_other_sessions_need() {
     let mut venue = with_firms();
     venue.must(|draft| draft.control((KillScope::Session, 0), OperatorAction::Kill, zeroed()));
-    let start = AdminStart { idle_expiry_ms: 1_000, regime: *venue.fast.regime(), ..zeroed() };
+    let start =
+        AdminStart { idle_expiry_ms: 1_000, regime: venue.fast.regime().stored(), ..zeroed() };
     venue.apply(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
     venue.now.0 += 20 * SECOND;
     venue.apply(Command::tick());

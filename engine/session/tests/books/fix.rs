@@ -84,7 +84,8 @@ fn a_fix_session_has_its_firms_rights_at_every_gateway_and_only_there() {
 fn a_fix_session_expires_only_once_its_entry_is_removed() {
     let mut venue = with_gateways();
     let slot = open(&mut venue, SESSION, GATEWAYS[0]);
-    let start = AdminStart { idle_expiry_ms: 1_000, regime: *venue.fast.regime(), ..zeroed() };
+    let start =
+        AdminStart { idle_expiry_ms: 1_000, regime: venue.fast.regime().stored(), ..zeroed() };
     venue.apply(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
     venue.now.0 += 5 * SECOND;
     venue.apply(Command::tick());
@@ -101,7 +102,7 @@ fn a_fix_session_is_told_of_its_own_busts_and_of_no_others() {
     open(&mut venue, SESSION, GATEWAYS[0]).unwrap();
     let side = |session| BustSide { session, account: Account(10), firm: FirmId(1), ..zeroed() };
     let trade = BustEntry { qty: Qty(10), symbol: SYMBOL, ..zeroed() };
-    venue.must(|draft| draft.bust(TrdMatchId(1), &trade, &[SESSION, zeroed()].map(side)));
+    venue.must(|draft| draft.bust(TrdMatchId(1), &trade, &[SESSION, zeroed()].map(side), None));
     assert_eq!(heard(&mut venue), ["bust of 1 Buy"]);
 }
 

@@ -79,7 +79,7 @@ fn a_refused_move_leaves_both_books_as_they_were() {
         target.apply(Command::admin_start(
             SessionSlot::NONE,
             SeqNo(0),
-            &AdminStart { regime, ..zeroed() },
+            &AdminStart { regime: regime.stored(), ..zeroed() },
         ));
     });
 }

@@ -204,7 +204,7 @@ fn a_client_reveals_a_clusters_old_images_unless_its_report_may_have_been_uncomm
         let (incarnation, regime) = (AdminStart::UNDER_QUORUM, *venue.fast.regime());
         let elect = |venue: &mut Cluster| {
             venue.term.0 += 1;
-            let start = AdminStart { incarnation, regime, ..zeroed() };
+            let start = AdminStart { incarnation, regime: regime.stored(), ..zeroed() };
             venue.apply(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
             venue.restart();
         };

@@ -94,7 +94,8 @@ impl Cluster {
 
     /// Begins a leader's term under these rules.
     pub(crate) fn start(&mut self, rules: RulesVersion) {
-        let start = AdminStart { regime: Regime { rules, ..*self.fast.regime() }, ..zeroed() };
+        let start =
+            AdminStart { regime: Regime { rules, ..*self.fast.regime() }.stored(), ..zeroed() };
         self.apply(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
     }
 
@@ -182,5 +183,6 @@ pub(crate) fn bust(draft: &mut Draft, trade: u64) -> &mut Draft {
         TrdMatchId(trade),
         &BustEntry { qty: Qty(10), symbol: SYMBOL, ..zeroed() },
         &FIRMS.map(side),
+        None,
     )
 }
