@@ -85,7 +85,7 @@ pub(crate) struct Summary {
     /// The disk id that the sender's membership lists for the receiver.
     pub(crate) your_disk: u32,
     facts: u32,
-    /// The limits that the sender has memory for, in the order of `VenueLimits::named`.
+    /// The limits that the sender has memory for, as `VenueLimits::stored` gives them.
     pub(crate) limits: [u32; 7],
     /// How often the sender has asked all members to scrub their disks.
     pub(crate) scrubs_wanted: u32,
@@ -212,7 +212,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             incarnation: raft.incarnation().0,
             your_disk: raft.config().disk_of(node).0,
             facts: facts.iter().fold(0, |word, (fact, is)| word | u32::from(*is) << *fact as u32),
-            limits: self.versions.supported().limits.named().map(|(_, value)| value),
+            limits: self.versions.supported().limits.stored(),
             scrubs_wanted,
             scrubs_done,
             tokens: self.votes.incarnations.tokens(),

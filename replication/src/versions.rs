@@ -39,9 +39,10 @@ const SETTLED_ROUNDS: u64 = 16;
 pub fn regime_of(record: &LogRecord) -> Option<Regime> {
     let is_start = record.command.kind == CommandKind::AdminStart.code();
     match is_start.then(|| record.command.parse())? {
-        Ok(Body::AdminStart(start)) => {
-            Some(Regime { rules: start.regime.rules.max(RulesVersion::FIRST), ..start.regime })
-        }
+        Ok(Body::AdminStart(start)) => Some(Regime {
+            rules: start.regime.rules.max(RulesVersion::FIRST),
+            ..start.regime.get()
+        }),
         _ => None,
     }
 }
@@ -150,11 +151,11 @@ impl Versions {
     #[cold]
     fn admit_opening(&mut self, start: &AdminStart, index: Index) -> Option<ReplicatorFault> {
         let is_other = !self.openings.has_instruments_of(start);
-        let refusal = self.refusal(&start.regime);
+        let refusal = self.refusal(&start.regime.get());
         let refusal = refusal.or(is_other.then_some(ReplicatorFault::OtherInstruments(index)));
         if refusal.is_none() {
             self.logged = self.logged.max(start.regime.rules).max(RulesVersion::FIRST);
-            self.limits = each_limit(&self.limits, &start.regime.limits, u32::max);
+            self.limits = each_limit(&self.limits, &start.regime.get().limits, u32::max);
         }
         refusal
     }
@@ -198,7 +199,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn agreed_limits(&self) -> VenueLimits {
         let logged = self.versions.limits;
         let in_log = Some(logged).filter(|it| *it != VenueLimits::default());
-        let of = |node| self.summaries.of(node).map(|it| VenueLimits::of(it.limits)).or(in_log);
+        let of =
+            |node| self.summaries.of(node).map(|it| VenueLimits::from_stored(it.limits)).or(in_log);
         let theirs = self.other_replicas().iter().filter_map(of);
         let own = self.versions.wanted_limits();
         each_limit(&theirs.fold(own, |all, it| each_limit(&all, &it, u32::min)), &logged, u32::max)
@@ -211,7 +213,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     pub(crate) fn limits_status(&self) -> LimitsStatus {
         let own = self.versions.wanted_limits();
-        let having = self.summaries.nodes(|_, it| own.fit_in(&VenueLimits::of(it.limits)));
+        let having = self.summaries.nodes(|_, it| own.fit_in(&VenueLimits::from_stored(it.limits)));
         let lacking = self.other_replicas().without(having);
         LimitsStatus { in_force: self.versions.limits, own, lacking }
     }

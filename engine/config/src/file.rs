@@ -1,6 +1,7 @@
 //! The configuration file as it is written: names, defaults, nothing checked.
 
 use gavel_contract::BookPlan;
+use gavel_types::VenueLimits;
 use serde::Deserialize;
 
 macro_rules! section {
@@ -141,6 +142,8 @@ section!(Book {
     pages_max: u32 = BookPlan::PAGES_MAX,
     accounts_max: u32 = BookPlan::ACCOUNTS_MAX,
     positions_max: u32 = BookPlan::POSITIONS_MAX,
+    balances_max: u32 = VenueLimits::BALANCES_MAX,
+    transfer_ids_max: u32 = VenueLimits::TRANSFER_IDS_MAX,
     sample_instruments: bool = true,
 });
 section!(Conventions {

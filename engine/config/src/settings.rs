@@ -371,6 +371,10 @@ impl Check<'_> {
             pages_max: range("pages_max", book.pages_max, (64, 1 << 26))?,
             accounts_max: range("accounts_max", book.accounts_max, (0, 1 << 24))?,
             positions_max: range("positions_max", book.positions_max, (0, 1 << 24))?,
+            balances_max: range("balances_max", book.balances_max, (16, 1 << 28))?
+                .next_power_of_two(),
+            transfer_ids_max: range("transfer_ids_max", book.transfer_ids_max, (16, 1 << 28))?
+                .next_power_of_two(),
             conventions: conventions(&raw.conventions),
             step_reports: BookPlan::STEP_REPORTS,
             symbols,

@@ -66,6 +66,7 @@ pub(crate) struct SliceDigest {
     /// ratio of the two differences is its slot.
     orders: [u64; 2],
     queues: u64,
+    /// A hash of the slice's sessions and balances.
     sessions: u64,
 }
 
@@ -98,7 +99,11 @@ impl SliceDigest {
             let FeedStatus { session, next: [itch, wide], .. } = machine.feed();
             digest.sessions = [session.0, itch, wide].into_iter().fold(digest.sessions, mix);
         }
-        digest.is_last = slots.end >= used.max(machine.sessions().len() as u32);
+        let (balances, slices) =
+            machine.machine().ledger().map_or((0, 0), |it| it.audit_balances(slice));
+        digest.sessions ^= balances;
+        digest.is_last = slots.end >= used.max(machine.sessions().len() as u32)
+            && slice >= slices.saturating_sub(1);
         digest
     }
 
@@ -135,7 +140,9 @@ impl SliceDigest {
             _ if sum == 0 && self.queues != other.queues => {
                 format!("the time priority of orders in slots {first} to {last}")
             }
-            _ if sum == 0 => format!("the sessions or the use of slots {first} to {last}"),
+            _ if sum == 0 => {
+                format!("the sessions, the balances or the use of slots {first} to {last}")
+            }
             (_, Some(AuditedOrder { id, symbol, price, .. })) => {
                 format!("order {} of symbol {} at raw price {}", id.0, symbol.0, price.0)
             }

@@ -28,6 +28,8 @@ const USUAL: VenueLimits = VenueLimits {
     pages_max: BookPlan::PAGES_MAX,
     accounts_max: BookPlan::ACCOUNTS_MAX,
     positions_max: BookPlan::POSITIONS_MAX,
+    balances_max: VenueLimits::BALANCES_MAX,
+    transfer_ids_max: VenueLimits::TRANSFER_IDS_MAX,
 };
 
 /// Most candidate limits tried for a log that records only their digest; takes under a second.
@@ -194,7 +196,7 @@ impl Given {
         }
         let Ok(Body::AdminStart(start)) = record.command.parse() else { return Ok(()) };
         self.judge(start, &machine.regime().limits)?;
-        if !start.regime.has_limits() && start.configuration != 0 {
+        if !start.regime.get().has_limits() && start.configuration != 0 {
             let limits = self.limits_of(start.configuration, &machine.regime().limits)?;
             let rules = machine.regime().rules;
             if limits != machine.regime().limits {
@@ -206,17 +208,17 @@ impl Given {
     }
 
     fn judge(&self, start: &AdminStart, known: &VenueLimits) -> Result<(), Difference> {
-        let Regime { limits, rules } = start.regime;
+        let Regime { limits, rules } = start.regime.get();
         if rules > RulesVersion::CURRENT {
             return Err(Difference::Rules { logged: rules });
         }
-        if !start.regime.has_limits() {
+        if !start.regime.get().has_limits() {
             return match start.configuration {
                 0 => Ok(()),
                 logged => self.limits_of(logged, known).map(|_| ()),
             };
         }
-        let (logged, given) = (start.configuration, self.digest(&start.regime));
+        let (logged, given) = (start.configuration, self.digest(&start.regime.get()));
         if logged != 0 && logged != given {
             return Err(Difference::Configuration { logged, given });
         }
@@ -248,8 +250,10 @@ impl Given {
             let pick = |at: usize| if choice >> at & 1 == 0 { given[at] } else { usual[at] };
             VenueLimits::of(core::array::from_fn(pick))
         });
-        let one_less = (0..given.len()).flat_map(|at| {
-            (1..given[at].min(CANDIDATES_MAX / given.len() as u32)).map(move |value| {
+        // The digest does not cover the ledger's limits, which are the last.
+        let digested = self.limits.stored().len();
+        let one_less = (0..digested).flat_map(|at| {
+            (1..given[at].min(CANDIDATES_MAX / digested as u32)).map(move |value| {
                 let mut values = given;
                 values[at] = value;
                 VenueLimits::of(values)
@@ -427,7 +431,7 @@ mod tests {
         let given = Given::of(plan);
         let regime = Regime { limits: given.limits(), rules };
         let configuration = given.digest(&regime);
-        AdminStart { incarnation: 1, configuration, idle_expiry_ms: 0, regime }
+        AdminStart { incarnation: 1, configuration, idle_expiry_ms: 0, regime: regime.stored() }
     }
 
     #[test]

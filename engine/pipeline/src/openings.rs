@@ -32,15 +32,16 @@ impl Openings for NodeOpenings {
     fn opening(&self, regime: &Regime) -> Command {
         let Self { incarnation, idle_expiry_ms, .. } = *self;
         let configuration = self.given.digest(regime);
-        let start = AdminStart { incarnation, configuration, idle_expiry_ms, regime: *regime };
+        let start =
+            AdminStart { incarnation, configuration, idle_expiry_ms, regime: regime.stored() };
         Command::admin_start(SessionSlot::NONE, SeqNo(0), &start)
     }
 
     fn has_instruments_of(&self, start: &AdminStart) -> bool {
         // Gavel's first version logged only a digest of its limits. Such a record passes here, and
         // recovery searches for limits that match the digest.
-        let is_comparable = start.regime.has_limits() && start.configuration != 0;
-        !is_comparable || start.configuration == self.given.digest(&start.regime)
+        let is_comparable = start.regime.get().has_limits() && start.configuration != 0;
+        !is_comparable || start.configuration == self.given.digest(&start.regime.get())
     }
 }
 

@@ -322,7 +322,12 @@ mod tests {
         let given = Given::of(&plan);
         let limits = VenueLimits { orders_max: 8, ..given.limits() };
         let regime = Regime { rules: RulesVersion::REGISTER, limits };
-        let start = AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms: 0, regime };
+        let start = AdminStart {
+            incarnation: 1,
+            configuration: 0,
+            idle_expiry_ms: 0,
+            regime: regime.stored(),
+        };
         // Newer rules would cancel this bid, which lies above the band.
         let bid = NewOrder::limit(ClOrdId(1), symbol, Side::Buy, Qty(1), Price(9));
         let (high, action, reserved) = (Price(5), BandAction::Reject, [0; 3]);

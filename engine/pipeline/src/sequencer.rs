@@ -335,7 +335,7 @@ mod tests {
                 incarnation,
                 configuration: 0,
                 idle_expiry_ms: 0,
-                regime: gavel_types::Regime::default(),
+                regime: <_>::default(),
             },
         )
     }

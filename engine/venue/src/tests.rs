@@ -36,7 +36,12 @@ impl Venue {
         let sessions_max = settings.plan.session.sessions_max;
         let limits = VenueLimits { sessions_max, ..settings.plan.book.limits() };
         let regime = Regime { limits, rules };
-        let start = AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms: 0, regime };
+        let start = AdminStart {
+            incarnation: 1,
+            configuration: 0,
+            idle_expiry_ms: 0,
+            regime: regime.stored(),
+        };
         let mut venue = Self { machine, settings, last: Seed::default(), now: NOON };
         venue.log(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
         venue.reload(keys, false);

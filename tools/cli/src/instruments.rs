@@ -115,7 +115,7 @@ impl Listed {
 
 /// Each term that is set in a contract, in words. `scale` is that of its quantities.
 pub(crate) fn contract_terms(contract: &Contract, scale: u8) -> Vec<String> {
-    let Contract { expires, multiplier, qty_min, value_min, currency } = *contract;
+    let Contract { expires, multiplier, qty_min, value_min, currency, .. } = *contract;
     let currency = currency.as_str();
     let terms = [
         (!currency.is_empty()).then(|| format!("currency {}", gavel_text::printable(currency))),

@@ -106,8 +106,12 @@ impl Node {
     pub(super) fn start(&mut self) {
         self.term += 1;
         let regime = Regime { limits: VenueLimits::default(), rules: RulesVersion::CURRENT };
-        let start =
-            AdminStart { incarnation: self.term, configuration: 0, idle_expiry_ms: 0, regime };
+        let start = AdminStart {
+            incarnation: self.term,
+            configuration: 0,
+            idle_expiry_ms: 0,
+            regime: regime.stored(),
+        };
         self.apply(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
     }
 

@@ -48,6 +48,7 @@ fn future() -> Product {
         multiplier: 250_000_000,
         qty_min: Qty(2),
         value_min: 1_500_000_000,
+        funding: <_>::default(),
         currency: Name::cut("EUR"),
     };
     Product { contract, ticks: TickTable::new("", &[(0, 1), (1_000, 5)].map(row)).unwrap() }

@@ -54,7 +54,7 @@ pub fn settings(config: Option<&Path>) -> Result<Settings> {
 }
 
 fn says_limits(record: &LogRecord) -> bool {
-    matches!(record.command.parse(), Ok(Body::AdminStart(start)) if start.regime.has_limits())
+    matches!(record.command.parse(), Ok(Body::AdminStart(start)) if start.regime.get().has_limits())
 }
 
 fn empty(settings: &Settings) -> Sessioned<Book> {

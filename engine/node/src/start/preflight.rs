@@ -115,6 +115,8 @@ fn book_bytes(book: &BookPlan, parts: u32) -> u64 {
         pages_max: part(book.pages_max),
         accounts_max: part(book.accounts_max),
         positions_max: part(book.positions_max),
+        balances_max: part(book.balances_max),
+        transfer_ids_max: part(book.transfer_ids_max),
         symbols: Vec::new(),
         ..book.clone()
     };

@@ -92,7 +92,7 @@ pub struct Header {
     /// The number of gaps so far, and the newest.
     pub gaps: u64,
     pub gap: Gap,
-    /// The highest limits of any writer so far, in the order of [`VenueLimits::named`].
+    /// The highest limits of any writer so far, as [`VenueLimits::stored`] gives them.
     pub limits: [u32; 7],
     /// CRC32C of the header's other bytes.
     crc: u32,
@@ -106,8 +106,8 @@ impl Header {
 
     /// Limits under which every record so far can be replayed.
     #[must_use]
-    pub const fn venue_limits(&self) -> VenueLimits {
-        VenueLimits::of(self.limits)
+    pub fn venue_limits(&self) -> VenueLimits {
+        VenueLimits::from_stored(self.limits)
     }
 
     /// The length of the whole file.

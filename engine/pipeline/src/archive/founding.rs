@@ -55,6 +55,8 @@ impl Founding {
             pages_max,
             accounts_max,
             positions_max,
+            balances_max: limits.balances_max,
+            transfer_ids_max: limits.transfer_ids_max,
             step_reports: base.book.step_reports,
         };
         base

@@ -14,6 +14,7 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 use gavel_contract::{Codec, FileName, FileStore, Plan};
 use gavel_journal::LogPoint;
+use gavel_replication::each_limit;
 use gavel_types::{Index, LogRecord, Nanos, Stamp, VenueLimits, planted};
 use zerocopy::IntoBytes;
 
@@ -175,9 +176,7 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
         (header.kind, header.codec, header.written) = (kind, self.archive.codec.id(), written);
         (header.node, header.cluster, header.disk) = (author.node.0, author.cluster, author.disk);
         (header.venue, header.after) = (self.venue, to.header.last.index);
-        for (limit, (_, own)) in header.limits.iter_mut().zip(self.limits.named()) {
-            *limit = own.max(*limit);
-        }
+        header.limits = each_limit(&header.venue_limits(), &self.limits, u32::max).stored();
         header
     }
 

@@ -371,7 +371,12 @@ mod tests {
         let book = Book::new(&BookPlan { symbols: vec![symbol], ..plan().book });
 
         let regime = Regime { rules, limits: VenueLimits::default() };
-        let start = AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms: 0, regime };
+        let start = AdminStart {
+            incarnation: 1,
+            configuration: 0,
+            idle_expiry_ms: 0,
+            regime: regime.stored(),
+        };
         (
             Sessioned::new(&plan().session, book),
             Command::admin_start(SessionSlot::NONE, SeqNo(0), &start),
@@ -386,7 +391,7 @@ mod tests {
         let (symbol, currency) = (SymbolId(1), Name::cut("EUR"));
         let entry = Trade { symbol, qty_scale: 3, multiplier: 25, currency, ..zero }.bust_entry();
         let mut draft = gavel_session::register::Draft::default();
-        let commands = draft.bust(TrdMatchId(1), &entry, &zero.sides).commands(1, None, b"");
+        let commands = draft.bust(TrdMatchId(1), &entry, &zero.sides, None).commands(1, None, b"");
         let mut busts = Vec::new();
         for (index, command) in (1..).map(Index).zip([start].into_iter().chain(commands)) {
             let stamp = Stamp { index, term: Term(1), time: Nanos(1) };

@@ -283,7 +283,16 @@ impl Planner<'_> {
     pub(super) fn store_key(&mut self, new: ClientKey) {
         let ClientKey { firm, is_revoked, is_gateway, is_final, .. } = new;
         let (public_key, Identity { key_id, role }) = (new.key.public_key, new.key.identity);
-        let entry = KeyEntry { public_key, firm, role, is_revoked, is_gateway, is_final };
+        let entry = KeyEntry {
+            public_key,
+            firm,
+            role,
+            is_revoked,
+            is_gateway,
+            is_final,
+            is_custodian: false,
+            reserved: [0; 3],
+        };
         self.plan.draft.key(key_id, &entry, &new.text());
         self.after.keys.insert(key_id, new);
     }

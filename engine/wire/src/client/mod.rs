@@ -216,6 +216,7 @@ impl Application {
 #[must_use]
 pub const fn template_of(kind: CommandKind) -> Option<u16> {
     Some(match kind {
+        CommandKind::Transfer | CommandKind::Balances => 0, // TEMP44
         CommandKind::NewOrder => wire::NewOrderSingle::ID,
         CommandKind::Cancel => wire::OrderCancelRequest::ID,
         CommandKind::Replace => wire::OrderCancelReplaceRequest::ID,

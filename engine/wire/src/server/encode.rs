@@ -40,6 +40,10 @@ pub fn encode_report(parts: &[Report], envelope: &Envelope, out: &mut [u8]) -> u
 
 fn encode_any(parts: &[Report], common: Common, out: &mut [u8]) -> usize {
     match parts[0].parse().expect("the machine makes reports that have a meaning") {
+        ReportBody::Settlement(_)
+        | ReportBody::Balance(_)
+        | ReportBody::BalancesEnd(_)
+        | ReportBody::Transfer(_) => unreachable!("TEMP44"),
         ReportBody::NotApplied(body) => put(
             &wire::NotApplied { common, from_seq_no: body.from.0.into(), count: body.count.into() },
             out,

@@ -31,6 +31,7 @@ pub(crate) fn product() -> Product {
         multiplier: 250_000_000,
         qty_min: Qty(562),
         value_min: 5_000_000_000,
+        funding: <_>::default(),
         currency: Name::cut("EUR"),
     };
     Product { contract, ticks: TickTable::new("", &rows).unwrap() }

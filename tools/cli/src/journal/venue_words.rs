@@ -86,6 +86,7 @@ fn adjustment(step: &VenueCommand) -> Option<Value> {
             json!({ "firm": holder.firm.0, "account": holder.account.0, "net": net })
         }
         VenueStep::Split => step.read().map(|it: Split| json!({ "new": it.new, "old": it.old }))?,
+        VenueStep::Reconcile => unreachable!("TEMP44"),
         VenueStep::Reprice => {
             let Reprice { busted, instead, of, .. } = step.read()?;
             json!({ "busted": price(busted), "instead": price(instead), "of": format!("{of:?}") })

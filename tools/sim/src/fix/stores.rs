@@ -107,7 +107,7 @@ impl Stores {
             currency: <_>::default(),
         };
         let mut draft = Draft::default();
-        draft.bust(trade.trd_match_id, &entry, &sides);
+        draft.bust(trade.trd_match_id, &entry, &sides, None);
         draft.commands(node.index, None, b"").into_iter().for_each(|command| node.apply(command));
         assert!(node.machine.register().bust(trade.trd_match_id).is_some(), "a bust is applied");
         self.rows.push(row.map(|fill| Fill { index: node.index, is_bust: true, ..fill }));

@@ -6,8 +6,8 @@
 use crate::shared::mutation::Mutation;
 use gavel_book::Book;
 use gavel_contract::{
-    Additions, Amendment, AuditedOrder, BadState, Indicative, Machine, OrderMachine, Outbox,
-    StateSink, StateSource, StepResult, SymbolState,
+    Additions, Amendment, AuditedOrder, BadState, Indicative, Ledger, Machine, OrderMachine,
+    Outbox, StateSink, StateSource, StepResult, SymbolState,
 };
 use gavel_types::{
     Account, Body, CancelReason, Command, Event, ExecId, FirmId, LogRecord, Nanos, NewOrder,
@@ -259,6 +259,14 @@ impl OrderMachine for SimBook {
 
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
         self.book.symbol_state(symbol)
+    }
+
+    fn ledger(&self) -> Option<&dyn Ledger> {
+        self.book.ledger()
+    }
+
+    fn ledger_mut(&mut self) -> Option<&mut dyn Ledger> {
+        self.book.ledger_mut()
     }
 
     fn made_for(&self) -> VenueLimits {

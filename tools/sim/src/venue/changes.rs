@@ -397,7 +397,7 @@ impl Clerk {
         {
             draft.remove(Table::Bust, stale);
         }
-        draft.bust(fill.trd_match_id, &entry, &sides);
+        draft.bust(fill.trd_match_id, &entry, &sides, None);
         if self.has_products {
             draft.reprice(&Reprice::new(symbol, price, Price::NULL));
         }
@@ -458,5 +458,7 @@ fn key_entry(firm: FirmId, is_revoked: bool) -> KeyEntry {
         is_revoked,
         is_gateway: false,
         is_final: false,
+        is_custodian: false,
+        reserved: [0; 3],
     }
 }

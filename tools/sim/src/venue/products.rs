@@ -86,6 +86,7 @@ fn specification(old: DefineSymbol, now: Nanos, random: &mut Random) -> (DefineS
         multiplier: random.pick(&[0, 0, 0, 250_000_000]),
         qty_min: Qty(random.below(4)),
         value_min: random.pick(&[0, 0, 100]),
+        funding: <_>::default(),
         currency: Name::cut(random.pick(&["EUR", "EUR", "EUR", ""])),
     };
     let price_min = Price(if is_signed && !random.one_in(8) { -1_000 } else { tick });

@@ -121,7 +121,7 @@ fn draft(machine: &Sessioned<Book>, trade: &Trade, now: Nanos) -> Result<Draft, 
         return Err(Problem::conflict("day_ended", detail));
     }
     let mut draft = without_earlier_days(machine, now);
-    draft.bust(trade.id, &trade.bust_entry(), &trade.sides);
+    draft.bust(trade.id, &trade.bust_entry(), &trade.sides, None);
     machine.check_change(draft.steps()).map_err(refused)?;
     Ok(draft)
 }

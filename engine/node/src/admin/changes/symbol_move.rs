@@ -210,6 +210,12 @@ fn refusal(why: MoveRefusal, command: &MoveCommand, symbol: &str) -> Problem {
             ("duplicate_order", format!("Session {session} has another order {name} here."))
         }
         No::AccountLimits(account) => ("no_limits", format!("Account {account} {uncounted}")),
+        No::Funded => (
+            "funded",
+            "A funded instrument does not move to another cluster: its balances are in this one's \
+             log. List it there, and withdraw and deposit the funds."
+                .into(),
+        ),
         No::SessionLimits => ("no_limits", format!("Session {session} {unlimited}")),
     };
     Problem::conflict(code, detail)

@@ -10,7 +10,12 @@ use gavel_types::{AdminStart, Nanos, SeqNo, SessionSlot};
 /// A command that is identified by `name`.
 fn command(name: u64) -> Command {
     let regime = gavel_types::Regime::default();
-    let start = AdminStart { incarnation: name, configuration: 0, idle_expiry_ms: 0, regime };
+    let start = AdminStart {
+        incarnation: name,
+        configuration: 0,
+        idle_expiry_ms: 0,
+        regime: regime.stored(),
+    };
     Command::admin_start(SessionSlot::NONE, SeqNo(0), &start)
 }
 

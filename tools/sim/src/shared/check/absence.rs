@@ -342,7 +342,7 @@ mod tests {
             incarnation: 1,
             configuration: 0,
             idle_expiry_ms: 0,
-            regime: gavel_types::Regime::default(),
+            regime: <_>::default(),
         };
         let start = Command::admin_start(SessionSlot::NONE, SeqNo(0), &start);
         assert_eq!(apply(&mut absence, 0, start, &[negotiated(SLOT)]), Ok(()));
@@ -405,7 +405,7 @@ mod tests {
             incarnation: 1,
             configuration: 0,
             idle_expiry_ms: 1_000,
-            regime: gavel_types::Regime::default(),
+            regime: <_>::default(),
         };
         let start = Command::admin_start(SessionSlot::NONE, SeqNo(0), &start);
         assert_eq!(apply(&mut idle, 0, start, &[negotiated(SLOT)]), Ok(()));
