@@ -12,7 +12,7 @@
     Version 3 has instruments, busts, memos and two more codes of Terminate. The node writes 3 in
     the headers of those messages, and 2 in all others.
     Version 4 has SecurityMark, and the messages by which a firm lists and cancels its orders. It
-    also has contracts and tick tables, and takes 0 as the StopPx of a replace.
+    also has contracts, tick tables and the ledger, and takes 0 as the StopPx of a replace.
     Version 5 has the AckRule Memory. Reports to older clients always wait for a disk.
 
     Codes are FIXP's and FIX's; those that neither has are numbered from 100 on. Versions 0 and 1
@@ -88,6 +88,28 @@
             <type name="w9" primitiveType="uint64"/>
             <type name="w10" primitiveType="uint64"/>
         </composite>
+        <composite name="Text12" sinceVersion="4"
+                   description="12 bytes of UTF-8 without control characters, padded with zeros">
+            <type name="w0" primitiveType="uint64"/>
+            <type name="w1" primitiveType="uint32"/>
+        </composite>
+        <composite name="Text36" sinceVersion="4"
+                   description="36 bytes of UTF-8 without control characters, padded with zeros">
+            <type name="w0" primitiveType="uint64"/>
+            <type name="w1" primitiveType="uint64"/>
+            <type name="w2" primitiveType="uint64"/>
+            <type name="w3" primitiveType="uint64"/>
+            <type name="w4" primitiveType="uint32"/>
+        </composite>
+        <composite name="Money" sinceVersion="4"
+                   description="(high * 2^64 + low) / 10^decimals of an asset">
+            <type name="low" primitiveType="uint64"/>
+            <type name="high" primitiveType="int64"/>
+            <type name="decimals" primitiveType="uint8"/>
+        </composite>
+        <type name="AssetID" primitiveType="uint16" sinceVersion="4"/>
+        <type name="FeeRate" primitiveType="int32" sinceVersion="4"
+              description="billionths of a fill's value; below 0 for a rebate"/>
         <type name="SeqNum" primitiveType="uint64" description="sequence number, from 1"/>
         <type name="Term" primitiveType="uint64" description="leader's term, from 1"/>
         <type name="Index" primitiveType="uint64" description="place in the log, from 1"/>
@@ -413,6 +435,32 @@
             <validValue name="Delisted">5</validValue>
             <validValue name="Suspended">9</validValue>
         </enum>
+        <enum name="TransferKind" encodingType="uint8" sinceVersion="4">
+            <validValue name="Deposit">1</validValue>
+            <validValue name="Withdraw">2</validValue>
+            <validValue name="Move">3</validValue>
+            <validValue name="Reserve">4</validValue>
+            <validValue name="Complete">5</validValue>
+            <validValue name="Release">6</validValue>
+        </enum>
+        <enum name="TransferResult" encodingType="uint8" sinceVersion="4">
+            <validValue name="Done">0</validValue>
+            <validValue name="UnknownAsset">1</validValue>
+            <validValue name="BadAmount">2</validValue>
+            <validValue name="BadAccount">3</validValue>
+            <validValue name="InsufficientFunds">4</validValue>
+            <validValue name="Owes">5</validValue>
+            <validValue name="UnknownReservation">6</validValue>
+            <validValue name="NotAsReserved">7</validValue>
+            <validValue name="NoId">16</validValue>
+            <validValue name="IdReused">17</validValue>
+            <validValue name="TooOld">18</validValue>
+            <validValue name="Unreconciled">19</validValue>
+            <validValue name="IdsFull">20</validValue>
+            <validValue name="SendersFull">21</validValue>
+            <validValue name="BalancesFull">22</validValue>
+            <validValue name="ReservationsFull">23</validValue>
+        </enum>
     </types>
 
     <!-- Session: FIXP 1.1, with its numbers. 21 and 22 are ours.
@@ -682,7 +730,8 @@
         <field name="CashOrderQty" id="152" type="OptionalAmount" offset="85" presence="optional"
                sinceVersion="1"
                description="of a Market order that fills or is killed: the most that a buy may
-                            cost, the least that a sale must bring"/>
+                            cost, the least that a sale must bring. With OrderQty 0, in a funded
+                            instrument: the amount that a Market order spends or receives"/>
         <field name="SecurityMark" id="20090" type="Mark" offset="93" presence="optional"
                sinceVersion="4" description="name part plus scale part; null: unchecked"/>
     </sbe:message>
@@ -1185,7 +1234,7 @@
     <!-- Notices: only for a session whose last Establish had version 3 or later. An older client
          that resumes such a session gets, for each notice made before, a BusinessMessageReject with
          RefSeqNum 0. -->
-    <sbe:message name="SecurityDefinition" id="125" blockLength="178" semanticType="d"
+    <sbe:message name="SecurityDefinition" id="125" blockLength="220" semanticType="d"
             sinceVersion="3"
             description="an instrument as it is now: on request, and to subscribers at each change">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
@@ -1233,6 +1282,17 @@
         <field name="Currency" id="15" type="Currency" offset="170"
                presence="optional" sinceVersion="4"
                description="of prices and values"/>
+        <field name="BaseAsset" id="20132" type="Text12" offset="178" sinceVersion="4"
+               description="what quantities count; empty unless the instrument is funded"/>
+        <field name="BaseAssetID" id="20133" type="AssetID" offset="190" sinceVersion="4"/>
+        <field name="BaseDecimals" id="20138" type="Scale" offset="192" sinceVersion="4"/>
+        <field name="QuoteAsset" id="20134" type="Text12" offset="193" sinceVersion="4"/>
+        <field name="QuoteAssetID" id="20135" type="AssetID" offset="205" sinceVersion="4"/>
+        <field name="QuoteDecimals" id="20139" type="Scale" offset="207" sinceVersion="4"/>
+        <field name="MakerFee" id="20140" type="FeeRate" offset="208" sinceVersion="4"
+               description="a firm may have other rates than these three"/>
+        <field name="TakerFee" id="20141" type="FeeRate" offset="212" sinceVersion="4"/>
+        <field name="AuctionFee" id="20142" type="FeeRate" offset="216" sinceVersion="4"/>
         <group name="TickRules" id="1205" dimensionType="groupSizeEncoding" blockLength="16"
                sinceVersion="4">
             <field name="StartTickPriceRange" id="1206" type="Price" offset="0"
@@ -1497,6 +1557,220 @@
                description="orders in this page"/>
         <field name="Cursor" id="20091" type="OptionalID" offset="66" presence="optional"
                description="asks for the next page; null if the list is complete"/>
+    </sbe:message>
+
+    <!-- The ledger. A TransferReport is sent only once its record is committed, under any AckRule.
+
+         The key of a Reserve is the FNV-1a hash of 128 bits over the 44 bytes of its Number and
+         TransferID, with the two halves combined by exclusive or; 1 in place of 0.
+
+         A client of a version before 4 gets a funded fill or bust as a plain one. -->
+    <sbe:message name="TransferRequest" id="150" blockLength="90"
+            sinceVersion="4"
+            description="moves money; the key must be that of a custodian">
+        <field name="Number" id="20120" type="OptionalID" offset="0" presence="optional"
+               description="one of its sender's rising numbers; null for a text id"/>
+        <field name="TransferID" id="20121" type="Text36" offset="8"
+               description="a text id, or with Number the name of the sender"/>
+        <field name="Kind" id="20122" type="TransferKind" offset="44"/>
+        <field name="Account" id="1" type="Account" offset="45"/>
+        <field name="Amount" id="20123" type="Money" offset="49"/>
+        <field name="Asset" id="20124" type="Text12" offset="66"/>
+        <field name="ToAccount" id="20125" type="Account" offset="78"
+               description="of a Move; else 0"/>
+        <field name="Reservation" id="20126" type="OptionalID" offset="82" presence="optional"
+               description="of a Complete or Release: the key of its Reserve"/>
+    </sbe:message>
+    <sbe:message name="BalanceRequest" id="151" blockLength="21"
+            sinceVersion="4"
+            description="asks for a page of the balances that are not zero">
+        <field name="RequestID" id="20059" type="ID" offset="0"
+               description="name of this request, not 0"/>
+        <field name="Cursor" id="20091" type="OptionalID" offset="8" presence="optional"
+               description="from BalancesEnd; null for the first page"/>
+        <field name="Account" id="1" type="Account" offset="16"
+               description="0: every account of the firm"/>
+        <field name="SubscriptionRequestType" id="263" type="SubscriptionRequestType" offset="20"
+               description="for changes of all accounts that the session may see"/>
+    </sbe:message>
+    <sbe:message name="TransferReport" id="152" blockLength="142"
+            sinceVersion="4"
+            description="answers TransferRequest; only the Result Done has moved money">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="Number" id="20120" type="OptionalID" offset="50" presence="optional"/>
+        <field name="TransferID" id="20121" type="Text36" offset="58"/>
+        <field name="Kind" id="20122" type="TransferKind" offset="94"/>
+        <field name="Account" id="1" type="Account" offset="95"/>
+        <field name="Amount" id="20123" type="Money" offset="99"/>
+        <field name="Asset" id="20124" type="Text12" offset="116"/>
+        <field name="ToAccount" id="20125" type="Account" offset="128"/>
+        <field name="Reservation" id="20126" type="OptionalID" offset="132" presence="optional"/>
+        <field name="Result" id="20127" type="TransferResult" offset="140"/>
+        <field name="IsRepeat" id="20128" type="Flag" offset="141"
+               description="the id had this result before, and nothing was done now"/>
+    </sbe:message>
+    <sbe:message name="BalanceReport" id="153" blockLength="110"
+            sinceVersion="4"
+            description="what an account has of an asset">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="RequestID" id="20059" type="OptionalID" offset="50" presence="optional"
+               description="null in the news of a change"/>
+        <field name="Account" id="1" type="Account" offset="58"/>
+        <field name="Asset" id="20124" type="Text12" offset="62"/>
+        <field name="AssetID" id="20129" type="AssetID" offset="74"/>
+        <field name="Available" id="20130" type="Money" offset="76"
+               description="below 0 if the account owes"/>
+        <field name="Held" id="20131" type="Money" offset="93"
+               description="for live orders and reserved withdrawals"/>
+    </sbe:message>
+    <sbe:message name="BalancesEnd" id="154" blockLength="74"
+            sinceVersion="4"
+            description="follows a page of balances">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="RequestID" id="20059" type="ID" offset="50"/>
+        <field name="TotNumReports" id="911" type="Count" offset="58"
+               description="balances in this page"/>
+        <field name="Cursor" id="20091" type="OptionalID" offset="66" presence="optional"
+               description="asks for the next page; null if the list is complete"/>
+    </sbe:message>
+    <sbe:message name="ExecutionReportFundedTrade" id="155" blockLength="221"
+            sinceVersion="4"
+            description="a fill in a funded instrument, with what it has moved">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="OrderID" id="37" type="ID" offset="50"
+               description="the engine's name for the order"/>
+        <field name="ClOrdID" id="11" type="ID" offset="58"/>
+        <field name="ExecID" id="17" type="ID" offset="66"/>
+        <field name="Price" id="44" type="OptionalPrice" offset="74" presence="optional"
+               description="null in a Market or Stop order"/>
+        <field name="OrderQty" id="38" type="Qty" offset="82"/>
+        <field name="LeavesQty" id="151" type="Qty" offset="90"/>
+        <field name="CumQty" id="14" type="Qty" offset="98"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="106"/>
+        <field name="Side" id="54" type="Side" offset="110"/>
+        <field name="OrdStatus" id="39" type="OrdStatus" offset="111"/>
+        <field name="ExecType" id="150" type="ExecType" offset="112"/>
+        <field name="LastPx" id="31" type="Price" offset="113"/>
+        <field name="LastQty" id="32" type="Qty" offset="121"/>
+        <field name="TrdMatchID" id="880" type="ID" offset="129"
+               description="one match; both sides' reports carry it"/>
+        <field name="AggressorIndicator" id="1057" type="YesNo" offset="137"/>
+        <field name="Account" id="1" type="Account" offset="138"/>
+        <field name="BaseAsset" id="20132" type="Text12" offset="142"/>
+        <field name="BaseAssetID" id="20133" type="AssetID" offset="154"/>
+        <field name="BaseAmount" id="20136" type="Money" offset="156"
+               description="what the account gains of BaseAsset; below 0 if it gives"/>
+        <field name="QuoteAsset" id="20134" type="Text12" offset="173"/>
+        <field name="QuoteAssetID" id="20135" type="AssetID" offset="185"/>
+        <field name="QuoteAmount" id="20137" type="Money" offset="187"
+               description="what the account gains of QuoteAsset, before Fee"/>
+        <field name="Fee" id="12" type="Money" offset="204"
+               description="in QuoteAsset; below 0 if the account receives it"/>
+    </sbe:message>
+    <sbe:message name="ExecutionReportFundedTradeCancel" id="156" blockLength="195"
+            sinceVersion="4"
+            description="a bust in a funded instrument, with what it has moved back">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="OrderID" id="37" type="ID" offset="50"/>
+        <field name="ClOrdID" id="11" type="ID" offset="58"
+               description="at the time of the fill"/>
+        <field name="ExecID" id="17" type="ID" offset="66"/>
+        <field name="ExecRefID" id="19" type="ID" offset="74"
+               description="ExecID of the fill"/>
+        <field name="TrdMatchID" id="880" type="ID" offset="82"
+               description="the trade's id"/>
+        <field name="LastPx" id="31" type="Price" offset="90"/>
+        <field name="LastQty" id="32" type="Qty" offset="98"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="106"/>
+        <field name="Account" id="1" type="Account" offset="110"/>
+        <field name="Side" id="54" type="Side" offset="114"/>
+        <field name="ExecType" id="150" type="ExecType" offset="115"
+               description="TradeCancel"/>
+        <field name="BaseAsset" id="20132" type="Text12" offset="116"/>
+        <field name="BaseAssetID" id="20133" type="AssetID" offset="128"/>
+        <field name="BaseAmount" id="20136" type="Money" offset="130"
+               description="what the account gains of BaseAsset; below 0 if it gives"/>
+        <field name="QuoteAsset" id="20134" type="Text12" offset="147"/>
+        <field name="QuoteAssetID" id="20135" type="AssetID" offset="159"/>
+        <field name="QuoteAmount" id="20137" type="Money" offset="161"
+               description="what the account gains of QuoteAsset, before Fee"/>
+        <field name="Fee" id="12" type="Money" offset="178"
+               description="in QuoteAsset; below 0 if the account receives it"/>
     </sbe:message>
 
     <!-- The feed's wide channel. Each message of a MoldUDP64 packet, or of a snapshot, is

@@ -44,6 +44,9 @@ pub const FIRM_ORDERS_VERSION: u16 = 4;
 /// First version that has contracts and tick tables, and in which a replace's StopPx may be 0.
 pub const PRODUCTS_VERSION: u16 = 4;
 
+/// First version that has balances, transfers and the money of fills.
+pub const LEDGER_VERSION: u16 = 4;
+
 /// First version whose clients take reports of orders that are on no disk yet.
 pub const MEMORY_VERSION: u16 = 5;
 
@@ -260,6 +263,7 @@ pub(crate) fn put<T: Template>(block: &T, out: &mut [u8]) -> usize {
 }
 
 /// Like [`put`], but writes this version in the header.
+#[inline]
 pub(crate) fn put_as<T: Template>(version: u16, block: &T, out: &mut [u8]) -> usize {
     let whole_bytes = put(block, out);
     set_version(out, version);
@@ -279,6 +283,7 @@ pub(crate) fn put_marked<T: Template>(block: &T, out: &mut [u8]) -> usize {
 ///
 /// # Panics
 /// If `frame` is shorter than the headers.
+#[inline]
 pub fn set_version(frame: &mut [u8], version: u16) {
     let (preamble, _) = Preamble::mut_from_prefix(frame).expect("a frame has a preamble");
     preamble.version = version.into();

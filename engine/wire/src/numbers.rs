@@ -26,7 +26,7 @@ pub enum Numbers {
     Standard,
     /// As `Standard`, for a client that also reads notices: from version 3 on.
     WithNotices,
-    /// As `WithNotices`, for a client that also reads lists of orders: from version 4 on.
+    /// As `WithNotices`, for a client that also reads orders and money: from version 4 on.
     WithOrders,
 }
 

@@ -11,16 +11,18 @@
 mod macros;
 mod blocks;
 pub(crate) mod feed;
+mod ledger;
 
 pub(crate) use blocks::{
     Common, GroupSize, MdEntry, OrderBlock, Selection, TermRunEntry, TickRule, WireContract,
     WireCredentials, WirePrimary,
 };
+pub(crate) use ledger::{WireFunding, WireMoney, WireSettlement, WireTransfer};
 
 use crate::layout::{Field, GroupLayout, TemplateLayout};
 use crate::numbers::PARTIAL_DECLINE;
 use gavel_types::Price;
-use zerocopy::little_endian::{I64, U16, U32, U64};
+use zerocopy::little_endian::{I32, I64, U16, U32, U64};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, Unaligned};
 
 /// A type that can be read and written in place in a byte slice.
@@ -53,6 +55,7 @@ impl Parts for u8 {}
 impl Parts for U16 {}
 impl Parts for U32 {}
 impl Parts for U64 {}
+impl Parts for I32 {}
 impl Parts for I64 {}
 impl<const N: usize> Parts for [u8; N] {}
 
@@ -319,7 +322,7 @@ templates! {
         ref_msg_type: U16,
         steering_result: u8,
     };
-    125 SecurityDefinition(178, 138 before version 4) {
+    125 SecurityDefinition(220, 138 before version 4) {
         common: Common,
         security_id: U32,
         symbol: [u8; 32],
@@ -334,6 +337,7 @@ templates! {
         security_trading_status: u8,
         security_status: u8,
         contract: WireContract,
+        funding: WireFunding,
     } ["TickRules": TickRule];
     126 SecurityListEnd(66) {
         common: Common,
@@ -435,6 +439,33 @@ templates! {
         request_id: U64,
         tot_num_reports: U64,
         cursor: U64,
+    };
+    150 TransferRequest(90) { transfer: WireTransfer };
+    151 BalanceRequest(21) {
+        request_id: U64,
+        cursor: U64,
+        account: U32,
+        subscription_request_type: u8,
+    };
+    152 TransferReport(142) { common: Common, transfer: WireTransfer, result: u8, is_repeat: u8 };
+    153 BalanceReport(110) {
+        common: Common,
+        request_id: U64,
+        account: U32,
+        asset: [u8; 12],
+        asset_id: U16,
+        available: WireMoney,
+        held: WireMoney,
+    };
+    154 BalancesEnd(74) { common: Common, request_id: U64, tot_num_reports: U64, cursor: U64 };
+    155 ExecutionReportFundedTrade(221) {
+        trade: ExecutionReportTrade,
+        account: U32,
+        settlement: WireSettlement,
+    };
+    156 ExecutionReportFundedTradeCancel(195) {
+        bust: ExecutionReportTradeCancel,
+        settlement: WireSettlement,
     };
 }
 

@@ -3,7 +3,10 @@
 
 mod samples;
 
-use gavel_types::{BusinessRejectReason, NewOrder, Price, RejectedMessage, ReplaceOrder};
+use gavel_types::{
+    BusinessRejectReason, Name, NewOrder, Price, RejectedMessage, ReplaceOrder, Transfer,
+    TransferKind,
+};
 use gavel_wire::client::{self, Application, ClientMessage, DecodeFault};
 use gavel_wire::frame::{
     Frame, FrameFault, MAX_CLIENT_FRAME_BYTES, PREAMBLE_BYTES, SCHEMA_VERSION, split, split_server,
@@ -166,6 +169,8 @@ fn only_a_newer_client_may_send_extra_bytes() {
                     Ok(refused),
                     ClientMessage::Application(_)
                     | ClientMessage::Memo(_)
+                    | ClientMessage::Transfer(_)
+                    | ClientMessage::Balances(_)
                     | ClientMessage::OpenOrders(_)
                     | ClientMessage::FirmCancel(_),
                 ) => {
@@ -190,6 +195,8 @@ fn a_block_that_is_too_short_is_refused_whatever_the_version() {
                 match message {
                     ClientMessage::Application(_)
                     | ClientMessage::Memo(_)
+                    | ClientMessage::Transfer(_)
+                    | ClientMessage::Balances(_)
                     | ClientMessage::OpenOrders(_)
                     | ClientMessage::FirmCancel(_) => {
                         let missing = BusinessRejectReason::ConditionallyRequiredFieldMissing;
@@ -504,7 +511,7 @@ fn unknown_and_server_templates_from_a_client_are_refused() {
                 assert_eq!(outcome, Err(DecodeFault::Size { template }));
             }
             (0..100, outcome) => assert_eq!(outcome, Err(DecodeFault::Template { template })),
-            (100..=108 | 130..=134 | 140 | 141, outcome) => {
+            (100..=108 | 130..=134 | 140 | 141 | 150 | 151, outcome) => {
                 assert_eq!(reason_of(outcome.unwrap()), BusinessRejectReason::Other);
             }
             (_, outcome) => {
@@ -519,5 +526,25 @@ fn unknown_and_server_templates_from_a_client_are_refused() {
                 assert_eq!(outcome, Ok(ClientMessage::Application(expected)));
             }
         }
+    }
+}
+
+#[test]
+fn a_transfer_with_unreadable_text_or_a_stray_field_is_refused() {
+    let good = samples::ledger::transfer();
+    let mut wrong = vec![
+        Transfer { asset: Name::cut("U\u{85}"), ..good },
+        Transfer { kind: TransferKind::Withdraw, ..good },
+        Transfer { other: 1 << 32, ..good },
+    ];
+    for byte in [0, b'\n', 0x7f, 0xff] {
+        let mut id = good.id;
+        id.0[1] = byte;
+        wrong.push(Transfer { id, ..good });
+    }
+    for asked in wrong.into_iter().map(ClientMessage::Transfer) {
+        let frame = samples::client_frame(&asked, samples::NOTE_TIME).unwrap();
+        let reason = reason_of(decode_client(&frame).unwrap());
+        assert_eq!(reason, BusinessRejectReason::ValueIncorrect, "{asked:?}");
     }
 }

@@ -14,8 +14,8 @@ use gavel_wire::client::encode_ack_rule_request;
 use gavel_wire::frame::split_server;
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{
-    NoticeBody, RETOLD_GROWTH_MAX, ServerMessage, Stamps, decode_notice, decode_product, restamp,
-    retell,
+    NoticeBody, RETOLD_GROWTH_MAX, ServerMessage, Stamps, decode_notice, decode_product,
+    decode_settlement, restamp, retell,
 };
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -37,6 +37,7 @@ fn frames_are_the_golden_bytes() {
     let request = |out: &mut [u8]| encode_ack_rule_request(AckRule::Quorum, out);
     frames.push(("025_AckRuleRequest", samples::framed(64, request)));
     frames.extend(samples::notices::all().into_iter().map(|(name, _, frame)| (name, frame)));
+    frames.extend(samples::ledger::funded().map(|(name, frame, _)| (name, frame)));
     let write = std::env::var("GAVEL_GOLDEN").is_ok_and(|value| value == "write");
     for (name, bytes) in &frames {
         let path = folder().join(format!("{name}.hex"));
@@ -161,12 +162,29 @@ fn a_notice_decodes_and_older_clients_get_a_stand_in_with_its_number() {
         assert_eq!(retold(&frame, Numbers::WithOrders), frame, "{name}");
         let is_read_by_3 =
             retold(&frame, Numbers::WithNotices) == bytes_of(3, name).unwrap_or(frame.clone());
-        assert_eq!(is_read_by_3, !name.contains("OpenOrder"), "{name}");
+        assert_eq!(is_read_by_3, name < "140", "{name}");
         for numbers in [Numbers::Early, Numbers::Standard] {
             let stand_in = retold(&frame, numbers);
             let head = split_server(&stand_in).unwrap().unwrap();
             assert_eq!((head.template, head.version), (119, numbers.version()), "{name}");
             assert_eq!(samples::decode_server(&stand_in), samples::decode_server(&frame), "{name}");
+        }
+    }
+}
+
+#[test]
+fn a_funded_fill_or_bust_tells_its_money_and_is_a_plain_one_to_older_clients() {
+    for (name, funded, plain) in samples::ledger::funded() {
+        let [new, old] = [&funded, &plain].map(|it| split_server(it).unwrap().unwrap());
+        assert_eq!(decode_settlement(&new), Some(samples::ledger::settlement()), "{name}");
+        assert_eq!(decode_settlement(&old), None, "{name}");
+        match decode_notice(&old) {
+            Ok(bust) => assert_eq!(decode_notice(&new), Ok(bust)),
+            Err(_) => assert_eq!(samples::decode_server(&funded), samples::decode_server(&plain)),
+        }
+        assert_eq!(retold(&funded, Numbers::WithOrders), funded, "{name}");
+        for numbers in (0..=3).map(Numbers::read_by) {
+            assert_eq!(retold(&funded, numbers), retold(&plain, numbers), "{name} {numbers:?}");
         }
     }
 }

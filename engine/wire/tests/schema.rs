@@ -28,7 +28,7 @@ fn primitive_bytes(name: &str) -> Option<usize> {
     Some(match name {
         "char" | "uint8" | "int8" => 1,
         "uint16" => 2,
-        "uint32" => 4,
+        "uint32" | "int32" => 4,
         "uint64" | "int64" => 8,
         _ => return None,
     })
@@ -235,6 +235,8 @@ fn every_enumeration_has_the_values_of_ours() {
         "SteeringResult" = SteeringResult,
         "SystemEventCode" = SystemEventCode,
         "TradingState" = TradingState,
+        "TransferKind" = TransferKind,
+        "TransferResult" = TransferResult,
         "CrossType" = CrossType,
         "ImbalanceSide" = ImbalanceSide,
     }

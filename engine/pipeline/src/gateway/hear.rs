@@ -31,10 +31,10 @@ impl<P: Ingress> Gateway<P> {
         if matches!(message, ClientMessage::Memo(_)) && !conn.takes_memos {
             return Some(client::refuse_memo(BusinessRejectReason::UnsupportedMessageType));
         }
-        if let ClientMessage::OpenOrders(asked) | ClientMessage::FirmCancel(asked) = &message
-            && !conn.takes_firm_orders
+        if !conn.takes_firm_orders
+            && let Some(refusal) = client::refuse_newer(frame.template, &message)
         {
-            return Some(client::refuse_firm_orders(frame.template, asked));
+            return Some(refusal);
         }
         Some(match numbers {
             Numbers::Standard | Numbers::WithNotices | Numbers::WithOrders => {

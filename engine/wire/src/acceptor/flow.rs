@@ -22,6 +22,12 @@ impl Acceptor {
             ClientMessage::FirmCancel(asked) => {
                 self.application(session, Command::firm_cancel(session.slot, session.next, asked))
             }
+            ClientMessage::Transfer(asked) => {
+                self.application(session, Command::transfer(session.slot, session.next, asked))
+            }
+            ClientMessage::Balances(asked) => {
+                self.application(session, Command::balances(session.slot, session.next, asked))
+            }
             ClientMessage::Sequence { next_seq } => self.sequence(session, *next_seq),
             ClientMessage::UnsequencedHeartbeat => Verdict::Nothing,
             // FIXP: the session is established already, so a further Establish is redundant.

@@ -30,6 +30,7 @@ pub fn decode(frame: &Frame<'_>) -> Result<ClientMessage, DecodeFault> {
         wire::OpenOrdersRequest::ID | wire::FirmCancelRequest::ID => {
             Ok(super::firm_orders::decode(frame))
         }
+        wire::TransferRequest::ID | wire::BalanceRequest::ID => Ok(super::ledger::decode(frame)),
         APPLICATION_FIRST.. => Ok(ClientMessage::Application(application(frame))),
         wire::Negotiate::ID => negotiate(frame),
         wire::Establish::ID => establish(frame),
@@ -214,7 +215,7 @@ pub(super) fn price(value: i64, tag: u32) -> Result<Price, Refusal> {
 }
 
 /// Refuses the field `tag` if it is present.
-fn absent(is_there: bool, tag: u32) -> Result<(), Refusal> {
+pub(super) fn absent(is_there: bool, tag: u32) -> Result<(), Refusal> {
     if is_there { Err(incorrect(tag)) } else { Ok(()) }
 }
 

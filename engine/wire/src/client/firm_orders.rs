@@ -4,9 +4,7 @@ use super::ClientMessage;
 use super::decode::{Refusal, application_block, mass_scope, name, refused};
 use crate::frame::{FIRM_ORDERS_VERSION, Frame, put_as};
 use crate::template::{self as wire, Selection, Template};
-use gavel_types::{
-    Account, BusinessRejectReason, ClOrdId, MassActionScope, OrderId, OrderSelection, SymbolId,
-};
+use gavel_types::{Account, ClOrdId, MassActionScope, OrderId, OrderSelection, SymbolId};
 
 pub(super) fn decode(frame: &Frame<'_>) -> ClientMessage {
     request(frame).unwrap_or_else(|why| ClientMessage::Application(refused(frame, why)))
@@ -61,17 +59,4 @@ pub fn encode_open_orders(asked: &OrderSelection, out: &mut [u8]) -> usize {
 /// Writes FirmCancelRequest and returns its length.
 pub fn encode_firm_cancel(asked: &OrderSelection, out: &mut [u8]) -> usize {
     put_as(FIRM_ORDERS_VERSION, &wire::FirmCancelRequest { selection: write(asked) }, out)
-}
-
-/// The message that is logged instead of such a request, if the rules in force or the client's
-/// version lack it.
-#[must_use]
-pub fn refuse_firm_orders(template: u16, asked: &OrderSelection) -> ClientMessage {
-    ClientMessage::Application(super::Application::Refused(gavel_types::RejectedMessage {
-        ref_template: template,
-        reason: BusinessRejectReason::UnsupportedMessageType,
-        reserved: 0,
-        ref_tag: 0,
-        ref_id: asked.request_id,
-    }))
 }

@@ -45,7 +45,9 @@ pub(super) fn new_order(order: &NewOrder) -> Result<(), Refusal> {
     if time == Gtd && order.expire_time.0 == 0 {
         return Err(missing(126));
     }
-    only_if(kind == Market && time == Fok, order.budget != 0, 152)?;
+    if order.budget != 0 && (kind != Market || time != Fok && order.qty.0 != 0) {
+        return Err(incorrect(152));
+    }
     let may_ask_for_a_part = (kind == Market && time != Fok) || (kind == Limit && time == Ioc);
     only_if(may_ask_for_a_part, order.min_qty.0 != 0, 110)?;
     match order.exec_inst {

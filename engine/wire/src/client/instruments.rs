@@ -10,9 +10,9 @@ const ONE: u8 = 0;
 const ALL: u8 = 4;
 
 /// SubscriptionRequestType (FIX tag 263).
-const SNAPSHOT: u8 = b'0';
+pub(super) const SNAPSHOT: u8 = b'0';
 const SUBSCRIBE: u8 = b'1';
-const UNSUBSCRIBE: u8 = b'2';
+pub(super) const UNSUBSCRIBE: u8 = b'2';
 
 pub(super) fn decode(frame: &Frame<'_>) -> Result<InstrumentQuery, Refusal> {
     let block: &wire::SecurityListRequest = application_block(frame)?;

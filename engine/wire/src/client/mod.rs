@@ -16,6 +16,7 @@ mod encode;
 mod firm_orders;
 mod form;
 mod instruments;
+mod ledger;
 mod memo;
 mod steering;
 
@@ -28,8 +29,9 @@ pub use encode::{
     encode_order_status, encode_reduce, encode_replace, encode_retransmit_request, encode_sequence,
     encode_terminate, encode_unsequenced_heartbeat,
 };
-pub use firm_orders::{encode_firm_cancel, encode_open_orders, refuse_firm_orders};
+pub use firm_orders::{encode_firm_cancel, encode_open_orders};
 pub use form::check_form;
+pub use ledger::{encode_balances, encode_transfer};
 pub use memo::{encode_memo, refuse_memo};
 pub use steering::{
     encode_define_symbol, encode_kill, encode_set_bands, encode_set_phase, encode_set_risk,
@@ -37,11 +39,11 @@ pub use steering::{
 
 use crate::template::{self as wire, Template};
 use gavel_types::{
-    BusinessReject, BusinessRejectReason, CancelOrder, Command, CommandKind, DefineSymbol,
-    FlowType, Index, InstrumentNotice, Kill, MarketDataQuery, MassAction, MassActionScope, Memo,
-    Nanos, NewOrder, OrderSelection, OrderStatusQuery, ReduceOrder, RejectedMessage, ReplaceOrder,
-    ReportNo, SecurityMark, SeqNo, SessionSlot, SessionUuid, SetBands, SetPhase, SetRisk, Term,
-    TerminationCode,
+    BalanceQuery, BusinessReject, BusinessRejectReason, CancelOrder, Command, CommandKind,
+    DefineSymbol, FlowType, Index, InstrumentNotice, Kill, MarketDataQuery, MassAction,
+    MassActionScope, Memo, Nanos, NewOrder, OrderSelection, OrderStatusQuery, ReduceOrder,
+    RejectedMessage, ReplaceOrder, ReportNo, SecurityMark, SeqNo, SessionSlot, SessionUuid,
+    SetBands, SetPhase, SetRisk, Term, TerminationCode, Transfer,
 };
 
 /// A message of a client.
@@ -73,6 +75,25 @@ pub enum ClientMessage {
     OpenOrders(OrderSelection),
     /// FirmCancelRequest, which takes a number too.
     FirmCancel(OrderSelection),
+    /// TransferRequest, which takes a number too.
+    Transfer(Transfer),
+    /// BalanceRequest, which takes a number too.
+    Balances(BalanceQuery),
+}
+
+/// The message that is logged instead of a request for a firm's orders or to the ledger, if the
+/// rules in force or the client's version lack it. `None` for any other message.
+#[must_use]
+pub fn refuse_newer(ref_template: u16, message: &ClientMessage) -> Option<ClientMessage> {
+    let ref_id = match message {
+        ClientMessage::OpenOrders(it) | ClientMessage::FirmCancel(it) => it.request_id,
+        ClientMessage::Transfer(it) => it.number,
+        ClientMessage::Balances(it) => it.request_id,
+        _ => return None,
+    };
+    let reason = BusinessRejectReason::UnsupportedMessageType;
+    let why = RejectedMessage { ref_template, reason, reserved: 0, ref_tag: 0, ref_id };
+    Some(ClientMessage::Application(Application::Refused(why)))
 }
 
 /// A client's proof of identity: a challenge signed with Ed25519. All zero if none is offered.
@@ -216,7 +237,6 @@ impl Application {
 #[must_use]
 pub const fn template_of(kind: CommandKind) -> Option<u16> {
     Some(match kind {
-        CommandKind::Transfer | CommandKind::Balances => 0, // TEMP44
         CommandKind::NewOrder => wire::NewOrderSingle::ID,
         CommandKind::Cancel => wire::OrderCancelRequest::ID,
         CommandKind::Replace => wire::OrderCancelReplaceRequest::ID,
@@ -227,6 +247,8 @@ pub const fn template_of(kind: CommandKind) -> Option<u16> {
         CommandKind::Memo => wire::Memo::ID,
         CommandKind::OpenOrders => wire::OpenOrdersRequest::ID,
         CommandKind::FirmCancel => wire::FirmCancelRequest::ID,
+        CommandKind::Transfer => wire::TransferRequest::ID,
+        CommandKind::Balances => wire::BalanceRequest::ID,
         CommandKind::DefineSymbol => wire::SecurityDefinitionRequest::ID,
         CommandKind::SetPhase => wire::SecurityStatusRequest::ID,
         CommandKind::SetBands => wire::PriceBandsRequest::ID,

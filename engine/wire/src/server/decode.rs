@@ -226,7 +226,10 @@ fn sequenced<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, DecodeFault> {
             let (order, exec_id) = order_state(frame, &block.order, ExecType::New, 0)?;
             (&block.common, SequencedBody::New(ExecNew { order, exec_id }))
         }
-        wire::ExecutionReportTrade::ID => trade(frame)?,
+        wire::ExecutionReportTrade::ID => trade(frame, view(frame)?)?,
+        wire::ExecutionReportFundedTrade::ID => {
+            trade(frame, &view::<wire::ExecutionReportFundedTrade>(frame)?.trade)?
+        }
         wire::ExecutionReportCanceled::ID => canceled(frame)?,
         wire::ExecutionReportReplaced::ID => {
             let block: &wire::ExecutionReportReplaced = view(frame)?;
@@ -340,8 +343,10 @@ fn order_of(
 type Parsed<'a> = (&'a Common, SequencedBody<'a>);
 
 #[inline(always)]
-fn trade<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
-    let block: &wire::ExecutionReportTrade = view(frame)?;
+fn trade<'a>(
+    frame: &Frame<'a>,
+    block: &'a wire::ExecutionReportTrade,
+) -> Result<Parsed<'a>, DecodeFault> {
     let aggressor = block.aggressor_indicator;
     known(matches!(aggressor, b'Y' | b'N').then_some(()), frame, "AggressorIndicator")?;
     let (order, exec_id) = order_state(frame, &block.order, ExecType::Trade, aggressor)?;

@@ -1,7 +1,7 @@
 //! Encodes server messages. Every encoder returns the frame's length, and panics if `out` is too
 //! short; [`MAX_SERVER_FRAME_BYTES`](super::MAX_SERVER_FRAME_BYTES) always suffices.
 
-use super::{Envelope, Primary, Stamps, TERM_RUNS_MAX, TermRun, notice};
+use super::{Envelope, Primary, Stamps, TERM_RUNS_MAX, TermRun, ledger, notice};
 use crate::client::template_of;
 use crate::frame::{PREAMBLE_BYTES, block_prefix_mut, put, put_with_groups};
 use crate::numbers::{Numbered, Numbers, PARTIAL_DECLINE, exec_type_of_end, status_reason_number};
@@ -31,7 +31,7 @@ pub fn encode_report(parts: &[Report], envelope: &Envelope, out: &mut [u8]) -> u
     // The frequent kinds are inlined, so that each field goes from the report straight to `out`.
     match first.parse() {
         Ok(ReportBody::New(body)) => new(head(first, envelope), body, out),
-        Ok(ReportBody::Trade(body)) => trade(head(first, envelope), body, out),
+        Ok(ReportBody::Trade(body)) => trade(head(first, envelope), body, parts, out),
         Ok(ReportBody::Canceled(body)) => canceled(head(first, envelope), body, out),
         Ok(ReportBody::Replaced(body)) => replaced(head(first, envelope), body, out),
         _ => encode_any(parts, head(first, envelope), out),
@@ -40,17 +40,13 @@ pub fn encode_report(parts: &[Report], envelope: &Envelope, out: &mut [u8]) -> u
 
 fn encode_any(parts: &[Report], common: Common, out: &mut [u8]) -> usize {
     match parts[0].parse().expect("the machine makes reports that have a meaning") {
-        ReportBody::Settlement(_)
-        | ReportBody::Balance(_)
-        | ReportBody::BalancesEnd(_)
-        | ReportBody::Transfer(_) => unreachable!("TEMP44"),
         ReportBody::NotApplied(body) => put(
             &wire::NotApplied { common, from_seq_no: body.from.0.into(), count: body.count.into() },
             out,
         ),
         ReportBody::BusinessReject(body) => business_reject(common, body, out),
         ReportBody::New(body) => new(common, body, out),
-        ReportBody::Trade(body) => trade(common, body, out),
+        ReportBody::Trade(body) => trade(common, body, parts, out),
         ReportBody::Canceled(body) => canceled(common, body, out),
         ReportBody::Replaced(body) => replaced(common, body, out),
         ReportBody::Rejected(body) => put(
@@ -87,6 +83,10 @@ fn encode_any(parts: &[Report], common: Common, out: &mut [u8]) -> usize {
         | ReportBody::InstrumentsEnd(_)
         | ReportBody::Bust(_)
         | ReportBody::Memo(_)
+        | ReportBody::Settlement(_)
+        | ReportBody::Balance(_)
+        | ReportBody::BalancesEnd(_)
+        | ReportBody::Transfer(_)
         | ReportBody::OpenOrder(_)
         | ReportBody::OpenOrdersEnd(_) => notice::encode(common, parts, out),
         ReportBody::NegotiationAccepted(_)
@@ -174,7 +174,7 @@ fn replaced(common: Common, body: &ExecReplaced, out: &mut [u8]) -> usize {
 }
 
 #[inline(always)]
-fn trade(common: Common, body: &ExecTrade, out: &mut [u8]) -> usize {
+fn trade(common: Common, body: &ExecTrade, parts: &[Report], out: &mut [u8]) -> usize {
     let block = wire::ExecutionReportTrade {
         common,
         order: order_block(&body.order, body.exec_id, ExecType::Trade),
@@ -183,7 +183,10 @@ fn trade(common: Common, body: &ExecTrade, out: &mut [u8]) -> usize {
         trd_match_id: body.trd_match_id.0.into(),
         aggressor_indicator: body.order.detail,
     };
-    put(&block, out)
+    match parts.get(1) {
+        None => put(&block, out),
+        Some(second) => ledger::fill(block, second, out),
+    }
 }
 
 /// Encodes a Canceled report. As in FIX, ClOrdID is the request's and OrigClOrdID the order's.

@@ -11,6 +11,7 @@
 
 mod decode;
 mod encode;
+mod ledger;
 mod notice;
 mod retell;
 
@@ -20,6 +21,7 @@ pub use encode::{
     intake_status, negotiation_reject, negotiation_response, new_leader, redirect, reenvelope,
     restamp, retransmission, retransmit_reject, sequence, terminate,
 };
+pub use ledger::decode_settlement;
 pub use notice::{NoticeBody, TRADE_CANCEL, decode_notice, decode_product, is_notice};
 pub use retell::{RETOLD_GROWTH_MAX, retell};
 

@@ -1,5 +1,5 @@
 //! Notices: the reports of instruments, busts and memos, which need version 3 of the schema, and
-//! those of open orders, which need version 4.
+//! those of open orders, balances and transfers, which need version 4.
 //!
 //! Inputs -> outputs: a report -> its frame; a frame -> a [`NoticeBody`], or its *stand-in*.
 //! Invariants: a client that cannot read a notice gets a stand-in with the same number: a
@@ -8,6 +8,7 @@
 
 use super::decode::{group, known, nothing_left, view, view_with_groups};
 use super::encode::put_with_group;
+use super::ledger;
 use crate::client::DecodeFault;
 use crate::frame::{
     FIRM_ORDERS_VERSION, Frame, NOTICES_VERSION, PRODUCTS_VERSION, block_prefix_mut, put, put_as,
@@ -16,10 +17,11 @@ use crate::frame::{
 use crate::numbers::{Numbered, Numbers};
 use crate::template::{self as wire, Common, Template, TickRule};
 use gavel_types::{
-    Account, BusinessReject, BusinessRejectReason, ClOrdId, ExecBust, ExecId, InstrumentNotice,
-    InstrumentsEnd, Listing, Memo, Name, Nanos, OpenOrder, OpenOrdersEnd, OrderId, Price, Product,
-    Qty, Report, ReportBody, SeqNo, SessionUuid, Side, StpInstruction, SymbolId, TICK_ROWS_MAX,
-    TickRow, TickTable, TimeInForce, TradingPhase, TrdMatchId,
+    Account, Balance, BalancesEnd, BusinessReject, BusinessRejectReason, ClOrdId, Contract,
+    ExecBust, ExecId, InstrumentNotice, InstrumentsEnd, Listing, Memo, Name, Nanos, OpenOrder,
+    OpenOrdersEnd, OrderId, Price, Product, Qty, Report, ReportBody, SeqNo, SessionUuid, Side,
+    StpInstruction, SymbolId, TICK_ROWS_MAX, TickRow, TickTable, TimeInForce, TradingPhase,
+    TransferReport, TrdMatchId,
 };
 
 /// ExecType (FIX tag 150) of a bust.
@@ -41,6 +43,12 @@ pub enum NoticeBody {
     OpenOrder(OpenOrder),
     /// OpenOrdersEnd.
     OpenOrdersEnd(OpenOrdersEnd),
+    /// BalanceReport: part of an answer, or the news of a change.
+    Balance(Balance),
+    /// BalancesEnd.
+    BalancesEnd(BalancesEnd),
+    /// TransferReport. Its `result` says whether the transfer was done.
+    Transfer(TransferReport),
 }
 
 /// True if the template is a notice's.
@@ -49,6 +57,8 @@ pub enum NoticeBody {
 pub fn is_notice(template: u16) -> bool {
     (wire::SecurityDefinition::ID..=wire::MemoReport::ID).contains(&template)
         || matches!(template, wire::OpenOrder::ID | wire::OpenOrdersEnd::ID)
+        || (wire::TransferReport::ID..=wire::BalancesEnd::ID).contains(&template)
+        || template == wire::ExecutionReportFundedTradeCancel::ID
 }
 
 /// Decodes a notice's body. For its report number and stamps, call [`super::decode`].
@@ -63,7 +73,11 @@ pub fn decode_notice(frame: &Frame<'_>) -> Result<NoticeBody, DecodeFault> {
             let (request_id, count) = (block.security_req_id.get(), block.tot_no_related_sym.get());
             Ok(NoticeBody::InstrumentsEnd(InstrumentsEnd { request_id, count }))
         }
-        wire::ExecutionReportTradeCancel::ID => bust(frame).map(NoticeBody::Bust),
+        wire::ExecutionReportTradeCancel::ID => bust(frame, view(frame)?).map(NoticeBody::Bust),
+        wire::ExecutionReportFundedTradeCancel::ID => {
+            let block: &wire::ExecutionReportFundedTradeCancel = view(frame)?;
+            bust(frame, &block.bust).map(NoticeBody::Bust)
+        }
         wire::MemoReport::ID => {
             let block: &wire::MemoReport = view(frame)?;
             Ok(NoticeBody::Memo(Memo { bytes: block.memo_data }))
@@ -77,7 +91,7 @@ pub fn decode_notice(frame: &Frame<'_>) -> Result<NoticeBody, DecodeFault> {
                 cursor: block.cursor.get(),
             }))
         }
-        template => Err(DecodeFault::Template { template }),
+        _ => ledger::decode(frame),
     }
 }
 
@@ -103,7 +117,8 @@ fn definition(frame: &Frame<'_>) -> Result<(wire::SecurityDefinition, Product), 
         [] => TickTable::default(),
         _ => known(TickTable::new("", rows).ok(), frame, "TickRules")?,
     };
-    Ok((*block, Product { contract: block.contract.into(), ticks }))
+    let contract = Contract { funding: block.funding.into(), ..block.contract.into() };
+    Ok((*block, Product { contract, ticks }))
 }
 
 fn instrument(frame: &Frame<'_>) -> Result<InstrumentNotice, DecodeFault> {
@@ -130,8 +145,10 @@ fn instrument(frame: &Frame<'_>) -> Result<InstrumentNotice, DecodeFault> {
     })
 }
 
-fn bust(frame: &Frame<'_>) -> Result<ExecBust, DecodeFault> {
-    let block: &wire::ExecutionReportTradeCancel = view(frame)?;
+fn bust(
+    frame: &Frame<'_>,
+    block: &wire::ExecutionReportTradeCancel,
+) -> Result<ExecBust, DecodeFault> {
     known((block.exec_type == TRADE_CANCEL).then_some(()), frame, "ExecType")?;
     Ok(ExecBust {
         order_id: OrderId(block.order_id.get()),
@@ -212,6 +229,7 @@ pub(super) fn encode(common: Common, parts: &[Report], out: &mut [u8]) -> usize 
                 security_trading_status: it.phase.code(),
                 security_status: it.listing.number(Numbers::Standard),
                 contract: contract.into(),
+                funding: contract.funding.into(),
             };
             let bytes =
                 put_with_group(&block, ticks.rows().iter().copied().map(TickRule::from), out);
@@ -229,23 +247,10 @@ pub(super) fn encode(common: Common, parts: &[Report], out: &mut [u8]) -> usize 
         ReportBody::Memo(it) => {
             put_as(NOTICES_VERSION, &wire::MemoReport { common, memo_data: it.bytes }, out)
         }
-        ReportBody::Bust(it) => {
-            let block = wire::ExecutionReportTradeCancel {
-                common,
-                order_id: it.order_id.0.into(),
-                cl_ord_id: it.cl_ord_id.0.into(),
-                exec_id: it.exec_id.0.into(),
-                exec_ref_id: it.exec_ref_id.0.into(),
-                trd_match_id: it.trd_match_id.0.into(),
-                last_px: it.last_px.0.into(),
-                last_qty: it.last_qty.0.into(),
-                security_id: it.symbol.0.into(),
-                account: it.account.0.into(),
-                side: it.side.code(),
-                exec_type: TRADE_CANCEL,
-            };
-            put_as(NOTICES_VERSION, &block, out)
-        }
+        ReportBody::Bust(it) => match parts.get(1) {
+            None => put_as(NOTICES_VERSION, &bust_block(common, it), out),
+            Some(second) => ledger::bust(bust_block(common, it), second, out),
+        },
         ReportBody::OpenOrder(_) => {
             let order = OpenOrder::from_parts(parts).expect("a report is encoded whole");
             put_as(FIRM_ORDERS_VERSION, &open_order_block(common, &order), out)
@@ -259,7 +264,24 @@ pub(super) fn encode(common: Common, parts: &[Report], out: &mut [u8]) -> usize 
             };
             put_as(FIRM_ORDERS_VERSION, &block, out)
         }
-        _ => unreachable!("the caller passes only notices"),
+        body => ledger::encode(common, body, out),
+    }
+}
+
+fn bust_block(common: Common, it: &ExecBust) -> wire::ExecutionReportTradeCancel {
+    wire::ExecutionReportTradeCancel {
+        common,
+        order_id: it.order_id.0.into(),
+        cl_ord_id: it.cl_ord_id.0.into(),
+        exec_id: it.exec_id.0.into(),
+        exec_ref_id: it.exec_ref_id.0.into(),
+        trd_match_id: it.trd_match_id.0.into(),
+        last_px: it.last_px.0.into(),
+        last_qty: it.last_qty.0.into(),
+        security_id: it.symbol.0.into(),
+        account: it.account.0.into(),
+        side: it.side.code(),
+        exec_type: TRADE_CANCEL,
     }
 }
 

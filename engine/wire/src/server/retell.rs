@@ -9,11 +9,12 @@
 //! one value in versions 0 and 1. A frame that already has the wanted numbering is otherwise
 //! unchanged. A notice becomes its stand-in (notice.rs) for a client that cannot read it.
 //! A SecurityDefinition loses its contract and tick table for a client of version 3.
+//! A funded fill or bust becomes a plain one for a client of a version before 4.
 //! Limits: [`RETOLD_GROWTH_MAX`].
 //! Not here: the numberings themselves (`numbers.rs`), each client's version (egress).
 
 use super::notice;
-use crate::frame::{NOTICES_VERSION, PREAMBLE_BYTES, Preamble, block_prefix_mut};
+use crate::frame::{NOTICES_VERSION, PREAMBLE_BYTES, Preamble, WRITTEN_VERSION, block_prefix_mut};
 use crate::numbers::{Numbered, Numbers, exec_type_of_end, status_reason, status_reason_number};
 use crate::template::{self as wire, Block, Common, ExecutionReportRestated, Grown, Template};
 use gavel_types::{
@@ -40,6 +41,15 @@ const _: () = assert!(
 /// If there is no whole frame, or it would grow and there is no room.
 pub fn retell(frame: &mut [u8], numbers: Numbers) -> usize {
     let (head, _) = Preamble::mut_from_prefix(frame).expect("a frame has a preamble");
+    match head.template.get() {
+        wire::ExecutionReportFundedTrade::ID if numbers < Numbers::WithOrders => {
+            cut_to::<wire::ExecutionReportTrade>(head, WRITTEN_VERSION)
+        }
+        wire::ExecutionReportFundedTradeCancel::ID if numbers < Numbers::WithOrders => {
+            cut_to::<wire::ExecutionReportTradeCancel>(head, NOTICES_VERSION)
+        }
+        _ => {}
+    }
     let whole_bytes = head.frame_bytes.get() as usize;
     let (from, template) = (Numbers::of(head.version.get()), head.template.get());
     if notice::is_notice(template) {
@@ -67,6 +77,14 @@ pub fn retell(frame: &mut [u8], numbers: Numbers) -> usize {
     if from == numbers {
         return whole_bytes;
     }
+    if template == ExecutionReportRestated::ID {
+        return resize::<ExecutionReportRestated>(frame, numbers);
+    }
+    renumber_block(frame, template, from, numbers);
+    whole_bytes
+}
+
+fn renumber_block(frame: &mut [u8], template: u16, from: Numbers, numbers: Numbers) {
     match template {
         wire::NegotiationReject::ID => {
             let block: &mut wire::NegotiationReject = block(frame);
@@ -95,10 +113,15 @@ pub fn retell(frame: &mut [u8], numbers: Numbers) -> usize {
                 block.ord_rej_reason = status_reason_number(reason, numbers);
             }
         }
-        ExecutionReportRestated::ID => return resize::<ExecutionReportRestated>(frame, numbers),
         _ => {}
     }
-    whole_bytes
+}
+
+/// Makes a frame whose block begins with a `T` into the frame of that `T`.
+fn cut_to<T: Template>(head: &mut Preamble, version: u16) {
+    head.frame_bytes = ((PREAMBLE_BYTES + size_of::<T>()) as u32).into();
+    head.block_bytes = (size_of::<T>() as u16).into();
+    (head.template, head.version) = (T::ID.into(), version.into());
 }
 
 fn block<B: Block>(frame: &mut [u8]) -> &mut B {

@@ -119,7 +119,7 @@ impl From<Contract> for WireContract {
 impl From<WireContract> for Contract {
     fn from(it: WireContract) -> Self {
         Self {
-            funding: <_>::default(), // TEMP44
+            funding: <_>::default(),
             expires: Nanos(it.expire_time.get()),
             multiplier: it.contract_multiplier.get(),
             qty_min: Qty(it.min_trade_vol.get()),

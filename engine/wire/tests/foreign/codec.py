@@ -37,6 +37,11 @@ def _members(composite):
     return [part for part in composite.types if part.presence != sbe.Presence.CONSTANT]
 
 
+def _words(members: list[sbe.Type]) -> struct.Struct:
+    """The layout of bytes that the schema gives as numbers."""
+    return struct.Struct("<" + "".join(sbe.FORMAT[part.primitiveType] for part in members))
+
+
 def _pack(field, value):
     """A plain value -> what `sbe` encodes."""
     if isinstance(field, sbe.Group):
@@ -46,9 +51,11 @@ def _pack(field, value):
     members = _members(field.type)
     if len(members) == 1:
         return {members[0].name: members[0].nullValue if value is None else value}
-    if len(value) != 8 * len(members):
-        raise ValueError(f"{field.name} takes {8 * len(members)} bytes")
-    words = struct.unpack(f"<{len(members)}Q", value)
+    if field.type.name == "Money":
+        return value
+    if field.type.name.startswith("Text"):
+        value = value.encode().ljust(_words(members).size, b"\0")
+    words = _words(members).unpack(value)
     return {member.name: word for member, word in zip(members, words, strict=True)}
 
 
@@ -63,7 +70,10 @@ def _unpack(field, value):
     members = _members(field.type)
     if len(members) == 1:
         return value[members[0].name]
-    return struct.pack(f"<{len(members)}Q", *(value[member.name] for member in members))
+    if field.type.name == "Money":
+        return value
+    raw = _words(members).pack(*(value[member.name] for member in members))
+    return raw.rstrip(b"\0").decode() if field.type.name.startswith("Text") else raw
 
 
 def has(name, field=None, value=None):

@@ -1,6 +1,7 @@
 //! A sample message for every template, their frames, and helpers to re-encode decoded messages.
 #![allow(dead_code, reason = "each test file uses its part")]
 
+pub(crate) mod ledger;
 pub(crate) mod notices;
 
 use gavel_types::*;
@@ -501,6 +502,8 @@ pub(crate) fn client_frame(message: &ClientMessage, transact_time: Nanos) -> Opt
         ClientMessage::Memo(memo) => client::encode_memo(memo, out),
         ClientMessage::OpenOrders(asked) => client::encode_open_orders(asked, out),
         ClientMessage::FirmCancel(asked) => client::encode_firm_cancel(asked, out),
+        ClientMessage::Transfer(asked) => client::encode_transfer(asked, out),
+        ClientMessage::Balances(asked) => client::encode_balances(asked, out),
         ClientMessage::UnsequencedHeartbeat => client::encode_unsequenced_heartbeat(out),
         ClientMessage::RetransmitRequest(request) => {
             client::encode_retransmit_request(request, out)
@@ -545,6 +548,8 @@ pub(crate) fn client_messages() -> Vec<(&'static str, ClientMessage)> {
         ("108_Memo", ClientMessage::Memo(notices::memo())),
         ("140_OpenOrdersRequest", ClientMessage::OpenOrders(notices::selection(91))),
         ("141_FirmCancelRequest", ClientMessage::FirmCancel(notices::selection(0))),
+        ("150_TransferRequest", ClientMessage::Transfer(ledger::transfer())),
+        ("151_BalanceRequest", ClientMessage::Balances(ledger::QUERY)),
         ("130_SecurityDefinitionRequest", application(A::DefineSymbol(define_symbol()))),
         ("131_SecurityStatusRequest", application(A::SetPhase(set_phase()))),
         ("132_PriceBandsRequest", application(A::SetBands(set_bands()))),

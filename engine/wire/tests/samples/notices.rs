@@ -31,7 +31,7 @@ pub(crate) fn product() -> Product {
         multiplier: 250_000_000,
         qty_min: Qty(562),
         value_min: 5_000_000_000,
-        funding: <_>::default(),
+        funding: super::ledger::funding(),
         currency: Name::cut("EUR"),
     };
     Product { contract, ticks: TickTable::new("", &rows).unwrap() }
@@ -106,7 +106,7 @@ pub(crate) fn all() -> Vec<(&'static str, NoticeBody, Vec<u8>)> {
             server::encode_report(&numbered(report), &ENVELOPE, out)
         })
     };
-    vec![
+    let older = [
         (
             "125_SecurityDefinition",
             NoticeBody::Instrument(instrument),
@@ -129,5 +129,6 @@ pub(crate) fn all() -> Vec<(&'static str, NoticeBody, Vec<u8>)> {
             NoticeBody::OpenOrdersEnd(page),
             frame(Report::open_orders_end(stamp, slot, &page)),
         ),
-    ]
+    ];
+    older.into_iter().chain(super::ledger::notices()).collect()
 }
