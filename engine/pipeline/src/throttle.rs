@@ -41,7 +41,7 @@ impl Throttle {
 
     /// True if the message exceeds the rate. Messages that reduce risk pass for free: cancels,
     /// reduces, mass actions, kill switches and phase changes. So do messages that are already
-    /// refused.
+    /// refused, and transfers, which come in batches of thousands.
     #[inline]
     pub(crate) fn refuses(&mut self, now: Nanos, command: &Command) -> bool {
         if self.full_at.is_empty() {
@@ -55,6 +55,7 @@ impl Throttle {
                     | CommandKind::MarketData
                     | CommandKind::OrderStatus
                     | CommandKind::OpenOrders
+                    | CommandKind::Balances
                     | CommandKind::DefineSymbol
                     | CommandKind::SetBands
                     | CommandKind::SetRisk

@@ -8,6 +8,8 @@
 //! Under the rule `memory`, a connection whose client counts on a disk has a gate for `held`, but
 //! only while it has reports that may be on none. Under other rules it therefore pays nothing.
 //!
+//! Money may leave the venue on a TransferReport, so that waits for its commit under every rule.
+//!
 //! Invariants: EstablishmentAck is in the first batch, so every report that the client may request
 //! again has met the rule too. Envelope stamps change only between two frames.
 //! Not here: the cluster's own rule (`release`).
@@ -23,6 +25,8 @@ pub(super) struct Gate {
     rule: AckRule,
     /// False for a gate that ends once its reports are sent.
     is_lasting: bool,
+    /// The record of the newest TransferReport. Reports up to it also wait for their commit.
+    transfer: Index,
     /// Reports below this number may leave: with these stamps, or with those that they have.
     pub(super) cleared: Option<(ReportNo, Option<Stamps>)>,
     /// Reports below this number wait until the record at this index meets the rule.
@@ -35,15 +39,24 @@ impl Gate {
         (rule > AckRule::Local).then_some(Self {
             rule,
             is_lasting: true,
+            transfer: Index(0),
             cleared: None,
             batch: None,
         })
     }
 
+    /// A gate for the reports from `number` on, which ends once they are sent.
+    fn passing(number: Option<ReportNo>) -> Self {
+        let cleared = number.map(|number| (number, None));
+        Self { rule: AckRule::Local, is_lasting: false, transfer: Index(0), cleared, batch: None }
+    }
+
     /// Clears the reports that have met the rule. `next` is the session's next report number, and
     /// its window holds reports up to the log index `release`.
     fn advance(&mut self, next: ReportNo, release: Index, stamps: Stamps) {
-        let has_met = |index| stamps.envelope(index).rule >= self.rule;
+        let has_met = |index| {
+            stamps.envelope(index).rule >= self.rule && self.transfer.min(index) <= stamps.commit
+        };
         if let Some((until, _)) = self.batch.take_if(|(_, index)| has_met(*index)) {
             self.cleared = Some((until, Some(stamps)));
         }
@@ -65,8 +78,19 @@ impl<P: Port> Egress<P> {
     pub(super) fn await_disk(&mut self, slot: SessionSlot, number: Option<ReportNo>) {
         let Some(link) = self.carrier(slot).map(|at| &mut self.conns[at as usize]) else { return };
         if !link.takes_memory {
-            let (rule, cleared) = (AckRule::Held, number.map(|number| (number, None)));
-            link.gate.get_or_insert(Gate { rule, is_lasting: false, cleared, batch: None });
+            let gate = link.gate.get_or_insert(Gate::passing(number));
+            gate.rule = gate.rule.max(AckRule::Held);
+        }
+    }
+
+    /// Holds a session's reports back from `number` on until its transfers are committed. Without a
+    /// number, its EstablishmentAck waits too. A single node releases only committed records.
+    pub(super) fn await_commit(&mut self, slot: SessionSlot, number: Option<ReportNo>) {
+        let (Some(at), Some(speaker)) = (self.carrier(slot), &self.links.speaker) else { return };
+        let transfer = self.transfers[slot.0 as usize];
+        if transfer > speaker.commit.read().index {
+            self.conns[at as usize].gate.get_or_insert(Gate::passing(number)).transfer = transfer;
+            self.awaited = self.awaited.max(Some(transfer));
         }
     }
 
@@ -77,7 +101,8 @@ impl<P: Port> Egress<P> {
             let link = &self.conns[*at as usize];
             link.state != LinkState::Open || link.takes_memory
         });
-        speaker.needs_disk.set(self.has_feed || !self.on_disk.is_empty());
+        self.awaited.take_if(|index| *index <= speaker.commit.read().index);
+        speaker.needs_disk.set(self.has_feed || self.awaited.is_some() || !self.on_disk.is_empty());
     }
 
     /// Sends on a connection that has a gate. The connection stays scheduled while reports are held

@@ -34,7 +34,8 @@ const ABANDONED_RETRY_NS: u64 = 1_000_000;
 /// is full. Kept small, because what the socket does not accept is copied again.
 const LIVE_COPY_BYTES: usize = 4_096;
 
-const _: () = assert!(LIVE_COPY_BYTES >= server::MAX_SERVER_FRAME_BYTES);
+const _: () =
+    assert!(LIVE_COPY_BYTES >= server::MAX_SERVER_FRAME_BYTES + server::RETOLD_GROWTH_MAX);
 const _: () = assert!(LIVE_COPY_BYTES <= super::SCRATCH_BYTES);
 
 /// Most sends per connection in one turn, each at most one chunk of the pool. This keeps a fast
@@ -298,8 +299,8 @@ impl Link {
             let end = self.live_end;
             let cleared = self.gate.and_then(|gate| gate.cleared);
             let is_retold = self.numbers == Numbers::Early
-                || self.numbers == Numbers::WithNotices
-                    && windows.has_definition_from(slot, cursor.number);
+                || self.numbers != Numbers::WithOrders
+                    && windows.has_newer_from(slot, cursor.number);
             let is_as_kept = !is_retold && cleared.is_none();
             let bytes = match (is_as_kept, end) {
                 (true, None) => windows.pending(slot, &mut cursor),
@@ -396,9 +397,9 @@ impl Link {
         let (mut from, mut used) = (0, 0);
         while from < frames.len() {
             let length = frame_length(&frames[from..]);
-            // Converting to an older schema never makes a frame longer.
-            let frame = &mut scratch[used..used + length];
-            frame.copy_from_slice(&frames[from..from + length]);
+            let room = used..used + length + server::RETOLD_GROWTH_MAX;
+            let Some(frame) = scratch.get_mut(room) else { break };
+            frame[..length].copy_from_slice(&frames[from..from + length]);
             if let Some((stamps, flow)) = &stamps {
                 server::restamp(frame, stamps, *flow == Flow::Resend);
             }

@@ -53,8 +53,8 @@ const DRAIN_NS: u64 = 1_000_000_000;
 const STALL_NS: u64 = 5_000_000_000;
 /// A client that reads nothing for this long returns its page if others are waiting (ns).
 const HOLD_NS: u64 = 5_000_000;
-/// Bytes that a retransmission copies at once.
-const SCRATCH_BYTES: usize = 32 << 10;
+/// Bytes that a retransmission copies at once, and room for the last frame to grow.
+const SCRATCH_BYTES: usize = (32 << 10) + server::RETOLD_GROWTH_MAX;
 /// Longest unsequenced message: EstablishmentAck with its term runs.
 const CONTROL_FRAME_BYTES_MAX: usize = 1_536;
 
@@ -120,6 +120,10 @@ pub struct Egress<P> {
     /// By session slot: the index of the record that began the session, or of the state that it was
     /// restored from.
     begun: Vec<Index>,
+    /// By session: the record of its newest TransferReport.
+    transfers: Vec<Index>,
+    /// The record of the newest TransferReport that waits for its commit.
+    awaited: Option<Index>,
     /// Connection slots with something to send at once, and those that take turns (turns.rs).
     dirty: Vec<u32>,
     deferred: VecDeque<u32>,
@@ -182,6 +186,8 @@ impl<P: Port> Egress<P> {
             beat_every: vec![0; connections],
             carriers: vec![None; sessions],
             begun: vec![Index(0); sessions],
+            transfers: vec![Index(0); sessions],
+            awaited: None,
             dirty: Vec::with_capacity(connections),
             deferred: VecDeque::with_capacity(connections),
             record: (Index(0), 0),
@@ -227,7 +233,7 @@ impl<P: Port> Egress<P> {
             + self.beat_at.capacity() * size_of::<Nanos>()
             + self.beat_every.capacity() * size_of::<u64>()
             + self.carriers.capacity() * size_of::<Option<u32>>()
-            + self.begun.capacity() * size_of::<Index>()
+            + (self.begun.capacity() + self.transfers.capacity()) * size_of::<Index>()
             + (self.dirty.capacity() + self.deferred.capacity()) * size_of::<u32>();
         let pool = self.windows.memory_bytes() + self.pages.memory_bytes();
         (pool + self.scratch.capacity(), conns)

@@ -2,6 +2,7 @@
 
 use super::link::LinkState;
 use super::turns::PROMPT_REPORTS;
+use super::window::Windows;
 use super::{Egress, REPORTS_PER_CYCLE};
 use crate::connection::FromEgress;
 use crate::counts::ReportCounts;
@@ -109,6 +110,7 @@ impl<P: Port> Egress<P> {
             }
             ReportBody::EstablishmentAccepted(body) => {
                 self.establish(report.session, body, now);
+                self.await_commit(report.session, None);
                 if stamps.is_only_in_memory(report.stamp.index) {
                     self.await_disk(report.session, None);
                 }
@@ -137,6 +139,7 @@ impl<P: Port> Egress<P> {
     /// Starts a new session in the slot, discarding the previous session's reports, sent or not.
     pub(super) fn begin(&mut self, slot: SessionSlot, index: Index) {
         self.begun[slot.0 as usize] = index;
+        self.transfers[slot.0 as usize] = Index(0);
         if self.windows.next(slot) == ReportNo(1) {
             return;
         }
@@ -185,28 +188,52 @@ impl<P: Port> Egress<P> {
 
     /// Encodes a sequenced report into its session's window, once all its parts are here.
     pub(super) fn store(&mut self, report: &Report, stamps: &Stamps) {
-        let mut parts = core::slice::from_ref(report);
-        if report.parts > 1 {
-            assert!(
-                self.parts.len() == usize::from(report.part),
-                "parts are adjacent and in order"
-            );
-            self.parts.push(*report);
-            if !report.is_last_part() {
-                return;
+        if report.parts == 1 && report.kind < ReportKind::Instrument.code() {
+            append(&mut self.windows, core::slice::from_ref(report), stamps);
+        } else {
+            self.store_part(report, stamps);
+        }
+    }
+
+    /// Stores a notice, or a part of a longer report.
+    #[inline(never)]
+    fn store_part(&mut self, report: &Report, stamps: &Stamps) {
+        assert!(self.parts.len() == usize::from(report.part), "parts are adjacent and in order");
+        self.parts.push(*report);
+        if !report.is_last_part() {
+            return;
+        }
+        match ReportKind::from_code(report.kind) {
+            Some(ReportKind::Transfer) => {
+                self.transfers[report.session.0 as usize] = report.stamp.index;
+                self.await_commit(report.session, Some(report.number));
             }
-            parts = &self.parts;
+            Some(
+                ReportKind::Instrument
+                | ReportKind::Product
+                | ReportKind::Settlement
+                | ReportKind::Balance,
+            ) => self.windows.note_newer(report.session, report.number),
+            _ => {}
         }
-        if parts[0].kind == ReportKind::Instrument.code() {
-            self.windows.note_definition(report.session, report.number);
-        }
-        self.windows.append(report.session, report.number, |out| {
-            let bytes = server::encode_report(parts, &stamps.envelope(report.stamp.index), out);
-            if stamps.is_only_in_memory(report.stamp.index) {
+        append(&mut self.windows, &self.parts, stamps);
+        self.parts.clear();
+    }
+}
+
+#[inline(always)]
+fn append(windows: &mut Windows, parts: &[Report], stamps: &Stamps) {
+    let Report { session, number, stamp, .. } = &parts[0];
+    windows.append(
+        *session,
+        *number,
+        #[inline(always)]
+        |out| {
+            let bytes = server::encode_report(parts, &stamps.envelope(stamp.index), out);
+            if stamps.is_only_in_memory(stamp.index) {
                 server::restamp(out, stamps, false);
             }
             bytes
-        });
-        self.parts.clear();
-    }
+        },
+    );
 }

@@ -1,6 +1,8 @@
 //! Tests of egress with a real report store: the exact bytes that clients receive at any reading
 //! speed, while reports drop out of the windows.
 
+mod ledger;
+
 use super::*;
 use crate::shadow::store::{Found, ReportStore};
 use crate::snapshot::Plain;
@@ -620,7 +622,7 @@ fn retransmissions_share_a_budget_and_a_live_report_does_not_wait_for_them() {
 
 #[test]
 fn a_live_definition_has_the_length_of_its_clients_version() {
-    for (numbers, expected) in [(Numbers::WithNotices, (3, 152)), (Numbers::WithOrders, (4, 500))] {
+    for (numbers, expected) in [(Numbers::WithNotices, (3, 152)), (Numbers::WithOrders, (4, 542))] {
         let mut bench = Bench::new(&small());
         bench.establish_with(0, numbers);
         bench.settle();

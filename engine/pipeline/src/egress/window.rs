@@ -44,8 +44,8 @@ struct Chain {
     tail: u32,
     chunks: u32,
     next: ReportNo,
-    /// The newest SecurityDefinition, which is shorter for a client of version 3; 0 if none.
-    definition: ReportNo,
+    /// The last report that must be converted for clients of versions 2 and 3; 0 if none.
+    newer: ReportNo,
     /// Bytes ever appended.
     total_bytes: u64,
 }
@@ -138,7 +138,7 @@ impl Windows {
             tail: NONE,
             chunks: 0,
             next: ReportNo(1),
-            definition: ReportNo(0),
+            newer: ReportNo(0),
             total_bytes: 0,
         };
         Self {
@@ -175,7 +175,7 @@ impl Windows {
         let chain = &mut self.chains[slot.0 as usize];
         let mut head = chain.head;
         (chain.head, chain.tail, chain.chunks, chain.next) = (NONE, NONE, 0, next);
-        chain.definition = ReportNo(0);
+        chain.newer = ReportNo(0);
         while head != NONE {
             let chunk = &mut self.chunks[head as usize];
             let after = chunk.next;
@@ -187,6 +187,7 @@ impl Windows {
     }
 
     /// Appends the session's next frame. `encode` writes it and returns its length.
+    #[inline(always)]
     pub(super) fn append(
         &mut self,
         slot: SessionSlot,
@@ -213,13 +214,13 @@ impl Windows {
         chain.total_bytes += bytes as u64;
     }
 
-    pub(super) fn note_definition(&mut self, slot: SessionSlot, number: ReportNo) {
-        self.chains[slot.0 as usize].definition = number;
+    pub(super) fn note_newer(&mut self, slot: SessionSlot, number: ReportNo) {
+        self.chains[slot.0 as usize].newer = number;
     }
 
-    /// True if this report or a later one is a SecurityDefinition.
-    pub(super) fn has_definition_from(&self, slot: SessionSlot, number: ReportNo) -> bool {
-        self.chains[slot.0 as usize].definition >= number
+    /// True if this report or a later one must be converted for versions 2 and 3.
+    pub(super) fn has_newer_from(&self, slot: SessionSlot, number: ReportNo) -> bool {
+        self.chains[slot.0 as usize].newer >= number
     }
 
     fn grow(&mut self, slot: SessionSlot, first: ReportNo) -> u32 {

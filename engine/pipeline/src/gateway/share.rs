@@ -187,6 +187,8 @@ pub(super) fn extra_weight(command: &Command) -> usize {
             _ => usize::from(query.depth) / LEVELS_PER_WEIGHT,
         },
         Ok(Body::OpenOrders(asked)) if asked.order_id.0 == 0 => 2 * QUANTUM_MAX,
+        // Even for one account, a page may read a thousand balances.
+        Ok(Body::Balances(_)) => QUANTUM_MAX,
         Ok(Body::MassAction(_) | Body::FirmCancel(_) | Body::Kill(_) | Body::SetPhase(_)) => {
             MASS_WEIGHT
         }

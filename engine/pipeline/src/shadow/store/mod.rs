@@ -265,22 +265,23 @@ impl ReportStore {
         if self.is_off() || !report.is_sequenced() {
             return;
         }
-        let mut parts = core::slice::from_ref(report);
-        if report.parts > 1 {
-            self.parts.push(*report);
-            if !report.is_last_part() {
-                return;
-            }
-            parts = &self.parts;
-        }
         // The envelope is a placeholder: it is stamped again when the report is sent.
         let envelope = Envelope {
             sender_term: report.stamp.term,
             commit: report.stamp.index,
             rule: AckRule::Local,
         };
-        let bytes = server::encode_report(parts, &envelope, &mut self.frame);
-        self.parts.clear();
+        let bytes = if report.parts == 1 {
+            server::encode_report(core::slice::from_ref(report), &envelope, &mut self.frame)
+        } else {
+            self.parts.push(*report);
+            if !report.is_last_part() {
+                return;
+            }
+            let bytes = server::encode_report(&self.parts, &envelope, &mut self.frame);
+            self.parts.clear();
+            bytes
+        };
         let slot = report.session;
         if self.histories[slot.0 as usize].gathered.len() + bytes > PAGE_BYTES {
             self.flush(slot, files, codec);
