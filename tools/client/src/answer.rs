@@ -14,6 +14,8 @@
 //! | MarketDataRequest | MarketDataSnapshotFullRefresh |
 //! | SecurityListRequest | SecurityListEnd |
 //! | OpenOrdersRequest | OpenOrdersEnd |
+//! | BalanceRequest | BalancesEnd |
+//! | TransferRequest | TransferReport |
 //! | Memo | MemoReport |
 //! | whatever steers the venue | SteeringReport |
 //! | any | BusinessMessageReject, which names its number; NotApplied, which names a range |
@@ -48,6 +50,8 @@ pub(crate) enum RequestKind {
     Steering,
     Memo,
     OpenOrders,
+    Balances,
+    Transfer,
 }
 
 /// The kind and id of a message, which its answer must match.
@@ -197,6 +201,10 @@ pub(crate) fn answer_in(notice: &NoticeBody) -> Option<Answer> {
         NoticeBody::OpenOrdersEnd(end) => {
             Request { kind: RequestKind::OpenOrders, name: end.request_id }
         }
+        NoticeBody::BalancesEnd(end) => {
+            Request { kind: RequestKind::Balances, name: end.request_id }
+        }
+        NoticeBody::Transfer(it) => Request { kind: RequestKind::Transfer, name: it.number },
         NoticeBody::Memo(_) => Request::MEMO,
         _ => return None,
     }))

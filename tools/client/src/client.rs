@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: a non-blocking socket and the process's clocks on one side, the application's
 //! calls on the other.
-//! Invariants: only [`Client::wait`], [`Client::poll_until`], [`Client::open_orders`] and
+//! Invariants: only [`Client::wait`], the other calls that take a timeout, and
 //! [`Client::close`] block; after [`Client::connect`], only notices and new connections allocate.
 //! Limits: [`READS_MAX`] reads of [`IN_BYTES`] in one poll.
 //! Not here: the session's rules (initiator.rs), where and when to connect (route.rs), probing
@@ -10,6 +10,7 @@
 
 mod elsewhere;
 mod firm_orders;
+mod ledger;
 mod notices;
 mod shared;
 

@@ -60,7 +60,7 @@ fn exactly(id: u64) -> u64 {
     if id == 0 { u64::MAX } else { id }
 }
 
-/// Why [`Client::open_orders`](crate::Client::open_orders) has no complete list.
+/// Why there is no complete list of orders or balances.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ListError {
@@ -70,7 +70,7 @@ pub enum ListError {
     Client(#[from] ClientError),
     /// The reason UnsupportedMessageType means that the cluster is not upgraded, or that
     /// [`Client::read_notices`](crate::Client::read_notices) was not called.
-    #[error("the node has refused to list the orders: {:?}", .0.reason)]
+    #[error("the node has refused the list: {:?}", .0.reason)]
     Refused(BusinessReject),
     #[error("a page of the list did not come in time, or was lost: ask again")]
     Unanswered,

@@ -27,6 +27,7 @@ mod finish;
 mod firm_orders;
 mod flow;
 mod handshake;
+mod ledger;
 mod shared;
 mod submit;
 
@@ -120,6 +121,7 @@ pub struct Initiator {
     is_shared: bool,
     /// The notices that the application has not taken; `None` unless it reads notices.
     notices: Option<std::collections::VecDeque<crate::Notice>>,
+    settlements: Option<crate::Settlements>,
     history: History,
     /// The last report that survives a rollback that is not confirmed yet.
     surviving: LastReport,
@@ -161,6 +163,7 @@ impl Initiator {
             accepts_memory: false,
             is_shared: false,
             notices: None,
+            settlements: None,
             history: History::new(config.acknowledged_max, config.in_flight_max),
             surviving: LastReport::default(),
             standing: Standing::Unknown { next, negotiate: config.resume.is_none() },

@@ -52,6 +52,7 @@ mod firm_orders;
 mod inflow;
 pub mod initiator;
 mod key;
+mod ledger;
 mod notice;
 mod order;
 mod pending;
@@ -59,6 +60,7 @@ mod request;
 mod route;
 mod silence;
 mod steer;
+mod transfer;
 
 pub use acknowledged::Acknowledged;
 pub use answer::is_answer;
@@ -68,11 +70,13 @@ pub use event::{ClientError, Counters, DisconnectReason, Established, Event, Sub
 pub use firm_orders::{FirmOrders, ListError};
 pub use initiator::Cluster;
 pub use key::Key;
+pub use ledger::{Balances, NO_FUNDS, Settlements};
 pub use notice::{Instruments, Notice};
 pub use order::Order;
 pub use request::{Limit, MassCancel, Reduce, StatusOf};
 pub use route::Follow;
 pub use steer::{Bands, KillParty, RiskLimits, RiskParty, Steer, SymbolRules};
+pub use transfer::{Amount, BatchError, TransferError, TransferId, TransferRequest};
 
 pub use gavel_wire::client::{Application, LastReport};
 pub use gavel_wire::server::{Levels, MarketDataSnapshot, NoticeBody, Sequenced, SequencedBody};

@@ -1,10 +1,10 @@
 //! *Notices*: reports of instruments, busts and memos, which a client gets only if it opts in.
 
-use gavel_types::{InstrumentQuery, Product, ReportNo, Stamp, SymbolId};
+use gavel_types::{InstrumentQuery, Product, ReportNo, Settlement, Stamp, SymbolId};
 use gavel_wire::client::Application;
 use gavel_wire::server::NoticeBody;
 
-/// An instrument, an open order, the end of a list of either, a bust or a memo; see
+/// An instrument, an open order, a balance, the end of a list, a bust, a transfer or a memo; see
 /// [`Client::read_notices`](crate::Client::read_notices).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -16,6 +16,8 @@ pub struct Notice {
     pub body: NoticeBody,
     /// The contract and the tick table of an instrument; empty in other notices.
     pub product: Product,
+    /// What a bust in a funded instrument has moved back, its fee included.
+    pub settlement: Option<Settlement>,
 }
 
 /// Builds a SecurityListRequest. Its answer is a notice for each instrument, and one for the end.

@@ -2,7 +2,7 @@
 //! need [`Client::read_notices`].
 
 use super::Client;
-use crate::{Event, FirmOrders, ListError, Sequenced, SequencedBody, SubmitError};
+use crate::{Event, FirmOrders, ListError, NoticeBody, Sequenced, SequencedBody, SubmitError};
 use gavel_types::BusinessRejectReason::ThrottleLimitExceeded;
 use gavel_types::{OpenOrder, SeqNo};
 use std::time::{Duration, Instant};
@@ -44,10 +44,26 @@ impl Client {
         timeout: Duration,
         sink: &mut impl FnMut(Event<'_>),
     ) -> Result<Vec<OpenOrder>, ListError> {
-        let is_idle = |it: &Self| it.is_established() && it.in_flight() == 0 && it.missing() == 0;
+        let pick = |body| if let NoticeBody::OpenOrder(it) = body { Some(it) } else { None };
+        self.list(|it, cursor| it.ask_open_orders(orders, cursor), pick, timeout, sink)
+    }
+
+    /// True if every message is answered, and every report delivered.
+    pub(super) fn is_idle(&self) -> bool {
+        self.is_established() && self.in_flight() == 0 && self.missing() == 0
+    }
+
+    /// Fetches all pages of a list. `ask` queues the request for the page at a cursor.
+    pub(super) fn list<T>(
+        &mut self,
+        ask: impl Fn(&mut Self, u64) -> Result<SeqNo, SubmitError>,
+        pick: impl Fn(NoticeBody) -> Option<T>,
+        timeout: Duration,
+        sink: &mut impl FnMut(Event<'_>),
+    ) -> Result<Vec<T>, ListError> {
         let (mut list, mut cursor, mut began) = (Vec::new(), 0, Instant::now());
         loop {
-            let (from, seq) = (self.next_report(), self.ask_open_orders(orders, cursor)?);
+            let (from, seq) = (self.next_report(), ask(self, cursor)?);
             let mut refused = None;
             let mut on_event =
                 |event: Event<'_>| match event {
@@ -56,7 +72,8 @@ impl Client {
                     }) if it.ref_seq == seq => refused = Some(it),
                     event => sink(event),
                 };
-            if !self.poll_until(timeout.saturating_sub(began.elapsed()), &mut on_event, is_idle)? {
+            let left = timeout.saturating_sub(began.elapsed());
+            if !self.poll_until(left, &mut on_event, Self::is_idle)? {
                 return Err(ListError::Unanswered);
             }
             match refused {
@@ -64,7 +81,7 @@ impl Client {
                     self.poll_until(THROTTLED_WAIT, sink, |_| false)?;
                 }
                 Some(it) => return Err(ListError::Refused(it)),
-                None => match self.session.take_page(from, &mut list) {
+                None => match self.session.take_page(from, |it| list.extend(pick(it))) {
                     Some(0) => return Ok(list),
                     Some(next) => (cursor, began) = (next, Instant::now()),
                     None => return Err(ListError::Unanswered),

@@ -2,8 +2,8 @@
 
 use super::Initiator;
 use crate::answer::{Request, RequestKind};
-use crate::{FirmOrders, Notice, NoticeBody, SubmitError};
-use gavel_types::{OpenOrder, OrderSelection, ReportNo, SeqNo};
+use crate::{FirmOrders, NoticeBody, SubmitError};
+use gavel_types::{OrderSelection, ReportNo, SeqNo};
 use gavel_wire::client::{encode_firm_cancel, encode_open_orders};
 
 impl Initiator {
@@ -32,20 +32,26 @@ impl Initiator {
 
     /// Moves the newest page from the notices to `list`, and returns its cursor. `None` if no whole
     /// page has come from the report `from` on.
-    pub(crate) fn take_page(&mut self, from: ReportNo, list: &mut Vec<OpenOrder>) -> Option<u64> {
+    pub(crate) fn take_page(
+        &mut self,
+        from: ReportNo,
+        mut list: impl FnMut(NoticeBody),
+    ) -> Option<u64> {
         let notices = self.notices.as_mut()?;
-        let (last, end) = notices.iter().enumerate().rev().find_map(|(at, it)| match it.body {
-            NoticeBody::OpenOrdersEnd(end) if it.number >= from => Some((at, end)),
-            _ => None,
-        })?;
-        let first = last.checked_sub(end.count as usize)?;
-        if notices[first].number.0 + end.count != notices[last].number.0 {
+        let newest_first = notices.iter().enumerate().rev();
+        let (last, count, cursor) =
+            newest_first.take_while(|(_, it)| it.number >= from).find_map(|(at, it)| {
+                match it.body {
+                    NoticeBody::OpenOrdersEnd(end) => Some((at, end.count, end.cursor)),
+                    NoticeBody::BalancesEnd(end) => Some((at, end.count, end.cursor)),
+                    _ => None,
+                }
+            })?;
+        let first = last.checked_sub(count as usize)?;
+        if notices[first].number.0 + count != notices[last].number.0 {
             return None;
         }
-        list.extend(notices.drain(first..=last).filter_map(|Notice { body, .. }| match body {
-            NoticeBody::OpenOrder(order) => Some(order),
-            _ => None,
-        }));
-        Some(end.cursor)
+        notices.drain(first..=last).for_each(|it| list(it.body));
+        Some(cursor)
     }
 }

@@ -130,9 +130,15 @@ impl Initiator {
                     stamp: report.stamp,
                     body,
                     product,
+                    settlement: frame.and_then(|it| server::decode_settlement(&it)),
                 });
             }
-            None => sink(Event::Report(*report)),
+            None => {
+                if let (Some(kept), SequencedBody::Trade(_)) = (&self.settlements, &report.body) {
+                    kept.keep(report.number, frame);
+                }
+                sink(Event::Report(*report));
+            }
         }
         Ok(())
     }
