@@ -36,6 +36,10 @@ SPECIAL = {
     "Bytes64": ("Bytes64", 64),
     "Bytes88": ("Bytes88", 88),
     "Currency": ("OptionalText8", 8),
+    "Text12": ("Text12", 12),
+    "Text36": ("Text36", 36),
+    "Money": ("Money", 17),
+    "FeeRate": ("FeeRate", 4),
     "Flag": ("Flag", 1),
     "YesNo": ("YesNo", 1),
 }
@@ -47,6 +51,10 @@ ENTRIES = {"TermRuns": "TermRun", "Bids": "Level", "Asks": "Level", "TickRules":
 REPORT_FIELDS = 8
 # A node of the last release sends reports without the fields of this version of the schema.
 NEWER_FIELD = "field[@sinceVersion='4']"
+# The defaults of such fields by type, so that a program of that release can still make the report.
+ZEROS = {"Text12": '""', "U8": "0", "U16": "0", "FeeRate": "NO_FEE"}
+# A report whose name has this word extends the one whose name lacks it.
+EXTENDS = "Funded"
 # The first template id of application messages, and of the feed's. Lower ids are the session
 # layer's.
 APPLICATION_FROM, FEED_FROM = 100, 200
@@ -63,6 +71,8 @@ ANSWERS = {
     "SecurityListRequest": "SecurityListEnd",
     "Memo": "MemoReport",
     "OpenOrdersRequest": "OpenOrdersEnd",
+    "TransferRequest": "TransferReport",
+    "BalanceRequest": "BalancesEnd",
     "FirmCancelRequest": "OrderMassActionReport",
     "SecurityDefinitionRequest": "SteeringReport",
     "SecurityStatusRequest": "SteeringReport",
@@ -116,6 +126,7 @@ class Module:
         self.types = types
         self.lines: list[str] = []
         self.names: list[str] = []
+        self.field_counts: dict[str, int] = {}
         self.from_codec: set[str] = set()
         self.from_codes: set[str] = set()
         self.from_reports: set[str] = set()
@@ -150,6 +161,9 @@ class Module:
                 sys.exit(f"{block.get('name')}.{field.get('name')} does not follow its neighbour")
             offset += size
             default = " = None" if alias.startswith("Optional") else ""
+            if not default and field in block.findall(NEWER_FIELD):
+                default = f" = {ZEROS[alias]}"
+                self.from_codec.update(filter(str.isidentifier, [ZEROS[alias]]))
             line, note = f"    {snake(field.attrib['name'])}: {alias}{default}", described(field)
             if note and len(line) + len(note) + 4 > COLUMNS:
                 fields.append([*(f"    # {p}" for p in textwrap.wrap(note, COLUMNS - 6)), line])
@@ -170,7 +184,11 @@ class Module:
 
     def add(self, message: Element, base: str) -> None:
         fields = self.fields(message)
-        if base == "Report":
+        self.field_counts[message.attrib["name"]] = len(fields)
+        if EXTENDS in message.attrib["name"]:
+            base = message.attrib["name"].replace(EXTENDS, "")
+            fields = fields[self.field_counts[base] :]
+        elif base == "Report":
             head = [line for field in fields[:REPORT_FIELDS] for line in field]
             self.declare("Report", "Message", "what every report begins with", head)
             fields = fields[REPORT_FIELDS:]

@@ -7,13 +7,14 @@
 `gavel.messages` has every message and code of the protocol.
 """
 
-from gavel import feed, messages
+from gavel import feed, ledger, messages
 from gavel.address import Address
 from gavel.aio import AsyncClient
 from gavel.blocking import Client
 from gavel.config import Checkpoint, Options
 from gavel.errors import (
     AnswerLostError,
+    BatchError,
     FeedError,
     GavelError,
     RejectedError,
@@ -27,7 +28,9 @@ from gavel.feed import AsyncFeed, Feed
 from gavel.key import Key
 from gavel.messages import (
     AckRule,
+    BalanceReport,
     CancelOnDisconnectType,
+    ExecutionReportFundedTrade,
     ExecutionReportTrade,
     Report,
     Side,
@@ -52,12 +55,15 @@ __all__ = [
     "AnswerLostError",
     "AsyncClient",
     "AsyncFeed",
+    "BalanceReport",
+    "BatchError",
     "CancelOnDisconnectType",
     "Checkpoint",
     "Client",
     "Disconnected",
     "Established",
     "Event",
+    "ExecutionReportFundedTrade",
     "ExecutionReportTrade",
     "Feed",
     "FeedError",
@@ -82,6 +88,7 @@ __all__ = [
     "cancel_firm_orders",
     "feed",
     "firm_orders",
+    "ledger",
     "list_instruments",
     "messages",
     "reduce",

@@ -4,7 +4,7 @@ import asyncio
 import sys
 import weakref
 from collections import deque
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from functools import partial
 from typing import Any, SupportsIndex, cast, overload
 
@@ -23,10 +23,24 @@ from gavel.desk import (
     in_time,
 )
 from gavel.driver import resolve
-from gavel.errors import RejectedError, RolledBackError, WaitTimeoutError
+from gavel.errors import (
+    AnswerLostError,
+    BatchError,
+    GavelError,
+    RejectedError,
+    RolledBackError,
+    WaitTimeoutError,
+)
 from gavel.events import Done, Event, Request
-from gavel.listing import THROTTLE_PAUSE_S, Listing, is_throttled
-from gavel.messages import OpenOrder, OpenOrdersRequest, Report
+from gavel.listing import THROTTLE_PAUSE_S, Entry, Listing, is_throttled, of_balances, of_orders
+from gavel.messages import (
+    BalanceReport,
+    OpenOrder,
+    OpenOrdersRequest,
+    Report,
+    TransferReport,
+    TransferRequest,
+)
 from gavel.orders import Instrument, list_instruments
 from gavel.process import exit_by
 
@@ -132,7 +146,22 @@ class AsyncClient(Desk):
         self, selection: OpenOrdersRequest | None = None, timeout: float | None = None
     ) -> list[OpenOrder]:
         """The live orders of all of the firm's sessions, or those that `firm_orders` selects."""
-        listing = Listing(selection)
+        return await self._list(of_orders(selection), timeout)
+
+    async def balances(
+        self,
+        account: SupportsIndex = 0,
+        timeout: float | None = None,
+        *,
+        subscribe: bool | None = None,
+    ) -> list[BalanceReport]:
+        """The balances that are not zero: of one account, or of all of the firm's.
+
+        `subscribe` begins or ends an event for each change in any account that the session sees.
+        """
+        return await self._list(of_balances(account, subscribe), timeout)
+
+    async def _list(self, listing: Listing[Entry], timeout: float | None) -> list[Entry]:
         while listing.wanted:
             request = await self.submit(listing.wanted, timeout)
             try:
@@ -141,7 +170,23 @@ class AsyncClient(Desk):
                 if not is_throttled(error):
                     raise
                 await self._driver.until(lambda: None, THROTTLE_PAUSE_S)
-        return listing.orders
+        return listing.entries
+
+    async def transfer_all(
+        self, batch: Iterable[TransferRequest], timeout: float | None = None
+    ) -> list[TransferReport]:
+        """Makes transfers in their order, many at a time. Raises `BatchError` if any is refused."""
+        requests = [await self.submit(transfer, timeout) for transfer in list(batch)]
+        done: dict[int, TransferReport] = {}
+        failed: dict[int, GavelError] = {}
+        for at, request in enumerate(requests):
+            try:
+                done[at] = await self.answer(request, timeout)
+            except (RejectedError, AnswerLostError) as error:
+                failed[at] = error
+        if failed:
+            raise BatchError(done, failed)
+        return list(done.values())
 
     async def finish(self, timeout: float | None = None) -> None:
         """Ends the session for good, and waits for the reports that were made before the end."""

@@ -1,7 +1,7 @@
 """The blocking client."""
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import Any, SupportsIndex, cast, overload
 
@@ -17,10 +17,17 @@ from gavel.desk import (
     Hand,
     in_time,
 )
-from gavel.errors import RejectedError, RolledBackError
+from gavel.errors import AnswerLostError, BatchError, GavelError, RejectedError, RolledBackError
 from gavel.events import Done, Event, Request
-from gavel.listing import THROTTLE_PAUSE_S, Listing, is_throttled
-from gavel.messages import OpenOrder, OpenOrdersRequest, Report
+from gavel.listing import THROTTLE_PAUSE_S, Entry, Listing, is_throttled, of_balances, of_orders
+from gavel.messages import (
+    BalanceReport,
+    OpenOrder,
+    OpenOrdersRequest,
+    Report,
+    TransferReport,
+    TransferRequest,
+)
 from gavel.orders import Instrument, list_instruments
 from gavel.process import exit_by
 
@@ -103,7 +110,22 @@ class Client(Desk):
         self, selection: OpenOrdersRequest | None = None, timeout: float | None = None
     ) -> list[OpenOrder]:
         """The live orders of all of the firm's sessions, or those that `firm_orders` selects."""
-        listing = Listing(selection)
+        return self._list(of_orders(selection), timeout)
+
+    def balances(
+        self,
+        account: SupportsIndex = 0,
+        timeout: float | None = None,
+        *,
+        subscribe: bool | None = None,
+    ) -> list[BalanceReport]:
+        """The balances that are not zero: of one account, or of all of the firm's.
+
+        `subscribe` begins or ends an event for each change in any account that the session sees.
+        """
+        return self._list(of_balances(account, subscribe), timeout)
+
+    def _list(self, listing: Listing[Entry], timeout: float | None) -> list[Entry]:
         while listing.wanted:
             request = self.submit(listing.wanted, timeout)
             try:
@@ -112,7 +134,23 @@ class Client(Desk):
                 if not is_throttled(error):
                     raise
                 self._driver.wait(lambda: None, THROTTLE_PAUSE_S)
-        return listing.orders
+        return listing.entries
+
+    def transfer_all(
+        self, batch: Iterable[TransferRequest], timeout: float | None = None
+    ) -> list[TransferReport]:
+        """Makes transfers in their order, many at a time. Raises `BatchError` if any is refused."""
+        requests = [self.submit(transfer, timeout) for transfer in list(batch)]
+        done: dict[int, TransferReport] = {}
+        failed: dict[int, GavelError] = {}
+        for at, request in enumerate(requests):
+            try:
+                done[at] = self.answer(request, timeout)
+            except (RejectedError, AnswerLostError) as error:
+                failed[at] = error
+        if failed:
+            raise BatchError(done, failed)
+        return list(done.values())
 
     def finish(self, timeout: float | None = None) -> None:
         """Ends the session for good, and waits for the reports that were made before the end."""

@@ -27,6 +27,8 @@ from typing import (
 )
 
 PRICE_DECIMALS = 9
+ASSET_DECIMALS_MAX = 18
+NO_FEE = Decimal(0)
 NULL_PRICE = 2**63 - 1
 # The longest frame that is read. The longest that a node sends is a book of 64 levels a side.
 FRAME_BYTES_MAX = 65_536
@@ -163,6 +165,27 @@ def _padded(size: int, value: bytes) -> bytes:
     return bytes(value)
 
 
+def _text(size: int) -> Kind:
+    return Kind(
+        f"{size}s",
+        lambda raw: raw.rstrip(b"\0").decode(errors="replace"),
+        lambda text: _padded(size, str.encode(text)),
+    )
+
+
+def _read_money(raw: bytes) -> Decimal:
+    return to_decimal(int.from_bytes(raw[:-1], "little", signed=True), raw[-1])
+
+
+def _write_money(value: Number) -> bytes:
+    units, decimals = to_mantissa(value, ASSET_DECIMALS_MAX), ASSET_DECIMALS_MAX
+    while decimals and not units % 10:
+        units, decimals = units // 10, decimals - 1
+    if abs(units) >= 2**127:
+        raise ValueError(f"{value} is out of range")
+    return units.to_bytes(16, "little", signed=True) + bytes([decimals])
+
+
 def _address(raw: bytes) -> str:
     address = ipaddress.IPv6Address(raw)
     return str(address.ipv4_mapped or address)
@@ -186,11 +209,6 @@ _AMOUNT = _decimal("Q", 0, 2**64 - 1)
 _ADDRESS = Kind(
     "16s", _address, lambda ip: ipaddress.IPv6Address(ip if ":" in ip else f"::ffff:{ip}").packed
 )
-_TEXT = Kind(
-    "32s",
-    lambda raw: raw.rstrip(b"\0").decode(errors="replace"),
-    lambda text: _padded(32, text.encode()),
-)
 
 _SHORT_TEXT = Kind(
     "8s",
@@ -212,7 +230,11 @@ IpAddress = Annotated[str, _ADDRESS]
 Bytes32 = Annotated[bytes, Kind("32s", None, functools.partial(_padded, 32))]
 Bytes64 = Annotated[bytes, Kind("64s", None, functools.partial(_padded, 64))]
 Bytes88 = Annotated[bytes, Kind("88s", None, functools.partial(_padded, 88))]
-Text32 = Annotated[str, _TEXT]
+Money = Annotated[Decimal, Kind("17s", _read_money, _write_money)]
+FeeRate = Annotated[Decimal, _decimal("i", -(2**31), 2**31 - 1)]
+Text12 = Annotated[str, _text(12)]
+Text32 = Annotated[str, _text(32)]
+Text36 = Annotated[str, _text(36)]
 OptionalText8 = Annotated[str | None, _SHORT_TEXT]
 Flag = Annotated[bool, Kind("B", bool, bool)]
 YesNo = Annotated[bool, Kind("c", lambda raw: raw == b"Y", lambda yes: b"Y" if yes else b"N")]

@@ -4,7 +4,7 @@ from typing import Any
 
 from gavel.codec import Code
 from gavel.events import Request, RolledBack
-from gavel.messages import Report
+from gavel.messages import Report, TransferReport, TransferRequest
 
 
 class GavelError(Exception):
@@ -34,6 +34,16 @@ class RejectedError(GavelError):
         self.reason = reason
 
 
+class BatchError(GavelError):
+    """Not all transfers of a batch are done. `done` and `failed` are by place in the batch."""
+
+    def __init__(self, done: dict[int, TransferReport], failed: dict[int, GavelError]) -> None:
+        at, total = min(failed), len(done) + len(failed)
+        super().__init__(f"only {len(done)} of {total} transfers are done. At {at}: {failed[at]}")
+        self.done = done
+        self.failed = failed
+
+
 class WaitTimeoutError(GavelError, TimeoutError):
     """A call has timed out. If `request` is set, it was submitted and may still be applied."""
 
@@ -46,7 +56,9 @@ class AnswerLostError(GavelError):
     """The venue has handled `request`, and does not have its answer any more."""
 
     def __init__(self, request: Request) -> None:
-        super().__init__(f"the answer to request {request.seq} is lost: ask for the order's status")
+        is_transfer = isinstance(request.message, TransferRequest)
+        cure = "send it again under the same id" if is_transfer else "ask for the order's status"
+        super().__init__(f"the answer to request {request.seq} is lost: {cure}")
         self.request = request
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 from gavel.address import Address
 from gavel.codec import Application
 from gavel.config import Mark
-from gavel.messages import IntakeStatus, OpenOrder, Report
+from gavel.messages import BalanceReport, IntakeStatus, OpenOrder, Report
 
 if TYPE_CHECKING:
     # Type checkers bring this module with them. `typing` has defaults only from Python 3.13 on.
@@ -29,8 +29,8 @@ class Request(Generic[Done]):
     answer: Report | None = None
     # True if the venue has handled the request and does not have the answer any more.
     is_answer_lost: bool = False
-    # The orders that have come for an OpenOrdersRequest. They are not among the events.
-    listed: tuple[OpenOrder, ...] = field(default=(), repr=False)
+    # The orders or balances that have come for the request. They are not among the events.
+    listed: tuple[OpenOrder | BalanceReport, ...] = field(default=(), repr=False)
     # True if the answer is a book, and the `Instrument` that asked for it was out of date.
     is_outdated: bool = field(default=False, repr=False)
 

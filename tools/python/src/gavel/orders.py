@@ -175,6 +175,28 @@ class Instrument:
             security_mark=self._mark(),
         )
 
+    def order_by_amount(
+        self,
+        side: m.Side,
+        amount: Number,
+        *,
+        account: SupportsIndex = 0,
+        time_in_force: m.TimeInForce | None = None,
+        cl_ord_id: SupportsIndex | None = None,
+    ) -> m.NewOrderSingle:
+        """A market order that spends or receives at most `amount`, fees included.
+
+        The instrument must be funded. The answer's `order_qty` is the quantity.
+        """
+        return self.order(
+            side,
+            0,
+            cash_order_qty=amount,
+            account=account,
+            time_in_force=time_in_force,
+            cl_ord_id=cl_ord_id,
+        )
+
     def book(self, depth: SupportsIndex = 10) -> m.MarketDataRequest:
         """A request for the best `depth` levels of each side, 64 at most."""
         return BookRequest(

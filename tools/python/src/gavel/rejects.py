@@ -4,7 +4,7 @@ import dataclasses
 
 from gavel.codec import Application, Code, as_decimal
 from gavel.core.catalog import Catalog, tick_at
-from gavel.messages import Report
+from gavel.messages import NewOrderSingle, OrderCancelReject, Report, TransferRequest
 
 # Symbol and QtyScale, for which a SecurityMark stands.
 _MARKED_TAGS = (55, 20_042)
@@ -21,6 +21,28 @@ _CURES = {
     "CONDITIONALLY_REQUIRED_FIELD_MISSING": "Give that field",
     "VALUE_INCORRECT": "Give a value that goes with the other fields, or leave it out",
     "NOT_AUTHORIZED": "Use a key that may do this, an account of its firm, and no cancel_only",
+    "ORDER_EXCEEDS_LIMIT": "Insufficient funds: name an account that can pay for the order and "
+    "its fee, and that owes nothing",
+}
+_TRANSFER_CURES = {
+    "NOT_AUTHORIZED": "Use a custodian's key",
+    "VALUE_INCORRECT": "Make it with gavel.ledger, from texts without control characters",
+    "UNKNOWN_ASSET": "Name one of the venue's assets, under a new id",
+    "BAD_AMOUNT": "Give an amount above 0 within the asset's decimals, under a new id",
+    "BAD_ACCOUNT": "Give an account above 0, and two for a move, under a new id",
+    "INSUFFICIENT_FUNDS": "Give at most what is available, under a new id",
+    "OWES": "Deposit what the account owes, then use a new id",
+    "UNKNOWN_RESERVATION": "Name an open reservation of this account and asset, under a new id",
+    "NOT_AS_RESERVED": "Give the reserved amount, under a new id",
+    "NO_ID": "Give an id",
+    "ID_REUSED": "Another transfer has this id: give a new one",
+    "TOO_OLD": "The venue has forgotten this number's outcome: look in its postings",
+    "UNRECONCILED": "Send it again once an operator has reconciled the ledger",
+    "BALANCES_FULL": "Ask the venue to raise book.balances_max",
+    **dict.fromkeys(
+        ("IDS_FULL", "SENDERS_FULL", "RESERVATIONS_FULL"),
+        "Ask the venue to raise book.transfer_ids_max",
+    ),
 }
 
 
@@ -31,7 +53,7 @@ def explain(message: Application, answer: Report, reason: Code, catalog: Catalog
         for field, own in zip(dataclasses.fields(message), message.TAGS, strict=False):
             if own == tag:
                 text += f" ({field.name}={getattr(message, field.name)!r})"
-    cure = _CURES.get(reason.name)
+    cure = (_TRANSFER_CURES if isinstance(message, TransferRequest) else _CURES).get(reason.name)
     it = catalog.find(getattr(message, "security_id", 0))
     if tag in _MARKED_TAGS:
         cure = outdated(message, catalog)
@@ -44,7 +66,9 @@ def explain(message: Application, answer: Report, reason: Code, catalog: Catalog
             cure += (
                 f" {', for stop_px '.join(dict.fromkeys(ticks))}, from {lowest:f} to {highest:f}"
             )
-    elif reason.name in ("INCORRECT_QUANTITY", "ORDER_EXCEEDS_LIMIT"):
+    elif reason.name == "INCORRECT_QUANTITY" and _is_by_amount(message):
+        cure = "Give an amount that pays for a lot, in a funded instrument"
+    elif reason.name == "INCORRECT_QUANTITY":
         cure = "Give a qty above 0 that is a multiple of the lot"
         if it:
             cure += f" {it.round_lot}, at most {it.max_trade_vol}"
@@ -52,7 +76,16 @@ def explain(message: Application, answer: Report, reason: Code, catalog: Catalog
             cure += f", worth at least {it.min_trade_value:f}" if it.min_trade_value else ""
     elif reason.name.startswith("RISK_"):
         cure = "Stay within that risk limit, or ask the venue to raise it"
+        is_replace = isinstance(answer, OrderCancelReject)
+        if reason.name == "RISK_NOTIONAL" and is_replace and (not it or it.base_asset):
+            cure += ". In a funded instrument, this also means insufficient funds"
     return f"{text}. {cure}" if cure else text
+
+
+def _is_by_amount(message: Application) -> bool:
+    return isinstance(message, NewOrderSingle) and bool(
+        message.cash_order_qty and not message.order_qty
+    )
 
 
 def outdated(message: Application, catalog: Catalog) -> str:

@@ -5,6 +5,7 @@ in kind from unsolicited reports, so the next one is for the oldest request, and
 """
 
 import dataclasses
+from typing import TypeGuard
 
 from gavel import messages as m
 from gavel.codec import Code
@@ -19,6 +20,7 @@ _UNSOLICITED = (
     m.ExecutionReportTradeCancel,
     m.SecurityDefinition,
     m.OpenOrder,
+    m.BalanceReport,
     m.NotApplied,
 )
 
@@ -40,6 +42,12 @@ def is_answer(report: m.Report) -> bool:
     return not isinstance(report, _UNSOLICITED)
 
 
+def is_listed(report: m.Report) -> TypeGuard[m.OpenOrder | m.BalanceReport]:
+    """True for an entry of a page, which is not among the events."""
+    is_asked_for = isinstance(report, m.BalanceReport) and report.request_id is not None
+    return is_asked_for or isinstance(report, m.OpenOrder)
+
+
 def fits(report: m.Report, request: Request) -> bool:
     """True if `report` is of a kind that answers `request`, and carries that request's id."""
     asked = request.message
@@ -52,6 +60,10 @@ def fits(report: m.Report, request: Request) -> bool:
             return isinstance(asked, _CHANGES) and asked.cl_ord_id == report.cl_ord_id
         case m.OpenOrdersEnd(request_id=name):
             return isinstance(asked, m.OpenOrdersRequest) and asked.request_id == name
+        case m.BalancesEnd(request_id=name):
+            return isinstance(asked, m.BalanceRequest) and asked.request_id == name
+        case m.TransferReport() if isinstance(asked, m.TransferRequest):
+            return (asked.transfer_id, asked.number) == (report.transfer_id, report.number)
         case m.OrderMassActionReport(cl_ord_id=name) if isinstance(asked, m.FirmCancelRequest):
             return asked.request_id == name
         case m.OrderMassActionReport(cl_ord_id=name):
@@ -98,4 +110,6 @@ def refusal(answer: m.Report) -> Code | None:
             return answer.mass_action_reject_reason
         case m.SteeringReport() if answer.steering_result is not m.SteeringResult.DONE:
             return answer.steering_result
+        case m.TransferReport() if answer.result is not m.TransferResult.DONE:
+            return answer.result
     return None

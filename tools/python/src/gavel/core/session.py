@@ -18,7 +18,7 @@ from gavel import messages as m
 from gavel.address import Address
 from gavel.codec import Application, Message
 from gavel.config import Checkpoint, Mark, Options
-from gavel.core.answers import fits, is_answer, is_cancel
+from gavel.core.answers import fits, is_answer, is_cancel, is_listed
 from gavel.core.catalog import Catalog
 from gavel.core.ending import Ending, Next, broken, silent
 from gavel.core.history import History, is_in_log
@@ -441,7 +441,7 @@ class Session:
                 self.settled.append(self.pending.popleft())
             self.catalog.on_report(report, request.message if request else None)
             self._history.add(report, request)
-            if not isinstance(report, m.OpenOrder):
+            if not is_listed(report):
                 self.events.append(report)
             elif self.pending and report.msg_seq_num >= self._answers_from:
                 self.pending[0].listed += (report,)

@@ -44,10 +44,16 @@ from gavel.messages.codes import (
     TimeInForce,
     TradingPhase,
     TradingState,
+    TransferKind,
+    TransferResult,
 )
 from gavel.messages.reports import (
+    BalanceReport,
+    BalancesEnd,
     BusinessMessageReject,
     ExecutionReportCanceled,
+    ExecutionReportFundedTrade,
+    ExecutionReportFundedTradeCancel,
     ExecutionReportNew,
     ExecutionReportRejected,
     ExecutionReportReplaced,
@@ -69,8 +75,10 @@ from gavel.messages.reports import (
     SecurityListEnd,
     SteeringReport,
     TickRule,
+    TransferReport,
 )
 from gavel.messages.requests import (
+    BalanceRequest,
     FirmCancelRequest,
     MarketDataRequest,
     Memo,
@@ -87,6 +95,7 @@ from gavel.messages.requests import (
     SecurityDefinitionRequest,
     SecurityListRequest,
     SecurityStatusRequest,
+    TransferRequest,
 )
 from gavel.messages.session import (
     AckRuleRequest,
@@ -133,6 +142,9 @@ __all__ = [
     "SCHEMA",
     "AckRule",
     "AckRuleRequest",
+    "BalanceReport",
+    "BalanceRequest",
+    "BalancesEnd",
     "BandAction",
     "BusinessMessageReject",
     "BusinessRejectReason",
@@ -148,6 +160,8 @@ __all__ = [
     "ExecRestatementReason",
     "ExecType",
     "ExecutionReportCanceled",
+    "ExecutionReportFundedTrade",
+    "ExecutionReportFundedTradeCancel",
     "ExecutionReportNew",
     "ExecutionReportRejected",
     "ExecutionReportReplaced",
@@ -244,6 +258,10 @@ __all__ = [
     "TimeInForce",
     "TradingPhase",
     "TradingState",
+    "TransferKind",
+    "TransferReport",
+    "TransferRequest",
+    "TransferResult",
     "UnsequencedHeartbeat",
 ]
 

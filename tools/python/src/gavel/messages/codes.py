@@ -321,3 +321,31 @@ class SecurityStatus(Code):
     LISTED = 1
     DELISTED = 5
     SUSPENDED = 9
+
+
+class TransferKind(Code):
+    DEPOSIT = 1
+    WITHDRAW = 2
+    MOVE = 3
+    RESERVE = 4
+    COMPLETE = 5
+    RELEASE = 6
+
+
+class TransferResult(Code):
+    DONE = 0
+    UNKNOWN_ASSET = 1
+    BAD_AMOUNT = 2
+    BAD_ACCOUNT = 3
+    INSUFFICIENT_FUNDS = 4
+    OWES = 5
+    UNKNOWN_RESERVATION = 6
+    NOT_AS_RESERVED = 7
+    NO_ID = 16
+    ID_REUSED = 17
+    TOO_OLD = 18
+    UNRECONCILED = 19
+    IDS_FULL = 20
+    SENDERS_FULL = 21
+    BALANCES_FULL = 22
+    RESERVATIONS_FULL = 23

@@ -6,20 +6,25 @@ generate.py writes this file from the schema. Do not edit it.
 from dataclasses import dataclass
 
 from gavel.codec import (
+    NO_FEE,
     U8,
     U16,
     U32,
     U64,
     Block,
     Bytes88,
+    FeeRate,
     Flag,
     Message,
+    Money,
     OptionalAmount,
     OptionalPrice,
     OptionalText8,
     OptionalU64,
     Price,
+    Text12,
     Text32,
+    Text36,
     Uuid,
     YesNo,
 )
@@ -44,6 +49,8 @@ from gavel.messages.codes import (
     SteeringResult,
     TimeInForce,
     TradingPhase,
+    TransferKind,
+    TransferResult,
 )
 
 
@@ -314,6 +321,15 @@ class SecurityDefinition(Report):
     min_trade_vol: OptionalU64 = None  # the least quantity of an order
     min_trade_value: OptionalAmount = None  # the least value of an order
     currency: OptionalText8 = None  # of prices and values
+    base_asset: Text12 = ""  # what quantities count; empty unless the instrument is funded
+    base_asset_id: U16 = 0
+    base_decimals: U8 = 0
+    quote_asset: Text12 = ""
+    quote_asset_id: U16 = 0
+    quote_decimals: U8 = 0
+    maker_fee: FeeRate = NO_FEE  # a firm may have other rates than these three
+    taker_fee: FeeRate = NO_FEE
+    auction_fee: FeeRate = NO_FEE
     tick_rules: tuple[TickRule, ...] = ()
 
 
@@ -384,3 +400,72 @@ class OpenOrdersEnd(Report):
     request_id: U64
     tot_num_reports: U64  # orders in this page
     cursor: OptionalU64 = None  # asks for the next page; null if the list is complete
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TransferReport(Report):
+    """Answers TransferRequest; only the Result Done has moved money."""
+
+    TEMPLATE = 152
+    number: OptionalU64 = None
+    transfer_id: Text36
+    kind: TransferKind
+    account: U32
+    amount: Money
+    asset: Text12
+    to_account: U32
+    reservation: OptionalU64 = None
+    result: TransferResult
+    is_repeat: Flag  # the id had this result before, and nothing was done now
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BalanceReport(Report):
+    """What an account has of an asset."""
+
+    TEMPLATE = 153
+    request_id: OptionalU64 = None  # null in the news of a change
+    account: U32
+    asset: Text12
+    asset_id: U16
+    available: Money  # below 0 if the account owes
+    held: Money  # for live orders and reserved withdrawals
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BalancesEnd(Report):
+    """Follows a page of balances."""
+
+    TEMPLATE = 154
+    request_id: U64
+    tot_num_reports: U64  # balances in this page
+    cursor: OptionalU64 = None  # asks for the next page; null if the list is complete
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionReportFundedTrade(ExecutionReportTrade):
+    """A fill in a funded instrument, with what it has moved."""
+
+    TEMPLATE = 155
+    account: U32
+    base_asset: Text12
+    base_asset_id: U16
+    base_amount: Money  # what the account gains of BaseAsset; below 0 if it gives
+    quote_asset: Text12
+    quote_asset_id: U16
+    quote_amount: Money  # what the account gains of QuoteAsset, before Fee
+    fee: Money  # in QuoteAsset; below 0 if the account receives it
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionReportFundedTradeCancel(ExecutionReportTradeCancel):
+    """A bust in a funded instrument, with what it has moved back."""
+
+    TEMPLATE = 156
+    base_asset: Text12
+    base_asset_id: U16
+    base_amount: Money  # what the account gains of BaseAsset; below 0 if it gives
+    quote_asset: Text12
+    quote_asset_id: U16
+    quote_amount: Money  # what the account gains of QuoteAsset, before Fee
+    fee: Money  # in QuoteAsset; below 0 if the account receives it

@@ -13,10 +13,13 @@ from gavel.codec import (
     Amount,
     Application,
     Bytes88,
+    Money,
     OptionalAmount,
     OptionalPrice,
     OptionalU64,
     Price,
+    Text12,
+    Text36,
 )
 from gavel.messages.codes import (
     BandAction,
@@ -33,8 +36,10 @@ from gavel.messages.codes import (
     SubscriptionRequestType,
     TimeInForce,
     TradingPhase,
+    TransferKind,
 )
 from gavel.messages.reports import (
+    BalancesEnd,
     ExecutionReportCanceled,
     ExecutionReportNew,
     ExecutionReportReplaced,
@@ -45,6 +50,7 @@ from gavel.messages.reports import (
     OrderMassActionReport,
     SecurityListEnd,
     SteeringReport,
+    TransferReport,
 )
 
 
@@ -73,7 +79,8 @@ class NewOrderSingle(Application):
     smp_instruction: SMPInstruction
     transact_time: OptionalU64 = None  # the client's note; the engine does not read it
     # of a Market order that fills or is killed: the most that a buy may cost, the least that a sale
-    # must bring
+    # must bring. With OrderQty 0, in a funded instrument: the amount that a Market order spends or
+    # receives
     cash_order_qty: OptionalAmount = None
     security_mark: OptionalU64 = None  # name part plus scale part; null: unchecked
 
@@ -300,3 +307,34 @@ class FirmCancelRequest(Application):
     account: U32  # 0: every account
     side: SideOrBoth
     security_mark: OptionalU64 = None  # the name part alone; null: unchecked
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TransferRequest(Application):
+    """Moves money; the key must be that of a custodian."""
+
+    TEMPLATE = 150
+    TAGS = (20120, 20121, 20122, 1, 20123, 20124, 20125, 20126)
+    _answer: ClassVar[TransferReport]
+    number: OptionalU64 = None  # one of its sender's rising numbers; null for a text id
+    transfer_id: Text36  # a text id, or with Number the name of the sender
+    kind: TransferKind
+    account: U32
+    amount: Money
+    asset: Text12
+    to_account: U32  # of a Move; else 0
+    reservation: OptionalU64 = None  # of a Complete or Release: the key of its Reserve
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BalanceRequest(Application):
+    """Asks for a page of the balances that are not zero."""
+
+    TEMPLATE = 151
+    TAGS = (20059, 20091, 1, 263)
+    _answer: ClassVar[BalancesEnd]
+    request_id: U64  # name of this request, not 0
+    cursor: OptionalU64 = None  # from BalancesEnd; null for the first page
+    account: U32  # 0: every account of the firm
+    # for changes of all accounts that the session may see
+    subscription_request_type: SubscriptionRequestType
