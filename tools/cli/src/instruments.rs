@@ -115,7 +115,11 @@ impl Listed {
 
 /// Each term that is set in a contract, in words. `scale` is that of its quantities.
 pub(crate) fn contract_terms(contract: &Contract, scale: u8) -> Vec<String> {
-    let Contract { expires, multiplier, qty_min, value_min, currency, .. } = *contract;
+    let Contract { expires, multiplier, qty_min, value_min, currency, funding } = *contract;
+    let [base, quote] =
+        [&funding.base, &funding.quote].map(|it| gavel_text::printable(it.name.as_str()));
+    let [maker, taker, auction] = [funding.fees.maker, funding.fees.taker, funding.fees.auction]
+        .map(|billionths| Decimal(i128::from(billionths) * 100));
     let currency = currency.as_str();
     let terms = [
         (!currency.is_empty()).then(|| format!("currency {}", gavel_text::printable(currency))),
@@ -123,6 +127,10 @@ pub(crate) fn contract_terms(contract: &Contract, scale: u8) -> Vec<String> {
         (qty_min.0 != 0).then(|| format!("least quantity {}", Amount::new(qty_min.0, scale))),
         (value_min != 0).then(|| format!("least value {}", Decimal(value_min.into()))),
         (expires.0 != 0).then(|| format!("expires {}", gavel_venue::instant(expires))),
+        funding.is_funded().then(|| format!("funded: {base} for {quote}")),
+        funding
+            .is_funded()
+            .then(|| format!("fees: maker {maker}%, taker {taker}%, auction {auction}%")),
     ];
     terms.into_iter().flatten().collect()
 }

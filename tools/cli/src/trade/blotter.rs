@@ -5,14 +5,19 @@
 //! An order keeps its number, which is its first ClOrdID, through every replace.
 
 use super::command::{Command, Instruction, Terms};
+use super::ledger;
 use crate::execution::{Execution, terms};
 use crate::instruments::{Listed, contract_terms};
 use anyhow::{Context, Result, bail, ensure};
-use gavel_client::{Application, Event, MassCancel, NoticeBody, Order, Sequenced, SequencedBody};
+use gavel_client::{
+    Application, Event, MassCancel, NO_FUNDS, NoticeBody, Order, Sequenced, SequencedBody,
+    Settlements,
+};
 use gavel_types::{
     Account, BusinessReject, BusinessRejectReason, CancelOrder, ClOrdId, Contract, ExecId,
     InstrumentNotice, MassActionResponse, MdLevel, Name, Nanos, OrderId, OrderState, Price,
-    Product, Qty, ReplaceOrder, ReportNo, SecurityMark, Side, SymbolId, TimeInForce, TrdMatchId,
+    Product, Qty, ReplaceOrder, ReportNo, SecurityMark, Settlement, Side, SymbolId, TimeInForce,
+    TrdMatchId,
 };
 use gavel_venue::Amount;
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,7 +56,8 @@ pub(super) struct Blotter {
     products: BTreeMap<SymbolId, Product>,
     /// The executions that a resumed session receives before the list of instruments, without
     /// which their quantities cannot be shown. `None` once the list has come.
-    early: Option<Vec<(ReportNo, Nanos, Execution)>>,
+    early: Option<Vec<(ReportNo, Nanos, Execution, Option<Settlement>)>>,
+    pub(super) settlements: Settlements,
     account: Account,
     /// Bids and asks, or why there are none.
     pub(super) book: Result<[Vec<MdLevel>; 2], String>,
@@ -82,6 +88,7 @@ impl Blotter {
             listed: Listed::default(),
             products: BTreeMap::new(),
             early: Some(Vec::new()),
+            settlements: Settlements::default(),
             account,
             book: Err("waiting for the book".into()),
             orders: BTreeMap::new(),
@@ -106,11 +113,11 @@ impl Blotter {
         let used: BTreeSet<_> = early.iter().filter_map(|it| Some(it.2.order?.symbol)).collect();
         let is_unused = |it| matches!(it, NoticeBody::Instrument(it) if !used.contains(&it.symbol));
         let mut past = past.into_iter().filter(|it| !is_unused(it.body)).peekable();
-        for (number, time, execution) in early {
+        for (number, time, execution, settlement) in early {
             while let Some(notice) = past.next_if(|it| it.number < number) {
                 self.on_notice(&notice);
             }
-            let (tone, text) = self.on_execution(&execution);
+            let (tone, text) = self.on_execution(&execution, settlement);
             self.notices.push(Notice { time: Some(time), tone, text });
         }
         past.for_each(|notice| self.on_notice(&notice));
@@ -195,6 +202,7 @@ impl Blotter {
             }
             Command::FirmOrders(_)
             | Command::FirmCancel(_)
+            | Command::Balances(_)
             | Command::Book
             | Command::Orders
             | Command::Instrument
@@ -212,7 +220,7 @@ impl Blotter {
         let id = ClOrdId(self.last_order);
         let order = match terms.price {
             Some(price) => Order::limit(id, self.symbol, side, terms.qty, price),
-            None => Order::market(id, self.symbol, side, terms.qty),
+            None => Order::market(id, self.symbol, side, terms.qty).cash_order_qty(terms.amount),
         };
         let time_in_force = terms.time_in_force.unwrap_or(TimeInForce::Day);
         self.times_in_force.insert(id, time_in_force);
@@ -230,6 +238,7 @@ impl Blotter {
 
     fn replace(&mut self, number: u64, terms: Terms, cl_ord_id: ClOrdId) -> Result<Application> {
         let order = self.live(number)?;
+        ensure!(terms.amount == 0, "a replace needs a quantity, not an amount");
         ensure!(
             terms.instruction.is_none(),
             "a replace cannot change post, open or close: leave it out"
@@ -278,10 +287,14 @@ impl Blotter {
         *net = if rises { net.plus(qty) } else { net.minus(qty) }.unwrap_or(*net);
     }
 
-    /// Follows a changed instrument, and takes a busted fill out of the position.
+    /// Follows a changed instrument or balance, and takes a busted fill out of the position.
     pub(super) fn on_notice(&mut self, notice: &gavel_client::Notice) {
         let bust = match notice.body {
             NoticeBody::Bust(bust) => bust,
+            NoticeBody::Balance(it) if it.request_id == 0 => {
+                let (time, text) = (Some(notice.stamp.time), ledger::line(&it));
+                return self.notices.push(Notice { time, tone: Tone::Plain, text });
+            }
             NoticeBody::Instrument(new) => {
                 self.products.insert(new.symbol, notice.product);
                 return self.listed.update(new);
@@ -301,10 +314,12 @@ impl Blotter {
         };
         let place = self.elsewhere(bust.symbol);
         let text = format!("trade {trade} is busted: the {side} of {qty} @ {price}{place} is void");
+        let text = text + &ledger::fee(notice.settlement);
         self.notices.push(Notice { time: Some(notice.stamp.time), tone: Tone::Fill, text });
     }
 
     fn on_report(&mut self, report: &Sequenced<'_>) {
+        let settlement = self.settlements.of(report);
         let (tone, text) = match &report.body {
             SequencedBody::MarketData(book) if book.symbol == self.symbol => {
                 self.book = Ok([book.bids, book.asks].map(|side| side.iter().collect()));
@@ -324,16 +339,20 @@ impl Blotter {
             }
             body => match (Execution::of(body), &mut self.early) {
                 (Some(execution), Some(early)) => {
-                    return early.push((report.number, report.stamp.time, execution));
+                    return early.push((report.number, report.stamp.time, execution, settlement));
                 }
-                (Some(execution), None) => self.on_execution(&execution),
+                (Some(execution), None) => self.on_execution(&execution, settlement),
                 (None, _) => return,
             },
         };
         self.notices.push(Notice { time: Some(report.stamp.time), tone, text });
     }
 
-    fn on_execution(&mut self, execution: &Execution) -> (Tone, String) {
+    fn on_execution(
+        &mut self,
+        execution: &Execution,
+        settlement: Option<Settlement>,
+    ) -> (Tone, String) {
         let Execution { order_id, cl_ord_id, kind, .. } = *execution;
         let number = self.numbers.get(&order_id).copied().unwrap_or(cl_ord_id.0);
         match cl_ord_id.0 {
@@ -363,7 +382,8 @@ impl Blotter {
         let text = format!("#{number} {words}{}", self.elsewhere(symbol));
         match kind {
             "new" => (Tone::Plain, format!("{text} (OrderID {order_id})")),
-            "trade" => (Tone::Fill, text),
+            "trade" => (Tone::Fill, text + &ledger::fee(settlement)),
+            "canceled" => (Tone::Plain, text + &self.cure(execution, symbol)),
             _ if kind.ends_with("rejected") => {
                 (Tone::Refusal, text + &self.cure(execution, symbol))
             }
@@ -371,9 +391,27 @@ impl Blotter {
         }
     }
 
-    /// The rule of the instrument that a rejected request has broken, as ` (the tick is 0.5)`.
+    /// The rule that a rejected or cancelled order has broken, as ` (the tick is 0.5)`.
     fn cure(&self, rejected: &Execution, symbol: SymbolId) -> String {
+        let is_funded = self.product(symbol).contract.funding.is_funded();
         match (rejected.reason.as_deref(), self.listed.find(symbol)) {
+            (Some("OrderExceedsLimit"), _) if self.account == Account(0) => {
+                " (insufficient funds: name the account with --account)".into()
+            }
+            (Some("OrderExceedsLimit"), _) => format!(" ({NO_FUNDS})"),
+            (Some("RiskNotional"), _) if is_funded && rejected.order.is_none() => {
+                " (insufficient funds, or a risk limit)".into()
+            }
+            (Some("PriceBand"), _)
+                if is_funded && rejected.order.is_some_and(|it| it.price == Price::NULL) =>
+            {
+                " (insufficient funds, or a price band)".into()
+            }
+            (Some("IncorrectQuantity" | "UnsupportedOrderCharacteristic"), _)
+                if rejected.order.is_some_and(|it| it.qty == Qty(0)) =>
+            {
+                " (an amount must pay for a lot, in a funded instrument)".into()
+            }
             (Some("UnknownSymbol"), None) => " (see `gavel venue instrument`)".into(),
             (Some("InvalidPriceIncrement"), Some(it)) if rejected.order.is_some() => {
                 let price = rejected.order.map_or(it.price_min, |order| order.price);

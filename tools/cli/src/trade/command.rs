@@ -1,7 +1,7 @@
 //! Parses the commands that a trader types.
 
 use super::blotter::Blotter;
-use super::firm;
+use super::{firm, ledger};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_client::FirmOrders;
 use gavel_config::parse_signed_decimal;
@@ -13,6 +13,7 @@ pub(super) const LINE_BYTES_MAX: usize = 1_024;
 pub(super) const HELP: &str = "\
 buy 10 @ 99.50 [day|gtc|ioc|fok] [post]   a limit order; sell likewise
 sell 10 @ market                          a market order
+buy for 250 [fok]                         by amount, in a funded instrument
 buy 10 @ market open|close                for that auction only; limits too
 replace 1 20 @ 99.60 [day|gtc]            order #1 gets this total and price
 cancel 1, cancel all                      one order, or all of this session
@@ -21,6 +22,7 @@ firm cancel ORDERID, firm cancel all      cancel one of them, or all
 firm cancel all buy account 7 in BTC-USD  only those; firm orders likewise
 buy 0.5 units @ 97000                     in own units, as all answers are
 buy 50000000 @ 97000                      the same in smallest units (scale 8)
+balances [ACCOUNT], balances on|off       list funds; show their changes or not
 symbol BTC-USD                            trade another symbol, by name or id
 book, orders, instrument, help, quit";
 
@@ -32,6 +34,7 @@ pub(super) enum Command {
     CancelAll,
     FirmOrders(FirmOrders),
     FirmCancel(FirmOrders),
+    Balances(ledger::Choice),
     /// An instrument, and its name if the trader chose it by that.
     Symbol(SymbolId, Option<Name<32>>),
     Book,
@@ -44,6 +47,8 @@ pub(super) enum Command {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Terms {
     pub(super) qty: Qty,
+    /// The amount to spend or receive in place of a quantity; else 0.
+    pub(super) amount: u64,
     /// None for a market order.
     pub(super) price: Option<Price>,
     pub(super) time_in_force: Option<TimeInForce>,
@@ -69,7 +74,7 @@ pub(super) fn parse(line: &str, blotter: &Blotter) -> Result<Option<Command>> {
         let has_changed =
             symbol == blotter.symbol && blotter.chosen_scale.is_some_and(|it| Some(it) != scale);
         ensure!(
-            !has_changed || matches!(words, [_, "unit" | "units", ..]),
+            !has_changed || matches!(words, [_, "unit" | "units", ..] | ["for", ..]),
             "the instrument's scale has changed: add the word units, or choose the symbol again"
         );
         terms(words, scale)
@@ -93,6 +98,8 @@ pub(super) fn parse(line: &str, blotter: &Blotter) -> Result<Option<Command>> {
         ["firm", "cancel", ..] if !typed.is_empty() => {
             Command::FirmCancel(firm::choice(&typed, &blotter.listed)?)
         }
+        ["balances"] => Command::Balances(ledger::Choice::Own),
+        ["balances", word] => Command::Balances(ledger::choice(word)?),
         ["book"] => Command::Book,
         ["instrument"] => Command::Instrument,
         ["orders"] => Command::Orders,
@@ -115,7 +122,14 @@ fn number(word: &str) -> Result<u64> {
 
 /// Parses quantity, price and options. A missing price or an ambiguous comma is an error.
 fn terms(words: &[&str], scale: Option<u8>) -> Result<Terms> {
+    let mut amount = 0;
     let (qty, price, options) = match words {
+        ["for", word, options @ ..] => {
+            let typed = parse_signed_decimal(word).map_err(|why| anyhow!("no amount: {why}"))?;
+            ensure!(typed.0 > 0, "give an amount above 0");
+            amount = typed.0.unsigned_abs();
+            (Qty(0), &"market", options)
+        }
         [qty, "unit" | "units", price, options @ ..] => {
             let scale =
                 scale.context("the node has not told this symbol's scale: write digits only")?;
@@ -137,7 +151,7 @@ fn terms(words: &[&str], scale: Option<u8>) -> Result<Terms> {
         "market" | "mkt" => None,
         _ => Some(parse_signed_decimal(price).map_err(|why| anyhow!("no price: {why}"))?),
     };
-    let mut terms = Terms { qty, price, time_in_force: None, instruction: None };
+    let mut terms = Terms { qty, amount, price, time_in_force: None, instruction: None };
     for option in options {
         let mut instruct = |new| terms.instruction.replace(new).is_none_or(|old| old == new);
         let mut last = |time| terms.time_in_force.replace(time).is_none();
@@ -188,7 +202,8 @@ mod tests {
     #[test]
     fn an_order_may_be_typed_in_several_ways() {
         let price = Some(Price(99_500_000_000));
-        let terms = Terms { qty: Qty(10), price, time_in_force: None, instruction: None };
+        let terms =
+            Terms { qty: Qty(10), amount: 0, price, time_in_force: None, instruction: None };
         for line in ["buy 10 @ 99.50", "B 10@99.5\r\n", " buy\t10 at 99.5", "buy 10 99,5"] {
             assert_eq!(parse(line).unwrap(), Some(Command::New(Side::Buy, terms)), "{line}");
         }
@@ -207,6 +222,7 @@ mod tests {
     fn a_mistyped_order_is_refused() {
         let slips =
             ["10", "10 @", "1,000 @ 9", "10 @ 9,500", "1 000 @ 9", "-1 @ 9", "1 @ 9 gtc ioc"];
+        assert!(parse("buy for 0").is_err() && parse("buy for 5 @ 9").is_err());
         for slip in slips.into_iter().chain(["1 @ 9 open gtc", "1 @ 9 post close", "1 @ --5"]) {
             assert!(parse(&format!("buy {slip}")).is_err(), "{slip}");
         }

@@ -9,6 +9,7 @@
 mod blotter;
 mod command;
 mod firm;
+mod ledger;
 mod market;
 mod screen;
 
@@ -95,6 +96,8 @@ struct Desk<'a> {
     market: Market,
     /// A script asks for the book after each command, to know that it has all of its fills.
     is_script: bool,
+    /// This run has subscribed to the changes of balances.
+    is_watching: bool,
 }
 
 /// Runs the verb.
@@ -126,6 +129,7 @@ impl<'a> Desk<'a> {
         let names = Lookups::follow(addrs.clone(), move || session::look_up(&nodes));
         let mut client = Client::connect_following(ClientConfig { addrs, ..config }, Follow::Any)?;
         client.read_notices();
+        blotter.settlements = client.settlements();
         let mut why = String::from("no answer");
         let mut on_event = |event: Event<'_>| match event {
             Event::Disconnected(reason) => why = reason.to_string(),
@@ -145,7 +149,8 @@ impl<'a> Desk<'a> {
         blotter.chosen_scale = listed.find(blotter.symbol).map(|it| it.qty_scale);
         blotter.on_listed(listed, notices);
         let is_script = !(io::stdin().is_terminal() && io::stdout().is_terminal());
-        let mut desk = Self { args, uuid, client, names, blotter, market, is_script };
+        let mut desk =
+            Self { args, uuid, client, names, blotter, market, is_script, is_watching: false };
         desk.ask_for_book()?;
         desk.settle()?;
         Ok(desk)
@@ -207,6 +212,7 @@ impl<'a> Desk<'a> {
             (Command::Instrument, _) => self.blotter.describe_instrument(),
             (Command::FirmOrders(orders), _) => self.list_firm_orders(orders)?,
             (Command::FirmCancel(orders), _) => _ = self.client.cancel_firm_orders(orders)?,
+            (Command::Balances(choice), _) => self.list_balances(choice)?,
             (_, Some(message)) => _ = self.client.submit(&message)?,
             (_, None) => {}
         }
@@ -249,6 +255,7 @@ impl<'a> Desk<'a> {
     }
 
     fn leave(mut self) {
+        self.stop_watching();
         let is_sure = self.poll(PATIENCE).unwrap_or(false) && !self.blotter.is_history_lost;
         self.print_notices();
         let live = self.blotter.orders.len();
