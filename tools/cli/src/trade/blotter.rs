@@ -44,6 +44,8 @@ pub(super) struct Notice {
     pub(super) text: String,
 }
 
+type Reported = (ReportNo, Nanos, Execution, Option<Settlement>);
+
 pub(super) struct Blotter {
     pub(super) symbol: SymbolId,
     /// The name by which the trader chose `symbol`, if it was not chosen by its id.
@@ -56,7 +58,7 @@ pub(super) struct Blotter {
     products: BTreeMap<SymbolId, Product>,
     /// The executions that a resumed session receives before the list of instruments, without
     /// which their quantities cannot be shown. `None` once the list has come.
-    early: Option<Vec<(ReportNo, Nanos, Execution, Option<Settlement>)>>,
+    early: Option<Vec<Reported>>,
     pub(super) settlements: Settlements,
     account: Account,
     /// Bids and asks, or why there are none.
