@@ -54,6 +54,7 @@ impl Book {
             Amendment::Split(asked) => self.vet_split(asked),
             Amendment::Asset(asset) => self.vet_asset(asset, additions),
             Amendment::Reverse(funds, sides) => self.vet_reversal(funds, *sides, additions),
+            Amendment::Fees(..) | Amendment::Range(..) if !self.is_bounded() => valid(false),
             Amendment::Fees(firm, fees) => {
                 valid(is_firm(*firm) && fees.is_none_or(|it| it.check().is_ok()))
             }

@@ -22,7 +22,8 @@ pub(crate) struct Walk {
     needed: u64,
     /// Sum of price * quantity.
     pub(crate) cost: i128,
-    /// The part of that sum, as an absolute value, that the order pays for the needed quantity.
+    /// What the order pays of that sum, as an absolute value. The trade that fills the needed
+    /// quantity counts as if it filled all.
     pub(crate) paid: u128,
     side: Side,
     /// The orders and refills that were met.
@@ -32,7 +33,10 @@ pub(crate) struct Walk {
 impl Walk {
     fn add(&mut self, qty: u64, price: Price) {
         let qty = qty.min(self.wanted);
-        self.paid += paying(self.side, price, Qty(qty.min(self.needed)));
+        if self.needed > 0 {
+            self.paid +=
+                paying(self.side, price, Qty(if qty < self.needed { qty } else { self.wanted }));
+        }
         (self.wanted, self.needed) = (self.wanted - qty, self.needed.saturating_sub(qty));
         self.cost += i128::from(price.0) * i128::from(qty);
     }

@@ -57,6 +57,8 @@ pub(crate) struct Funds {
     reservations: Table<Reservation>,
     /// See [`LENT_MAX`].
     lent: i128,
+    #[cfg(feature = "mutate")]
+    pub(crate) mutation: Option<crate::Mutation>,
 }
 
 impl Funds {
@@ -73,6 +75,8 @@ impl Funds {
             ids: Ids::new(limits),
             reservations: Table::new(limits.reservations_max()),
             lent: 0,
+            #[cfg(feature = "mutate")]
+            mutation: None,
         }
     }
 

@@ -62,6 +62,8 @@ mod mass;
 mod matching;
 mod meter;
 mod moves;
+#[cfg(feature = "mutate")]
+mod mutation;
 mod onsets;
 mod open_orders;
 mod operator;
@@ -107,6 +109,8 @@ pub use calls::GuardNotes;
 pub use digest::LiveOrder;
 pub use ended::ENDED_MAX;
 pub use moves::{Export, moves_guards, moving_account};
+#[cfg(feature = "mutate")]
+pub use mutation::Mutation;
 pub use onsets::{Cause, Onset, Onsets};
 pub use operator::{Controls, CountedPosition, Holder, Receipt, SymbolSettings, SymbolSummary};
 pub use order_terms::{OrderPlace, OrderTerms};

@@ -11,7 +11,7 @@ use crate::orders::{Order, Slot, flag};
 use crate::terms::Terms;
 use gavel_types::{
     Fees, NewOrder, OrderRejectReason as No, Price, Qty, SessionSlot, Side, StpInstruction,
-    TimeInForce, TradingPhase,
+    TimeInForce, TradingPhase, planted,
 };
 
 impl Book {
@@ -54,6 +54,7 @@ impl Book {
         let (whole, rate) =
             (i128::from(Fees::WHOLE), i128::from(self.fees_for(order).taker.max(0)));
         let units = i128::from(amount) * 10_i128.pow(quote.decimals.into()) / whole;
+        let rate = if planted!(self.funds, AmountIgnoresItsFee) { 0 } else { rate };
         let share = if order.side == Side::Buy { whole + rate } else { whole - rate };
         (units * whole).checked_div(share).unwrap_or(0)
     }

@@ -12,7 +12,7 @@ use crate::symbol::BookIndex;
 use core::hint::select_unpredictable;
 use gavel_simd::prefetch;
 use gavel_types::{
-    Account, Fees, NewOrder, OrderRejectReason as No, Price, Qty, Side, TimeInForce,
+    Account, Fees, NewOrder, OrderRejectReason as No, Price, Qty, Side, TimeInForce, planted,
 };
 
 /// Units of the base asset, and of the quote asset.
@@ -81,7 +81,7 @@ impl Book {
     #[inline(always)]
     pub(super) fn fees_for(&self, order: &Order) -> Fees {
         let mut fees = self.pair(order.book).fees;
-        if !self.funds.firm_fees.is_empty() {
+        if !self.funds.firm_fees.is_empty() && !planted!(self.funds, FirmRatesAreIgnored) {
             let own = self.funds.firm_fees.get(self.risk.firms.of(order.account).0 as usize);
             fees = own.copied().flatten().unwrap_or(fees);
         }
@@ -95,7 +95,8 @@ impl Book {
     fn basis_for(&self, order: &Order, stop_px: Price) -> Price {
         let book = &self.books[order.book.index()];
         let (best, market) = (self.best_against(book, order.side), book.market());
-        let known = if order.is(flag::WAITS) { market.or(best) } else { best.or(market) };
+        let waits = order.is(flag::WAITS) && !planted!(self.funds, AuctionBasisIsTheBestPrice);
+        let known = if waits { market.or(best) } else { best.or(market) };
         if stop_px == Price::NULL { known.unwrap_or(Price(book.rules.tick)) } else { stop_px }
     }
 
@@ -107,6 +108,7 @@ impl Book {
         let [base, quote] = pair.keys(order.account);
         let rows = [balances.table.seek(base).ok()?, balances.table.seek(quote).ok()?];
         let credit = old.map_or(0, |slot| self.funds.stakes[slot.index()].credit);
+        let credit = if planted!(self.funds, ReplaceForgetsRounding) { 0 } else { credit };
         let stake = Stake { fees: self.fees_for(order), credit };
         let mut more = pair.hold(order, order.leaves, &stake, || self.basis_for(order, stop_px));
         if let Some(slot) = old {
@@ -120,7 +122,8 @@ impl Book {
 
     #[inline(always)]
     fn may_spend(&self, account: Account) -> bool {
-        account != Account::FEES && !self.funds.balances.owes(account)
+        account != Account::FEES
+            && (!self.funds.balances.owes(account) || planted!(self.funds, DebtorMayTrade))
     }
 
     /// Takes a claim's hold. `pins` is 1 for a new order, and 0 for a replace.
@@ -157,10 +160,10 @@ impl Book {
         };
         let certain = |qty| self.reach(&terms, order.leaves, qty).map_or(0, |it| it.paid);
         match (order.time_in_force, min_qty) {
+            _ if planted!(self.funds, MarketOrderNeedsOnlyItsHold) => 0,
             (TimeInForce::Fok, _) => certain(order.leaves),
             (_, Qty(0)) => with_rest(self.estimate(&terms, order.leaves)),
-            _ => with_rest(self.estimate(&terms, order.leaves))
-                .max(with_rest((certain(min_qty), min_qty))),
+            _ => with_rest(self.estimate(&terms, order.leaves)).max(certain(min_qty)),
         }
     }
 
@@ -231,7 +234,7 @@ impl Book {
     /// False if an aggressor without a price cannot pay for this trade and hold its rest.
     #[inline]
     pub(crate) fn can_pay_for(&self, slot: Slot, price: Price, qty: Qty) -> bool {
-        !self.has_basis(slot) || {
+        !self.has_basis(slot) || planted!(self.funds, AggressorIsNotChecked) || {
             let Order { side, leaves, .. } = *self.orders.order(slot);
             let rest = paying(side, self.funds.bases[slot.index()], Qty(leaves.0 - qty.0));
             self.covers(slot, paying(side, price, qty) + rest)
@@ -240,7 +243,9 @@ impl Book {
 
     /// False if an aggressor without a price cannot pay this outlay for its whole quantity.
     pub(crate) fn can_pay_all(&self, slot: Slot, outlay: u128) -> bool {
-        !self.has_basis(slot) || self.covers(slot, outlay)
+        !self.has_basis(slot)
+            || self.covers(slot, outlay)
+            || planted!(self.funds, TriggeredFokIsNotChecked)
     }
 
     /// Holds an order without a price at this one. False if it cannot pay that.
@@ -249,7 +254,8 @@ impl Book {
             return true;
         }
         let order = Order { price, ..*self.orders.order(slot) };
-        let is_covered = self.covers(slot, paying(order.side, price, order.leaves));
+        let is_covered = self.covers(slot, paying(order.side, price, order.leaves))
+            || planted!(self.funds, UncrossIsNotChecked);
         if is_covered {
             self.change_hold(slot, self.hold_of(slot, &order, order.leaves));
             self.funds.bases[slot.index()] = price;

@@ -11,7 +11,7 @@ use crate::reports::Match;
 use core::hint::select_unpredictable;
 use gavel_contract::Additions;
 use gavel_types::{
-    Account, Funding, Money, Qty, Settlement, Side, SteeringResult as No, TradeFunds,
+    Account, Funding, Money, Qty, Settlement, Side, SteeringResult as No, TradeFunds, planted,
 };
 
 /// Which rates the two orders of a trade pay.
@@ -39,16 +39,21 @@ impl Book {
         let pair = self.pair(self.orders.order(traders[0]).book);
         let size = pair.size.exact(qty.0.into());
         let value = pair.value.exact(u128::from(price.0.unsigned_abs()) * u128::from(qty.0));
-        let moved = (size, if price.0 < 0 { -value } else { value });
+        let is_below = price.0 < 0 && !planted!(self.funds, BuyerPaysBelowZero);
+        let moved = (size, if is_below { -value } else { value });
         let venue = pair.keys(Account::FEES)[1];
         let [first, second] = traders.map(|slot| self.funds.stakes[slot.index()].fees);
         let (one, other) = match roles {
             Roles::TakerAndMaker => (first.taker, second.maker),
+            Roles::Auction if planted!(self.funds, AuctionHasATaker) => {
+                (first.taker, second.auction)
+            }
             Roles::Auction => (first.auction, second.auction),
         };
+        let least = if planted!(self.funds, RebateIsNotCapped) { other } else { -one.max(0) };
         let both = [
             self.settle_side(traders[0], qty, moved, one.max(-other.max(0))),
-            self.settle_side(traders[1], qty, moved, other.max(-one.max(0))),
+            self.settle_side(traders[1], qty, moved, other.max(least)),
         ];
         match both[0].fee.get() + both[1].fee.get() {
             fees @ 0.. => self.funds.balances.post_pinned(venue, (fees, 0), 0),
@@ -95,6 +100,7 @@ impl Book {
 
     pub(crate) fn reverse(&mut self, funds: &TradeFunds, [buyer, seller]: [Account; 2]) {
         let (size, value, fees) = (funds.size.get(), funds.value.get(), funds.fees.map(Money::get));
+        let fees = if planted!(self.funds, BustKeepsFees) { [0; 2] } else { fees };
         for (account, asset, amount) in [
             (buyer, funds.base, -size),
             (seller, funds.base, size),

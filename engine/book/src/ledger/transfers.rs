@@ -10,7 +10,9 @@ use super::{Funds, LENT_MAX};
 use crate::book::Book;
 use gavel_contract::{AssetTotals, TransferOutcome};
 use gavel_types::limits::AMOUNT_MAX;
-use gavel_types::{Account, Money, Name, Transfer, TransferKind as Kind, TransferResult as No};
+use gavel_types::{
+    Account, Money, Name, Transfer, TransferKind as Kind, TransferResult as No, planted,
+};
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 /// A transfer takes about as long as reading so many orders.
@@ -50,7 +52,7 @@ impl Book {
         self.note_effort(EFFORT);
         self.funds.ids.answer(asked, &self.regime.limits).unwrap_or_else(|| {
             let result = self.try_transfer(asked).err().unwrap_or(No::Done);
-            if result.is_kept() {
+            if result.is_kept() && (result == No::Done || !planted!(self.funds, RefusalIsNotKept)) {
                 self.funds.ids.keep(asked, result, &self.regime.limits);
             }
             TransferOutcome { result, is_repeat: false }
@@ -58,7 +60,8 @@ impl Book {
     }
 
     fn try_transfer(&mut self, asked: &Transfer) -> Result<(), No> {
-        let leaves = matches!(asked.kind, Kind::Withdraw | Kind::Reserve | Kind::Complete);
+        let leaves = matches!(asked.kind, Kind::Withdraw | Kind::Reserve | Kind::Complete)
+            && !(asked.kind == Kind::Complete && planted!(self.funds, RollbackStopsNoCompletion));
         need(!leaves || !self.funds.is_unreconciled || asked.is_reentry, No::Unreconciled)?;
         let AssetTotals { asset, supply, .. } =
             *self.funds.named(&asked.asset).ok_or(No::UnknownAsset)?;
@@ -96,7 +99,9 @@ impl Book {
     /// Checks that the first of these balances can give so much. Returns what is taken unchecked.
     fn check_debit(&self, asked: &Transfer, units: i128, keys: &[Key]) -> Result<i128, No> {
         let Funds { balances, is_unreconciled, lent, .. } = &self.funds;
-        let is_forced = asked.is_reentry && *is_unreconciled && lent + units <= LENT_MAX;
+        let is_forced = asked.is_reentry
+            && (*is_unreconciled || planted!(self.funds, ReentryIsAlwaysForced))
+            && lent + units <= LENT_MAX;
         need(is_forced || !balances.owes(asked.account), No::Owes)?;
         need(is_forced || balances.get(keys[0]).available() >= units, No::InsufficientFunds)?;
         self.need_rows(keys).map(|()| if is_forced { units } else { 0 })
@@ -132,7 +137,8 @@ impl Funds {
         let open = self.reservations.get(asked.other).filter(|it| it.balance == key);
         let held = open.ok_or(No::UnknownReservation)?.amount.get();
         let completes = asked.kind == Kind::Complete;
-        need(units == held || completes && units < held, No::NotAsReserved)?;
+        let may_be_less = completes || planted!(self, ReleaseMayBePartial);
+        need(units == held || may_be_less && units < held, No::NotAsReserved)?;
         self.reservations.remove(asked.other);
         self.supply(key, if completes { -units } else { 0 });
         self.balances.post(key, (0, -held), 0);

@@ -1,0 +1,41 @@
+//! Bugs that tests plant in the fast ledger, to show that the naive one exposes them.
+
+use crate::Book;
+
+macro_rules! mutations {
+    ($($bug:ident,)+) => {
+        /// A bug that can be planted.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Mutation { $($bug,)+ }
+
+        impl Mutation {
+            pub const ALL: &[Self] = &[$(Self::$bug,)+];
+        }
+    };
+}
+
+mutations! {
+    AuctionHasATaker,
+    RebateIsNotCapped,
+    BuyerPaysBelowZero,
+    FirmRatesAreIgnored,
+    ReplaceForgetsRounding,
+    DebtorMayTrade,
+    AuctionBasisIsTheBestPrice,
+    MarketOrderNeedsOnlyItsHold,
+    AggressorIsNotChecked,
+    TriggeredFokIsNotChecked,
+    UncrossIsNotChecked,
+    AmountIgnoresItsFee,
+    RefusalIsNotKept,
+    RollbackStopsNoCompletion,
+    ReentryIsAlwaysForced,
+    ReleaseMayBePartial,
+    BustKeepsFees,
+}
+
+impl Book {
+    pub fn plant(&mut self, mutation: Option<Mutation>) {
+        self.funds.mutation = mutation;
+    }
+}
