@@ -12,13 +12,16 @@ mod all_or_none;
 mod amend;
 mod auction;
 mod auction_orders;
+mod by_amount;
 mod calls;
 mod cancel;
 mod depth;
 mod entry;
 mod expiry;
 mod guards;
+mod holds;
 mod kinds;
+mod ledger;
 mod mass;
 mod matching;
 mod moves;
@@ -41,6 +44,7 @@ mod stops;
 mod symbols;
 #[cfg(test)]
 mod tests;
+mod transfers;
 mod verify;
 
 use crate::Holder;
@@ -51,9 +55,9 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use gavel_contract::{BadState, BookPlan, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
-    Account, Body, Command, CommandKind, Event, EventKind, ExecId, FirmId, Index, LogRecord, Nanos,
-    Participant, Price, Qty, Report, ReportKind, RulesVersion, ScopedLimits, SessionSlot, Side,
-    Stamp, StpInstruction, SymbolId, Term, VenueLimits, exec_inst,
+    Account, AccountRange, Body, Command, CommandKind, Event, EventKind, ExecId, FirmId, Index,
+    LogRecord, Nanos, Participant, Price, Qty, Report, ReportKind, RulesVersion, ScopedLimits,
+    SessionSlot, Side, Stamp, StpInstruction, SymbolId, Term, VenueLimits, exec_inst,
 };
 use order::Order;
 use past::Memory;
@@ -91,6 +95,8 @@ pub struct ReferenceBook {
     firms: BTreeMap<FirmId, Party>,
     /// The firm of each account that has one.
     owners: BTreeMap<Account, FirmId>,
+    ranges: BTreeMap<FirmId, AccountRange>,
+    funds: ledger::Funds,
     /// The self-trade prevention of each firm that has its own.
     preventions: BTreeMap<FirmId, StpInstruction>,
     /// The net quantity of each tracked position.
@@ -145,6 +151,8 @@ impl ReferenceBook {
             accounts: BTreeMap::new(),
             firms: BTreeMap::new(),
             owners: BTreeMap::new(),
+            ranges: BTreeMap::new(),
+            funds: ledger::Funds::default(),
             preventions: BTreeMap::new(),
             positions: BTreeMap::new(),
             scoped: Vec::new(),
@@ -295,10 +303,15 @@ impl ReferenceBook {
         self.plan.pages_max = limits.pages_max;
         self.plan.accounts_max = limits.accounts_max;
         self.plan.positions_max = limits.positions_max;
+        self.plan.balances_max = limits.balances_max;
+        self.plan.transfer_ids_max = limits.transfer_ids_max;
     }
 
     fn deliver(&mut self, out: &mut impl Outbox) -> StepResult {
-        while out.free() > 0 {
+        // A fill and its settlement are never parted.
+        let needs =
+            |it: &Report| if it.kind == ReportKind::Trade.code() { it.parts.max(1) } else { 1 };
+        while out.free() >= self.pending.front().map_or(1, needs).into() {
             let Some(report) = self.pending.pop_front() else { return StepResult::Done };
             match self.filled.pop_front_if(|_| report.kind == ReportKind::Trade.code()) {
                 Some(account) => out.fill(report, account),
@@ -356,6 +369,7 @@ impl Machine for ReferenceBook {
     fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64 {
         let mut digest = StateDigest::new();
         self.for_each_live(|order| digest.order(order, session_key(order.session)));
+        digest.ledger(self);
         digest.finish()
     }
 
@@ -364,6 +378,7 @@ impl Machine for ReferenceBook {
     }
 
     fn begin_history(&mut self, began_us: u64) {
+        self.funds.is_unreconciled = !self.funds.assets.is_empty();
         [self.execs, self.matches, self.mass_reports] =
             leap::counters([self.execs, self.matches, self.mass_reports], began_us);
         let skipped = leap::generations(self.leapt, self.now, began_us);

@@ -134,7 +134,10 @@ impl ReferenceBook {
 
     pub(super) fn check_split(&self, asked: Split) -> Result<(), No> {
         ensure(self.symbols.contains_key(&asked.symbol), No::UnknownSymbol)?;
-        ensure(asked.new > 0 && asked.old > 0, No::ValueIncorrect)?;
+        ensure(
+            asked.new > 0 && asked.old > 0 && !self.is_funded(asked.symbol),
+            No::ValueIncorrect,
+        )?;
         let backlog = self.backlog(asked.symbol);
         ensure(backlog.leaving.is_none() && backlog.waiting.is_empty(), No::OrdersLive)
     }

@@ -12,7 +12,7 @@ use crate::recent::Sender;
 use gavel_contract::{Additions, Amendment, BustedFill};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX, firm_accounts_max};
 use gavel_types::{
-    Account, CancelReason, DefineSymbol, FirmId, Kill, KillAction, KillScope,
+    Account, AccountRange, CancelReason, DefineSymbol, FirmId, Kill, KillAction, KillScope,
     OperatorAction as Action, OperatorCommand, Price, Qty, RiskScope, SessionSlot, SetRisk, Side,
     SteeringResult as No, StpInstruction, SymbolId, TradingPhase,
 };
@@ -20,7 +20,15 @@ use gavel_types::{
 impl ReferenceBook {
     /// The firm that owns an account, or [`FirmId::NONE`].
     pub(super) fn firm(&self, account: Account) -> FirmId {
-        self.owners.get(&account).copied().unwrap_or(FirmId::NONE)
+        let by_range = || Some(self.ranges.iter().find(|it| it.1.contains(account))?.0);
+        self.owners.get(&account).or_else(by_range).copied().unwrap_or(FirmId::NONE)
+    }
+
+    fn check_range(&self, firm: FirmId, range: Option<AccountRange>) -> Result<(), No> {
+        let mut others = self.ranges.iter().filter(|it| *it.0 != firm);
+        let is_free =
+            range.is_none_or(|it| it.is_valid() && !others.any(|other| it.overlaps(other.1)));
+        ensure(is_free, No::ValueIncorrect)
     }
 
     pub(super) fn vet(&self, amendment: &Amendment, more: &mut Additions) -> Result<(), No> {
@@ -31,11 +39,6 @@ impl ReferenceBook {
         let is_signed = |id| if defined == Some(id) { more.is_signed } else { self.is_signed(id) };
         let is_firm = |firm: u32| ensure((1..=FIRMS_MAX).contains(&firm), No::ValueIncorrect);
         match *amendment {
-            Amendment::Reverse(..)
-            | Amendment::Asset(_)
-            | Amendment::Fees(..)
-            | Amendment::Range(..)
-            | Amendment::Reconcile => unreachable!("TEMP44"),
             Amendment::Define { definition, cancels } => {
                 let terms = self.defined_terms(&definition);
                 self.check_definition(definition.symbol, &terms, cancels)?;
@@ -71,7 +74,7 @@ impl ReferenceBook {
                 ensure(self.owners.len() as i64 + more.firm_accounts <= most, No::NoRoom)
             }
             Amendment::Disown(account, firm) => {
-                more.firm_accounts -= i64::from(self.firm(account) == firm);
+                more.firm_accounts -= i64::from(self.owners.get(&account) == Some(&firm));
                 Ok(())
             }
             Amendment::Leave(_)
@@ -83,12 +86,19 @@ impl ReferenceBook {
             Amendment::Specify { definition, product, cancels } => {
                 let terms = Terms::asked(&definition, &product);
                 ensure(self.may_define(&terms), No::ValueIncorrect)?;
+                ensure(self.has_assets(&terms, more.assets), No::ValueIncorrect)?;
                 self.check_fit((definition.symbol, &terms), cancels, more)?;
                 self.check_symbol_room(definition.symbol, Some(&terms), more)
             }
             Amendment::Limit(asked) => self.check_limit(&asked, more),
             Amendment::Position(asked) => self.check_position(&asked, more),
             Amendment::Split(asked) => self.check_split(asked),
+            Amendment::Asset(asset) => self.check_asset(&asset, more),
+            Amendment::Reverse(trade, accounts) => self.check_reversal(&trade, accounts, more),
+            Amendment::Fees(_, Some(rates)) if rates.check().is_err() => Err(No::ValueIncorrect),
+            Amendment::Fees(firm, _) => is_firm(firm.0),
+            Amendment::Range(firm, range) => is_firm(firm.0).and(self.check_range(firm, range)),
+            Amendment::Reconcile => Ok(()),
             Amendment::Sift(..) | Amendment::Expire(_) | Amendment::Reprice(_) => Ok(()),
         }
     }
@@ -168,11 +178,6 @@ impl ReferenceBook {
             return;
         }
         match *amendment {
-            Amendment::Reverse(..)
-            | Amendment::Asset(_)
-            | Amendment::Fees(..)
-            | Amendment::Range(..)
-            | Amendment::Reconcile => unreachable!("TEMP44"),
             Amendment::Define { definition, cancels } => self.redefine(&definition, cancels),
             Amendment::Bands(asked, ranges) => self.set_bands(SessionSlot::NONE, &asked, ranges),
             Amendment::Phase(asked) => self.set_phase((SessionSlot::NONE, false), &asked),
@@ -189,7 +194,7 @@ impl ReferenceBook {
                 self.note_disowned(account);
                 self.owners.insert(account, firm);
             }
-            Amendment::Disown(account, firm) if self.firm(account) == firm => {
+            Amendment::Disown(account, firm) if self.owners.get(&account) == Some(&firm) => {
                 self.note_disowned(account);
                 self.owners.remove(&account);
             }
@@ -208,6 +213,13 @@ impl ReferenceBook {
             Amendment::Leave(firm) => self.end_holder(Holder::Firm(firm)),
             Amendment::Close(account) => self.end_holder(Holder::Account(account)),
             Amendment::Unwind(fill) => self.unwind(&fill),
+            Amendment::Asset(asset) => self.funds.assets.push((asset, 0)),
+            Amendment::Reverse(trade, accounts) => self.funds.reverse(&trade, accounts),
+            Amendment::Fees(firm, Some(rates)) => _ = self.funds.rates.insert(firm, rates),
+            Amendment::Fees(firm, None) => _ = self.funds.rates.remove(&firm),
+            Amendment::Range(firm, Some(range)) => _ = self.ranges.insert(firm, range),
+            Amendment::Range(firm, None) => _ = self.ranges.remove(&firm),
+            Amendment::Reconcile => self.funds.is_unreconciled = false,
             Amendment::End => {}
         }
     }

@@ -94,7 +94,7 @@ impl ReferenceBook {
     fn match_pair(&mut self, bid: usize, ask: usize, price: Price) {
         let qty = self.live[bid].open().min(self.live[ask].open());
         self.matches += 1;
-        let pair = [bid, ask].map(|at| {
+        let mut pair = [bid, ask].map(|at| {
             let order = &mut self.live[at];
             order.cum += qty;
             order.displayed = order.open() - qty;
@@ -103,8 +103,10 @@ impl ReferenceBook {
             order.display_anew();
             order.clone()
         });
-        for order in &pair {
-            self.traded(order, price, qty, b'N');
+        let settlements = self.settle(pair.each_mut(), (qty, price), true);
+        (self.live[bid].stake, self.live[ask].stake) = (pair[0].stake, pair[1].stake);
+        for (order, settlement) in pair.iter().zip(settlements) {
+            self.traded(order, (qty, price), b'N', settlement);
         }
         for order in &pair {
             self.count_trade(order, qty);

@@ -88,7 +88,7 @@ impl ReferenceBook {
         }
     }
 
-    /// True if an order's limits do not let it trade at an auction's price.
+    /// True if an order's limits or funds do not let it trade at an auction's price.
     pub(super) fn fails_uncross(&self, order: &Order, price: Price) -> bool {
         let qty = if order.price == Some(price) { order.open() } else { order.qty };
         let middle = self.symbol(order.symbol).last_or_reference();
@@ -99,5 +99,6 @@ impl ReferenceBook {
         self.exceeds_value(order, qty, price)
             || (1..worse_by).contains(&self.symbol(order.symbol).terms.protection.into())
             || self.limits_of(order).iter().any(|it| it.collar != 0 && worse_by > it.collar.into())
+            || !self.can_pay(order, || order.pays(order.open(), price))
     }
 }

@@ -19,6 +19,9 @@ use gavel_types::{
 impl ReferenceBook {
     pub(super) fn new_order(&mut self, session: SessionSlot, asked: &NewOrder) {
         let mut order = Order::asked(session, asked, (self.entries + 1, self.now));
+        if let Err(reason) = self.find_quantity(&mut order) {
+            return self.rejected(&order, reason);
+        }
         let as_asked = order.clone();
         if let Err(reason) = self.check_new(&mut order) {
             return self.rejected(&order, reason);
@@ -86,7 +89,7 @@ impl ReferenceBook {
         })
     }
 
-    /// Checks 8 to 13.
+    /// Checks 8 to 13, and then that of funds.
     fn check_terms(&mut self, order: &mut Order, symbol: &Symbol) -> Result<(), No> {
         ensure(order.expire_time.is_none_or(|time| time > self.now), No::TooLateToEnter)?;
         self.pass_risk(order, true)?;
@@ -108,9 +111,11 @@ impl ReferenceBook {
         }
         if order.waits() {
             let refuses = self.plan.conventions.refuse_stop_beyond_last;
-            return ensure(!(refuses && self.is_elected(order)), No::InvalidPriceIncrement);
+            ensure(!(refuses && self.is_elected(order)), No::InvalidPriceIncrement)?;
+        } else {
+            self.check_reach(order)?;
         }
-        self.check_reach(order)
+        self.check_funds(order)
     }
 
     fn is_name_taken(&self, order: &Order) -> bool {

@@ -59,6 +59,11 @@ impl ReferenceBook {
                 }
             } else {
                 let qty = order.open().min(self.live[at].displayed);
+                let price = self.live[at].resting_price();
+                let sum = || order.pays(qty, price) + order.pays_as_held(order.open() - qty);
+                if !self.can_pay(&order, sum) {
+                    return self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);
+                }
                 self.trade(&mut order, at, qty);
             }
         }
@@ -102,8 +107,9 @@ impl ReferenceBook {
             one.displayed -= qty;
         }
         self.matches += 1;
-        self.traded(order, price, qty, b'Y');
-        self.traded(&resting, price, qty, b'N');
+        let [taken, made] = self.settle([order, &mut resting], (qty, price), false);
+        self.traded(order, (qty, price), b'Y', taken);
+        self.traded(&resting, (qty, price), b'N', made);
         self.symbol_mut(order.symbol).last = Some(price);
         self.count_trade(order, qty);
         self.count_trade(&resting, qty);
@@ -157,7 +163,8 @@ impl ReferenceBook {
         let price = self.symbol(order.symbol).last.expect("it traded");
         let (ord_type, price_of) = (OrdType::Limit, Some(price));
         let limit = Order { ord_type, price: price_of, min_qty: 0, ..order.clone() };
-        self.has_room_for(&limit, (Ladder::of_orders(&limit), price), None).then_some(limit)
+        let has_room = self.has_room_for(&limit, (Ladder::of_orders(&limit), price), None);
+        (has_room && self.can_pay(order, || order.pays(order.open(), price))).then_some(limit)
     }
 
     fn rest_and_look(&mut self, order: Order) {

@@ -31,6 +31,7 @@ impl ReferenceBook {
 
     pub(super) fn move_step(&mut self, row: &MoveRow) -> Result<(), No> {
         let id = row.symbol;
+        ensure(!self.is_funded(id), No::Funded)?;
         if row.step == MoveStep::Definition {
             let terms = self.defined_terms(&read::<DefinitionRow>(row)?.command(id));
             ensure(self.is_bounded() || !terms.is_signed(), No::Damaged)?;
@@ -217,6 +218,7 @@ impl ReferenceBook {
             stp_id: row.smp_id,
             budget: 0,
             deferral: None,
+            stake: None,
         };
         ensure(!self.is_under_switch(&order), No::Killed)?;
         let limited =

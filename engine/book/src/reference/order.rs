@@ -3,6 +3,7 @@
 //! Invariants: `qty` = `cum` + `displayed` + `hidden`. An aggressor or an untriggered stop has no
 //! hidden quantity.
 
+use super::holds::Stake;
 use super::steps::Deferral;
 use crate::auction_orders::Call;
 use gavel_types::{
@@ -47,6 +48,8 @@ pub(super) struct Order {
     pub(super) budget: u64,
     /// `None` unless the order waits behind its symbol's work.
     pub(super) deferral: Option<Deferral>,
+    /// `None` unless its symbol is funded.
+    pub(super) stake: Option<Stake>,
 }
 
 /// The owner of an order, for self-trade prevention.
@@ -91,6 +94,7 @@ impl Order {
             stp_id: asked.stp_id,
             budget: asked.budget,
             deferral: None,
+            stake: None,
         }
     }
 

@@ -6,7 +6,7 @@ use super::order::Order;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_contract::{
-    Additions, Amendment, BadState, Indicative, MoveRefusal, MoveRow, OrderMachine, Outbox,
+    Additions, Amendment, BadState, Indicative, Ledger, MoveRefusal, MoveRow, OrderMachine, Outbox,
     StateSink, StepResult, SymbolState,
 };
 use gavel_types::{
@@ -99,6 +99,14 @@ impl OrderMachine for ReferenceBook {
 
     fn set_shares(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, SharesEntry)>) {
         (self.shares.has_default, self.shares.set) = (has_default, set.collect());
+    }
+
+    fn ledger(&self) -> Option<&dyn Ledger> {
+        Some(self)
+    }
+
+    fn ledger_mut(&mut self) -> Option<&mut dyn Ledger> {
+        Some(self)
     }
 
     fn all_live_orders(&self) -> u32 {

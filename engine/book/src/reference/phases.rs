@@ -242,6 +242,9 @@ impl ReferenceBook {
                 if !order.is_all_or_none() && self.fails_uncross(&order, leaving.price) {
                     self.evict(self.place(order.id));
                     leaving.ended += 1;
+                } else if order.price.is_none() {
+                    let at = self.place(order.id);
+                    self.live[at].stake.iter_mut().for_each(|it| it.basis = leaving.price);
                 }
                 Stage::Vet
             }

@@ -33,6 +33,7 @@ impl Terms {
     pub(super) fn is_legal(&self, price: Price) -> bool {
         (self.price_min..=self.price_max).contains(&price)
             && self.round_down(price.0.into()) == price.0.into()
+            && (price != Price(0) || !self.funding().is_funded())
     }
 
     /// "For pages, a price's ticks count those prices from 0", which has 2^62 in a signed symbol.
@@ -65,6 +66,7 @@ impl Terms {
         let is_near = |bound: Price| (bound.0 / self.tick).unsigned_abs() < (1 << 62) - 1;
         let fits = |(above, _): (u64, u64)| above.checked_mul(self.qty_max).is_some();
         ticks.is_valid()
+            && contract.check_funding(&self.definition(SymbolId(0))).is_ok()
             && ticks.unit().is_none_or(|unit| unit.0 == self.tick)
             && contract.qty_min.0 <= self.qty_max
             && contract.fraction(self.qty_scale).is_some_and(fits)
@@ -76,6 +78,8 @@ impl Terms {
     fn fit_none_of(&self, old: &Self) -> bool {
         let currency = old.product.contract.currency;
         self.qty_scale != old.qty_scale
+            || self.funding().base != old.funding().base
+            || self.funding().quote != old.funding().quote
             || self.fraction() != old.fraction()
             || currency != <_>::default() && currency != self.product.contract.currency
             || !old.lot.is_multiple_of(self.lot)
@@ -122,6 +126,10 @@ impl ReferenceBook {
         self.symbols.get(&id).is_some_and(|it| it.terms.is_signed())
     }
 
+    pub(super) fn is_funded(&self, id: SymbolId) -> bool {
+        self.symbols.get(&id).is_some_and(|it| it.terms.funding().is_funded())
+    }
+
     fn is_misfit(&self, order: &Order, terms: &Terms) -> bool {
         terms.fit_none_of(&self.symbol(order.symbol).terms)
             || order.price.into_iter().chain(order.stop_px).any(|price| !terms.is_legal(price))
@@ -144,7 +152,8 @@ impl ReferenceBook {
 
     pub(super) fn specify(&mut self, id: SymbolId, terms: &Terms) {
         let has_place = self.symbols.contains_key(&id) || self.has_places(1);
-        if !(self.is_bounded() && self.may_define(terms) && has_place) {
+        if !(self.is_bounded() && self.may_define(terms) && has_place && self.has_assets(terms, 0))
+        {
             return;
         }
         if !self.keeps_orders(id, terms) {

@@ -24,6 +24,9 @@ struct Reach {
     qty: u64,
     /// Cost of a buy, proceeds of a sale.
     cost: i128,
+    /// The part of `cost` at prices above 0.
+    above_zero: i128,
+    last: i64,
     meetings: usize,
 }
 
@@ -90,6 +93,26 @@ impl ReferenceBook {
     /// Stops at the first level outside them, as the order itself would. Returns the cost, if
     /// `needed` is reached within the bound on meetings.
     pub(super) fn reach(&self, order: &Order, needed: u64) -> Option<i128> {
+        let found = self.walk(order, needed);
+        let is_near = found.meetings <= self.bound(self.plan.step_reports / 2);
+        (found.qty >= needed && is_near).then_some(found.cost)
+    }
+
+    /// The price times quantity that an order pays along that reach, its rest at the last price.
+    pub(super) fn pays_along_reach(&self, order: &Order, needed: u64) -> i128 {
+        let found = self.walk(order, needed);
+        let paid = found.above_zero - if order.side == Side::Buy { 0 } else { found.cost };
+        paid + order.pays(order.open() - found.qty, Price(found.last))
+    }
+
+    /// True for a price within the order's limit, bands and risk limits.
+    pub(super) fn may_trade_at(&self, order: &Order, bounds: &Bounds, price: Price) -> bool {
+        bounds.is_within_limit(price)
+            && bounds.is_within_risk(price)
+            && self.bands_allow(order, bounds, price)
+    }
+
+    fn walk(&self, order: &Order, needed: u64) -> Reach {
         let bounds = self.bounds(order);
         let mut found = Reach::default();
         let mut walk = self.resting(order.symbol, order.side.opposite()).into_iter().peekable();
@@ -106,8 +129,7 @@ impl ReferenceBook {
                 break;
             }
         }
-        (found.qty >= needed && found.meetings <= self.bound(self.plan.step_reports / 2))
-            .then_some(found.cost)
+        found
     }
 
     /// Adds one level's liquidity; returns false if the search ends here. Hidden quantity counts
@@ -160,7 +182,8 @@ impl Reach {
     }
 
     fn count(&mut self, qty: u64, price: Price) {
-        self.qty += qty;
+        (self.qty, self.last) = (self.qty + qty, price.0);
+        self.above_zero += i128::from(price.0.max(0)) * i128::from(qty);
         self.cost += i128::from(price.0) * i128::from(qty);
     }
 }

@@ -39,8 +39,11 @@ impl ReferenceBook {
             return self.refuse_order(&request, &old, No::TooLateToCancel);
         }
         let is_busy = self.is_busy(old.symbol);
-        let new = under_new_terms(&old, asked);
+        let mut new = under_new_terms(&old, asked);
         let outcome = self.outcome(&old, &new, asked);
+        if outcome == Outcome::GoesInAgain {
+            new.stake = self.new_stake(&new);
+        }
         if let Err(reason) = self.check_replace(&old, &new, asked, outcome) {
             return self.refuse_order(&request, &old, reason);
         }
@@ -152,7 +155,7 @@ impl ReferenceBook {
         if let Some((ladder, price)) = Ladder::wanted_by(new) {
             ensure(self.has_room_for(new, (ladder, price), Some(old.id)), No::BookFull)?;
         }
-        Ok(())
+        ensure(self.affords_replace(old, new), No::RiskNotional)
     }
 }
 

@@ -8,7 +8,8 @@ use super::order::Order;
 use gavel_types::{
     CancelReason, CancelReject, ClOrdId, CommandKind, ExecCanceled, ExecId, ExecNew, ExecRejected,
     ExecReplaced, ExecRestated, ExecTrade, ExecTriggered, OrdStatus, OrderId, OrderRejectReason,
-    OrderState, Price, Qty, Report, SessionSlot, SteeringReport, SteeringResult, TrdMatchId,
+    OrderState, Price, Qty, Report, SessionSlot, Settlement, SteeringReport, SteeringResult,
+    TrdMatchId,
 };
 
 impl ReferenceBook {
@@ -25,7 +26,13 @@ impl ReferenceBook {
     }
 
     /// `detail` is AggressorIndicator.
-    pub(super) fn traded(&mut self, order: &Order, price: Price, qty: u64, detail: u8) {
+    pub(super) fn traded(
+        &mut self,
+        order: &Order,
+        (qty, price): (u64, Price),
+        detail: u8,
+        settlement: Option<Settlement>,
+    ) {
         let body = ExecTrade {
             order: state(order, order.status(), detail),
             exec_id: self.exec_id(),
@@ -34,7 +41,11 @@ impl ReferenceBook {
             trd_match_id: TrdMatchId(self.matches),
         };
         self.filled.push_back(order.account);
-        self.pending.push_back(Report::exec_trade(self.stamp, order.session, &body));
+        let report = Report::exec_trade(self.stamp, order.session, &body);
+        match settlement {
+            Some(it) => self.pending.extend(it.parts(report)),
+            None => self.pending.push_back(report),
+        }
     }
 
     /// Reports the cancellation of an order that has left `live`, records it and frees its slot.

@@ -6,6 +6,7 @@
 //! Limits: time is linear in the plan's slots, and quadratic in the live orders.
 //! Not here: a format version. The format is for tests and simulation, and outlives no process.
 
+mod ledger;
 mod restore;
 mod work;
 
@@ -83,10 +84,9 @@ impl ReferenceBook {
             work::deferral_words(order.deferral).into_iter().for_each(&mut put);
         }
         self.share_words().into_iter().for_each(&mut put);
-        put(self.leapt.into());
-        for order in &self.live {
-            put(self.owed.get(&(order.id.0 as u32)).copied().unwrap_or(0).into());
-        }
+        self.save_ledger(out);
+        let owed = self.live.iter().map(|it| self.owed.get(&(it.id.0 as u32)).unwrap_or(&0));
+        [&self.leapt].into_iter().chain(owed).for_each(|it| out.put(u64::from(*it).as_bytes()));
     }
 
     fn firm_words(&self) -> Vec<u64> {

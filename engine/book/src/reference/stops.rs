@@ -66,7 +66,11 @@ impl ReferenceBook {
         if self.exceeds_limits(order) || self.is_stray(order) {
             return Some(CancelReason::PriceBand);
         }
-        if order.time_in_force == TimeInForce::Fok && self.reach(order, order.open()).is_none() {
+        let fills = || {
+            self.reach(order, order.open()).is_some()
+                && self.can_pay(order, || self.pays_along_reach(order, order.open()))
+        };
+        if order.time_in_force == TimeInForce::Fok && !fills() {
             return Some(CancelReason::FillOrKill);
         }
         (!self.has_place(order)).then_some(CancelReason::BookFull)

@@ -57,6 +57,7 @@ impl ReferenceBook {
             self.live.push(order);
         }
         self.take_shares(from)?;
+        self.take_ledger(from)?;
         self.take_leaps(from)?;
         self.check_slots()?;
         self.check_prices()
@@ -271,6 +272,7 @@ impl ReferenceBook {
             budget: word(from)?,
             call: code(word(from)?, |code| Call::try_read_from_bytes(&[code]).ok())?,
             deferral: None,
+            stake: None,
         };
         order.deferral = super::work::take_deferral(from, order.side)?;
         let is_deferred = order.deferral.is_some_and(|it| it.after <= self.work.serial)
@@ -426,7 +428,7 @@ fn take_likeness(from: &mut impl StateSource) -> Result<Option<(Likeness, Nanos)
     Ok(Some((likeness, Nanos(at))))
 }
 
-fn row<T: TryFromBytes>(from: &mut impl StateSource) -> Result<T, BadState> {
+pub(super) fn row<T: TryFromBytes>(from: &mut impl StateSource) -> Result<T, BadState> {
     let mut bytes = alloc::vec![0; size_of::<T>()];
     from.take(&mut bytes)?;
     T::try_read_from_bytes(&bytes).map_err(|_| BadState::new("a code is unknown"))

@@ -1,0 +1,121 @@
+//! Transfers in the naive ledger.
+//!
+//! Source: RULES.md, "Transfers", whose checks the comments number.
+
+use super::ledger::{Place, UNCHECKED_MAX};
+use super::{ReferenceBook, ensure};
+use alloc::collections::BTreeMap;
+use gavel_contract::TransferOutcome;
+use gavel_types::TransferKind::{Complete, Deposit, Move, Release, Reserve, Withdraw};
+use gavel_types::limits::AMOUNT_MAX;
+use gavel_types::{Account, Transfer, TransferResult as No};
+
+/// A transfer's content and its result.
+pub(super) type Kept = (Transfer, No);
+
+/// A sender's highest numbers.
+#[derive(Debug, Default)]
+pub(super) struct Window {
+    pub(super) kept: BTreeMap<u64, Kept>,
+    /// The highest number that has left the window.
+    pub(super) left: u64,
+}
+
+impl ReferenceBook {
+    pub(super) fn transfer_once(&mut self, asked: &Transfer) -> TransferOutcome {
+        let kept = match asked.number {
+            0 => self.funds.texts.get(&asked.id.0),
+            number => self.funds.senders.get(&asked.id.0).and_then(|it| it.kept.get(&number)),
+        };
+        if let Some(&(content, result)) = kept {
+            let is_repeat = content == asked.content();
+            return TransferOutcome {
+                result: if is_repeat { result } else { No::IdReused },
+                is_repeat,
+            };
+        }
+        let result = self.check_id(asked).and_then(|()| self.move_funds(asked)).err();
+        let result = result.unwrap_or(No::Done);
+        if result.is_kept() {
+            self.keep((asked.content(), result));
+        }
+        TransferOutcome { result, is_repeat: false }
+    }
+
+    pub(super) fn keep(&mut self, kept @ (Transfer { id, number, .. }, _): Kept) {
+        if number == 0 {
+            self.funds.texts.insert(id.0, kept);
+            return;
+        }
+        let window = self.funds.senders.entry(id.0).or_default();
+        window.kept.insert(number, kept);
+        if window.kept.len() > self.plan.limits().transfer_window() as usize {
+            window.left = window.kept.pop_first().expect("one was added").0;
+        }
+    }
+
+    /// Checks 1 and 3.
+    fn check_id(&self, asked: &Transfer) -> Result<(), No> {
+        let (funds, limits) = (&self.funds, self.plan.limits());
+        ensure(asked.id.0[0] != 0, No::NoId)?;
+        match (asked.number, funds.senders.get(&asked.id.0)) {
+            (0, _) => ensure(funds.texts.len() < limits.transfer_ids_max as usize, No::IdsFull),
+            (_, None) => {
+                ensure(funds.senders.len() < limits.senders_max() as usize, No::SendersFull)
+            }
+            (number, Some(window)) => ensure(number > window.left, No::TooOld),
+        }
+    }
+
+    /// Checks 4 to 10, and the postings.
+    fn move_funds(&mut self, asked: &Transfer) -> Result<(), No> {
+        let (Transfer { kind, account, id, number, is_reentry, .. }, funds) = (*asked, &self.funds);
+        let pays_out = matches!(kind, Withdraw | Reserve | Complete);
+        ensure(!(funds.is_unreconciled && pays_out) || is_reentry, No::Unreconciled)?;
+        let at =
+            funds.assets.iter().position(|it| it.0.name == asked.asset).ok_or(No::UnknownAsset)?;
+        let (asset, supply) = funds.assets[at];
+        let units = asked.units(&asset).ok_or(No::BadAmount)?;
+        let other = Account(asked.other.try_into().unwrap_or(0));
+        let has_other = kind != Move || ![Account(0), account].contains(&other);
+        ensure(account != Account(0) && has_other, No::BadAccount)?;
+        ensure(kind != Deposit || supply + units <= AMOUNT_MAX, No::BadAmount)?;
+        let places @ [own, other] = [(account, asset.id), (other, asset.id)];
+        let takes = matches!(kind, Withdraw | Move | Reserve);
+        let skips = is_reentry && funds.is_unreconciled && funds.unchecked + units <= UNCHECKED_MAX;
+        if takes && !skips {
+            ensure(!self.owes(account), No::Owes)?;
+            ensure(self.available(own) >= units, No::InsufficientFunds)?;
+        }
+        let ends = matches!(kind, Complete | Release);
+        ensure(ends || self.finds_places(&places[..=usize::from(kind == Move)]), No::BalancesFull)?;
+        if kind == Reserve {
+            let most = self.plan.limits().reservations_max() as usize;
+            ensure(funds.reservations.len() < most, No::ReservationsFull)?;
+            let open = Transfer { id, number, ..Transfer::new(kind, "", account, units, &asset) };
+            self.funds.reservations.insert(Transfer::key(&id, number), (asset.id, open));
+        } else if ends {
+            self.end_reservation(asked, own, units)?;
+        }
+        let (to_own, to_other) = match kind {
+            Deposit => (units, 0),
+            Withdraw | Complete => (-units, 0),
+            Move => (-units, units),
+            Reserve | Release => (0, 0),
+        };
+        self.funds.post(own, to_own);
+        self.funds.post(other, to_other);
+        self.funds.assets[at].1 += to_own + to_other;
+        self.funds.unchecked += if takes && skips { units } else { 0 };
+        Ok(())
+    }
+
+    fn end_reservation(&mut self, asked: &Transfer, place: Place, units: i128) -> Result<(), No> {
+        let open = self.funds.reservations.get(&asked.other);
+        let open = open.filter(|(asset, it)| (it.account, *asset) == place);
+        let reserved = open.ok_or(No::UnknownReservation)?.1.amount.get();
+        ensure(units == reserved || asked.kind == Complete && units < reserved, No::NotAsReserved)?;
+        self.funds.reservations.remove(&asked.other);
+        Ok(())
+    }
+}
