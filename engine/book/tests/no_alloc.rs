@@ -5,6 +5,8 @@
 
 #[path = "../examples/argue/flow.rs"]
 mod flow;
+#[path = "../examples/argue/funds.rs"]
+mod funds;
 #[path = "../examples/argue/orders.rs"]
 mod orders;
 #[path = "../examples/argue/steering.rs"]
@@ -12,7 +14,9 @@ mod steering;
 
 use flow::Flow;
 use gavel_book::Book;
-use gavel_contract::{BookPlan, EVENTS_PER_REPORT, Machine, OrderMachine, Outbox, StepResult};
+use gavel_contract::{
+    Amendment, BookPlan, EVENTS_PER_REPORT, Ledger, Machine, OrderMachine, Outbox, StepResult,
+};
 use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, Event, Index, LogRecord, Report, SessionSlot, Stamp, Term};
@@ -59,18 +63,23 @@ fn allocations(what: impl FnOnce()) -> u64 {
 fn run<const EVENTS: bool>(seed: u64) -> u64 {
     let mut random = Random::new(seed);
     let step_reports = random.pick(&[4, 32, BookPlan::STEP_REPORTS]);
-    let plan = BookPlan { step_reports, ..flow::plan(&mut random) };
+    let mut plan = BookPlan { step_reports, ..flow::plan(&mut random) };
+    let mut funds = seed.is_multiple_of(3).then(|| funds::Funds::new(seed, &mut plan));
     let mut flow = Flow::new(seed, &plan);
     let mut book = Book::new(&plan);
     book.look_ahead_always();
+    book.watch(EVENTS);
     let bytes = book.memory_bytes();
     let mut out = Sink::<EVENTS>::new();
     let mut reports = 0;
     for n in 1..=COMMANDS {
         let (command, time) = flow.next();
         let stamp = Stamp { index: Index(n), term: Term(1), time };
+        let command = funds.as_mut().map_or(command, |it| it.adapt(command, &flow, &book));
         let record = LogRecord { stamp, command };
         let ends = random.one_in(2_000).then(|| SessionSlot(random.below(4) as u32));
+        let change = funds.as_mut().map_or(Vec::new(), |it| it.change(&mut flow, &book));
+        let mut change = change.iter().flat_map(|it| [it, &Amendment::End]);
         let mut progress = StepResult::Done;
         let mut count = allocations(|| {
             book.prefetch(&[record, record]);
@@ -85,16 +94,26 @@ fn run<const EVENTS: bool>(seed: u64) -> u64 {
         loop {
             reports += out.reports.len() as u64;
             out.reports.iter().for_each(|report| flow.saw(report));
+            funds.iter_mut().for_each(|it| it.saw(&out.reports));
             out.reports.clear();
             out.events.clear();
-            if progress == StepResult::Done {
+            if progress == StepResult::Paused {
+                count += allocations(|| progress = book.resume(&mut out));
+            } else if let Some(next) = change.next() {
+                count += allocations(|| progress = book.amend(stamp, next, &mut out));
+            } else {
                 break;
             }
-            count += allocations(|| progress = book.resume(&mut out));
         }
+        let transfer = funds.as_mut().and_then(|it| it.transfer(&mut flow, &book));
+        count += allocations(|| {
+            transfer.iter().for_each(|it| _ = book.transfer(it));
+            while book.next_changed().is_some() {}
+        });
         assert_eq!(count, 0, "seed {seed}, command {n} took memory: {record:?}");
     }
     book.verify();
+    assert_eq!(book.status().balances > 4, funds.is_some(), "accounts had funds");
     assert_eq!(book.memory_bytes(), bytes, "the memory is what it was");
     reports
 }

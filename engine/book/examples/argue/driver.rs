@@ -1,22 +1,24 @@
 //! Runs both books on one flow: reports, digests, market data events and saved state must agree.
 
 use super::flow::{Flow, plan};
+use super::funds::Funds;
 use super::guards::Guards;
+use super::ledgers::is_funded;
 use super::market::Market;
 use super::met::Met;
 use super::shadow::{Shadow, displayed};
 use gavel_book::reference::ReferenceBook;
-use gavel_book::{Book, Export, LiveOrder};
+use gavel_book::{Book, Export, LiveOrder, Mutation};
 use gavel_contract::{
-    Additions, Amendment, BadState, BookPlan, EVENTS_PER_REPORT, Indicative, Machine, MoveRefusal,
-    MoveRow, OrderMachine, Outbox, StateSink, StateSource, StepResult,
+    Additions, Amendment, BadState, BookPlan, EVENTS_PER_REPORT, Indicative, Ledger, Machine,
+    MoveRefusal, MoveRow, OrderMachine, Outbox, StateSink, StateSource, StepResult,
 };
 use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{
     Body, CancelReason, Command, Event, EventKind, ExecTrade, FirmId, Index, LogRecord, MoveStep,
     Nanos, OrderSelection, Participant, Price, Qty, Regime, Report, ReportBody, RulesVersion,
-    SessionSlot, Stamp, SymbolId, Term, exec_inst,
+    SessionSlot, Stamp, SymbolId, Term, VenueLimits, exec_inst,
 };
 
 /// An outbox with limited space, which collects reports and events.
@@ -81,11 +83,11 @@ impl StateSource for Bytes {
     }
 }
 
-/// Runs one seed.
+/// Runs one seed, perhaps with a bug in the fast book.
 ///
 /// # Panics
 /// If the books disagree, with each other or with themselves.
-pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
+pub(crate) fn run(seed: u64, commands: u64, bug: Option<Mutation>, met: &mut Met) {
     let mut random = Random::new(seed);
     // Small steps make small books leave work to later records.
     let step_reports = random.pick(&[2, 4, 8, 32, BookPlan::STEP_REPORTS]);
@@ -93,9 +95,10 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
     let ticks_one_in = random.pick(&[1, 2, 8]);
     // One seed in four begins under the rules of the last release.
     let upgrade_at = if random.one_in(4) { random.below(2 * commands) } else { 0 };
+    let mut funds = is_funded(seed).then(|| Funds::new(seed, &mut plan));
     let mut flow = Flow::new(seed, &plan);
     let mut market = Market::new(seed, &mut plan);
-    let mut pair = Pair::new(seed, plan, RulesVersion::REGISTER);
+    let mut pair = Pair::new(seed, plan, RulesVersion::REGISTER, bug);
     let tight = random.one_in(2);
     // Verify after every command, or less often to get through more commands.
     let every = if random.one_in(3) { 64 } else { 1 };
@@ -106,12 +109,15 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         }
         let (command, time) = next(&mut flow, pair.fast.due(), ticks_one_in, &mut random);
         let stamp = Stamp { index: Index(n), term: Term(1), time };
-        let record = LogRecord { stamp, command: market.adapt(command, &mut flow, &pair.fast) };
+        let command = market.adapt(command, &mut flow, &pair.fast);
+        let command = funds.as_mut().map_or(command, |it| it.adapt(command, &flow, &pair.fast));
+        let record = LogRecord { stamp, command };
         let room = if tight { 2 + random.below(5) as usize } else { 1 << 20 };
         if random.one_in(8) {
             pair.fast.prefetch(&[record, record]);
         }
-        let change = market.change(&record.command, &mut flow, &pair.fast, n > upgrade_at);
+        let mut change = market.change(&record.command, &mut flow, &pair.fast, n > upgrade_at);
+        change.extend(funds.iter_mut().flat_map(|it| it.change(&mut flow, &pair.fast)));
         let input = if random.one_in(200) {
             Input::Time(stamp)
         } else if random.one_in(2_000) {
@@ -125,14 +131,20 @@ pub(crate) fn run(seed: u64, commands: u64, met: &mut Met) {
         };
         met.unfinished += u64::from(pair.naive.due() == Nanos(0));
         met.answered(&record, &reports);
-        for report in &reports {
-            flow.saw(report);
+        reports.iter().for_each(|report| flow.saw(report));
+        if let Some(funds) = &mut funds {
+            funds.saw(&reports);
+            met.settled(&record, &reports);
+            pair.compare_ledgers(&(input, &change), met);
+            funds.transfer(&mut flow, &pair.fast).iter().for_each(|it| pair.transfer(it, met));
+            pair.disturb(stamp, &mut random, met);
         }
         if n % every == 0 {
             pair.check(&record);
         }
         if pair.was_calm && random.one_in(300) {
             pair.copy(stamp, flow.ticks[0].0, met);
+            pair.compare_ledgers(&"a move", met);
         }
         if random.one_in(500) {
             pair.give_slot_away(SessionSlot(random.below(4) as u32));
@@ -182,11 +194,15 @@ impl Input<'_> {
     }
 }
 
-struct Pair {
+pub(crate) struct Pair {
     seed: u64,
-    fast: Book,
-    naive: ReferenceBook,
-    plan: BookPlan,
+    bug: Option<Mutation>,
+    pub(crate) fast: Book,
+    pub(crate) naive: ReferenceBook,
+    pub(crate) plan: BookPlan,
+    /// The limits in force.
+    pub(crate) limits: VenueLimits,
+    pub(crate) is_watched: bool,
     shadow: Shadow,
     rules: RulesVersion,
     /// True if the last record has left no work.
@@ -194,10 +210,12 @@ struct Pair {
 }
 
 impl Pair {
-    fn new(seed: u64, plan: BookPlan, rules: RulesVersion) -> Self {
+    fn new(seed: u64, plan: BookPlan, rules: RulesVersion, bug: Option<Mutation>) -> Self {
         let (fast, naive) = (fast_book(&plan, seed), ReferenceBook::new(&plan));
+        let limits = VenueLimits { balances_max: 16, transfer_ids_max: 16, ..plan.limits() };
+        let (shadow, is_watched, was_calm) = (Shadow::default(), false, true);
         let mut pair =
-            Self { seed, fast, naive, plan, shadow: Shadow::default(), rules, was_calm: true };
+            Self { seed, bug, fast, naive, plan, limits, is_watched, shadow, rules, was_calm };
         pair.govern();
         pair
     }
@@ -234,11 +252,14 @@ impl Pair {
             |step| MoveRow { symbol, step, owner: SessionSlot::NONE, rank: 0, bytes: [0; _] };
         self.give(Input::Time(stamp), BURST, met);
         self.give(Input::Move(stamp, &step(MoveStep::Freeze)), BURST, met);
+        if self.fast.product(symbol).is_some_and(|it| it.contract.funding.is_funded()) {
+            return met.note("Move of a funded symbol");
+        }
         let (mut export, mut rows) = (Export::new(symbol), Vec::new());
         while export.advance(&self.fast, &mut |row| rows.push(*row)) == Ok(false) {}
         rows.sort_by_key(|row| (row.step.code(), row.rank));
         self.give(Input::Move(stamp, &step(MoveStep::Thaw)), BURST, met);
-        let mut target = Self::new(self.seed, self.plan.clone(), self.rules);
+        let mut target = Self::new(self.seed, self.plan.clone(), self.rules, None);
         let it = self.fast.symbol_settings(symbol).expect("a symbol of the plan stays");
         let specify =
             Amendment::Specify { definition: it.definition, product: it.product, cancels: false };
@@ -253,13 +274,16 @@ impl Pair {
         met.note("Move");
     }
 
-    fn govern(&mut self) {
+    pub(crate) fn govern(&mut self) {
+        self.fast.plant(self.bug);
+        self.fast.watch(self.is_watched);
+        self.naive.watch(self.is_watched);
         for session in (0..self.plan.sessions_max).map(SessionSlot) {
             self.fast.set_participant(session, participant(session));
             self.naive.set_participant(session, participant(session));
         }
-        let regime = Regime { rules: self.rules, ..Regime::default() };
-        self.fast.govern(&regime).and(self.naive.govern(&regime)).expect("the limits stay");
+        let regime = Regime { rules: self.rules, limits: self.limits };
+        self.fast.govern(&regime).and(self.naive.govern(&regime)).expect("the limits fit");
     }
 
     /// Gives an input to both books, and returns their reports. After each pause, the fast book
@@ -276,6 +300,8 @@ impl Pair {
             turns += 1;
             // After expiries, the record's own command needs room for a full burst.
             let needs_burst = matches!(input, Input::Record(_)) && turns % 4 == 0;
+            // A funded trade needs four slots.
+            let room = if is_funded(self.seed) && turns % 2 == 1 { room.max(4) } else { room };
             fast.promise(if needs_burst { BURST } else { room });
             progress = self.fast.resume(&mut fast);
         }
@@ -316,6 +342,7 @@ impl Pair {
         }
         self.was_calm = self.naive.due() != Nanos(0);
         fast.events.iter().for_each(|event| self.shadow.take(event));
+        self.shadow.keep_symbols(|it| self.naive.product(it).is_some());
         assert_eq!(matches_told(&fast.events), matches_reported(&fast.reports), "{input:?}");
         fast.reports
     }

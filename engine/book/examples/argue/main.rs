@@ -5,7 +5,9 @@
 
 mod driver;
 mod flow;
+mod funds;
 mod guards;
+mod ledgers;
 mod market;
 mod met;
 mod orders;
@@ -40,7 +42,7 @@ fn main() {
     let mut met = met::Met::default();
     for seed in from..from + seeds {
         running.store(seed, Ordering::Relaxed);
-        driver::run(seed, commands, &mut met);
+        driver::run(seed, commands, None, &mut met);
         let done = seed + 1 - from;
         if std::io::stderr().is_terminal() || done % 50 == 0 {
             let rate = met.commands as f64 / started.elapsed().as_secs_f64();

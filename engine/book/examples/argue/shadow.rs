@@ -48,6 +48,11 @@ impl Shadow {
         }
     }
 
+    /// Forgets the phases of the symbols that have lost their places.
+    pub(crate) fn keep_symbols(&mut self, is_known: impl Fn(SymbolId) -> bool) {
+        self.phases.retain(|symbol, _| is_known(*symbol));
+    }
+
     fn less(&mut self, id: u64, event: &Event, kind: EventKind) {
         let side = (event.symbol, event.side);
         let mut queues = self.queues.iter_mut().filter(|((s, d, _), _)| (*s, *d) == side);

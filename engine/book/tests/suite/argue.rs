@@ -4,8 +4,12 @@
 mod driver;
 #[path = "../../examples/argue/flow.rs"]
 pub(crate) mod flow;
+#[path = "../../examples/argue/funds.rs"]
+mod funds;
 #[path = "../../examples/argue/guards.rs"]
 mod guards;
+#[path = "../../examples/argue/ledgers.rs"]
+mod ledgers;
 #[path = "../../examples/argue/market.rs"]
 mod market;
 #[path = "../../examples/argue/met.rs"]
@@ -21,7 +25,7 @@ mod steering;
 fn the_books_agree_and_meet_every_outcome() {
     let mut met = met::Met::default();
     for seed in 1..=40 {
-        driver::run(seed, 2_000, &mut met);
+        driver::run(seed, 2_000, None, &mut met);
     }
     let named = met.named();
     println!("{named:#?}");
@@ -72,6 +76,41 @@ fn the_books_agree_and_meet_every_outcome() {
     assert!(named["CancelReject UnknownOrder"] * 3 < requests, "most requests name a live order");
 }
 
+#[test]
+fn the_ledgers_agree_and_meet_every_outcome() {
+    let mut met = met::Met::default();
+    (50..90).for_each(|seed| driver::run(seed, 2_000, None, &mut met));
+    let noted = "Asset ValueIncorrect,Asset NoRoom,Fees,Range,Range ValueIncorrect,Reverse,\
+        Reverse NoRoom,Debt,Place of a bust,Change to zero,New history,Move of a funded symbol,\
+        Transfer repeated,Transfer forced,Amount accepted,Amount IncorrectQuantity,\
+        Amount NoLiquidity,Amount FillOrKill,Amount ExchangeClosed,Amount OrderExceedsLimit,\
+        Settled with 0 decimals,Settled with 18 decimals,Settled with a rebate,Settled below 0,\
+        Settled beyond 64 bits";
+    let results = gavel_types::TransferResult::ALL.iter().map(|it| format!("Transfer {it:?}"));
+    for case in noted.split(',').map(String::from).chain(results) {
+        assert!(met.noted.contains_key(&case), "never met: {case}");
+    }
+    let named = met.named();
+    assert!(
+        named["Settlement"] > 4_000 && named["Rejected OrderExceedsLimit"] > 1_000,
+        "{named:?}"
+    );
+}
+
+#[test]
+fn each_bug_that_is_planted_in_the_ledger_is_found() {
+    let fails = |bug, seed| {
+        let run = || driver::run(seed, 2_000, bug, &mut met::Met::default());
+        std::panic::catch_unwind(run).is_err()
+    };
+    let mut missed = gavel_book::Mutation::ALL.to_vec();
+    for seed in (0..400).filter(|it| ledgers::is_funded(*it)) {
+        let found = missed.extract_if(.., |bug| fails(Some(*bug), seed)).count();
+        assert!(found == 0 || !fails(None, seed), "seed {seed} fails without a bug");
+    }
+    assert_eq!(missed, []);
+}
+
 /// Runs fresh seeds for a given time: `cargo xtask fuzz --seconds N books`.
 #[test]
 fn fuzz_books_agree() {
@@ -83,7 +122,7 @@ fn fuzz_books_agree() {
     for seed in first.. {
         // Printed first, so that a failure shows its seed.
         println!("seed {seed}");
-        driver::run(seed, 2_000, &mut met);
+        driver::run(seed, 2_000, None, &mut met);
         if started.elapsed() >= time {
             break;
         }

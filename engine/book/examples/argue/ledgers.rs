@@ -1,0 +1,101 @@
+//! Gives both ledgers the same transfers, rollbacks and limits, and compares all that they show.
+
+use super::driver::Pair;
+use super::met::Met;
+use gavel_contract::{AssetTotals, Ledger, LedgerStatus, Machine};
+use gavel_types::{
+    AssetId, Balance, Body, LogRecord, OrderRejectReason, Qty, Random, Report, ReportBody, Stamp,
+    Transfer,
+};
+
+/// Seeds are funded in turns of fifty: 50 to 99, 150 to 199, and so on.
+pub(crate) fn is_funded(seed: u64) -> bool {
+    seed % 100 >= 50
+}
+
+#[derive(Debug, PartialEq)]
+struct View {
+    status: LedgerStatus,
+    totals: Vec<AssetTotals>,
+    balances: Vec<Balance>,
+    reservations: Vec<Transfer>,
+    changed: Vec<Balance>,
+}
+
+fn view(ledger: &mut dyn Ledger) -> View {
+    let (mut balances, mut reservations) = (Vec::new(), Vec::new());
+    ledger.for_each_balance(&mut |it| balances.push(*it));
+    balances.sort_by_key(|it| (it.account, it.asset.id));
+    ledger.for_each_reservation(&mut |it| reservations.push(*it));
+    reservations.sort_by_key(|it| (it.id.0, it.number));
+    let totals = (1..).map_while(|id| ledger.totals(AssetId(id))).collect();
+    let changed = std::iter::from_fn(|| ledger.next_changed()).collect();
+    View { status: ledger.status(), totals, balances, reservations, changed }
+}
+
+impl Pair {
+    pub(crate) fn compare_ledgers(&mut self, cause: &dyn std::fmt::Debug, met: &mut Met) {
+        let (fast, naive) = (view(&mut self.fast), view(&mut self.naive));
+        for (fast, naive) in fast.balances.iter().zip(&naive.balances) {
+            assert_eq!(fast, naive, "{cause:?}");
+        }
+        assert_eq!(fast, naive, "{cause:?}");
+        met.note_if(fast.status.debts > 0, "Debt");
+        met.note_if(fast.status.balances > self.limits.balances_max, "Place of a bust");
+        met.note_if(fast.changed.iter().any(Balance::is_zero), "Change to zero");
+    }
+
+    pub(crate) fn transfer(&mut self, asked: &Transfer, met: &mut Met) {
+        let (debts, outcome) = (self.fast.status().debts, self.fast.transfer(asked));
+        assert_eq!(outcome, self.naive.transfer(asked), "{asked:?}");
+        met.note(&format!("Transfer {:?}", outcome.result));
+        met.note_if(outcome.is_repeat, "Transfer repeated");
+        met.note_if(self.fast.status().debts > debts, "Transfer forced");
+        self.compare_ledgers(asked, met);
+    }
+
+    /// At times begins a history, a leader's term with higher limits, or a watch; or ends a watch.
+    pub(crate) fn disturb(&mut self, stamp: Stamp, random: &mut Random, met: &mut Met) {
+        match random.below(1_500) {
+            0..3 => {
+                self.fast.begin_history(stamp.time.0 / 1_000 + 1);
+                self.naive.begin_history(stamp.time.0 / 1_000 + 1);
+                return met.note("New history");
+            }
+            3 => self.limits.balances_max = self.plan.balances_max,
+            4 => self.limits.transfer_ids_max = self.plan.transfer_ids_max,
+            5..12 => self.is_watched ^= true,
+            _ => return,
+        }
+        self.govern();
+    }
+}
+
+impl Met {
+    fn note_if(&mut self, is_met: bool, what: &str) {
+        if is_met {
+            self.note(what);
+        }
+    }
+
+    pub(crate) fn settled(&mut self, record: &LogRecord, reports: &[Report]) {
+        let is_by_amount =
+            matches!(record.command.parse(), Ok(Body::NewOrder(it)) if it.qty == Qty(0));
+        for report in reports {
+            match report.parse() {
+                Ok(ReportBody::New(_)) if is_by_amount => self.note("Amount accepted"),
+                Ok(ReportBody::Rejected(it)) if is_by_amount => {
+                    let why = OrderRejectReason::from_code(it.order.detail).expect("it has one");
+                    self.note(&format!("Amount {why:?}"));
+                }
+                Ok(ReportBody::Settlement(it)) => {
+                    self.note(&format!("Settled with {} decimals", it.quote.decimals));
+                    self.note_if(it.fee.get() < 0, "Settled with a rebate");
+                    self.note_if(it.size.get().min(it.value.get()) > 0, "Settled below 0");
+                    self.note_if(it.value.get() > u64::MAX.into(), "Settled beyond 64 bits");
+                }
+                _ => {}
+            }
+        }
+    }
+}
