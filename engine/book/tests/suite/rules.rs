@@ -12,6 +12,7 @@ mod day;
 mod entry;
 mod expiry;
 mod guards;
+mod ledger;
 mod matching;
 mod past;
 mod phases;
