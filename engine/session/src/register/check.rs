@@ -67,6 +67,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let mut tally = Tally::default();
         for (at, step) in steps.iter().enumerate() {
             match step.step {
+                VenueStep::Put if clashes(step, &steps[..at]) => return Err(invalid(step)),
                 VenueStep::Put | VenueStep::Remove => self.check_row(step, &mut tally)?,
                 VenueStep::Bust => self.check_bust(step, &steps[..at], &mut tally)?,
                 VenueStep::Revise => {
@@ -264,6 +265,21 @@ pub(super) fn amendment_of(step: &VenueCommand, before: &[VenueCommand]) -> Opti
         VenueStep::CountFirm => Amendment::CountFirm(FirmId(step.id.try_into().ok()?)),
         _ => return None,
     })
+}
+
+/// True if an earlier Put of the change has this asset's name, or a part of this range.
+fn clashes(row: &VenueCommand, before: &[VenueCommand]) -> bool {
+    let mut others =
+        before.iter().filter(|it| (it.step, it.table) == (row.step, row.table) && it.id != row.id);
+    match amendment_of_row(row) {
+        Some(Amendment::Asset(new)) => {
+            others.any(|it| it.read().is_some_and(|it: Asset| it.name == new.name))
+        }
+        Some(Amendment::Range(_, Some(new))) => {
+            others.any(|it| it.read().is_some_and(|it: AccountRange| it.overlaps(&new)))
+        }
+        _ => false,
+    }
 }
 
 /// What the Put or Remove of an asset, a firm's fees or its range asks of the inner machine.

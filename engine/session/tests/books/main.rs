@@ -13,6 +13,7 @@ mod feed_steps;
 mod firm_orders;
 mod firms;
 mod fix;
+mod ledger;
 mod marks;
 mod moves;
 mod moves_property;

@@ -154,6 +154,16 @@ impl Cluster {
                 }
                 ReportBody::InstrumentsEnd(it) => format!("{} instruments", it.count),
                 ReportBody::Bust(it) => format!("bust of {} {:?}", it.trd_match_id, it.side),
+                ReportBody::Transfer(it) if it.is_repeat => format!("{:?} again", it.result),
+                ReportBody::Transfer(it) => format!("{:?}", it.result),
+                ReportBody::Balance(it) => {
+                    let (available, held) = (it.available.get(), it.held.get());
+                    format!("{} has {available}+{held} {}", it.account.0, it.asset.name.as_str())
+                }
+                ReportBody::BalancesEnd(it) => format!("{} balances", it.count),
+                ReportBody::Settlement(it) => {
+                    format!("gets {} and {} less {}", it.size.get(), it.value.get(), it.fee.get())
+                }
                 other => format!("{other:?}"),
             };
             format!("{client}: {what}")
