@@ -8,22 +8,23 @@
 //! instrument or another firm's account, or from a revoked key or a stopped or killed firm.
 
 use super::fault_schedule::Class;
+use super::ledger::{self, Custodian};
 use super::world::{MS, START_UTC_NS, World};
 use super::{products, variety};
 use crate::shared::check::{Verdict, Violation};
 use crate::shared::flow::{Flow, SYMBOLS};
 use gavel_book::Book;
 use gavel_client::Application;
-use gavel_contract::{Machine, OrderMachine, Outbox, Plan};
+use gavel_contract::{Ledger, Machine, OrderMachine, Outbox, Plan};
 use gavel_session::Sessioned;
 use gavel_session::register::{AuditCause, Draft};
 use gavel_types::{
-    Account, BandAction, Body, BustEntry, BustSide, CalendarId, Command, ConnId, DefineSymbol,
-    ExecTrade, FeedCommand, FeedSession, FeedZone, FirmEntry, FirmId, InstrumentEntry, KeyEntry,
-    KeyRole, KillScope, Listing, LogRecord, Name, Nanos, NegotiateSession, NewOrder,
-    OperatorAction, Price, Qty, Random, Ranges, Report, ReportBody, Reprice, RiskLimits, SeqNo,
-    SessionSlot, SessionUuid, SetBands, SettingsEntry, Side, StpInstruction, SymbolId, Table,
-    TradingDay, TradingPhase, Turn, VenueStep, Width,
+    Account, BalanceQuery, BandAction, Body, BustEntry, BustSide, CalendarId, Command, ConnId,
+    DefineSymbol, ExecTrade, FeedCommand, FeedSession, FeedZone, FirmEntry, FirmId,
+    InstrumentEntry, KeyEntry, KeyRole, KillScope, Listing, LogRecord, Name, Nanos,
+    NegotiateSession, NewOrder, OperatorAction, Price, Qty, Random, Ranges, Report, ReportBody,
+    Reprice, RiskLimits, SeqNo, SessionSlot, SessionUuid, SetBands, SettingsEntry, Side,
+    StpInstruction, SymbolId, Table, TradingDay, TradingPhase, Turn, VenueStep, Width,
 };
 use std::collections::{BTreeSet, VecDeque};
 
@@ -48,6 +49,7 @@ pub(super) struct Clerk {
     flows: [Flow; FIRMS as usize],
     has_feed: bool,
     has_products: bool,
+    custodian: Option<Custodian>,
     /// The time of the last record that was followed.
     now: Nanos,
     /// The kinds of steps of the log's last change.
@@ -91,7 +93,9 @@ impl World {
         }
         let (time, primary) = (self.time(), self.primary().map(|(at, _)| at));
         let has_products = self.profile.has(Class::Products);
-        let new = || Clerk::new(&self.setting.plan, has_products, self.random.split());
+        let custodian = self.profile.has(Class::Ledger).then(Custodian::default);
+        let act_ns = if has_products || custodian.is_some() { ACT_NS / 5 } else { ACT_NS };
+        let new = || Clerk::new(&self.setting.plan, has_products, custodian, self.random.split());
         let clerk = self.clerk.get_or_insert_with(new);
         for record in &self.history.committed[clerk.machine.applied().0 as usize..] {
             clerk.follow(record, &mut self.setting.checkers.borrow_mut().sights)?;
@@ -101,8 +105,7 @@ impl World {
         };
         let is_founded = clerk.machine.regime().has_limits() && clerk.machine.has_register();
         if self.is_storm && is_founded && clerk.queue.is_empty() && time >= clerk.acts_at {
-            clerk.acts_at =
-                time + clerk.random.below(if has_products { ACT_NS / 5 } else { ACT_NS });
+            clerk.acts_at = time + clerk.random.below(act_ns);
             clerk.act();
         }
         // Send one record per call, so that faults can fall into the middle of a change.
@@ -113,7 +116,7 @@ impl World {
 }
 
 impl Clerk {
-    fn new(plan: &Plan, has_products: bool, random: Random) -> Self {
+    fn new(plan: &Plan, has_products: bool, custodian: Option<Custodian>, random: Random) -> Self {
         Self {
             machine: Sessioned::new(&plan.session, Book::new(&plan.book)),
             fills: VecDeque::new(),
@@ -124,6 +127,7 @@ impl Clerk {
             flows: Default::default(),
             has_feed: plan.feed.is_some(),
             has_products,
+            custodian,
             now: Nanos(0),
             steps: Vec::new(),
             crossed: None,
@@ -156,6 +160,9 @@ impl Clerk {
             if receipt.outcome.is_ok() && !self.applied.insert(receipt.request_id) {
                 return fail(format!("change {} is applied twice", receipt.request_id));
             }
+        }
+        if let Some(custodian) = &mut self.custodian {
+            custodian.follow(&self.machine, (record, &heard.0), sights)?;
         }
         for (report, account) in heard.0 {
             match report.parse() {
@@ -249,6 +256,12 @@ impl Clerk {
             let zone = FeedZone { changes_at: Nanos(u64::MAX), offset_s, next_offset_s: offset_s };
             let next = FeedCommand::new(ends, (231_114, Nanos(START_UTC_NS)), zone);
             return self.queue.push_back(Command::feed(&next));
+        } else if let Some(custodian) = self.custodian.as_mut().filter(|_| self.random.one_in(3)) {
+            let (book, random) = (self.machine.machine(), &mut self.random);
+            if book.status().assets > 0 && !random.one_in(8) {
+                return self.queue.extend((0..8).map(|_| custodian.transfer(book, random)));
+            }
+            ledger::steer(book, &mut draft, random);
         } else if self.has_products && self.random.one_in(4) {
             products::steer(&self.machine, self.now, &mut draft, &mut self.random);
         } else if self.has_feed && variety::steer(&self.machine, &mut draft, &mut self.random) {
@@ -288,6 +301,10 @@ impl Clerk {
             return self.queue.push_back(Command::negotiate(SessionSlot::NONE, SeqNo(0), &asked));
         };
         let next = self.machine.sessions()[slot.0 as usize].expected_seq.0;
+        if self.custodian.is_some() && self.random.one_in(6) {
+            let asked = BalanceQuery { subscribes: self.random.pick(&[1, 1, 2]), ..<_>::default() };
+            return self.queue.push_back(Command::balances(slot, SeqNo(next), &asked));
+        }
         for seq in next..next + self.random.between(1, 8) {
             let message = match self.flows[firm as usize - 1].message(&mut self.random) {
                 Application::NewOrder(order) => Application::NewOrder(NewOrder {
@@ -397,7 +414,8 @@ impl Clerk {
         {
             draft.remove(Table::Bust, stale);
         }
-        draft.bust(fill.trd_match_id, &entry, &sides, None);
+        let funds = self.custodian.as_ref().and_then(|it| it.funds(fill.trd_match_id));
+        draft.bust(fill.trd_match_id, &entry, &sides, funds.as_ref());
         if self.has_products {
             draft.reprice(&Reprice::new(symbol, price, Price::NULL));
         }

@@ -64,6 +64,8 @@ pub(super) enum Class {
     Feed,
     /// No fault: the operator and the firms use products, scoped limits and auction orders.
     Products,
+    /// No fault: instruments are funded, and a custodian moves money.
+    Ledger,
     /// No fault: elections, heartbeats and leases have a node's default timings.
     Shipped,
 }

@@ -20,6 +20,7 @@ mod feed;
 #[cfg(test)]
 mod garbage;
 mod grey;
+mod ledger;
 mod member;
 mod operator;
 pub(crate) mod ports;

@@ -181,6 +181,19 @@ pub const PROFILES: &[Profile] = &[
         ..QUORUM
     },
     Profile {
+        name: "venue-ledger",
+        about: "as venue-feed, with funded instruments, fees, transfers and their repeats",
+        faults: &[
+            Class::Single,
+            Class::Correlated,
+            Class::DiskLoss,
+            Class::Operators,
+            Class::Feed,
+            Class::Ledger,
+        ],
+        ..QUORUM
+    },
+    Profile {
         name: "venue-shipped",
         about: "any faults together, one disk lost at a time, with a node's default timings",
         faults: &[

@@ -59,6 +59,10 @@ profiles! {
         "a trade below zero", "step Specify", "step Sift", "step Split", "step Limit",
         "step Position", "step Reprice", "a snapshot is installed"
     ],
+    ledger: [
+        "a fill is settled", "a fill is reversed", "a balance is told", "a transfer is repeated",
+        "transfer Complete Done", "transfer Move Done", "a snapshot is installed"
+    ],
     shipped: ["met quorum"],
     memory: ["met memory", "met held"],
     memory_crashes: ["met memory", "RolledBack"],

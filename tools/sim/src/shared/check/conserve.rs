@@ -28,7 +28,8 @@ impl Conserve {
         let Ok(body) = report.parse() else {
             return fail("a report has no meaning", report);
         };
-        if self.half.is_some() && !matches!(body, ReportBody::Trade(_)) {
+        if self.half.is_some() && !matches!(body, ReportBody::Trade(_) | ReportBody::Settlement(_))
+        {
             return fail("one side of a match is reported, and not the other", report);
         }
         match body {
