@@ -96,6 +96,11 @@ impl Book {
         (own.count() as u32, used)
     }
 
+    /// The account of each live order.
+    pub fn accounts_of_orders(&self) -> impl Iterator<Item = Account> {
+        self.orders.live_slots().map(|slot| self.orders.order(slot).account)
+    }
+
     /// The orders of a side's best levels, as long as their price `counts`.
     fn count_best(&self, place: BookIndex, side: Side, counts: impl Fn(Price) -> bool) -> u32 {
         let book = &self.books[place.index()];

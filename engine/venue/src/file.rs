@@ -32,10 +32,11 @@ const DECIMALS: [&str; 11] = [
     "band_high",
 ];
 /// Those whose numbers may be percentages.
-const WIDTHS: [&str; 3] = ["band_dynamic", "band_static", "band_extension"];
+const WIDTHS: [&str; 6] =
+    ["band_dynamic", "band_static", "band_extension", "maker_fee", "taker_fee", "auction_fee"];
 const WHOLES: [&str; 3] = ["id", "qty_scale", "call_seconds"];
 const WORDS: [&str; 3] = ["stp", "state", "band_action"];
-const NAMES: [&str; 5] = ["name", "calendar", "ticks", "currency", "expires"];
+const NAMES: [&str; 7] = ["name", "calendar", "ticks", "currency", "expires", "base", "quote"];
 /// Alternative column titles, each with the standard title that it means.
 const ALIASES: [(&str, &str); 7] = [
     ("tick_table", "ticks"),

@@ -14,6 +14,7 @@
 //! Not here: logging a change (gavel-node), applying it (gavel-session).
 #![forbid(unsafe_code)]
 
+mod accounts;
 mod amount;
 mod calendar;
 mod counting;
@@ -21,6 +22,7 @@ mod ended_units;
 mod feed_day;
 pub mod file;
 pub mod fix;
+mod funding;
 mod owners;
 mod plan;
 mod product;
@@ -35,6 +37,7 @@ mod zone;
 
 pub use amount::Amount;
 pub use feed_day::{feed_day, feed_zone};
+pub use funding::{check_funding, shown_fees};
 pub use owners::{FIRM_SETTING, Owners};
 pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition, closed,

@@ -92,6 +92,6 @@ fn session_setting(id: u64) -> String {
 }
 
 fn firm_of(venue: &InForce, account: Account) -> FirmId {
-    let owner = venue.firms.iter().find(|(_, firm)| firm.accounts.binary_search(&account).is_ok());
+    let owner = venue.firms.iter().find(|(_, firm)| firm.owns(account));
     owner.map_or(FirmId::NONE, |(id, _)| *id)
 }

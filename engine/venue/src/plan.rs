@@ -14,6 +14,7 @@ mod fix;
 mod imbalances;
 mod instruments;
 mod keys;
+mod ledger;
 mod products;
 mod schedules;
 mod scoped;
@@ -69,7 +70,7 @@ pub struct Plan {
     /// account from a firm with limits or a stop, or removes a FIX session with those.
     pub touches_risk: bool,
     /// The change lets somebody administer the venue through the order port, act for every FIX
-    /// session, or read the drop copy of the whole venue.
+    /// session, move money, or read the drop copy of the whole venue.
     pub grants_admin: bool,
     /// The ids of the FIX sessions whose password or certificate the change withdraws.
     pub withdrawn_fix: Vec<u64>,
@@ -172,6 +173,7 @@ fn planned<'a>(
         }
         VenueChange::Split(word, split) => return planner.split(word, split).map(|()| planner),
         VenueChange::Position(word, new) => return planner.position(word, new).map(|()| planner),
+        VenueChange::Reconcile => return Ok(planner.reconcile()),
         VenueChange::AdoptTzdata => {
             planner.adopt_tzdata()?;
             return Ok(planner);
@@ -190,6 +192,7 @@ fn planned<'a>(
     let settings = file.venue.clone().unwrap_or_default();
     let shifted = planner.calendars(&file.calendar)?;
     planner.default_calendar(&settings)?;
+    planner.assets(&file.asset)?;
     planner.tick_tables(&file.tick_table)?;
     planner.instruments(&file.instrument)?;
     planner.users_of_tables(&file.tick_table)?;
@@ -255,13 +258,14 @@ impl<'a> Planner<'a> {
             self.plan.grants_admin |= is_admin(key)
                 && !old.is_some_and(|old| is_admin(old) && old.key.sessions == key.key.sessions);
             self.plan.grants_admin |= is_gateway(key) && !old.is_some_and(is_gateway);
+            self.plan.grants_admin |= key.is_custodian
+                && !old.is_some_and(|old| old.is_custodian && old.key.sessions == key.key.sessions);
             self.plan.touches_risk |=
                 old.is_some_and(|old| old.firm != key.firm && is_controlled(old.firm));
         }
         self.plan.grants_admin |= before.requires_keys() && !after.requires_keys();
         for (id, old) in before.firms.iter().filter(|(id, _)| is_controlled(**id)) {
-            let kept = &after.firms[id].accounts;
-            self.plan.touches_risk |= old.accounts.iter().any(|it| kept.binary_search(it).is_err());
+            self.plan.touches_risk |= !old.without(after.firms.get(id)).is_empty();
         }
     }
 

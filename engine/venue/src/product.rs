@@ -72,12 +72,20 @@ pub fn shown_product(settings: &SymbolSettings) -> Instrument {
 
 pub(crate) fn with_product(settings: &SymbolSettings, rest: Instrument) -> Instrument {
     let (Product { contract, ticks }, scale) = (&settings.product, settings.definition.qty_scale);
+    let funding = Some(&contract.funding).filter(|it| it.is_funded());
+    let [maker_fee, taker_fee, auction_fee] = crate::shown_fees(funding.map(|it| it.fees));
     Instrument {
         ticks: crate::show::text(ticks.name.as_str()),
         qty_min: (contract.qty_min.0 != 0).then(|| quantity(contract.qty_min.0, scale).into()),
         value_min: amount(contract.value_min),
         multiplier: amount(contract.multiplier),
-        currency: crate::show::text(contract.currency.as_str()),
+        // Without the word, a new funded instrument would take its quote asset's name.
+        currency: crate::show::text(contract.currency.as_str()).or(funding.map(|_| "none".into())),
+        base: funding.map(|it| it.base.name.as_str().into()),
+        quote: funding.map(|it| it.quote.name.as_str().into()),
+        maker_fee,
+        taker_fee,
+        auction_fee,
         expires: (contract.expires.0 != 0).then(|| instant(contract.expires).into()),
         ..rest
     }

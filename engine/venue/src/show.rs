@@ -62,8 +62,13 @@ pub fn show(venue: &InForce) -> VenueFile {
     });
     let mut fix_session: Vec<_> = venue.fix.values().map(|it| venue.fix_definition(it)).collect();
     fix_session.sort_by(|a, b| a.name.cmp(&b.name));
+    let assets = venue
+        .assets
+        .iter()
+        .map(|it| model::Asset { name: text(it.name.as_str()), decimals: Some(it.decimals) });
     VenueFile {
         venue: (settings != VenueSettings::default()).then_some(settings),
+        asset: assets.collect(),
         calendar: venue.calendars.values().map(|(calendar, _)| calendar.clone()).collect(),
         instrument: venue.symbols.values().map(of_symbol).collect(),
         tick_table: venue.tick_tables.values().map(shown_table).collect(),
@@ -141,10 +146,16 @@ fn whole_firm(venue: &InForce, id: FirmId) -> Firm {
 
 /// A firm without its scoped limits.
 pub(crate) fn firm(own: &FirmInForce) -> Firm {
+    let [maker_fee, taker_fee, auction_fee] = crate::shown_fees(own.fees);
     Firm {
         name: Some(own.name.clone()),
         accounts: Some(own.accounts.iter().map(|account| account.0).collect()),
-        default_account: (!own.accounts.is_empty()).then_some(own.default_account.0),
+        account_range: own.range.as_ref().map(crate::accounts::shown_range),
+        maker_fee,
+        taker_fee,
+        auction_fee,
+        default_account: (!own.accounts.is_empty() || own.range.is_some())
+            .then_some(own.default_account.0),
         stp: text(stp_name(own.stp)),
         removed: own.has_left.then_some(true),
         limits: (own.controls.limits != RiskLimits::default())
@@ -186,14 +197,18 @@ pub(crate) fn limits(limits: &RiskLimits) -> LimitChange {
 }
 
 pub(crate) fn key(
-    ClientKey { key, is_revoked, is_gateway, .. }: &ClientKey,
+    ClientKey { key, is_revoked, is_gateway, is_custodian, .. }: &ClientKey,
     firm: Option<&str>,
 ) -> Key {
     Key {
         id: Some(key.identity.key_id),
         name: Some(key.name.clone()),
         firm: firm.map(String::from),
-        role: Some(if *is_gateway { "gateway".into() } else { snake_case(&key.identity.role) }),
+        role: Some(match (is_gateway, is_custodian) {
+            (true, _) => "gateway".into(),
+            (_, true) => "custodian".into(),
+            _ => snake_case(&key.identity.role),
+        }),
         public_key: Some(gavel_text::hex(&key.public_key)),
         sessions: unless_empty(key.sessions.iter().map(ToString::to_string).collect()),
         revoked: is_revoked.then_some(true),

@@ -9,8 +9,9 @@ use gavel_session::Sessioned;
 use gavel_session::moves::MoveState;
 use gavel_session::register::Register;
 use gavel_types::{
-    Account, CalendarId, FirmId, Identity, Nanos, RiskLimits, ScopedLimits, SessionUuid,
-    SettingsEntry, SharesEntry, StpInstruction, SymbolId, Table, TickTable, Turn,
+    Account, AccountRange, Asset, AssetId, CalendarId, Fees, FirmId, Identity, Nanos, RiskLimits,
+    ScopedLimits, SessionUuid, SettingsEntry, SharesEntry, StpInstruction, SymbolId, Table,
+    TickTable, Turn,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,6 +37,8 @@ pub struct InForce {
     /// The FIX sessions by id.
     pub fix: BTreeMap<u64, FixInForce>,
     pub(crate) orders_max: u32,
+    pub(crate) assets: Vec<Asset>,
+    pub(crate) is_unreconciled: bool,
     /// Each defined symbol, with the number of its live orders.
     pub(crate) symbols: BTreeMap<SymbolId, (SymbolSettings, u32)>,
     /// The register's entry of each symbol. An entry can exist before its symbol is defined, and
@@ -70,6 +73,8 @@ pub(crate) struct FirmInForce {
     pub(crate) has_left: bool,
     /// The firm's accounts, in ascending order.
     pub(crate) accounts: Vec<Account>,
+    pub(crate) range: Option<AccountRange>,
+    pub(crate) fees: Option<Fees>,
     pub(crate) controls: Controls,
     pub(crate) shares: SharesEntry,
     /// The number of the firm's live orders, if they are counted.
@@ -83,6 +88,7 @@ pub struct ClientKey {
     pub firm: FirmId,
     pub is_revoked: bool,
     pub is_gateway: bool,
+    pub is_custodian: bool,
     /// True if an operator has revoked the key by name, so that no key file brings it back.
     pub is_final: bool,
     pub(crate) origin: KeyOrigin,
@@ -165,6 +171,7 @@ impl InForce {
             keys_in_use: sessions.map(|it| it.key_id).collect(),
             orders_max: machine.regime().limits.orders_max,
             symbols: symbols.collect(),
+            is_unreconciled: book.ledger().is_some_and(|it| it.status().is_unreconciled),
             scoped: book.scoped_limits().to_vec(),
             account_limits: accounts.map(|(id, controls)| (id, controls.limits)).collect(),
             configured: configured.map(|spec| (spec.symbol, spec.name.clone())).collect(),
@@ -193,6 +200,7 @@ impl InForce {
         let ids = |table| register.ids(table);
         (self.revision, self.rows) = (register.revision(), register.rows());
         self.settings = register.settings();
+        self.assets = (1..).map_while(|id| register.asset(AssetId(id))).collect();
         self.keys = ids(Table::Key).filter_map(|id| Some((id, key(register, id)?))).collect();
         self.fix = ids(Table::Fix).filter_map(|id| fix_session(register, id, self)).collect();
         self.entries = ids(Table::Instrument).filter_map(|id| entry(register, id)).collect();
@@ -355,28 +363,9 @@ impl InForce {
         self.firms.get(&firm).is_some_and(|firm| firm.has_left)
     }
 
-    /// A warning for an account that is probably mistyped, or is blocked with its firm.
-    #[must_use]
-    pub fn remark_on(&self, account: Account) -> Option<String> {
-        match self.firms.values().find(|firm| firm.accounts.binary_search(&account).is_ok()) {
-            None => (!self.firms.is_empty()).then(|| " No firm has that account.".into()),
-            Some(firm) => firm
-                .controls
-                .is_killed
-                .then(|| format!(" The kill switch of its firm, {}, is active.", firm.name)),
-        }
-    }
-
     /// Replaces a firm's limits and switches by newer ones.
     pub fn take_controls(&mut self, firm: FirmId, controls: Controls) {
         self.firms.entry(firm).and_modify(|it| it.controls = controls);
-    }
-
-    /// A firm's accounts, limits and self-trade prevention, as text to compare.
-    #[must_use]
-    pub fn firm_terms(&self, name: &str) -> Option<String> {
-        let firm = self.firms.values().find(|firm| firm.name == name)?;
-        serde_json::to_string(&crate::show::firm(firm)).ok()
     }
 
     /// The firm with this name.
@@ -454,6 +443,8 @@ fn firm(register: &Register, id: u64, older: &InForce) -> Option<(FirmId, FirmIn
         accounts,
         controls,
         shares: register.shares(id),
+        range: register.range(id),
+        fees: register.fees(id),
         orders,
     };
     Some((id, firm))
@@ -473,6 +464,7 @@ fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
         firm: stored.firm,
         is_revoked: stored.is_revoked,
         is_gateway: stored.is_gateway,
+        is_custodian: stored.is_custodian,
         is_final: stored.is_final,
         origin: KeyOrigin { revision: text.at.unwrap_or(0), is_file: text.file },
         replaced: text.replaced,

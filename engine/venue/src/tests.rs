@@ -478,6 +478,7 @@ fn only_an_admin_opens_a_drop_copy_of_the_whole_venue_and_a_new_credential_withd
 }
 
 mod calendars;
+mod ledger;
 mod owners;
 mod products;
 mod replaced_keys;

@@ -30,6 +30,9 @@ documents! {
         /// What holds for the whole venue.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub venue: Option<VenueSettings>,
+        /// Assets, by name.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub asset: Vec<Asset>,
         /// Calendars, by name.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub calendar: Vec<Calendar>,
@@ -81,6 +84,14 @@ entries! {
         bust_hours: u32,
     }
 
+    /// Something that accounts hold. It never changes once it is added.
+    Asset {
+        /// At most 12 letters, digits, points, hyphens or underscores; unique whatever the case.
+        name: String,
+        /// The decimals of its smallest unit, up to 18.
+        decimals: u8,
+    }
+
     /// An instrument. Prices and quantities are decimals in its own units.
     Instrument {
         /// SecurityID (tag 48); a new instrument without one gets the next.
@@ -109,6 +120,16 @@ entries! {
         multiplier: Scalar,
         /// The currency of its prices, of at most 8 capital letters or digits; or none.
         currency: String,
+        /// The asset that its quantities count, or none. With `quote` it makes it funded.
+        base: String,
+        /// The asset of its prices and fees, or none.
+        quote: String,
+        /// The resting side's fee, such as 0.1%; below 0 for a rebate; at first 0.
+        maker_fee: Scalar,
+        /// The aggressor's fee; at first 0.
+        taker_fee: Scalar,
+        /// Both sides' fee in an auction; by default the taker's, and at least 0.
+        auction_fee: Scalar,
         /// When it closes and is delisted (RFC 3339); or none.
         expires: Scalar,
         /// Self-trade prevention for orders that name none: allow (at first), cancel-aggressor,
@@ -258,6 +279,8 @@ entries! {
         rename: String,
         /// All its accounts (tag 1).
         accounts: Vec<u32>,
+        /// Its range of further accounts, as FIRST-LAST, or none. `accounts` without it removes it.
+        account_range: String,
         /// Accounts that it gains.
         add_accounts: Vec<u32>,
         /// Accounts that it loses.
@@ -266,6 +289,12 @@ entries! {
         default_account: u32,
         /// Self-trade prevention between all its accounts; empty to leave it to each instrument.
         stp: String,
+        /// Its own rate in all funded instruments, such as 0.1%; none removes its three rates.
+        maker_fee: Scalar,
+        /// The same as an aggressor. A firm has both rates or neither.
+        taker_fee: Scalar,
+        /// The same in an auction; by default the taker's, and at least 0.
+        auction_fee: Scalar,
         /// The firm has left: it has no accounts and no orders, and its keys are revoked.
         removed: bool,
         /// The change may cancel the orders of lost accounts. Without this, it is refused then.
@@ -315,7 +344,7 @@ entries! {
         name: String,
         /// The name of its firm; empty for none.
         firm: String,
-        /// trade (at first), read, admin, or gateway for a FIX gateway.
+        /// trade (at first), read, admin, gateway for a FIX gateway, or custodian to move money.
         role: String,
         /// 64 hex digits, as `gaveld --make-key` prints them.
         public_key: String,
@@ -440,4 +469,6 @@ pub enum VenueChange {
     FixNumbers(String, super::FixNumbers),
     /// Compute the coming turns and FIX resets again, from the primary's tz database.
     AdoptTzdata,
+    /// Let withdrawals pass again after a restore or a rollback.
+    Reconcile,
 }

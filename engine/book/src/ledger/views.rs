@@ -16,6 +16,12 @@ impl Book {
         self.funds.balances.debts.iter().map(|key| self.shown(&self.funds.balances.get(*key)))
     }
 
+    /// The `nth` of [`Self::debts`], without reading those before it.
+    #[must_use]
+    pub fn debt(&self, nth: usize) -> Option<Balance> {
+        self.funds.balances.debts.get(nth).map(|key| self.shown(&self.funds.balances.get(*key)))
+    }
+
     fn asset_of(&self, key: Key) -> Asset {
         self.funds.totals(key.asset()).expect("a balance is of an asset").asset
     }

@@ -17,6 +17,11 @@ impl Planner<'_> {
         let (was, &model::Split { new, old, cancel_orders }) = (defined(self.before, word)?, asked);
         let (symbol, place) = (was.definition.symbol, Place::new("instrument", 0, Some(word)));
         self.require_shares("split").map_err(|flaw| place.refuse(flaw))?;
+        if was.product.contract.funding.is_funded() {
+            let what = "would leave the balances of a funded instrument in the old units";
+            let fix = "Deposit or withdraw the difference, or list it with a new base asset";
+            return Err(place.flaw("split", what, fix));
+        }
         if new.min(old) == 0 || new == old {
             let fix = "Write two different numbers above 0: with 4:1, one unit becomes four";
             return Err(place.flaw("split", format!("is {new}:{old}"), fix));

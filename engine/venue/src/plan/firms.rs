@@ -5,17 +5,18 @@
 
 use super::side_effects::{Consent, Effect};
 use super::{Place, Planner, check_name, differences, would_cancel};
-use crate::show;
+use crate::accounts::{parse_range, shown_range};
 use crate::state::{ClientKey, FirmInForce};
 use crate::units::parse_price;
+use crate::{funding, show};
 use gavel_api::Problem;
 use gavel_api::model::{AccountLimits, Firm, LimitChange};
 use gavel_book::Controls;
 use gavel_config::{Flaw, parse_stp};
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
-    Account, FirmEntry, FirmId, KillScope, Name, OperatorAction, Qty, RiskLimits, SharesEntry,
-    StpInstruction,
+    Account, AccountRange, FirmEntry, FirmId, KillScope, Name, OperatorAction, Qty, RiskLimits,
+    SharesEntry, StpInstruction,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,14 +49,13 @@ impl Planner<'_> {
             let removed = one.removed.or(returns.then_some(false));
             self.firm(id, one, removed).map_err(|flaw| place.refuse(flaw))?;
             let new = &self.after.firms[&id];
-            let mut lost = known.map_or(Vec::new(), |id| self.before.firms[&id].accounts.clone());
-            lost.retain(|account| new.accounts.binary_search(account).is_err());
+            let old = self.before.firms.get(&id);
+            let lost = old.map(|it| it.without(Some(new))).unwrap_or_default();
             let (name, has_left) = (new.name.clone(), new.has_left);
-            let joins_switch = new.controls.is_killed
-                && new.accounts.len() + lost.len() > self.before.firms[&id].accounts.len();
+            let joins_switch = new.controls.is_killed && !new.without(old).is_empty();
             let granted = Consent { place, cancel_orders: Some(true), uncross: None };
             if has_left || joins_switch {
-                let accounts = if has_left { &lost } else { &new.accounts }.clone();
+                let accounts = if has_left { lost.clone() } else { new.spans() };
                 self.note(Effect::Cancel(accounts), name.clone(), &granted);
             }
             if !lost.is_empty() && !has_left && self.before.has_shares {
@@ -63,7 +63,59 @@ impl Planner<'_> {
                 self.note(Effect::Disown(lost), name, &consent);
             }
         }
-        self.check_owners(&places)
+        self.check_owners(&places)?;
+        self.check_ranges(&places)
+    }
+
+    /// Refuses a range that has an account of any list or of another range.
+    fn check_ranges(&self, named: &BTreeMap<FirmId, Place>) -> Result<(), Problem> {
+        let firms = &self.after.firms;
+        let all = firms.iter().take_while(|_| !named.is_empty());
+        let mut spans = Vec::from_iter(
+            all.flat_map(|(id, firm)| firm.spans().into_iter().map(move |it| (it, id))),
+        );
+        spans.sort_by_key(|(span, _)| span.first);
+        for pair in spans.windows(2).filter(|it| it[0].0.overlaps(&it[1].0)) {
+            for [(own, id), (other, owner)] in [[pair[1], pair[0]], [pair[0], pair[1]]] {
+                let Some(place) = named.get(id) else { continue };
+                let key = if firms[id].range == Some(own) { "account_range" } else { "accounts" };
+                let (own, other, owner) =
+                    (shown_range(&own), shown_range(&other), &firms[owner].name);
+                let what = format!("has {own}, which overlaps {other} of firm {owner}");
+                return Err(place.flaw(key, what, "Give an account once, and to one firm only"));
+            }
+        }
+        // The machine checks a new range against those before the change.
+        for (id, place) in named {
+            let Some(range) = firms[id].range else { continue };
+            let mut others = self.before.firms.iter().filter(|(other, _)| *other != id);
+            if let Some((_, old)) =
+                others.find(|(_, it)| it.range.is_some_and(|it| it.overlaps(&range)))
+            {
+                let what = format!("overlaps the range that firm {} has now", old.name);
+                return Err(place.flaw(
+                    "account_range",
+                    what,
+                    "Take it from that firm in an earlier change",
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Drafts a firm's range and rates, if they have changed.
+    fn put_range_and_rates(&mut self, id: FirmId, new: &FirmInForce) -> Result<(), Flaw> {
+        let (range, fees) =
+            self.before.firms.get(&id).map(|it| (it.range, it.fees)).unwrap_or_default();
+        if new.range != range {
+            self.require_shares("account_range")?;
+            self.plan.draft.range(id, new.range.as_ref());
+        }
+        if new.fees != fees {
+            self.require_shares("maker_fee")?;
+            self.plan.draft.fees(id, new.fees.as_ref());
+        }
+        Ok(())
     }
 
     /// Refuses a name or an account that two firms would have.
@@ -124,21 +176,28 @@ impl Planner<'_> {
         if had != new.accounts {
             self.plan.draft.accounts(id, &new.accounts);
         }
-        let gains = new.accounts.iter().any(|it| had.binary_search(it).is_err());
-        let is_stopping = gains && new.controls.is_killed;
+        self.put_range_and_rates(id, &new)?;
+        let (gained, lost) =
+            (new.without(old), old.map(|it| it.without(Some(&new))).unwrap_or_default());
+        let is_stopping = !gained.is_empty() && new.controls.is_killed;
         if is_stopping {
             self.plan.draft.firm_control(id, OperatorAction::MassCancel, RiskLimits::default());
         }
         let plain = |it| Firm { accounts: None, limits: None, shares: None, ..show::firm(it) };
         let mut parts = vec![differences(old.map(plain).as_ref(), &plain(&new))];
-        parts.extend([listed("gains", &new.accounts, had), listed("loses", had, &new.accounts)]);
+        parts.extend([listed("gains", &gained), listed("loses", &lost)]);
         parts.retain(|part| !part.is_empty());
         if old.is_none() || !parts.is_empty() {
             let verb = if old.is_some() { "changes" } else { "is admitted" };
             let colon = if parts.is_empty() { "" } else { ": " };
-            let orders =
-                if leaves || is_stopping { " Its resting orders are cancelled." } else { "" };
-            self.say(format!("Firm {} {verb}{colon}{}.{orders}", new.name, parts.join(", ")));
+            let hands_over = gained.len() + lost.len() > 0 && !self.before.assets.is_empty();
+            let remarks = [
+                (leaves || is_stopping, " Its resting orders are cancelled."),
+                (!leaves && old.is_some_and(|it| it.fees != new.fees), funding::RATES_STAY),
+                (hands_over, " Balances stay with an account when it changes hands."),
+            ];
+            let remarks = String::from_iter(remarks.iter().filter(|it| it.0).map(|it| it.1));
+            self.say(format!("Firm {} {verb}{colon}{}.{remarks}", new.name, parts.join(", ")));
         }
         let old_limits = old.map(|old| old.controls.limits).unwrap_or_default();
         if self.describe_limits(&format!("firm {}", new.name), &old_limits, &new.controls.limits) {
@@ -207,6 +266,8 @@ fn overlay(
         stp: StpInstruction::Default,
         has_left: false,
         accounts: Vec::new(),
+        range: None,
+        fees: None,
         controls: Controls::default(),
         shares: SharesEntry::default(),
         orders: Some(0),
@@ -227,8 +288,9 @@ fn overlay(
     };
     firm.controls.limits = overlay_limits(firm.controls.limits, given.limits.as_ref())?;
     firm.shares = super::shares::overlay(firm.shares, given.shares.as_ref());
+    firm.fees = funding::of_firm(firm.fees, given)?;
     if firm.has_left {
-        firm.shares = SharesEntry::default();
+        (firm.shares, firm.range, firm.fees) = (SharesEntry::default(), None, None);
         if removed.is_none() && given.add_accounts.is_some() {
             return Err(Flaw::new(
                 "add_accounts",
@@ -238,23 +300,32 @@ fn overlay(
         }
         return Ok(FirmInForce { accounts: Vec::new(), default_account: Account(0), ..firm });
     }
+    with_accounts(firm, given)
+}
+
+fn with_accounts(mut firm: FirmInForce, given: &Firm) -> Result<FirmInForce, Flaw> {
+    let had_none = firm.accounts.is_empty() && firm.range.is_none();
+    let range = firm.range.filter(|_| given.accounts.is_none());
+    firm.range = given.account_range.as_deref().map_or(Ok(range), parse_range)?;
     let kept: Vec<_> = firm.accounts.iter().map(|account| account.0).collect();
     let all =
         given.accounts.as_ref().unwrap_or(&kept).iter().chain(given.add_accounts.iter().flatten());
     let lost: BTreeSet<_> = given.remove_accounts.iter().flatten().collect();
     firm.accounts = all.filter(|it| !lost.contains(it)).map(|it| Account(*it)).collect();
-    let first = firm.accounts.first().copied().unwrap_or(Account(0));
-    let default =
-        if kept.is_empty() || firm.accounts.is_empty() { first } else { firm.default_account };
+    let is_ranged = |it: u32| firm.range.is_some_and(|range| range.contains(Account(it)));
+    if let Some(account) = lost.iter().find(|it| is_ranged(***it) && !kept.contains(it)) {
+        let what = format!("has {account}, which is in the firm's range");
+        return Err(Flaw::new("remove_accounts", what, "Give the firm a smaller range"));
+    }
+    let first = firm.accounts.first().copied().or(firm.range.map(|it| it.first));
+    let default = first.map_or(Account(0), |it| if had_none { it } else { firm.default_account });
     firm.default_account = given.default_account.map_or(default, Account);
     firm.accounts.sort_unstable();
     firm.accounts.dedup();
     if firm.accounts.first() == Some(&Account(0)) {
         return Err(Flaw::new("accounts", "has 0, which means no account", "Accounts begin at 1"));
     }
-    if firm.default_account != Account(0)
-        && firm.accounts.binary_search(&firm.default_account).is_err()
-    {
+    if firm.default_account != Account(0) && !firm.owns(firm.default_account) {
         let what =
             format!("is {}, which would not be an account of the firm", firm.default_account);
         return Err(Flaw::new("default_account", what, "Name one of its accounts, or 0 for none"));
@@ -294,11 +365,9 @@ fn overlay_limits(old: RiskLimits, given: Option<&LimitChange>) -> Result<RiskLi
     Ok(new)
 }
 
-/// The text "VERB accounts 1 2" for the accounts of `all` that `others` lacks; empty if there are
-/// none.
-fn listed(verb: &str, all: &[Account], others: &[Account]) -> String {
-    let only: Vec<_> = all.iter().filter(|it| others.binary_search(it).is_err()).collect();
-    let named: Vec<_> = only.iter().take(ACCOUNTS_NAMED_MAX).map(ToString::to_string).collect();
+/// The text "VERB accounts 1 5-9"; empty if there are none.
+fn listed(verb: &str, only: &[AccountRange]) -> String {
+    let named: Vec<_> = only.iter().take(ACCOUNTS_NAMED_MAX).map(shown_range).collect();
     match only.len() - named.len() {
         _ if only.is_empty() => String::new(),
         0 => format!("{verb} accounts {}", named.join(" ")),

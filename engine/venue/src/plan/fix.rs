@@ -180,7 +180,7 @@ impl Planner<'_> {
         }
         let is_foreign = |(name, id): &(&String, &u32)| {
             old.accounts.as_ref().and_then(|it| it.get(*name)) != Some(id)
-                && firm.accounts.binary_search(&Account(**id)).is_err()
+                && !firm.owns(Account(**id))
         };
         match new.accounts.iter().flatten().find(is_foreign).filter(|_| !firm.has_left) {
             None => Ok(()),

@@ -17,8 +17,8 @@ use gavel_config::Flaw;
 use gavel_session::register::Draft;
 use gavel_types::limits::REGISTER_ROWS_MAX;
 use gavel_types::{
-    FeedChannel, InstrumentEntry, KillScope, Name, OperatorAction, RiskLimits, SymbolId, Table,
-    TradingPhase,
+    Asset, FeedChannel, InstrumentEntry, KillScope, Name, OperatorAction, RiskLimits, SymbolId,
+    Table, TradingPhase,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -187,6 +187,7 @@ impl Planner<'_> {
         let reasons = [
             (is_delisted, "delisting ends"),
             (is_relabelled, "a name that passes between instruments would re-label"),
+            (assets(&base) != assets(&new), "a change of its assets ends"),
             (!keeps(&base.definition, &new.definition), "the new definition does not fit"),
         ];
         let why = reasons.iter().find_map(|(holds, why)| holds.then_some(why));
@@ -284,6 +285,9 @@ impl Planner<'_> {
     ) -> String {
         let rescales =
             old.is_some_and(|(it, _)| it.definition.qty_scale != new.definition.qty_scale);
+        let funding = |it: &SymbolSettings| it.product.contract.funding;
+        let has_new_rates =
+            old.is_some_and(|(it, _)| assets(it) == assets(new) && funding(it) != funding(new));
         let was_on = old.map(|(it, entry)| FeedChannel::of(&it.definition, &entry.name));
         let old = old.map(|(it, entry)| self.document(it, entry));
         let fields = differences(old.as_ref(), &self.document(new, entry));
@@ -292,6 +296,7 @@ impl Planner<'_> {
         let label = self.after.label(new.definition.symbol);
         let mut change = format!("Instrument {label} {verb}: {fields}.");
         change.extend(phase.map(|phase| format!(" Its phase is {}.", snake_case(&phase))));
+        change.extend(has_new_rates.then_some(crate::funding::RATES_STAY));
         if rescales && self.before.has_shares {
             change += " Its counted positions and its own limits are rounded to the new scale.";
         }
@@ -376,6 +381,11 @@ impl Planner<'_> {
             ..show::instrument(settings)
         }
     }
+}
+
+fn assets(settings: &SymbolSettings) -> [Asset; 2] {
+    let funding = &settings.product.contract.funding;
+    [funding.base, funding.quote]
 }
 
 fn cancel_all(draft: &mut Draft, symbol: SymbolId) {

@@ -44,6 +44,7 @@ pub(super) fn unowned(key: &SessionKey) -> ClientKey {
         firm: FirmId::NONE,
         is_revoked: false,
         is_gateway,
+        is_custodian: false,
         is_final: false,
         origin: KeyOrigin::default(),
         replaced: Vec::new(),
@@ -194,7 +195,11 @@ impl Planner<'_> {
             check_name("name", &new.key.name)?;
         }
         if let Some(name) = &given.role {
-            (new.key.identity.role, new.is_gateway) = parse_role(name)?;
+            new.is_custodian = name == "custodian";
+            (new.key.identity.role, new.is_gateway) = match new.is_custodian {
+                true => self.require_shares("role").map(|()| (KeyRole::Read, false))?,
+                false => parse_role(name)?,
+            };
         }
         new.key.sessions =
             given.sessions.as_deref().map_or(Ok(new.key.sessions), parse_sessions)?;
@@ -217,6 +222,11 @@ impl Planner<'_> {
         if was_admin && had != key.firm && self.before.keys_in_use.contains(&id) {
             let what = "cannot change: an admin key's sessions may hold the reports of any firm";
             return Err(Flaw::new("firm", what, NEW_KEY));
+        }
+        let was_custodian = self.before.keys.get(&id).is_some_and(|it| it.is_custodian);
+        if (key.is_custodian || was_custodian) && key.firm != FirmId::NONE {
+            let fix = "Leave it out: a custodian sees and moves the money of all firms";
+            return Err(Flaw::new("firm", "is given for a custodian's key", fix));
         }
         if key.is_gateway && key.firm != FirmId::NONE {
             let fix = "Leave it out: each FIX session has its own firm";
@@ -290,7 +300,7 @@ impl Planner<'_> {
             is_revoked,
             is_gateway,
             is_final,
-            is_custodian: false,
+            is_custodian: new.is_custodian,
             reserved: [0; 3],
         };
         self.plan.draft.key(key_id, &entry, &new.text());

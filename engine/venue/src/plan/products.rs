@@ -10,7 +10,7 @@ use super::{Expects, Place, Planner, check_name};
 use crate::product::{is_signed, overlay, parse_expiry};
 use crate::state::{Entry, InForce};
 use crate::units::{instant, parse_price, price};
-use crate::with_bands;
+use crate::{funding, with_bands};
 use gavel_api::Problem;
 use gavel_api::model::{self, Instrument, Listing};
 use gavel_book::SymbolSettings;
@@ -133,7 +133,8 @@ impl Planner<'_> {
         let old = self.before.symbol_settings(symbol);
         let was = old.map(|it| it.product).unwrap_or_default();
         let ticks = self.ticks(symbol, &was.ticks, given)?;
-        let mut product = Product { contract: overlay(was.contract, given)?, ticks };
+        let contract = funding::overlay(was.contract, given, &self.after.assets)?;
+        let mut product = Product { contract: overlay(contract, given)?, ticks };
         let mut definition = definition(symbol, old, (given, &product), self.before.orders_max)?;
         product.contract.qty_min = least_quantity(old, given, &definition)?;
         if self.context.has_feed && old.is_none() && given.price_max.is_none() {
@@ -141,6 +142,7 @@ impl Planner<'_> {
         }
         if old.is_none_or(|it| (it.definition, it.product) != (definition, product)) {
             check_least_value(&definition, &product.contract)?;
+            funding::check_funding(&definition, &product.contract)?;
         }
         let mut new = SymbolSettings {
             definition,

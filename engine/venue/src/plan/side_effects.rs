@@ -5,13 +5,14 @@
 
 use super::instruments::RESTING;
 use super::{Place, Plan, Planner, would_cancel};
+use crate::accounts::overlapping;
 use gavel_api::Problem;
 use gavel_book::{Book, SymbolSettings};
 use gavel_config::Flaw;
 use gavel_session::register::Draft;
 use gavel_types::limits::SIFTED_MAX;
 use gavel_types::{
-    Account, KillScope, OperatorAction, RiskLimits, SetBands, SymbolId, TradingPhase,
+    Account, AccountRange, KillScope, OperatorAction, RiskLimits, SetBands, SymbolId, TradingPhase,
 };
 
 #[derive(Clone, Debug)]
@@ -21,7 +22,7 @@ pub(super) enum Effect {
     /// Orders that this definition and product do not allow are cancelled.
     Misfits(Box<SymbolSettings>),
     /// The orders of these sorted accounts are cancelled by a step that is drafted already.
-    Cancel(Vec<Account>),
+    Cancel(Vec<AccountRange>),
     Uncross(SymbolId),
     /// Stop orders that the last trade has reached are triggered, and all-or-none orders retried.
     Waiting(SymbolId),
@@ -30,7 +31,7 @@ pub(super) enum Effect {
     /// The instrument's Day orders expire.
     DayEnd(SymbolId),
     /// The orders of these sorted accounts, which their firm loses, are cancelled.
-    Disown(Vec<Account>),
+    Disown(Vec<AccountRange>),
 }
 
 /// What an entry of a request allows.
@@ -103,7 +104,7 @@ impl Plan {
                     self.sift(it, book, &mut room),
                     "cancels the orders that do not fit the new terms",
                 ),
-                Effect::Cancel(it) => (book.orders_of_accounts(it).0, "cancels the orders"),
+                Effect::Cancel(it) => (orders_in(it, book).0, "cancels the orders"),
                 Effect::Uncross(it) => (book.orders_in_uncross(*it), "may uncross the orders"),
                 Effect::Waiting(it) => (
                     book.stops_reached(*it) + book.all_or_none_filled(*it),
@@ -158,11 +159,24 @@ impl Plan {
 
     /// Cancels the orders of these accounts, and returns their number. An account that has none
     /// now, but has had some, may get one before the commit.
-    fn disown(&mut self, accounts: &[Account], book: &Book) -> u32 {
-        let (count, used) = book.orders_of_accounts(accounts);
+    fn disown(&mut self, accounts: &[AccountRange], book: &Book) -> u32 {
+        let (count, used) = orders_in(accounts, book);
         for scope in used.iter().map(|account| (KillScope::Account, account.0)) {
             self.draft.control(scope, OperatorAction::MassCancel, RiskLimits::default());
         }
         count
     }
+}
+
+/// As [`Book::orders_of_accounts`]. Of a range, it returns only the accounts with a live order.
+fn orders_in(spans: &[AccountRange], book: &Book) -> (u32, Vec<Account>) {
+    let (single, ranges): (Vec<AccountRange>, Vec<_>) =
+        spans.iter().partition(|it| it.first == it.last);
+    let is_ranged =
+        |&it: &Account| overlapping(&ranges, AccountRange { first: it, last: it }).next().is_some();
+    let ranged = book.accounts_of_orders().take_while(|_| !ranges.is_empty()).filter(is_ranged);
+    let mut accounts = Vec::from_iter(ranged.chain(single.iter().map(|it| it.first)));
+    accounts.sort_unstable();
+    accounts.dedup();
+    book.orders_of_accounts(&accounts)
 }

@@ -1,10 +1,10 @@
 //! The verbs of `gavel venue` for firms and clients' keys. The node checks the values.
 
-use super::args::{ChangeArgs, ReadArgs};
+use super::args::{ChangeArgs, FeeArgs, ReadArgs};
 use super::{call, post, print, print_register, send};
 use crate::limits::LimitArgs;
 use crate::outcome::Outcome;
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use gavel_api::Problem;
 use gavel_api::client::encode;
 use serde_json::{Value, json};
@@ -66,9 +66,9 @@ pub(crate) enum FirmVerb {
 pub(crate) struct FirmArgs {
     /// The firm's name, at most 32 bytes.
     name: String,
-    /// All its accounts.
+    /// All its accounts. One item may be a range of any size, such as 1000-1999999.
     #[arg(long, value_name = "ID,...", value_delimiter = ',')]
-    accounts: Option<Vec<u32>>,
+    accounts: Option<Vec<String>>,
     /// The account of orders that name none; at first its first. 0 refuses such orders.
     #[arg(long, value_name = "ID")]
     default_account: Option<u32>,
@@ -78,6 +78,24 @@ pub(crate) struct FirmArgs {
     #[command(flatten)]
     #[serde(skip_serializing_if = "ShareArgs::is_empty")]
     shares: ShareArgs,
+    #[command(flatten)]
+    #[serde(flatten)]
+    fees: FeeArgs,
+}
+
+impl FirmArgs {
+    fn body(&self) -> Result<Value> {
+        let mut body = json!(self);
+        let Some(accounts) = &self.accounts else { return Ok(body) };
+        let (ranges, listed): (Vec<_>, Vec<_>) = accounts.iter().partition(|it| it.contains('-'));
+        ensure!(ranges.len() <= 1, "a firm has one range of accounts at most: list the others");
+        let number = |it: &String| it.parse().with_context(|| format!("{it:?} is no account"));
+        body["accounts"] = listed.into_iter().map(number).collect::<Result<Vec<u32>>>()?.into();
+        if let [range] = ranges[..] {
+            body["account_range"] = json!(range);
+        }
+        Ok(body)
+    }
 }
 
 #[derive(Debug, Default, PartialEq, clap::Args, serde::Serialize)]
@@ -143,7 +161,7 @@ pub(crate) struct KeyArgs {
     #[arg(long, value_name = "NAME")]
     firm: Option<String>,
     /// What it may do; by default trade.
-    #[arg(long, value_parser = ["trade", "read", "admin", "gateway"])]
+    #[arg(long, value_parser = ["trade", "read", "admin", "gateway", "custodian"])]
     role: Option<String>,
     /// The only sessions that it may open.
     #[arg(long, value_name = "UUID,...", value_delimiter = ',')]
@@ -179,9 +197,9 @@ pub(super) fn run(verb: &FirmVerb) -> Result<Outcome> {
             "PATCH /admin/venue",
             json!({ "venue": { "default_shares": state == "on" } }),
         ),
-        FirmVerb::Admit { firm, change } => post(change, "firms", json!(firm)),
+        FirmVerb::Admit { firm, change } => post(change, "firms", firm.body()?),
         FirmVerb::Change { firm, rename, add_accounts, remove_accounts, cancel_orders, change } => {
-            let mut body = json!(firm);
+            let mut body = firm.body()?;
             body["rename"] = json!(rename);
             body["cancel_orders"] = json!(cancel_orders.then_some(true));
             (body["add_accounts"], body["remove_accounts"]) =

@@ -1,6 +1,6 @@
 //! The verbs of `gavel venue` for instruments and calendars. The node parses and checks the values.
 
-use super::args::{ChangeArgs, ConsentArgs, ReadArgs};
+use super::args::{ChangeArgs, ConsentArgs, FeeArgs, ReadArgs};
 use super::{post, print, print_register, send};
 use crate::outcome::Outcome;
 use anyhow::Result;
@@ -132,6 +132,17 @@ pub(crate) struct InstrumentArgs {
     #[arg(long, value_name = "CODE")]
     #[serde(skip_serializing_if = "Option::is_none")]
     currency: Option<String>,
+    /// The asset that quantities count, or none. With --quote, orders need funds.
+    #[arg(long, value_name = "ASSET")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    base: Option<String>,
+    /// The asset of prices and fees, or none.
+    #[arg(long, value_name = "ASSET")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    quote: Option<String>,
+    #[command(flatten)]
+    #[serde(flatten)]
+    fees: FeeArgs,
     /// When it closes and is delisted, as RFC 3339 with an offset; or none.
     #[arg(long, value_name = "TIME")]
     #[serde(skip_serializing_if = "Option::is_none")]

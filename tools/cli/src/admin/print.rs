@@ -49,6 +49,8 @@ pub(super) fn symbol(answer: &Value) -> Lines {
     let rules = in_units(rules, "lot qty_max", &rules["qty_scale"]);
     let terms = "ticks qty_min value_min multiplier currency expires";
     let product = answer.get("product").map(|it| (it, terms));
+    let funded = answer.get("product").filter(|it| it["base"].is_string());
+    let funding = funded.map(|it| (it, "base quote maker_fee taker_fee auction_fee"));
     let parts = [
         (answer, "id phase reference name"),
         (&rules, "tick price_min price_max lot qty_max qty_scale stp protection"),
@@ -57,7 +59,7 @@ pub(super) fn symbol(answer: &Value) -> Lines {
     let lines = |(part, fields): (&Value, &str)| {
         table(&fields.to_uppercase(), std::iter::once(cells(part, fields)))
     };
-    Ok(parts.into_iter().chain(product).flat_map(lines).collect())
+    Ok(parts.into_iter().chain(product).chain(funding).flat_map(lines).collect())
 }
 
 pub(super) fn check(answer: &Value) -> Lines {

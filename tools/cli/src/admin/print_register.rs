@@ -31,6 +31,7 @@ pub(super) fn firms(answer: &Value) -> Lines {
         let all = one.firm.accounts.unwrap_or_default();
         let mut accounts: Vec<_> = all.iter().take(SHOWN_MAX).map(u32::to_string).collect();
         accounts.extend((all.len() > SHOWN_MAX).then(|| format!("...({})", all.len())));
+        accounts.extend(one.firm.account_range);
         let states = [
             (one.firm.removed == Some(true), "removed"),
             (one.killed, "killed"),
@@ -47,7 +48,15 @@ pub(super) fn firms(answer: &Value) -> Lines {
             accounts.join(","),
         ]
     });
-    Ok(table("NAME STATE KEYS STP DEFAULT ACCOUNTS", rows))
+    let mut lines = table("NAME STATE KEYS STP DEFAULT ACCOUNTS", rows);
+    let fields = "name maker_fee taker_fee auction_fee";
+    let all = answer["firms"].as_array().into_iter().flatten().map(|it| &it["firm"]);
+    let mut rates = all.filter(|it| it["maker_fee"].is_string()).peekable();
+    if rates.peek().is_some() {
+        lines.push("\nFirms with rates of their own:".into());
+        lines.extend(table(&fields.to_uppercase(), rates.map(|it| cells(it, fields))));
+    }
+    Ok(lines)
 }
 
 pub(super) fn keys(answer: &Value) -> Lines {

@@ -213,7 +213,7 @@ impl Mover {
         }
         let mut record =
             Move { symbol: args.symbol, from, to: args.cluster.clone(), number: 0, revision: 0 };
-        let look = request(&record, MoveAction::Thaw);
+        let look = request(&record, MoveAction::Freeze);
         let source = self.primaries.send(&record.from, &look, true)?;
         let target = self.primaries.send(&record.to, &look, true)?;
         check_same_instrument(&record, &source, &target)?;

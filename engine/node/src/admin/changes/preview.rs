@@ -6,6 +6,7 @@ use crate::admin::service::Service;
 use gavel_api::Problem;
 use gavel_api::model::Scope;
 use gavel_book::SymbolSettings;
+use gavel_contract::OrderMachine;
 use gavel_types::{Account, SymbolId, TradingPhase};
 use std::time::Duration;
 
@@ -23,10 +24,9 @@ impl Service {
             _ => return None,
         };
         let counted = self.registrar.ask_within(PREVIEW_WAIT, move |machine, _| {
-            let owned = firm.into_iter().flat_map(|it| machine.register().accounts(it));
-            let mut accounts = Vec::from_iter(owned.chain(account));
-            accounts.sort_unstable();
-            machine.machine().orders_of_accounts(&accounts).0.into()
+            let book = machine.machine();
+            let is_own = |it: &Account| account == Some(*it) || firm == Some(book.firm_of(*it));
+            book.accounts_of_orders().filter(is_own).count() as u64
         });
         counted.ok()
     }

@@ -54,7 +54,12 @@ impl Service {
             }
             MoveAction::Export => Vec::new(),
         };
-        if !dry_run && asked.step == MoveAction::Export {
+        if dry_run && asked.step == MoveAction::Freeze {
+            let found = self.registrar.query(Query::Symbol(symbol), Consistency::Stale)?.symbol;
+            if found.is_some_and(|(it, _)| it.product.contract.funding.is_funded()) {
+                return Err(refusal(MoveRefusal::Funded, &commands[0], &name));
+            }
+        } else if !dry_run && asked.step == MoveAction::Export {
             self.export_page(asked, &mut status)?;
         } else if !dry_run {
             let receipt;

@@ -61,15 +61,16 @@ impl Service {
         let was_signed = before.is_some_and(|it| is_signed(&it.definition));
         let named = [new.price_min.is_some() && !was_signed, new.price_max.is_some()];
         gavel_venue::check_definition(&definition, named).map_err(Problem::invalid)?;
+        let invalid = |Flaw { key, what, fix }| Problem::invalid(format!("{key} {what}. {fix}."));
         let mut product = base.product;
         let least = quantity(product.contract.qty_min.0, base.definition.qty_scale);
         product.contract.qty_min.0 =
-            gavel_venue::parse_quantity("qty_min", &least, definition.qty_scale).map_err(
-                |Flaw { key, what, fix }| Problem::invalid(format!("{key} {what}. {fix}.")),
-            )?;
+            gavel_venue::parse_quantity("qty_min", &least, definition.qty_scale)
+                .map_err(invalid)?;
         if definition.tick != base.definition.tick {
             product.ticks = TickTable::default();
         }
+        gavel_venue::check_funding(&definition, &product.contract).map_err(invalid)?;
         let draft = self.draft_definition(definition, product)?;
         self.change_symbol(
             (before, SymbolSettings { definition, product, ..base }),

@@ -22,8 +22,9 @@ impl Seed {
     #[must_use]
     pub fn outlasting<'a>(venue: &'a InForce, file: &[SessionKey]) -> Vec<&'a str> {
         let listed: BTreeMap<_, _> = file.iter().map(|it| (it.public_key, unowned(it))).collect();
-        let rights =
-            |it: &ClientKey| (it.key.identity.role, it.is_gateway, it.key.sessions.clone());
+        let rights = |it: &ClientKey| {
+            (it.key.identity.role, it.is_gateway, it.is_custodian, it.key.sessions.clone())
+        };
         let differs =
             |it: &&ClientKey| listed.get(&it.key.public_key).map(rights) != Some(rights(it));
         let filed = venue.valid_keys().filter(|it| it.origin.is_file);
@@ -134,6 +135,7 @@ fn keep_unedited(key: &mut ClientKey, stored: &ClientKey, (had, has): (&Key, &Ke
     }
     if had.role == has.role {
         (key.key.identity.role, key.is_gateway) = (stored.key.identity.role, stored.is_gateway);
+        key.is_custodian = stored.is_custodian;
     }
     if had.sessions == has.sessions {
         key.key.sessions.clone_from(&stored.key.sessions);

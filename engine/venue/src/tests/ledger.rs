@@ -1,0 +1,100 @@
+//! Assets, funded instruments, fee rates, ranges of accounts and custodians in the venue file.
+
+use super::*;
+
+fn funded() -> Venue {
+    let mut venue = Venue::founded("", "");
+    let file = "asset = [{ name = 'BTC', decimals = 3 }, { name = 'USD', decimals = 4 }]\n\
+                [[instrument]]\nname = 'X'\ntick = 0.01\nlot = 0.01\nbase = 'BTC'\nquote = 'USD'";
+    venue.apply(file).unwrap();
+    venue
+}
+
+/// Applies one entry, whose description or refusal must have `part`. Returns true if it is applied.
+fn says(venue: &mut Venue, section: &str, fields: &str, part: &str) -> bool {
+    let result = venue.apply(&format!("{section} = [{{ {fields} }}]"));
+    assert!(format!("{result:?}").contains(part), "{fields}: {result:?}");
+    result.is_ok()
+}
+
+#[test]
+fn an_asset_has_a_plain_name_of_its_own_and_never_changes() {
+    let mut venue = funded();
+    for name in ["", "A,B", "-A", "12", "None", "ABCDEFGHIJKLM", "btc", "USD"] {
+        assert!(!says(&mut venue, "asset", &format!("name = '{name}', decimals = 3"), "name is"));
+    }
+    assert!(!says(&mut venue, "asset", "name = 'ETH', decimals = 19", "0 to 18"));
+    assert!(says(&mut venue, "asset", "name = '1INCH.e', decimals = 18", "is added"));
+}
+
+#[test]
+fn a_listing_that_cannot_settle_is_refused_with_its_cure() {
+    let mut venue = funded();
+    for (fields, cure) in [
+        ("tick = 0.001", "a tick of 0.01, or a lot of 0.1, or a quote asset with 5 decimals"),
+        ("ticks = 'rts11-1'", "Choose a tick"),
+        ("lot = 0.0001, qty_scale = 4", "a multiple of 0.001"),
+        ("price_min = 0", "0.01 or more"),
+        ("multiplier = 10", "Write 1"),
+        ("base = 'ETH'", "asset add"),
+        ("base = 'USD'", "two different"),
+        ("base = 'none'", "none for both"),
+        ("taker_fee = 0.1", "such as 0.1%"),
+        ("maker_fee = '-2%', taker_fee = '1%'", "at least -1%"),
+        ("auction_fee = '-1%'", "at least 0%"),
+    ] {
+        assert!(!says(&mut venue, "instrument", &format!("name = 'X', {fields}"), cure));
+    }
+}
+
+#[test]
+fn the_auction_fee_and_the_currency_follow_until_they_are_chosen() {
+    let mut venue = funded();
+    let said = venue.apply("Name;Maker fee;Taker fee\nX;-0,1 %;0,25%\n").unwrap().concat();
+    assert!(said.contains("auction_fee 0% -> 0.25%") && said.contains("keep the rates"), "{said}");
+    for (fields, part) in [
+        ("auction_fee = 0, currency = 'none'", "currency USD -> none"),
+        ("taker_fee = '1%'", "changes: taker_fee"),
+    ] {
+        assert!(says(&mut venue, "instrument", &format!("name = 'X', {fields}"), part));
+    }
+    let mut copy = Venue::founded("", "");
+    copy.apply(&venue.shown()).unwrap();
+    assert_eq!(copy.shown(), venue.shown());
+    assert!(says(&mut venue, "instrument", "name = 'X', base = '', quote = ''", "1% -> none"));
+}
+
+#[test]
+fn a_firm_has_rates_and_one_range_that_overlaps_nothing() {
+    let mut venue = funded();
+    for (is_applied, fields, part) in [
+        (true, "'a', account_range = '10-2000000'", "default_account 10"),
+        (true, "'b', accounts = [5]", "Balances stay"),
+        (false, "'b', add_accounts = [2000000]", "of firm a"),
+        (false, "'b', account_range = '6-10'", "of firm a"),
+        (false, "'a', account_range = '5-20'", "of firm b"),
+        (false, "'a', account_range = '10-4294967295'", "FIRST-LAST"),
+        (false, "'a', remove_accounts = [11]", "smaller range"),
+        (false, "'a', account_range = '11-20'", "default_account"),
+        (true, "'a', accounts = [30], account_range = '8-20'", "8-9, loses accounts 21-29 31-"),
+        (false, "'a', accounts = [] }, { name = 'b', account_range = '8-9'", "earlier change"),
+        (false, "'a', maker_fee = '1%'", "taker_fee is missing"),
+        (true, "'a', maker_fee = '-1%', taker_fee = '1%'", "keep the rates"),
+        (true, "'a', maker_fee = 'none'", "taker_fee 1% -> none"),
+    ] {
+        assert_eq!(says(&mut venue, "firm", &format!("name = {fields}"), part), is_applied);
+    }
+    let session = |id| format!("name = 'F', firm = 'a', certificate = 'c', accounts.A = {id}");
+    assert!(!says(&mut venue, "fix_session", &session(21), "no account of a"));
+    assert!(says(&mut venue, "fix_session", &session(20), "is added"));
+}
+
+#[test]
+fn a_custodians_key_has_no_firm() {
+    let (mut venue, entry) = (funded(), key(1, "bank") + "role = 'custodian'\n");
+    let refusal = venue.apply(&format!("{entry}firm = 'a'\n[[firm]]\nname = 'a'")).unwrap_err();
+    assert!(refusal.contains("custodian's key"), "{refusal}");
+    venue.apply(&entry).unwrap();
+    let stored = venue.machine.register().key(1).unwrap();
+    assert!(stored.is_custodian && !stored.role.may_trade());
+}
