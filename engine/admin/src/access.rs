@@ -25,13 +25,22 @@ pub enum Role {
     Risk,
     /// As Clearing, and reads the password hashes of FIX sessions.
     Gateway,
+    /// As Clearing, and moves money.
+    Custodian,
     /// Everything.
     Admin,
 }
 
 impl Role {
-    pub(crate) const ALL: [Self; 6] =
-        [Self::Viewer, Self::Clearing, Self::Gateway, Self::Risk, Self::Operator, Self::Admin];
+    pub(crate) const ALL: [Self; 7] = [
+        Self::Viewer,
+        Self::Clearing,
+        Self::Gateway,
+        Self::Custodian,
+        Self::Risk,
+        Self::Operator,
+        Self::Admin,
+    ];
 
     /// The role with this name in the configuration.
     #[must_use]
@@ -46,6 +55,7 @@ impl Role {
             Self::Clearing => "clearing",
             Self::Risk => "risk",
             Self::Gateway => "gateway",
+            Self::Custodian => "custodian",
             Self::Admin => "admin",
         }
     }
@@ -71,7 +81,9 @@ impl User {
     pub(crate) fn require(&self, needed: Role) -> Result<(), Problem> {
         let is_included = matches!(
             (self.role, needed),
-            (Role::Admin, _) | (_, Role::Viewer) | (Role::Risk | Role::Gateway, Role::Clearing)
+            (Role::Admin, _)
+                | (_, Role::Viewer)
+                | (Role::Risk | Role::Gateway | Role::Custodian, Role::Clearing)
         );
         if self.role == needed || is_included {
             return Ok(());

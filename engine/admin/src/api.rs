@@ -30,6 +30,7 @@ pub(crate) struct Api {
     /// The lane for changes of limits and bands. They do not wait for the shadow, and they run one
     /// at a time because each builds on the values in force.
     pub(crate) limits: Arc<Semaphore>,
+    pub(crate) transfers: Arc<Semaphore>,
     pub(crate) stops: Arc<Semaphore>,
     pub(crate) slow_stops: Arc<Semaphore>,
     pub(crate) urgent: Arc<Semaphore>,
@@ -56,6 +57,7 @@ impl Api {
             slow_readers: lane(READERS_MAX),
             writer: lane(1),
             limits: lane(1),
+            transfers: lane(1),
             stops: lane(STOPS_MAX),
             slow_stops: lane(STOPS_MAX),
             urgent: lane(STOPS_MAX),

@@ -18,13 +18,13 @@ use std::time::SystemTime;
 
 /// The size at which the file is rotated: about 60,000 records.
 const FILE_BYTES_MAX: u64 = 32 << 20;
-/// The file with the number and the hash of the last record.
-const HEAD: &str = "audit.head";
 /// Most records in one answer.
 const PAGE_RECORDS_MAX: usize = 1_000;
 
 pub(crate) struct AuditTrail {
     directory: PathBuf,
+    /// What the names of the trail's files begin with.
+    stem: &'static str,
     file_bytes_max: u64,
     /// Number and hash of the last record; read from the disk on first use.
     last: Mutex<Option<(u64, String)>>,
@@ -32,7 +32,21 @@ pub(crate) struct AuditTrail {
 
 impl AuditTrail {
     pub(crate) fn new(directory: &Path) -> Self {
-        Self { directory: directory.into(), file_bytes_max: FILE_BYTES_MAX, last: Mutex::default() }
+        Self {
+            directory: directory.into(),
+            stem: "audit",
+            file_bytes_max: FILE_BYTES_MAX,
+            last: Mutex::default(),
+        }
+    }
+
+    /// The trail of transfers. They are so many that they would displace all other records.
+    pub(crate) fn of_transfers(directory: &Path) -> Self {
+        Self { stem: "audit-transfers", ..Self::new(directory) }
+    }
+
+    fn path(&self, extension: &str) -> PathBuf {
+        self.directory.join(self.stem).with_extension(extension)
     }
 
     /// Numbers, chains and stores a record.
@@ -49,7 +63,7 @@ impl AuditTrail {
 
     /// The newer of the last record and the head. A crash may leave the head one record behind.
     fn stored_last(&self) -> (u64, String) {
-        let head = fs::read(self.directory.join(HEAD)).ok();
+        let head = fs::read(self.path("head")).ok();
         let head: Option<(u64, String)> = head.and_then(|it| serde_json::from_slice(&it).ok());
         let record = self.records().last().map(|record| (record.seq, record.hash));
         record.into_iter().chain(head).max_by_key(|(seq, _)| *seq).unwrap_or_default()
@@ -58,7 +72,7 @@ impl AuditTrail {
     /// Overwrites the head in place: it is less than a sector, and never gets shorter.
     fn write_head(&self, record: &AuditRecord) -> io::Result<()> {
         let mut options = OpenOptions::new();
-        let file = options.write(true).create(true).mode(0o600).open(self.directory.join(HEAD))?;
+        let file = options.write(true).create(true).mode(0o600).open(self.path("head"))?;
         file.write_all_at(&to_json(&(record.seq, &record.hash)), 0)?;
         file.sync_data()
     }
@@ -94,7 +108,7 @@ impl AuditTrail {
 
     /// The previous file and the current one.
     fn paths(&self) -> [PathBuf; 2] {
-        ["audit.1.jsonl", "audit.jsonl"].map(|name| self.directory.join(name))
+        ["1.jsonl", "jsonl"].map(|extension| self.path(extension))
     }
 
     fn records(&self) -> impl Iterator<Item = AuditRecord> + use<> {

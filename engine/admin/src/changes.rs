@@ -15,7 +15,9 @@ use crate::call::Call;
 use crate::node::{Caller, Progress};
 use crate::redact;
 use crate::shares::Shares;
-use gavel_api::model::{Applied, AuditRecord, Change, Note, Operation, OperationState};
+use gavel_api::model::{
+    Applied, AuditRecord, Change, Note, Operation, OperationState, TRANSFERS_ROUTE,
+};
 use gavel_api::{Problem, lock};
 use std::path::Path;
 use std::sync::{Arc, Mutex, mpsc};
@@ -61,6 +63,7 @@ pub(crate) enum Outcome {
 /// A node's audit trail and long operations, shared by HTTP and the control socket.
 pub struct Changes {
     pub(crate) audit: AuditTrail,
+    pub(crate) transfers: AuditTrail,
     report: Report,
     shares: Mutex<Shares>,
     operations: Mutex<Vec<Operation>>,
@@ -75,6 +78,7 @@ impl Changes {
         let (audit, operations) = (AuditTrail::new(data_dir), Mutex::default());
         Arc::new(Self {
             audit,
+            transfers: AuditTrail::of_transfers(data_dir),
             report,
             shares: Mutex::default(),
             operations,
@@ -100,7 +104,11 @@ impl Changes {
     ) -> Result<Outcome, Problem> {
         let (parsed, dry_run) = (parse(call), call.is_dry_run()?);
         let is_understood = parsed.is_ok();
-        let body = |is_refused| match gavel_text::decode(&call.body) {
+        let body = |is_refused: bool| match gavel_text::decode(&call.body) {
+            // Transfers have no secrets, and searching thousands of them takes long.
+            Ok(text) if is_understood && !is_refused && call.request == TRANSFERS_ROUTE => {
+                text.to_string()
+            }
             Ok(text) if is_understood || text.is_empty() => {
                 redact::without_secrets(&text, is_refused)
             }
@@ -253,8 +261,11 @@ impl Changes {
     /// switch, so a record that cannot be stored is only reported.
     fn audit(&self, record: &AuditRecord, status: u16, result: &str) -> u64 {
         let mut record = AuditRecord { status, result: result.into(), ..record.clone() };
-        let stored = self.audit.append(&mut record);
-        (self.report)(&record, stored.as_ref().err());
+        let is_transfer = record.request == TRANSFERS_ROUTE && status != 403;
+        let stored = if is_transfer { &self.transfers } else { &self.audit }.append(&mut record);
+        if !is_transfer || stored.is_err() {
+            (self.report)(&record, stored.as_ref().err());
+        }
         record.seq
     }
 }

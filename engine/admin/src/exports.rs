@@ -29,14 +29,15 @@ const BUST_ROWS: Parameter =
     ("bust_rows", Values::Flag, "A bust is a row of its own. By default true with `after`");
 const BY: Parameter = ("by", Values::OneOf(&["account", "firm"]), "By default account");
 const PARTIAL: Parameter = ("partial", Values::Flag, "Answer even if this node lacks trades");
-const STALE: Parameter = ("stale", Values::Flag, "Answer without asking the primary");
-const FORMAT: Parameter = ("format", Values::OneOf(&["csv", "jsonl"]), "By default csv");
-const LIMIT: Parameter =
+pub(crate) const STALE: Parameter = ("stale", Values::Flag, "Answer without asking the primary");
+pub(crate) const FORMAT: Parameter = ("format", Values::OneOf(&["csv", "jsonl"]), "By default csv");
+pub(crate) const LIMIT: Parameter =
     ("limit", Values::Between(1, PAGE_ROWS_MAX as u64), "Most rows of the page");
 const UNTIL: Parameter = ("until", Values::Between(0, u64::MAX), "The last record that counts");
 const AT: Parameter =
     ("at_ns", Values::Between(0, u64::MAX), "The instant (Unix ns) whose trading days are current");
-const FROM: Parameter = ("from", Values::Text, "Where a page begins; the header Link has it");
+pub(crate) const FROM: Parameter =
+    ("from", Values::Text, "Where a page begins; the header Link has it");
 const SEARCH: Parameter = ("search", Values::Text, "Only names that contain this text");
 const OFFSET: Parameter = ("offset", Values::Between(0, u32::MAX as u64), "Rows to skip");
 const ROWS: Parameter = ("limit", Values::Between(1, LIST_ROWS_MAX as u64), "Most rows");

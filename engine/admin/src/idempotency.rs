@@ -6,6 +6,7 @@
 //! Not here: keys from before a failover or a restart, which the node finds in its log.
 
 use crate::call::{Call, Reply};
+use gavel_api::model::TRANSFERS_ROUTE;
 use gavel_api::{Problem, lock, sha256_hex};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -25,8 +26,10 @@ struct Answer {
 }
 
 /// Digests of the user's Idempotency-Key and of the request; `None` without a key, or in a dry run.
+/// Transfers have none either: their ids make a repeat safe, and their answers are large.
 pub(crate) fn digests(call: &Call) -> Option<[String; 2]> {
-    let key = call.header("idempotency-key").filter(|_| call.is_dry_run() == Ok(false))?;
+    let counts = call.is_dry_run() == Ok(false) && call.request != TRANSFERS_ROUTE;
+    let key = call.header("idempotency-key").filter(|_| counts)?;
     Some([sha256_hex(format!("{}\n{key}", call.user().name).as_bytes()), call.hash(&call.body)])
 }
 

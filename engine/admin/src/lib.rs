@@ -17,6 +17,7 @@ mod exports;
 mod fix_routes;
 pub mod health;
 mod idempotency;
+mod ledger_routes;
 mod local;
 mod metrics;
 mod node;

@@ -7,7 +7,9 @@ use gavel_api::model::{
     Applied, Book, Change, ConfigCheck, Configuration, Consistency, Note, Order, Sessions,
     SnapshotFile, Status, SymbolSettings, Venue,
 };
-use gavel_api::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
+use gavel_api::model::{
+    BalancePage, BalancePageQuery, Calendars, Firms, Keys, VenueAudit, VenueFile,
+};
 use gavel_api::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
 use gavel_api::model::{
     FillsFrom, FixFeed, FixFills, FixRollback, FixSessions, FixTable, ReportPage, ReportsFrom,
@@ -145,6 +147,12 @@ pub trait Node: Send + Sync {
     /// # Errors
     /// If the query names something unknown, or the node lacks trades that it selects.
     fn export(&self, export: Export, query: &TradeQuery) -> Result<ExportPage, Problem>;
+
+    /// A page of balances or reservations.
+    ///
+    /// # Errors
+    /// If the query names something unknown, or the consistency cannot be had in time.
+    fn balances(&self, query: BalancePageQuery) -> Result<BalancePage, Problem>;
 
     /// Instruments with their prices and volumes.
     ///

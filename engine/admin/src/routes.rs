@@ -1,16 +1,17 @@
 //! The table of routes, from which the router and the OpenAPI document are made.
 
-use crate::access::Role::{Admin, Clearing, Gateway, Operator, Risk};
+use crate::access::Role::{Admin, Clearing, Custodian, Gateway, Operator, Risk};
 use crate::call::{Call, ok};
 use crate::health::ProbeKind;
 use crate::route::{BOOK, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
 use crate::tickets::FixTickets;
-use crate::{exports, fix_routes, metrics, openapi, reads, venue_routes};
+use crate::{exports, fix_routes, ledger_routes, metrics, openapi, reads, venue_routes};
 use gavel_api::model::{
     AckRule, Audit, Bands, Book, Change, ConfigCheck, ConfigText, Configuration, Definition, Empty,
     Join, Leave, Limits, Maintenance, MemberLimits, Operation, Order, PhaseChange, Replication,
     RoleChange, Scope, Sessions, Status, SymbolMove, SymbolSettings, Target, Transfer, Verify,
 };
+use gavel_api::model::{Asset, LedgerSummary, TRANSFERS_ROUTE, Transfers};
 use gavel_api::model::{
     Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueFile,
 };
@@ -21,7 +22,7 @@ use gavel_api::model::{
 use gavel_api::{CSV, Problem};
 use schemars::JsonSchema;
 
-/// Most bytes of the venue's document.
+/// Most bytes of the venue's document, and of a request with transfers.
 const VENUE_BYTES_MAX: usize = 32 << 20;
 
 pub(crate) static ROUTES: &[Route] = &[
@@ -93,6 +94,43 @@ pub(crate) static ROUTES: &[Route] = &[
         .role(Clearing),
     change("POST /admin/trades/{id}/bust", "Bust a trade; it needs a reason", exports::bust)
         .role(Risk),
+    read::<LedgerSummary>(
+        "GET /admin/ledger",
+        "The assets with their totals",
+        ledger_routes::summary,
+    )
+    .stale(),
+    read::<String>("GET /admin/ledger/balances", "A page of balances", |api, call| {
+        ledger_routes::balances(api, call, false)
+    })
+    .query(ledger_routes::BALANCES)
+    .media(CSV)
+    .slow()
+    .role(Clearing),
+    read::<String>("GET /admin/ledger/reservations", "A page of reservations", |api, call| {
+        ledger_routes::balances(api, call, true)
+    })
+    .query(ledger_routes::BALANCES)
+    .media(CSV)
+    .slow()
+    .role(Clearing),
+    read::<Audit>("GET /admin/ledger/audit", "Who sent transfers to this node", |api, call| {
+        ok(&api.changes.transfers.read(call.query("after")?))
+    })
+    .slow()
+    .role(Clearing),
+    change("POST /admin/ledger/assets", "Add an asset", ledger_routes::add_asset).needs::<Asset>(),
+    change(TRANSFERS_ROUTE, "Move money; the answer has each transfer's result", |call| {
+        call.large_json().map(Change::Money)
+    })
+    .needs::<Transfers>()
+    .body_up_to(VENUE_BYTES_MAX)
+    .role(Custodian),
+    change(
+        "POST /admin/ledger/reconcile",
+        "Allow withdrawals after a restore",
+        ledger_routes::reconcile,
+    ),
     read::<VenueFile>("GET /admin/venue", "The venue as a document", venue_routes::show)
         .stale()
         .slow(),

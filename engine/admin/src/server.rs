@@ -17,7 +17,7 @@ use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::http::{HeaderMap, Method};
 use axum::routing::{MethodFilter, on};
 use gavel_api::client::{REHEARSAL_HEADER, TERM_HEADER};
-use gavel_api::model::Change;
+use gavel_api::model::{Change, TRANSFERS_ROUTE};
 use gavel_api::tls::{ClientChain, Stream};
 use gavel_api::{Problem, lock};
 use hyper::body::Body;
@@ -64,7 +64,7 @@ pub fn serve(
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .thread_name("gavel-admin")
-        .max_blocking_threads(2 * READERS_MAX + 2 + 3 * STOPS_MAX)
+        .max_blocking_threads(2 * READERS_MAX + 3 + 3 * STOPS_MAX)
         .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
         .build()?;
     listener.set_nonblocking(true)?;
@@ -177,6 +177,7 @@ async fn handle(
     let (mut call, large) = read(&api, &access, (route, &connection), request).await?;
     let gate = match (route.is_change(), route.is_urgent) {
         (true, true) => &api.urgent,
+        (true, false) if route.request == TRANSFERS_ROUTE => &api.transfers,
         (true, false) => match route.small_change(&call) {
             Some(change) if change.is_quick_stop() => &api.stops,
             Some(change) if change.is_slow_stop() => &api.slow_stops,

@@ -92,6 +92,12 @@ function showSessions(sessions) {
       count(session.orders), count(session.messages_in)])));
 }
 
+function showAssets(assets) {
+  byId("ledger").hidden = assets.length === 0;
+  fill("assets", table(["Asset", "Supply", "Fees", "Reserved", "Owed"], assets.map(asset =>
+    [asset.name, asset.supply, asset.fees, asset.reserved, asset.owed === "0" ? "0" : alarm(asset.owed)])));
+}
+
 function show({ replication: view, findings, rates, venue, storage, host, ...status }) {
   const state = findings[0]?.severity ?? "ok";
   showVerdict(state, { ok: "Healthy", warning: "Needs attention", critical: "Critical" }[state], leadership(view), findings);
@@ -103,6 +109,7 @@ function show({ replication: view, findings, rates, venue, storage, host, ...sta
     [count(rates.rejects_per_s), "rejects a second"], [total.requests ? duration(total.p99_us) : "–", "p99 latency"],
     [count(venue.orders), "live orders"], [count(venue.sessions_connected), "sessions connected"],
   ].map(([value, label]) => element("div", "figure", element("b", "", value), element("span", "", label))));
+  showAssets(venue.ledger.assets);
   showPeers(view);
   showTrend(rates.records_per_s);
   fill("stages", total.requests === 0 ? note("This node has answered no orders in the last 10 seconds.")

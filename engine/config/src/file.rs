@@ -129,7 +129,7 @@ section!(Feed {
 });
 section!(Rings {
     gateway_to_sequencer: usize = 8192,
-    control_to_sequencer: usize = 64,
+    control_to_sequencer: usize = 512,
     sequencer_to_journal: usize = 16384,
     sequencer_to_executor: usize = 16384,
     executor_to_egress: usize = 32768,

@@ -110,7 +110,8 @@ pub fn parse_role(name: &str) -> Result<(KeyRole, bool), Flaw> {
         "read" | "gateway" => Ok((KeyRole::Read, name == "gateway")),
         "admin" => Ok((KeyRole::Admin, false)),
         other => {
-            Err(Flaw::new("role", format!("is {other:?}"), "Choose trade, read, admin or gateway"))
+            let fix = "Choose trade, read, admin or gateway; outside a key file, also custodian";
+            Err(Flaw::new("role", format!("is {other:?}"), fix))
         }
     }
 }

@@ -9,6 +9,7 @@
 //! | `admin`   | the handlers of the admin API and of the control socket                   |
 //! | `venue`   | the register: reads of its committed state, its changes, and its keeper   |
 //! | `observe` | probes on the hot threads; the status and the findings                    |
+//! | `balances` | balances and reservations as CSV and JSON lines                          |
 //! | `history` | trades, positions, summaries and order events as CSV and JSON lines       |
 //! | `keys`    | the clients' keys that this node accepts                                  |
 //! | `feed`    | the feed's sockets, and its re-request and GLIMPSE servers                |
@@ -27,6 +28,7 @@
 #![forbid(unsafe_code)]
 
 mod admin;
+pub mod balances;
 pub mod cli;
 mod cluster;
 pub mod control;

@@ -69,6 +69,17 @@ fn cure(table: SharedTable) -> &'static str {
         SharedTable::Instruments => {
             "Delist ended instruments, or raise book.symbols_max and restart."
         }
+        SharedTable::Assets => "Add further assets at another cluster.",
+        SharedTable::Balances => "Raise book.balances_max and restart.",
+        SharedTable::TransferIds => {
+            "Number the transfers (--sender), or raise book.transfer_ids_max and restart."
+        }
+        SharedTable::Senders => {
+            "Use the known senders, or raise book.transfer_ids_max and restart."
+        }
+        SharedTable::Reservations => {
+            "Complete or release reservations, or raise book.transfer_ids_max and restart."
+        }
         SharedTable::Firms => "Admit further firms at another cluster.",
         SharedTable::FixSessions => "Remove unused FIX sessions.",
         SharedTable::Rows => "Remove unused FIX sessions, or their names of accounts.",

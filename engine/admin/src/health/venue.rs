@@ -2,13 +2,14 @@
 
 use super::findings::Findings;
 use gavel_api::model::Severity::Warning;
-use gavel_api::model::{Scope, Status};
+use gavel_api::model::{LedgerSummary, Scope, Status};
 
 /// Most kill switches or symbols named in a finding.
 const NAMED_MAX: usize = 3;
 
 pub(super) fn check(found: &mut Findings, status: &Status) {
     let venue = &status.venue;
+    check_ledger(found, &venue.ledger);
     if venue.stopped {
         let summary = "Order entry is stopped; cancels still work.";
         found.add(Warning, "orders_stopped", summary, "To resume, run `gavel venue start-orders`.");
@@ -61,6 +62,21 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
                       Check the closing price. An extension needs two call lengths before the \
                       calendar's next day.";
         found.add(Warning, "auction_dropped", summary, action);
+    }
+}
+
+fn check_ledger(found: &mut Findings, ledger: &LedgerSummary) {
+    if ledger.unreconciled {
+        let summary = "Withdrawals are refused, because the venue was restored or rolled back.";
+        let action = "Enter the custodian's lost transfers again with --reenter, and then run \
+                      `gavel ledger reconcile`.";
+        found.add(Warning, "ledger_unreconciled", summary, action);
+    }
+    if let count @ 1.. = ledger.debtors {
+        let summary = format!("Accounts that owe, and can neither order nor withdraw: {count}.");
+        let action = "See `gavel ledger balances --owing`. Deposit or transfer what they owe, or \
+                      cancel their orders.";
+        found.add(Warning, "accounts_owe", summary, action);
     }
 }
 

@@ -24,6 +24,7 @@ fn full_status() -> Status {
         ..Status::default()
     };
     status.venue.tables = from_value(json!([{"table": "rows", "used": 0, "capacity": 1}])).unwrap();
+    status.venue.ledger.assets.push(Default::default());
     status.replication.peers.push(Default::default());
     (status.totals.accepted, status.totals.reject_reasons) = (one(), one());
     status.host.clock_offset_seconds = Some(0.0);

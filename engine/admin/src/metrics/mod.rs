@@ -7,6 +7,7 @@ mod archive;
 mod bypass;
 mod compat;
 mod feed;
+mod ledger;
 #[cfg(test)]
 mod manual;
 
@@ -36,6 +37,7 @@ fn page(status: &Status, denied: [u64; 2]) -> Text {
     }
     archive::write(&mut page, status);
     feed::write(&mut page, status);
+    ledger::write(&mut page, &status.venue.ledger);
     peers(&mut page, &status.replication);
     page.counter("gavel_admin_denied_total", "Requests refused for their credentials or role.");
     for (reason, count) in ["unauthenticated", "forbidden"].into_iter().zip(denied) {

@@ -36,6 +36,8 @@ pub enum Change {
     Bust(u64),
     /// Change instruments, calendars, firms, keys or their limits.
     Venue(Box<VenueChange>),
+    /// Deposit, withdraw or transfer money.
+    Money(super::Transfers),
     /// Hand leadership to another node.
     Transfer(Transfer),
     /// Make this node the primary.
@@ -171,6 +173,9 @@ documents! {
         /// What a comparison of the members has found.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub verification: Option<Verification>,
+        /// What has become of each transfer of money, in the request's order.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub transfers: Option<Vec<super::TransferAnswer>>,
     }
 
     /// The state of a long operation.

@@ -299,6 +299,9 @@ documents! {
         /// whether they have default shares.
         #[serde(default)]
         pub shares_undecided: bool,
+        /// The assets' totals, and what needs an operator.
+        #[serde(default)]
+        pub ledger: super::LedgerSummary,
     }
 
     /// Rates over the last second.

@@ -132,7 +132,7 @@ documents! {
         pub qty_max_decimal: Option<String>,
         /// The bands; null where there is none.
         pub bands: Bands,
-        /// Its `ticks`, `qty_min`, `value_min`, `multiplier`, `currency` and `expires`, if any.
+        /// Its tick table, the terms of its contract, and its assets and fees, if it has any.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub product: Option<Box<super::Instrument>>,
     }

@@ -33,6 +33,16 @@ documents! {
         Rows,
         /// Bytes of today's (UTC) entries of the audit trail.
         AuditTrail,
+        /// Assets. Only a venue that has one lists this table and those below.
+        Assets,
+        /// Balances: one account in one asset.
+        Balances,
+        /// Text ids of transfers.
+        TransferIds,
+        /// Senders of numbered transfers.
+        Senders,
+        /// Open reservations for withdrawals.
+        Reservations,
     }
 
     /// How much of a table, or of a firm's share of it, is in use.

@@ -168,6 +168,8 @@ pub struct Venue {
     pub shares: Vec<super::TableUse>,
     /// The venue has several firms, and no operator has chosen whether they have default shares.
     pub shares_undecided: bool,
+    /// The assets' totals, and what needs an operator.
+    pub ledger: super::LedgerSummary,
 }
 
 impl Venue {

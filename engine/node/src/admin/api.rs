@@ -8,10 +8,12 @@ use gavel_admin::access::Access;
 use gavel_admin::{Caller, Node, Progress};
 use gavel_api::client::OLDER_HISTORY;
 use gavel_api::model::{
+    BalancePage, BalancePageQuery, Calendars, Firms, Keys, VenueAudit, VenueFile,
+};
+use gavel_api::model::{
     Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile, Status,
     SymbolSettings, Venue,
 };
-use gavel_api::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
 use gavel_api::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
 use gavel_api::model::{
     FillsFrom, FixFeed, FixFills, FixRollback, FixSessions, FixTable, ReportPage, ReportsFrom,
@@ -28,6 +30,7 @@ impl Service {
     pub(crate) fn tick(&self, handles: &mut Handles, utc: Nanos) {
         self.examiner.monitor().tick(handles.applied.read().index, self.clock.mono());
         self.thaw_overdue(utc);
+        self.forget_sheets();
         if self.wants_snapshot.swap(false, Relaxed) {
             handles.snapshot_asked.add(1);
         }
@@ -106,6 +109,10 @@ impl Node for Service {
 
     fn export(&self, export: Export, query: &TradeQuery) -> Result<ExportPage, Problem> {
         self.export_trades(export, query)
+    }
+
+    fn balances(&self, query: BalancePageQuery) -> Result<BalancePage, Problem> {
+        self.read_balances(query)
     }
 
     fn market(&self, query: &ListQuery) -> Result<Market, Problem> {
@@ -198,6 +205,7 @@ impl Node for Service {
             Change::SetBands(of, new) => once(&|| self.set_bands(of, new, caller, dry_run)),
             Change::Venue(change) => once(&|| self.change_venue(change, caller, dry_run)),
             Change::Bust(trade) => once(&|| self.bust(*trade, caller, dry_run)),
+            Change::Money(asked) => self.move_money(asked, caller, dry_run),
             Change::Transfer(_)
             | Change::Promote
             | Change::Maintenance(_)

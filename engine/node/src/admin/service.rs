@@ -27,6 +27,10 @@ use std::time::{Duration, Instant, SystemTime};
 /// Least time between two checks of the host's tuning, which run when the status is requested.
 const TUNING_INTERVAL: Duration = Duration::from_secs(300);
 
+/// A listing of balances that is partly read: the name of its next page, the time of its latest,
+/// and its rows with the number of those that are read.
+type Listing = (String, Instant, (crate::balances::Sheet, usize));
+
 pub(crate) struct Service {
     pub(super) start: Start,
     /// The node runs on a restored copy that is not the venue.
@@ -45,6 +49,7 @@ pub(crate) struct Service {
     pub(super) export: Mutex<Option<Pages>>,
     /// The shadow's last answer about the venue's newest rollback.
     pub(super) rollback: Mutex<Option<Option<gavel_api::model::FixRollback>>>,
+    pub(super) sheets: Mutex<Vec<Listing>>,
     pub(super) shadowed: Watermark,
     pub(super) snapshot: Watermark,
     pub(super) wants_snapshot: AtomicBool,
@@ -78,6 +83,7 @@ impl Service {
             session: Mutex::default(),
             export: Mutex::default(),
             rollback: Mutex::default(),
+            sheets: Mutex::default(),
             shadowed: handles.shadowed.clone(),
             snapshot: handles.snapshot.clone(),
             wants_snapshot: false.into(),

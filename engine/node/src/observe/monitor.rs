@@ -235,6 +235,7 @@ impl Monitor {
             tables: connections.into_iter().chain(venue.tables.iter().cloned()).collect(),
             shares: venue.shares.clone(),
             shares_undecided: venue.shares_undecided,
+            ledger: venue.ledger.clone(),
             stopped: venue.stopped,
             kill_switches: venue.kill_switches(),
             halted: venue.halted(),

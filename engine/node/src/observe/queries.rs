@@ -4,15 +4,16 @@
 //! allocating.
 
 use super::export::{self, Exported, Exporter};
-use gavel_api::model::DEPTH_MAX;
+use gavel_api::model::{DEPTH_MAX, TRANSFERS_MAX};
 use gavel_book::{Book, Controls, SymbolSettings};
+use gavel_contract::TransferOutcome;
 use gavel_link::{Reader, Writer, ring};
 use gavel_session::moves::{MoveReceipt, MoveState};
 use gavel_session::register::{ChangeReceipt, Register};
 use gavel_session::{Session, Sessioned};
 use gavel_types::{
-    ClOrdId, DefineSymbol, FirmId, Index, MdLevel, OrderState, Price, Qty, SessionSlot,
-    SessionUuid, SetBands, Side, SteeringResult, SymbolId,
+    ClOrdId, DefineSymbol, FirmId, Index, MdLevel, OrderState, Price, Qty, SeqNo, SessionSlot,
+    SessionUuid, SetBands, Side, Stamp, SteeringResult, SymbolId,
 };
 use std::sync::{Arc, Mutex};
 
@@ -34,6 +35,8 @@ pub(crate) enum Query {
     Export(SymbolId, u32),
     /// Asks for the receipt of the last change of the venue.
     Change,
+    /// Asks for the outcomes of so many transfers from this tag on, in [`Queries::outcomes`].
+    Transfers(SeqNo, usize),
     /// Asks only for the applied index.
     Position,
 }
@@ -57,6 +60,8 @@ pub(crate) struct Answer {
     pub(crate) definition: SteeringResult,
     pub(crate) beyond_bands: u32,
     pub(crate) change: Option<ChangeReceipt>,
+    /// The newest transfer, if the outcomes that were asked for are all there.
+    pub(crate) transferred: Option<Stamp>,
     /// `None` if the matching rules in force do not support symbol moves.
     pub(crate) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
 }
@@ -64,12 +69,15 @@ pub(crate) struct Answer {
 /// A buffer into which the executor copies the register. The querying thread allocates the buffer,
 /// and the executor never waits for its lock.
 type SharedCopy = Arc<Mutex<Option<Register>>>;
+/// The same for the outcomes of transfers.
+type SharedOutcomes = Arc<Mutex<Vec<TransferOutcome>>>;
 
 /// Answers queries on the executor's thread.
 pub(super) struct Responder {
     queries: Reader<(u64, Query)>,
     answers: Writer<Answer>,
     copy: SharedCopy,
+    outcomes: SharedOutcomes,
     pub(super) exporter: Exporter,
 }
 
@@ -79,6 +87,7 @@ pub(crate) struct Queries {
     pub(crate) answers: Reader<Answer>,
     pub(crate) exported: Reader<Exported>,
     pub(crate) copy: SharedCopy,
+    pub(crate) outcomes: SharedOutcomes,
     pub(crate) asked: u64,
 }
 
@@ -86,9 +95,18 @@ pub(super) fn links() -> (Responder, Queries) {
     let (queries, answers) = (ring(1), ring(1));
     let (exporter, exported) = export::links();
     let copy = SharedCopy::default();
-    let responder =
-        Responder { queries: queries.1, answers: answers.0, copy: Arc::clone(&copy), exporter };
-    (responder, Queries { queries: queries.0, answers: answers.1, exported, copy, asked: 0 })
+    let outcomes = SharedOutcomes::new(Mutex::new(Vec::with_capacity(TRANSFERS_MAX)));
+    let responder = Responder {
+        queries: queries.1,
+        answers: answers.0,
+        copy: Arc::clone(&copy),
+        outcomes: Arc::clone(&outcomes),
+        exporter,
+    };
+    (
+        responder,
+        Queries { queries: queries.0, answers: answers.1, exported, copy, outcomes, asked: 0 },
+    )
 }
 
 impl Responder {
@@ -111,6 +129,7 @@ impl Responder {
             definition: SteeringResult::Done,
             beyond_bands: 0,
             change: None,
+            transferred: None,
             symbol_move: None,
         };
         match query {
@@ -158,8 +177,19 @@ impl Responder {
             }
             Query::Export(symbol, of_move) => self.exporter.begin(number, symbol, of_move),
             Query::Change => answer.change = machine.change_receipt(),
+            Query::Transfers(tag, count) => answer.transferred = self.outcomes(machine, tag, count),
             Query::Position => {}
         }
         self.answers.push(answer);
+    }
+
+    fn outcomes(&self, machine: &Sessioned<Book>, first: SeqNo, count: usize) -> Option<Stamp> {
+        let receipts = machine.transfer_receipts();
+        let own = receipts.range(receipts.len().checked_sub(count)?..);
+        let are_own = own.clone().zip(first.0..).all(|((tag, _), wanted)| tag.0 == wanted);
+        let mut outcomes = self.outcomes.try_lock().ok().filter(|_| are_own)?;
+        outcomes.clear();
+        outcomes.extend(own.map(|(_, outcome)| *outcome));
+        Some(machine.last_transfer()?.0)
     }
 }

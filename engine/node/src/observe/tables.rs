@@ -8,12 +8,12 @@ use super::usage::{Counts, Tally};
 use super::values::definition;
 use gavel_api::model::{self, BlockedFirm, Limits, Member, Symbol, Venue};
 use gavel_book::{Book, Controls, GuardNotes, SymbolSummary};
-use gavel_contract::OrderMachine;
+use gavel_contract::{AssetTotals, Ledger, OrderMachine};
 use gavel_link::{Reader, Writer, touched_ring};
 use gavel_session::{Session, Sessioned};
 use gavel_types::{
-    Account, Decimal, DefineSymbol, FirmEntry, FirmId, Nanos, RiskLimits, ScopedLimits,
-    SessionSlot, SharesEntry,
+    Account, AssetId, Balance, Decimal, DefineSymbol, FirmEntry, FirmId, Nanos, RiskLimits,
+    ScopedLimits, SessionSlot, SharesEntry,
 };
 use gavel_venue::{InForce, quantity, shown_product, snake_case};
 use std::collections::BTreeMap;
@@ -41,6 +41,9 @@ enum Row {
     Firm(FirmId, FirmEntry, Controls, SharesEntry),
     /// The last field is the number of levels of its fullest ladder.
     Symbol(SymbolSummary, DefineSymbol, GuardNotes, u32),
+    /// An asset, and the fee account's balance in it.
+    Asset(AssetTotals, Balance),
+    Debt(Balance),
     End {
         began: Nanos,
         venue: Controls,
@@ -54,6 +57,8 @@ enum Table {
     Accounts,
     Scoped,
     Firms,
+    Assets,
+    Debts,
     Symbols,
 }
 
@@ -152,6 +157,10 @@ impl Scanner {
                     Row::Firm(firm, it, book.firm_controls(firm).0, machine.register().shares(firm))
                 })
             }
+            Table::Assets => book
+                .totals(AssetId(nth as u16 + 1))
+                .map(|it| Row::Asset(it, book.balance(Account::FEES, it.asset.id))),
+            Table::Debts => book.debt(nth).map(Row::Debt),
             Table::Symbols => book.symbol_summary(nth).and_then(|summary| {
                 let definition = book.symbol_settings(summary.symbol)?.definition;
                 let notes = book.guard_notes(summary.symbol);
@@ -166,7 +175,9 @@ impl Scanner {
             (None, Table::Sessions) => Some((Table::Accounts, 0)),
             (None, Table::Accounts) => Some((Table::Scoped, 0)),
             (None, Table::Scoped) => Some((Table::Firms, 0)),
-            (None, Table::Firms) => Some((Table::Symbols, 0)),
+            (None, Table::Firms) => Some((Table::Assets, 0)),
+            (None, Table::Assets) => Some((Table::Debts, 0)),
+            (None, Table::Debts) => Some((Table::Symbols, 0)),
             (None, Table::Symbols) => {
                 self.finished = self.began;
                 let (venue, counts) = (book.venue_controls(), Counts::of(machine));
@@ -230,10 +241,13 @@ impl Tables {
                     self.tally.add_symbol(summary.symbol, levels);
                     self.partial.symbols.push(symbol(&summary, &rules, in_force))
                 }
+                Row::Asset(totals, fees) => self.tally.add_asset(totals, &fees),
+                Row::Debt(balance) => self.tally.add_debt(&balance),
                 Row::End { began, venue, counts } => {
                     let tally = std::mem::take(&mut self.tally);
                     self.partial.tables = tally.tables(&counts, in_force);
                     self.partial.shares_undecided = tally.is_undecided(&counts);
+                    self.partial.ledger = tally.ledger(&counts);
                     self.partial.shares = tally.shares;
                     (self.partial.stopped, self.partial.killed) =
                         (venue.is_stopped, venue.is_killed);

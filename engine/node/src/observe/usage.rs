@@ -2,12 +2,16 @@
 //!
 //! Not here: the scan itself (tables.rs); when a table is a finding (gavel-admin).
 
-use gavel_api::model::{SharedTable, TableUse};
+use gavel_api::model::{self, LedgerSummary, SharedTable, TableUse};
 use gavel_book::{Book, Usage};
+use gavel_contract::{AssetTotals, Ledger, LedgerStatus};
 use gavel_session::{Session, Sessioned};
-use gavel_types::limits::{AUDIT_BYTES_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, firm_accounts_max};
+use gavel_types::limits::{
+    ASSETS_MAX, AUDIT_BYTES_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, firm_accounts_max,
+};
 use gavel_types::{
-    FirmEntry, FirmId, Nanos, SharesEntry, Sharing, SymbolId, TradingDay, VenueLimits,
+    Account, Balance, FirmEntry, FirmId, Money, Nanos, SharesEntry, Sharing, SymbolId, TradingDay,
+    VenueLimits,
 };
 use gavel_venue::InForce;
 use gavel_venue::fix::FIX_SESSIONS_MAX;
@@ -19,6 +23,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 pub(super) struct Counts {
     limits: VenueLimits,
     book: Usage,
+    ledger: LedgerStatus,
     rows: usize,
     scoped: usize,
     /// The date of the newest audit entry, and the bytes of that date's entries.
@@ -35,6 +40,10 @@ pub(super) struct Tally {
     fullest: Option<(u32, SymbolId)>,
     firms: u64,
     active_firms: u64,
+    /// Each asset, what the fee account has of it, and what is owed.
+    assets: Vec<(AssetTotals, i128, i128)>,
+    /// The number of accounts that owe, and the last of them.
+    debtors: (u32, Option<Account>),
     pub(super) shares: Vec<TableUse>,
 }
 
@@ -45,6 +54,7 @@ impl Counts {
         Self {
             limits: machine.regime().limits,
             book: machine.machine().usage(),
+            ledger: Ledger::status(machine.machine()),
             rows: register.rows(),
             scoped: machine.machine().scoped_limits().len(),
             audit: register.audit_bytes(),
@@ -83,6 +93,33 @@ impl Tally {
         self.fullest = self.fullest.max((levels > 0).then_some((levels, symbol)));
     }
 
+    pub(super) fn add_asset(&mut self, totals: AssetTotals, fees: &Balance) {
+        self.assets.push((totals, fees.available.get() + fees.held.get(), 0));
+    }
+
+    /// Adds a balance that owes. They come after the assets, ascending by account.
+    pub(super) fn add_debt(&mut self, debt: &Balance) {
+        self.debtors.0 += u32::from(self.debtors.1.replace(debt.account) != Some(debt.account));
+        if let Some((.., owed)) = self.assets.get_mut(usize::from(debt.asset.id.0) - 1) {
+            *owed -= debt.available.get();
+        }
+    }
+
+    pub(super) fn ledger(&self, counts: &Counts) -> LedgerSummary {
+        let assets =
+            self.assets.iter().map(|&(AssetTotals { asset, supply, reserved }, fees, owed)| {
+                let (name, decimals) = (asset.name.as_str().into(), asset.decimals);
+                let [supply, fees, reserved, owed] = [supply, fees, reserved, owed]
+                    .map(|it| Money::new(it).decimal(decimals).to_string());
+                model::AssetTotals { name, decimals, supply, fees, reserved, owed }
+            });
+        LedgerSummary {
+            assets: assets.collect(),
+            debtors: self.debtors.0,
+            unreconciled: counts.ledger.is_unreconciled,
+        }
+    }
+
     /// True if the venue has several firms, and no operator has chosen yet whether default shares
     /// limit them.
     pub(super) fn is_undecided(&self, counts: &Counts) -> bool {
@@ -91,7 +128,7 @@ impl Tally {
 
     /// The use of every table but the connections, which the gateway counts.
     pub(crate) fn tables(&self, counts: &Counts, venue: &InForce) -> Vec<TableUse> {
-        let Counts { limits, book, rows, audit: (day, bytes), .. } = *counts;
+        let Counts { limits, book, ledger, rows, audit: (day, bytes), .. } = *counts;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let audit = if day >= TradingDay::utc(Nanos(now.as_nanos() as u64)) { bytes } else { 0 };
         let levels = self.fullest.map_or(0, |(levels, _)| levels);
@@ -122,6 +159,17 @@ impl Tally {
             let fullest = self.fullest.filter(|_| table == SharedTable::Levels);
             TableUse { table, used, capacity, of: fullest.map(|(_, symbol)| venue.label(symbol)) }
         };
-        all.map(named).into()
+        let of_ledger = [
+            (SharedTable::Assets, ledger.assets, ASSETS_MAX),
+            (SharedTable::Balances, ledger.balances, limits.balances_max),
+            (SharedTable::TransferIds, ledger.ids, limits.transfer_ids_max),
+            (SharedTable::Senders, ledger.senders, limits.senders_max()),
+            (SharedTable::Reservations, ledger.reservations, limits.reservations_max()),
+        ];
+        let of_ledger = of_ledger.map(|(table, used, most)| (table, used.into(), most.into()));
+        all.into_iter()
+            .chain(of_ledger.into_iter().filter(|_| ledger.assets > 0))
+            .map(named)
+            .collect()
     }
 }

@@ -53,7 +53,10 @@ fn users(settings: &AdminSettings, key: &Origin<'_>) -> Result<Vec<User>, Config
     let user = |(user, token): (&AdminUser, Option<String>)| {
         let role = Role::parse(&user.role).ok_or_else(|| {
             let what = format!("gives {:?} the role {:?}", user.name, user.role);
-            key.refuse(&what, "Choose viewer, operator, clearing, risk, gateway or admin")
+            key.refuse(
+                &what,
+                "Choose viewer, operator, clearing, risk, gateway, custodian or admin",
+            )
         })?;
         Ok(User::new(&user.name, role, token.as_deref()))
     };

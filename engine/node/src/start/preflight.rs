@@ -99,7 +99,7 @@ pub fn memory_bytes(plan: &Plan) -> u64 {
     // Tables have a fixed overhead and grow with their limits: two small books give both terms.
     let one = book_bytes(&plan.book, 1);
     let growth = book_bytes(&plan.book, 2).saturating_sub(one);
-    let machine = one + u64::from(PART - 1) * growth;
+    let machine = one + u64::from(PART - 1) * growth + windows_bytes(&plan.book);
     let reports = plan.retransmit.pool_bytes + plan.reports.memory_bytes();
     let history = plan.feed.map_or(0, |it| it.history_messages * FeedHistory::BYTES_PER_MESSAGE);
     2 * machine + (reports + history) as u64 + OTHER_BYTES
@@ -120,7 +120,14 @@ fn book_bytes(book: &BookPlan, parts: u32) -> u64 {
         symbols: Vec::new(),
         ..book.clone()
     };
-    Book::new(&small).memory_bytes() as u64
+    Book::new(&small).memory_bytes() as u64 - windows_bytes(&small)
+}
+
+/// Memory of the senders' windows, which is not proportional to a limit: for each transfer, its
+/// number and its outcome.
+fn windows_bytes(book: &BookPlan) -> u64 {
+    let limits = book.limits();
+    u64::from(limits.senders_max() * limits.transfer_window()) * size_of::<[u64; 2]>() as u64
 }
 
 fn mib(bytes: u64) -> u64 {
@@ -302,7 +309,8 @@ mod tests {
 
     #[test]
     fn the_memory_estimate_is_within_three_per_cent() {
-        for text in ["", "[book]\norders_max = 65536\n", "[book]\norders_max = 3000000\n"] {
+        let ledger = "[book]\nbalances_max = 4000000\ntransfer_ids_max = 4000000\n";
+        for text in ["", ledger, "[book]\norders_max = 65536\n", "[book]\norders_max = 3000000\n"] {
             let plan = Settings::parse("a.toml", text).unwrap().plan;
             let foreseen = memory_bytes(&plan);
             let known = plan.retransmit.pool_bytes + plan.reports.memory_bytes();

@@ -239,6 +239,10 @@ fn full_table(step: VenueStep) -> &'static str {
             "The table of accounts, scoped limits or positions is full; `gavel status` says which. \
              Raise book.accounts_max or book.positions_max and restart."
         }
+        VenueStep::Put => {
+            "The table of accounts is full, or for a new asset that of balances. Raise \
+             book.accounts_max or book.balances_max and restart."
+        }
         VenueStep::SessionControl => {
             "The session has not logged on, and the table of sessions has no slot for it. Stop its \
              firm, revoke its key or disable it; or raise sessions.sessions_max and restart."

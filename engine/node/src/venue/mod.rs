@@ -23,6 +23,7 @@ mod keeper;
 mod registrar;
 mod repeats;
 pub(crate) mod trail;
+mod transfers;
 
 pub(crate) use registrar::Registrar;
 

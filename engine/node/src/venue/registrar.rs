@@ -48,6 +48,8 @@ pub(crate) struct Registrar {
     pub(crate) commands: Mutex<Writer<Command>>,
     /// Held from drafting a change to its commit, so that no other draft makes it out of date.
     pub(crate) planning: Mutex<()>,
+    /// Held while transfers are logged and their outcomes read. It has the next free tag.
+    pub(super) transferring: Mutex<u64>,
     pub(super) asker: Asker,
     pub(crate) queries: Arc<Mutex<Queries>>,
     pub(crate) applied: Watermark,
@@ -84,6 +86,7 @@ impl Registrar {
             clock,
             commands: Mutex::new(std::mem::replace(&mut handles.control, gavel_link::ring(1).0)),
             planning: Mutex::default(),
+            transferring: Mutex::default(),
             asker,
             queries,
             applied: handles.applied.clone(),

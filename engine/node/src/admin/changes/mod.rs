@@ -14,3 +14,4 @@ mod settings;
 mod storage;
 mod symbol_move;
 mod symbols;
+mod transfers;

@@ -1,5 +1,6 @@
 //! The handlers of the routes that read. They answer at any node, and log nothing.
 
+mod balances;
 mod fix;
 mod identities;
 mod market;

@@ -8,14 +8,15 @@ use serde_json::json;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 
-const ROLES: [&str; 6] = ["viewer", "clearing", "gateway", "risk", "operator", "admin"];
+const ROLES: [&str; 7] =
+    ["viewer", "clearing", "gateway", "custodian", "risk", "operator", "admin"];
 
 fn holder(place: &Place, name: &str) -> Api {
     let token = Some(format!("the-token-of-{name}"));
     Api::with(place, &Credentials { token, ..Credentials::default() })
 }
 
-fn start() -> (Place, Node, [Api; 6]) {
+fn start() -> (Place, Node, [Api; 7]) {
     let place = Place::new(&Config::default());
     let users = ROLES.map(|role| {
         let mut options = std::fs::OpenOptions::new();
@@ -73,7 +74,7 @@ fn an_operator_gets_neither_the_hashes_nor_a_drop_copy_of_the_whole_venue() {
     assert_eq!(operator.status("PATCH /admin/fix/sessions/ALL", r#"{"disabled":false}"#), 403);
     let shown =
         users.each_ref().map(|it| it.ok("GET /admin/venue", "").to_string().contains("b2b2"));
-    assert_eq!(shown, [false, false, true, false, false, true]);
+    assert_eq!(shown, [false, false, true, false, false, false, true]);
 }
 
 #[test]
@@ -135,4 +136,22 @@ fn refused_attempts_are_all_counted_and_take_a_bounded_part_of_trail_and_events(
         "{events}"
     );
     assert!(events.matches("kill_switch from").count() < 150, "{events}");
+}
+
+#[test]
+fn a_custodian_moves_money_on_a_trail_of_its_own_and_no_operator_can_become_one() {
+    let (_place, _node, [viewer, _, _, custodian, _, operator, admin]) = start();
+    operator.ok("POST /admin/ledger/assets", r#"{"name":"USD","decimals":2}"#);
+    let one = json!({ "kind": "deposit", "account": 1, "amount": 2.5, "asset": "USD", "id": "a" });
+    let body = |reenter| json!({ "reenter": reenter, "transfers": [one] }).to_string();
+    let send = |user: &Api, reenter| user.status("POST /admin/ledger/transfers", &body(reenter));
+    assert_eq!(send(&custodian, false), 200);
+    assert_eq!(custodian.ok("GET /admin/ledger/audit", "")["records"][0]["actor"], "custodian");
+    assert_eq!(viewer.ok("GET /admin/audit", "")["last_seq"], 1);
+    assert_eq!([&custodian, &operator, &admin].map(|it| send(it, true)), [403, 403, 200]);
+    assert_eq!(viewer.metric("/metrics", "gavel_asset_supply{asset=\"USD\"}"), 2.5);
+    let public = ed25519_dalek::SigningKey::from_bytes(&[1; 32]).verifying_key();
+    let public = gavel_text::hex(public.as_bytes());
+    let key = json!({ "name": "k", "role": "custodian", "public_key": public }).to_string();
+    assert_eq!([operator, admin].map(|it| it.status("POST /admin/keys", &key)), [403, 200]);
 }

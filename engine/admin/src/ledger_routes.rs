@@ -1,0 +1,65 @@
+//! The handlers of the routes for assets, transfers and balances.
+
+use crate::api::Api;
+use crate::call::{Call, Reply, ok};
+use crate::exports::{FORMAT, FROM, LIMIT, STALE, check};
+use crate::reads::consistency;
+use crate::route::{JSON_LINES, Parameter, Values};
+use crate::venue_routes::change;
+use gavel_api::Problem;
+use gavel_api::client::CURSOR_HEADER;
+use gavel_api::model::{
+    BalanceFilter, BalancePageQuery, Change, Consistency, Empty, PAGE_ROWS_MAX, RowFormat,
+    VenueChange, VenueFile,
+};
+
+pub(crate) const BALANCES: &[Parameter] = &[
+    ("account", Values::Between(1, u32::MAX as u64), "Only this account"),
+    ("asset", Values::Text, "Only this asset"),
+    ("firm", Values::Text, "Only the accounts of this firm"),
+    ("owing", Values::Flag, "Only balances of which less than nothing is available"),
+    STALE,
+    FORMAT,
+    LIMIT,
+    FROM,
+];
+
+pub(crate) fn summary(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    if consistency(call)? != Consistency::Stale {
+        api.node.catch_up()?;
+    }
+    ok(&api.node.venue()?.ledger)
+}
+
+pub(crate) fn balances(api: &Api, call: &Call, lists_reservations: bool) -> Result<Reply, Problem> {
+    check(call, BALANCES)?;
+    let (format, word, media_type) = match call.query::<String>("format")?.as_deref() {
+        Some("jsonl") => (RowFormat::Jsonl, "jsonl", JSON_LINES),
+        _ => (RowFormat::Csv, "csv", "text/csv; charset=utf-8"),
+    };
+    let filter = BalanceFilter {
+        account: call.query("account")?,
+        asset: call.query("asset")?,
+        firm: call.query("firm")?,
+        is_owing: call.query("owing")? == Some(true),
+        lists_reservations,
+    };
+    let (limit, from) = (call.query("limit")?.unwrap_or(PAGE_ROWS_MAX), call.query("from")?);
+    let consistency = consistency(call)?;
+    let page = api.node.balances(BalancePageQuery { filter, consistency, format, limit, from })?;
+    let reply =
+        Reply::new(200, media_type, page.text.into()).with(CURSOR_HEADER, page.index.to_string());
+    let Some(next) = page.next else { return Ok(reply) };
+    let path = call.request.split_once(' ').map_or("", |(_, path)| path);
+    Ok(reply
+        .with("link", format!("<{path}?format={word}&limit={limit}&from={next}>; rel=\"next\"")))
+}
+
+pub(crate) fn add_asset(call: &Call) -> Result<Change, Problem> {
+    change(VenueChange::Apply(VenueFile { asset: vec![call.json()?], ..VenueFile::default() }))
+}
+
+pub(crate) fn reconcile(call: &Call) -> Result<Change, Problem> {
+    let Empty {} = call.json()?;
+    change(VenueChange::Reconcile)
+}

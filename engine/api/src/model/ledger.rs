@@ -1,0 +1,154 @@
+//! Transfers of money, the totals of assets, and requests for balances.
+
+use super::query::Consistency;
+use super::scalar::Scalar;
+use super::trades::RowFormat;
+
+/// The method and path of [`Transfers`].
+pub const TRANSFERS_ROUTE: &str = "POST /admin/ledger/transfers";
+/// Most transfers of one request.
+pub const TRANSFERS_MAX: usize = 8_192;
+/// Most bytes of each text of a transfer.
+pub const TRANSFER_TEXT_BYTES_MAX: usize = 256;
+
+documents! {
+    /// What a transfer does.
+    #[derive(Copy)]
+    #[serde(rename_all = "snake_case")]
+    pub enum TransferKind {
+        /// Money enters the venue.
+        Deposit,
+        /// Available money leaves it.
+        Withdraw,
+        /// Available money goes to the account `to`.
+        Transfer,
+        /// Money is held for a withdrawal.
+        Reserve,
+        /// Up to what a reservation holds is withdrawn, and the rest is released.
+        Complete,
+        /// A reservation ends, and nothing is withdrawn.
+        Release,
+    }
+
+    /// One movement of money. It has an `id`, or a `sender` and a `number`.
+    #[serde(deny_unknown_fields)]
+    pub struct MoneyTransfer {
+        /// What it does.
+        pub kind: TransferKind,
+        /// The account; 4294967295 is the fee account.
+        pub account: u32,
+        /// A decimal in the asset's own units.
+        pub amount: Scalar,
+        /// The asset's name.
+        pub asset: String,
+        /// A text that no other transfer of the venue has.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub id: Option<String>,
+        /// The name of a sender that numbers its transfers.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub sender: Option<String>,
+        /// The sender's number, rising from 1.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[schemars(range(max = u64::MAX))]
+        pub number: Option<u64>,
+        /// The receiving account of the kind transfer.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub to: Option<u32>,
+        /// The id of the reservation to end; or its sender, if that is not this transfer's.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub reservation: Option<String>,
+        /// The number of the reservation to end, if it has one.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[schemars(range(max = u64::MAX))]
+        pub reservation_number: Option<u64>,
+    }
+
+    /// Transfers that are made in their order. Each succeeds or fails by itself.
+    #[serde(deny_unknown_fields)]
+    pub struct Transfers {
+        /// A restore or a rollback has undone them, and they are entered again.
+        #[serde(default)]
+        pub reenter: bool,
+        /// From 1 to 8,192.
+        pub transfers: Vec<MoneyTransfer>,
+    }
+
+    /// What has become of a transfer.
+    pub struct TransferAnswer {
+        /// done, or the name of a refusal; in a dry run, well_formed or malformed.
+        pub result: String,
+        /// The id had this result before, and nothing was done now.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub repeat: bool,
+        /// Only for a refusal: its cause and its cure.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub error: Option<String>,
+    }
+
+    /// An asset and its sums, as decimals in its own units.
+    #[derive(Default)]
+    pub struct AssetTotals {
+        /// The asset's name.
+        pub name: String,
+        /// The decimals of its smallest unit.
+        pub decimals: u8,
+        /// Deposits less withdrawals, which is the sum of all balances.
+        pub supply: String,
+        /// The balance of the fee account.
+        pub fees: String,
+        /// What is reserved for withdrawals.
+        pub reserved: String,
+        /// What accounts owe.
+        pub owed: String,
+    }
+
+    /// The ledger in figures.
+    #[derive(Default)]
+    pub struct LedgerSummary {
+        /// The assets, in the order in which they were added.
+        pub assets: Vec<AssetTotals>,
+        /// The number of accounts that owe.
+        pub debtors: u32,
+        /// The venue was restored or rolled back, and no operator has reconciled it since.
+        pub unreconciled: bool,
+    }
+}
+
+impl TransferAnswer {
+    /// The answer to a transfer that cannot be read, and is not logged.
+    #[must_use]
+    pub fn malformed(why: String) -> Self {
+        Self { result: "malformed".into(), repeat: false, error: Some(why) }
+    }
+}
+
+/// Which balances are wanted; by default all.
+#[derive(Clone, Debug, Default)]
+pub struct BalanceFilter {
+    pub account: Option<u32>,
+    pub asset: Option<String>,
+    pub firm: Option<String>,
+    /// Only balances of which less than nothing is available.
+    pub is_owing: bool,
+    /// The open reservations of those balances are listed in their place.
+    pub lists_reservations: bool,
+}
+
+/// A request for a page of balances.
+#[derive(Clone, Debug)]
+pub struct BalancePageQuery {
+    pub filter: BalanceFilter,
+    pub consistency: Consistency,
+    pub format: RowFormat,
+    pub limit: usize,
+    /// [`BalancePage::next`] of the page before.
+    pub from: Option<String>,
+}
+
+/// A page of balances. All pages of one listing are as of the same record.
+#[derive(Clone, Debug)]
+pub struct BalancePage {
+    pub text: String,
+    pub index: u64,
+    pub next: Option<String>,
+}

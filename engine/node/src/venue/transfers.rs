@@ -1,0 +1,77 @@
+//! Logs transfers of money, and reads their outcomes by their *tags*: numbers in `client_seq`.
+//!
+//! Invariants: an outcome is reported only once its record is committed in the term that wrote it,
+//! whatever the acknowledgement rule. The control ring is never held during a wait, so an emergency
+//! stop queues behind one ringful of transfers at most.
+
+use super::registrar::Registrar;
+use crate::observe::queries::Query;
+use crate::wait::{CHANGE_TIMEOUT, wait_closely};
+use gavel_api::model::{Consistency, TRANSFERS_MAX};
+use gavel_api::{Problem, lock};
+use gavel_contract::{Clock, TransferOutcome};
+use gavel_types::limits::TRANSFER_WINDOW_MAX;
+use gavel_types::{Command, Index, SeqNo, SessionSlot, Transfer};
+use std::sync::Arc;
+
+const _: () = assert!(TRANSFERS_MAX <= TRANSFER_WINDOW_MAX as usize, "all receipts are kept");
+
+impl Registrar {
+    /// Refuses unless this node is the primary, under matching rules that have the ledger.
+    pub(crate) fn require_ledger(&self) -> Result<(), Problem> {
+        // Trusting the last sample is safe if it says primary: a deposed primary commits nothing.
+        if !self.is_primary() || !self.has_shares() {
+            self.require_primary()?;
+        }
+        let detail = "The ledger needs newer matching rules. Run `gavel cluster upgrade`.";
+        self.has_shares().then_some(()).ok_or_else(|| Problem::conflict("old_rules", detail))
+    }
+
+    /// Returns a committed record that is not before the last transfer's, and each outcome.
+    pub(crate) fn transfer(
+        &self,
+        asked: &[&Transfer],
+    ) -> Result<(Index, Vec<TransferOutcome>), Problem> {
+        let mut free = lock(&self.transferring);
+        let first = self.clock.now().utc.0.max(*free);
+        *free = first + asked.len() as u64;
+        self.log_transfers(asked, first).ok_or_else(|| {
+            Problem::unconfirmed(
+                "The outcome is not known: the log is stalled, or the primary has changed. Repeat \
+                 with the same id at the primary, which moves no money twice.",
+            )
+        })
+    }
+
+    fn log_transfers(
+        &self,
+        asked: &[&Transfer],
+        first: u64,
+    ) -> Option<(Index, Vec<TransferOutcome>)> {
+        let view = || self.monitor().replication(&self.start);
+        let began = view();
+        let is_deposed = || began.cluster.is_some() && view().term != began.term;
+        let mut pushed = 0;
+        while pushed < asked.len() {
+            let with_room = || Some(lock(&self.commands)).filter(|it| it.has_room(1));
+            let mut ring = wait_closely(CHANGE_TIMEOUT, with_room)?;
+            while pushed < asked.len() && ring.has_room(1) {
+                let tag = SeqNo(first + pushed as u64);
+                ring.push(Command::transfer(SessionSlot::NONE, tag, asked[pushed]));
+                pushed += 1;
+            }
+        }
+        let outcomes = Arc::clone(&lock(&self.queries).outcomes);
+        let (query, mut applied) = (Query::Transfers(SeqNo(first), asked.len()), None);
+        let index = wait_closely(CHANGE_TIMEOUT, || {
+            applied = applied.or_else(|| self.query(query, Consistency::Stale).ok()?.transferred);
+            let committed = applied.filter(|it| it.index <= self.commit.read().index);
+            if is_deposed() {
+                return Some(None);
+            }
+            committed
+                .map(|it| (began.cluster.is_none() || it.term.0 == began.term).then_some(it.index))
+        })??;
+        Some((index, lock(&outcomes).clone()))
+    }
+}
