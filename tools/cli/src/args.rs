@@ -9,6 +9,7 @@ use crate::data_verbs::DataVerb;
 use crate::directory::DirectoryVerb;
 use crate::feed::FeedVerb;
 use crate::lab::LabVerb;
+use crate::ledger::LedgerVerb;
 use crate::manual::{CompletionsArgs, ManArgs};
 use crate::trade::TradeArgs;
 use clap::{ArgMatches, Parser, Subcommand};
@@ -16,6 +17,7 @@ use clap::{ArgMatches, Parser, Subcommand};
 /// Operates, inspects and tests Gavel nodes.
 #[derive(Debug, Parser)]
 #[command(name = "gavel", version)]
+#[command(help_template = "{about}\n{usage-heading} {usage}\n\n{all-args}{after-help}")]
 #[command(after_help = "Also: `gavel completions SHELL`, and `gavel man DIR` for manual pages.\n\
     Exit status: 0 success, 1 failure or a missed figure, 2 could not run.")]
 pub(crate) struct Args {
@@ -35,6 +37,9 @@ pub(crate) enum Verb {
     /// Instruments, firms, trades, sessions, limits and kill switches.
     #[command(subcommand)]
     Venue(VenueVerb),
+    /// Assets, deposits, withdrawals, balances and postings.
+    #[command(subcommand)]
+    Ledger(LedgerVerb),
     /// Market data: the feed's state, its messages, ITCH files.
     #[command(subcommand)]
     Feed(FeedVerb),

@@ -83,6 +83,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     }
     if !args.json {
         println!("Start the node. In a cluster, start all others with empty data directories.");
+        println!("A venue with assets refuses withdrawals until `gavel ledger reconcile`.");
     }
     Ok(Outcome::Success)
 }

@@ -22,6 +22,7 @@ mod instruments;
 mod journal;
 mod lab;
 mod ladder;
+mod ledger;
 mod limits;
 mod lookups;
 mod manual;
@@ -69,6 +70,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         Verb::Top(connection) => admin::top(connection),
         Verb::Trade(args) => trade::run(args),
         Verb::Venue(verb) => admin::venue::run(verb),
+        Verb::Ledger(verb) => ledger::run(verb),
         Verb::Feed(verb) => feed::run(verb),
         Verb::Fix(verb) => admin::fix::run(verb),
         Verb::Cluster(verb) => cluster::run(verb),

@@ -20,7 +20,7 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout of a short request when another node can be asked instead.
 pub(super) const QUICK: Duration = Duration::from_secs(5);
 /// Most times that a change is sent again because another node has become the primary.
-const HANDOVERS_MAX: usize = 5;
+pub(super) const HANDOVERS_MAX: usize = 5;
 const CURE: &str = "Check that the node runs, --admin, and --ca if it uses TLS";
 
 #[derive(Clone)]
@@ -85,7 +85,7 @@ impl Node {
     }
 
     /// The new primary, if this node has refused a change because it no longer leads.
-    fn successor(&self, answer: &Result<Value>) -> Option<Self> {
+    pub(super) fn successor(&self, answer: &Result<Value>) -> Option<Self> {
         answer.as_ref().err()?.downcast_ref::<Problem>().filter(|it| it.code == "not_primary")?;
         Some(Self { client: self.all.as_ref()?.primary()?, ..self.clone() })
     }

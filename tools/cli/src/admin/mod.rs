@@ -4,12 +4,14 @@
 //! Invariants: exit status 1 if the node refuses, 2 if it cannot be reached or denies access.
 
 mod args;
+pub(crate) mod batch;
 mod client;
 pub(crate) mod cluster;
 pub(crate) mod feed;
 mod firm;
 pub(crate) mod fix;
 mod instrument;
+pub(crate) mod ledger;
 mod market;
 pub(crate) mod node_verbs;
 mod print;
@@ -19,6 +21,7 @@ mod screen;
 mod symbol;
 mod top;
 mod trades;
+pub(crate) mod transfers;
 pub(crate) mod venue;
 mod venue_file;
 

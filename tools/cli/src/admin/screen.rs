@@ -1,12 +1,13 @@
 //! A node's status as lines for a terminal of 80 columns, the most urgent first.
 
 use crossterm::style::{Color, StyledContent, Stylize};
-use gavel_api::model::{Replication, Session, Severity, Status};
+use gavel_api::model::{AssetTotals, Replication, Session, Severity, Status};
 use gavel_text::printable;
 use gavel_types::Term;
 use indicatif::{HumanBytes, HumanCount};
 
 const BAR_COLUMNS: f64 = 24.0;
+const ASSETS_SHOWN_MAX: usize = 6;
 
 pub(super) type Line = StyledContent<String>;
 type Lines = Vec<Line>;
@@ -73,6 +74,16 @@ fn figures(
     let (live, connected) = (HumanCount(venue.orders), venue.sessions_connected);
     let known = connected + venue.sessions_disconnected;
     add("Venue", format!("{live} live orders, {connected} of {known} sessions connected"));
+    for asset in venue.ledger.assets.iter().take(ASSETS_SHOWN_MAX) {
+        let AssetTotals { name, supply, fees, reserved, owed, .. } = asset;
+        add(
+            "Asset",
+            format!("{name}: supply {supply}, fees {fees}, reserved {reserved}, owed {owed}"),
+        );
+    }
+    if let rest @ 1.. = venue.ledger.assets.len().saturating_sub(ASSETS_SHOWN_MAX) {
+        add("Asset", format!("and {rest} more: see `gavel ledger asset list`"));
+    }
     let [last, commit, applied] =
         [view.last_index, view.commit_index, view.applied_index].map(HumanCount);
     add("Log", format!("last {last}, committed {commit}, applied {applied}"));

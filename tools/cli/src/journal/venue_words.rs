@@ -2,8 +2,8 @@
 
 use super::words::{operator, steered};
 use gavel_types::{
-    Body, Decimal, FirmEntry, InstrumentEntry, KeyEntry, Price, Reprice, ScopedLimits, SessionSlot,
-    SetPosition, Split, Table, VenueCommand, VenueStep,
+    AccountRange, Asset, Body, Decimal, FirmEntry, InstrumentEntry, KeyEntry, Price, Reprice,
+    ScopedLimits, SessionSlot, SetPosition, Split, Table, VenueCommand, VenueStep,
 };
 use serde_json::{Value, json};
 
@@ -49,7 +49,8 @@ fn payload(step: &VenueCommand) -> Option<Value> {
         }
         (Put, Some(Table::Key), 0) => {
             let entry: KeyEntry = step.read()?;
-            json!({ "firm": entry.firm.0, "role": name(&entry.role), "revoked": entry.is_revoked })
+            let role = if entry.is_custodian { "Custodian".into() } else { name(&entry.role) };
+            json!({ "firm": entry.firm.0, "role": role, "revoked": entry.is_revoked })
         }
         (Put | VenueStep::Revise, Some(Table::Fix), 0) => {
             let entry: gavel_types::FixEntry = step.read()?;
@@ -57,6 +58,18 @@ fn payload(step: &VenueCommand) -> Option<Value> {
             json!({ "firm": firm, "role": role, "disabled": entry.is_disabled })
         }
         (Put, Some(Table::Shares), _) => json!(gavel_venue::shares(&step.read()?)),
+        (Put, Some(Table::Asset), _) => {
+            let Asset { name, decimals, .. } = step.read()?;
+            json!({ "name": name.as_str(), "decimals": decimals })
+        }
+        (Put, Some(Table::Range), _) => {
+            let AccountRange { first, last } = step.read()?;
+            json!({ "first": first.0, "last": last.0 })
+        }
+        (Put, Some(Table::Fees), _) => {
+            let [maker, taker, auction] = gavel_venue::shown_fees(step.read());
+            json!({ "maker_fee": maker, "taker_fee": taker, "auction_fee": auction })
+        }
         (VenueStep::SessionControl, ..) => {
             let control: gavel_types::SessionControl = step.read()?;
             let mut fields = operator(&control.command(SessionSlot::NONE));
@@ -86,7 +99,6 @@ fn adjustment(step: &VenueCommand) -> Option<Value> {
             json!({ "firm": holder.firm.0, "account": holder.account.0, "net": net })
         }
         VenueStep::Split => step.read().map(|it: Split| json!({ "new": it.new, "old": it.old }))?,
-        VenueStep::Reconcile => unreachable!("TEMP44"),
         VenueStep::Reprice => {
             let Reprice { busted, instead, of, .. } = step.read()?;
             json!({ "busted": price(busted), "instead": price(instead), "of": format!("{of:?}") })

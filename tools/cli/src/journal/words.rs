@@ -4,7 +4,9 @@
 //! Invariants: every meaningful field is shown; an invalid body is marked as such.
 
 use gavel_contract::CopyRule;
-use gavel_types::{Body, LogRecord, Nanos, OrderSelection, Price, SessionSlot};
+use gavel_types::{
+    BalanceQuery, Body, LogRecord, Nanos, OrderSelection, Price, SessionSlot, Transfer,
+};
 use serde_json::{Value, json};
 
 /// A record's fields.
@@ -82,6 +84,8 @@ fn said(body: &Body<'_>) -> (&'static str, Value) {
                 "pages_max": b.regime.get().limits.pages_max,
                 "accounts_max": b.regime.get().limits.accounts_max,
                 "positions_max": b.regime.get().limits.positions_max,
+                "balances_max": b.regime.get().limits.balances_max,
+                "transfer_ids_max": b.regime.get().limits.transfer_ids_max,
             }),
         ),
         Body::Negotiate(b) => (
@@ -178,11 +182,27 @@ fn ordered(body: &Body<'_>) -> (&'static str, Value) {
                 "side": name(&b.side),
             }),
         ),
-        Body::Transfer(_) | Body::Balances(_) => unreachable!("TEMP44"),
+        Body::Transfer(b) => ("transfer", transfer(b)),
+        Body::Balances(b) => ("balances", balance_query(b)),
         Body::OpenOrders(b) => ("open_orders", selection(b)),
         Body::FirmCancel(b) => ("firm_cancel", selection(b)),
         other => steered(other),
     }
+}
+
+fn transfer(b: &Transfer) -> Value {
+    json!({
+        "action": name(&b.kind), "account": b.account.0, "asset": b.asset.as_str(),
+        "amount": b.amount.decimal(b.decimals).to_string(), "id": b.id.as_str(),
+        "number": b.number, "other": b.other, "reentry": b.is_reentry,
+    })
+}
+
+fn balance_query(b: &BalanceQuery) -> Value {
+    json!({
+        "request_id": b.request_id, "account": b.account.0, "cursor": b.cursor,
+        "subscribes": b.subscribes,
+    })
 }
 
 fn selection(b: &OrderSelection) -> Value {

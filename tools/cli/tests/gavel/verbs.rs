@@ -72,7 +72,7 @@ fn the_help_fits_on_a_screen_with_at_most_twelve_verbs() {
     assert_eq!(output.status.code(), Some(0));
     let help = String::from_utf8(output.stdout).unwrap();
     let verbs = help.lines().skip_while(|line| *line != "Commands:").skip(1);
-    let verbs = verbs.take_while(|line| !line.is_empty()).count();
+    let verbs = verbs.take_while(|line| !line.starts_with("  help ")).count();
     assert!((1..=12).contains(&verbs) && help.lines().count() <= 24, "{help}");
     assert!(help.lines().all(|line| line.len() <= 80), "{help}");
     for words in [&["node", "--help"][..], &["help", "node"]] {

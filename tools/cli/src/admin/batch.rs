@@ -1,0 +1,184 @@
+//! `gavel ledger batch`: the transfers of a table of any length.
+//!
+//! Invariants: lines are made in their order, and each that is answered gets one outcome. One
+//! thread reads the next part of the table while another waits for the node.
+
+use super::client::{Node, TIMEOUT};
+use super::transfers::{Sending, account};
+use crate::outcome::Outcome;
+use anyhow::{Context, Result, bail, ensure};
+use gavel_api::model::{
+    MoneyTransfer, RowFormat, TRANSFER_TEXT_BYTES_MAX, TRANSFERS_MAX, TransferAnswer, TransferKind,
+};
+use gavel_node::history::Cell::{Name, Plain};
+use gavel_node::history::Rows;
+use gavel_text::{Row, Source, Table, plain, shown, whole};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+
+/// The titles of a table's columns. The first [`REQUIRED`] must be there.
+const TITLES: [&str; 10] = [
+    "kind",
+    "account",
+    "amount",
+    "asset",
+    "id",
+    "sender",
+    "number",
+    "to",
+    "reservation",
+    "reservation_number",
+];
+const REQUIRED: usize = 4;
+const OUTCOME_COLUMNS: &[&str] = &["line", "id", "result", "repeat", "error"];
+
+/// Where each of [`TITLES`] is in a row, and the number of all titles.
+type Columns = ([Option<usize>; TITLES.len()], usize);
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Exit status 1 if a line is refused, and 2 if some have no outcome.")]
+pub(crate) struct BatchArgs {
+    /// CSV with the columns kind, account, amount, asset, and id or sender and number; where
+    /// needed to, reservation and reservation_number. Others are ignored. - for standard input.
+    file: PathBuf,
+    #[command(flatten)]
+    sending: Sending,
+}
+
+/// The lines of one request.
+#[derive(Default)]
+struct Part {
+    /// Each line's number, its id, and its outcome if it cannot be read.
+    lines: Vec<(String, String, Option<TransferAnswer>)>,
+    transfers: Vec<MoneyTransfer>,
+}
+
+/// The outcomes so far. CSV is printed as it comes, and JSON at the end.
+struct Tally {
+    rows: Rows,
+    lines: usize,
+    refused: usize,
+}
+
+pub(crate) fn run(BatchArgs { file, sending }: &BatchArgs) -> Result<Outcome> {
+    let source = Source::open(if file == Path::new("-") { Path::new("/dev/stdin") } else { file })?;
+    let mut table = Table::new(source.lines()?);
+    let columns = columns(table.next_row()?).with_context(|| table.place())?;
+    table.keep_separator();
+    let (node, is_json) = (Node::find(&sending.connection, TIMEOUT)?, sending.connection.json);
+    let format = if is_json { RowFormat::Jsonl } else { RowFormat::Csv };
+    let mut tally = Tally { rows: Rows::new(format, OUTCOME_COLUMNS), lines: 0, refused: 0 };
+    let (parts, waiting) = sync_channel(1);
+    let ended = std::thread::scope(|scope| {
+        let sender = scope.spawn(|| tally.send(node, sending, waiting));
+        let read = read(&mut table, &columns, parts);
+        sender.join().expect("sending does not panic").and(read)
+    });
+    let Tally { rows, lines, refused } = tally;
+    let verb = if sending.dry_run { "well formed" } else { "done" };
+    eprintln!("{} {verb}, {refused} refused.", lines - refused);
+    let error = ended.err().map(|why| {
+        format!("the lines without an outcome must be sent again, with the same ids: {why:#}")
+    });
+    if is_json {
+        let (all, error) = (rows.text.trim_end().replace('\n', ","), serde_json::json!(error));
+        println!(r#"{{"lines":{lines},"refused":{refused},"error":{error},"outcomes":[{all}]}}"#);
+    }
+    let Some(error) = error else { return Ok(Outcome::success_if(refused == 0)) };
+    eprintln!("gavel: {}", gavel_text::printable(&error));
+    Ok(Outcome::CouldNotRun)
+}
+
+fn columns(titles: Option<Row<'_>>) -> Result<Columns> {
+    let mut columns = [None; TITLES.len()];
+    for (at, title) in (0..).map_while(|at| titles.as_ref()?.field(at)).enumerate() {
+        let word = title.to_lowercase().replace([' ', '-', '\u{A0}'], "_");
+        let Some(nth) = TITLES.iter().position(|it| *it == word) else { continue };
+        ensure!(columns[nth].replace(at).is_none(), "the column {word} is there twice");
+    }
+    match columns[..REQUIRED].iter().position(Option::is_none) {
+        None => Ok((columns, titles.map_or(0, |it| it.len()))),
+        Some(nth) => bail!(
+            "the column {} is missing. Begin with the titles kind,account,amount,asset,id",
+            TITLES[nth]
+        ),
+    }
+}
+
+fn read(table: &mut Table, columns: &Columns, parts: SyncSender<Part>) -> Result<()> {
+    let mut part = Part::default();
+    let ended = loop {
+        let transfer = match table.next_row() {
+            Ok(Some(row)) => transfer(columns, &row),
+            other => break other.map(drop),
+        };
+        let line = table.place().rsplit(':').next().unwrap_or_default().to_owned();
+        part.lines.push(match &transfer {
+            Ok(MoneyTransfer { number: Some(number), .. }) => (line, number.to_string(), None),
+            Ok(it) => (line, it.id.clone().unwrap_or_default(), None),
+            Err(why) => (line, String::new(), Some(TransferAnswer::malformed(format!("{why:#}.")))),
+        });
+        part.transfers.extend(transfer);
+        if part.lines.len() == TRANSFERS_MAX {
+            parts.send(std::mem::take(&mut part))?;
+        }
+    };
+    parts.send(part)?;
+    ended
+}
+
+fn transfer((columns, titles): &Columns, row: &Row<'_>) -> Result<MoneyTransfer> {
+    // Otherwise 1,000 in the last column would be read as 1.
+    ensure!(row.len() <= *titles, "The line has more fields than titles: quote those with commas");
+    let fields = columns.map(|at| row.field(at?).filter(|it| !it.is_empty()));
+    let fits = fields.iter().flatten().all(|it| it.len() <= TRANSFER_TEXT_BYTES_MAX);
+    ensure!(fits, "Keep each field to {TRANSFER_TEXT_BYTES_MAX} bytes");
+    let [Some(kind), Some(own), Some(amount), Some(asset), rest @ ..] = fields else {
+        bail!("Give kind, account, amount and asset")
+    };
+    let [id, sender, number, to, reservation, reservation_number] = rest;
+    let account = |text| account(text).map_err(anyhow::Error::msg);
+    let count = |text: Option<&str>| text.map(|it| whole(it, row.marks())).transpose();
+    let known = serde_json::from_value::<TransferKind>(kind.to_lowercase().into()).ok();
+    let kinds = "deposit, withdraw, transfer, reserve, complete or release";
+    Ok(MoneyTransfer {
+        kind: known.with_context(|| format!("The kind is {kinds}, not {}", shown(kind)))?,
+        account: account(own).context("account")?,
+        amount: plain(amount, row.marks()).context("amount")?.into_owned().into(),
+        asset: asset.into(),
+        id: id.map(String::from),
+        sender: sender.map(String::from),
+        number: count(number).context("number")?,
+        to: to.map(account).transpose().context("to")?,
+        reservation: reservation.map(String::from),
+        reservation_number: count(reservation_number).context("reservation_number")?,
+    })
+}
+
+impl Tally {
+    fn send(&mut self, mut node: Node, sending: &Sending, parts: Receiver<Part>) -> Result<()> {
+        for Part { lines, transfers } in parts {
+            let applied =
+                (!transfers.is_empty()).then(|| sending.send(&mut node, transfers)).transpose()?;
+            let mut answers = applied.and_then(|it| it.transfers).into_iter().flatten();
+            for (line, id, unread) in lines {
+                let answer =
+                    unread.or_else(|| answers.next()).context("the answer is too short")?;
+                let error = Name(answer.error.as_deref().unwrap_or_default());
+                self.rows.row(&[
+                    Plain(&line),
+                    Name(&id),
+                    Name(&answer.result),
+                    Plain(&answer.repeat),
+                    error,
+                ]);
+                self.lines += 1;
+                self.refused += usize::from(answer.error.is_some());
+            }
+            if !sending.connection.json {
+                print!("{}", std::mem::take(&mut self.rows.text));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,114 @@
+//! The verbs of `gavel ledger` that move no money.
+
+use super::args::{ChangeArgs, Connection, ReadArgs};
+use super::client::{Node, TIMEOUT};
+use super::print::{self, Lines, cells, table};
+use super::transfers::account;
+use super::{post, read, refused};
+use crate::outcome::Outcome;
+use anyhow::Result;
+use gavel_api::Problem;
+use gavel_api::client::encode;
+use serde_json::{Value, json};
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum AssetVerb {
+    /// Add an asset. It can never be changed or removed.
+    Add {
+        /// The asset's name, of at most 12 letters and digits.
+        name: String,
+        /// The decimals of its smallest unit, up to 18.
+        #[arg(long, value_name = "N")]
+        decimals: u8,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// List the assets with their totals, from any node.
+    #[command(alias = "show")]
+    List(ReadArgs),
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct BalanceArgs {
+    /// Only this account: a number, or fees.
+    #[arg(long, value_name = "ID", value_parser = account)]
+    account: Option<u32>,
+    /// Only this asset.
+    #[arg(long, value_name = "NAME")]
+    asset: Option<String>,
+    /// Only the accounts of this firm.
+    #[arg(long, value_name = "NAME")]
+    firm: Option<String>,
+    /// Only balances of which less than nothing is available.
+    #[arg(long)]
+    owing: bool,
+    #[command(flatten)]
+    read: ReadArgs,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct AuditArgs {
+    /// The records after this number; by default the newest 1,000.
+    #[arg(long, value_name = "NUMBER")]
+    after: Option<u64>,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+pub(crate) fn asset(verb: &AssetVerb) -> Result<Outcome> {
+    match verb {
+        AssetVerb::Add { name, decimals, change } => {
+            post(change, "ledger/assets", json!({ "name": name, "decimals": decimals }))
+        }
+        AssetVerb::List(args) => args.read("ledger", assets),
+    }
+}
+
+fn assets(answer: &Value) -> Lines {
+    let fields = "name decimals supply fees reserved owed";
+    let rows = answer["assets"].as_array().into_iter().flatten().map(|it| cells(it, fields));
+    Ok(table(&fields.to_uppercase(), rows))
+}
+
+pub(crate) fn reconcile(change: &ChangeArgs) -> Result<Outcome> {
+    post(change, "ledger/reconcile", json!({}))
+}
+
+pub(crate) fn audit(args: &AuditArgs) -> Result<Outcome> {
+    let after = args.after.map(|it| format!("?after={it}")).unwrap_or_default();
+    read(&args.connection, &format!("ledger/audit{after}"), print::audit)
+}
+
+/// Prints all pages of `what`: balances or reservations.
+pub(crate) fn list(what: &str, args: &BalanceArgs) -> Result<Outcome> {
+    let BalanceArgs { account, asset, firm, owing, read: ReadArgs { stale, connection } } = args;
+    let format = if connection.json { "jsonl" } else { "csv" };
+    let mut path = format!("/admin/ledger/{what}?format={format}&stale={stale}&owing={owing}");
+    for (name, value) in
+        [("account", &account.map(|it| it.to_string())), ("asset", asset), ("firm", firm)]
+    {
+        path.extend(value.as_ref().map(|it| format!("&{name}={}", encode(it))));
+    }
+    // Nothing is printed before the last page, so that a part never passes for the whole.
+    let (node, mut rows) = (Node::find(connection, TIMEOUT)?, String::new());
+    let last = loop {
+        let mut page = match node.client.page(&path).map_err(|it| it.downcast::<Problem>()) {
+            Ok(page) => page,
+            Err(Ok(problem)) => return Ok(refused(&problem, connection.json)),
+            Err(Err(error)) => return Err(node.silent(&error)),
+        };
+        match connection.json {
+            true => rows.extend(page.rows.lines().flat_map(|row| [row, ","])),
+            false => rows += &page.rows,
+        }
+        let Some(next) = page.next.take() else { break page };
+        path = next;
+    };
+    match connection.json {
+        true => {
+            println!(r#"{{"index":{},"{what}":[{}]}}"#, last.cursor, rows.trim_end_matches(','))
+        }
+        false => print!("{}{rows}", last.header),
+    }
+    Ok(Outcome::Success)
+}

@@ -1,0 +1,175 @@
+//! The verbs of `gavel ledger` that make one transfer.
+//!
+//! Invariants: a transfer whose outcome is unknown ends with status 2, and a refused one with 1.
+
+use super::args::Connection;
+use super::client::{HANDOVERS_MAX, Node, TIMEOUT};
+use super::refused;
+use crate::outcome::Outcome;
+use anyhow::{Context, Result, bail};
+use gavel_api::client::encode;
+use gavel_api::model::{Applied, MoneyTransfer, TRANSFERS_ROUTE, TransferKind, Transfers};
+use gavel_text::{Marks, plain, printable};
+use gavel_types::Account;
+use serde_json::json;
+
+const UNKNOWN: &str = "the outcome is not known, so repeat with the same id";
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum TransferVerb {
+    /// Credit an account with money that has reached the venue.
+    Deposit(OfAccount),
+    /// Debit an account with money that leaves the venue.
+    Withdraw(OfAccount),
+    /// Move available money to another account.
+    Transfer {
+        /// The account that pays: a number, or fees.
+        #[arg(value_parser = account)]
+        from: u32,
+        /// The account that receives.
+        #[arg(value_parser = account)]
+        to: u32,
+        #[command(flatten)]
+        money: MoneyArgs,
+    },
+    /// Hold money for a withdrawal, until that is completed or released.
+    Reserve(OfAccount),
+    /// Withdraw up to what a reservation holds, and release the rest.
+    Complete(Ending),
+    /// End a reservation of this amount, and withdraw nothing.
+    Release(Ending),
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct OfAccount {
+    /// The account: a number, or fees.
+    #[arg(value_parser = account)]
+    account: u32,
+    #[command(flatten)]
+    money: MoneyArgs,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Ending {
+    /// The reservation's id; or its sender, if that is not --sender.
+    #[arg(long, value_name = "TEXT", required_unless_present = "reservation_number")]
+    reservation: Option<String>,
+    /// The reservation's number, if it has one.
+    #[arg(long, value_name = "N")]
+    reservation_number: Option<u64>,
+    #[command(flatten)]
+    of: OfAccount,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct MoneyArgs {
+    /// A decimal in the asset's own units.
+    #[arg(allow_negative_numbers = true)]
+    amount: String,
+    /// The asset's name.
+    asset: String,
+    /// A text that no other transfer has. A repeat gets the first outcome.
+    #[arg(
+        long,
+        value_name = "TEXT",
+        required_unless_present = "sender",
+        conflicts_with = "sender"
+    )]
+    id: Option<String>,
+    /// In place of --id: the name of a sender that numbers its transfers.
+    #[arg(long, value_name = "NAME", requires = "number")]
+    sender: Option<String>,
+    /// The sender's number, rising from 1.
+    #[arg(long, value_name = "N", requires = "sender")]
+    number: Option<u64>,
+    #[command(flatten)]
+    sending: Sending,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Sending {
+    /// Enter again what a restore or a rollback has undone. It needs the role admin.
+    #[arg(long)]
+    reenter: bool,
+    /// Check only the form, and move nothing.
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    /// A note for the audit trail.
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
+    #[command(flatten)]
+    pub(super) connection: Connection,
+}
+
+/// Reads an account's number, or the word for the fee account.
+pub(crate) fn account(text: &str) -> Result<u32, String> {
+    if text.eq_ignore_ascii_case("fees") { Ok(Account::FEES.0) } else { gavel_text::typed(text) }
+}
+
+pub(crate) fn run(verb: &TransferVerb) -> Result<Outcome> {
+    use {TransferKind as Kind, TransferVerb as V};
+    let (kind, account, money, to, ending) = match verb {
+        V::Deposit(it) => (Kind::Deposit, it.account, &it.money, None, None),
+        V::Withdraw(it) => (Kind::Withdraw, it.account, &it.money, None, None),
+        V::Reserve(it) => (Kind::Reserve, it.account, &it.money, None, None),
+        V::Transfer { from, to, money } => (Kind::Transfer, *from, money, Some(*to), None),
+        V::Complete(it) => (Kind::Complete, it.of.account, &it.of.money, None, Some(it)),
+        V::Release(it) => (Kind::Release, it.of.account, &it.of.money, None, Some(it)),
+    };
+    let transfer = MoneyTransfer {
+        kind,
+        account,
+        amount: plain(&money.amount, Marks::Typed).context("the amount")?.into_owned().into(),
+        asset: money.asset.clone(),
+        id: money.id.clone(),
+        sender: money.sender.clone(),
+        number: money.number,
+        to,
+        reservation: ending.and_then(|it| it.reservation.clone()),
+        reservation_number: ending.and_then(|it| it.reservation_number),
+    };
+    let connection = &money.sending.connection;
+    let applied = match money.sending.send(&mut Node::find(connection, TIMEOUT)?, vec![transfer]) {
+        Ok(applied) => applied,
+        Err(error) => {
+            // An earlier attempt under this id may have been done.
+            refused(&error.downcast()?, connection.json);
+            return Ok(Outcome::CouldNotRun);
+        }
+    };
+    let answer = applied.transfers.iter().flatten().next().context(UNKNOWN)?;
+    match &answer.error {
+        Some(why) => {
+            eprintln!("gavel: refused ({}). {}", printable(&answer.result), printable(why))
+        }
+        None if !connection.json => println!("{}", printable(&applied.summary)),
+        None => {}
+    }
+    if connection.json {
+        println!("{}", json!(answer));
+    }
+    Ok(Outcome::success_if(answer.error.is_none()))
+}
+
+impl Sending {
+    /// Sends one request. If `--admin` lists several nodes, `node` follows the primary.
+    pub(super) fn send(&self, node: &mut Node, transfers: Vec<MoneyTransfer>) -> Result<Applied> {
+        let mut request = format!("{TRANSFERS_ROUTE}?dry_run={}", self.dry_run);
+        request.extend(self.reason.as_ref().map(|it| format!("&reason={}", encode(it))));
+        let body = serde_json::to_string(&Transfers { reenter: self.reenter, transfers })?;
+        for _ in 0..=HANDOVERS_MAX {
+            let response = node.client.send(&request, &[], &body);
+            let response = response.map_err(|it| node.silent(&it)).context(UNKNOWN)?;
+            if response.status == 200 {
+                return serde_json::from_str(&response.body).context(UNKNOWN);
+            }
+            let refusal = response.json().map_err(Into::into);
+            let Some(next) = node.successor(&refusal) else {
+                refusal?;
+                break;
+            };
+            *node = next;
+        }
+        bail!(UNKNOWN)
+    }
+}

@@ -1,0 +1,39 @@
+//! `gavel ledger`: assets, and the money that accounts have of them.
+
+use crate::admin::ChangeArgs;
+use crate::admin::batch::{self, BatchArgs};
+use crate::admin::ledger::{self, AssetVerb, AuditArgs, BalanceArgs};
+use crate::admin::transfers::{self, TransferVerb};
+use crate::outcome::Outcome;
+use anyhow::Result;
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum LedgerVerb {
+    /// Add an asset, or list the assets with their totals.
+    #[command(subcommand)]
+    Asset(AssetVerb),
+    #[command(flatten)]
+    Transfer(TransferVerb),
+    /// Make the transfers of a table, and print the outcome of each line.
+    Batch(BatchArgs),
+    /// Print the balances that are not zero as CSV, from any node.
+    Balances(BalanceArgs),
+    /// Print the open reservations as CSV, from any node.
+    Reservations(BalanceArgs),
+    /// Let withdrawals pass again after a restore or a rollback.
+    Reconcile(ChangeArgs),
+    /// List who sent transfers to this node's admin API.
+    Audit(AuditArgs),
+}
+
+pub(crate) fn run(verb: &LedgerVerb) -> Result<Outcome> {
+    match verb {
+        LedgerVerb::Asset(verb) => ledger::asset(verb),
+        LedgerVerb::Transfer(verb) => transfers::run(verb),
+        LedgerVerb::Batch(args) => batch::run(args),
+        LedgerVerb::Balances(args) => ledger::list("balances", args),
+        LedgerVerb::Reservations(args) => ledger::list("reservations", args),
+        LedgerVerb::Reconcile(change) => ledger::reconcile(change),
+        LedgerVerb::Audit(args) => ledger::audit(args),
+    }
+}
