@@ -339,3 +339,20 @@ fn a_move_loses_no_product_scoped_limit_or_signed_price() {
     assert_eq!(enter(&mut router, 4..5, "west"), 3);
     assert!(change("instrument show 1", "west").contains("rts11-6"));
 }
+
+#[test]
+fn a_funded_instrument_is_refused_before_its_move_begins() {
+    let (dir, nodes) = start(1);
+    let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
+    let _nodes = venue.pair();
+    let change = |line| succeed(gavel(&format!("{line} --admin east")).current_dir(&dir));
+    change("ledger asset add A --decimals 0");
+    change("ledger asset add B --decimals 0");
+    change("venue instrument add X --id 9 --tick 1 --base A --quote B");
+    succeed(&mut venue.symbols("assign 9 east"));
+    let refused = venue.symbols("move 9 west").output().unwrap();
+    assert_eq!(refused.status.code(), Some(1), "{refused:?}");
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("funded instrument does not move"));
+    let audit = std::fs::read_to_string(dir.path().join("east/audit.jsonl")).unwrap();
+    assert!(!audit.contains("symbol_move"), "{audit}");
+}
