@@ -16,8 +16,8 @@ use crate::steering::are_bands;
 use gavel_contract::{Additions, Amendment, Outbox};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
 use gavel_types::{
-    Account, AccountRange, DefineSymbol, FirmId, HolderId, KillScope, OperatorAction,
-    OperatorCommand, Price, ScopedLimits, SessionSlot, SteeringResult as No, SymbolId,
+    Account, AccountRange, DefineSymbol, FirmId, KillScope, OperatorAction, OperatorCommand, Price,
+    ScopedLimits, SessionSlot, SteeringResult as No, SymbolId,
 };
 
 fn need(holds: bool, why: No) -> Result<(), No> {
@@ -186,10 +186,7 @@ impl Book {
             Amendment::Position(asked) if !is_refused() => self.set_position(&asked),
             Amendment::Split(asked) if !is_refused() => return self.split(&asked),
             Amendment::Reprice(asked) if !is_refused() => self.reprice(&asked),
-            Amendment::Close(account) => {
-                self.risk.account(account).into_iter().for_each(|of| self.end_partys_positions(of));
-                self.drop_scoped(|it| it.holder == HolderId { firm: FirmId::NONE, account });
-            }
+            Amendment::Close(range) => self.close_accounts(range),
             Amendment::Unwind(fill) => self.unwind(&fill),
             Amendment::Reverse(funds, sides) if !is_refused() => self.reverse(&funds, sides),
             Amendment::Asset(asset) if !is_refused() => self.funds.add_asset(asset),
@@ -244,6 +241,19 @@ impl Book {
             self.note_controls(at);
             self.risk.is_armed = true;
         }
+    }
+
+    fn close_accounts(&mut self, range: AccountRange) {
+        let places = match self.risk.account(range.first) {
+            _ if range.first != range.last => 0..self.risk.accounts.len() as u32,
+            one => one.map_or(0..0, |it| it.0..it.0 + 1),
+        };
+        for of in places.map(AccountIndex) {
+            if range.contains(self.risk.accounts[of.index()].0) {
+                self.end_partys_positions(of);
+            }
+        }
+        self.drop_scoped(|it| it.holder.firm == FirmId::NONE && range.contains(it.holder.account));
     }
 
     fn reown(&mut self, account: Account, firm: FirmId) {

@@ -106,8 +106,8 @@ impl Book {
         }
     }
 
-    /// Compiled once per command kind: plain, with risk checks, and with the ledger too. So each copy
-    /// gets its own register allocation.
+    /// Compiled once per command kind: plain, with risk checks, and with the ledger too. So each
+    /// copy gets its own register allocation.
     #[inline(never)]
     fn apply_kind<const KIND: u8, const RISK: bool, const FUNDS: bool>(
         &mut self,
@@ -170,24 +170,27 @@ impl Book {
         }
         let stays = asked.time_in_force != TimeInForce::Ioc;
         let rests = stays & !book.other(asked.side).reaches(ticks);
-        let claim = match FUNDS && book.rules.pair.is_funded() {
-            true => Some(self.claim(&order_of(session, place, asked, 0), Price::NULL, None)?),
-            false => None,
-        };
+        let is_funded = FUNDS && book.rules.pair.is_funded();
+        if is_funded && self.hold_narrow(place, asked).is_none() {
+            self.hold_plain(session, place, asked)?;
+        }
         let mut flags = 0;
         if RISK && (!FUNDS || self.risk.is_armed) {
+            if FUNDS {
+                cold_path();
+            }
             match self.check_new(&order_of(session, place, asked, 0), asked, Then::Accept) {
                 Ok(known) => flags = known,
                 Err(reason) => {
+                    if is_funded {
+                        self.drop_hold(session, place, asked);
+                    }
                     emit.lend(|emit| self.reject(session, asked, reason, emit));
                     return Some(Step::Done);
                 }
             }
         }
         let slot = self.orders.next_slot();
-        if let Some(claim) = &claim {
-            self.take_claim(slot, claim, 1);
-        }
         if !rests {
             cold_path();
             let order = order_of(session, place, asked, flags);
@@ -276,7 +279,7 @@ impl Book {
             self.uncount_live(slot);
         }
         if FUNDS && self.is_funded(place) {
-            self.release_hold(slot, leaves);
+            self.release_hold(slot);
         }
         self.release_resting(slot);
         Some(Step::Done)
@@ -329,18 +332,14 @@ impl Book {
             true => None,
             false => Some(self.cl_ord_ids.vacancy_at_home(session, asked.cl_ord_id)?),
         };
-        let ReplaceOrder { price, qty, time_in_force, .. } = *asked;
-        let new = Order { price, qty, leaves: Qty(qty.0 - filled), time_in_force, ..*old };
-        let claim = match FUNDS && book.rules.pair.is_funded() {
-            true => Some(self.claim(&new, Price::NULL, Some(slot))?),
-            false => None,
-        };
-        if RISK && (!FUNDS || self.risk.is_armed) {
-            // A failed check takes no rate token, so the general path can repeat and report it.
-            self.check_replace(slot, (&new, asked), Then::Accept).ok()?;
-        }
-        if let Some(claim) = &claim {
-            self.take_claim(slot, claim, 0);
+        let (open, is_funded) = (Qty(asked.qty.0 - filled), FUNDS && book.rules.pair.is_funded());
+        if RISK && (!FUNDS || self.risk.is_armed)
+            || is_funded && self.rehold_narrow(slot, asked, open).is_none()
+        {
+            if FUNDS {
+                cold_path();
+            }
+            self.admit_move(slot, asked, open, is_funded)?;
         }
         if let Some(vacancy) = vacancy {
             self.cl_ord_ids.clear(spot);
@@ -349,6 +348,28 @@ impl Book {
             self.ended.push(session, EndedOrder::of(shown, None));
         }
         Some(self.move_fast::<RISK, FUNDS>(slot, asked, ticks, emit))
+    }
+
+    /// Checks a replace against funds and risk limits, and changes its hold. `None` if it fails.
+    #[inline(always)]
+    fn admit_move(
+        &mut self,
+        slot: Slot,
+        asked: &ReplaceOrder,
+        leaves: Qty,
+        is_funded: bool,
+    ) -> Option<()> {
+        let ReplaceOrder { price, qty, time_in_force, .. } = *asked;
+        let new = Order { price, qty, leaves, time_in_force, ..*self.orders.order(slot) };
+        (!is_funded || self.can_replace(slot, &new, Price::NULL)).then_some(())?;
+        if self.risk.is_armed {
+            // A failed check takes no rate token, so the general path can repeat and report it.
+            self.check_replace(slot, (&new, asked), Then::Accept).ok()?;
+        }
+        if is_funded && self.rehold_narrow(slot, asked, leaves).is_none() {
+            self.hold(slot, &new, Price::NULL, false);
+        }
+        Some(())
     }
 
     /// Removes a replaced order from its queue, then matches or rests it at the new price.

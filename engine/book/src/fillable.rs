@@ -83,7 +83,7 @@ impl Book {
         (walk.needed == 0 && walk.meetings <= most).then_some(walk)
     }
 
-    /// What an order would pay, and for how much of it, by the totals of the levels that it reaches.
+    /// What an order would pay, and for how much of it, by the totals of the levels in reach.
     pub(crate) fn estimate(&self, terms: &Terms, wanted: Qty) -> (u128, Qty) {
         let (book, mut paid, mut left) = (&self.books[terms.book.index()], 0, wanted.0);
         for id in book.other(terms.side).levels(&self.pages).take(self.bounds.meetings_max as usize)

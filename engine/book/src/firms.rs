@@ -58,9 +58,9 @@ impl Firms {
     /// The firm that owns an account, or [`FirmId::NONE`].
     #[inline(always)]
     pub(crate) fn of(&self, account: Account) -> FirmId {
-        match self.listing(account) {
-            FirmId::NONE if !self.ranges.is_empty() => self.ranging(account),
-            firm => firm,
+        match self.owners[self.seek(account)] {
+            [listed, firm] if listed == account.0 => FirmId(firm),
+            _ => self.ranging(account),
         }
     }
 
@@ -70,7 +70,8 @@ impl Firms {
         FirmId(self.owners[self.seek(account)][1])
     }
 
-    #[inline(never)]
+    #[cold]
+    #[inline]
     fn ranging(&self, account: Account) -> FirmId {
         let next = self.ranges.get(self.ranges.partition_point(|(it, _)| it.last < account));
         next.filter(|(it, _)| it.contains(account)).map_or(FirmId::NONE, |(_, firm)| *firm)

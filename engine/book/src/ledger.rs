@@ -12,6 +12,7 @@ mod balances;
 mod by_amount;
 mod holds;
 mod ids;
+mod narrow;
 mod settlement;
 mod state;
 mod table;
@@ -24,7 +25,6 @@ pub(crate) use settlement::Roles;
 
 use crate::book::Book;
 use alloc::vec::Vec;
-use amounts::Stake;
 use balances::{Balances, Key};
 use gavel_contract::{Additions, AssetTotals};
 use gavel_types::limits::{AMOUNT_MAX, ASSETS_MAX, FIRMS_MAX};
@@ -32,6 +32,7 @@ use gavel_types::{
     Account, Asset, AssetId, Fees, FirmId, Funding, Name, Price, SteeringResult as No, VenueLimits,
 };
 use ids::Ids;
+use narrow::Pledge;
 use table::{Table, zeroed};
 use transfers::Reservation;
 
@@ -45,12 +46,14 @@ pub(crate) struct Funds {
     pub(crate) is_unreconciled: bool,
     balances: Balances,
     /// By order slot, for the live orders of funded symbols.
-    stakes: Vec<Stake>,
+    pledges: Vec<Pledge>,
     /// By order slot: the price at which such an order is held, if it has none of its own.
     bases: Vec<Price>,
     /// By firm, up to the highest that ever had rates of its own.
     firm_fees: Vec<Option<Fees>>,
     assets: Vec<AssetTotals>,
+    /// The fee account's row in each asset.
+    fee_rows: Vec<u32>,
     /// The assets' names, ascending.
     names: Vec<([u8; 12], AssetId)>,
     ids: Ids,
@@ -67,11 +70,12 @@ impl Funds {
             is_on: false,
             is_unreconciled: false,
             balances: Balances::new(limits.balances_max),
-            stakes: zeroed(limits.orders_max as usize),
+            pledges: zeroed(limits.orders_max as usize),
             bases: zeroed(limits.orders_max as usize),
             firm_fees: Vec::with_capacity(FIRMS_MAX as usize + 1),
             assets: Vec::with_capacity(ASSETS_MAX as usize),
             names: Vec::with_capacity(ASSETS_MAX as usize),
+            fee_rows: Vec::with_capacity(ASSETS_MAX as usize),
             ids: Ids::new(limits),
             reservations: Table::new(limits.reservations_max()),
             lent: 0,
@@ -111,13 +115,14 @@ impl Funds {
         self.assets.push(AssetTotals { asset, supply: 0, reserved: 0 });
         let at = self.names.partition_point(|(name, _)| *name < asset.name.0);
         self.names.insert(at, (asset.name.0, asset.id));
-        self.balances.post(Key::of(Account::FEES, asset.id), (0, 0), 1);
+        let row = self.balances.post(Key::of(Account::FEES, asset.id), (0, 0), 1);
+        self.fee_rows.push(row as u32);
         self.is_on = true;
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
         self.balances.memory_bytes()
-            + size_of_val(&self.stakes[..])
+            + size_of_val(&self.pledges[..])
             + size_of_val(&self.bases[..])
             + self.firm_fees.capacity() * size_of::<Option<Fees>>()
             + self.assets.capacity() * size_of::<(AssetTotals, Asset)>()

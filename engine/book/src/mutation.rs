@@ -21,6 +21,8 @@ mutations! {
     FirmRatesAreIgnored,
     ReplaceForgetsRounding,
     DebtorMayTrade,
+    FastTradeSwapsRates,
+    FastReplaceKeepsRates,
     AuctionBasisIsTheBestPrice,
     MarketOrderNeedsOnlyItsHold,
     AggressorIsNotChecked,

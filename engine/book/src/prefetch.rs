@@ -106,16 +106,15 @@ impl Book {
     /// Prefetches the balances of new orders and of the orders in `slots`.
     #[inline(never)]
     fn prefetch_funds(&self, records: &[LogRecord], slots: &[Slot]) {
-        for record in select(records, Command::enters) {
-            if let Some((asked, place)) = self.order_of(record) {
-                self.prefetch_balances(asked.account, place);
+        slots.iter().for_each(|slot| self.prefetch_stake(*slot));
+        if self.has_many_balances() {
+            for record in select(records, Command::enters) {
+                if let Some((asked, place)) = self.order_of(record) {
+                    self.prefetch_balances(asked.account, place);
+                }
             }
         }
-        for &slot in slots {
-            let order = self.orders.order(slot);
-            self.prefetch_stake(slot);
-            self.prefetch_balances(order.account, order.book);
-        }
+        slots.iter().for_each(|slot| self.prefetch_rows(*slot));
     }
 
     /// Prefetches ClOrdID buckets and the orders that the records alter; returns the likely slots.

@@ -279,8 +279,9 @@ impl Book {
             !new.may_rest() || self.has_level(new, freed)
         };
         has_room.then_some(()).ok_or(No::BookFull)?;
-        let claim = || self.claim(new, self.stop_px_after(slot, asked), Some(slot));
-        if self.is_funded(new.book) && claim().is_none() { Err(No::RiskNotional) } else { Ok(()) }
+        let is_paid = !self.is_funded(new.book)
+            || self.can_replace(slot, new, self.stop_px_after(slot, asked));
+        is_paid.then_some(()).ok_or(No::RiskNotional)
     }
 
     /// The StopPx at which an order waits after a replace; null if there is none.

@@ -54,8 +54,8 @@ pub enum Amendment {
     Disown(Account, FirmId),
     /// The firm has left the venue: the positions kept for its risk limits are removed.
     Leave(FirmId),
-    /// The account's firm has left the venue: the account's positions are removed too.
-    Close(Account),
+    /// These accounts' firm has left the venue: their positions are removed too.
+    Close(AccountRange),
     /// The symbol is delisted: all positions in it are removed, and a new symbol may take its slot
     /// in the table of symbols.
     Delist(SymbolId),

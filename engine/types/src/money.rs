@@ -125,6 +125,11 @@ impl Account {
 
 impl AccountRange {
     #[must_use]
+    pub const fn only(account: Account) -> Self {
+        Self { first: account, last: account }
+    }
+
+    #[must_use]
     pub fn is_valid(&self) -> bool {
         Account(0) < self.first && self.first <= self.last && self.last < Account::FEES
     }

@@ -37,7 +37,7 @@ pub type NamedLimit = (&'static str, u32);
 const EXPONENT_SHIFTS: [u32; 2] = [22, 27];
 
 impl VenueLimits {
-    /// The defaults of the ledger's limits. They must never change: a stored exponent of 0 means them.
+    /// The defaults of the ledger's limits. They never change: a stored exponent of 0 means them.
     pub const BALANCES_MAX: u32 = 131_072;
     pub const TRANSFER_IDS_MAX: u32 = 262_144;
 

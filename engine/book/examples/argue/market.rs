@@ -4,8 +4,8 @@ use super::flow::{ACCOUNTS, Flow};
 use gavel_book::Book;
 use gavel_contract::{Amendment, BookPlan, BustedFill, OrderMachine};
 use gavel_types::{
-    Account, BandAction, Body, Centre, Command, DefineSymbol, FirmId, HolderId, Name, Nanos,
-    NewOrder, OrdType, Price, Product, Qty, Random, Ranges, Reprice, ScopedLimits, SetBands,
+    Account, AccountRange, BandAction, Body, Centre, Command, DefineSymbol, FirmId, HolderId, Name,
+    Nanos, NewOrder, OrdType, Price, Product, Qty, Random, Ranges, Reprice, ScopedLimits, SetBands,
     SetPosition, Side, Split, StpInstruction, SymbolId, TickRow, TickTable, TimeInForce,
     TradingPhase, TrdMatchId, Width, exec_inst,
 };
@@ -149,7 +149,7 @@ impl Market {
                 Amendment::Expire(symbol),
                 Amendment::Delist(symbol),
                 Amendment::Leave(firm),
-                Amendment::Close(account),
+                Amendment::Close(AccountRange { first: account, last: Account(account.0 | 1) }),
             ]),
         }
     }

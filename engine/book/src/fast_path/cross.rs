@@ -43,6 +43,9 @@ impl Book {
                 break;
             };
             let maker = self.levels.level(level).head;
+            if FUNDS {
+                self.prefetch_stake(maker);
+            }
             let order = self.orders.order(maker);
             let is_own = stp != StpInstruction::Allow
                 && self.owner(order, 0) == self.owner(self.orders.order(incoming.slot), 0);
@@ -125,6 +128,9 @@ impl Book {
         let Order { price, leaves, book: place, side, .. } = *order;
         self.orders.prefetch(next.min(Slot(self.orders.capacity())));
         self.session_orders.prefetch(maker);
+        if FUNDS {
+            self.prefetch_stake(next.min(Slot(self.orders.capacity())));
+        }
         let ending =
             (leaves == qty).then(|| self.cl_ord_ids.prefetch(order.session, order.cl_ord_id));
         let is_tracked = (flags | order.flags) & flag::RISK_TRACKED != 0;
@@ -136,15 +142,16 @@ impl Book {
             }
         }
         let matched = Match { id: self.counters.trd_match(), price, qty };
-        let both = (FUNDS && self.is_funded(place))
-            .then(|| self.settle_trade([slot, maker], matched, Roles::TakerAndMaker));
-        let settled = |nth: usize| both.as_ref().map(|it| &it[nth]);
         let book = &mut self.books[place.index()];
         book.last = price;
-        let symbol = book.rules.symbol;
+        let (symbol, is_funded) = (book.rules.symbol, FUNDS && book.rules.pair.is_funded());
         self.levels.shrink(level, qty);
-        self.fill_fast((slot, symbol), matched, (Aggressor::Yes, settled(0)), emit);
-        self.fill_fast((maker, symbol), matched, (Aggressor::No, settled(1)), emit);
+        if is_funded {
+            self.fill_funded([slot, maker], place, matched, emit);
+        } else {
+            self.fill_fast((slot, symbol), matched, (Aggressor::Yes, None), emit);
+            self.fill_fast((maker, symbol), matched, (Aggressor::No, None), emit);
+        }
         self.publish_trade(maker, matched, side.opposite().code(), emit);
         if is_tracked {
             cold_path();
@@ -161,11 +168,38 @@ impl Book {
                 cold_path();
                 self.uncount_live(maker);
             }
-            if both.is_some() {
-                self.release_hold(maker, Qty(0));
+            if is_funded {
+                self.release_hold(maker);
             }
             self.release_resting(maker);
         }
+    }
+
+    /// Settles a trade of a funded symbol, and fills its taker and its maker.
+    #[inline(always)]
+    fn fill_funded(
+        &mut self,
+        traders @ [taker, maker]: [Slot; 2],
+        place: BookIndex,
+        matched: Match,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) {
+        let symbol = self.books[place.index()].rules.symbol;
+        let Some(moved) = self.settle_narrow(traders, matched.price, matched.qty) else {
+            cold_path();
+            let [first, second] = self.settle_trade(traders, matched, Roles::TakerAndMaker);
+            self.fill_fast((taker, symbol), matched, (Aggressor::Yes, Some(&first)), emit);
+            return self.fill_fast((maker, symbol), matched, (Aggressor::No, Some(&second)), emit);
+        };
+        let part = |book: &Self, nth: usize| {
+            moved.settlement(
+                nth,
+                book.orders.order(traders[nth]).account,
+                &book.books[place.index()].rules.contract.funding,
+            )
+        };
+        self.fill_fast((taker, symbol), matched, (Aggressor::Yes, Some(&part(self, 0))), emit);
+        self.fill_fast((maker, symbol), matched, (Aggressor::No, Some(&part(self, 1))), emit);
     }
 
     /// Applies a fill to one of the two orders of a trade, and reports it.

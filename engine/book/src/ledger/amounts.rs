@@ -3,12 +3,13 @@
 //! Invariants: results are exact up to [`VALUE_MAX`], which no account can pay.
 
 use super::LENT_MAX;
+use super::narrow::NARROW_MAX;
 use gavel_types::{AssetId, Fees, Funding};
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 const VALUE_MAX: u128 = 10 * LENT_MAX.unsigned_abs();
 
-const WHOLE: u64 = Fees::WHOLE as u64;
+pub(super) const WHOLE: u64 = Fees::WHOLE as u64;
 
 /// The number that gives 1 when it is multiplied by 5, modulo 2^128.
 const FIFTH: u128 = u128::MAX / 5 * 4 + 1;
@@ -19,6 +20,8 @@ pub(super) struct Scale {
     factor: u128,
     /// The count that stands for every larger one.
     most: u128,
+    /// The largest count whose result is narrow.
+    narrow_most: u128,
     shift: u32,
 }
 
@@ -26,11 +29,17 @@ impl Scale {
     fn new(exponent: i32) -> Self {
         let (size, power) = (exponent.unsigned_abs(), 10_u128.pow(exponent.unsigned_abs()));
         if exponent >= 0 {
-            return Self { factor: power, most: VALUE_MAX / power, shift: 0 };
+            return Self {
+                factor: power,
+                most: VALUE_MAX / power,
+                narrow_most: u128::from(NARROW_MAX) / power,
+                shift: 0,
+            };
         }
         Self {
             factor: FIFTH.wrapping_pow(size),
             most: VALUE_MAX.saturating_mul(power),
+            narrow_most: u128::from(NARROW_MAX).saturating_mul(power),
             shift: size,
         }
     }
@@ -45,27 +54,60 @@ impl Scale {
         (count >> (self.shift % 64)).wrapping_mul(self.factor) as i128
     }
 
+    /// As [`Self::exact`], if the result is narrow.
+    #[inline(always)]
+    pub(super) fn narrow(&self, count: u128) -> Option<i64> {
+        (count <= self.narrow_most)
+            .then(|| ((count >> (self.shift % 64)) as i64).wrapping_mul(self.factor as i64))
+    }
+
     /// Scales any count, and rounds up.
     pub(super) fn up(&self, count: u128) -> i128 {
         self.exact(count.next_multiple_of(10_u128.pow(self.shift)))
     }
 }
 
+/// What one side gives at a price above 0. With it, no branch depends on an order's side.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Leg {
+    pub(super) scale: Scale,
+    /// All ones for a buy, and 0 for a sale.
+    pub(super) pays: u64,
+    /// The rate that it holds for, unless its firm has rates of its own.
+    pub(super) rate: u64,
+    /// The asset that it gives, and the one that it gets.
+    pub(super) assets: [AssetId; 2],
+}
+
 /// A funded symbol's assets and rates, in the form that its orders read.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pair {
-    /// From a quantity to units of the base asset.
-    pub(super) size: Scale,
-    /// From a price times a quantity to units of the quote asset.
-    pub(super) value: Scale,
+    /// A sale's, and a buy's.
+    pub(super) legs: [Leg; 2],
     pub(super) fees: Fees,
     pub(crate) assets: [AssetId; 2],
 }
 
 impl Pair {
     pub(crate) fn new(funding: &Funding, qty_scale: u8) -> Self {
-        let [size, value] = funding.exponents(qty_scale).map(Scale::new);
-        Self { size, value, fees: funding.fees, assets: [funding.base.id, funding.quote.id] }
+        let (assets, fees) = ([funding.base.id, funding.quote.id], funding.fees);
+        let legs = [0, 1].map(|nth| Leg {
+            scale: Scale::new(funding.exponents(qty_scale)[nth]),
+            pays: (nth as u64).wrapping_neg(),
+            rate: nth as u64 * Stake { fees, credit: 0 }.highest_rate() as u64,
+            assets: [assets[nth], assets[1 - nth]],
+        });
+        Self { legs, fees, assets }
+    }
+
+    /// From a quantity to units of the base asset.
+    pub(super) fn size(&self) -> &Scale {
+        &self.legs[0].scale
+    }
+
+    /// From a price times a quantity to units of the quote asset.
+    pub(super) fn value(&self) -> &Scale {
+        &self.legs[1].scale
     }
 
     #[inline(always)]
@@ -104,8 +146,12 @@ impl Stake {
     /// A value, with the most that its fills can cost in fees.
     #[inline(always)]
     pub(super) fn with_fee(&self, value: i128) -> i128 {
-        let Fees { maker, taker, auction } = self.fees;
-        value + self.fee(value, maker.max(taker).max(auction)).0
+        value + self.fee(value, self.highest_rate()).0
+    }
+
+    #[inline(always)]
+    pub(super) fn highest_rate(&self) -> i32 {
+        self.fees.maker.max(self.fees.taker).max(self.fees.auction)
     }
 }
 
@@ -113,6 +159,8 @@ impl Stake {
 mod tests {
     use super::*;
     use proptest::prelude::*;
+
+    const RATES: core::ops::RangeInclusive<i32> = -Fees::WHOLE..=Fees::WHOLE;
 
     proptest! {
         #[test]
@@ -124,13 +172,15 @@ mod tests {
 
         #[test]
         fn fees_sum_to_the_exact_sum_rounded_up(
-            fills in prop::collection::vec((any::<u128>(), 40..128, -Fees::WHOLE..=Fees::WHOLE), 1..20),
+            fills in prop::collection::vec((any::<u128>(), 40..128, RATES), 1..20),
         ) {
-            let (mut stake, mut paid, mut exact) = (Stake { fees: Fees::default(), credit: 0 }, 0, 0);
+            let mut stake = Stake { fees: Fees::default(), credit: 0 };
+            let (mut paid, mut exact) = (0, 0);
             for (bits, shift, rate) in fills {
                 let value = (bits >> shift) as i128;
                 let (fee, credit) = stake.fee(value, rate);
-                (stake.credit, paid, exact) = (credit, paid + fee, exact + value * i128::from(rate));
+                (stake.credit, paid) = (credit, paid + fee);
+                exact += value * i128::from(rate);
                 prop_assert_eq!(paid, -i128::div_euclid(-exact, WHOLE.into()));
             }
         }

@@ -64,6 +64,20 @@ impl Entry {
         self.total - self.held
     }
 
+    /// Holds so much more, if that is available.
+    #[inline(always)]
+    pub(super) fn try_hold(&mut self, more: i64) -> Option<()> {
+        let held = self.held + i128::from(more);
+        (held <= self.total).then(|| self.held = held)
+    }
+
+    /// Pays an amount out, and releases another. Neither is below 0.
+    #[inline(always)]
+    pub(super) fn give(&mut self, paid: i64, released: i64) {
+        self.total -= i128::from(paid as u64);
+        self.held -= i128::from(released as u64);
+    }
+
     pub(super) fn digest(&self) -> u64 {
         xxh3_64_with_seed([self.total, self.held].as_bytes(), self.key.0)
     }
@@ -79,12 +93,12 @@ pub(super) struct Balances {
     pub(super) table: Table<Entry>,
     /// The balances of which less than nothing is available, ascending.
     pub(super) debts: Vec<Key>,
-    /// For each change, the digests before and after it, xored. Changes that undo each other cancel.
+    /// For each change, the digests before and after it, xored. Opposite changes cancel.
     changes: Vec<(Key, u64)>,
     are_changes_merged: bool,
     is_watched: bool,
     /// False only if there is neither a watcher nor a debt.
-    is_observed: bool,
+    pub(super) is_observed: bool,
 }
 
 impl Balances {
@@ -107,7 +121,7 @@ impl Balances {
 
     /// How many of these balances have no row.
     pub(super) fn missing(&self, keys: &[Key]) -> u32 {
-        keys.iter().filter(|key| self.table.seek(**key).is_err()).count() as u32
+        keys.iter().filter(|key| self.table.seek(**key).is_none()).count() as u32
     }
 
     #[inline(always)]
@@ -116,36 +130,36 @@ impl Balances {
             && self.debts.binary_search_by_key(&account, |it| it.account()).is_ok()
     }
 
-    /// Adds to any balance's total, held part and pins.
+    /// Adds to a balance's total, held part and pins. Returns its row.
     #[inline(never)]
-    pub(super) fn post(&mut self, key: Key, change: (i128, i128), pins: i64) {
-        if self.table.seek(key).is_err() {
-            self.table.insert(Entry { key, ..Entry::default() });
-        }
-        self.is_observed = true;
-        self.post_pinned(key, change, pins);
-    }
-
-    /// As [`Self::post`], for a balance that has a row and does not begin to owe.
-    #[inline(always)]
-    pub(super) fn post_pinned(&mut self, key: Key, change: (i128, i128), pins: i64) {
-        let at = self.table.seek(key).expect("a pinned balance has a row");
-        self.post_at(at, change, pins);
-        let entry = &self.table.rows[at];
-        if i128::from(entry.pins as u64) | entry.total == 0 && entry.held == 0 {
-            self.table.remove(key);
-        }
-    }
-
-    /// As [`Self::post_pinned`], for a row that stays pinned.
-    #[inline(always)]
-    pub(super) fn post_at(&mut self, at: usize, (total, held): (i128, i128), pins: i64) {
-        if self.is_observed {
+    pub(super) fn post(&mut self, key: Key, (total, held): (i128, i128), pins: i64) -> usize {
+        let at = self
+            .table
+            .seek(key)
+            .unwrap_or_else(|| self.table.insert(Entry { key, ..Entry::default() }));
+        if self.is_observed || self.table.rows[at].available() + total < held {
             self.observe(at, total, held);
         }
         let entry = &mut self.table.rows[at];
         (entry.total, entry.held) = (entry.total + total, entry.held + held);
-        entry.pins += pins;
+        entry.pins += pins + 1;
+        self.unpin(at);
+        at
+    }
+
+    /// Takes a pin from a row, and removes it if nothing is left of it.
+    #[inline(always)]
+    pub(super) fn unpin(&mut self, at: usize) {
+        let entry = &mut self.table.rows[at];
+        entry.pins -= 1;
+        // One test stands for two, because the CPU cannot predict an account's last order.
+        if entry.pins | entry.total as i64 == 0 {
+            core::hint::cold_path();
+            if entry.total | entry.held == 0 {
+                let key = entry.key;
+                self.table.remove(key);
+            }
+        }
     }
 
     /// Notes a change that is about to be made, for the debts and for the watcher.

@@ -75,7 +75,7 @@ impl Book {
                 break;
             }
             if !is_own && !order.is(flag::ALL_OR_NONE) {
-                let each = rules.pair.value.exact(paying(Side::Buy, order.price, Qty(rules.lot)));
+                let each = rules.pair.value().exact(paying(Side::Buy, order.price, Qty(rules.lot)));
                 let offered = self.orders.open(at).0.min(rules.qty_max - qty) / rules.lot;
                 let lots = (value / each).min(offered.into());
                 (value, qty) = (value - lots * each, qty + lots as u64 * rules.lot);

@@ -1,31 +1,27 @@
 //! What the live orders of funded symbols hold, and whether an account can pay for an order.
 //!
-//! Invariants: a hold is not stored. It follows from an order's price, open quantity and stake, so
-//! whatever changes one of those must post the difference.
-//! Not here: trades (settlement.rs).
+//! Invariants: a hold follows from an order's price, open quantity and stake, so whatever changes
+//! one of those must post the difference.
+//! Not here: trades (settlement.rs), the fast path (narrow.rs).
 
 use super::amounts::{Pair, Stake};
 use super::balances::Key;
 use crate::book::Book;
+use crate::entry::order_of;
 use crate::orders::{Order, Slot, flag};
 use crate::symbol::BookIndex;
 use core::hint::select_unpredictable;
 use gavel_simd::prefetch;
 use gavel_types::{
-    Account, Fees, NewOrder, OrderRejectReason as No, Price, Qty, Side, TimeInForce, planted,
+    Account, Fees, NewOrder, OrderRejectReason as No, Price, Qty, SessionSlot, Side, TimeInForce,
+    planted,
 };
+
+/// Up to so many balances, prefetching them costs more than it gains.
+const BALANCES_CACHED: u32 = 8_192;
 
 /// Units of the base asset, and of the quote asset.
 pub(super) type Hold = [i128; 2];
-
-/// What an order that can be paid for is about to hold.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Claim {
-    stake: Stake,
-    /// The rows of its two balances, and what each will hold more.
-    rows: [usize; 2],
-    more: Hold,
-}
 
 /// The absolute price times the quantity if this side pays at that price, else 0. No branch
 /// depends on the side, which the CPU cannot predict.
@@ -46,12 +42,12 @@ impl Pair {
     fn hold(&self, order: &Order, open: Qty, stake: &Stake, basis: impl Fn() -> Price) -> Hold {
         let value = if order.price == Price::NULL {
             core::hint::cold_path();
-            self.value.up(paying(order.side, basis(), open))
+            self.value().up(paying(order.side, basis(), open))
         } else {
-            self.value.exact(paying(order.side, order.price, open))
+            self.value().exact(paying(order.side, order.price, open))
         };
         let sold = select_unpredictable(order.side == Side::Sell, open.0, 0);
-        [self.size.exact(sold.into()), stake.with_fee(value)]
+        [self.size().exact(sold.into()), stake.with_fee(value)]
     }
 }
 
@@ -67,9 +63,9 @@ impl Book {
     }
 
     /// What the order in a slot holds while this much of it is open.
-    #[inline(always)]
     pub(super) fn hold_of(&self, slot: Slot, order: &Order, open: Qty) -> Hold {
-        let (stake, basis) = (&self.funds.stakes[slot.index()], || self.funds.bases[slot.index()]);
+        let (stake, basis) =
+            (&self.funds.pledges[slot.index()].stake, || self.funds.bases[slot.index()]);
         self.pair(order.book).hold(order, open, stake, basis)
     }
 
@@ -77,14 +73,17 @@ impl Book {
         self.hold_of(slot, self.orders.order(slot), self.orders.open(slot))
     }
 
+    #[inline]
+    pub(super) fn fees_of<'a>(&'a self, account: Account, pair: &'a Pair) -> &'a Fees {
+        let own = self.funds.firm_fees.get(self.risk.firms.of(account).0 as usize);
+        own.and_then(Option::as_ref)
+            .filter(|_| !planted!(self.funds, FirmRatesAreIgnored))
+            .unwrap_or(&pair.fees)
+    }
+
     /// The rates of an order that enters now.
-    #[inline(always)]
     pub(super) fn fees_for(&self, order: &Order) -> Fees {
-        let mut fees = self.pair(order.book).fees;
-        if !self.funds.firm_fees.is_empty() && !planted!(self.funds, FirmRatesAreIgnored) {
-            let own = self.funds.firm_fees.get(self.risk.firms.of(order.account).0 as usize);
-            fees = own.copied().flatten().unwrap_or(fees);
-        }
+        let fees = *self.fees_of(order.account, self.pair(order.book));
         let only_takes = order.price == Price::NULL
             && order.time_in_force == TimeInForce::Fok
             && !order.is(flag::WAITS);
@@ -100,56 +99,51 @@ impl Book {
         if stop_px == Price::NULL { known.unwrap_or(Price(book.rules.tick)) } else { stop_px }
     }
 
-    /// The claim of an order that is new, or that replaces the one in `old`. `None` if it cannot be
-    /// paid for, or lacks a row.
-    #[inline(always)]
-    pub(crate) fn claim(&self, order: &Order, stop_px: Price, old: Option<Slot>) -> Option<Claim> {
-        let (pair, balances) = (self.pair(order.book), &self.funds.balances);
-        let [base, quote] = pair.keys(order.account);
-        let rows = [balances.table.seek(base).ok()?, balances.table.seek(quote).ok()?];
-        let credit = old.map_or(0, |slot| self.funds.stakes[slot.index()].credit);
+    /// The stake and the hold of an order that is new, or that replaces the one in `old`.
+    fn claim(&self, order: &Order, stop_px: Price, old: Option<Slot>) -> (Stake, Hold) {
+        let credit = old.map_or(0, |slot| self.funds.pledges[slot.index()].stake.credit);
         let credit = if planted!(self.funds, ReplaceForgetsRounding) { 0 } else { credit };
         let stake = Stake { fees: self.fees_for(order), credit };
-        let mut more = pair.hold(order, order.leaves, &stake, || self.basis_for(order, stop_px));
-        if let Some(slot) = old {
-            let held = self.hold_of(slot, self.orders.order(slot), self.orders.open(slot));
-            more = [more[0] - held[0], more[1] - held[1]];
-        }
-        let left = |nth: usize| balances.table.rows[rows[nth]].available() - more[nth];
-        let can_pay = left(0) | left(1) >= 0 && self.may_spend(order.account);
-        can_pay.then_some(Claim { stake, rows, more })
+        (
+            stake,
+            self.pair(order.book)
+                .hold(order, order.leaves, &stake, || self.basis_for(order, stop_px)),
+        )
     }
 
-    #[inline(always)]
-    fn may_spend(&self, account: Account) -> bool {
-        account != Account::FEES
-            && (!self.funds.balances.owes(account) || planted!(self.funds, DebtorMayTrade))
+    /// True if an order's account may hold so much more.
+    fn may_hold(&self, order: &Order, more: Hold) -> bool {
+        let (keys, balances) = (self.pair(order.book).keys(order.account), &self.funds.balances);
+        ![Account(0), Account::FEES].contains(&order.account)
+            && (!balances.owes(order.account) || planted!(self.funds, DebtorMayTrade))
+            && (0..2).all(|nth| balances.get(keys[nth]).available() >= more[nth])
     }
 
-    /// Takes a claim's hold. `pins` is 1 for a new order, and 0 for a replace.
-    #[inline(always)]
-    pub(crate) fn take_claim(&mut self, slot: Slot, claim: &Claim, pins: i64) {
-        self.funds.stakes[slot.index()] = claim.stake;
-        self.funds.balances.post_at(claim.rows[0], (0, claim.more[0]), pins);
-        self.funds.balances.post_at(claim.rows[1], (0, claim.more[1]), pins);
+    /// True if an account can pay for what a replace would turn its order into.
+    #[inline(never)]
+    pub(crate) fn can_replace(&self, slot: Slot, new: &Order, stop_px: Price) -> bool {
+        let ((_, to), from) = (self.claim(new, stop_px, Some(slot)), self.held_by(slot));
+        self.may_hold(new, [to[0] - from[0], to[1] - from[1]])
     }
 
     /// Checks that a new order of a funded symbol can be paid for, and that its rows have room.
     #[inline(never)]
     pub(crate) fn check_funds(&self, order: &Order, asked: &NewOrder) -> Result<(), No> {
-        let (pair, basis) = (self.pair(order.book), self.basis_for(order, asked.stop_px));
-        let (keys, stake) =
-            (pair.keys(order.account), Stake { fees: self.fees_for(order), credit: 0 });
-        let mut needed = pair.hold(order, order.qty, &stake, || basis);
+        let (pair, (stake, mut needed)) =
+            (self.pair(order.book), self.claim(order, asked.stop_px, None));
         if order.price == Price::NULL && !order.is(flag::WAITS) && !self.is_busy(order.book) {
-            let outlay = self.outlay(order, (asked.stp_id, asked.min_qty), basis);
-            needed[1] = needed[1].max(stake.with_fee(pair.value.up(outlay)));
+            let outlay = self.outlay(
+                order,
+                (asked.stp_id, asked.min_qty),
+                self.basis_for(order, Price::NULL),
+            );
+            needed[1] = needed[1].max(stake.with_fee(pair.value().up(outlay)));
         }
-        let has = |nth: usize| self.funds.balances.get(keys[nth]).available() >= needed[nth];
-        if order.account == Account(0) || !self.may_spend(order.account) || !has(0) || !has(1) {
+        if !self.may_hold(order, needed) {
             return Err(No::OrderExceedsLimit);
         }
-        self.has_balance_room(self.funds.balances.missing(&keys)).then_some(()).ok_or(No::BookFull)
+        let missing = self.funds.balances.missing(&pair.keys(order.account));
+        self.has_balance_room(missing).then_some(()).ok_or(No::BookFull)
     }
 
     /// The sum of prices times quantities that an order without a price would pay now.
@@ -170,31 +164,61 @@ impl Book {
     /// Takes the hold of a new order, or of the replace of a live one, that has passed its checks.
     #[inline(never)]
     pub(crate) fn hold(&mut self, slot: Slot, order: &Order, stop_px: Price, is_new: bool) {
-        for key in self.pair(order.book).keys(order.account).into_iter().filter(|_| is_new) {
-            self.funds.balances.post(key, (0, 0), 1);
-        }
-        let claim = self.claim(order, stop_px, (!is_new).then_some(slot));
-        self.take_claim(slot, &claim.expect("funds are checked first"), 0);
+        let old = (!is_new).then_some(slot);
+        let (from, (stake, to)) =
+            (old.map_or([0; 2], |it| self.held_by(it)), self.claim(order, stop_px, old));
+        self.funds.pledges[slot.index()].stake = stake;
+        self.post_hold(order, [from, to], is_new.into());
+        self.renew_pledge(slot, order, to);
         if order.price == Price::NULL {
             self.funds.bases[slot.index()] = self.basis_for(order, stop_px);
         }
     }
 
-    /// Releases all that an order holds. It is about to end with this open quantity.
-    #[inline(always)]
-    pub(crate) fn release_hold(&mut self, slot: Slot, open: Qty) {
-        let order = self.orders.order(slot);
-        let (keys, held) =
-            (self.pair(order.book).keys(order.account), self.hold_of(slot, order, open));
-        self.funds.balances.post_pinned(keys[0], (0, -held[0]), -1);
-        self.funds.balances.post_pinned(keys[1], (0, -held[1]), -1);
+    /// The general path of [`Self::hold_narrow`].
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn hold_plain(
+        &mut self,
+        session: SessionSlot,
+        book: BookIndex,
+        asked: &NewOrder,
+    ) -> Option<()> {
+        let order = order_of(session, book, asked, 0);
+        self.check_funds(&order, asked)
+            .ok()
+            .map(|()| self.hold(self.orders.next_slot(), &order, Price::NULL, true))
+    }
+
+    /// Gives back the hold of a plain order that risk limits have refused after it was taken.
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn drop_hold(&mut self, session: SessionSlot, book: BookIndex, asked: &NewOrder) {
+        let order = order_of(session, book, asked, 0);
+        self.post_hold(
+            &order,
+            [self.hold_of(self.orders.next_slot(), &order, order.qty), [0; 2]],
+            -1,
+        );
+    }
+
+    fn post_hold(&mut self, order: &Order, [from, to]: [Hold; 2], pins: i64) {
+        for (nth, key) in self.pair(order.book).keys(order.account).into_iter().enumerate() {
+            self.funds.balances.post(key, (0, to[nth] - from[nth]), pins);
+        }
+    }
+
+    /// The general path of [`Self::release_hold`].
+    #[inline(never)]
+    pub(super) fn release_wide(&mut self, slot: Slot) {
+        self.post_hold(&{ *self.orders.order(slot) }, [self.held_by(slot), [0; 2]], -1);
     }
 
     /// Releases what any order that is about to end may hold.
     #[inline(never)]
     pub(crate) fn release_any_hold(&mut self, slot: Slot) {
         if self.is_funded(self.orders.order(slot).book) {
-            self.release_hold(slot, self.orders.open(slot));
+            self.release_hold(slot);
         }
     }
 
@@ -203,15 +227,16 @@ impl Book {
     pub(crate) fn hold_less(&mut self, slot: Slot, by: Qty) {
         if self.funds.is_on && self.is_funded(self.orders.order(slot).book) {
             let open = Qty(self.orders.open(slot).0 - by.0);
-            self.change_hold(slot, self.hold_of(slot, self.orders.order(slot), open));
+            if self.lessen_narrow(slot, open).is_none() {
+                self.change_hold(slot, self.hold_of(slot, self.orders.order(slot), open));
+            }
         }
     }
 
     fn change_hold(&mut self, slot: Slot, to: Hold) {
-        let (order, from) = (self.orders.order(slot), self.held_by(slot));
-        for (nth, key) in self.pair(order.book).keys(order.account).into_iter().enumerate() {
-            self.funds.balances.post(key, (0, to[nth] - from[nth]), 0);
-        }
+        let order = *self.orders.order(slot);
+        self.post_hold(&order, [self.held_by(slot), to], 0);
+        self.renew_pledge(slot, &order, to);
     }
 
     /// True for an order of a funded symbol that has no price.
@@ -226,9 +251,9 @@ impl Book {
     /// True if a live order's hold and its account's available funds cover this outlay.
     fn covers(&self, slot: Slot, outlay: u128) -> bool {
         let order = self.orders.order(slot);
-        let (pair, stake) = (self.pair(order.book), &self.funds.stakes[slot.index()]);
+        let (pair, stake) = (self.pair(order.book), &self.funds.pledges[slot.index()].stake);
         let available = self.funds.balances.get(pair.keys(order.account)[1]).available();
-        stake.with_fee(pair.value.up(outlay)) <= self.held_by(slot)[1] + available.max(0)
+        stake.with_fee(pair.value().up(outlay)) <= self.held_by(slot)[1] + available.max(0)
     }
 
     /// False if an aggressor without a price cannot pay for this trade and hold its rest.
@@ -263,6 +288,11 @@ impl Book {
         is_covered
     }
 
+    /// True if there are more balances than stay in the cache.
+    pub(crate) fn has_many_balances(&self) -> bool {
+        self.funds.balances.table.len() > BALANCES_CACHED
+    }
+
     #[inline(always)]
     pub(crate) fn prefetch_balances(&self, account: Account, book: BookIndex) {
         if let Some(book) = self.books.get(book.index()) {
@@ -274,6 +304,6 @@ impl Book {
 
     #[inline(always)]
     pub(crate) fn prefetch_stake(&self, slot: Slot) {
-        prefetch(&self.funds.stakes, slot.index());
+        prefetch(&self.funds.pledges, slot.index());
     }
 }

@@ -21,6 +21,16 @@ pub(crate) enum Roles {
     Auction,
 }
 
+/// The rates of a trade's two sides, with no rebate above the other side's fee.
+#[inline(always)]
+pub(super) fn capped(one: i32, other: i32) -> [i32; 2] {
+    if one + other >= 0 {
+        return [one, other];
+    }
+    core::hint::cold_path();
+    [one.max(-other.max(0)), other.max(-one.max(0))]
+}
+
 impl Book {
     /// The outbox slots that the reports of one trade may take.
     #[inline(always)]
@@ -37,45 +47,41 @@ impl Book {
         roles: Roles,
     ) -> [Settlement; 2] {
         let pair = self.pair(self.orders.order(traders[0]).book);
-        let size = pair.size.exact(qty.0.into());
-        let value = pair.value.exact(u128::from(price.0.unsigned_abs()) * u128::from(qty.0));
+        let size = pair.size().exact(qty.0.into());
+        let value = pair.value().exact(u128::from(price.0.unsigned_abs()) * u128::from(qty.0));
         let is_below = price.0 < 0 && !planted!(self.funds, BuyerPaysBelowZero);
         let moved = (size, if is_below { -value } else { value });
         let venue = pair.keys(Account::FEES)[1];
-        let [first, second] = traders.map(|slot| self.funds.stakes[slot.index()].fees);
-        let (one, other) = match roles {
-            Roles::TakerAndMaker => (first.taker, second.maker),
-            Roles::Auction if planted!(self.funds, AuctionHasATaker) => {
-                (first.taker, second.auction)
+        let [first, second] = traders.map(|slot| self.funds.pledges[slot.index()].stake.fees);
+        let rates = match roles {
+            Roles::TakerAndMaker if planted!(self.funds, RebateIsNotCapped) => {
+                [first.taker, second.maker]
             }
-            Roles::Auction => (first.auction, second.auction),
+            Roles::Auction if planted!(self.funds, AuctionHasATaker) => {
+                [first.taker, second.auction]
+            }
+            Roles::TakerAndMaker => capped(first.taker, second.maker),
+            Roles::Auction => [first.auction, second.auction],
         };
-        let least = if planted!(self.funds, RebateIsNotCapped) { other } else { -one.max(0) };
-        let both = [
-            self.settle_side(traders[0], qty, moved, one.max(-other.max(0))),
-            self.settle_side(traders[1], qty, moved, other.max(least)),
-        ];
-        match both[0].fee.get() + both[1].fee.get() {
-            fees @ 0.. => self.funds.balances.post_pinned(venue, (fees, 0), 0),
-            rebate => self.funds.balances.post(venue, (rebate, 0), 0),
-        }
+        let both = [0, 1].map(|nth| self.settle_side(traders[nth], qty, moved, rates[nth]));
+        self.funds.balances.post(venue, (both[0].fee.get() + both[1].fee.get(), 0), 0);
         both
     }
 
-    #[inline(always)]
     fn settle_side(&mut self, slot: Slot, qty: Qty, moved: (i128, i128), rate: i32) -> Settlement {
         let (order, open) = (*self.orders.order(slot), self.orders.open(slot));
         let Order { account, book, side, .. } = order;
         let before = self.hold_of(slot, &order, open)[1];
-        let stake = &mut self.funds.stakes[slot.index()];
+        let stake = &mut self.funds.pledges[slot.index()].stake;
         let fee;
         (fee, stake.credit) = stake.fee(moved.1.abs(), rate);
-        let after = self.hold_of(slot, &order, Qty(open.0 - qty.0))[1];
+        let after = self.hold_of(slot, &order, Qty(open.0 - qty.0));
+        self.renew_pledge(slot, &order, after);
         let size = select_unpredictable(side == Side::Buy, moved.0, -moved.0);
         let value = select_unpredictable(side == Side::Buy, -moved.1, moved.1);
         let keys = self.pair(book).keys(account);
-        self.funds.balances.post_pinned(keys[0], (size, size.min(0)), 0);
-        self.funds.balances.post_pinned(keys[1], (value - fee, after - before), 0);
+        self.funds.balances.post(keys[0], (size, size.min(0)), 0);
+        self.funds.balances.post(keys[1], (value - fee, after[1] - before), 0);
         let Funding { base, quote, .. } = self.books[book.index()].rules.contract.funding;
         let (size, value, fee) = (Money::new(size), Money::new(value), Money::new(fee));
         Settlement { size, value, fee, base, quote, account, reserved: 0 }

@@ -106,7 +106,10 @@ impl Book {
         put_rows(out, Section::Balances, head.balances, balances);
         let stakes = self.funded_slots().map(|slot| {
             let own = Some(self.orders.order(slot).price).filter(|it| *it != Price::NULL);
-            StakeRow(funds.stakes[slot.index()], own.unwrap_or_else(|| funds.bases[slot.index()]))
+            StakeRow(
+                funds.pledges[slot.index()].stake,
+                own.unwrap_or_else(|| funds.bases[slot.index()]),
+            )
         });
         put_rows(out, Section::Stakes, self.funded_slots().count() as u32, stakes);
         let reservations = funds.reservations.sorted().copied();
@@ -177,17 +180,22 @@ impl Book {
             let most = [maker, taker, auction].map(i32::unsigned_abs).into_iter().max()?;
             let is_sound = most.max(stake.credit.checked_add(1)?) <= Fees::WHOLE.unsigned_abs();
             (is_sound && auction >= 0).then_some(())?;
-            (self.funds.stakes[slot.index()], self.funds.bases[slot.index()]) = (stake, basis);
-            let order = self.orders.order(slot);
-            let keys = self.pair(order.book).keys(order.account);
-            keys.into_iter().zip(self.held_by(slot)).try_for_each(|(key, held)| {
-                self.fits_balance(key, held).map(|()| self.funds.balances.post(key, (0, held), 1))
-            })
+            (self.funds.pledges[slot.index()].stake, self.funds.bases[slot.index()]) =
+                (stake, basis);
+            let (order, hold) = (*self.orders.order(slot), self.held_by(slot));
+            for (key, held) in self.pair(order.book).keys(order.account).into_iter().zip(hold) {
+                self.fits_balance(key, held)?;
+                self.funds.balances.post(key, (0, held), 1);
+            }
+            self.renew_pledge(slot, &order, hold);
+            Some(())
         })?;
         take_each(from, (Section::Reservations, head.reservations), |it: Reservation| {
             self.fits_balance(it.balance, it.amount.get())?;
-            self.funds.reservations.seek(it.key).err()?;
-            let is_sound = it.key == Transfer::key(&it.id, it.number) && it.amount.get() > 0;
+
+            let is_sound = it.key == Transfer::key(&it.id, it.number)
+                && it.amount.get() > 0
+                && self.funds.reservations.seek(it.key).is_none();
             is_sound.then(|| self.funds.reserve(&it))
         })
     }
@@ -195,7 +203,9 @@ impl Book {
     fn take_ids(&mut self, head: &Head, from: &mut impl StateSource) -> Result<(), BadState> {
         let (ids, limits) = (&mut self.funds.ids, &self.regime.limits);
         take_each(from, (Section::Ids, head.ids), |text: Text| {
-            text.kept.result().and(ids.texts.seek(text.key()).err())?;
+            text.kept
+                .result()
+                .filter(|_| !text.is_empty() && ids.texts.seek(text.key()).is_none())?;
             ids.texts.insert(text);
             Some(())
         })?;

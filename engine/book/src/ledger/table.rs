@@ -1,7 +1,8 @@
 //! A hash table of fixed size with linear probing, whose empty rows are zero.
 //!
-//! Invariants: a row is always free, so that every search ends. Where a row lies depends on the
-//! table's history, so nothing that is saved or reported may follow the table's order.
+//! Invariants: a row never moves. Where it lies depends on the table's history, so nothing that is
+//! saved or reported may follow the table's order.
+//! Source: the overflow counts of Folly's F14, which need no tombstones.
 
 use alloc::vec::Vec;
 use zerocopy::FromZeros;
@@ -35,6 +36,8 @@ pub(super) fn zeroed<T: FromZeros>(len: usize) -> Vec<T> {
 #[derive(Debug)]
 pub(super) struct Table<R> {
     pub(super) rows: Vec<R>,
+    /// By place: how many rows have had to go beyond it. A count that reaches its maximum stays.
+    passed: Vec<u16>,
     shift: u32,
     len: u32,
 }
@@ -43,7 +46,12 @@ impl<R: Row> Table<R> {
     /// A table that so many rows fill to a half at most.
     pub(super) fn new(most: u32) -> Self {
         let places = (2 * most as usize).max(16).next_power_of_two();
-        Self { rows: zeroed(places), shift: u64::BITS - places.ilog2(), len: 0 }
+        Self {
+            rows: zeroed(places),
+            passed: zeroed(places),
+            shift: u64::BITS - places.ilog2(),
+            len: 0,
+        }
     }
 
     pub(super) fn len(&self) -> u32 {
@@ -66,45 +74,48 @@ impl<R: Row> Table<R> {
         gavel_simd::prefetch_whole(&self.rows, self.home(key));
     }
 
-    /// The place of the key's row, or else the free place that it would take.
+    /// The place of the key's row.
     #[inline(always)]
-    pub(super) fn seek(&self, key: R::Key) -> Result<usize, usize> {
-        let mut at = self.home(key);
-        while self.rows[at].key() != key {
-            core::hint::cold_path();
-            if self.rows[at].is_empty() {
-                return Err(at);
-            }
-            at = self.wrap(at + 1);
-        }
-        Ok(at)
+    pub(super) fn seek(&self, key: R::Key) -> Option<usize> {
+        let at = self.home(key);
+        if self.rows[at].key() == key { Some(at) } else { self.seek_beyond(key) }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn seek_beyond(&self, key: R::Key) -> Option<usize> {
+        let passed = (self.home(key)..)
+            .take(self.rows.len())
+            .take_while(|at| self.passed[self.wrap(*at)] > 0);
+        passed.map(|at| self.wrap(at + 1)).find(|at| self.rows[*at].key() == key)
     }
 
     pub(super) fn get(&self, key: R::Key) -> Option<&R> {
-        self.seek(key).ok().map(|at| &self.rows[at]).filter(|row| !row.is_empty())
+        self.seek(key).map(|at| &self.rows[at]).filter(|row| !row.is_empty())
     }
 
     /// Adds a row with a new key, and returns its place.
     pub(super) fn insert(&mut self, row: R) -> usize {
-        let at = self.seek(row.key()).expect_err("a key has one row");
-        (self.rows[at], self.len) = (row, self.len + 1);
         assert!((self.len as usize) < self.rows.len(), "room is looked for before");
+        let mut at = self.home(row.key());
+        while !self.rows[at].is_empty() {
+            self.passed[at] = self.passed[at].saturating_add(1);
+            at = self.wrap(at + 1);
+        }
+        (self.rows[at], self.len) = (row, self.len + 1);
         at
     }
 
-    /// Removes a row. Later rows move into the hole, so that searches still find them.
     #[cold]
+    #[inline(never)]
     pub(super) fn remove(&mut self, key: R::Key) {
-        let mut hole = self.seek(key).expect("only a row that is there is removed");
-        let mut at = self.wrap(hole + 1);
-        while !self.rows[at].is_empty() {
-            let home = self.home(self.rows[at].key());
-            if self.wrap(at.wrapping_sub(home)) >= self.wrap(at.wrapping_sub(hole)) {
-                (self.rows[hole], hole) = (self.rows[at], at);
-            }
+        let mut at = self.home(key);
+        while self.rows[at].key() != key {
+            assert!(self.passed[at] > 0, "only a row that is there is removed");
+            self.passed[at] -= u16::from(self.passed[at] < u16::MAX);
             at = self.wrap(at + 1);
         }
-        (self.rows[hole], self.len) = (R::new_zeroed(), self.len - 1);
+        (self.rows[at], self.len) = (R::new_zeroed(), self.len - 1);
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &R> {
@@ -122,16 +133,20 @@ impl<R: Row> Table<R> {
     pub(super) fn part(&self, nth: u32, parts: u32) -> impl Iterator<Item = &R> {
         let places = self.rows.len() / parts as usize;
         let first = nth as usize * places;
-        let rows = (0..self.rows.len()).map(move |at| (at, &self.rows[self.wrap(first + at)]));
         let is_own = move |row: &&R| {
             !row.is_empty() && (R::hash(row.key()).0 >> self.shift) / places as u64 == nth.into()
         };
-        let near = rows.take_while(move |(at, row)| *at < places + NEIGHBOURS || !row.is_empty());
-        near.map(|(_, row)| row).filter(is_own)
+        let is_near = move |at: &usize| {
+            *at < places + NEIGHBOURS || self.passed[self.wrap(first + at - 1)] > 0
+        };
+        (0..self.rows.len())
+            .take_while(is_near)
+            .map(move |at| &self.rows[self.wrap(first + at)])
+            .filter(is_own)
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
-        size_of_val(&self.rows[..])
+        size_of_val(&self.rows[..]) + size_of_val(&self.passed[..])
     }
 }
 
@@ -155,7 +170,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_table_is_a_set_and_its_parts_cover_it(keys in prop::collection::vec(1..60_u8, 0..200)) {
+        fn a_table_is_a_set_of_its_parts(keys in prop::collection::vec(1..60_u8, 0..200)) {
             let (mut table, mut set) = (Table::<u8>::new(32), BTreeSet::new());
             for key in keys {
                 if set.insert(key) {

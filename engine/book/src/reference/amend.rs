@@ -211,7 +211,11 @@ impl ReferenceBook {
             Amendment::Keep(symbol) => _ = self.shares.delisted.remove(&symbol),
             Amendment::Delist(symbol) => self.delist(symbol),
             Amendment::Leave(firm) => self.end_holder(Holder::Firm(firm)),
-            Amendment::Close(account) => self.end_holder(Holder::Account(account)),
+            Amendment::Close(range) => {
+                for id in self.accounts.clone().into_keys().filter(|it| range.contains(*it)) {
+                    self.end_holder(Holder::Account(id));
+                }
+            }
             Amendment::Unwind(fill) => self.unwind(&fill),
             Amendment::Asset(asset) => self.funds.assets.push((asset, 0)),
             Amendment::Reverse(trade, accounts) => self.funds.reverse(&trade, accounts),

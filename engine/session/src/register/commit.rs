@@ -14,8 +14,9 @@ use alloc::vec::Vec;
 use gavel_contract::{Amendment, Discard, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::BURST;
 use gavel_types::{
-    CancelReason, FirmEntry, FirmId, LogRecord, OperatorAction, OperatorCommand, SessionSlot,
-    Stamp, StpInstruction, SymbolId, Table, TrdMatchId, VenueCommand, VenueStep, planted,
+    AccountRange, CancelReason, FirmEntry, FirmId, LogRecord, OperatorAction, OperatorCommand,
+    SessionSlot, Stamp, StpInstruction, SymbolId, Table, TrdMatchId, VenueCommand, VenueStep,
+    planted,
 };
 
 const STEPS_PER_CALL: usize = 16;
@@ -359,7 +360,10 @@ impl<M: OrderMachine> Sessioned<M> {
             let has_left = has_shares && register.firm(firm).is_some_and(|it| it.has_left);
             for account in former.flat_map(accounts_in) {
                 amend(Amendment::Disown(account, firm));
-                has_left.then(|| amend(Amendment::Close(account)));
+                has_left.then(|| amend(Amendment::Close(AccountRange::only(account))));
+            }
+            if table == Table::Range && has_left {
+                register.range(firm).map(Amendment::Close).into_iter().for_each(&mut amend);
             }
             register.rows.remove(table, row.id);
         }

@@ -4,6 +4,7 @@ use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, plan, zeroed};
 use crate::venue::{admit_firms, bust, entry, firm, order};
 use gavel_contract::{BookPlan, OrderMachine};
 use gavel_session::register::{ChangeRefusal, Draft};
+use gavel_types::AccountRange;
 use gavel_types::OperatorAction::{Kill, MassCancel, Release, SetLimits};
 use gavel_types::*;
 use gavel_wire::client::Application;
@@ -159,13 +160,22 @@ fn the_orders_of_a_firms_accounts_end_although_it_loses_those_before_the_last_st
 
 #[test]
 fn the_accounts_of_a_firm_that_leaves_go_to_the_next_without_a_position() {
+    leave_with(None);
+    leave_with(Some(&AccountRange { first: Account(9), last: Account(12) }));
+}
+
+fn leave_with(range: Option<&AccountRange>) {
     let mut venue = admit_firms(Cluster::new(plan(&[SYMBOL])));
+    if range.is_some() {
+        venue.must(|draft| draft.accounts(FirmId(1), &[]).range(FirmId(1), range));
+    }
     let limits = RiskLimits { position_max: Qty(10), ..zeroed() };
     venue.must(|draft| draft.control((KillScope::Account, 10), SetLimits, limits));
     venue.enter(2, order(1, Side::Sell, 5, 0));
     venue.enter(1, order(1, Side::Buy, 5, 0));
     let left = FirmEntry { has_left: true, ..firm(1, StpInstruction::Default) };
-    venue.must(|draft| draft.firm(FirmId(1), &left).accounts(FirmId(1), &[]));
+    venue
+        .must(|draft| draft.firm(FirmId(1), &left).accounts(FirmId(1), &[]).range(FirmId(1), None));
     venue.must(|draft| draft.accounts(FirmId(2), &[Account(10), Account(20)]));
     assert_eq!(venue.try_order(2, order(2, Side::Buy, 5, 10)), ["2: new"]);
 }

@@ -76,7 +76,7 @@ fn removing_a_limit_needs_no_place<M: Subject>() {
 fn an_accounts_limits_end_when_its_firm_leaves<M: Subject>() {
     let mut desk = Desk::<M>::new();
     desk.set(Amendment::Limit(ScopedLimits { value_max: 1, ..scope(ONE, "") }));
-    desk.set(Amendment::Close(HOLDER.account));
+    desk.set(Amendment::Close(gavel_types::AccountRange::only(HOLDER.account)));
     assert_eq!(bid(&mut desk, 5, 100), "A new 1 5@100");
 }
 
