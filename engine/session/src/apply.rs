@@ -235,10 +235,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if progress == StepResult::Paused {
             return progress;
         }
-        if self.notices.may_have_subscribers && self.tell(stamp, out) == StepResult::Paused
-            || !self.teller.listeners.is_empty()
-                && self.tell_balances(stamp, out) == StepResult::Paused
-        {
+        if self.notices.may_have_audience && self.tell_all(stamp, out) == StepResult::Paused {
             self.pause = Some(Pause::Telling(stamp));
             return StepResult::Paused;
         }

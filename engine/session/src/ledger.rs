@@ -17,7 +17,7 @@ use gavel_contract::{OrderMachine, Outbox, StepResult, TransferOutcome};
 use gavel_types::limits::{BURST, PAGE_BALANCES_MAX, TRANSFER_WINDOW_MAX};
 use gavel_types::{
     Account, AssetId, Balance, BalanceQuery, BalancesEnd, BusinessRejectReason, FirmId, LogRecord,
-    RejectedMessage, Report, SeqNo, SessionSlot, Stamp, Transfer, TransferReport,
+    RejectedMessage, Report, SeqNo, SessionSlot, Stamp, Transfer, TransferReport, TransferResult,
 };
 use gavel_wire::client::refusal;
 
@@ -29,7 +29,7 @@ const RECEIPTS_MAX: usize = TRANSFER_WINDOW_MAX as usize;
 /// The *sight* of a session that sees every account. Any other's is its firm.
 const ALL: FirmId = FirmId(u32::MAX);
 
-/// What the session layer keeps for the ledger. None of it is saved.
+/// What the session layer keeps for the ledger. Only `done` is saved.
 #[derive(Debug)]
 pub(crate) struct Teller {
     /// The sight and the slot of each session that hears of changes, ascending.
@@ -37,13 +37,15 @@ pub(crate) struct Teller {
     /// The balance of which listeners are being told, and how many of them have been.
     telling: Option<(Balance, usize)>,
     last: Option<(Stamp, TransferOutcome)>,
+    /// How many transfers were carried out.
+    pub(crate) done: u64,
     receipts: VecDeque<(SeqNo, TransferOutcome)>,
 }
 
 impl Teller {
     pub(crate) fn new(places: usize) -> Self {
         let receipts = VecDeque::with_capacity(RECEIPTS_MAX);
-        Self { listeners: Vec::with_capacity(places), telling: None, last: None, receipts }
+        Self { listeners: Vec::with_capacity(places), telling: None, last: None, done: 0, receipts }
     }
 
     fn with_sight(&self, sight: FirmId) -> core::ops::Range<usize> {
@@ -62,6 +64,12 @@ impl<M: OrderMachine> Sessioned<M> {
     #[must_use]
     pub fn last_transfer(&self) -> Option<(Stamp, TransferOutcome)> {
         self.teller.last
+    }
+
+    /// How many transfers the venue has ever carried out.
+    #[must_use]
+    pub fn transfers_done(&self) -> u64 {
+        self.teller.done
     }
 
     /// The outcomes of the newest transfers without a session, each under its `client_seq`.
@@ -105,6 +113,9 @@ impl<M: OrderMachine> Sessioned<M> {
         let asked = Transfer { is_reentry: asked.is_reentry && is_own, ..*asked };
         let outcome = self.machine.ledger_mut().filter(|_| may).map(|it| it.transfer(&asked));
         self.teller.last = outcome.map(|it| (record.stamp, it)).or(self.teller.last);
+        self.teller.done += u64::from(
+            outcome == Some(TransferOutcome { result: TransferResult::Done, is_repeat: false }),
+        );
         match outcome {
             Some(outcome) if is_own => {
                 let receipts = &mut self.teller.receipts;
@@ -179,8 +190,9 @@ impl<M: OrderMachine> Sessioned<M> {
                 ((account != Account(0)).then_some(account), ledger.status().assets);
             let firm = if named.is_some() { FirmId::NONE } else { firm };
             let ranged = register.range(firm).map_or(0..0, |it| it.first.0..it.last.0 + 1);
-            let listed = register.accounts(firm).filter(|it| *it != Account::FEES);
-            let accounts = named.into_iter().chain(listed).map(|it| it.0).chain(ranged);
+            let is_apart = |it: &Account| *it != Account::FEES && !ranged.contains(&it.0);
+            let listed = register.accounts(firm).filter(is_apart);
+            let accounts = named.into_iter().chain(listed).map(|it| it.0).chain(ranged.clone());
             let all = accounts.skip((cursor >> 16) as usize).zip(cursor >> 16..).flat_map(|it| {
                 (1..=assets as u16).map(move |id| (it.1 << 16 | u64::from(id), Account(it.0)))
             });
@@ -202,10 +214,12 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Updates the listeners after a session's subscription, firm or rights have changed.
     pub(crate) fn review_listener(&mut self, at: usize) {
         let (session, slot) = (&self.sessions[at], SessionSlot(at as u32));
-        let entry = session.hears_balances.then(|| (self.sight(session), slot));
+        let may = || self.role_of(&session.uuid, session.key_id, session.role).is_some();
+        let entry = (session.hears_balances && may()).then(|| (self.sight(session), slot));
         let listeners = &mut self.teller.listeners;
         listeners.retain(|(_, other)| *other != slot);
         if let Some(entry) = entry {
+            self.notices.may_have_audience = true;
             listeners.insert(listeners.partition_point(|it| *it < entry), entry);
         }
         self.machine.ledger_mut().into_iter().for_each(|it| it.watch(!listeners.is_empty()));

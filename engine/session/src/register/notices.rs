@@ -25,6 +25,8 @@ const INSTRUMENTS_PER_CALL: usize = 16;
 pub(crate) struct Notices {
     /// False only if no session has subscribed.
     pub(crate) may_have_subscribers: bool,
+    /// False only if no session has subscribed to instruments or to balances.
+    pub(crate) may_have_audience: bool,
     /// The slots of the subscribers, ascending, and of some sessions that have ceased to be one.
     subscribers: Vec<SessionSlot>,
     /// A symbol that has changed, and of which subscribers have not been told yet.
@@ -43,6 +45,7 @@ impl Notices {
         let subscribers = Vec::with_capacity(places);
         Self {
             may_have_subscribers: false,
+            may_have_audience: false,
             subscribers,
             changed: None,
             pass: None,
@@ -57,10 +60,22 @@ impl Notices {
         let slots = (0..).map(SessionSlot).zip(sessions);
         self.subscribers.extend(slots.filter(|(_, it)| it.is_subscribed).map(|(slot, _)| slot));
         self.may_have_subscribers = !self.subscribers.is_empty();
+        self.may_have_audience = true;
     }
 }
 
 impl<M: OrderMachine> Sessioned<M> {
+    /// Tells sessions of the instruments and balances that a record has changed.
+    #[inline(never)]
+    pub(crate) fn tell_all(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
+        let has_listeners = !self.teller.listeners.is_empty();
+        self.notices.may_have_audience = self.notices.may_have_subscribers || has_listeners;
+        match self.tell(stamp, out) {
+            StepResult::Done if has_listeners => self.tell_balances(stamp, out),
+            progress => progress,
+        }
+    }
+
     /// Sends subscribers a notice of each changed symbol. On Paused, the caller sets `self.pause`.
     pub(crate) fn tell(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         while self.notices.may_have_subscribers {
@@ -160,6 +175,7 @@ impl<M: OrderMachine> Sessioned<M> {
         // restored from a snapshot would not have them.
         (self.notices.changed, self.notices.pass, _) = (None, None, self.machine.take_halted());
         self.notices.may_have_subscribers |= is_on;
+        self.notices.may_have_audience = true;
     }
 
     /// An instrument as clients see it. One that has moved to another cluster counts as delisted.

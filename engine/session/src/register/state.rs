@@ -3,7 +3,7 @@
 //! ```text
 //! | head | rows, sorted | staged steps | staged note | audit trail |
 //! | from version 5: revisions | the time span of the calendar turns that were applied last |
-//! | from version 5: rollbacks |
+//! | from version 5: the number of transfers | rollbacks |
 //! ```
 
 use super::check::is_valid;
@@ -46,6 +46,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if self.has_shares() {
             self.register.revisions.save(out);
             out.put(self.turns.last_pass.as_bytes());
+            out.put(self.teller.done.as_bytes());
             self.rollbacks.save(out);
         }
     }
@@ -84,6 +85,8 @@ impl<M: OrderMachine> Sessioned<M> {
         if has_shares {
             register.revisions.restore(from)?;
             from.take(self.turns.last_pass.as_mut_bytes())?;
+            from.take(self.teller.done.as_mut_bytes())?;
+            (self.teller.done < u64::MAX / 2).then_some(()).ok_or(BAD)?;
             self.rollbacks.restore(from)?;
         }
         register.count_firms();
