@@ -27,6 +27,9 @@ use gavel_types::{Index, Nanos, Regime, Report, ReportBody, RulesVersion, Sessio
 /// Longest time between two attempts at a snapshot (ns).
 const RETRY_NS_MAX: u64 = 300_000_000_000;
 
+/// The time between two checks of the ledger (ns). Each snapshot makes one too.
+const LEDGER_CHECK_NS: u64 = 60_000_000_000;
+
 /// Most reports that wait for the report store; they fit in a core's first cache.
 const REPORTS_PER_RUN: usize = 64;
 
@@ -63,6 +66,8 @@ pub(super) struct Following<M, R> {
     /// The earliest time for the next snapshot attempt (monotone); it backs off with `failures`.
     pub(super) retry_at: Nanos,
     failures: u32,
+    /// When the ledger is checked next (monotone).
+    check_at: Nanos,
 }
 
 /// An outbox that passes the shadow machine's reports to the report store, in runs. The machine
@@ -146,6 +151,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             wanted: None,
             retry_at: Nanos(0),
             failures: 0,
+            check_at: Nanos(0),
         };
         following.publish(context);
         context.links.raise_shadowed(following.applied());
@@ -298,15 +304,24 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         }
         let since = self.applied().0 - newest.0;
         let has_fetched = !desk.is_lacking && since > 0 && self.store.fetched_until > newest;
-        let is_due =
-            (plan.every_records > 0 && since >= plan.every_records) || is_damaged || has_fetched;
+        let is_checked = since > 0 && now.mono >= self.check_at;
+        if is_checked {
+            self.check_at = Nanos(now.mono.0 + LEDGER_CHECK_NS);
+        }
+        let is_due = (plan.every_records > 0 && since >= plan.every_records)
+            || is_damaged
+            || has_fetched
+            || is_checked && self.check_ledger().is_err();
         if !is_asked && (!is_due || now.mono < self.retry_at) {
             return;
         }
         if is_asked {
             self.wanted = None;
         }
-        match self.snapshot(context, desk) {
+        match self
+            .check_ledger()
+            .and_then(|()| self.snapshot(context, desk).map_err(|it| it.to_string()))
+        {
             Ok(written) => {
                 self.failures = 0;
                 context.counts.snapshots += 1;
@@ -317,9 +332,15 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
                 });
                 self.scrubber.on_snapshot(self.applied(), context);
             }
-            Err(fault) => self.give_up(&fault, now, plan, context),
+            Err(why) => self.give_up(why, now, plan, context),
         }
         self.tell_faults(context);
+    }
+
+    /// A ledger that fails its check gets no snapshot, which tells the operator and keeps the log.
+    fn check_ledger(&self) -> Result<(), String> {
+        let checked = self.machine.machine().ledger().map_or(Ok(()), |it| it.check());
+        checked.map_err(|bad| format!("the ledger does not balance: {bad}. Stop paying out"))
     }
 
     /// Stored reports and trades are synced first, so that every durable snapshot has them.
@@ -438,7 +459,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
 
     fn give_up<F: FileStore, C>(
         &mut self,
-        fault: &StoreFault,
+        why: String,
         now: Now,
         plan: &SnapshotPlan,
         context: &mut Context<F, C>,
@@ -455,8 +476,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         self.failures += 1;
         self.retry_at = Nanos(now.mono.0 + wait);
         context.counts.snapshots_given_up += 1;
-        let (why, retry_ms) = (fault.to_string(), wait / 1_000_000);
-        context.links.tell(ShadowNews::GaveUp { index, why, retry_ms });
+        context.links.tell(ShadowNews::GaveUp { index, why, retry_ms: wait / 1_000_000 });
     }
 
     /// Planted bugs that take effect before a snapshot is written.

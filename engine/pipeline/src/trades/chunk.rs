@@ -19,12 +19,22 @@ pub(super) const HEAD_BYTES: usize = size_of::<Head>();
 const MAGIC: [u8; 4] = *b"GVT\x01";
 /// In version 1 the rows are packed with the codec, in version 2 as differences.
 const MAGIC_DELTAS: [u8; 4] = *b"GVT\x02";
-/// Version 3 is as 2, with whole rows. It is used only if a row has a multiplier or a currency.
+/// Version 3 is as 2, with each row's multiplier and currency. It is used only if a row has one.
 const MAGIC_CONTRACTS: [u8; 4] = *b"GVT\x03";
+/// Version 4 is as 2, with whole rows. It is used only if a row has moved money.
+const MAGIC_MONEY: [u8; 4] = *b"GVT\x04";
 /// The length of a row in versions 1 and 2.
 const SHORT_ROW_BYTES: usize = offset_of!(Trade, multiplier);
 
 const _: () = assert!(SHORT_ROW_BYTES == 392);
+
+fn row_bytes(magic: [u8; 4]) -> usize {
+    match magic {
+        MAGIC_MONEY => size_of::<Trade>(),
+        MAGIC_CONTRACTS => offset_of!(Trade, funds),
+        _ => SHORT_ROW_BYTES,
+    }
+}
 
 /// A position in the sequence of trades and busts, with a summary of those up to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
@@ -34,7 +44,7 @@ pub(super) struct Mark {
     /// The highest trade id up to this position.
     pub(super) trade: TrdMatchId,
     pub(super) nth: u32,
-    /// A digest of the register's busts at the last snapshot.
+    /// A digest of the register's busts and of the number of transfers, at the last snapshot.
     pub(super) busts: u32,
     /// The latest trading day of any trade so far.
     pub(super) day: TradingDay,
@@ -133,14 +143,18 @@ impl Head {
     ) -> (Self, Vec<u8>) {
         let mut packed = Vec::new();
         let has_contracts = rows.iter().any(|it| it.multiplier != 0 || it.currency.0 != [0; 8]);
-        let magic = if as_deltas || has_contracts {
-            pack_deltas(rows, has_contracts, &mut packed);
-            if has_contracts { MAGIC_CONTRACTS } else { MAGIC_DELTAS }
-        } else {
+        let magic = match rows.iter().any(Trade::has_money) {
+            true => MAGIC_MONEY,
+            false if has_contracts => MAGIC_CONTRACTS,
+            false if as_deltas => MAGIC_DELTAS,
+            false => MAGIC,
+        };
+        if magic == MAGIC {
             let short: Vec<_> = rows.iter().map(|it| &it.as_bytes()[..SHORT_ROW_BYTES]).collect();
             codec.pack(&short.concat(), &mut packed);
-            MAGIC
-        };
+        } else {
+            pack_deltas(rows, row_bytes(magic), &mut packed);
+        }
         let (packed_bytes, body_crc) = (packed.len() as u32, crc32c::crc32c(&packed));
         let head = Self { magic, packed_bytes, body_crc, ..self };
         let head = Self { crc: head.checksum(), ..head };
@@ -149,14 +163,13 @@ impl Head {
 
     /// The rows of this head's chunk; `None` if `packed` is not its body.
     pub(super) fn unpack(&self, packed: &[u8], codec: &mut impl Codec) -> Option<Vec<Trade>> {
-        let row_bytes =
-            if self.magic == MAGIC_CONTRACTS { size_of::<Trade>() } else { SHORT_ROW_BYTES };
+        let row_bytes = row_bytes(self.magic);
         let (raw_bytes, mut raw) = (usize::from(self.rows) * row_bytes, Vec::new());
         if crc32c::crc32c(packed) != self.body_crc {
             return None;
         }
         match self.magic {
-            MAGIC_DELTAS | MAGIC_CONTRACTS => {
+            MAGIC_DELTAS | MAGIC_MONEY | MAGIC_CONTRACTS => {
                 raw.resize(raw_bytes, 0);
                 Unpacker::default().unpack(packed, &mut raw)?;
             }
@@ -173,7 +186,7 @@ impl Head {
     /// Parses a head; `None` if its length, magic or checksum is wrong.
     pub(super) fn read(bytes: &[u8]) -> Option<Self> {
         let head = Self::read_from_bytes(bytes).ok()?;
-        let is_known = [MAGIC, MAGIC_DELTAS, MAGIC_CONTRACTS].contains(&head.magic);
+        let is_known = [MAGIC, MAGIC_DELTAS, MAGIC_CONTRACTS, MAGIC_MONEY].contains(&head.magic);
         (is_known && head.crc == head.checksum()).then_some(head)
     }
 
@@ -200,7 +213,7 @@ impl ChunkHead for Head {
 
 /// Packs a row's numbers against the other rows', a side against those of its session, and a name
 /// against those of its id, so that a chunk has each name about once.
-fn pack_deltas(rows: &[Trade], has_contracts: bool, into: &mut Vec<u8>) {
+fn pack_deltas(rows: &[Trade], row_bytes: usize, into: &mut Vec<u8>) {
     const SESSIONS: usize = 47;
     const SYMBOLS: usize = 47;
     const FIRMS: usize = 31;
@@ -217,8 +230,8 @@ fn pack_deltas(rows: &[Trade], has_contracts: bool, into: &mut Vec<u8>) {
         for (side, name) in row.sides.iter().zip(&row.firm_names) {
             packer.put(2 + SESSIONS + SYMBOLS + side.firm.0 as usize % FIRMS, &name.0);
         }
-        if has_contracts {
-            packer.put(2 + SESSIONS + SYMBOLS + FIRMS, &bytes[SHORT_ROW_BYTES..]);
+        if row_bytes > SHORT_ROW_BYTES {
+            packer.put(2 + SESSIONS + SYMBOLS + FIRMS, &bytes[SHORT_ROW_BYTES..row_bytes]);
         }
     }
     packer.packed().clone_into(into);

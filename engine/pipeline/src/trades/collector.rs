@@ -13,9 +13,10 @@ use gavel_contract::{Machine, OrderMachine, Outbox, StepResult, SymbolSpec};
 use gavel_session::Sessioned;
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Account, Body, BustEntry, BustSide, CalendarId, CommandKind, Contract, DefineSymbol, ExecTrade,
-    LogRecord, Name, Nanos, Qty, Report, ReportBody, SessionSlot, Side, Stamp, SymbolId, Table,
-    TradingDay, TrdMatchId, VenueStep,
+    Account, Asset, Body, BustEntry, BustSide, CalendarId, CommandKind, Contract, DefineSymbol,
+    ExecTrade, LogRecord, Name, Nanos, Qty, Report, ReportBody, ReportKind, SessionSlot,
+    Settlement, Side, Stamp, SymbolId, Table, TradeFunds, TradingDay, Transfer, TrdMatchId,
+    VenueStep,
 };
 
 /// Most fills that are held in memory before they are paired into trades.
@@ -47,6 +48,7 @@ struct Fill {
     body: ExecTrade,
     session: SessionSlot,
     account: Account,
+    settled: Option<Settlement>,
 }
 
 /// A calendar's trading day, valid until the instant `until` under one revision of the register.
@@ -67,6 +69,9 @@ pub struct Collector {
     /// The number of trades in the earlier parts of the current record.
     earlier: u32,
     fills: Vec<Fill>,
+    awaits_settlement: bool,
+    /// The record's transfer, and how many the machine had carried out before it.
+    transfer: Option<(Transfer, u64)>,
     /// The trades that the record may bust, ascending. None of them was busted before.
     busts: Vec<TrdMatchId>,
     /// The units, before the current record, of each symbol that the record may redefine.
@@ -81,7 +86,21 @@ pub struct Collector {
 /// An outbox that notes the fills that pass through it.
 struct Tap<'a, O> {
     fills: &'a mut Vec<Fill>,
+    awaits_settlement: &'a mut bool,
     out: &'a mut O,
+}
+
+impl<O> Tap<'_, O> {
+    /// Gives the last fill its second part. The second part of a bust belongs to no fill.
+    #[inline]
+    fn note_settlement(&mut self, report: &Report) {
+        if core::mem::take(self.awaits_settlement)
+            && let (Some(fill), Ok(ReportBody::Settlement(it))) =
+                (self.fills.last_mut(), report.parse())
+        {
+            fill.settled = Some(*it);
+        }
+    }
 }
 
 impl<O: Outbox> Outbox for Tap<'_, O> {
@@ -93,6 +112,9 @@ impl<O: Outbox> Outbox for Tap<'_, O> {
 
     #[inline(always)]
     fn push(&mut self, report: Report) {
+        if report.kind == ReportKind::Settlement.code() {
+            self.note_settlement(&report);
+        }
         self.out.push(report);
     }
 
@@ -100,7 +122,8 @@ impl<O: Outbox> Outbox for Tap<'_, O> {
         let Ok(ReportBody::Trade(body)) = report.parse() else {
             unreachable!("a fill is the report of a trade")
         };
-        self.fills.push(Fill { body: *body, session: report.session, account });
+        self.fills.push(Fill { body: *body, session: report.session, account, settled: None });
+        *self.awaits_settlement = report.parts > 1;
         self.out.fill(report, account);
     }
 }
@@ -128,7 +151,11 @@ impl Collector {
         } else {
             self.begin(machine, record);
         }
-        let tap = &mut Tap { fills: &mut self.fills, out };
+        let tap = &mut Tap {
+            fills: &mut self.fills,
+            awaits_settlement: &mut self.awaits_settlement,
+            out,
+        };
         let mut progress =
             if is_resumed { machine.resume(tap) } else { machine.apply(record, tap) };
         while progress == StepResult::Paused && tap.fills.len() + 2 * BURST <= FILLS_MAX {
@@ -144,8 +171,11 @@ impl Collector {
         self.fills.shrink_to(FILLS_KEPT);
         self.busts.clear();
         (self.stamp, self.earlier) = (Some(record.stamp), 0);
-        let kinds = [CommandKind::Venue, CommandKind::DefineSymbol].map(CommandKind::code);
-        let has_notes = !self.units_before.is_empty() || !self.days_before.is_empty();
+        let kinds = [CommandKind::Transfer, CommandKind::Venue, CommandKind::DefineSymbol]
+            .map(CommandKind::code);
+        let has_notes = !self.units_before.is_empty()
+            || self.transfer.is_some()
+            || !self.days_before.is_empty();
         if has_notes
             || kinds.contains(&record.command.kind)
             || machine.turned_before(record.stamp.time).is_some()
@@ -159,6 +189,7 @@ impl Collector {
     fn note_state_before<M: OrderMachine>(&mut self, machine: &Sessioned<M>, record: &LogRecord) {
         self.units_before.clear();
         self.days_before.clear();
+        self.transfer = None;
         if machine.turned_before(record.stamp.time).is_some() {
             let calendars = machine.register().ids(Table::Schedule).map(|id| CalendarId(id as u32));
             let day = |id| Some((id, machine.day_of_auctions(id, record.stamp.time)?));
@@ -167,6 +198,7 @@ impl Collector {
         let book = machine.machine();
         let before = |symbol| Some((symbol, units(book, symbol)?));
         match record.command.parse() {
+            Ok(Body::Transfer(asked)) => self.transfer = Some((*asked, machine.transfers_done())),
             Ok(Body::DefineSymbol(new)) => self.units_before.extend(before(new.symbol)),
             Ok(Body::Venue(step)) if step.step == VenueStep::Commit => {
                 let register = machine.register();
@@ -191,7 +223,7 @@ impl Collector {
     }
 
     /// Calls `visit` for each trade of the part that was applied last, and at the end of a record
-    /// for each bust.
+    /// for each bust or transfer.
     pub fn trades<M: OrderMachine>(
         &mut self,
         machine: &Sessioned<M>,
@@ -200,13 +232,24 @@ impl Collector {
         let Some(stamp) = self.stamp else { return };
         assert!(self.is_paused || self.fills.len().is_multiple_of(2), "a trade has two fills");
         let mut nth = self.earlier;
-        for at in (0..self.fills.len() / 2).map(|pair| 2 * pair) {
-            let fills = [self.fills[at], self.fills[at + 1]];
-            visit(&Trade { nth, ..self.trade(machine, stamp, fills) });
-            nth += 1;
+        if !self.fills.is_empty() {
+            let fills = core::mem::take(&mut self.fills);
+            for pair in fills.as_chunks().0 {
+                visit(&Trade { nth, ..self.trade(machine, stamp, pair.each_ref()) });
+                nth += 1;
+            }
+            self.fills = fills;
         }
         if self.is_paused {
             return;
+        }
+        if let Some((asked, before)) = self.transfer
+            && machine.transfers_done() > before
+        {
+            // No instrument has this id, so the day is that of the venue's default calendar.
+            let day = self.day(machine, SymbolId(u32::MAX), stamp.time);
+            Trade::of_transfer(machine, (stamp, day), &asked)
+                .inspect(|it| visit(&Trade { nth, ..*it }));
         }
         for &id in &self.busts {
             let Some((mut entry, sides)) = machine.register().bust(id) else { continue };
@@ -215,7 +258,12 @@ impl Collector {
             {
                 entry.qty_scale = scale;
             }
-            visit(&Trade { nth, is_bust: true, ..self.named(machine, stamp, id, entry, sides) });
+            let money = machine.register().bust_funds(id);
+            visit(&Trade {
+                nth,
+                is_bust: true,
+                ..self.named(machine, (stamp, id), entry, sides, money)
+            });
             nth += 1;
         }
     }
@@ -224,14 +272,14 @@ impl Collector {
         &mut self,
         machine: &Sessioned<M>,
         stamp: Stamp,
-        mut fills: [Fill; 2],
+        mut fills: [&Fill; 2],
     ) -> Trade {
         let ExecTrade { order, last_px: price, last_qty: qty, trd_match_id, .. } = fills[0].body;
         assert!(fills[1].body.trd_match_id == trd_match_id, "the fills of a trade are adjacent");
         if order.side == Side::Sell {
             fills.reverse();
         }
-        let sides = fills.map(|Fill { body, session, account }| {
+        let sides = fills.map(|&Fill { ref body, session, account, .. }| {
             let session = &machine.sessions()[session.0 as usize];
             BustSide {
                 session: session.uuid,
@@ -265,7 +313,9 @@ impl Collector {
         let aggressor = if order.detail == b'Y' { order.side.code() } else { 0 };
         let (cum_qty, leaves_qty) =
             (fills.map(|it| it.body.order.cum_qty), fills.map(|it| it.body.order.leaves_qty));
-        let named = self.named(machine, stamp, trd_match_id, entry, sides);
+        let settled = fills[0].settled.as_ref().zip(fills[1].settled.as_ref());
+        let money = settled.map(|(buy, sale)| (TradeFunds::of(buy, sale), [buy.base, buy.quote]));
+        let named = self.named(machine, (stamp, trd_match_id), entry, sides, money);
         Trade { aggressor, cum_qty, leaves_qty, ..named }
     }
 
@@ -273,11 +323,12 @@ impl Collector {
     fn named<M: OrderMachine>(
         &self,
         machine: &Sessioned<M>,
-        stamp: Stamp,
-        id: TrdMatchId,
+        (stamp, id): (Stamp, TrdMatchId),
         BustEntry { time, price, qty, symbol, day, qty_scale, multiplier, currency, .. }: BustEntry,
         sides: [BustSide; 2],
+        money: Option<(TradeFunds, [Asset; 2])>,
     ) -> Trade {
+        let (funds, assets) = money.unwrap_or_default();
         let firm_name = |side: BustSide| {
             machine.register().firm(side.firm).map_or(Name([0; 64]), |firm| firm.name)
         };
@@ -296,7 +347,11 @@ impl Collector {
             qty_scale,
             aggressor: 0,
             is_bust: false,
-            reserved: [0; 3],
+            transfer: 0,
+            reserved: [0; 2],
+            funds,
+            assets,
+            posted: money.map_or(Nanos(0), |_| stamp.time),
             symbol_name: self.names.of(machine, symbol),
             firm_names: sides.map(firm_name),
             multiplier,

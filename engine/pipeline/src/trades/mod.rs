@@ -5,14 +5,15 @@
 //!                                                 \-> StoredTrades -> readers
 //! ```
 //!
-//! Inputs -> outputs: committed records -> one [`Trade`] for each trade and each bust, in log
-//! order.
+//! Inputs -> outputs: committed records -> one [`Trade`] for each trade, bust and transfer, in
+//! log order.
 //! Invariants: a trade and its [`Cursor`] are a function of the log, so every node has the same.
 //! What a store lacks is a [`Gap`], which its readers are told.
 //! Not here: text formats and sums (gavel-node).
 
 mod chunk;
 mod collector;
+mod money;
 mod open;
 mod read;
 mod store;
@@ -28,11 +29,13 @@ pub(crate) use store::TradeStore;
 
 use core::fmt;
 use gavel_types::{
-    BustEntry, BustSide, Index, Name, Nanos, Price, Qty, Side, SymbolId, TradingDay, TrdMatchId,
+    Asset, BustEntry, BustSide, Index, Name, Nanos, Price, Qty, Side, SymbolId, TradeFunds,
+    TradingDay, TrdMatchId,
 };
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
-/// A trade as it was when it happened, or the bust of one. The layout is that of the store's files.
+/// A trade as it was when it happened, the bust of one, or a transfer of the ledger (money.rs).
+/// The layout is that of the store's files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 pub struct Trade {
@@ -57,8 +60,10 @@ pub struct Trade {
     /// The aggressor's [`Side`] code; 0 in an auction and in a bust.
     pub aggressor: u8,
     pub is_bust: bool,
+    /// A [`gavel_types::TransferKind`] code; 0 in a trade and in a bust.
+    pub transfer: u8,
     /// Must be zero.
-    pub reserved: [u8; 3],
+    pub reserved: [u8; 2],
     /// The instrument's name; its id in digits if it has none.
     pub symbol_name: Name<64>,
     /// The buyer's and the seller's firm; empty for an account of no firm.
@@ -67,9 +72,15 @@ pub struct Trade {
     pub multiplier: u64,
     /// The contract's currency; empty for none.
     pub currency: Name<8>,
+    /// What the trade has moved. This and the next two fields are zero unless it was funded.
+    pub funds: TradeFunds,
+    /// The base asset and the quote asset.
+    pub assets: [Asset; 2],
+    /// When the row's own record was logged (UTC).
+    pub posted: Nanos,
 }
 
-const _: () = assert!(size_of::<Trade>() == 408);
+const _: () = assert!(size_of::<Trade>() == 520);
 
 impl Trade {
     #[must_use]

@@ -70,7 +70,7 @@ pub struct Gap {
     /// The missing rows are after this position, up to and including `to`.
     pub from: Cursor,
     pub to: Cursor,
-    /// The ids that the missing trades may have; empty if only busts are missing.
+    /// The ids that the missing trades may have; empty if only busts or transfers are.
     pub ids: RangeInclusive<u64>,
     /// The latest trading day before the gap, and the latest one in it.
     pub days: [TradingDay; 2],
@@ -224,7 +224,10 @@ impl StoredTrades {
         let Some(piece) = self.pieces_from(|head| head.to.trade < id).next() else {
             return Ok(None);
         };
-        Ok(piece.read(files, codec)?.into_iter().find(|row| row.id == id && !row.is_bust))
+        Ok(piece
+            .read(files, codec)?
+            .into_iter()
+            .find(|row| row.id == id && !row.is_bust && row.transfer == 0))
     }
 }
 

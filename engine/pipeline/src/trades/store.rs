@@ -82,12 +82,12 @@ pub(super) fn mark_of<M: OrderMachine>(machine: &Sessioned<M>, end: Mark) -> Mar
         index: machine.applied(),
         nth: u32::MAX,
         trade: machine.machine().last_trade().max(end.trade),
-        busts: digests.fold(0, u32::wrapping_add),
+        busts: digests.fold(machine.transfers_done() as u32, u32::wrapping_add),
         ..end
     }
 }
 
-/// True if a trade or a bust may lie between the two marks.
+/// True if a trade, a bust or a transfer may lie between the two marks.
 pub(super) fn differ(one: &Mark, other: &Mark) -> bool {
     (one.trade, one.busts) != (other.trade, other.busts)
 }
