@@ -49,6 +49,7 @@ pub(crate) const POSITIONS: &[Parameter] =
     &[DAY, SYMBOL, FIRM, BY, PARTIAL, STALE, FORMAT, LIMIT, UNTIL, AT, FROM];
 pub(crate) const SUMMARY: &[Parameter] =
     &[DAY, SYMBOL, PARTIAL, STALE, FORMAT, LIMIT, UNTIL, AT, FROM];
+pub(crate) const POSTINGS: &[Parameter] = &[DAY, AFTER, PARTIAL, STALE, FORMAT, LIMIT, UNTIL];
 pub(crate) const MARKET: &[Parameter] = &[SEARCH, OFFSET, ROWS, DEPTH_OF];
 pub(crate) const EXPOSURE: &[Parameter] = &[SEARCH, OFFSET, ROWS];
 
@@ -77,6 +78,7 @@ pub(crate) fn export(api: &Api, call: &Call, export: Export) -> Result<Reply, Pr
     let (known, rows) = match export {
         Export::Trades => (TRADES, TRADE_ROWS_USUAL),
         Export::Positions => (POSITIONS, PAGE_ROWS_MAX),
+        Export::Postings => (POSTINGS, TRADE_ROWS_USUAL / 2),
         Export::Summary => (SUMMARY, PAGE_ROWS_MAX),
     };
     check(call, known)?;

@@ -85,6 +85,15 @@ pub(crate) static ROUTES: &[Route] = &[
     .query(exports::SUMMARY)
     .media(CSV)
     .slow(),
+    read::<String>(
+        "GET /admin/ledger/postings",
+        "A page of postings, by days in UTC",
+        |api, call| exports::export(api, call, Export::Postings),
+    )
+    .query(exports::POSTINGS)
+    .media(CSV)
+    .slow()
+    .role(Clearing),
     read::<Market>("GET /admin/market", "Instruments with prices and volume", exports::market)
         .query(exports::MARKET)
         .slow(),

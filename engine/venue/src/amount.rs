@@ -13,6 +13,11 @@ pub struct Amount {
 }
 
 impl Amount {
+    #[must_use]
+    pub fn is_zero(self) -> bool {
+        self.units == 0
+    }
+
     /// A quantity of an instrument with this scale.
     #[must_use]
     pub fn new(qty: impl Into<i128>, scale: u8) -> Self {

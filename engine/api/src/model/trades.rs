@@ -13,6 +13,8 @@ pub enum Export {
     Positions,
     /// Prices and volume of each instrument on each day.
     Summary,
+    /// What each trade, bust and transfer has added to each balance.
+    Postings,
 }
 
 /// How rows are written.
@@ -45,7 +47,7 @@ pub struct TradeQuery {
 }
 
 /// One page of an export.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ExportPage {
     pub text: String,
     /// The position up to which trades were read.

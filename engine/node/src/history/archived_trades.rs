@@ -323,6 +323,7 @@ impl ArchivedTrades {
                 self.sum(|trade| page.add(trade, firm, is_by_firm).context(too_large))?;
                 take(&page.text(format).context(too_large)?);
             }
+            Export::Postings => unreachable!("postings have a replay of their own"),
             Export::Summary => {
                 let mut page = Page::<Summary>::new(0, usize::MAX);
                 self.sum(|trade| page.add(trade).context(too_large))?;

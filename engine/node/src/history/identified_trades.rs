@@ -29,7 +29,11 @@ pub(super) fn apply(
             }
         };
         progress = collector.apply(machine, record, &mut ForEach(note));
-        collector.trades(machine, |it| visit(it, it.sides.map(|it| fills.remove(&it.exec_id.0))));
+        collector.trades(machine, |it| {
+            if it.transfer == 0 {
+                visit(it, it.sides.map(|it| fills.remove(&it.exec_id.0)));
+            }
+        });
     }
 }
 

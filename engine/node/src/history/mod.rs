@@ -6,18 +6,21 @@
 //! exact, or an error.
 //! Not here: the store (gavel-pipeline); reading the files of a log or an archive (`disk`).
 
+mod archived_postings;
 mod archived_trades;
 pub(crate) mod cursors;
 mod fix_orders;
 mod identified_trades;
 pub(crate) mod namesakes;
 pub mod order_events;
+pub(crate) mod postings;
 pub(crate) mod request;
 mod rows;
 pub(crate) mod selection;
 pub(crate) mod totals;
 pub(crate) mod volumes;
 
+pub use archived_postings::{Bookkeeper, replay_postings, replay_until};
 pub use archived_trades::ArchivedTrades;
 pub use fix_orders::{FixOrders, report_files};
 pub use gavel_api::model::RowFormat;

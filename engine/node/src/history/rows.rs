@@ -47,6 +47,9 @@ pub const TRADE_COLUMNS: &[&str] = &[
     "multiplier",
     "value",
     "currency",
+    "buy_fee",
+    "sell_fee",
+    "fee_asset",
 ];
 
 /// The identities of a trade's buying and selling order, if they came by FIX.
@@ -128,6 +131,9 @@ impl Rows {
         let [buyer, seller] = &trade.sides;
         let (none, value) = (Identity::default(), value(trade));
         let [buy, sell] = sides.each_ref().map(|it| it.as_deref().unwrap_or(&none));
+        let fees = trade.funds.fees.map(|it| it.decimal(trade.assets[1].decimals));
+        let [buy_fee, sell_fee] =
+            fees.each_ref().map(|it| if trade.has_money() { Plain(it) } else { Empty });
         self.row(&[
             Plain(&trade.id),
             Plain(&format_args!("{:.9}", utc(trade.time.0))),
@@ -163,6 +169,9 @@ impl Rows {
             Plain(&Amount::multiplier(trade.multiplier)),
             value.as_ref().map_or(Empty, |it| Plain(it)),
             Name(trade.currency.as_str()),
+            buy_fee,
+            sell_fee,
+            Name(trade.assets[1].name.as_str()),
         ]);
     }
 }

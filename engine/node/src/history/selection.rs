@@ -83,6 +83,7 @@ impl Selection {
                 .is_some_and(|day| row.day >= *day),
         };
         is_of_day
+            && row.transfer == 0
             && (row.cursor() > self.after && row.index <= self.until)
             && (self.has_bust_rows || !row.is_bust)
             && self.symbol.is_none_or(|symbol| symbol == row.symbol)
@@ -149,7 +150,7 @@ impl fmt::Display for Missing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Gap { from, to, ids, days } = &self.gap;
         match ids.is_empty() {
-            true => write!(f, "busts")?,
+            true => write!(f, "busts or transfers")?,
             false => write!(f, "trades {} to {}", ids.start(), ids.end())?,
         }
         write!(f, " (cursors {from} to {to}, days up to {})", date(days[1]))?;

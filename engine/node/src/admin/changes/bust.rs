@@ -18,7 +18,7 @@ use gavel_contract::Clock;
 use gavel_pipeline::trades::{Cursor, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_session::register::{ChangeRefusal, Draft};
-use gavel_types::{Nanos, TrdMatchId};
+use gavel_types::{Nanos, SteeringResult, TrdMatchId};
 
 impl Service {
     pub(in crate::admin) fn bust(
@@ -53,6 +53,9 @@ impl Service {
         }
         if self.start.settings.feed.is_some() && self.registrar.in_force().is_former(trade.symbol) {
             summary += " The feed no longer knows its instrument: tell the subscribers yourself.";
+        }
+        if trade.has_money() {
+            summary += " Its money and fees go back; an account that has spent them will owe.";
         }
         if dry_run {
             return Ok(Applied::new(true, summary));
@@ -121,7 +124,12 @@ fn draft(machine: &Sessioned<Book>, trade: &Trade, now: Nanos) -> Result<Draft, 
         return Err(Problem::conflict("day_ended", detail));
     }
     let mut draft = without_earlier_days(machine, now);
-    draft.bust(trade.id, &trade.bust_entry(), &trade.sides, None);
+    draft.bust(
+        trade.id,
+        &trade.bust_entry(),
+        &trade.sides,
+        trade.has_money().then_some(&trade.funds),
+    );
     machine.check_change(draft.steps()).map_err(refused)?;
     Ok(draft)
 }
@@ -141,6 +149,9 @@ fn refused(why: ChangeRefusal) -> Problem {
             "Its instrument is moving to another cluster, or has left.".into()
         }
         ChangeRefusal::RegisterFull => "The register has no room for more busts today.".into(),
+        ChangeRefusal::Refused { why: SteeringResult::NoRoom, .. } => {
+            "The table of balances is full. Raise book.balances_max and restart.".into()
+        }
         other => format!("The machine refuses it: {other:?}."),
     };
     Problem::conflict("refused", format!("The trade is not busted. {detail}"))

@@ -92,7 +92,9 @@ impl Centres {
         let pieces = Vec::from_iter(pieces.filter(|it| it.may_have(&days, &wanted)));
         for (nth, piece) in pieces.iter().rev().enumerate() {
             let rows = piece.read(files, codec).ok().filter(|_| nth < CHUNKS_MAX)?;
-            let mut own = rows.iter().filter(|it| it.symbol == trade.symbol && !it.is_bust);
+            let mut own = rows
+                .iter()
+                .filter(|it| it.symbol == trade.symbol && !it.is_bust && it.transfer == 0);
             if let Some(it) =
                 own.rfind(|it| it.id.0 > floor && self.is_source(of, it) && stands(it.id))
             {

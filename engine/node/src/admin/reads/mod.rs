@@ -5,6 +5,7 @@ mod fix;
 mod identities;
 mod market;
 mod orders;
+mod postings;
 mod trades;
 mod trail;
 mod units;

@@ -34,7 +34,7 @@ use std::time::{Duration, Instant};
 
 /// Most chunks of the trade store that are read for one page of trades. A page for a symbol or firm
 /// with few trades may therefore be short.
-const PAGE_CHUNKS_MAX: usize = 512;
+pub(super) const PAGE_CHUNKS_MAX: usize = 512;
 /// A page with FIX orders ends after this time or at this size. Their texts must be searched for.
 const PAGE_TIME_MAX: Duration = Duration::from_secs(1);
 const PAGE_BYTES_MAX: usize = 16 << 20;
@@ -86,6 +86,9 @@ impl Service {
         let query = &query;
         self.registrar.catch_up(query.consistency)?;
         let at = query.at_ns.map_or_else(|| self.clock.now().utc, Nanos);
+        if export == Export::Postings {
+            return self.export_postings(query, at);
+        }
         let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
         let (selection, today, stored, rollbacks, is_fetching) =
             self.registrar.ask_stores(CHANGE_TIMEOUT, move |state| {

@@ -1,0 +1,63 @@
+//! Answers requests for the ledger's postings, at any node.
+//!
+//! Invariants: those of trades.rs. A page ends between two entries.
+
+use super::trades::PAGE_CHUNKS_MAX;
+use crate::admin::service::Service;
+use crate::history::cursors::NamedCursor;
+use crate::history::postings::{POSTING_COLUMNS, period};
+use crate::history::request::{lacks, named, select};
+use crate::history::{Rows, date, parse_date};
+use gavel_api::Problem;
+use gavel_api::model::{ExportPage, TradeQuery};
+use gavel_pipeline::trades::Cursor;
+use gavel_types::{Nanos, TradingDay};
+use std::ops::ControlFlow::{Break, Continue};
+use std::sync::Arc;
+
+impl Service {
+    pub(super) fn export_postings(
+        &self,
+        query: &TradeQuery,
+        now: Nanos,
+    ) -> Result<ExportPage, Problem> {
+        let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
+        let (selection, stored, rollbacks) =
+            self.registrar.ask_with_trades(move |machine, stored| {
+                (
+                    select(machine, &names, &asked, now),
+                    stored.cloned(),
+                    machine.rollbacks().to_vec(),
+                )
+            })?;
+        let (selection, mut store) = (selection?, self.trade_store(stored)?);
+        let day = match query.day.as_deref() {
+            None if query.after.is_some() => None,
+            None | Some("current") => Some(TradingDay::utc(now)),
+            Some(text) => parse_date(text),
+        };
+        let (period, until) = (period(day), Cursor::end_of(selection.until));
+        let after = selection.after.max(store.before(period.start).min(until));
+        let (mut rows, mut room) = (Rows::new(query.format, POSTING_COLUMNS), query.limit);
+        let scanned = store.scan_money((after, until, period.end), PAGE_CHUNKS_MAX, |row| {
+            rows.postings(row, &rollbacks);
+            room -= 1;
+            if room == 0 { Break(()) } else { Continue(()) }
+        });
+        self.report_damage(&scanned.missing);
+        if !query.is_partial && !scanned.missing.is_empty() {
+            let cure =
+                "Ask another node or the archive, or accept that with partial=true (--partial).";
+            return Err(lacks(&scanned.missing, cure));
+        }
+        let cursor = NamedCursor::new(scanned.cursor, &rollbacks).to_string();
+        let next = (!scanned.is_finished).then(|| TradeQuery {
+            day: day.map(date),
+            after: Some(cursor.clone()),
+            until: Some(selection.until.0),
+            ..query.clone()
+        });
+        let missing = (!scanned.missing.is_empty()).then(|| named(&scanned.missing));
+        Ok(ExportPage { text: rows.text, cursor, next, missing, ..ExportPage::default() })
+    }
+}
