@@ -1,8 +1,11 @@
 //! `gavel ledger`: assets, and the money that accounts have of them.
 
+pub(crate) mod journal;
+
 use crate::admin::ChangeArgs;
 use crate::admin::batch::{self, BatchArgs};
 use crate::admin::ledger::{self, AssetVerb, AuditArgs, BalanceArgs};
+use crate::admin::postings::{self, PostingArgs};
 use crate::admin::transfers::{self, TransferVerb};
 use crate::outcome::Outcome;
 use anyhow::Result;
@@ -20,6 +23,8 @@ pub(crate) enum LedgerVerb {
     Balances(BalanceArgs),
     /// Print the open reservations as CSV, from any node.
     Reservations(BalanceArgs),
+    /// Print a day's postings as CSV or as a journal for hledger, from any node.
+    Postings(PostingArgs),
     /// Let withdrawals pass again after a restore or a rollback.
     Reconcile(ChangeArgs),
     /// List who sent transfers to this node's admin API.
@@ -33,6 +38,7 @@ pub(crate) fn run(verb: &LedgerVerb) -> Result<Outcome> {
         LedgerVerb::Batch(args) => batch::run(args),
         LedgerVerb::Balances(args) => ledger::list("balances", args),
         LedgerVerb::Reservations(args) => ledger::list("reservations", args),
+        LedgerVerb::Postings(args) => postings::run(args),
         LedgerVerb::Reconcile(change) => ledger::reconcile(change),
         LedgerVerb::Audit(args) => ledger::audit(args),
     }

@@ -5,11 +5,14 @@ use super::client::{Node, TIMEOUT};
 use super::print::{self, Lines, cells, table};
 use super::transfers::account;
 use super::{post, read, refused};
+use crate::archive;
 use crate::outcome::Outcome;
 use anyhow::Result;
 use gavel_api::Problem;
 use gavel_api::client::encode;
+use gavel_api::model::{BalanceFilter, RowFormat};
 use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum AssetVerb {
@@ -42,6 +45,12 @@ pub(crate) struct BalanceArgs {
     /// Only balances of which less than nothing is available.
     #[arg(long)]
     owing: bool,
+    /// Read an order archive's folder, and no node.
+    #[arg(long, value_name = "DIR", conflicts_with = "stale")]
+    archive: Option<PathBuf>,
+    /// With --archive: at the end of this date in UTC, as YYYY-MM-DD.
+    #[arg(long, value_name = "DAY", requires = "archive")]
+    day: Option<String>,
     #[command(flatten)]
     read: ReadArgs,
 }
@@ -81,7 +90,11 @@ pub(crate) fn audit(args: &AuditArgs) -> Result<Outcome> {
 
 /// Prints all pages of `what`: balances or reservations.
 pub(crate) fn list(what: &str, args: &BalanceArgs) -> Result<Outcome> {
-    let BalanceArgs { account, asset, firm, owing, read: ReadArgs { stale, connection } } = args;
+    let BalanceArgs { account, asset, firm, owing, read: ReadArgs { stale, connection }, .. } =
+        args;
+    if let Some(folder) = &args.archive {
+        return list_archived(what, folder, args);
+    }
     let format = if connection.json { "jsonl" } else { "csv" };
     let mut path = format!("/admin/ledger/{what}?format={format}&stale={stale}&owing={owing}");
     for (name, value) in
@@ -109,6 +122,25 @@ pub(crate) fn list(what: &str, args: &BalanceArgs) -> Result<Outcome> {
             println!(r#"{{"index":{},"{what}":[{}]}}"#, last.cursor, rows.trim_end_matches(','))
         }
         false => print!("{}{rows}", last.header),
+    }
+    Ok(Outcome::Success)
+}
+
+fn list_archived(what: &str, folder: &Path, args: &BalanceArgs) -> Result<Outcome> {
+    let filter = BalanceFilter {
+        account: args.account,
+        asset: args.asset.clone(),
+        firm: args.firm.clone(),
+        is_owing: args.owing,
+        lists_reservations: what == "reservations",
+    };
+    let format = if args.read.connection.json { RowFormat::Jsonl } else { RowFormat::Csv };
+    let (rows, index) = archive::ledger::balances(folder, args.day.as_deref(), &filter, format)?;
+    match format {
+        RowFormat::Jsonl => {
+            println!(r#"{{"index":{index},"{what}":[{}]}}"#, rows.trim_end().replace('\n', ","))
+        }
+        RowFormat::Csv => print!("{rows}"),
     }
     Ok(Outcome::Success)
 }

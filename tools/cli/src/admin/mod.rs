@@ -14,6 +14,7 @@ mod instrument;
 pub(crate) mod ledger;
 mod market;
 pub(crate) mod node_verbs;
+pub(crate) mod postings;
 mod print;
 pub(crate) mod print_register;
 mod scoped;

@@ -78,31 +78,38 @@ pub(crate) enum TradeVerb {
 pub(crate) struct ExportArgs {
     /// The trading day: YYYY-MM-DD, current or all. In a venue without calendars, current is all.
     #[arg(long, value_name = "DAY")]
-    day: Option<String>,
+    pub(super) day: Option<String>,
     /// Only this instrument (name or id).
     #[arg(long, value_name = "NAME")]
-    symbol: Option<String>,
+    pub(super) symbol: Option<String>,
     /// CSV with a header, or one JSON object a line.
     #[arg(long, default_value = "csv", value_parser = ["csv", "jsonl"], conflicts_with = "json")]
-    format: String,
+    pub(super) format: String,
+    #[command(flatten)]
+    pub(super) source: SourceArgs,
+}
+
+/// Where an export is read from.
+#[derive(Clone, Debug, clap::Args)]
+pub(super) struct SourceArgs {
     /// Print what the node has, even if it lacks some of the trades.
     #[arg(long)]
-    partial: bool,
+    pub(super) partial: bool,
     /// Accept a node's state without confirming that it is current.
     #[arg(long)]
-    stale: bool,
+    pub(super) stale: bool,
     /// A node's admin URL or data directory. Repeat it, or use commas: if one node fails, the next
     /// goes on. Default: $GAVEL_ADMIN, the node in ./gavel-data or /var/lib/gavel, 127.0.0.1:8080.
     #[arg(long, value_name = "URL|DIR", value_delimiter = ',')]
     admin: Vec<String>,
     /// Read an order archive's folder, and no node. Without --day: all days.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["admin", "stale"])]
-    archive: Option<PathBuf>,
+    pub(super) archive: Option<PathBuf>,
     #[command(flatten)]
     user: UserArgs,
     /// Print all rows as one line of JSON.
     #[arg(long)]
-    json: bool,
+    pub(super) json: bool,
 }
 
 pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
@@ -121,8 +128,8 @@ pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
             return post(change, &format!("trades/{trade}/bust"), json!({}));
         }
     };
-    if let Some(dir) = &args.archive {
-        return archive::trades::run(dir, (export, query), args.json.then_some(name));
+    if let Some(dir) = &args.source.archive {
+        return archive::trades::run(dir, (export, query), args.source.json.then_some(name));
     }
     let always = args.path(name);
     let first = always.clone() + &parameter("day", &query.day) + &parameter("after", &query.after);
@@ -144,14 +151,14 @@ fn has_code(error: &Error, code: &str) -> bool {
     error.downcast_ref::<Problem>().is_some_and(|problem| problem.code == code)
 }
 
-fn parameter(name: &str, value: &Option<String>) -> String {
+pub(super) fn parameter(name: &str, value: &Option<String>) -> String {
     value.as_ref().map(|value| format!("&{name}={}", encode(value))).unwrap_or_default()
 }
 
 impl ExportArgs {
     /// The query for the day, instrument and format in these arguments, with no other filter.
     fn query(&self) -> TradeQuery {
-        let is_csv = !self.json && self.format == "csv";
+        let is_csv = !self.source.json && self.format == "csv";
         TradeQuery {
             day: self.day.clone(),
             symbol: self.symbol.clone(),
@@ -159,7 +166,7 @@ impl ExportArgs {
             after: None,
             has_bust_rows: None,
             is_by_firm: false,
-            is_partial: self.partial,
+            is_partial: self.source.partial,
             consistency: Consistency::Stale,
             format: if is_csv { RowFormat::Csv } else { RowFormat::Jsonl },
             limit: usize::MAX,
@@ -172,23 +179,23 @@ impl ExportArgs {
     /// The nodes of `--admin`, or else of $GAVEL_ADMIN. `None` means the default node.
     fn places(&self) -> Vec<Option<String>> {
         match std::env::var("GAVEL_ADMIN") {
-            Ok(list) if self.admin.is_empty() => {
+            Ok(list) if self.source.admin.is_empty() => {
                 list.split(',').map(|it| Some(it.trim().into())).collect()
             }
-            _ if self.admin.is_empty() => vec![None],
-            _ => self.admin.iter().cloned().map(Some).collect(),
+            _ if self.source.admin.is_empty() => vec![None],
+            _ => self.source.admin.iter().cloned().map(Some).collect(),
         }
     }
 
-    fn path(&self, route: &str) -> String {
-        let Self { partial, stale, .. } = self;
-        let format = if self.json { "jsonl" } else { &self.format };
+    pub(super) fn path(&self, route: &str) -> String {
+        let SourceArgs { partial, stale, .. } = &self.source;
+        let format = if self.source.json { "jsonl" } else { &self.format };
         format!("/admin/{route}?format={format}&partial={partial}&stale={stale}")
     }
 }
 
 /// Reads the pages of one export from whichever node answers, and prints them.
-struct Reader<'a> {
+pub(super) struct Reader<'a> {
     args: &'a ExportArgs,
     /// The name of the JSON field that holds the rows, with `--json`.
     field: &'static str,
@@ -212,9 +219,14 @@ struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    fn new(args: &'a ExportArgs, field: &'static str, follows: Option<String>) -> Result<Self> {
+    pub(super) fn new(
+        args: &'a ExportArgs,
+        field: &'static str,
+        follows: Option<String>,
+    ) -> Result<Self> {
         let seen = SeenTerm::default();
-        let members = follows.is_some().then(|| follow_members(args.places(), &args.user, &seen));
+        let members =
+            follows.is_some().then(|| follow_members(args.places(), &args.source.user, &seen));
         let (members, missing) = (members.transpose()?, Vec::new());
         Ok(Self {
             args,
@@ -240,17 +252,17 @@ impl<'a> Reader<'a> {
         places.map(|(at, url)| given.get(at).cloned().unwrap_or(Some(url))).collect()
     }
 
-    fn print(mut self, mut path: String, mut firm: Option<String>) -> Result<Outcome> {
+    pub(super) fn print(mut self, mut path: String, mut firm: Option<String>) -> Result<Outcome> {
         let mut symbol = self.args.symbol.clone();
         loop {
             let page = match self.fetch(&path) {
                 Ok(page) => page,
-                Err(error) if self.args.json && self.pages > 0 => {
+                Err(error) if self.args.source.json && self.pages > 0 => {
                     eprintln!("gavel: {}", printable(&format!("{error:#}")));
                     println!("],\"error\":{}}}", json!(format!("{error:#}")));
                     return Ok(Outcome::Failure);
                 }
-                Err(error) => return Ok(refused(&error.downcast()?, self.args.json)),
+                Err(error) => return Ok(refused(&error.downcast()?, self.args.source.json)),
             };
             self.show(&page)?;
             (symbol, firm) = (page.symbol.or(symbol), page.firm.or(firm));
@@ -261,7 +273,7 @@ impl<'a> Reader<'a> {
                     let selected = parameter("symbol", &symbol) + &parameter("firm", &firm);
                     format!("{more}{selected}&after={}", page.cursor)
                 }
-                (None, None) if self.args.json => {
+                (None, None) if self.args.source.json => {
                     let (cursor, missing) = (json!(page.cursor), json!(self.missing));
                     print!("],\"cursor\":{cursor},\"missing\":{missing}");
                     if self.unidentified > 0 {
@@ -272,6 +284,21 @@ impl<'a> Reader<'a> {
                 }
                 (None, None) => return Ok(Outcome::Success),
             };
+        }
+    }
+
+    /// Passes the rows of every page to `take`, and returns the last page's cursor.
+    pub(super) fn each(
+        &mut self,
+        mut path: String,
+        mut take: impl FnMut(&str) -> Result<()>,
+    ) -> Result<String> {
+        loop {
+            let page = self.fetch(&path)?;
+            take(&page.rows)?;
+            self.pages += 1;
+            let Some(next) = page.next else { return Ok(page.cursor) };
+            path = next;
         }
     }
 
@@ -293,16 +320,16 @@ impl<'a> Reader<'a> {
             );
         }
         self.unidentified += page.unidentified;
-        if self.pages == 0 && self.args.json {
+        if self.pages == 0 && self.args.source.json {
             print!("{{\"{}\":[", self.field);
         } else if self.pages == 0 {
             print!("{}", page.header);
             self.header.clone_from(&page.header);
         }
-        if !self.args.json && page.header != self.header {
+        if !self.args.source.json && page.header != self.header {
             let columns = self.header.split(',').count();
             page.rows.lines().for_each(|row| println!("{}", fitted(row, columns)));
-        } else if !self.args.json {
+        } else if !self.args.source.json {
             print!("{}", page.rows);
         } else if !page.rows.is_empty() {
             let rows = page.rows.trim_end().replace('\n', ",");
@@ -314,7 +341,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Gets a page from any node. Retries temporary failures: with `--follow`, without a deadline.
-    fn fetch(&mut self, path: &str) -> Result<Page> {
+    pub(super) fn fetch(&mut self, path: &str) -> Result<Page> {
         let (given, mut has_told) = (self.args.places(), false);
         let deadline = Instant::now() + PATIENCE[usize::from(self.pages > 0)];
         loop {
@@ -374,7 +401,7 @@ impl<'a> Reader<'a> {
     /// True if this refusal proves that a rollback has undone an earlier page, so that waiting for
     /// other nodes is of no use. With `--stale`, a node may merely be behind the cursor.
     fn has_lost_cursor(&self, error: &Error) -> bool {
-        let is_ahead = !self.args.stale && has_code(error, "cursor_ahead");
+        let is_ahead = !self.args.source.stale && has_code(error, "cursor_ahead");
         self.pages > 0 && (is_ahead || has_code(error, "cursor_rolled_back"))
     }
 
@@ -399,10 +426,11 @@ impl<'a> Reader<'a> {
         if self.follows.is_none() && self.nth + 1 < self.args.places().len() {
             // A page may take minutes, so first check with a quick request that the node is not
             // frozen.
-            let node = Node::among(vec![place.clone()], &self.args.user, super::client::QUICK)?;
+            let node =
+                Node::among(vec![place.clone()], &self.args.source.user, super::client::QUICK)?;
             node.client.send("GET /livez", &[], "").map_err(|error| node.silent(&error))?;
         }
-        let node = Node::among_since(vec![place], &self.args.user, timeout, &self.seen)?;
+        let node = Node::among_since(vec![place], &self.args.source.user, timeout, &self.seen)?;
         let response = node.client.send(&format!("GET {path}"), &[], "");
         let response = response.map_err(|error| node.silent(&error))?;
         if let Some(is_rehearsal) = response.is_of_rehearsal() {

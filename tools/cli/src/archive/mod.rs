@@ -2,6 +2,7 @@
 //!
 //! Not here: the verbs that replay an archive as they replay a data directory (journal/).
 
+pub(crate) mod ledger;
 mod ls;
 pub(crate) mod trades;
 mod verify;

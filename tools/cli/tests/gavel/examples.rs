@@ -120,12 +120,37 @@ fn libfaketime() -> Option<PathBuf> {
 }
 
 /// Sets the clock of the nodes that start from now on.
-fn set_clock(venue: &Venue, zone: &str, day: u32, time: &str) {
+pub(crate) fn set_clock(venue: &Venue, zone: &str, day: u32, time: &str) {
     let local = format!("{} {time}", date(day));
     let output = Command::new("date").env("TZ", zone).args(["-d", &local, "+%s"]).output().unwrap();
     let then_s: i64 = String::from_utf8(output.stdout).unwrap().trim().parse().unwrap();
     let offset_s = then_s - UNIX_EPOCH.elapsed().unwrap().as_secs() as i64;
     fs::write(venue.path("offset"), format!("{offset_s:+}")).unwrap();
+}
+
+/// The program `gavel` under the clock of [`set_clock`].
+pub(crate) fn shifted(venue: &Venue) -> Option<PathBuf> {
+    let Some(library) = libfaketime() else {
+        println!("SKIPPED: libfaketime is not installed");
+        return None;
+    };
+
+    let (program, offset) = (venue.path("shifted"), venue.path("offset"));
+    let script = format!(
+        "#!/bin/sh\nFAKETIME=$(cat {offset:?}) FAKETIME_DONT_FAKE_MONOTONIC=1 \
+             LD_PRELOAD={library:?} exec {GAVEL:?} \"$@\"\n"
+    );
+    fs::write(&program, script).unwrap();
+    fs::set_permissions(&program, Permissions::from_mode(0o755)).unwrap();
+    Some(program)
+}
+
+/// Removes what libfaketime would have removed at the exit of this process.
+pub(crate) fn forget_clock(pid: u32) {
+    for name in ["faketime_shm", "sem.faketime_sem"] {
+        // Not every version of the library makes these.
+        let _ = fs::remove_file(format!("/dev/shm/{name}_{pid}"));
+    }
 }
 
 struct Week {
@@ -144,18 +169,8 @@ impl Drop for Week {
 
 impl Week {
     fn begin(file: &str, zone: &'static str) -> Option<Self> {
-        let Some(library) = libfaketime() else {
-            println!("SKIPPED: libfaketime is not installed");
-            return None;
-        };
         let venue = with_examples();
-        let (program, offset) = (venue.path("shifted"), venue.path("offset"));
-        let script = format!(
-            "#!/bin/sh\nFAKETIME=$(cat {offset:?}) FAKETIME_DONT_FAKE_MONOTONIC=1 \
-             LD_PRELOAD={library:?} exec {GAVEL:?} \"$@\"\n"
-        );
-        fs::write(&program, script).unwrap();
-        fs::set_permissions(&program, Permissions::from_mode(0o755)).unwrap();
+        let program = shifted(&venue)?;
         set_clock(&venue, zone, DAYS[0], "06:00");
         let week = Self { cluster: venue.cluster(&program), venue, zone, trades: Vec::new() };
         wait("three voters take changes", || {
@@ -169,14 +184,11 @@ impl Week {
         run_step(&self.venue, &self.cluster.addrs(), ADMINS, line);
     }
 
-    /// Kills a node if it runs, and removes what libfaketime would have removed at its exit.
+    /// Kills a node if it runs.
     fn kill(&mut self, node: SocketAddr) {
         let Some(pid) = self.cluster.process(node) else { return };
         self.cluster.kill(node).unwrap();
-        for name in ["faketime_shm", "sem.faketime_sem"] {
-            // Not every version of the library makes these.
-            let _ = fs::remove_file(format!("/dev/shm/{name}_{pid}"));
-        }
+        forget_clock(pid);
     }
 
     fn skip_to(&mut self, day: u32, time: &str) {
