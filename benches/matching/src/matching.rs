@@ -6,6 +6,7 @@
 //! Limits: one symbol, one session.
 //! Not here: sessions and firms (session.rs), wire, journal; the limits that CI enforces.
 
+mod funding;
 mod records;
 mod session;
 mod sinks;
@@ -55,6 +56,8 @@ pub struct How {
     pub ahead: usize,
     /// Enable every risk limit and self-trade prevention, with values that reject nothing.
     pub checks: bool,
+    /// If not 0, the symbol is funded and has fees, and its orders come from so many accounts.
+    pub funded: u32,
 }
 
 /// The result of a workload, which must be equal for every implementation.
@@ -241,7 +244,10 @@ struct Place {
 
 impl<S: Sink> Running<S> {
     fn new(plan: &BookPlan, how: How, uid_max: u16, sink: S) -> Self {
-        let (machine, maker) = (Book::new(plan), Maker::new(how.by_handle, how.checks));
+        let (machine, maker) = (
+            funding::book(plan, how.funded),
+            Maker::new(how.by_handle, how.checks).among(how.funded),
+        );
         let records = Vec::with_capacity(BLOCK);
         let mut running = Self { machine, maker, how, sink, clock: thread_cpu_ns, records };
         let opening = running.maker.opening();
@@ -343,7 +349,7 @@ mod tests {
     use crate::workload::{Shape, generate};
 
     fn how(by_handle: bool, expecting: Expecting) -> How {
-        How { by_handle, expecting, ahead: 32, checks: false }
+        How { by_handle, expecting, ahead: 32, checks: false, funded: 0 }
     }
 
     #[test]

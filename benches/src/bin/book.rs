@@ -41,6 +41,9 @@ struct Args {
     /// Nothing is rejected, so the trades stay the same.
     #[arg(long)]
     checks: bool,
+    /// Fund the symbol, with fees, and spread its orders over so many accounts of three assets.
+    #[arg(long, value_name = "ACCOUNTS", default_value_t = 0, conflicts_with = "checks")]
+    funded: u32,
     /// Records per prefetch call.
     #[arg(long, default_value_t = 32)]
     ahead: usize,
@@ -136,6 +139,7 @@ fn runs(
         expecting: args.expect,
         ahead: args.ahead,
         checks: args.checks,
+        funded: args.funded,
     };
     let each = |run: &Run| run.cpu_ns as f64 / prepared.timed() as f64;
     for round in 1..=args.repeat {

@@ -14,8 +14,17 @@ use std::fs;
 use std::process::{Command, ExitCode};
 
 const BASELINE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/instructions.json");
-const CASES: [&str; 7] =
-    ["w1", "w2", "w2 --checks", "sparse", "w2 --session", "w2 --firms", "w2 --ranges"];
+const CASES: [&str; 9] = [
+    "w1",
+    "w2",
+    "w2 --checks",
+    "sparse",
+    "w2 --session",
+    "w2 --firms",
+    "w2 --ranges",
+    "w1 --funded",
+    "w2 --funded",
+];
 const OPERATIONS: usize = 100_000;
 const GROWTH_MAX: f64 = 1.01;
 /// Two cases, and the most that the first takes as a multiple of the second.
@@ -43,6 +52,9 @@ struct Args {
     /// With a tick table and both ranges.
     #[arg(long, hide = true)]
     ranges: bool,
+    /// With balances and fees, for a thousand accounts.
+    #[arg(long, hide = true)]
+    funded: bool,
 }
 
 fn main() -> ExitCode {
@@ -56,10 +68,11 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(shape: Shape, &Args { checks, session, firms, ranges, .. }: &Args) -> Result<bool> {
+fn run(shape: Shape, &Args { checks, session, firms, ranges, funded, .. }: &Args) -> Result<bool> {
     let prepared = Prepared::new(&generate(shape, shape.seed(), OPERATIONS))?;
     let plan = matching::plan(&prepared, prepared.orders_max(), checks);
-    let how = How { by_handle: false, expecting: Expecting::Always, ahead: 32, checks };
+    let funded = if funded { 1_000 } else { 0 };
+    let how = How { by_handle: false, expecting: Expecting::Always, ahead: 32, checks, funded };
     let run = match session || firms {
         true => matching::run_in_session(&prepared, &plan, (how, firms), Ring::new(4_096))?,
         false if ranges => matching::run_guarded(&prepared, &plan, how, Ring::new(4_096))?,

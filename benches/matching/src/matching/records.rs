@@ -20,6 +20,8 @@ pub(super) struct Maker {
     checks: bool,
     /// The number of the session's last message.
     sent: u64,
+    /// If not 0, orders are spread at random over so many accounts.
+    accounts: u32,
 }
 
 /// The time between two records when checks are on: longer than [`DUPLICATE_MS`].
@@ -31,7 +33,11 @@ const PLENTY: u32 = 1 << 30;
 
 impl Maker {
     pub(super) fn new(by_handle: bool, checks: bool) -> Self {
-        Self { index: 0, by_handle, checks, sent: 0 }
+        Self { index: 0, by_handle, checks, sent: 0, accounts: 0 }
+    }
+
+    pub(super) fn among(self, accounts: u32) -> Self {
+        Self { accounts, ..self }
     }
 
     /// The records that set every risk limit, for the session and for each account up to `uid_max`.
@@ -141,8 +147,11 @@ impl Maker {
     }
 
     fn order(&self, step: &Step, side: Side, time_in_force: TimeInForce) -> Command {
-        let account =
-            if self.checks { account(step.uid, side) } else { Account(u32::from(step.uid)) };
+        let account = match self.accounts {
+            0 if self.checks => account(step.uid, side),
+            0 => Account(u32::from(step.uid)),
+            all => Account(1 + (step.id.wrapping_mul(0xD1B5_4A32_D192_ED03) >> 32) as u32 % all),
+        };
         Command::new_order(
             SESSION,
             SeqNo(0),

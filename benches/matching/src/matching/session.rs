@@ -96,7 +96,13 @@ mod tests {
     fn firms_change_no_trade() {
         let prepared = Prepared::new(&generate(Shape::W2, 1, 5_000)).unwrap();
         let plan = plan(&prepared, prepared.orders_max(), false);
-        let how = How { by_handle: false, expecting: Expecting::Always, ahead: 32, checks: false };
+        let how = How {
+            by_handle: false,
+            expecting: Expecting::Always,
+            ahead: 32,
+            checks: false,
+            funded: 0,
+        };
         for has_firms in [false, true] {
             let run = run_in_session(&prepared, &plan, (how, has_firms), Count::default());
             assert_eq!(run.unwrap().ending, prepared.ending);

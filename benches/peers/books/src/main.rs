@@ -118,7 +118,8 @@ fn split(workload: &Workload) -> Workload {
 /// Returns the thread CPU time of the timed operations (ns), and all trades.
 fn run_gavel(prepared: &Prepared) -> Result<(u64, Tally)> {
     let plan = matching::plan(prepared, prepared.orders_max(), false);
-    let how = How { by_handle: false, expecting: Expecting::Always, ahead: 32, checks: false };
+    let how =
+        How { by_handle: false, expecting: Expecting::Always, ahead: 32, checks: false, funded: 0 };
     let run = matching::run(prepared, &plan, how, Count::default())?;
     Ok((run.cpu_ns, run.ending.tally))
 }
