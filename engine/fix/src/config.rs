@@ -1,10 +1,12 @@
 //! What the venue's operators decide about a session.
 
+use crate::codec::integer;
 use crate::scratch::Memory;
 use crate::{Scratch, Version};
 use gavel_types::{Account, ExecId, Nanos};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use xxhash_rust::xxh3::xxh3_64;
 
 /// The size of the blocks that a session puts into the scratch space.
 const BLOCK_BYTES: usize = 32 << 10;
@@ -46,6 +48,15 @@ pub struct Config {
 }
 
 impl Config {
+    /// The account for which a value of Account (1) stands.
+    pub(crate) fn account_of(&self, text: &[u8]) -> Option<Account> {
+        let named = str::from_utf8(text).ok().and_then(|text| self.accounts.get(text));
+        let digits = || u32::try_from(integer(text)?).ok().filter(|number| *number < u32::MAX);
+        // A hashed account number has the highest bit set and the next one clear.
+        let made_up = || self.takes_any_account.then(|| (xxh3_64(text) as u32 >> 2) | 1 << 31);
+        named.copied().or_else(|| digits().or_else(made_up).map(Account))
+    }
+
     /// A session for orders, with every default.
     #[must_use]
     pub fn new(version: Version, sender: &str, target: &str) -> Self {

@@ -41,7 +41,7 @@ pub use fold::{Execution, Recall, number_of};
 pub use identity::{Identified, Identities, Identity, Lookup, Refused};
 pub use instruments::Instruments;
 pub use logon::{BadLogon, Logon};
-pub use report::{Report, Request};
+pub use report::{Fee, Report, Request};
 pub use scratch::{Block, Scratch};
 pub use session::{Close, Session, Status};
 

@@ -1,9 +1,9 @@
 //! The requests that a FIX session sends to the node, and the reports that it gets back.
 
 use gavel_types::{
-    BusinessReject, CancelReason, CancelReject, ExecBust, ExecCanceled, ExecId, ExecNew,
-    ExecRejected, ExecReplaced, ExecRestated, ExecStatus, ExecTrade, ExecTriggered,
-    MassActionReport, OrderState, ReportBody, SymbolId,
+    Balance, BalanceQuery, BalancesEnd, BusinessReject, CancelReason, CancelReject, ExecBust,
+    ExecCanceled, ExecId, ExecNew, ExecRejected, ExecReplaced, ExecRestated, ExecStatus, ExecTrade,
+    ExecTriggered, MassActionReport, Money, Name, OrderState, ReportBody, Settlement, SymbolId,
 };
 use gavel_wire::client::Application;
 use gavel_wire::server::{NoticeBody, SequencedBody};
@@ -16,6 +16,26 @@ pub(crate) type Memo = [u8; gavel_types::limits::MEMO_BYTES];
 pub enum Request {
     Memo(Memo),
     Application(Application),
+    /// Asks for a page of balances. Its answer is the end of that page.
+    Balances(BalanceQuery),
+}
+
+/// What one side has paid for a funded fill; below zero for a rebate. A bust repeats its fill's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fee {
+    pub(crate) amount: Money,
+    pub(crate) decimals: u8,
+    pub(crate) asset: Name<12>,
+}
+
+impl Fee {
+    /// Reads a decimal amount of an asset.
+    #[must_use]
+    pub fn parse(amount: &str, asset: &str) -> Option<Self> {
+        let (sign, size) = amount.strip_prefix('-').map_or((1, amount), |rest| (-1, rest));
+        let (digits, decimals) = Money::parse(size)?;
+        Some(Self { amount: Money::new(sign * digits.get()), decimals, asset: Name::cut(asset) })
+    }
 }
 
 /// A numbered report or notice of the node.
@@ -23,14 +43,16 @@ pub enum Request {
 pub enum Report {
     Memo(Memo),
     New(ExecNew),
-    Trade(ExecTrade),
+    Trade(ExecTrade, Option<Fee>),
     Canceled(ExecCanceled),
     Replaced(ExecReplaced),
     Rejected(ExecRejected),
     Triggered(ExecTriggered),
     Restated(ExecRestated),
     Status(ExecStatus),
-    Bust(ExecBust),
+    Bust(ExecBust, Option<Fee>),
+    Balance(Balance),
+    BalancesEnd(BalancesEnd),
     CancelReject(CancelReject),
     MassAction(MassActionReport),
     BusinessReject(BusinessReject),
@@ -41,12 +63,28 @@ pub enum Report {
 }
 
 impl Report {
+    /// Adds the fee to a fill or a bust that came with a settlement.
+    #[must_use]
+    pub fn settled(self, settlement: Option<Settlement>) -> Self {
+        let Some(Settlement { fee: amount, quote, .. }) = settlement else { return self };
+        let fee = |amount| Some(Fee { amount, decimals: quote.decimals, asset: quote.name });
+        match self {
+            Self::Trade(it, _) => Self::Trade(it, fee(amount)),
+            Self::Bust(it, _) => Self::Bust(it, fee(Money::new(amount.get().saturating_neg()))),
+            other => other,
+        }
+    }
+
+    pub(crate) fn fee(&self) -> Option<Fee> {
+        if let Self::Trade(_, fee) | Self::Bust(_, fee) = self { *fee } else { None }
+    }
+
     /// The order and the ExecID of an execution report that is neither a bust nor a status.
     #[must_use]
     pub fn execution(&self) -> Option<(OrderState, ExecId)> {
         match self {
             Self::New(it) => Some((it.order, it.exec_id)),
-            Self::Trade(it) => Some((it.order, it.exec_id)),
+            Self::Trade(it, _) => Some((it.order, it.exec_id)),
             Self::Canceled(it) => Some((it.order, it.exec_id)),
             Self::Replaced(it) => Some((it.order, it.exec_id)),
             Self::Rejected(it) => Some((it.order, it.exec_id)),
@@ -56,7 +94,7 @@ impl Report {
         }
     }
 
-    /// True if this is the one answer to a [`Request::Application`].
+    /// True if this is the one answer to a [`Request`] that is no memo.
     pub(crate) fn is_answer(&self) -> bool {
         match self {
             Self::New(_)
@@ -64,6 +102,7 @@ impl Report {
             | Self::Rejected(_)
             | Self::Status(_)
             | Self::CancelReject(_)
+            | Self::BalancesEnd(_)
             | Self::MassAction(_) => true,
             // A reject with `ref_seq` 0 answers no request: the node sends it in place of a notice,
             // such as a bust, to a client that does not take notices.
@@ -78,9 +117,10 @@ impl Report {
 }
 
 macro_rules! convert {
-    ($body:expr, $from:ident: $($kind:ident)+) => {
+    ($body:expr, $from:ident: $($kind:ident)+; $($funded:ident)+) => {
         match $body {
             $($from::$kind(body) => Report::$kind(*body),)+
+            $($from::$funded(body) => Report::$funded(*body, None),)+
             _ => Report::Other,
         }
     };
@@ -88,8 +128,8 @@ macro_rules! convert {
 
 impl From<&SequencedBody<'_>> for Report {
     fn from(body: &SequencedBody<'_>) -> Self {
-        convert!(body, SequencedBody: New Trade Canceled Replaced Rejected Triggered Restated Status
-            CancelReject MassAction BusinessReject)
+        convert!(body, SequencedBody: New Canceled Replaced Rejected Triggered Restated Status
+            CancelReject MassAction BusinessReject; Trade)
     }
 }
 
@@ -98,7 +138,7 @@ impl From<&NoticeBody> for Report {
         match body {
             NoticeBody::Memo(memo) => Self::Memo(memo.bytes),
             NoticeBody::Instrument(notice) => Self::Instrument(notice.symbol),
-            _ => convert!(body, NoticeBody: Bust),
+            _ => convert!(body, NoticeBody: Balance BalancesEnd; Bust),
         }
     }
 }
@@ -111,7 +151,7 @@ impl From<ReportBody<'_>> for Report {
         if let ReportBody::Instrument(notice) = body {
             return Self::Instrument(notice.symbol);
         }
-        convert!(body, ReportBody: New Trade Canceled Replaced Rejected Triggered Restated Status
-            Bust CancelReject MassAction BusinessReject)
+        convert!(body, ReportBody: New Canceled Replaced Rejected Triggered Restated Status
+            CancelReject MassAction BusinessReject Balance BalancesEnd; Trade Bust)
     }
 }

@@ -10,11 +10,11 @@ use crate::reports::decode;
 use gavel_api::Problem;
 use gavel_api::client::encode;
 use gavel_api::model::{FixFill, FixFills, PastUnits, ReportPage};
-use gavel_fix::Now;
 use gavel_fix::copy::{
     Batch, Days, DaysOf, Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Task,
     Units,
 };
+use gavel_fix::{Fee, Now};
 use gavel_types::{
     Account, ClOrdId, ExecId, ExecTrade, Name, Nanos, OrdStatus, OrderId, OrderState, Price, Qty,
     SessionUuid, Side, SymbolId, TradingDay, TrdMatchId,
@@ -245,6 +245,7 @@ fn fill_of(fill: &FixFill) -> Fill {
         session: SessionUuid(fill.session),
         account: Account(fill.account),
         trade,
+        fee: fill.fee.as_ref().zip(fill.fee_asset.as_ref()).and_then(|it| Fee::parse(it.0, it.1)),
         units: units.map(|(name, scale)| Units { name: Name::cut(name), scale }),
     }
 }

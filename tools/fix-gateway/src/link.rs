@@ -7,7 +7,8 @@ use crate::gateway::Gateway;
 use crate::register::Entry;
 use gavel_api::model::FixSession;
 use gavel_client::{
-    Checkpoint, Client, ClientConfig, ClientError, DisconnectReason, Event, Follow, LastReport,
+    Balances, Checkpoint, Client, ClientConfig, ClientError, DisconnectReason, Event, Follow,
+    LastReport, Settlements,
 };
 use gavel_fix::driver::{self, BinarySession, Kept, Link};
 use gavel_fix::{Config, Instruments, Numbers, Report, Request, Service, Session, Version};
@@ -135,11 +136,15 @@ fn connect(config: &ClientConfig, last: LastReport) -> io::Result<Client> {
     Ok(client)
 }
 
-fn translate(event: Event<'_>) -> Option<driver::Event> {
+fn translate(event: Event<'_>, settlements: &Settlements) -> Option<driver::Event> {
     use DisconnectReason::{AlreadyEstablished, Terminated};
     Some(match event {
         Event::Established(_) => driver::Event::Established,
-        Event::Report(it) => driver::Event::Report(it.number, it.stamp, Report::from(&it.body)),
+        Event::Report(it) => driver::Event::Report(
+            it.number,
+            it.stamp,
+            Report::from(&it.body).settled(settlements.of(&it)),
+        ),
         Event::HistoryLost { from, until } => driver::Event::HistoryLost { from, until },
         Event::Disconnected(Terminated(TerminationCode::OperatorRequest)) => {
             driver::Event::Dismissed
@@ -154,12 +159,16 @@ fn translate(event: Event<'_>) -> Option<driver::Event> {
 impl BinarySession for Binary<'_> {
     fn poll(&mut self, sink: &mut impl FnMut(driver::Event)) {
         self.gateway.order_ports.update(&mut self.client, &mut self.ports_seen);
-        let polled = self.client.poll(&mut |it| translate(it).into_iter().for_each(&mut *sink));
+        let settlements = self.client.settlements();
+        let polled = self
+            .client
+            .poll(&mut |it| translate(it, &settlements).into_iter().for_each(&mut *sink));
         if let Err(why) = polled {
             sink(driver::Event::Failed(explain(why)));
         }
         while let Some(it) = self.client.take_notice() {
-            sink(driver::Event::Report(it.number, it.stamp, Report::from(&it.body)));
+            let report = Report::from(&it.body).settled(it.settlement);
+            sink(driver::Event::Report(it.number, it.stamp, report));
         }
     }
 
@@ -196,6 +205,15 @@ impl BinarySession for Binary<'_> {
             let submitted = match request {
                 Request::Memo(bytes) => self.client.submit_memo(&Memo { bytes }),
                 Request::Application(message) => self.client.submit(&message),
+                Request::Balances(query) => {
+                    let which = Balances::of(query.request_id, query.account);
+                    let which = match query.subscribes {
+                        0 => which,
+                        1 => which.subscribe(),
+                        _ => which.unsubscribe(),
+                    };
+                    self.client.ask_balances(which, query.cursor)
+                }
             };
             submitted.expect("an established client with room takes every request");
             has_sent = true;

@@ -163,6 +163,12 @@ documents! {
         pub cum_qty: u64,
         /// LeavesQty (tag 151) after the fill.
         pub leaves_qty: u64,
+        /// Commission (tag 12) of a funded fill, as a decimal number.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub fee: Option<String>,
+        /// CommCurrency (tag 479).
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub fee_asset: Option<String>,
     }
 
     /// The trading day of the instruments that follow one calendar, or none.

@@ -147,6 +147,7 @@ pub(super) fn required(version: Version, kind: &[u8]) -> Option<&'static [Tag]> 
         (msg_type::ORDER_MASS_CANCEL_REQUEST, _) => &[11, 530, 60],
         (msg_type::SECURITY_LIST_REQUEST, _) => &[320, 559],
         (msg_type::ORDER_MASS_STATUS_REQUEST, _) => &[584, 585],
+        (msg_type::COLLATERAL_INQUIRY, _) => &[909],
         (msg_type::ORDER_MASS_ACTION_REQUEST, _) => &[11, 1373, 1374, 60],
         _ => return None,
     })
@@ -195,6 +196,7 @@ pub(super) fn allows(kind: &[u8], tag: Tag) -> bool {
         }
         msg_type::SECURITY_STATUS_REQUEST => names_security || tag == 324,
         msg_type::SECURITY_LIST_REQUEST => names_security || matches!(tag, 320 | 559),
+        msg_type::COLLATERAL_INQUIRY => is_text || is_party || matches!(tag, 263 | 909),
         _ => false,
     }
 }

@@ -28,6 +28,9 @@ pub(crate) const ORDER_MASS_CANCEL_REPORT: &[u8] = b"r";
 pub(crate) const SECURITY_LIST_REQUEST: &[u8] = b"x";
 pub(crate) const SECURITY_LIST: &[u8] = b"y";
 pub(crate) const ORDER_MASS_STATUS_REQUEST: &[u8] = b"AF";
+pub(crate) const COLLATERAL_REPORT: &[u8] = b"BA";
+pub(crate) const COLLATERAL_INQUIRY: &[u8] = b"BB";
+pub(crate) const COLLATERAL_INQUIRY_ACK: &[u8] = b"BG";
 pub(crate) const ORDER_MASS_ACTION_REPORT: &[u8] = b"BZ";
 pub(crate) const ORDER_MASS_ACTION_REQUEST: &[u8] = b"CA";
 

@@ -1,10 +1,10 @@
-//! Writes fields and whole messages. Only a text with control characters causes an allocation.
+//! Writes fields and whole messages. Only money and a text with control characters allocate.
 
 use super::frame::checksum;
 use super::value::date;
 use super::{PRICE_SCALE, SOH, Tag, Version, tag};
 use crate::SECOND_NS;
-use gavel_types::{Nanos, Price, Qty};
+use gavel_types::{Money, Nanos, Price, Qty};
 
 /// Appends fields to a buffer.
 pub(crate) trait Put {
@@ -34,6 +34,10 @@ pub(crate) trait Put {
 
     fn price(&mut self, tag: Tag, price: Price) -> &mut Self {
         self.decimal(tag, price.0 < 0, price.0.unsigned_abs(), PRICE_SCALE)
+    }
+
+    fn money(&mut self, tag: Tag, amount: Money, decimals: u8) -> &mut Self {
+        self.text(tag, amount.decimal(decimals).to_string().as_bytes())
     }
 
     fn qty(&mut self, tag: Tag, qty: Qty, scale: u8) -> &mut Self {

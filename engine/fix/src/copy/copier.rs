@@ -69,7 +69,7 @@ impl Copier {
                 let Some(units) = units.filter(|_| !order.has_request()) else {
                     return Some(execution);
                 };
-                let is_trade = matches!(report, Report::Trade(_) | Report::Bust(_));
+                let is_trade = matches!(report, Report::Trade(..) | Report::Bust(..));
                 let scale = entered.filter(|_| !is_trade).unwrap_or(units.scale);
                 self.scales.extend(order.is_live().then_some((id, scale)));
                 let mut echo = Vec::new();

@@ -5,7 +5,7 @@
 //! simulator suspends the reader there, and resumes it in virtual time.
 
 use super::{Batch, Days, DaysOf, Task};
-use crate::{Now, Report};
+use crate::{Fee, Now, Report};
 use gavel_types::{Account, ExecTrade, Name, Nanos, SessionUuid, Stamp, SymbolId, TradingDay};
 use gavel_wire::frame::{Frame, split_server};
 use gavel_wire::server::{self, Sequenced, ServerMessage};
@@ -105,6 +105,7 @@ pub struct Fill {
     pub account: Account,
     /// The report of the fill, as far as the trade store knows it.
     pub trade: ExecTrade,
+    pub fee: Option<Fee>,
     /// Those of the trade. A node of an older build does not tell them.
     pub units: Option<Units>,
 }
@@ -139,6 +140,7 @@ impl Stored {
     pub fn new(message: &Sequenced<'_>, frame: &Frame<'_>) -> Self {
         let notice = server::decode_notice(frame).ok();
         let report = notice.map_or_else(|| Report::from(&message.body), |it| Report::from(&it));
+        let report = report.settled(server::decode_settlement(frame));
         Self { number: message.number.0, stamp: message.stamp, report }
     }
 

@@ -195,7 +195,7 @@ impl<P: Port> Reader<P> {
                 && report
                     .execution()
                     .is_some_and(|(it, _)| self.due.has(position, (it.symbol, stamp.time, None)));
-            if position == place && (!is_wanted || matches!(report, Report::Trade(_))) {
+            if position == place && (!is_wanted || matches!(report, Report::Trade(..))) {
                 source.pass(exchange).await?;
             } else if position == place && source.take(position, exchange).await?.is_some() {
                 let units = exchange.units(stamp, &report);
@@ -215,9 +215,10 @@ impl<P: Port> Reader<P> {
         let (stamp, report) = if fill.is_bust {
             match source.take_bust(position, bust_of(fill), exchange).await? {
                 Some(told) => (told.stamp, told.report),
-                None => {
-                    (Stamp { time: exchange.port.now().utc, ..stamp }, Report::Bust(bust_of(fill)))
-                }
+                None => (
+                    Stamp { time: exchange.port.now().utc, ..stamp },
+                    Report::Bust(bust_of(fill), fill.fee),
+                ),
             }
         } else {
             (
@@ -225,7 +226,7 @@ impl<P: Port> Reader<P> {
                 source
                     .take(position, exchange)
                     .await?
-                    .map_or(Report::Trade(fill.trade), |it| it.report),
+                    .map_or(Report::Trade(fill.trade, fill.fee), |it| it.report),
             )
         };
         self.has_copied = true;

@@ -147,7 +147,7 @@ impl Source {
             (Report::New(new), _) if self.has_memos_of(stored.number) => {
                 self.known.insert(new.order.order_id.0);
             }
-            (Report::Bust(bust), _) => _ = self.busts.insert(bust.exec_ref_id.0, stored),
+            (Report::Bust(bust, _), _) => _ = self.busts.insert(bust.exec_ref_id.0, stored),
             (_, Some((order, _))) if order.leaves_qty.0 == 0 => {
                 self.known.remove(&order.order_id.0);
             }
@@ -163,7 +163,7 @@ impl Source {
     /// trade store. So is a binary client's memo, which only that client can interpret.
     pub(super) async fn pass(&mut self, exchange: &mut Exchange<impl Port>) -> Result<(), Over> {
         match self.pop() {
-            None | Some(Stored { report: Report::Bust(_), .. }) => Ok(()),
+            None | Some(Stored { report: Report::Bust(..), .. }) => Ok(()),
             Some(Stored { report: Report::Memo(_), .. }) if self.session.fix_id().is_none() => {
                 Ok(())
             }
@@ -232,7 +232,7 @@ impl Source {
         let (told, id) = (self.busts.remove(&bust.exec_ref_id.0), bust.order_id);
         if (self.has_return || !self.known.contains(&id.0)) && !self.recalled.contains_key(&id) {
             let others = self.busts.values().filter_map(|it| match it.report {
-                Report::Bust(bust) => Some(bust.order_id),
+                Report::Bust(bust, _) => Some(bust.order_id),
                 _ => None,
             });
             let end = told.or(self.queue.front().copied()).map(|it| it.number);

@@ -104,8 +104,11 @@ fn the_order_of_a_bust_is_recalled_if_it_has_come_back_under_another_id() {
         let order = OrderState { order_id: OrderId(1), leaves_qty: Qty(5), ..any() };
         let back = ExecRestated { order: OrderState { order_id: OrderId(id), ..order }, ..any() };
         let bust = ExecBust { order_id: order.order_id, ..any() };
-        let reports =
-            [Report::New(ExecNew { order, ..any() }), Report::Restated(back), Report::Bust(bust)];
+        let reports = [
+            Report::New(ExecNew { order, ..any() }),
+            Report::Restated(back),
+            Report::Bust(bust, None),
+        ];
         let stored = |(number, report)| Stored {
             number,
             stamp: Stamp { index: Index(number), ..any() },

@@ -87,7 +87,8 @@ impl Answer<'_> {
         reject: &CancelReject,
         order: Option<&Order>,
     ) -> &'static [u8] {
-        let text = reasons::cancel_rejected(reject.reason).as_bytes();
+        let is_funded = self.asked.particulars.is_funded.0 == Some(true);
+        let text = reasons::cancel_rejected(reject.reason, is_funded).as_bytes();
         let known = order.filter(|_| reject.ord_status == OrdStatus::Rejected).map(|it| it.state);
         let state =
             known.map_or((reject.order_id, reject.ord_status), |it| (it.order_id, it.ord_status));

@@ -4,22 +4,22 @@
 use super::execution::{Event, Execution};
 use super::record::Outgoing;
 use super::{Class, Recall, Stored};
-use crate::Version;
 use crate::codec::msg_type;
+use crate::{Fee, Version};
 use gavel_types::{ExecBust, ExecId, Nanos};
 use std::collections::HashMap;
 
 #[derive(Debug, Default)]
 pub(crate) struct Busts {
-    /// The busts that wait for a search, with their times.
-    waiting: HashMap<ExecId, (ExecBust, Nanos)>,
+    /// The busts that wait for a search, with their fees and times.
+    waiting: HashMap<ExecId, (ExecBust, Option<Fee>, Nanos)>,
     /// The messages that replace those in the store.
     completed: HashMap<ExecId, Stored>,
 }
 
 impl Busts {
-    pub(super) fn add(&mut self, bust: ExecBust, time: Nanos) {
-        self.waiting.insert(bust.exec_id, (bust, time));
+    pub(super) fn add(&mut self, bust: ExecBust, fee: Option<Fee>, time: Nanos) {
+        self.waiting.insert(bust.exec_id, (bust, fee, time));
     }
 
     /// The bust that this message repeats. A Logon cannot wait for a search, so the repeats that
@@ -41,17 +41,18 @@ impl Busts {
 
     /// The search for which this bust waits, among the reports below number `end`.
     pub(crate) fn recall(&self, id: ExecId, end: u64) -> Option<Recall> {
-        let others = self.waiting.values().map(|(bust, _)| bust.order_id);
-        self.waiting.get(&id).map(|(bust, _)| Recall::new(*bust, others, end, true))
+        let others = self.waiting.values().map(|(bust, ..)| bust.order_id);
+        self.waiting.get(&id).map(|(bust, ..)| Recall::new(*bust, others, end, true))
     }
 
     /// Ends the wait of the search's own bust, and of all whose orders it has found.
     pub(crate) fn complete(&mut self, version: Version, recall: &Recall) {
-        self.waiting.retain(|id, (bust, time)| {
+        self.waiting.retain(|id, (bust, fee, time)| {
             let order = recall.found.get(&bust.order_id).filter(|it| it.has_request());
             let Some(order) = order else { return bust.order_id != recall.bust.order_id };
             let mut body = Vec::new();
-            Execution::new(order, Event::Bust(*bust), *id, *time).write_own(version, &mut body);
+            Execution { fee: *fee, ..Execution::new(order, Event::Bust(*bust), *id, *time) }
+                .write_own(version, &mut body);
             let message =
                 Outgoing { kind: msg_type::EXECUTION_REPORT, route: &order.route, body: &body };
             self.completed.insert(*id, Stored::new(*time, Class::Report, message));

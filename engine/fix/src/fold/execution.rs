@@ -4,6 +4,7 @@ use super::answers::put_order_id;
 use super::orders::Order;
 use super::reasons;
 use super::record::Terms;
+use crate::Fee;
 use crate::codec::{Put, Version, parties, tag};
 use gavel_types::{CancelReason, ExecBust, ExecId, ExecTrade, Nanos, OrdStatus, Price, Qty};
 
@@ -29,6 +30,7 @@ pub struct Execution<'a> {
     /// The order's previous ClOrdID if this event has changed it; else empty.
     pub(crate) orig_cl_ord_id: &'a [u8],
     pub(crate) event: Event,
+    pub(crate) fee: Option<Fee>,
     pub(crate) exec_id: ExecId,
     pub(crate) time: Nanos,
     /// The Account (1) to report if the order's own FIX message had none.
@@ -39,7 +41,16 @@ pub struct Execution<'a> {
 
 impl<'a> Execution<'a> {
     pub(crate) fn new(order: &'a Order, event: Event, exec_id: ExecId, time: Nanos) -> Self {
-        Self { order, orig_cl_ord_id: b"", event, exec_id, time, account: None, poss_resend: false }
+        Self {
+            order,
+            orig_cl_ord_id: b"",
+            event,
+            fee: None,
+            exec_id,
+            time,
+            account: None,
+            poss_resend: false,
+        }
     }
 
     /// Appends the report's body, without the order's version-specific fields (`Order::extra`).
@@ -141,6 +152,14 @@ impl<'a> Execution<'a> {
             }
         };
         out.qty(tag::LAST_QTY, qty, self.order.scale).price(tag::LAST_PX, price);
+        if let Some(Fee { amount, decimals, asset }) = self.fee {
+            // FIX 4.2 has no CommCurrency: a commission is in the currency of the price.
+            let asset_tag =
+                if version == Version::Fix42 { tag::CURRENCY } else { tag::COMM_CURRENCY };
+            out.money(tag::COMMISSION, amount, decimals)
+                .code(tag::COMM_TYPE, b'3')
+                .words(asset_tag, asset.as_str());
+        }
         if version == Version::Fix42 {
             return;
         }

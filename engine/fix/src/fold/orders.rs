@@ -252,7 +252,7 @@ impl Orders {
     ) -> Option<Execution<'_>> {
         let (state, exec_id, event) = match *report {
             Report::New(exec) => (exec.order, exec.exec_id, Event::New),
-            Report::Trade(exec) => (exec.order, exec.exec_id, Event::Trade(exec)),
+            Report::Trade(exec, _) => (exec.order, exec.exec_id, Event::Trade(exec)),
             Report::Canceled(exec) => (exec.order, exec.exec_id, Event::Canceled),
             Report::Replaced(exec) => (exec.order, exec.exec_id, Event::Replaced),
             Report::Triggered(exec) => (exec.order, exec.exec_id, Event::Triggered),
@@ -261,7 +261,7 @@ impl Orders {
                 (exec.order, exec.exec_id, Event::Rejected(exec.order.detail))
             }
             Report::Status(exec) => (exec.order, ExecId(0), Event::Status),
-            Report::Bust(bust) => (busted(&bust), bust.exec_id, Event::Bust(bust)),
+            Report::Bust(bust, _) => (busted(&bust), bust.exec_id, Event::Bust(bust)),
             _ => return None,
         };
         let (id, supplied) = (state.order_id, self.ended.take());
@@ -290,8 +290,8 @@ impl Orders {
                 self.ended.as_ref().or_else(|| self.by_id.get(&id))?
             }
         };
-        let orig_cl_ord_id = &self.former_name;
-        Some(Execution { orig_cl_ord_id, ..Execution::new(order, event, exec_id, time) })
+        let (orig_cl_ord_id, fee) = (&self.former_name, report.fee());
+        Some(Execution { orig_cl_ord_id, fee, ..Execution::new(order, event, exec_id, time) })
     }
 
     fn change(
@@ -315,7 +315,7 @@ impl Orders {
         let before = std::mem::replace(&mut order.state, state).cl_ord_id;
         let mut new_name = None;
         match report {
-            Report::Trade(exec) => {
+            Report::Trade(exec, _) => {
                 let value = i128::from(exec.last_px.0) * i128::from(exec.last_qty.0);
                 order.traded_value = order.traded_value.saturating_add(value);
                 order.traded_qty.0 = order.traded_qty.0.saturating_add(exec.last_qty.0);

@@ -41,7 +41,9 @@ pub(crate) fn order_rejected(code: u8) -> &'static str {
     match reason {
         Why::UnknownSymbol => "Unknown symbol",
         Why::ExchangeClosed => "The trading phase does not allow this",
-        Why::OrderExceedsLimit => "The order exceeds a limit of the instrument",
+        Why::OrderExceedsLimit => {
+            "Insufficient funds for the order and its fee, or the account owes"
+        }
         Why::TooLateToEnter => "ExpireTime has passed",
         Why::UnknownOrder => "Unknown order",
         Why::DuplicateOrder => "A live order has this ClOrdID",
@@ -67,11 +69,12 @@ pub(crate) fn order_rejected(code: u8) -> &'static str {
     }
 }
 
-pub(crate) fn cancel_rejected(reason: CancelRejectReason) -> &'static str {
+pub(crate) fn cancel_rejected(reason: CancelRejectReason, is_funded: bool) -> &'static str {
     use {CancelRejectReason as Why, OrderRejectReason as Like};
     let like = match reason {
         Why::TooLateToCancel => return "Too late: the order has ended",
         Why::Mismatch => return "Symbol or Side is not that of the order",
+        Why::RiskNotional if is_funded => return "Insufficient funds, or risk limit: notional",
         Why::UnknownOrder => Like::UnknownOrder,
         Why::DuplicateClOrdId => Like::DuplicateOrder,
         Why::InvalidPriceIncrement => Like::InvalidPriceIncrement,
@@ -101,7 +104,7 @@ pub(crate) fn canceled(reason: CancelReason) -> &'static str {
         CancelReason::SelfTrade => "Self-trade prevention",
         CancelReason::FillOrKill => order_rejected(OrderRejectReason::FillOrKill.code()),
         CancelReason::NoLiquidity => order_rejected(OrderRejectReason::NoLiquidity.code()),
-        CancelReason::PriceBand => "The next trade would be outside the price band",
+        CancelReason::PriceBand => "The next trade would be outside the price band, or lack funds",
         CancelReason::Killed => "Cancelled by the venue",
         CancelReason::BookFull => order_rejected(OrderRejectReason::BookFull.code()),
     }

@@ -420,8 +420,10 @@ pub(crate) struct Particulars {
     pub(crate) stp: (u32, u32),
     /// The order of a cancel or a replace, unless OrigClOrdID is that of a live order.
     pub(crate) order_id: OrderId,
+    /// Present in the replace of an order that holds funds.
+    pub(crate) is_funded: Appended<bool>,
 }
-item_of!(Particulars: digest sent_ms stp order_id);
+item_of!(Particulars: digest sent_ms stp order_id is_funded);
 
 /// The terms of an order that the node's reports leave out. Each is 0 if absent or unknown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -90,14 +90,14 @@ impl Fold {
         instruments: &Instruments,
     ) -> bool {
         let mut unknown = None;
-        if let Report::Bust(bust) = report
+        if let Report::Bust(bust, fee) = report
             && self.orders.by_id(bust.order_id).is_none()
         {
             match self.past.order(bust.order_id) {
                 Some(order) => self.orders.supply(order, instruments),
                 None if planted!(*config, BustNotRecalled) => {}
                 None => {
-                    self.busts.add(*bust, stamp.time);
+                    self.busts.add(*bust, *fee, stamp.time);
                     unknown = Some(bust.exec_id);
                 }
             }

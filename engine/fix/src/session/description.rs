@@ -57,7 +57,7 @@ pub(super) fn put_list_entry(version: Version, instrument: &Instrument, body: &m
         .qty(tag::MAX_TRADE_VOL, qty_max, qty_scale)
         .qty(tag::ROUND_LOT, lot, qty_scale)
         .words(tag::CURRENCY, contract.currency.as_str())
-        .words(tag::TEXT, &least_value(instrument).unwrap_or_default());
+        .words(tag::TEXT, &joined([least_value(instrument), assets(instrument)]));
 }
 
 pub(super) fn put_name<'a>(instrument: &Instrument, body: &'a mut Vec<u8>) -> &'a mut Vec<u8> {
@@ -105,12 +105,22 @@ fn rules(instrument: &Instrument) -> String {
         field.qty(0, qty, notice.qty_scale);
         String::from_utf8_lossy(&field[2..field.len() - 1]).into_owned()
     };
-    let terms = [
+    joined([
         Some(format!("tick {} lot {}", notice.tick.decimal(), amount(notice.lot))),
         (contract.qty_min.0 != 0).then(|| format!("qty_min {}", amount(least_qty(instrument)))),
         least_value(instrument),
         instrument.expiry().map(|time| format!("expires {time}")),
         (!ticks.rows().is_empty()).then(|| format!("ticks {ticks}")),
-    ];
+        assets(instrument),
+    ])
+}
+
+fn assets(instrument: &Instrument) -> Option<String> {
+    let funding = &instrument.product.contract.funding;
+    let [base, quote] = [&funding.base, &funding.quote].map(|it| it.name.as_str());
+    funding.is_funded().then(|| format!("base {base} quote {quote}"))
+}
+
+fn joined<const N: usize>(terms: [Option<String>; N]) -> String {
     Vec::from_iter(terms.into_iter().flatten()).join(" ")
 }

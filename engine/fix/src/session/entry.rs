@@ -8,11 +8,10 @@ use super::link::Link;
 use super::peer::{Buffers, Step, Turn};
 use super::repeats::{digest, particulars};
 use crate::codec::{
-    BadDecimal, Message, PRICE_SCALE, Put, Reason, Tag, Version, decimal, integer, msg_type, tag,
-    timestamp,
+    BadDecimal, Message, PRICE_SCALE, Put, Reason, Tag, Version, decimal, msg_type, tag, timestamp,
 };
 use crate::fold::reasons::{OTHER, UNKNOWN_ACCOUNT};
-use crate::fold::record::{Asked, Entry, Particulars, Terms};
+use crate::fold::record::{Appended, Asked, Entry, Particulars, Terms};
 use crate::fold::{Fold, number_of};
 use crate::{Config, Instruments};
 use gavel_types::{
@@ -20,7 +19,6 @@ use gavel_types::{
     Price, Qty, Side, StpInstruction, SymbolId, TimeInForce, exec_inst,
 };
 use gavel_wire::client::{Application, ClientMessage, check_form};
-use xxhash_rust::xxh3::xxh3_64;
 
 /// The longest ClOrdID and Account.
 const TEXT_BYTES_MAX: usize = 64;
@@ -138,6 +136,9 @@ impl Turn<'_> {
     fn decide(&self, draft: &mut Draft<'_>, echo_bytes: usize) -> Result<Outcome, Refusal> {
         let read = draft.read().and_then(|outcome| draft.check_honoured().map(|()| outcome));
         let outcome = self.repeated(draft).unwrap_or(read)?;
+        if let Outcome::Submit(Application::Replace(it)) = &outcome {
+            draft.particulars.is_funded = Appended(draft.is_funded(it.symbol).then_some(true));
+        }
         // The status of a known order tells the firm more than a reject.
         if !matches!(outcome, Outcome::Status(_) | Outcome::Wait) {
             Self::check_size(draft.message, echo_bytes)?;
@@ -231,7 +232,9 @@ impl Draft<'_> {
         let account = self.account();
         let symbol = self.symbol()?;
         self.particulars.stp = self.stp_digests();
-        self.qty = self.qty_of(tag::ORDER_QTY)?.ok_or_else(|| Refusal::missing("OrderQty (38)"))?;
+        let has_amount = self.message.get(tag::CASH_ORDER_QTY).is_some() && self.is_funded(symbol);
+        let qty = self.qty_of(tag::ORDER_QTY)?.or(has_amount.then_some(Qty(0)));
+        self.qty = qty.ok_or_else(|| Refusal::missing("OrderQty (38)"))?;
         let (ord_type, time_in_force) = self.read_terms(symbol)?;
         let stop_px = self.terms.stop_px.optional();
         if stop_px.is_none() && matches!(ord_type, OrdType::Stop | OrdType::StopLimit) {
@@ -287,6 +290,10 @@ impl Draft<'_> {
         }
     }
 
+    fn is_funded(&self, symbol: SymbolId) -> bool {
+        self.instruments.by_id(symbol).is_some_and(|it| it.product.contract.funding.is_funded())
+    }
+
     /// Submits a request with the name and the scale by which it was read. The node rejects it if
     /// either has changed meanwhile.
     pub(super) fn marked(&self, symbol: SymbolId, request: Application) -> Outcome {
@@ -313,13 +320,9 @@ impl Draft<'_> {
     }
 
     pub(super) fn account_of(&self, text: &[u8]) -> Result<Account, Refusal> {
-        let named = str::from_utf8(text).ok().and_then(|text| self.config.accounts.get(text));
-        let digits = || u32::try_from(integer(text)?).ok().filter(|number| *number < u32::MAX);
-        // A hashed account number has the highest bit set and the next one clear.
-        let made_up =
-            || self.config.takes_any_account.then(|| (xxh3_64(text) as u32 >> 2) | 1 << 31);
-        let account = named.copied().or_else(|| digits().or_else(made_up).map(Account));
-        account.ok_or_else(|| Refusal(UNKNOWN_ACCOUNT, "Unknown account".into()))
+        self.config
+            .account_of(text)
+            .ok_or_else(|| Refusal(UNKNOWN_ACCOUNT, "Unknown account".into()))
     }
 
     /// Finds the instrument by Symbol (55), or else SecurityID (48), and names it in the answer.

@@ -356,6 +356,7 @@ impl Turn<'_> {
                 return self.on_request(message, known);
             }
             msg_type::SECURITY_DEFINITION_REQUEST => self.on_definition_request(message, known),
+            msg_type::COLLATERAL_INQUIRY => self.on_inquiry(message),
             msg_type::MARKET_DATA_REQUEST => self.on_market_request(message, known),
             msg_type::SECURITY_STATUS_REQUEST => self.on_status_request(message, known),
             msg_type::SECURITY_LIST_REQUEST => self.on_list_request(message, known),

@@ -6,7 +6,7 @@
 
 use crate::fold::record::{self, Item, Record};
 use crate::{Report, Request};
-use gavel_types::{ClOrdId, Nanos};
+use gavel_types::{BalanceQuery, ClOrdId, Nanos};
 use gavel_wire::client::Application;
 use std::collections::VecDeque;
 
@@ -34,6 +34,10 @@ pub(super) struct Link {
     pub(super) listed_until: Nanos,
     /// The ClOrdIDs of the orders and replaces in the queue, in its order.
     names: VecDeque<u64>,
+    /// A query for balances is in the queue. There is at most one.
+    pub(super) has_query: bool,
+    /// The reports show that the node tells this session of changed balances.
+    pub(super) hears_balances: bool,
     bytes: Vec<u8>,
 }
 
@@ -45,6 +49,20 @@ impl Link {
 
     pub(super) fn has_room(&self) -> bool {
         self.queue.len() < UNCONFIRMED_MAX
+    }
+
+    pub(super) fn unconfirmed(&self) -> u64 {
+        self.queue.len() as u64
+    }
+
+    pub(super) fn push_query(&mut self, query: BalanceQuery) {
+        self.has_query = true;
+        self.queue.push_back(Request::Balances(query));
+    }
+
+    /// The oldest unconfirmed request, if that is a query for balances.
+    pub(super) fn due_query(&self) -> Option<BalanceQuery> {
+        if let Request::Balances(query) = self.queue.front()? { Some(*query) } else { None }
     }
 
     pub(super) fn push_record(&mut self, record: &Record<'_>) {
@@ -82,6 +100,7 @@ impl Link {
             (Report::Memo(memo), Some(Request::Memo(own))) if memo == own => {}
             (Report::Memo(_), _) => return Author::Another,
             _ if !report.is_answer() => return Author::Nobody,
+            (_, Some(Request::Balances(_))) => self.has_query = false,
             (_, Some(Request::Application(own))) => {
                 name_of(own).and_then(|_| self.names.pop_front());
             }
@@ -102,7 +121,7 @@ impl Link {
     pub(super) fn clear(&mut self) {
         self.queue.clear();
         self.names.clear();
-        self.submitted = 0;
+        (self.submitted, self.has_query) = (0, false);
     }
 }
 

@@ -11,6 +11,7 @@
 //! Limits: [`PRIMARY_WAIT_NS`], [`DRAIN_NS`].
 
 mod amend;
+mod balances;
 mod copies;
 mod description;
 mod entry;
@@ -311,7 +312,9 @@ impl Session {
 
     /// Tells the session that the firm's connection has ended.
     pub fn disconnect(&mut self, now: Now) {
-        self.connection = Connection::None;
+        if let Connection::Open(_) = std::mem::replace(&mut self.connection, Connection::None) {
+            self.review_subscription();
+        }
         self.waiting_since = Some(now.mono);
     }
 
@@ -392,7 +395,7 @@ impl Session {
             return;
         }
         self.waiting_since = None;
-        let author = self.link.confirm(report);
+        let (query, author) = (self.link.due_query(), self.link.confirm(report));
         match author {
             Author::Another if !planted!(self.config, TakeoverIgnored) => {
                 self.on_discontinuity(Close::TakenOver);
@@ -405,7 +408,9 @@ impl Session {
         }
         let unsent = self.peer().map_or(u64::MAX, |peer| peer.outflow.oldest_unsent());
         self.history.on_report(&self.config, stamp, report, instruments, unsent);
+        self.relay_balances(now, report, query.filter(|_| author == Author::This));
         if author == Author::This {
+            self.review_subscription();
             self.on_confirmed(now, stamp, report);
             if self.peer().is_some_and(|peer| !peer.gap.early.is_empty()) {
                 // Messages that arrived out of sequence may have been waiting for this

@@ -1,5 +1,6 @@
 //! The state of one connection of a firm, its timers, and the sending of session-level messages.
 
+use super::balances::Balances;
 use super::evidence::Evidence;
 use super::link::Link;
 use super::prices::Prices;
@@ -68,6 +69,7 @@ pub(super) struct Peer {
     /// The last scheduled reset before the Logon's answer (UTC). A later one ends the connection.
     pub(super) reset_time: Nanos,
     pub(super) subscriptions: Subscriptions,
+    pub(super) balances: Balances,
     pub(super) prices: Prices,
     /// The ClOrdIDs that [`Service::Echo`](crate::Service::Echo) has sent back.
     pub(super) echoed: HashSet<u64>,
@@ -142,6 +144,7 @@ impl Peer {
             cursor: fold.cursor,
             reset_time: Nanos(0),
             subscriptions: Subscriptions::default(),
+            balances: Balances::default(),
             prices: Prices::default(),
             echoed: HashSet::new(),
             ended: None,
@@ -316,6 +319,8 @@ impl Turn<'_> {
     }
 
     pub(super) fn on_timer(&mut self) {
+        self.peer.balances.is_throttled = false;
+        self.serve_balances();
         let (now, peer) = (self.now.mono, &mut *self.peer);
         peer.prices.on_timer();
         if let Some(Leaving { close, since, .. }) = peer.leaving {

@@ -53,17 +53,21 @@ impl Draft<'_> {
 }
 
 impl Turn<'_> {
+    /// True while the session is over its rate limit on lists.
+    pub(super) fn has_listed_enough(&self) -> bool {
+        self.link.listed_until.since(self.now.mono) > LISTED_BURST * LISTED_COST_NS
+    }
+
     /// Rejects a request for a list, and returns true, if the session is over its rate limit.
     pub(super) fn refuses_list(&mut self, message: &Message<'_>) -> bool {
-        let is_used_up =
-            self.link.listed_until.since(self.now.mono) > LISTED_BURST * LISTED_COST_NS;
+        let is_used_up = self.has_listed_enough();
         if is_used_up {
             self.reject_business(message, "Too many requests for lists: ask again later");
         }
         is_used_up
     }
 
-    /// Counts this many listed orders or instruments against the rate limit on lists.
+    /// Counts this many entries against the rate limit on lists.
     pub(super) fn count_listed(&mut self, count: usize) {
         let from = self.link.listed_until.max(self.now.mono);
         self.link.listed_until = Nanos(from.0 + count as u64 * LISTED_COST_NS);

@@ -35,7 +35,12 @@ const TERMS: &[Tag] = &[
 
 /// A hash of these fields, which is never 0. How a decimal is padded makes no difference.
 pub(super) fn digest(message: &Message<'_>, tags: &[Tag]) -> u32 {
-    let value = |tag| match message.get(tag) {
+    // In an order by amount, the amount stands for the quantity.
+    let amount = |tag| {
+        (tag == tag::ORDER_QTY && message.kind() == msg_type::NEW_ORDER_SINGLE)
+            .then(|| message.get(tag::CASH_ORDER_QTY))?
+    };
+    let value = |tag| match message.get(tag).or_else(|| amount(tag)) {
         None | Some(b"[N/A]") if tag == tag::SYMBOL => message.get(tag::SECURITY_ID),
         Some(text) if matches!(tag, tag::ORDER_QTY | tag::PRICE | tag::STOP_PX) => {
             let mut text = &text[text.iter().position(|it| *it != b'0')?..];

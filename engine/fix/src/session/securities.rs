@@ -16,7 +16,7 @@ const LIST_LENGTH_MAX: usize = 50;
 const TABLES_LENGTH_MAX: usize = 5;
 
 /// The longest request id that a subscription keeps.
-const REQUEST_ID_BYTES_MAX: usize = 64;
+pub(super) const REQUEST_ID_BYTES_MAX: usize = 64;
 
 /// What the firm has subscribed to on this connection.
 #[derive(Debug, Default)]
@@ -25,7 +25,7 @@ pub(super) struct Subscriptions {
     status: HashMap<SymbolId, (Box<[u8]>, TradingPhase, Listing)>,
     /// The subscription to the SecurityList: its SecurityReqID, and its instrument (`None`: all).
     list: Option<(Box<[u8]>, Option<SymbolId>)>,
-    /// The number of definitions and lists sent.
+    /// The number of definitions, lists and balances sent.
     answers: u64,
 }
 
@@ -61,8 +61,8 @@ impl Turn<'_> {
         define(self, last);
     }
 
-    /// SecurityResponseID (322), which differs for each answer.
-    fn response_id(&mut self) -> String {
+    /// SecurityResponseID (322) or CollRptID (908), which differs for each answer.
+    pub(super) fn response_id(&mut self) -> String {
         self.peer.subscriptions.answers += 1;
         format!("{}-{}", self.now.utc.0 / 1_000, self.peer.subscriptions.answers)
     }

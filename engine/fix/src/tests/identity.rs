@@ -10,7 +10,7 @@ use gavel_types::{
 /// Busts every fill of the session.
 pub(super) fn bust_all(rig: &mut Rig) {
     for (stamp, report) in rig.node.reports[0].clone() {
-        let Report::Trade(fill) = report else { continue };
+        let Report::Trade(fill, fee) = report else { continue };
         let bust = ExecBust {
             order_id: fill.order.order_id,
             cl_ord_id: fill.order.cl_ord_id,
@@ -24,7 +24,7 @@ pub(super) fn bust_all(rig: &mut Rig) {
             side: fill.order.side,
             reserved: [0; 7],
         };
-        rig.node.reports[0].push((stamp, Report::Bust(bust)));
+        rig.node.reports[0].push((stamp, Report::Bust(bust, fee)));
     }
 }
 
@@ -56,7 +56,9 @@ fn a_bust_names_an_order_that_has_moved_away_and_back_since_its_fill() {
     let mut rig = with_order();
     rig.node.other(Side::Sell, 2, 1_000);
     let id = rig.expect("150=F").get("37").unwrap().to_owned();
-    let Some(&(stamp, Report::Trade(fill))) = rig.node.reports[0].last() else { panic!("no fill") };
+    let Some(&(stamp, Report::Trade(fill, _))) = rig.node.reports[0].last() else {
+        panic!("no fill")
+    };
     let order = OrderState { order_id: OrderId(77), ..fill.order };
     let back = ExecRestated { order, exec_id: ExecId(500) };
     rig.node.reports[0].push((stamp, Report::Restated(back)));

@@ -9,6 +9,7 @@ mod dictionary;
 mod exports;
 mod following;
 mod identity;
+mod ledger;
 mod node;
 mod orders;
 mod prices;

@@ -10,8 +10,8 @@ use gavel_session::register::Draft;
 use gavel_types::{
     Account, AdminStart, CalendarId, ClOrdId, Command, ConnId, Index, InstrumentEntry,
     InstrumentNotice, KeyRole, Listing, LogRecord, Memo, Name, Nanos, NegotiateSession, NewOrder,
-    OrdType, Price, Qty, Regime, RulesVersion, SeqNo, SessionSlot, SessionUuid, Side, Stamp,
-    StpInstruction, SymbolId, Term, TimeInForce, VenueLimits,
+    OrdType, Price, Qty, Regime, ReportBody, RulesVersion, SeqNo, SessionSlot, SessionUuid, Side,
+    Stamp, StpInstruction, SymbolId, Term, TimeInForce, VenueLimits,
 };
 use gavel_wire::client::{ClientMessage, check_form, decode, encode_application};
 use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split};
@@ -138,7 +138,10 @@ impl Node {
         self.machine.apply_whole(&LogRecord { stamp, command }, &mut made);
         for report in made.iter().filter(|report| report.is_sequenced()) {
             let reports = &mut self.reports[report.session.0 as usize];
-            reports.push((stamp, report.parse().expect("a machine's report is valid").into()));
+            match (report.parse().expect("a machine's report is valid"), reports.last_mut()) {
+                (ReportBody::Settlement(it), Some((_, first))) => *first = first.settled(Some(*it)),
+                (body, _) => reports.push((stamp, body.into())),
+            }
         }
     }
 
@@ -170,6 +173,7 @@ impl Node {
         let (slot, seq) = self.turn_of(session);
         self.apply(match request {
             Request::Memo(bytes) => Command::memo(slot, seq, &Memo { bytes: *bytes }),
+            Request::Balances(query) => Command::balances(slot, seq, query),
             Request::Application(message) => {
                 let mut bytes = [0; MAX_CLIENT_FRAME_BYTES];
                 encode_application(message, self.time, &mut bytes).expect("a request fits a frame");

@@ -176,7 +176,7 @@ fn mass_requests_cover_the_matching_orders(rig: &mut Rig) {
 fn a_bust_names_its_fill(rig: &mut Rig) {
     rig.node.other(Side::Sell, 2, 900);
     rig.order("D|11=A|1=HOUSE|55=AMZN|54=1|38=5|40=2|44=10").received.clear();
-    let (stamp, Report::Trade(fill)) = *rig.node.reports[0].last().unwrap() else { panic!() };
+    let (stamp, Report::Trade(fill, _)) = *rig.node.reports[0].last().unwrap() else { panic!() };
     let bust = ExecBust {
         order_id: fill.order.order_id,
         cl_ord_id: fill.order.cl_ord_id,
@@ -192,7 +192,7 @@ fn a_bust_names_its_fill(rig: &mut Rig) {
     };
     let of_another =
         ExecBust { order_id: gavel_types::OrderId(5), cl_ord_id: gavel_types::ClOrdId(6), ..bust };
-    rig.node.reports[0].extend([bust, of_another].map(|bust| (stamp, Report::Bust(bust))));
+    rig.node.reports[0].extend([bust, of_another].map(|bust| (stamp, Report::Bust(bust, None))));
     let all = format!("17=99|19={}|32=2|31=9|55=AMZN", fill.exec_id);
     rig.expect(&all).has("11=A|1=HOUSE|14=2|151=3").has(by(rig, ["20=1|150=1", "150=H", "150=H"]));
     rig.expect(&all).has("11=6|37=5");

@@ -8,10 +8,10 @@ use gavel_types::*;
 
 const AMZN: SymbolId = SymbolId(1);
 const CENT: i64 = 10_000_000;
-const VERSIONS: [Version; 3] = [Version::Fix42, Version::Fix44, Version::Fixt11];
+pub(super) const VERSIONS: [Version; 3] = [Version::Fix42, Version::Fix44, Version::Fixt11];
 
 impl Rig {
-    fn commit(&mut self, draft: &Draft) -> &mut Self {
+    pub(super) fn commit(&mut self, draft: &Draft) -> &mut Self {
         draft.commands(self.node.index, None, b"").into_iter().for_each(|it| self.node.apply(it));
         self
     }
@@ -30,11 +30,11 @@ impl Rig {
         rig
     }
 
-    fn buy(&mut self, fields: &str) -> &mut Self {
+    pub(super) fn buy(&mut self, fields: &str) -> &mut Self {
         self.order(&format!("{fields}|55=AMZN|54=1"))
     }
 
-    fn change_gateway(&mut self) {
+    pub(super) fn change_gateway(&mut self) {
         self.kill_gateway();
         self.logon("").expect("35=A");
         self.received.clear();

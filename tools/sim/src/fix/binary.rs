@@ -97,7 +97,7 @@ impl BinarySession for Binary {
         for &(stamp, report) in &waiting[..arriving(waiting.len(), &mut self.random)] {
             let number = ReportNo(self.next);
             match report {
-                Report::Memo(_) | Report::Bust(_) => {
+                Report::Memo(_) | Report::Bust(..) => {
                     notices.push(Event::Report(number, stamp, report))
                 }
                 _ => sink(Event::Report(number, stamp, report)),

@@ -273,7 +273,7 @@ pub(super) fn executions(reports: &[(Stamp, Report)]) -> Vec<(u64, Execution)> {
             Report::Rejected(exec) => (exec.order, exec.exec_id),
             Report::Canceled(exec) => (exec.order, exec.exec_id),
             Report::Replaced(exec) => (exec.order, exec.exec_id),
-            Report::Trade(exec) => {
+            Report::Trade(exec, _) => {
                 let value = exec.last_px.0.unsigned_abs() * exec.last_qty.0;
                 *values.entry(exec.order.order_id).or_default() += value;
                 (exec.order, exec.exec_id)
@@ -283,7 +283,7 @@ pub(super) fn executions(reports: &[(Stamp, Report)]) -> Vec<(u64, Execution)> {
         let (value, cum_qty) = (values.get(&order.order_id).unwrap_or(&0), order.cum_qty.0);
         let avg_px = Price((value + cum_qty / 2).checked_div(cum_qty).unwrap_or(0).cast_signed());
         let avg_px = avg_px.decimal().to_string();
-        let last_qty = if let Report::Trade(exec) = report { exec.last_qty.0 } else { 0 };
+        let last_qty = if let Report::Trade(exec, _) = report { exec.last_qty.0 } else { 0 };
         let (exec_id, order_id) = (exec_id.0, order.order_id.0);
         Some((stamp.index.0, Execution { exec_id, order_id, last_qty, cum_qty, avg_px }))
     };

@@ -51,7 +51,7 @@ impl Stores {
         let mut fills = Vec::new();
         for (id, reports) in node.reports.iter().enumerate() {
             for &(stamp, report) in &reports[self.searched[id]..] {
-                let Report::Trade(trade) = report else { continue };
+                let Report::Trade(trade, fee) = report else { continue };
                 let (index, time, nth) = (stamp.index.0, stamp.time, trade.trd_match_id.0 as u32);
                 let (session, account) = (node.machine.sessions()[id].uuid, Account(0));
                 fills.push(Fill {
@@ -61,6 +61,7 @@ impl Stores {
                     time,
                     day: None,
                     units: None,
+                    fee,
                     session,
                     account,
                     trade,

@@ -418,6 +418,7 @@ fn fills_of(trade: &Trade, firm: Option<FirmId>, bust: bool) -> impl Iterator<It
     let is_wanted = move |at: &usize| firm.is_none_or(|firm| trade.sides[*at].firm == firm);
     [first, 1 - first].into_iter().filter(is_wanted).map(move |at| {
         let side = &trade.sides[at];
+        let quote = Some(trade.assets[1]).filter(|it| it.id.0 != 0);
         FixFill {
             index: trade.index.0,
             nth: trade.nth,
@@ -439,6 +440,8 @@ fn fills_of(trade: &Trade, firm: Option<FirmId>, bust: bool) -> impl Iterator<It
             qty: trade.qty.0,
             cum_qty: trade.cum_qty[at].0,
             leaves_qty: trade.leaves_qty[at].0,
+            fee: quote.map(|it| trade.funds.fees[at].decimal(it.decimals).to_string()),
+            fee_asset: quote.map(|it| it.name.as_str().into()),
         }
     })
 }

@@ -1,0 +1,260 @@
+//! Answers a CollateralInquiry with the ledger's balances, and tells of their changes.
+//!
+//! Inputs -> outputs: inquiries -> queries to the node, a page at a time; the node's balances ->
+//! logged messages.
+//! Invariants: a balance from the node takes no MsgSeqNum until the connection logs its message, so
+//! the fold knows nothing of inquiries. The node decides which accounts a session may see.
+//! Limits: [`INQUIRIES_MAX`], [`UNSENT_MAX`], and the rate of lists (queries.rs).
+
+use super::peer::Turn;
+use super::securities::REQUEST_ID_BYTES_MAX;
+use super::{Connection, Session};
+use crate::codec::{Message, Put, Reason, msg_type, tag};
+use crate::fold::reasons;
+use crate::fold::record::{Entry, Outgoing};
+use crate::{Now, Report};
+use gavel_types::{
+    Account, AssetId, Balance, BalanceQuery, BalancesEnd, BusinessReject, BusinessRejectReason,
+    Money,
+};
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+
+/// The most unanswered inquiries and subscriptions of a connection, together.
+const INQUIRIES_MAX: usize = 1_024;
+
+/// Pages and changes wait while this many messages are unsent, or requests unconfirmed.
+const UNSENT_MAX: u64 = 512;
+
+/// The request ids of queries, by what each does besides listing a page.
+const LISTS: u64 = 1;
+const SUBSCRIBES: u64 = 2;
+const UNSUBSCRIBES: u64 = 3;
+
+const ALL: Account = Account(0);
+
+/// The values of CollInquiryResult (946) in a refusal.
+const UNAUTHORIZED: u64 = 9;
+const OTHER: u64 = 99;
+
+/// What the answers to an inquiry repeat.
+#[derive(Debug)]
+struct Asker {
+    id: Vec<u8>,
+    route: Vec<u8>,
+    account: Vec<u8>,
+}
+
+#[derive(Debug)]
+struct Inquiry {
+    asker: Arc<Asker>,
+    account: Account,
+    subscribes: bool,
+    cursor: u64,
+    count: u64,
+}
+
+/// A connection's inquiries and subscriptions.
+#[derive(Debug, Default)]
+pub(super) struct Balances {
+    /// The first one is being answered.
+    inquiries: VecDeque<Inquiry>,
+    /// The node's throttle has refused a page, which the next timer asks for again.
+    pub(super) is_throttled: bool,
+    subscriptions: HashMap<Account, Arc<Asker>>,
+    /// The balances whose changes are untold, oldest first, and the newest value of each.
+    changed: VecDeque<(Account, AssetId)>,
+    newest: HashMap<(Account, AssetId), Balance>,
+}
+
+impl Balances {
+    fn subscriber(&self, account: Account) -> Option<&Arc<Asker>> {
+        self.subscriptions.get(&account).or(self.subscriptions.get(&ALL))
+    }
+
+    fn note_change(&mut self, balance: &Balance) {
+        let key = (balance.account, balance.asset.id);
+        if self.subscriber(key.0).is_some() && self.newest.insert(key, *balance).is_none() {
+            self.changed.push_back(key);
+        }
+    }
+}
+
+impl Session {
+    /// Takes each report of the node. `answered` is this gateway's query that the report ends.
+    pub(super) fn relay_balances(
+        &mut self,
+        now: Now,
+        report: &Report,
+        answered: Option<BalanceQuery>,
+    ) {
+        self.link.hears_balances = match report {
+            Report::Balance(it) if it.request_id == 0 => true,
+            Report::BalancesEnd(it) if it.request_id != LISTS => it.request_id == SUBSCRIBES,
+            _ => self.link.hears_balances,
+        };
+        let ends_page = answered.is_some_and(|it| it.request_id != UNSUBSCRIBES);
+        let Some(mut turn) = self.turn(now).filter(|it| it.peer.leaving.is_none()) else { return };
+        match report {
+            Report::Balance(it) if it.request_id == 0 => turn.peer.balances.note_change(it),
+            Report::Balance(it) => {
+                let asker = turn.peer.balances.inquiries.front().map(|it| Arc::clone(&it.asker));
+                asker.into_iter().for_each(|asker| turn.send_balance(&asker, it));
+            }
+            Report::BalancesEnd(end) if ends_page => turn.on_page_end(end),
+            Report::BusinessReject(reject) if ends_page => turn.on_page_refused(reject),
+            _ => {}
+        }
+        turn.serve_balances();
+    }
+
+    /// Ends the subscription at the node if no connection needs it. It may be a dead gateway's.
+    /// Only the gateway that has the session may call this.
+    pub(super) fn review_subscription(&mut self) {
+        let is_needed = matches!(&self.connection, Connection::Open(peer)
+            if !peer.balances.subscriptions.is_empty() || !peer.balances.inquiries.is_empty());
+        if self.link.hears_balances && !is_needed && !self.link.has_query {
+            self.link.hears_balances = false;
+            // A cursor beyond all accounts lists nothing.
+            let (request_id, cursor) = (UNSUBSCRIBES, u64::MAX);
+            let query = BalanceQuery { request_id, cursor, subscribes: 2, ..Default::default() };
+            self.link.push_query(query);
+        }
+    }
+}
+
+impl Turn<'_> {
+    pub(super) fn on_inquiry(&mut self, message: &Message<'_>) {
+        let [id, account] = [tag::COLL_INQUIRY_ID, tag::ACCOUNT]
+            .map(|tag| message.get(tag).unwrap_or_default().to_vec());
+        if id.len() > REQUEST_ID_BYTES_MAX {
+            return self.reject(message, Reason::Value.at(tag::COLL_INQUIRY_ID));
+        }
+        let mut asker = Asker { id, account, route: Vec::new() };
+        message.put_return_route(&mut asker.route);
+        let Balances { inquiries, subscriptions, .. } = &mut self.peer.balances;
+        let kind = message.code(tag::SUBSCRIPTION_REQUEST_TYPE);
+        if kind == Some(b'2') {
+            subscriptions.retain(|_, it| it.id != asker.id);
+            inquiries.iter_mut().for_each(|it| it.subscribes &= it.asker.id != asker.id);
+            return self.acknowledge(&asker, Ok(0));
+        }
+        if inquiries.len() + subscriptions.len() >= INQUIRIES_MAX {
+            let text = "Too many inquiries and subscriptions: ask for all accounts in one";
+            return self.acknowledge(&asker, Err((OTHER, text)));
+        }
+        let named = |text| self.config.account_of(text).filter(|it| *it != ALL);
+        let Some(account) = message.get(tag::ACCOUNT).map_or(Some(ALL), named) else {
+            return self.acknowledge(&asker, Err((UNAUTHORIZED, "Unknown account")));
+        };
+        let (asker, subscribes) = (Arc::new(asker), kind == Some(b'1'));
+        inquiries.push_back(Inquiry { asker, account, subscribes, cursor: 0, count: 0 });
+        self.note(Entry::Heard);
+    }
+
+    /// Asks for the next page and tells of changes, as far as the log and the firm keep up.
+    pub(super) fn serve_balances(&mut self) {
+        if let Some(inquiry) = self.peer.balances.inquiries.front()
+            && !(self.link.has_query || self.peer.balances.is_throttled || self.has_listed_enough())
+            && self.has_room_for_balances()
+        {
+            let Inquiry { account, subscribes, cursor, .. } = *inquiry;
+            let request_id = if subscribes { SUBSCRIBES } else { LISTS };
+            let (subscribes, reserved) = (subscribes.into(), [0; 3]);
+            self.link.push_query(BalanceQuery {
+                request_id,
+                cursor,
+                account,
+                subscribes,
+                reserved,
+            });
+        }
+        while !self.peer.balances.changed.is_empty() && self.has_room_for_balances() {
+            let balances = &mut self.peer.balances;
+            if let Some(key) = balances.changed.pop_front()
+                && let Some(balance) = balances.newest.remove(&key)
+                && let Some(asker) = balances.subscriber(balance.account).cloned()
+            {
+                self.send_balance(&asker, &balance);
+            }
+        }
+    }
+
+    fn has_room_for_balances(&self) -> bool {
+        self.peer.is_logged_on()
+            && self.link.unconfirmed() < UNSENT_MAX
+            && self.peer.outflow.unsent(&self.history.fold.store) < UNSENT_MAX
+    }
+
+    fn on_page_end(&mut self, end: &BalancesEnd) {
+        self.count_listed(1 + end.count as usize);
+        let Balances { inquiries, subscriptions, .. } = &mut self.peer.balances;
+        let Some(inquiry) = inquiries.front_mut() else { return };
+        (inquiry.cursor, inquiry.count) = (end.cursor, inquiry.count + end.count);
+        if std::mem::take(&mut inquiry.subscribes) {
+            subscriptions.insert(inquiry.account, Arc::clone(&inquiry.asker));
+        }
+        if end.cursor == 0
+            && let Some(done) = inquiries.pop_front()
+        {
+            self.acknowledge(&done.asker, Ok(done.count));
+        }
+    }
+
+    fn on_page_refused(&mut self, reject: &BusinessReject) {
+        let other = reasons::business_rejected(reject).1;
+        let why = match reject.reason {
+            BusinessRejectReason::ThrottleLimitExceeded => {
+                self.peer.balances.is_throttled = true;
+                return;
+            }
+            BusinessRejectReason::NotAuthorized => (UNAUTHORIZED, "The account is not the firm's"),
+            BusinessRejectReason::ConditionallyRequiredFieldMissing => {
+                (OTHER, "A session without a firm must name an Account (1)")
+            }
+            _ => (OTHER, other.as_str()),
+        };
+        if let Some(refused) = self.peer.balances.inquiries.pop_front() {
+            self.acknowledge(&refused.asker, Err(why));
+        }
+    }
+
+    /// Ends an answer with the count of its balances, or with a CollInquiryResult and a text.
+    fn acknowledge(&mut self, asker: &Asker, outcome: Result<u64, (u64, &str)>) {
+        self.answer_inquiry(msg_type::COLLATERAL_INQUIRY_ACK, asker, |body| {
+            let (result, text) = outcome.err().unwrap_or_default();
+            body.number(tag::COLL_INQUIRY_STATUS, if outcome.is_ok() { 2 } else { 4 })
+                .number(tag::COLL_INQUIRY_RESULT, result)
+                .number(tag::TOT_NUM_REPORTS, outcome.unwrap_or(0))
+                .text(tag::ACCOUNT, &asker.account)
+                .words(tag::TEXT, text);
+        });
+    }
+
+    fn send_balance(&mut self, asker: &Asker, balance: &Balance) {
+        let Balance { available, held, asset, account, request_id, .. } = *balance;
+        let (id, names) = (self.response_id(), &self.config.accounts);
+        self.answer_inquiry(msg_type::COLLATERAL_REPORT, asker, |body| {
+            body.words(tag::COLL_RPT_ID, &id).number(tag::COLL_STATUS, 3);
+            match names.iter().filter(|it| *it.1 == account).map(|it| it.0).min() {
+                _ if !asker.account.is_empty() => body.text(tag::ACCOUNT, &asker.account),
+                Some(name) => body.words(tag::ACCOUNT, name),
+                None => body.number(tag::ACCOUNT, account.0.into()),
+            };
+            let total = Money::new(available.get().saturating_add(held.get()));
+            body.words(tag::CURRENCY, asset.name.as_str())
+                .money(tag::MARGIN_EXCESS, available, asset.decimals)
+                .money(tag::TOTAL_NET_VALUE, total, asset.decimals)
+                .money(tag::CASH_OUTSTANDING, held, asset.decimals)
+                .words(tag::TEXT, if request_id == 0 { "Changed" } else { "" });
+        });
+    }
+
+    fn answer_inquiry(&mut self, kind: &[u8], asker: &Asker, write: impl FnOnce(&mut Vec<u8>)) {
+        let mut body = std::mem::take(&mut self.buffers.body);
+        body.clear();
+        write(body.text(tag::COLL_INQUIRY_ID, &asker.id));
+        self.note(Entry::Send(Outgoing { kind, route: &asker.route, body: &body }));
+        (self.buffers.body, self.peer.spoke) = (body, self.now.mono);
+    }
+}
