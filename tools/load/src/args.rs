@@ -1,12 +1,14 @@
 //! The command line.
 
+use crate::funding::ACCOUNTS_MAX;
 use crate::schedule::Arrivals;
 use crate::validity::HostClass;
 use clap::builder::RangedU64ValueParser;
 use gavel_lab::hosts::Network;
 use gavel_lab::load::Mix;
-use gavel_types::Price;
+use gavel_types::{Account, Price};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// Most messages a second that can be asked for.
 pub(crate) const RATE_MAX: u64 = 10_000_000;
@@ -82,6 +84,11 @@ pub(crate) struct Scenario {
     /// The n-th symbol gets flow in proportion to 1 / n^ZIPF.
     #[arg(long, default_value_t = 1.0, value_parser = between(0.0, 10.0))]
     pub(crate) zipf: f64,
+    /// Give the private nodes assets, fees and deposits, and spread the orders over so many
+    /// accounts (1,000 without a number). A running venue takes --accounts.
+    #[arg(long, value_name = "ACCOUNTS", num_args = 0..=1, default_missing_value = "1000")]
+    #[arg(value_parser = up_to(ACCOUNTS_MAX))]
+    pub(crate) funded: Option<u64>,
     /// Seed of the schedule and the flow.
     #[arg(long, default_value_t = 1)]
     pub(crate) seed: u64,
@@ -115,6 +122,9 @@ pub(crate) struct Target {
     /// A client key that may trade, if the venue requires one.
     #[arg(long, value_name = "FILE")]
     pub(crate) key: Option<PathBuf>,
+    /// Spread the orders over these accounts, such as 7,100-199. The run deposits nothing.
+    #[arg(long, value_name = "LIST", value_parser = accounts)]
+    pub(crate) accounts: Option<Arc<[Account]>>,
     /// Trade these symbols. Default: those that are open.
     #[arg(long, value_name = "ID", value_delimiter = ',', conflicts_with = "symbols")]
     #[arg(value_parser = symbol_id)]
@@ -194,6 +204,21 @@ pub(crate) fn rule(text: &str) -> Result<String, String> {
 /// An enum value's name on the command line.
 pub(crate) fn name_of(choice: &impl clap::ValueEnum) -> String {
     choice.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+}
+
+fn accounts(text: &str) -> Result<Arc<[Account]>, String> {
+    let number = |it: &str| it.trim().parse().ok().filter(|it| (1..Account::FEES.0).contains(it));
+    let mut all = Vec::new();
+    for part in text.split(',') {
+        let (first, last) = part.split_once('-').unwrap_or((part, part));
+        let ends = number(first).zip(number(last)).filter(|(first, last)| first <= last);
+        let (first, last) = ends.ok_or("accounts and ranges are expected, such as 7,100-199")?;
+        if all.len() as u64 + u64::from(last - first) >= ACCOUNTS_MAX {
+            return Err(format!("at most {ACCOUNTS_MAX} accounts are expected"));
+        }
+        all.extend((first..=last).map(Account));
+    }
+    Ok(all.into())
 }
 
 fn symbol_id(text: &str) -> Result<u32, &'static str> {

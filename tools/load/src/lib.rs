@@ -20,6 +20,7 @@ mod deployed;
 mod drive;
 mod feed;
 mod floor;
+mod funding;
 mod hlog;
 mod interrupt;
 mod measure;

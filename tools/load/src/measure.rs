@@ -160,6 +160,8 @@ fn describe(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> String
     parts.extend(scenario.feed.then(|| "a subscriber of the feed".into()));
     parts.extend(scenario.recovering.map(|n| format!("{n} subscribers recovering each second")));
     parts.extend(scenario.symbols.map(|symbols| format!("{symbols} symbols")));
+    parts.extend(scenario.funded.map(|accounts| format!("{accounts} funded accounts")));
+    parts.extend(target.accounts.as_ref().map(|all| format!("{} accounts", all.len())));
     let files = scenario.binary.iter().chain(&scenario.config).chain(&scenario.data);
     parts.extend(files.map(|path| path.display().to_string()));
     parts.extend(is_log_in_memory(scenario).then(|| IN_MEMORY.into()));

@@ -20,6 +20,7 @@ use anyhow::{Context, Result, ensure};
 use gavel_client::feed::FeedConfig;
 use gavel_contract::Plan;
 use gavel_lab::load::{Access, Fleet, Sessions, Shape, Transcript};
+use gavel_types::Account;
 use rustix::process::Pid;
 use std::net::SocketAddr;
 use std::time::SystemTime;
@@ -30,6 +31,8 @@ pub(crate) const IN_FLIGHT_MAX: u64 = 1 << 17;
 /// The largest run, in messages times sessions, that is checked against the reference book, whose
 /// time grows with that product. Larger runs are checked against production's book.
 const REFERENCE_WORK_MAX: usize = 4_000_000;
+const NO_FUNDS: &str = "orders that lacked funds (name accounts with --accounts, and give each \
+                        both assets with `gavel ledger deposit`)";
 
 /// What the harness saw of a run.
 pub(crate) struct Observed {
@@ -90,12 +93,17 @@ impl Run<'_> {
         let venue = Venue::start(self.scenario, self.faults.wrong_fills)?;
         let plan = &venue.settings.plan;
         let listeners = self.listeners(|| Ok(venue.feed()))?;
-        let mut fleet =
-            self.fleet(plan, &Access { addrs: venue.nodes.addrs(), ..Access::default() })?;
+        let accounts = (1..=self.scenario.funded.unwrap_or(0) as u32).map(Account).collect();
+        let access = Access { addrs: venue.nodes.addrs(), accounts, ..Access::default() };
+        let mut fleet = self.fleet(plan, &access)?;
         let (process, counters) = (|addr| venue.process(addr), |addr| venue.counters(addr).ok());
         let mut observed =
             Observed { floor, ..self.trade((&mut fleet, listeners), plan, process, counters)? };
         if fleet.waiting() == 0 {
+            if self.scenario.funded.is_some() {
+                let plain = (2 * fleet.counts().trades).abs_diff(fleet.counts().settled) as f64;
+                observed.correctness.push(Check::at_most("fills without a settlement", plain, 0.0));
+            }
             let (name, faults) = self.replay(&fleet.close(), plan);
             observed.judge(&name, faults);
         }
@@ -120,6 +128,9 @@ impl Run<'_> {
             let (name, faults) = self.check_from_outside(&transcript, venue.plan);
             observed.judge(&name, faults);
             let counts = transcript.counts;
+            if counts.unfunded > 0 {
+                observed.correctness.push(Check::at_most(NO_FUNDS, counts.unfunded as f64, 0.0));
+            }
             observed.correctness.extend(
                 [
                     ("messages refused", counts.refused),
@@ -171,7 +182,7 @@ impl Run<'_> {
         send(fleet, &self.warmup, (&no_faults, None))?;
         ensure!(fleet.waiting() == 0, "the node did not answer the warm-up");
         ensure!(
-            fleet.counts().refused == 0,
+            fleet.counts().refused == 0 || fleet.counts().unfunded > 0,
             "in the warm-up {}. The run would time rejects: see the venue's throttle, risk limits, \
              bands and kill switches",
             fleet.first_fault().map_or("", String::as_str)

@@ -1,6 +1,7 @@
 //! A private node or cluster, which is started for one run.
 
 use crate::args::Scenario;
+use crate::funding::{ASSETS, fund};
 use crate::interrupt::Cleanup;
 use crate::metrics::Counters;
 use anyhow::{Context, Result};
@@ -50,6 +51,9 @@ impl Venue {
         let venue = Self { cleanup, nodes, settings, _dir: dir };
         let processes = venue.nodes.addrs().into_iter().filter_map(|addr| venue.process(addr));
         processes.for_each(|process| venue.cleanup.add(process));
+        if let Some(accounts) = scenario.funded {
+            fund(&venue.nodes, &venue.settings.plan.book.symbols, accounts).context("--funded")?;
+        }
         Ok(venue)
     }
 
@@ -78,10 +82,13 @@ pub(crate) fn configuration(scenario: &Scenario) -> Result<Table> {
     }
     let limits = Settings::parse("--config", &table.to_string())?.plan;
     let pool_mib = (limits.retransmit.pool_bytes >> 20) as u32;
+    // The fee account has balances too.
+    let balances = scenario.funded.map_or(0, |accounts| (accounts + 1) * ASSETS.len() as u64);
     for (section, key, limit, needed) in [
         ("sessions", "sessions_max", limits.session.sessions_max, scenario.sessions),
         ("retransmit", "pool_mib", pool_mib, scenario.sessions.div_ceil(SESSIONS_PER_POOL_MIB)),
         ("book", "symbols_max", limits.book.symbols_max, scenario.symbols.unwrap_or(0)),
+        ("book", "balances_max", limits.book.balances_max, balances),
     ] {
         if needed > u64::from(limit) {
             // A limit that the user wrote stays.

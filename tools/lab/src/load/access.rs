@@ -2,8 +2,9 @@
 
 use anyhow::{Context, Result};
 use gavel_client::{Client, ClientConfig, Follow, Key};
-use gavel_types::SessionUuid;
+use gavel_types::{Account, SessionUuid};
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 /// The cancel-on-disconnect type that covers both a lost connection and Terminate.
 const COD_ALWAYS: u8 = 3;
@@ -21,6 +22,8 @@ pub struct Access {
     pub cod_window_ms: u64,
     /// True if the sessions take reports under the rule `memory`.
     pub accepts_memory: bool,
+    /// The accounts that orders are spread over. If there is none, orders name none.
+    pub accounts: Arc<[Account]>,
 }
 
 impl Access {
@@ -43,6 +46,8 @@ impl Access {
             Client::connect_following(config, follow).context("cannot create a client")?;
         if self.accepts_memory {
             client.accept_memory();
+        } else if !self.accounts.is_empty() {
+            client.read_notices();
         }
         Ok(client)
     }

@@ -78,6 +78,10 @@ pub struct Counts {
     pub faults: u64,
     /// How many of the `faults` are a reject, or a cancellation by the venue.
     pub refused: u64,
+    /// How many of the `refused` are new orders that lacked funds.
+    pub unfunded: u64,
+    /// Fills that came with their amounts and fee, if the orders name accounts.
+    pub settled: u64,
     /// Gaps in the report numbers, and ranges that the engine could no longer retransmit.
     pub gaps: u64,
     /// Reports or answers that came twice.
@@ -243,6 +247,8 @@ impl Ledger {
             }
             SequencedBody::Rejected(ExecRejected { order, .. }) => {
                 let reason = OrderRejectReason::from_code(order.detail);
+                self.counts.unfunded +=
+                    u64::from(reason == Some(OrderRejectReason::OrderExceedsLimit));
                 let reason = reason.map_or(order.detail.to_string(), |it| format!("{it:?}"));
                 self.refuse(format!("an order in symbol {} was refused: {reason}", order.symbol));
                 Some(order.cl_ord_id.0)

@@ -24,7 +24,7 @@ pub use recorded::recorded_times;
 pub use trader::Mix;
 
 use anyhow::{Context, Result, ensure};
-use gavel_client::{Client, Event};
+use gavel_client::{Client, Event, Settlements};
 use gavel_command::outcome::{Broken, judge};
 use gavel_command::pause::pause;
 use gavel_command::session;
@@ -54,6 +54,7 @@ const DEPLOYED_TIMEOUT: Duration = Duration::from_secs(10);
 struct Desk {
     uuid: SessionUuid,
     client: Client,
+    settlements: Option<Settlements>,
     trader: Trader,
     ledger: Ledger,
 }
@@ -106,10 +107,12 @@ impl Fleet {
         let mut desks = Vec::new();
         for _ in 0..sessions {
             let uuid = session::new_uuid();
+            let mut client = access.connect(uuid, |config| config.in_flight_max = in_flight_max)?;
             desks.push(Desk {
                 uuid,
-                client: access.connect(uuid, |config| config.in_flight_max = in_flight_max)?,
-                trader: Trader::new(seeds.word(), mix),
+                settlements: (!access.accounts.is_empty()).then(|| client.settlements()),
+                client,
+                trader: Trader::new(seeds.word(), mix, access.accounts.clone()),
                 ledger: Ledger::new(ReportDigest::new(!access.is_deployed)),
             });
         }
@@ -235,6 +238,8 @@ impl Fleet {
             sum.reports += one.reports;
             sum.faults += one.faults;
             sum.refused += one.refused;
+            sum.unfunded += one.unfunded;
+            sum.settled += one.settled;
             sum.gaps += one.gaps;
             sum.duplicates += one.duplicates;
             sum.missing += one.missing;
@@ -264,11 +269,13 @@ impl Fleet {
 impl Sessions for Fleet {
     fn poll(&mut self, answered: &mut impl FnMut(Answer)) -> Result<usize> {
         let mut events = 0;
-        for Desk { client, ledger, .. } in &mut self.desks {
+        for Desk { client, ledger, settlements, .. } in &mut self.desks {
             let (resent, mut is_rolled_back) = (&mut self.resent, false);
             events += client
                 .poll(&mut |event| match event {
                     Event::Report(report) => {
+                        let settlement = settlements.as_ref().and_then(|it| it.of(&report));
+                        ledger.counts.settled += u64::from(settlement.is_some());
                         if let Some(sent) = ledger.on_report(&report) {
                             let (due, submitted) = (sent.intended, sent.submitted);
                             let answer = Answer { due, submitted, answered: Instant::now() };

@@ -12,8 +12,10 @@ use crate::requests;
 use gavel_client::{Application, MassCancel, Order};
 use gavel_types::Random;
 use gavel_types::{
-    ClOrdId, OrderId, Price, Qty, ReplaceOrder, Side, StpInstruction, SymbolId, TimeInForce,
+    Account, ClOrdId, OrderId, Price, Qty, ReplaceOrder, Side, StpInstruction, SymbolId,
+    TimeInForce,
 };
+use std::sync::Arc;
 
 /// With more live orders than this, a session only cancels.
 const LIVE_MAX: usize = 500;
@@ -47,14 +49,15 @@ impl Mix {
 pub(crate) struct Trader {
     random: Random,
     mix: Mix,
+    accounts: Arc<[Account]>,
     last_name: u64,
     /// ClOrdIDs of orders that may still be live. Ended ones are removed when they are drawn.
     names: Vec<u64>,
 }
 
 impl Trader {
-    pub(crate) fn new(seed: u64, mix: Mix) -> Self {
-        Self { random: Random::new(seed), mix, last_name: 0, names: Vec::new() }
+    pub(crate) fn new(seed: u64, mix: Mix, accounts: Arc<[Account]>) -> Self {
+        Self { random: Random::new(seed), mix, accounts, last_name: 0, names: Vec::new() }
     }
 
     fn name(&mut self) -> u64 {
@@ -112,8 +115,11 @@ impl Trader {
             self.names.push(name);
         }
         let qty = Qty((1 + self.random.modulo(instrument.lots_max)) * instrument.lot);
+        let mut order = Order::limit(ClOrdId(name), instrument.symbol, side, qty, price);
+        if let count @ 1.. = self.accounts.len() as u64 {
+            order = order.account(self.accounts[self.random.modulo(count) as usize]);
+        }
         // A session's orders trade with each other, whatever the symbol's default is.
-        let order = Order::limit(ClOrdId(name), instrument.symbol, side, qty, price);
         order.time_in_force(time_in_force).self_trade(StpInstruction::Allow).into()
     }
 

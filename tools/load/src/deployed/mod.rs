@@ -56,10 +56,16 @@ type Tradable = Result<Terms, String>;
 
 impl Deployed {
     pub(crate) fn survey(scenario: &Scenario, connect: &str) -> Result<Self> {
+        ensure!(
+            scenario.funded.is_none(),
+            "--funded deposits only at private nodes. At a running venue, name accounts that have \
+             funds with --accounts"
+        );
         let target = &scenario.target;
+        let accounts = target.accounts.clone().unwrap_or_default();
         let key = target.key.as_deref().map(session::read_key).transpose()?;
         let addrs = session::resolve(connect)?;
-        let mut access = Access { addrs, key, is_deployed: true, ..Access::default() };
+        let mut access = Access { addrs, key, accounts, is_deployed: true, ..Access::default() };
         let admin = (!target.admin.is_empty()).then(|| Admin::new(target)).transpose()?;
         let scout = Scout::connect(&mut access);
         let mut scout = scout.with_context(|| format!("no session with the venue at {connect}"))?;

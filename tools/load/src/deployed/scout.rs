@@ -20,8 +20,8 @@ use gavel_types::OrderRejectReason::{
     self, ExchangeClosed, IncorrectQuantity, PriceExceedsBand, TooLateToEnter,
 };
 use gavel_types::{
-    BusinessRejectReason, ClOrdId, EstablishmentRejectCode, Nanos, Price, Qty, SessionUuid, Side,
-    SymbolId,
+    Account, BusinessRejectReason, ClOrdId, EstablishmentRejectCode, Nanos, Price, Qty,
+    SessionUuid, Side, SymbolId,
 };
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -42,6 +42,7 @@ const ODD_LOT_MAX: u64 = 1_000;
 pub(super) struct Scout {
     client: Client,
     uuid: SessionUuid,
+    account: Account,
 }
 
 #[derive(Debug)]
@@ -58,6 +59,7 @@ impl Scout {
     pub(super) fn connect(access: &mut Access) -> Result<Self> {
         let too_long =
             DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::CodTimeoutWindow);
+        let account = access.accounts.first().copied().unwrap_or(Account(0));
         for window_ms in COD_WINDOWS_MS {
             access.cod_window_ms = window_ms;
             let uuid = session::new_uuid();
@@ -66,7 +68,7 @@ impl Scout {
                 config.answer_timeout_ms = config.give_up_after_ms / 2;
             })?;
             match client.poll_until(2 * TIMEOUT, &mut |_| {}, Client::is_established) {
-                Ok(true) => return Ok(Self { client, uuid }),
+                Ok(true) => return Ok(Self { client, uuid, account }),
                 Ok(false) => bail!("no answer within {TIMEOUT:?}"),
                 Err(ClientError::Fatal(reason)) if reason == too_long => {}
                 Err(error) => return Err(judge(error)),
@@ -108,7 +110,10 @@ impl Scout {
                     pause(THROTTLED_PAUSE);
                 }
                 Reply::Refused(BusinessRejectReason::NotAuthorized) => {
-                    bail!("the key may not trade: give --key one with the role trade")
+                    bail!(
+                        "the key may not trade: give --key one with the role trade, and --accounts \
+                         of its firm"
+                    )
                 }
                 reply => return Ok(reply),
             }
@@ -128,7 +133,7 @@ impl Scout {
 
     /// Sends an order that has expired already, and returns the reason of its reject.
     fn probe(&mut self, order: Order) -> Result<OrderRejectReason> {
-        match self.ask(order.expire_time(Nanos(1)).into())? {
+        match self.ask(order.account(self.account).expire_time(Nanos(1)).into())? {
             Reply::Rejected(Some(reason)) => Ok(reason),
             other => bail!("the venue answered an expired order with {other:?}"),
         }

@@ -7,7 +7,7 @@ use gavel_command::session::joined;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_text::hex;
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
@@ -181,6 +181,32 @@ fn other_orders_are_refused_unless_allowed_and_a_signal_leaves_none() {
         assert!(signal == Signal::KILL || venue.live_orders() == 0);
         eventually(|| (venue.live_orders() == 0).then_some(()));
     }
+}
+
+#[test]
+fn a_funded_venue_is_traded_with_the_given_accounts_and_gets_no_deposit() {
+    let venue = Venue::start(1, "");
+    let assets = ["A", "B"].map(|name| json!({ "name": name, "decimals": 9 }));
+    let terms = json!({ "id": 1, "base": "A", "quote": "B", "taker_fee": "0.1%" });
+    venue.ask("PATCH /admin/venue", &json!({ "asset": assets, "instrument": [terms] }).to_string());
+    let deposits = [(7, "A"), (7, "B"), (8, "A"), (8, "B")].map(|(account, asset)| {
+        json!({
+            "kind": "deposit", "account": account, "amount": "10000000", "asset": asset,
+            "id": format!("{asset}{account}"),
+        })
+    });
+    venue.ask("POST /admin/ledger/transfers", &json!({ "transfers": deposits }).to_string());
+    venue.run("--accounts 7-8").assert_correct(&[1, 2, 3, 4]);
+    for run in ["", "--accounts 7,8-9"].map(|flags| venue.run(flags)) {
+        let has_cure = run.line["why"].to_string().contains("gavel ledger deposit");
+        assert!(run.status == 1 && has_cure, "{}", run.line);
+    }
+    venue.run("--funded").assert_refused("--accounts");
+    for list in ["0", "8-7", "7,", "4294967295", "1-10000001"] {
+        venue.run(&format!("--accounts {list}")).assert_refused("are expected");
+    }
+    let quote = &venue.ask("GET /admin/ledger", "").1["assets"][1];
+    assert!(quote["supply"] == "20000000" && quote["fees"] != "0", "{quote}");
 }
 
 #[test]

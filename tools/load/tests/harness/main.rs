@@ -77,6 +77,16 @@ impl Run {
 }
 
 #[test]
+fn every_fill_of_a_funded_node_or_cluster_is_settled() {
+    for (flags, accounts) in [("--funded", 1_000), ("--funded 9000 --nodes 3 --symbols 3", 9_000)] {
+        let run = Run::of(&format!("run --rate 1000 --seconds 1 --mix taking {flags}"));
+        assert!(run.line["correct"] == true && run.matches_the_reference(), "{}", run.line);
+        assert!(run.list("checks").iter().any(|it| it["name"] == "fills without a settlement"));
+        assert!(run.file("report.html").contains(&format!("{accounts} funded accounts")));
+    }
+}
+
+#[test]
 fn a_planted_stall_is_in_the_percentiles_and_is_named_as_the_nodes() {
     let run = Run::of("run --nodes 1 --rate 1000 --seconds 2 --stall-ms 200 --symbols 20");
     assert_eq!(run.status, i32::from(run.line["valid"] == false), "{}", run.line);
