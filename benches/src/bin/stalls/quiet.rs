@@ -4,9 +4,10 @@
 //! The kernel brings a running thread's CPU time up to date only every few milliseconds. So the
 //! client shares the hot thread's CPU: whenever it looks, that thread has just been switched out.
 
-use crate::desk::{Line, frames};
+use crate::desk::{Line, PATIENCE, frames};
 use crate::venue::{QUIET, order};
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, ensure};
+use gavel_client::Client;
 use gavel_command::pause::pause;
 use gavel_io::cpu::{self, Policy};
 use gavel_types::{Side, TimeInForce};
@@ -25,6 +26,8 @@ const PAUSE: Duration = Duration::from_micros(200);
 
 pub(crate) struct Quiet {
     line: Line,
+    /// Replaces `line`, which cannot sign, once the venue requires keys.
+    pub(crate) keyed: Option<Client>,
     /// The hot thread's `schedstat`, and the CPU that it is pinned to.
     times: File,
     cpu: usize,
@@ -45,7 +48,7 @@ impl Quiet {
         sched_setaffinity(Some(thread.context("a thread has a number")?), &cpus)?;
         let times =
             File::open(task.path().join("schedstat")).context("the kernel has no schedstat")?;
-        Ok(Self { line: Line::open(node, false)?, times, cpu })
+        Ok(Self { line: Line::open(node, false)?, keyed: None, times, cpu })
     }
 
     /// Sends orders while `work` runs. Returns the most CPU time during one wait (ms).
@@ -87,6 +90,12 @@ impl Quiet {
         let before = ended(&self.line);
         let new = order(before + 1, QUIET, Side::Buy, 1, 0).time_in_force(TimeInForce::Ioc);
         let (bytes, began_ns) = (frames([new.into()]), self.cpu_ns()?);
+        if let Some(client) = &mut self.keyed {
+            client.submit(&new.into())?;
+            let is_answered = client.poll_until(PATIENCE, &mut |_| {}, |it| it.in_flight() == 0)?;
+            ensure!(is_answered, "no answer comes");
+            return Ok(self.cpu_ns()? - began_ns);
+        }
         self.line.socket.write_all(&bytes)?;
         while ended(&self.line) == before {
             self.line.read()?;

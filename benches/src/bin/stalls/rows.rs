@@ -5,6 +5,7 @@
 
 mod books;
 mod floods;
+mod ledger;
 mod products;
 mod requests;
 
@@ -101,4 +102,14 @@ pub(crate) const ROWS: &[Row] = &[
         is_repeatable: false,
         ..row("limit", "the account of all orders gets its first limit", requests::limit)
     },
+    row("admin-deposits", "8,192 deposits in one request to the admin API", ledger::admin_deposits),
+    row("port-deposits", "as many at once through the order port", ledger::port_deposits),
+    row("all-balances", "the admin API lists all balances", ledger::all_balances),
+    row(
+        "funded-cancel",
+        "a mass cancel frees a hold of each account, and a session hears of each",
+        ledger::funded_cancel,
+    ),
+    row("firm-balances", "a firm lists the balances of a large range", ledger::firm_balances),
+    row("balance-pages", "it asks for 2,000 pages at once", ledger::balance_pages),
 ];

@@ -45,6 +45,13 @@ pub(crate) struct Size {
     pub(crate) large: u64,
 }
 
+impl Size {
+    /// The accounts that the rows of the ledger fund, each with two assets.
+    pub(crate) fn accounts(self) -> u64 {
+        self.orders / 5
+    }
+}
+
 /// Which of the book's orders a row has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Used {
@@ -58,7 +65,7 @@ pub(crate) struct Market {
     pub(crate) size: Size,
     pub(crate) node: SocketAddr,
     pub(crate) holder: Desk,
-    admin: Client,
+    pub(crate) admin: Client,
     last_id: Cell<u64>,
 }
 
@@ -81,12 +88,14 @@ pub(crate) fn order(id: u64, symbol: SymbolId, side: Side, qty: u64, cents: i64)
     Order::limit(ClOrdId(id), symbol, side, Qty(qty), price(cents))
 }
 
-fn configuration(Size { orders, instruments, .. }: Size) -> String {
+fn configuration(size @ Size { orders, instruments, .. }: Size) -> String {
     let mut text = format!(
-        "[book]\norders_max = {}\n[sessions]\nkeepalive_max_ms = {KEEPALIVE_MS}\n\
+        "[book]\norders_max = {}\nbalances_max = {}\n\
+         [sessions]\nkeepalive_max_ms = {KEEPALIVE_MS}\n\
          [retransmit]\npool_mib = 256\nlag_max_mib = 256\n[reports]\nstore_mib = 128\n\
          [admin]\nlisten = \"127.0.0.1:0\"\n[feed]\nenabled = true\n",
-        orders + orders / 2 + 16_384
+        orders + orders / 2 + 16_384,
+        2 * size.accounts() + 16_384
     );
     for id in 1..LARGE.0 + instruments {
         let _ = write!(
