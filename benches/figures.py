@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterable, Iterator
+from itertools import pairwise
 from pathlib import Path
 from statistics import median
 from typing import Any
@@ -25,6 +26,10 @@ ROUNDS = 5
 REST_S = 5
 ISOLATED = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
 ONE_AT_A_TIME = "--closed 1 --rate 100000"
+AT_FULL_LOAD = "--closed 4096 --rate 3000000 --warmup 0.5 --floor-seconds 0"
+LEDGER_ROUNDS = 3
+LEDGER_ACCOUNTS = 1_000_000
+LEDGER_OPERATIONS = 2_000_000
 
 Rows = Iterator[list[str]]
 
@@ -33,9 +38,9 @@ def build(words: str) -> None:
     subprocess.run(["cargo", "build", "--quiet", "--locked", *words.split()], cwd=ROOT, check=True)
 
 
-def run(line: str) -> str:
+def run(line: str, rest_s: float = REST_S) -> str:
     """A program's output. Status 1 means a missed aim, and that figure belongs on the page too."""
-    time.sleep(REST_S)
+    time.sleep(rest_s)
     print("+", line, file=sys.stderr)
     done = subprocess.run([*ISOLATED, *line.split()], cwd=ROOT, stdout=subprocess.PIPE, text=True)
     print(done.stdout, file=sys.stderr)
@@ -44,8 +49,8 @@ def run(line: str) -> str:
     return done.stdout
 
 
-def ask(line: str) -> Any:
-    return json.loads(run(f"{BIN}/{line} --json"))
+def ask(line: str, rest_s: float = REST_S) -> Any:
+    return json.loads(run(f"{BIN}/{line} --json", rest_s))
 
 
 def figure(value: float) -> str:
@@ -59,13 +64,13 @@ def percentiles(runs: Iterable[Any]) -> str:
     return f"{figure(median(p50))} us p50, {figure(median(p99))} us p99"
 
 
-def in_turns(cases: dict[str, str], flags: str) -> dict[str, list[Any]]:
+def in_turns(cases: dict[str, str], flags: str, rounds: int = ROUNDS) -> dict[str, list[Any]]:
     """The valid runs of `gavel-load` with each case's flags, which must be most of them."""
     runs: dict[str, list[Any]] = {name: [] for name in cases}
-    for name, own in [*cases.items()] * ROUNDS:
+    for name, own in [*cases.items()] * rounds:
         result = ask(f"gavel-load run --out {OUT} --seconds 2 {flags} {own}")
         runs[name] += [result] if result["valid"] else []
-    if lacking := [name for name in runs if len(runs[name]) <= ROUNDS // 2]:
+    if lacking := [name for name in runs if len(runs[name]) <= rounds // 2]:
         sys.exit(f"most runs were invalid: {lacking}")
     return runs
 
@@ -190,6 +195,32 @@ def restart() -> Rows:
     yield ["for each further GiB of memory", figure(found["extra_s_per_gib"])]
 
 
+def with_ratios(*cases: Iterable[float]) -> list[str]:
+    """Each case's median, and its ratio to the one before it."""
+    medians = [median(it) for it in cases]
+    later = (f"{figure(it)} ({it / before:.2f} times)" for before, it in pairwise(medians))
+    return [figure(medians[0]), *later]
+
+
+def ledger() -> Rows:
+    runs = in_turns({"plain": "", "funded": "--funded"}, AT_FULL_LOAD, LEDGER_ROUNDS)
+    cpu_ns = ([1e3 * it["cpu_us_per_message"] for it in case] for case in runs.values())
+    yield ["all threads of a node, ns a message", *with_ratios(*cpu_ns), ""]
+    for name in ("w1", "w2"):
+        file = f"{OUT}/{name}.bin"
+        run(f"{BIN}/book-workload {name} {file} --operations {LEDGER_OPERATIONS}")
+        times: dict[int, list[float]] = {0: [], 1_000: [], LEDGER_ACCOUNTS: []}
+        for accounts in [*times] * LEDGER_ROUNDS:
+            found = ask(f"book {file} --repeat 1 --funded {accounts}", rest_s=1)
+            times[accounts].append(found["median_reports_ns"])
+        yield [f"the book on {name.upper()}, ns an operation", *with_ratios(*times.values())]
+    flags = f"--bin {BIN} --dir {OUT} --accounts {LEDGER_ACCOUNTS}"
+    found = json.loads(run(f"{sys.executable} benches/ledger.py {flags}"))
+    yield ["deposits a second", "", "", figure(found["deposits_per_s"])]
+    yield ["bytes a balance in each machine", "", "", figure(found["balance_bytes"])]
+    yield ["seconds until a killed node serves", "", "", figure(found["restart_s"])]
+
+
 def write(part: Callable[[], Rows]) -> None:
     """Replaces the part's rows in the page, and the README's rows of the same names."""
     rows, readme = list(part()), ROOT / "README.md"
@@ -203,11 +234,13 @@ def write(part: Callable[[], Rows]) -> None:
 
 def main() -> None:
     of_nodes = [rates, latency, rules, replication, failover, stalls, restart, feed, transports]
-    tables = {it.__name__: it for it in [*of_nodes, fix, directory, books, consensus]}
+    tables = {it.__name__: it for it in [*of_nodes, fix, directory, books, ledger, consensus]}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", nargs="+", choices=["picture", *tables], help="these parts")
     parts = parser.parse_args().only or ["picture", *tables]
-    programs = ["gavel", "gavel-load", "sustained", "stalls", "restart", "transports"]
+    programs = ["gavel", "gavel-load"]
+    programs += ["book", "book-workload"] if "ledger" in parts else []
+    programs += ["sustained", "stalls", "restart", "transports"] if parts != ["ledger"] else []
     packages = "-p gavel-cli -p gavel-load -p gavel-benches"
     build(f"--profile dist {packages} --bin " + " --bin ".join(programs))
     for name in parts:

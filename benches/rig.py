@@ -9,7 +9,7 @@ import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 WAIT_S = 300
 
@@ -39,8 +39,8 @@ class Rig:
         self.gavel = str(args.bin.resolve() / "gavel")
         self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=args.dir))).resolve()
 
-    def spawn(self, line: list[str]) -> subprocess.Popen[bytes]:
-        process = subprocess.Popen(line, cwd=self.folder, stdout=sys.stderr)
+    def spawn(self, line: list[str], out: IO[str] = sys.stderr) -> subprocess.Popen[bytes]:
+        process = subprocess.Popen(line, cwd=self.folder, stdout=out)
         self.stack.enter_context(process)
         self.stack.callback(process.kill)
         return process
