@@ -116,6 +116,26 @@ fn a_generated_day_goes_through_a_failover_the_feed_and_the_export() {
     let exported = trades.lines().skip(1).map(|row| row.split(',').nth(4).unwrap());
     assert_eq!(Vec::from_iter(exported), wanted);
     assert_eq!(executed_quantities(&read("day.itch")), wanted);
+    replay_with_funds(dir.path(), "book.csv", &script);
+}
+
+/// Replays script.csv for money through a failover, and gives the journal to hledger.
+fn replay_with_funds(dir: &Path, book: &str, script: &str) {
+    let line = "lab replay script.csv --levels 5 --config small.toml --nodes 3 --kill-at 50 \
+        --funded --journal-out day.journal --book";
+    let (status, report) = gavel_json(dir, &Vec::from_iter(line.split_whitespace().chain([book])));
+    assert_eq!(status, 0, "{report}");
+    assert_eq!(report["digest"], digest(script));
+    assert_eq!((field(&report, "kills"), field(&report, "journal_nodes")), (1, 2));
+    let journal = std::fs::read_to_string(dir.join("day.journal")).unwrap();
+    let fills = script.lines().filter_map(|it| it.split(',').nth(6)).flat_map(|it| it.split('|'));
+    assert_eq!(journal.matches(" trade ").count(), fills.count());
+    assert!(journal.matches(" = ").count() > 32, "each account's balances are asserted");
+    let words = ["-f", "day.journal", "check", "balancednoautoconversion"];
+    match std::process::Command::new("hledger").current_dir(dir).args(words).status() {
+        Ok(status) => assert!(status.success()),
+        Err(_) => println!("SKIPPED: hledger is not installed"),
+    }
 }
 
 /// The quantity of each Order Executed message in an ITCH file.
@@ -229,4 +249,5 @@ fn the_start_of_the_recorded_day_matches_the_exchange() {
     let (status, report) = gavel_json(dir.path(), &args);
     assert_eq!(status, 0, "{report}");
     assert_eq!(report["digest"], digest(&script));
+    replay_with_funds(dir.path(), book.to_str().unwrap(), &script);
 }

@@ -42,6 +42,13 @@ pub struct ReplayArgs {
     /// every running node gives the same.
     #[arg(long, value_name = "FILE")]
     pub trades_out: Option<PathBuf>,
+    /// Trade for money: the instrument gets assets and fees, and the orders funded accounts.
+    #[arg(long, conflicts_with = "connect")]
+    pub funded: bool,
+    /// Write the postings to this file as a journal for hledger, and check that every running node
+    /// gives the same.
+    #[arg(long, value_name = "FILE", requires = "funded")]
+    pub journal_out: Option<PathBuf>,
     /// Subscribe to the feed over UDP, and write its ITCH 5.0 messages to this file.
     #[arg(long, value_name = "FILE")]
     pub itch_out: Option<PathBuf>,

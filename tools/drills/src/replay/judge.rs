@@ -13,7 +13,7 @@ use super::script::{Line, NewLine, PRICE_UNIT, Side2};
 use gavel_client::{Application, MarketDataSnapshot, Order, Reduce, Sequenced, SequencedBody};
 use gavel_lab::requests;
 use gavel_types::{
-    CancelReason, CancelRejectReason, ClOrdId, ExecCanceled, ExecTrade, Index, OrderId,
+    Account, CancelReason, CancelRejectReason, ClOrdId, ExecCanceled, ExecTrade, Index, OrderId,
     OrderRejectReason, Price, Qty, Side, StpInstruction, SymbolId, TimeInForce, TrdMatchId,
 };
 use sha2::{Digest, Sha256};
@@ -108,6 +108,7 @@ struct Live {
 #[derive(Default)]
 pub(super) struct Judge {
     symbol: SymbolId,
+    is_funded: bool,
     last_name: u64,
     /// Script id -> ClOrdID of its newest order.
     names: HashMap<u64, u64>,
@@ -120,8 +121,8 @@ pub(super) struct Judge {
 }
 
 impl Judge {
-    pub(super) fn new(symbol: SymbolId) -> Self {
-        Self { symbol, ..Self::default() }
+    pub(super) fn new(symbol: SymbolId, is_funded: bool) -> Self {
+        Self { symbol, is_funded, ..Self::default() }
     }
 
     /// The number of unanswered messages.
@@ -197,6 +198,7 @@ impl Judge {
         // self-trade prevention must be off.
         Order::limit(ClOrdId(name), self.symbol, new.side, Qty(new.qty), price)
             .time_in_force(time_in_force)
+            .account(if self.is_funded { super::funds::account(name) } else { Account(0) })
             .self_trade(StpInstruction::Allow)
             .into()
     }

@@ -9,6 +9,7 @@
 //! Not here: checking reports (judge.rs), parsing lines (script.rs), encodings (gavel-text).
 
 mod args;
+mod funds;
 mod itch;
 mod judge;
 mod refusal;
@@ -25,6 +26,7 @@ use crate::load::Access;
 use crate::outcome::{self, Broken, Outcome};
 use crate::{output, progress, session};
 use anyhow::{Context, Result, bail, ensure};
+use funds::Journaled;
 use gavel_api::client::{Client as Admin, Credentials};
 use gavel_client::{Application, Client, Event};
 use gavel_command::feed;
@@ -71,6 +73,9 @@ struct ReplayReport {
     /// With `--itch-out`.
     #[serde(flatten)]
     recorded: Option<Recorded>,
+    /// With `--journal-out`.
+    #[serde(flatten)]
+    journaled: Option<Journaled>,
 }
 
 /// Runs the verb.
@@ -85,7 +90,9 @@ pub fn run(args: &ReplayArgs) -> Result<Outcome> {
     for example in &tally.examples {
         eprintln!("gavel: {example}");
     }
-    Ok(Outcome::success_if(tally.agrees() && report.exported.is_none_or(|it| it.trades_same)))
+    let are_same = report.exported.is_none_or(|it| it.trades_same)
+        && report.journaled.is_none_or(|it| it.journal_same);
+    Ok(Outcome::success_if(tally.agrees() && are_same))
 }
 
 fn print_table(report: &ReplayReport) {
@@ -106,6 +113,10 @@ fn print_table(report: &ReplayReport) {
     if let Some(Recorded { itch_messages, itch_rerequests }) = report.recorded {
         println!("feed      {itch_messages} messages written, {itch_rerequests} re-requests");
     }
+    if let Some(Journaled { journal_nodes, journal_same }) = report.journaled {
+        let verdict = if journal_same { "the same" } else { "NOT the same" };
+        println!("journal   written, {verdict} from {journal_nodes} nodes");
+    }
     println!("digest    {}", report.digest);
 }
 
@@ -120,6 +131,7 @@ fn replay(args: &ReplayArgs) -> Result<ReplayReport> {
     );
     let trades_out = create("--trades-out", args.trades_out.as_deref())?;
     let itch_out = create("--itch-out", args.itch_out.as_deref())?;
+    let journal_out = create("--journal-out", args.journal_out.as_deref())?;
     let mut run = Run::new(args, day)?;
     run.establish()?;
     if let Some(node) = &args.connect {
@@ -146,6 +158,9 @@ fn replay(args: &ReplayArgs) -> Result<ReplayReport> {
     if let Some(file) = trades_out {
         let urls = nodes.as_ref().map_or(Ok(Vec::from_iter(args.admin.clone())), trades::urls)?;
         report.exported = Some(trades::export(&urls, args.symbol, file)?);
+    }
+    if let Some((file, nodes)) = journal_out.zip(nodes.as_ref()) {
+        report.journaled = Some(funds::export(&trades::urls(nodes)?, file)?);
     }
     Ok(report)
 }
@@ -253,6 +268,9 @@ impl<'a> Run<'a> {
             Some(text) => (session::resolve(text)?, None),
             None => {
                 let nodes = start_nodes(args, config.as_ref().map(|file| file.path().to_owned()))?;
+                if args.funded {
+                    funds::prepare(&trades::urls(&nodes)?, args.symbol)?;
+                }
                 (nodes.addrs(), Some(nodes))
             }
         };
@@ -269,7 +287,7 @@ impl<'a> Run<'a> {
             nodes,
             _config: config,
             client,
-            judge: Judge::new(SymbolId(args.symbol)),
+            judge: Judge::new(SymbolId(args.symbol), args.funded),
             script: Script::open(&day.source)?,
             book: day.book,
             total,
@@ -419,6 +437,7 @@ impl<'a> Run<'a> {
             outage_ms_max: self.outages.longest.as_secs_f64() * 1e3,
             exported: None,
             recorded: None,
+            journaled: None,
         };
         self.client.close();
         report
