@@ -15,11 +15,14 @@
 //! Not here: faults of networks and file systems, which need root (storm.rs).
 
 mod clearing;
+mod custody;
 mod disks;
 mod ids;
 mod intents;
 mod itch;
 mod judge;
+mod made;
+mod money;
 mod moved;
 mod neighbour;
 mod operator;
@@ -94,6 +97,7 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
     let mut truth = Truth::new(&site.plan, site.intents.clone());
     let mut operators =
         [CHANGES, FAULTS].map(|all| Operator::new(&site, args.chosen(all), random.split()));
+    open_ledger(&site, &mut operators[0], &mut parties, &mut random)?;
     let mut rollbacks = args.chosen(ROLLBACKS);
     let (mut left, mut disagreements) = (Duration::from_secs(args.seconds), Vec::new());
     while !left.is_zero() && disagreements.is_empty() {
@@ -101,6 +105,7 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
         let played = play_round(&mut parties, &mut operators, args.rate, began + left.min(ROUND));
         left = left.saturating_sub(began.elapsed());
         disagreements = played
+            .and_then(|()| open_ledger(&site, &mut operators[0], &mut parties, &mut random))
             .and_then(|()| judge::quiet_point(&site, &mut parties, &mut truth))
             .and_then(|found| {
                 if !found.is_empty() || rollbacks.is_empty() {
@@ -122,6 +127,11 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
         "orders": truth.orders(),
         "trades": truth.trades(),
         "orders_moved": truth.moved.returned,
+        "funded_trades": truth.money.trades,
+        "orders_by_amount": truth.money.by_amount,
+        "orders_without_funds": truth.money.refused,
+        "transfers": truth.money.transfers(),
+        "transfers_reentered": gavel_api::lock(&site.custody).reentered,
         "changes": operators[0].accepted,
         "faults": operators[1].begun,
         "fix_resets": parties.sessions.iter().map(|it| it.resets()).sum::<usize>(),
@@ -130,6 +140,16 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
     });
     output::print(&report, args.json, output::print_fields)?;
     Ok(Outcome::success_if(disagreements.is_empty()))
+}
+
+/// Lists the funded instruments and connects the custodian, once the matching rules allow it.
+fn open_ledger(
+    site: &Site,
+    operator: &mut Operator<'_>,
+    parties: &mut Parties,
+    random: &mut Random,
+) -> Result<()> {
+    if operator.list_products()? { parties.admit_custodian(site, random.split()) } else { Ok(()) }
 }
 
 /// Trades while each operator works on a thread of its own. No situation begins after `until`.

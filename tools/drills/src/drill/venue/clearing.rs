@@ -6,10 +6,12 @@ use anyhow::{Context, Result};
 /// The columns of a trade's row that are compared with the log.
 const TRADED: &str = "time symbol price qty aggressor multiplier currency \
                       buy_firm buy_account buy_order_id \
-                      buy_cl_ord_id buy_fix_account sell_firm sell_account sell_order_id \
-                      sell_cl_ord_id sell_fix_account sell_short_sale";
+                      buy_cl_ord_id buy_fix_account buy_fee fee_asset \
+                      sell_firm sell_account sell_order_id \
+                      sell_cl_ord_id sell_fix_account sell_fee fee_asset sell_short_sale";
 
 /// One row of an export.
+#[derive(serde::Deserialize)]
 pub(super) struct Row(serde_json::Value);
 
 /// Parses an export in the format `jsonl`.
@@ -24,7 +26,12 @@ impl Row {
         self.0[column].as_str().unwrap_or_default()
     }
 
-    fn joined(&self, columns: &str) -> String {
+    /// The index of the log record that the row's cursor names.
+    pub(super) fn record(&self) -> Result<u64> {
+        Ok(self.get("cursor").split('_').next().unwrap_or_default().parse()?)
+    }
+
+    pub(super) fn joined(&self, columns: &str) -> String {
         columns.split(' ').map(|column| self.get(column)).collect::<Vec<_>>().join(" ")
     }
 

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 
 #[derive(Clone, Default)]
 pub(super) struct Intent {
-    /// The quantity of a new order, in its instrument's own units.
+    /// The quantity of a new order, in its instrument's own units; 0 in an order by amount.
     pub(super) qty: String,
     /// The texts of a FIX request's ClOrdID and Account; empty in other protocols.
     pub(super) cl_ord_id: String,

@@ -4,11 +4,11 @@
 //! twice. A party must have all that the first reading gives, and nothing beyond the second.
 
 use super::clearing::{self, Row};
-use super::itch;
 use super::parties::{Parties, SILENCE_MAX};
 use super::site::{PATIENCE, Site};
 use super::statement::{Statement, difference};
 use super::truth::{CLEARING, Truth};
+use super::{itch, money};
 use crate::pause::Wait;
 use anyhow::Result;
 use gavel_api::lock;
@@ -35,9 +35,20 @@ pub(super) fn quiet_point(
     let behind = parties.subscribers.iter().filter(|it| !it.has_reached(truth));
     found.extend(behind.map(|it| it.describe_lag()));
 
-    let trades_owed = truth.of(CLEARING).len();
-    let (trades, positions) = (trade_exports(site), exports(site, "positions --day all"));
+    let (trades_owed, listings) = (truth.of(CLEARING).len(), &mut truth.money.listings);
+    let (trades, positions) = std::thread::scope(|scope| {
+        scope.spawn(|| {
+            for source in sources(site) {
+                match money::list(site, source) {
+                    Ok(listing) => listings.push(listing),
+                    Err(error) => found.push(format!("{error:#}")),
+                }
+            }
+        });
+        (trade_exports(site), exports(site, "positions --day all"))
+    });
     read_log(site, truth)?;
+    found.extend(truth.wrong_money(&lock(&site.custody)));
 
     for (session, owed) in parties.sessions.iter().zip(owed) {
         let (name, unanswered) = (session.name(), session.unanswered());
@@ -105,10 +116,15 @@ pub(super) fn read_log(site: &Site, truth: &mut Truth) -> Result<()> {
     WAIT.until("the archive", || Ok(truth.read(&site.dir.join("archive"))?.0 >= committed))
 }
 
+/// The flags that name each running node, and the archive.
+fn sources(site: &Site) -> impl Iterator<Item = String> {
+    let nodes = site.running().into_iter().map(|folder| format!("--admin ./{folder}"));
+    nodes.chain(["--archive archive".into()])
+}
+
 /// The rows of a verb of `gavel venue` from each running node and the archive, with the commands.
 fn exports(site: &Site, verb: &str) -> Vec<(String, Result<Vec<Row>>)> {
-    let nodes = site.running().into_iter().map(|folder| format!("--admin ./{folder}"));
-    let all = nodes.chain(["--archive archive".into()]).map(|source| {
+    let all = sources(site).map(|source| {
         let text = site.gavel(&format!("venue {verb} {source} --format jsonl"));
         (format!("`gavel venue {verb} {source}`"), text.and_then(|it| clearing::rows(&it)))
     });

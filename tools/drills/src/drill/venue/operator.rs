@@ -1,8 +1,8 @@
 //! An operator, who goes through situations in random order, and through all before any repeats.
 
-use super::site::{self, FIRMS, INSTRUMENTS, NODES, PATIENCE, SIGNED, Site, today};
+use super::site::{self, FIRMS, FUNDED, INSTRUMENTS, NODES, PATIENCE, SIGNED, Site, today};
 use super::situations::{CHANGES, PRODUCTS, Situation, Step, UPGRADE};
-use super::{disks, restarted};
+use super::{custody, disks, restarted};
 use crate::drill::fault::is_whole;
 use crate::pause::{Wait, pause};
 use anyhow::{Context, Result, bail, ensure};
@@ -73,9 +73,8 @@ impl<'a> Operator<'a> {
             }
             let (name, steps) = self.deck.swap_remove(self.random.index(self.deck.len()));
             let choices = self.begin(steps);
-            if !self.has_products && CHANGES.iter().any(|it| it.0 == name) && self.has_new_rules() {
-                self.take(PRODUCTS, choices.clone())?;
-                self.has_products = true;
+            if CHANGES.iter().any(|it| it.0 == name) {
+                self.list_products()?;
             }
             for step in steps {
                 pause(Duration::from_millis(self.random.below(PAUSE_MS_MAX)));
@@ -83,6 +82,16 @@ impl<'a> Operator<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Applies what needs the newest rules, once. Returns false until they are in force.
+    pub(super) fn list_products(&mut self) -> Result<bool> {
+        if !self.has_products && self.has_new_rules() {
+            self.take(PRODUCTS, self.random.clone())?;
+            self.run("venue apply custodian.toml")?;
+            self.has_products = true;
+        }
+        Ok(self.has_products)
     }
 
     fn has_new_rules(&self) -> bool {
@@ -113,7 +122,9 @@ impl<'a> Operator<'a> {
                 self.accepted += u64::from(self.site.gavel(&words).is_ok());
                 Ok(())
             }
-            Step::Bust => self.bust(&choices),
+            Step::Bust => self.bust(&choices, false),
+            Step::BustFunded => self.bust(&choices, true),
+            Step::Pay(kind) => custody::pay(self.site, kind, &mut self.random),
             Step::ScheduleReset(name) => self.schedule_reset(name, &choices),
             Step::RestartProgram => {
                 let firm = self.fill("{firm}", choices)?;
@@ -156,11 +167,17 @@ impl<'a> Operator<'a> {
 
     /// Replaces a command's placeholders. The same `choices` give the same values.
     fn fill(&self, words: &str, mut choices: Random) -> Result<String> {
-        let symbols = &[SymbolId(1), SymbolId(2), SIGNED][..2 + usize::from(self.has_products)];
+        let all = [SymbolId(1), SymbolId(2), SIGNED[0], FUNDED[0], FUNDED[1]];
+        let symbols = if self.has_products { &all[..] } else { &all[..2] };
+        let unfunded = choices.pick(&all[..2 + usize::from(self.has_products)]);
+        let funded = choices.pick(&FUNDED);
         let (symbol, (firm, _)) = (choices.pick(symbols), choices.pick(&FIRMS));
         let (name, scale) = INSTRUMENTS[symbol.0 as usize - 1];
-        let [low, middle, high] =
-            if symbol == SIGNED { ["-0.05", "0", "0.05"] } else { ["99.95", "100", "100.05"] };
+        let [low, middle, high] = if SIGNED.contains(&symbol) {
+            ["-0.05", "0", "0.05"]
+        } else {
+            ["99.95", "100", "100.05"]
+        };
         let (orders, peers) = self.addresses[self.node];
         let now = SystemTime::UNIX_EPOCH.elapsed()?.as_secs();
         let mut filled = String::new();
@@ -168,7 +185,8 @@ impl<'a> Operator<'a> {
             filled += &match piece {
                 _ if nth % 2 == 0 => piece.into(),
                 "symbol" => format!("id:{symbol}"),
-                "id" => symbol.to_string(),
+                "unfunded" => unfunded.to_string(),
+                "funded" => funded.to_string(),
                 "directory" => {
                     self.site.neighbour.as_ref().context("no directory runs")?.endpoint.to_string()
                 }
@@ -227,12 +245,13 @@ impl<'a> Operator<'a> {
         self.change(&format!("fix change {name} --reset {}", time_of_day(at)), choices)
     }
 
-    fn bust(&mut self, choices: &Random) -> Result<()> {
+    fn bust(&mut self, choices: &Random, is_funded: bool) -> Result<()> {
         // The clearing job may fail during a fault. It must succeed at the next quiet point.
         let _ = self.site.clear();
         let (day, cleared) = (today(), lock(&self.site.cleared));
         // The trading day of instrument 3 follows a calendar, and may have another date.
         let rows = cleared.iter().filter(|it| it.get("day") == day && it.get("symbol_id") != "3");
+        let rows = rows.filter(|it| !is_funded || !it.get("fee_asset").is_empty());
         let mut trades: Vec<_> = rows.map(|it| it.get("trade_id").to_owned()).collect();
         drop(cleared);
         trades.retain(|id| !self.busted.contains(id));

@@ -9,7 +9,7 @@ mod python;
 mod requests;
 mod subscriber;
 
-use super::site::{FIRMS, Site};
+use super::site::{CUSTODIAN, FIRMS, Site};
 use super::statement::Statement;
 use crate::pause::pause;
 use anyhow::{Context, Result, bail};
@@ -90,6 +90,14 @@ impl Parties {
         let mut parties = Self { sessions, subscribers, has_python };
         parties.settle()?;
         Ok(parties)
+    }
+
+    /// Connects the custodian, unless it has its session.
+    pub(super) fn admit_custodian(&mut self, site: &Site, random: Random) -> Result<()> {
+        if !self.sessions.iter().any(|it| it.name().starts_with(CUSTODIAN)) {
+            self.sessions.push(Box::new(binary::Firm::connect(site, CUSTODIAN, random)?));
+        }
+        Ok(())
     }
 
     /// Waits until each session can trade and has its answers. Fails if one cannot trade.

@@ -7,6 +7,7 @@
 //! Not here: ids that are given out twice (ids.rs).
 
 use super::clearing::Row;
+use super::custody;
 use super::judge::{quiet_point, read_log};
 use super::operator::Operator;
 use super::parties::Parties;
@@ -16,6 +17,7 @@ use super::statement::agreed;
 use super::truth::{CLEARING, Truth};
 use anyhow::{Context, Result, ensure};
 use gavel_api::lock;
+use gavel_types::Random;
 use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -63,7 +65,7 @@ impl Rollback<'_> {
                 _ => operator.take(*step, choices.clone())?,
             }
         }
-        self.follow()
+        self.follow(choices)
     }
 
     /// Trades until each session has a report of a record that the log lacks now. Then judges.
@@ -83,7 +85,7 @@ impl Rollback<'_> {
     }
 
     /// Reads the new history, and judges the parties' return and their first new trades.
-    fn follow(&mut self) -> Result<Vec<String>> {
+    fn follow(&mut self, mut random: Random) -> Result<Vec<String>> {
         let before = self.truth.history_began();
         self.truth.start_over(&self.site.plan);
         read_log(self.site, self.truth)?;
@@ -95,18 +97,19 @@ impl Rollback<'_> {
         }
         self.parties.subscribers.iter_mut().for_each(|it| it.expect_rollback());
         let mut cleared = lock(&self.site.cleared);
-        let cursor = cleared.last().context("nothing was traded")?.get("cursor").to_owned();
+        let last = cleared.last().context("nothing was traded")?;
+        let (cursor, index) = (last.get("cursor").to_owned(), last.record()?);
         let told: Vec<_> = cleared.iter().map(Row::trade).collect();
         cleared.truncate(agreed(&told, self.truth.of(CLEARING)));
         ensure!(cleared.len() < told.len(), "the rollback has lost no trade");
         drop(cleared);
+        custody::reconcile(self.site, &self.truth.money, &mut random)?;
 
         let mut found = quiet_point(self.site, self.parties, self.truth)?;
         if self.truth.last_order >= began {
             found.push(format!("record {} enters an old order again", self.truth.last_order));
         }
         // While the new log is shorter than the lost one, the cursor's index alone is refused.
-        let index: u64 = cursor.split('_').next().unwrap_or_default().parse()?;
         while found.is_empty() {
             found = self.trade()?;
             if self.truth.read(&self.site.dir.join("archive"))?.0 >= index {

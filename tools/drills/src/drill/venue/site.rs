@@ -1,6 +1,7 @@
 //! The venue under test: three nodes with a feed and a shared archive, and a FIX gateway for each.
 
 use super::clearing::{self, Row};
+use super::custody::Custody;
 use super::intents::Intents;
 use super::neighbour::{Neighbour, registration};
 use super::statement::Statement;
@@ -20,16 +21,20 @@ use std::fs::{self, File};
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
 pub(super) const NODES: u8 = 3;
 /// The name and the quantity scale of each instrument of venue.toml. Their ids count from 1.
-pub(super) const INSTRUMENTS: [(&str, u8); 4] =
-    [("ACME", 0), ("COIN", 3), ("DAY", 0), ("POWER", 0)];
-/// The instrument that trades around 0. The others trade around 100.
-pub(super) const SIGNED: SymbolId = SymbolId(4);
+pub(super) const INSTRUMENTS: [(&str, u8); 6] =
+    [("ACME", 0), ("COIN", 3), ("DAY", 0), ("POWER", 0), ("GOLD", 3), ("WASTE", 0)];
+/// The instruments that trade around 0. The others trade around 100.
+pub(super) const SIGNED: [SymbolId; 2] = [SymbolId(4), SymbolId(6)];
+/// The instruments that products.toml funds.
+pub(super) const FUNDED: [SymbolId; 2] = [SymbolId(5), SymbolId(6)];
+/// The name and the role of the key that moves money.
+pub(super) const CUSTODIAN: &str = "custodian";
 /// The firms that have a binary session, a FIX session and a drop copy, and what the copy gets.
 pub(super) const FIRMS: [(&str, &str); 2] = [("alpha", "all"), ("beta", "fills")];
 pub(super) const PYTHON_FIRM: &str = "gamma";
@@ -85,6 +90,7 @@ pub(super) struct Site {
     pub(super) restarted: Mutex<Vec<(String, Vec<Statement>)>>,
     pub(super) intents: Intents,
     pub(super) resets: Resets,
+    pub(super) custody: Arc<Mutex<Custody>>,
     story: Mutex<Vec<String>>,
     began: Instant,
     _scratch: tempfile::TempDir,
@@ -124,6 +130,7 @@ impl Site {
             restarted,
             intents,
             resets,
+            custody: Arc::default(),
             story,
             began,
             _scratch: scratch,
@@ -138,15 +145,19 @@ impl Site {
     /// Writes the keys and the operators' files, and applies the venue file.
     fn found(&self, random: &mut Random) -> Result<()> {
         let mut text = String::from(include_str!("venue.toml"));
-        for name in [FIRMS[0].0, FIRMS[1].0, PYTHON_FIRM, "gateway"] {
+        for name in [FIRMS[0].0, FIRMS[1].0, PYTHON_FIRM, "gateway", CUSTODIAN] {
             let secret = secret(random);
             let path = self.dir.join(format!("{name}.key"));
             let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
             file.write_all(hex(&secret).as_bytes())?;
             let public = hex(&Key::from_seed(&secret).public());
-            let right = if name == "gateway" { "role" } else { "firm" };
-            text += &format!("[[key]]\nname = '{name}'\n{right} = '{name}'\n");
-            text += &format!("public_key = '{public}'\n");
+            let right = if ["gateway", CUSTODIAN].contains(&name) { "role" } else { "firm" };
+            let key = format!("[[key]]\nname = '{name}'\n{right} = '{name}'\n");
+            let key = format!("{key}public_key = '{public}'\n");
+            match name {
+                CUSTODIAN => fs::write(self.dir.join("custodian.toml"), key)?,
+                _ => text += &key,
+            }
         }
         fs::write(self.dir.join("password"), PASSWORD)?;
         let hash = self.gavel("fix hash-password password")?;
@@ -182,13 +193,18 @@ impl Site {
         Ok(())
     }
 
-    /// Runs `gavel` with these words in the venue's directory, and returns what it printed. A verb
-    /// without `--admin` is given all nodes.
-    pub(super) fn gavel(&self, words: &str) -> Result<String> {
+    /// Runs `gavel` with these words in the venue's directory. A verb without `--admin` is given
+    /// all nodes.
+    pub(super) fn output(&self, words: &str) -> Result<Output> {
         let nodes: Vec<_> = (1..=NODES).map(|id| format!("./node-{id}")).collect();
         let mut command = Command::new(own_binary()?);
         command.current_dir(&self.dir).env("GAVEL_ADMIN", nodes.join(","));
-        let output = command.args(words.split_whitespace()).output()?;
+        Ok(command.args(words.split_whitespace()).output()?)
+    }
+
+    /// Runs a command that must succeed, and returns what it printed.
+    pub(super) fn gavel(&self, words: &str) -> Result<String> {
+        let output = self.output(words)?;
         let [printed, complaint] =
             [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
         let last = complaint.lines().last().or(printed.lines().last()).unwrap_or_default();

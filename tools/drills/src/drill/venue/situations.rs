@@ -5,7 +5,8 @@
 //! | placeholder | stands for |
 //! |---|---|
 //! | `{symbol}`, `{name}` | the id and the name of an instrument without a calendar |
-//! | `{id}`, `{directory}` | that id as a plain number, and the directory's address |
+//! | `{funded}`, `{unfunded}` | the plain ids of two such instruments, with and without assets |
+//! | `{directory}` | the directory's address |
 //! | `{low}`, `{middle}`, `{high}`, `{qty}` | prices and a quantity among those of its orders |
 //! | `{ticks}` | the file that has its usual ticks |
 //! | `{firm}`, `{account}`, `{session}` | a firm, its account and its binary session |
@@ -16,10 +17,11 @@
 //! | `{spare}` | the flags with the addresses of node 4 |
 
 use Step::{
-    AwaitRules, Bust, Change, CopyArchive, EndSpare, Erase, Freeze, Kill, KillAll, KillGateway,
-    Linger, Next, OfferRules, Recover, Rehearse, RestartProgram, RevertArchive, Rot, Run,
-    ScheduleReset, Start, StartSpare, Stop, Trade, Try, Wipe,
+    AwaitRules, Bust, BustFunded, Change, CopyArchive, EndSpare, Erase, Freeze, Kill, KillAll,
+    KillGateway, Linger, Next, OfferRules, Pay, Recover, Rehearse, RestartProgram, RevertArchive,
+    Rot, Run, ScheduleReset, Start, StartSpare, Stop, Trade, Try, Wipe,
 };
+use gavel_types::TransferKind::{self, Complete, Deposit, Move, Release, Reserve, Withdraw};
 
 /// A situation's name and its steps.
 pub(super) type Situation = (&'static str, &'static [Step]);
@@ -34,6 +36,9 @@ pub(super) enum Step {
     Try(&'static str),
     /// Busts any trade of the day that the clearing job knows.
     Bust,
+    BustFunded,
+    /// The custodian makes a transfer by `gavel ledger`, and repeats a recent one.
+    Pay(TransferKind),
     /// Schedules a reset of this FIX session within two seconds, and tells its firm.
     ScheduleReset(&'static str),
     /// Runs a program of the firm that lists and cancels all its orders from a new session.
@@ -169,7 +174,9 @@ pub(super) const CHANGES: &[Situation] = &[
     ("contract", &[
         AwaitRules,
         Change("venue instrument change {symbol} --qty-min {qty} --value-min 0.2"),
-        Change("venue instrument change {symbol} --multiplier 25 --currency USD --cancel-orders"),
+        Change(
+            "venue instrument change id:{unfunded} --multiplier 25 --currency USD --cancel-orders",
+        ),
         Bust,
         PRODUCTS,
     ]),
@@ -182,9 +189,9 @@ pub(super) const CHANGES: &[Situation] = &[
     ]),
     ("split", &[
         AwaitRules,
-        Change("venue instrument split {symbol} 3:2 --cancel-orders"),
+        Change("venue instrument split id:{unfunded} 3:2 --cancel-orders"),
         Bust,
-        Change("venue instrument split {symbol} 2:3 --cancel-orders"),
+        Change("venue instrument split id:{unfunded} 2:3 --cancel-orders"),
     ]),
     ("scale", &[
         // Older rules do not check the marks of orders.
@@ -245,6 +252,30 @@ pub(super) const CHANGES: &[Situation] = &[
     ]),
     ("mass-cancel", &[Change("venue mass-cancel --symbol {symbol}")]),
     ("bust", &[Bust, Bust]),
+    ("rates", &[
+        AwaitRules,
+        PRODUCTS,
+        Change("venue instrument change id:{funded} --maker-fee 1.5% --taker-fee -0.3333333%"),
+        BustFunded,
+        PRODUCTS,
+    ]),
+    ("firm-rates", &[
+        AwaitRules,
+        Change("venue firm change {firm} --maker-fee -0.5% --taker-fee 0.7777777%"),
+        Change("venue phase id:{funded} opening-auction"),
+        Change("venue phase id:{funded} continuous"),
+        Change("venue firm change {firm} --maker-fee none"),
+        BustFunded,
+    ]),
+    ("assets", &[
+        AwaitRules,
+        PRODUCTS,
+        Change("ledger asset add A{n} --decimals 3"),
+        Change("venue instrument change id:{funded} --base A{n} --cancel-orders"),
+        BustFunded,
+        PRODUCTS,
+    ]),
+    ("payments", &[AwaitRules, Pay(Deposit), Pay(Move), Pay(Reserve), Pay(Release), BustFunded]),
     ("disconnect", &[
         Try("venue disconnect {session}"),
         Try("fix disconnect {firm}-fix"),
@@ -274,14 +305,15 @@ pub(super) const CHANGES: &[Situation] = &[
     ]),
     ("feed-session", &[Change("feed next-session")]),
     (MOVE, &[
-        Run("directory symbols move {id} neighbour --endpoints {directory}"),
-        Run("directory symbols move {id} home --endpoints {directory}"),
+        Run("directory symbols move {unfunded} neighbour --endpoints {directory}"),
+        Run("directory symbols move {unfunded} home --endpoints {directory}"),
     ]),
 ];
 
 #[rustfmt::skip]
 pub(super) const FAULTS: &[Situation] = &[
     ("crash", &[Kill, Recover]),
+    ("payout", &[Pay(Reserve), Pay(Withdraw), Kill, Pay(Complete), Recover]),
     ("dead-host", &[KillGateway, Kill, Recover]),
     ("dead-gateways", &[KillGateway, Next, KillGateway, Recover]),
     ("power-cut", &[KillAll, Recover]),
@@ -378,10 +410,14 @@ pub(super) fn all() -> impl Iterator<Item = &'static Situation> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::drill::venue::custody;
 
     /// The verbs that change a venue and that no situation uses, each with the reason.
-    const UNUSED: &[(&str, &str)] =
-        &[("data archive prune", "the judge compares the whole archive's trades")];
+    const UNUSED: &[(&str, &str)] = &[
+        ("data archive prune", "the judge compares the whole archive's trades"),
+        ("ledger batch", "it follows every rollback"),
+        ("ledger reconcile", "it follows every rollback"),
+    ];
 
     /// The page is generated from the command line's definition. A verb that has `--dry-run`
     /// changes something.
@@ -394,6 +430,7 @@ mod tests {
                     format!("{words} ").starts_with(&format!("{verb} "))
                 }
                 Bust => verb == "venue bust",
+                Pay(kind) => verb == format!("ledger {}", custody::verb(*kind)),
                 _ => false,
             })
         };

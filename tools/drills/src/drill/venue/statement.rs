@@ -1,6 +1,6 @@
 //! The common form of all that a party is told, and its comparison with what the log says.
 
-use gavel_types::Product;
+use gavel_types::{Product, Settlement};
 use std::collections::{HashMap, HashSet};
 
 /// One fact, such as a report or a row of an export.
@@ -14,6 +14,11 @@ pub(super) struct Statement {
 /// What a product adds to the statement of its instrument's notice.
 pub(super) fn product_words(product: &Product) -> String {
     format!(" {:?} {}", product.contract, product.ticks)
+}
+
+/// What a settlement adds to the statement of its fill or bust.
+pub(super) fn settlement_words(settled: Option<Settlement>) -> String {
+    settled.map(|it| format!(" {it:?}")).unwrap_or_default()
 }
 
 /// Describes the first difference between what a party was `told` and what is `logged` for it. The

@@ -5,24 +5,27 @@
 //! Invariants: the nodes' stores of reports and trades, and the code of exports and gateways, are
 //! not used here. The session layer is that of production. So is all that makes the feed.
 
+use super::custody::Custody;
 use super::ids::Ids;
 use super::intents::{Intent, Intents};
+use super::made::Made;
+use super::money::{Accounts, fee_fields, fee_words};
 use super::moved::Moved;
 use super::restarted;
-use super::site::{FIRMS, PYTHON_FIRM, session_of};
-use super::statement::{Statement, product_words};
+use super::site::{CUSTODIAN, FIRMS, PYTHON_FIRM, session_of};
+use super::statement::{Statement, product_words, settlement_words};
 use anyhow::{Result, ensure};
 use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;
 use gavel_client::feed::SessionName;
-use gavel_contract::{Machine, OrderMachine, Outbox, Plan};
+use gavel_contract::{Machine, OrderMachine, Plan};
 use gavel_node::history::Amount;
 use gavel_node::stored::{Moment, Span, StoredArchive};
 use gavel_session::{FeedCheck, Sessioned};
 use gavel_types::{
-    Account, Body, CancelReason, ClOrdId, ExecTrade, FeedChannel, FeedMessage, FirmId, Index,
-    LogRecord, Nanos, OpenOrder, OrderId, OrderState, Product, Qty, Report, ReportBody,
-    SessionSlot, Side, SymbolId, TrdMatchId,
+    Account, Body, CancelReason, ClOrdId, ExecTrade, FeedChannel, FirmId, Index, LogRecord, Nanos,
+    OpenOrder, OrderId, OrderState, Qty, Report, ReportBody, SessionSlot, Settlement, Side,
+    SymbolId, TrdMatchId,
 };
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
@@ -61,6 +64,7 @@ pub(super) struct Truth {
     /// The ids of this history, and of the lost ones.
     pub(super) ids: Ids,
     pub(super) moved: Moved,
+    pub(super) money: Accounts,
     /// Each instrument's trades outside auctions, as the fields of FIX market data.
     pub(super) prints: HashMap<SymbolId, Vec<String>>,
     /// The record of the last order that was accepted.
@@ -70,41 +74,8 @@ pub(super) struct Truth {
     pub(super) unmeant: Option<String>,
 }
 
-/// All that one record makes. A fill comes with its order's account.
-#[derive(Default)]
-struct Made {
-    reports: Vec<(Report, Account)>,
-    messages: Vec<FeedMessage>,
-}
-
-impl Made {
-    /// The product in the further parts of an instrument's notice.
-    fn product(&self, notice: &Report) -> Product {
-        let all = self.reports.iter().map(|(report, _)| *report);
-        let parts = all.filter(|it| (it.session, it.number) == (notice.session, notice.number));
-        Product::from_parts(&Vec::from_iter(parts))
-    }
-}
-
-impl Outbox for Made {
-    const KEEPS_MESSAGES: bool = true;
-
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, report: Report) {
-        self.fill(report, Account(0));
-    }
-
-    fn fill(&mut self, report: Report, account: Account) {
-        self.reports.push((report, account));
-    }
-
-    fn message(&mut self, message: &FeedMessage) {
-        self.messages.push(*message);
-    }
-}
+/// One side of a trade.
+type Fill<'a> = (&'a ExecTrade, Account, SessionSlot, Option<Settlement>);
 
 impl Truth {
     pub(super) fn new(plan: &Plan, intents: Intents) -> Self {
@@ -127,6 +98,7 @@ impl Truth {
             last_order,
             intents,
             unmeant: None,
+            money: Accounts::default(),
             prints: HashMap::new(),
             currencies: HashMap::new(),
         }
@@ -145,6 +117,7 @@ impl Truth {
 
     /// Applies the records that the archive has gained, and returns the index of the last.
     pub(super) fn read(&mut self, archive: &Path) -> Result<Index> {
+        self.compare_balances();
         if StoredArchive::is_in(archive) {
             let span = Span { after: Moment::Index(self.machine.applied()), until: Moment::END };
             let mut is_whole = true;
@@ -155,6 +128,17 @@ impl Truth {
             ensure!(is_whole, "the archive has a gap after record {}", self.machine.applied());
         }
         Ok(self.machine.applied())
+    }
+
+    fn compare_balances(&mut self) {
+        self.money.compare(self.machine.applied(), self.machine.machine().ledger());
+    }
+
+    /// Describes where the listed balances and the custodian's books differ from the log.
+    pub(super) fn wrong_money(&self, custody: &Custody) -> Vec<String> {
+        let supply = self.machine.machine().ledger().and_then(|it| custody.wrong_supply(it));
+        let answer = custody.wrong_answer(&self.money);
+        self.money.wrong.iter().cloned().chain(answer).chain(supply).collect()
     }
 
     /// The number of orders that were accepted.
@@ -225,17 +209,19 @@ impl Truth {
             let body = report.parse().expect("the machine makes only reports that can be read");
             self.ids.note(record.stamp, body);
             self.follow_order(report, body);
+            self.money.note_report(body);
             match body {
                 ReportBody::New(it) => {
                     self.last_order = record.stamp.index;
                     self.check_meant(report.session, it.order);
                 }
-                ReportBody::Trade(fill) => match first_fill.take() {
-                    None => first_fill = Some((fill, *account, report.session)),
-                    Some(first) => {
-                        self.trade([first, (fill, *account, report.session)], record.stamp.time)
+                ReportBody::Trade(fill) => {
+                    let fill = (fill, *account, report.session, made.settlement(report));
+                    match first_fill.take() {
+                        None => first_fill = Some(fill),
+                        Some(first) => self.trade([first, fill], record.stamp.time),
                     }
-                },
+                }
                 ReportBody::OpenOrder(_) => {
                     parts.push(*report);
                     if let Some(order) = OpenOrder::from_parts(&parts) {
@@ -259,7 +245,16 @@ impl Truth {
             }
             self.deliver(report, body, &made);
         }
+        self.follow_command(record);
+        self.compare_balances();
+    }
+
+    fn follow_command(&mut self, record: &LogRecord) {
         match record.command.parse() {
+            Ok(Body::Transfer(asked)) => {
+                let last = self.machine.last_transfer().filter(|it| it.0 == record.stamp);
+                last.into_iter().for_each(|it| self.money.note_transfer(asked, it.1));
+            }
             Ok(Body::Move(step)) => {
                 let (state, _) = self.machine.move_state(step.symbol);
                 self.moved.note_step(step.symbol, state, record.stamp.time);
@@ -293,7 +288,9 @@ impl Truth {
     fn check_meant(&mut self, session: SessionSlot, order: OrderState) {
         let (id, meant) = (order.order_id, self.intent(session, order.cl_ord_id).qty);
         let qty = self.units(id, order.qty).to_string();
-        if qty != meant {
+        if meant == "0" {
+            self.money.by_amount += 1;
+        } else if qty != meant {
             let party = self.party(session);
             self.unmeant.get_or_insert(format!("{party} meant {meant}, and order {id} has {qty}"));
         }
@@ -303,6 +300,7 @@ impl Truth {
     fn party(&self, slot: SessionSlot) -> String {
         let session = &self.machine.sessions()[slot.0 as usize];
         match self.firm_name(session.firm) {
+            _ if session.uuid == session_of(CUSTODIAN) => format!("{CUSTODIAN}-binary"),
             firm if session.uuid.fix_id().is_some() => format!("{firm}-fix"),
             firm if firm == PYTHON_FIRM => format!("{firm}-python"),
             firm if session.uuid == session_of(&firm) => format!("{firm}-binary"),
@@ -339,7 +337,7 @@ impl Truth {
     }
 
     /// Adds a trade to the export and the positions. The aggressor's fill, if any, is the first.
-    fn trade(&mut self, mut fills: [(&ExecTrade, Account, SessionSlot); 2], time: Nanos) {
+    fn trade(&mut self, mut fills: [Fill<'_>; 2], time: Nanos) {
         let ExecTrade { order, last_px, last_qty, trd_match_id, .. } = *fills[0].0;
         let aggressor = match (order.detail, order.side) {
             (b'Y', Side::Buy) => "buy",
@@ -358,12 +356,13 @@ impl Truth {
         let currency = contract.currency.as_str();
         content += &format!(" {} {currency}", Amount::multiplier(contract.multiplier));
         self.currencies.insert(trd_match_id, currency.into());
+        self.money.trades += usize::from(fills[0].3.is_some());
         fills.sort_by_key(|(fill, ..)| fill.order.side == Side::Sell);
-        for (ExecTrade { order, .. }, account, session) in fills {
+        for (ExecTrade { order, .. }, account, session, settled) in fills {
             let firm = self.firm_name(self.machine.machine().firm_of(account));
             content += &format!(" {firm} {account} {}", order.order_id);
             let intent = self.intent(session, order.cl_ord_id);
-            content += &format!(" {} {}", intent.cl_ord_id, intent.account);
+            content += &format!(" {} {} {}", intent.cl_ord_id, intent.account, fee_words(settled));
             if order.side == Side::Sell {
                 content += if intent.is_short_sale { " SESH" } else { " " };
             }
@@ -378,23 +377,33 @@ impl Truth {
     fn deliver(&mut self, report: &Report, body: ReportBody<'_>, made: &Made) {
         let session = &self.machine.sessions()[report.session.0 as usize];
         let (firm, is_fix) = (self.firm_name(session.firm), session.uuid.fix_id().is_some());
+        let settled = made.settlement(report);
         if let (PYTHON_FIRM, ReportBody::Trade(fill)) = (firm.as_str(), body) {
             let content = format!("{} {} {}", fill.order.order_id, fill.last_qty, fill.last_px.0);
+            let content = format!("{content} {}", fee_words(settled));
             let subject = format!("execution {}", fill.exec_id);
             return self.owe(format!("{firm}-python"), Statement { subject, content });
         }
-        let Some((_, copied)) = FIRMS.into_iter().find(|(name, _)| *name == firm) else { return };
+        let copied = FIRMS.into_iter().find(|(name, _)| *name == firm).map(|it| it.1);
+        if copied.is_none() && session.uuid != session_of(CUSTODIAN) {
+            return;
+        }
         let is_list = matches!(body, ReportBody::OpenOrder(_) | ReportBody::OpenOrdersEnd(_));
-        if !is_fix && !is_list && !matches!(body, ReportBody::Product(_)) {
+        if !is_fix
+            && !is_list
+            && !matches!(body, ReportBody::Product(_) | ReportBody::Settlement(_))
+        {
             let (subject, stamp) = (format!("report {}", report.number), report.stamp);
-            let mut content = format!("{stamp:?} {body:?}");
+            let mut content = format!("{stamp:?} {body:?}{}", settlement_words(settled));
             if matches!(body, ReportBody::Instrument(_)) {
                 content += &product_words(&made.product(report));
             }
             self.owe(self.party(report.session), Statement { subject, content });
         }
-        let Some(execution) = self.execution(report.session, body) else { return };
-        if copied == "all" || matches!(body, ReportBody::Trade(_) | ReportBody::Bust(_)) {
+        let Some(mut execution) = self.execution(report.session, body) else { return };
+        let sign = if matches!(body, ReportBody::Bust(_)) { -1 } else { 1 };
+        execution.content += &fee_fields(settled, sign);
+        if copied == Some("all") || matches!(body, ReportBody::Trade(_) | ReportBody::Bust(_)) {
             self.owe(format!("{firm}-copy"), execution.clone());
         }
         if is_fix {

@@ -1,23 +1,35 @@
-//! A firm that trades through the Rust SDK. The SDK itself checks that each request has one answer.
+//! A firm or the custodian, through the Rust SDK. The SDK checks that each request has one answer.
 
 use super::requests::{Requests, instrument, intent};
 use super::{ROLLBACK_NEWS, Session};
+use crate::drill::venue::custody::Custody;
 use crate::drill::venue::intents::{Intent, Intents};
-use crate::drill::venue::site::{Site, session_of};
-use crate::drill::venue::statement::{Statement, product_words};
+use crate::drill::venue::site::{CUSTODIAN, FIRMS, FUNDED, Site, account_of, session_of};
+use crate::drill::venue::statement::{Statement, product_words, settlement_words};
 use anyhow::Result;
-use gavel_client::{Application, Client, Event, Instruments, NoticeBody};
-use gavel_types::{ClOrdId, InstrumentNotice, Random, SymbolId};
+use gavel_api::lock;
+use gavel_client::{Application, Balances, Client, Event, Instruments, NoticeBody};
+use gavel_types::{Account, ClOrdId, InstrumentNotice, Random, SymbolId};
 use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
 
 /// The firm adopts new definitions once in this many actions, so some orders have an old mark.
 const ADOPTS_ONE_IN: u64 = 10;
+/// The custodian sends a transfer once in this many actions.
+const PAYS_ONE_IN: u64 = 4;
+/// A firm asks for its balances once in this many actions. The first firm also subscribes.
+const ASKS_ONE_IN: u64 = 100;
 
 pub(super) struct Firm {
     name: String,
     client: Client,
     requests: Requests,
     intents: Intents,
+    /// The custodian's books; `None` for a firm.
+    custody: Option<Arc<Mutex<Custody>>>,
+    /// An account of the firm's range, which some funded orders name.
+    ranged: Account,
+    balances: Balances,
     /// The newest definitions, and those that requests are made from.
     newest: HashMap<SymbolId, InstrumentNotice>,
     adopted: HashMap<SymbolId, InstrumentNotice>,
@@ -36,6 +48,13 @@ impl Firm {
             client,
             requests,
             intents: site.intents.clone(),
+            custody: (firm == CUSTODIAN).then(|| site.custody.clone()),
+            ranged: Account(account_of(firm) + 50),
+            balances: if firm == FIRMS[0].0 {
+                Balances::all(1).subscribe()
+            } else {
+                Balances::all(1)
+            },
             newest: HashMap::new(),
             adopted: HashMap::new(),
             told: Vec::new(),
@@ -72,8 +91,24 @@ impl Session for Firm {
         if self.adopted.is_empty() || self.requests.random.one_in(ADOPTS_ONE_IN) {
             self.adopted.clone_from(&self.newest);
         }
-        if self.client.is_established() {
-            let request = self.requests.next();
+        if !self.client.is_established() {
+            return Ok(());
+        }
+        let random = &mut self.requests.random;
+        if let Some(custody) = &self.custody {
+            if random.one_in(PAYS_ONE_IN) {
+                self.client.submit_transfer(lock(custody).next(random).into())?;
+            }
+        } else if random.one_in(ASKS_ONE_IN) {
+            self.client.ask_balances(self.balances, 0)?;
+        } else {
+            let mut request = self.requests.next();
+            if let Application::NewOrder(it) = &mut request
+                && FUNDED.contains(&it.symbol)
+                && self.requests.random.one_in(2)
+            {
+                it.account = self.ranged;
+            }
             let about = |id| Intent { earlier: Some(id), ..Intent::default() };
             let meant = match &request {
                 Application::NewOrder(it) => intent(it),
@@ -90,8 +125,12 @@ impl Session for Firm {
 
     fn poll(&mut self) -> Result<()> {
         let (mut new, mut standing) = (Vec::new(), None);
+        let settlements = self.client.settlements();
         self.client.poll(&mut |event| match event {
-            Event::Report(it) => new.push((it.number, format!("{:?} {:?}", it.stamp, it.body))),
+            Event::Report(it) => {
+                let settled = settlement_words(settlements.of(&it));
+                new.push((it.number, format!("{:?} {:?}{settled}", it.stamp, it.body)));
+            }
             Event::RolledBack { surviving, .. } if self.expects_rollback => {
                 standing = Some(surviving.number.0 as usize);
             }
@@ -103,6 +142,10 @@ impl Session for Firm {
         // The SDK queues notices apart from the other reports.
         while let Some(it) = self.client.take_notice() {
             let mut content = format!("{:?} {:?}", it.stamp, it.body);
+            content += &settlement_words(it.settlement);
+            if let (NoticeBody::Transfer(report), Some(custody)) = (&it.body, &self.custody) {
+                lock(custody).hear(report);
+            }
             if let NoticeBody::Instrument(definition) = it.body {
                 self.newest.insert(definition.symbol, definition);
                 content += &product_words(&it.product);

@@ -163,7 +163,9 @@ impl Firm {
             }
             return None;
         };
-        let is_same = [55, 54, 38, 40].into_iter().all(|tag| request.get(tag) == message.get(tag));
+        let size = if request.get(38).is_empty() { None } else { Some(38) };
+        let is_same =
+            [55, 54, 40].into_iter().chain(size).all(|tag| request.get(tag) == message.get(tag));
         (exec_type == "0" && !is_same).then_some("another order than it sent")
     }
 }
@@ -247,12 +249,13 @@ fn execution(message: &Message, stem: impl Fn(&str) -> String) -> Statement {
     };
     if message.get(150) == "H" {
         let subject = format!("bust {}", message.get(19));
-        let content = format!("11={}|{}", stem(message.get(11)), fields(&[1, 37, 32, 31]));
+        let content =
+            format!("11={}|{}", stem(message.get(11)), fields(&[1, 37, 32, 31, 12, 13, 479]));
         return Statement { subject, content };
     }
     // A binary order's copy has the Symbol of its moment, and a FIX order's report its Account.
     let name = if message.get(11).parse::<u64>().is_ok() { 55 } else { 1 };
-    let content = fields(&[11, 37, 150, 39, 54, 151, 14, 32, 31, 527, name]);
+    let content = fields(&[11, 37, 150, 39, 54, 151, 14, 32, 31, 527, name, 12, 13, 479]);
     Statement { subject: format!("execution {}", message.get(17)), content }
 }
 

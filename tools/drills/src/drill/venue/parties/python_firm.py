@@ -25,7 +25,10 @@ def listen(client: gavel.Client) -> None:
             print("answered")
         elif isinstance(event, messages.ExecutionReportTrade):
             price = int(event.last_px.scaleb(9))
-            print(f"execution {event.exec_id}: {event.order_id} {event.last_qty} {price}")
+            fee = " "
+            if isinstance(event, messages.ExecutionReportFundedTrade):
+                fee = f"{event.fee.normalize():f} {event.quote_asset}"
+            print(f"execution {event.exec_id}: {event.order_id} {event.last_qty} {price} {fee}")
         elif isinstance(event, gavel.RolledBack):
             for report in event.reports:
                 if isinstance(report, messages.ExecutionReportTrade):

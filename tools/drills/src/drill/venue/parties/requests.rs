@@ -1,7 +1,7 @@
 //! Random requests of every kind. They ignore the market's state, so the venue rejects some.
 
 use crate::drill::venue::intents::Intent;
-use crate::drill::venue::site::{INSTRUMENTS, SIGNED};
+use crate::drill::venue::site::{FUNDED, INSTRUMENTS, SIGNED};
 use gavel_client::{Application, MassCancel, Order, Reduce, StatusOf};
 use gavel_node::history::Amount;
 use gavel_types::{
@@ -80,7 +80,7 @@ impl Requests {
 
     /// A price near 100 or 0. One in three is on the other side of that, and so is likely to trade.
     fn price(&mut self, symbol: SymbolId, side: Side) -> Price {
-        let middle = if symbol == SIGNED { 0 } else { 10_000 };
+        let middle = if SIGNED.contains(&symbol) { 0 } else { 10_000 };
         let away = self.random.below(15) as i64 - 5;
         Price(CENT * if side == Side::Buy { middle - away } else { middle + away })
     }
@@ -117,6 +117,9 @@ impl Requests {
             19 => limit.at_close(),
             20 => market.at_open(),
             21 => market.at_close(),
+            22 | 23 if FUNDED.contains(&symbol) => {
+                Order::by_amount(id, symbol, side, qty.0 * 7 * CENT.unsigned_abs())
+            }
             _ => limit,
         });
         if order.ord_type == OrdType::Limit {

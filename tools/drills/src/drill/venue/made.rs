@@ -1,0 +1,50 @@
+//! Collects the reports and the feed's messages of one record.
+
+use gavel_contract::Outbox;
+use gavel_types::{Account, FeedMessage, Product, Report, ReportBody, Settlement};
+
+/// All that one record makes. A fill comes with its order's account.
+#[derive(Default)]
+pub(super) struct Made {
+    pub(super) reports: Vec<(Report, Account)>,
+    pub(super) messages: Vec<FeedMessage>,
+}
+
+impl Made {
+    /// The product in the further parts of an instrument's notice.
+    pub(super) fn product(&self, notice: &Report) -> Product {
+        let all = self.reports.iter().map(|(report, _)| *report);
+        let parts = all.filter(|it| (it.session, it.number) == (notice.session, notice.number));
+        Product::from_parts(&Vec::from_iter(parts))
+    }
+
+    /// The second part of a funded fill or bust.
+    pub(super) fn settlement(&self, of: &Report) -> Option<Settlement> {
+        let all = self.reports.iter().map(|(report, _)| report);
+        let mut parts = all.filter(|it| (it.session, it.number) == (of.session, of.number));
+        match parts.nth(1)?.parse() {
+            Ok(ReportBody::Settlement(it)) => Some(*it),
+            _ => None,
+        }
+    }
+}
+
+impl Outbox for Made {
+    const KEEPS_MESSAGES: bool = true;
+
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, report: Report) {
+        self.fill(report, Account(0));
+    }
+
+    fn fill(&mut self, report: Report, account: Account) {
+        self.reports.push((report, account));
+    }
+
+    fn message(&mut self, message: &FeedMessage) {
+        self.messages.push(*message);
+    }
+}
