@@ -1,0 +1,176 @@
+//! The sequencer of a single node.
+
+use super::*;
+use gavel_link::ring;
+use gavel_types::{AdminStart, CommandKind, SeqNo, SessionSlot};
+
+fn admin(incarnation: u64) -> Command {
+    Command::admin_start(
+        SessionSlot::NONE,
+        SeqNo(0),
+        &AdminStart { incarnation, configuration: 0, idle_expiry_ms: 0, regime: <_>::default() },
+    )
+}
+
+fn at(utc: u64) -> Now {
+    Now { mono: Nanos(utc), utc: Nanos(utc) }
+}
+
+const START: NextRecord = NextRecord { next: Index(7), term: Term(2), time: Nanos(100) };
+
+#[test]
+fn a_client_does_not_wait_for_a_whole_batch_of_transfers() {
+    let ((mut control_in, control), (mut gateway_in, gateway)) = (ring(64), ring(4));
+    let ((journal, mut journal_out), (executor, _executor_out)) = (ring(128), ring(128));
+    let (_ticks_in, ticks) = ring(1);
+    let links = SequencerLinks { control, gateway, journal, executor, ticks };
+    gateway_in.push(admin(1));
+    for _ in 0..64 {
+        control_in.push(Command { kind: CommandKind::Transfer.code(), ..admin(2) });
+    }
+    assert_eq!(Sequencer::new(links, START).duty_cycle(at(150)), 65);
+    let place = core::iter::from_fn(|| journal_out.pop()).position(|it| it.command == admin(1));
+    assert_eq!(place, Some(TRANSFERS_PER_TURN.into()));
+}
+
+#[test]
+fn control_goes_first_and_every_reader_sees_the_same_log() {
+    let (mut control_in, control) = ring(4);
+    let (mut gateway_in, gateway) = ring(4);
+    let (journal, mut journal_out) = ring(8);
+    let (executor, mut executor_out) = ring(8);
+    let (_ticks_in, ticks) = ring(1);
+    let links = SequencerLinks { control, gateway, journal, executor, ticks };
+    let mut sequencer = Sequencer::new(links, START);
+    gateway_in.push(admin(2));
+    control_in.push(admin(1));
+
+    assert_eq!(sequencer.duty_cycle(at(150)), 2);
+
+    for (index, incarnation) in [(7, 1), (8, 2)] {
+        let record = journal_out.pop().unwrap();
+        assert_eq!(record.stamp.index, Index(index));
+        assert_eq!(record.stamp.term, Term(2));
+        assert_eq!(record.command, admin(incarnation));
+        assert_eq!(executor_out.pop(), Some(record));
+    }
+}
+
+#[test]
+fn a_full_output_ring_stalls_the_sequencer_and_log_time_never_falls() {
+    let (_control_in, control) = ring(4);
+    let (mut gateway_in, gateway) = ring(4);
+    let (journal, mut journal_out) = ring(1);
+    let (executor, mut executor_out) = ring(8);
+    let (_ticks_in, ticks) = ring(1);
+    let links = SequencerLinks { control, gateway, journal, executor, ticks };
+    let mut sequencer = Sequencer::new(links, START);
+    gateway_in.push(admin(1));
+    gateway_in.push(admin(2));
+    assert_eq!(sequencer.duty_cycle(at(90)), 1);
+    assert_eq!(sequencer.duty_cycle(at(200)), 0);
+    assert_eq!(executor_out.waiting(), 1, "a record goes to all readers or to none");
+    assert_eq!(journal_out.pop().unwrap().stamp.time, Nanos(100));
+    assert_eq!(sequencer.duty_cycle(at(200)), 1);
+    assert_eq!(journal_out.pop().unwrap().stamp.time, Nanos(200));
+    assert_eq!(executor_out.pop().unwrap().stamp.index, Index(7));
+    assert_eq!(executor_out.pop().unwrap().stamp.index, Index(8));
+}
+
+#[test]
+fn a_tick_is_logged_when_it_is_wanted_and_once() {
+    let (_control_in, control) = ring(4);
+    let (_gateway_in, gateway) = ring(4);
+    let (journal, mut journal_out) = ring(8);
+    let (executor, mut executor_out) = ring(8);
+    let (mut ticks_in, ticks) = ring(4);
+    let links = SequencerLinks { control, gateway, journal, executor, ticks };
+    let mut sequencer = Sequencer::new(links, START);
+    assert_eq!(sequencer.duty_cycle(at(1 << 40)), 0, "nobody wants one");
+    ticks_in.push(Nanos(1 << 41));
+    ticks_in.push(Nanos((1 << 40) + 5));
+    assert_eq!(sequencer.duty_cycle(at((1 << 40) + 4)), 0, "not before its time");
+    assert_eq!(sequencer.duty_cycle(at((1 << 40) + 5)), 1, "the last word counts");
+    let record = journal_out.pop().unwrap();
+    assert_eq!(record.command, Command::tick());
+    assert_eq!(executor_out.pop(), Some(record));
+    assert_eq!(sequencer.duty_cycle(at(1 << 42)), 0, "once");
+    ticks_in.push(Nanos(7));
+    // The clock stepped back; the log's time has not.
+    assert_eq!(sequencer.duty_cycle(at(3)), 1);
+    assert_eq!(journal_out.pop().unwrap().stamp.time, Nanos(1 << 42));
+}
+
+#[test]
+fn while_the_clock_is_behind_ticks_come_at_half_speed() {
+    let (_control_in, control) = ring(4);
+    let (_gateway_in, gateway) = ring(4);
+    let (journal, mut journal_out) = ring(8);
+    let (executor, _executor_out) = ring(8);
+    let (mut ticks_in, ticks) = ring(4);
+    let links = SequencerLinks { control, gateway, journal, executor, ticks };
+    // The previous process's clock was a year ahead.
+    let year = 365 * 86_400_000_000_000;
+    let mut sequencer = Sequencer::new(links, NextRecord { time: Nanos(year), ..START });
+    let mut at =
+        |mono: u64, utc: u64| sequencer.duty_cycle(Now { mono: Nanos(mono), utc: Nanos(utc) });
+    assert_eq!(at(50, 0), 0);
+    ticks_in.push(Nanos(year + 1_000));
+    assert_eq!(at(2_048, 1_998), 0, "999 passed");
+    assert_eq!(at(2_050, 2_000), 1);
+    assert_eq!(journal_out.pop().unwrap().stamp.time, Nanos(year + 1_000));
+    ticks_in.push(Nanos(year + 2_000));
+    // UTC is ahead again, and stays so.
+    let later = 60_000_000_000;
+    assert_eq!(at(2_051, year + 2_001), 0);
+    assert_eq!(at(2_051 + later, year + 2_001 + later), 1);
+    assert_eq!(journal_out.pop().unwrap().stamp.time, Nanos(year + 2_001 + later));
+}
+
+#[test]
+fn a_single_nodes_clock_that_is_ahead_for_a_moment_fires_no_timer() {
+    const SECOND: u64 = 1_000_000_000;
+    let (_control_in, control) = ring(4);
+    let (mut gateway_in, gateway) = ring(4);
+    let (journal, mut journal_out) = ring(8);
+    let (executor, _executor_out) = ring(8);
+    let (mut ticks_in, ticks) = ring(4);
+    let links = SequencerLinks { control, gateway, journal, executor, ticks };
+    let mut sequencer = Sequencer::new(links, START);
+    ticks_in.push(Nanos(3_600 * SECOND));
+    assert_eq!(sequencer.duty_cycle(at(SECOND)), 0);
+    gateway_in.push(admin(1));
+    assert_eq!(sequencer.duty_cycle(Now { utc: Nanos(86_400 * SECOND), ..at(2 * SECOND) }), 1);
+    assert_eq!(journal_out.pop().unwrap().stamp.time, Nanos(2 * SECOND));
+    assert_eq!(sequencer.duty_cycle(at(3 * SECOND)), 0);
+}
+
+// Otherwise a client's order could trade in a trading day that has already ended.
+#[test]
+fn due_phase_changes_are_logged_before_client_commands() {
+    const DAY: u64 = 86_400_000_000_000;
+    let (mut control_in, control) = ring(4);
+    let (mut gateway_in, gateway) = ring(4);
+    let (journal, mut journal_out) = ring(16);
+    let (executor, _executor_out) = ring(16);
+    let (_ticks_in, ticks) = ring(4);
+    let links = SequencerLinks { control, gateway, journal, executor, ticks };
+    let hours = TradingHours {
+        symbol: gavel_types::SymbolId(3),
+        begins_s: 0,
+        ends_s: 0,
+        utc_offset_s: 0,
+        weekdays: 0x7F,
+    };
+    let end = NextRecord { time: Nanos(DAY / 2), ..START };
+    let mut sequencer = Sequencer::new(links, end).with_hours(&[hours]);
+    control_in.push(admin(1));
+    gateway_in.push(admin(2));
+    // The node was off at midnight.
+    assert_eq!(sequencer.duty_cycle(at(DAY + 5)), 4);
+    let kinds = core::iter::from_fn(|| journal_out.pop()).map(|record| record.command.kind);
+    let (start, phase) = (CommandKind::AdminStart.code(), CommandKind::SetPhase.code());
+    assert_eq!(kinds.collect::<Vec<u8>>(), [start, phase, phase, start]);
+    assert_eq!(sequencer.duty_cycle(at(2 * DAY - 1)), 0, "an idle log stays idle");
+    assert_eq!(sequencer.duty_cycle(at(2 * DAY)), 2);
+}
