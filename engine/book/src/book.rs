@@ -442,7 +442,7 @@ impl Machine for Book {
         let Counters { exec, trd_match, mass } = &mut self.counters;
         [*exec, *trd_match, *mass] = leap::counters([*exec, *trd_match, *mass], began_us);
         self.orders.leap(leap::generations(self.orders.leapt(), self.now, began_us));
-        self.funds.is_unreconciled = self.funds.is_on;
+        self.funds.is_unreconciled = true;
     }
 
     fn memory_bytes(&self) -> usize {

@@ -378,7 +378,7 @@ impl Machine for ReferenceBook {
     }
 
     fn begin_history(&mut self, began_us: u64) {
-        self.funds.is_unreconciled = !self.funds.assets.is_empty();
+        self.funds.is_unreconciled = true;
         [self.execs, self.matches, self.mass_reports] =
             leap::counters([self.execs, self.matches, self.mass_reports], began_us);
         let skipped = leap::generations(self.leapt, self.now, began_us);

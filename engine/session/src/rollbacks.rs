@@ -225,9 +225,11 @@ impl<M: OrderMachine> Sessioned<M> {
         ask: &EstablishSession,
         code: EstablishmentRejectCode,
     ) -> bool {
-        // Only a gateway is believed about an unknown session: a client may be at the wrong venue.
+        // A client may be at the wrong venue, so few are believed about an unknown session.
+        let session = Session { key_id: ask.key_id, role: ask.role, ..Session::new(ask.uuid) };
+        let has_money = self.machine.ledger().is_some_and(|it| it.status().assets > 0);
         let is_lost_whole = code == EstablishmentRejectCode::Unnegotiated
-            && self.is_fix(&ask.uuid)
+            && (self.is_fix(&ask.uuid) || has_money && self.is_custodian(&session))
             && ask.last_number.0 > 0
             && !self.holds(ask.last_term, ask.last_index);
         code == EstablishmentRejectCode::RolledBack || is_lost_whole

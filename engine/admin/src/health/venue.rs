@@ -66,7 +66,7 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
 }
 
 fn check_ledger(found: &mut Findings, ledger: &LedgerSummary) {
-    if ledger.unreconciled {
+    if ledger.unreconciled && !ledger.assets.is_empty() {
         let summary = "Withdrawals are refused, because the venue was restored or rolled back.";
         let action = "Enter the custodian's lost transfers again with --reenter, and then run \
                       `gavel ledger reconcile`.";

@@ -63,6 +63,8 @@ impl Book {
     fn quantity_for(&self, terms: &Terms, mut value: i128) -> (Qty, bool) {
         let rules = &self.books[terms.book.index()].rules;
         let (mut at, mut qty, mut is_spent) = (self.first_in(terms.book, terms.other()), 0, false);
+        // `hidden` is the part of `qty` that trades only after the other orders of its price.
+        let (mut most, mut hidden) = (rules.qty_max, (Price::NULL, 0));
         for _ in 0..self.bounds.meetings_max {
             if at == Slot::NIL || is_spent {
                 break;
@@ -74,12 +76,21 @@ impl Book {
             if ends || order.price < Price(0) || !terms.reaches(ticks) || !terms.allows(ticks) {
                 break;
             }
-            if !is_own && !order.is(flag::ALL_OR_NONE) {
+            if hidden.0 != order.price {
+                hidden = (order.price, 0);
+            }
+            if !is_own {
                 let each = rules.pair.value().exact(paying(Side::Buy, order.price, Qty(rules.lot)));
-                let offered = self.orders.open(at).0.min(rules.qty_max - qty) / rules.lot;
-                let lots = (value / each).min(offered.into());
-                (value, qty) = (value - lots * each, qty + lots as u64 * rules.lot);
-                is_spent = value < each;
+                let open = self.orders.open(at).0;
+                let lots = (value / each).min((open.min(most - qty) / rules.lot).into());
+                let taken = lots as u64 * rules.lot;
+                if order.is(flag::ALL_OR_NONE) && taken < open {
+                    most = most.min(qty - hidden.1 + open - 1).max(qty);
+                } else {
+                    (value, qty) = (value - lots * each, qty + taken);
+                    hidden.1 += taken.saturating_sub(order.leaves.0);
+                    is_spent = value < each;
+                }
             }
             at = self.following(at);
         }

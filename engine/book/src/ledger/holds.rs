@@ -19,6 +19,8 @@ use gavel_types::{
 
 /// Up to so many balances, prefetching them costs more than it gains.
 const BALANCES_CACHED: u32 = 8_192;
+/// The oldest orders without a price that an uncross cancels one at a time for lack of funds.
+const SPARED_MAX: usize = 32;
 
 /// Units of the base asset, and of the quote asset.
 pub(super) type Hold = [i128; 2];
@@ -271,6 +273,16 @@ impl Book {
         !self.has_basis(slot)
             || self.covers(slot, outlay)
             || planted!(self.funds, TriggeredFokIsNotChecked)
+    }
+
+    /// True if an auction order that cannot pay this price may wait for the next one, because a
+    /// newer order cannot pay it either.
+    pub(crate) fn is_spared(&self, slot: Slot, price: Price) -> bool {
+        let oldest = self.levels.queue(&self.orders, self.orders.node(slot).level).take(SPARED_MAX);
+        oldest.skip_while(|it| *it != slot).skip(1).any(|newer| {
+            let Order { side, leaves, .. } = *self.orders.order(newer);
+            !self.covers(newer, paying(side, price, leaves))
+        })
     }
 
     /// Holds an order without a price at this one. False if it cannot pay that.

@@ -52,7 +52,8 @@ impl Book {
         self.note_effort(EFFORT);
         self.funds.ids.answer(asked, &self.regime.limits).unwrap_or_else(|| {
             let result = self.try_transfer(asked).err().unwrap_or(No::Done);
-            if result.is_kept() && (result == No::Done || !planted!(self.funds, RefusalIsNotKept)) {
+            let forgets = self.funds.is_unreconciled || planted!(self.funds, RefusalIsNotKept);
+            if result == No::Done || result.is_kept() && !forgets {
                 self.funds.ids.keep(asked, result, &self.regime.limits);
             }
             TransferOutcome { result, is_repeat: false }
@@ -60,9 +61,9 @@ impl Book {
     }
 
     fn try_transfer(&mut self, asked: &Transfer) -> Result<(), No> {
-        let leaves = matches!(asked.kind, Kind::Withdraw | Kind::Reserve | Kind::Complete)
+        let waits = asked.kind != Kind::Deposit
             && !(asked.kind == Kind::Complete && planted!(self.funds, RollbackStopsNoCompletion));
-        need(!leaves || !self.funds.is_unreconciled || asked.is_reentry, No::Unreconciled)?;
+        need(!waits || !self.funds.is_unreconciled || asked.is_reentry, No::Unreconciled)?;
         let AssetTotals { asset, supply, .. } =
             *self.funds.named(&asked.asset).ok_or(No::UnknownAsset)?;
         let units = asked.units(&asset).ok_or(No::BadAmount)?;

@@ -95,11 +95,12 @@ impl Book {
         let protection = Limits { collar: symbol.rules.protection, ..Limits::default() };
         let is_far =
             is_worse && self.limits_of(&order).tightened(&protection).is_far(price, market);
-        if is_far
-            || !order.is(flag::ALL_OR_NONE) && self.exceeds_value(&order, qty, price)
-            || !self.hold_at(slot, price)
-        {
-            self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
+        let is_beyond =
+            is_far || !order.is(flag::ALL_OR_NONE) && self.exceeds_value(&order, qty, price);
+        if is_beyond || !self.hold_at(slot, price) {
+            if is_beyond || !self.is_spared(slot, price) {
+                self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
+            }
             leaving.has_cancelled = true;
         }
         Stage::Vet

@@ -88,7 +88,7 @@ impl ReferenceBook {
         }
     }
 
-    /// True if an order's limits or funds do not let it trade at an auction's price.
+    /// True if an order's limits do not let it trade at an auction's price.
     pub(super) fn fails_uncross(&self, order: &Order, price: Price) -> bool {
         let qty = if order.price == Some(price) { order.open() } else { order.qty };
         let middle = self.symbol(order.symbol).last_or_reference();
@@ -99,6 +99,16 @@ impl ReferenceBook {
         self.exceeds_value(order, qty, price)
             || (1..worse_by).contains(&self.symbol(order.symbol).terms.protection.into())
             || self.limits_of(order).iter().any(|it| it.collar != 0 && worse_by > it.collar.into())
-            || !self.can_pay(order, || order.pays(order.open(), price))
+    }
+
+    pub(super) fn lacks_funds_at(&self, order: &Order, price: Price) -> bool {
+        !self.can_pay(order, || order.pays(order.open(), price))
+    }
+
+    /// True if a newer one among "the 32 oldest such orders of its side" lacks funds too.
+    pub(super) fn is_spared(&self, order: &Order, price: Price) -> bool {
+        let oldest = self.unpriced(order.symbol, order.side).into_iter().take(32);
+        let newer = oldest.map(|at| &self.live[at]).skip_while(|it| it.id != order.id);
+        newer.skip(1).any(|it| self.lacks_funds_at(it, price))
     }
 }

@@ -6,6 +6,7 @@ use super::holds::BILLION;
 use super::kinds::fields_go_together;
 use super::order::Order;
 use super::{ReferenceBook, ensure};
+use alloc::collections::BTreeMap;
 use gavel_types::TimeInForce::{Fok, Gtd};
 use gavel_types::{OrdType, OrderRejectReason as No, Price, Side, StpInstruction, TradingPhase};
 
@@ -42,6 +43,7 @@ impl ReferenceBook {
     fn spend(&self, lot: &Order, mut value: i128) -> (u64, bool) {
         let (terms, bounds, mut qty) = (&self.symbol(lot.symbol).terms, self.bounds(lot), 0);
         let most = self.bound(self.plan.step_reports / 2);
+        let (mut cap, mut hidden) = (terms.qty_max, BTreeMap::<Price, u64>::new());
         for at in self.resting(lot.symbol, lot.side.opposite()).into_iter().take(most) {
             let other = &self.live[at];
             let (price, prevention) = (other.resting_price(), self.prevention(lot, other));
@@ -49,13 +51,18 @@ impl ReferenceBook {
             if price < Price(0) || !self.may_trade_at(lot, &bounds, price) || is_stopped {
                 break;
             }
-            if prevention.is_some() || other.is_all_or_none() {
+            if prevention.is_some() {
                 continue;
             }
             let each = terms.quote_units(i128::from(price.0) * i128::from(terms.lot));
-            let lots =
-                (value / each).min((other.open().min(terms.qty_max - qty) / terms.lot).into());
-            (qty, value) = (qty + lots as u64 * terms.lot, value - lots * each);
+            let lots = (value / each).min((other.open().min(cap - qty) / terms.lot).into());
+            let (taken, hidden) = (lots as u64 * terms.lot, hidden.entry(price).or_default());
+            if other.is_all_or_none() && taken < other.open() {
+                cap = (qty - *hidden + other.open() - 1).clamp(qty, cap);
+                continue;
+            }
+            *hidden += taken.saturating_sub(other.displayed);
+            (qty, value) = (qty + taken, value - lots * each);
             if value < each {
                 return (qty, true);
             }

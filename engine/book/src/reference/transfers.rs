@@ -36,7 +36,7 @@ impl ReferenceBook {
         }
         let result = self.check_id(asked).and_then(|()| self.move_funds(asked)).err();
         let result = result.unwrap_or(No::Done);
-        if result.is_kept() {
+        if result.is_kept() && (result == No::Done || !self.funds.is_unreconciled) {
             self.keep((asked.content(), result));
         }
         TransferOutcome { result, is_repeat: false }
@@ -70,8 +70,8 @@ impl ReferenceBook {
     /// Checks 4 to 10, and the postings.
     fn move_funds(&mut self, asked: &Transfer) -> Result<(), No> {
         let (Transfer { kind, account, id, number, is_reentry, .. }, funds) = (*asked, &self.funds);
-        let pays_out = matches!(kind, Withdraw | Reserve | Complete);
-        ensure(!(funds.is_unreconciled && pays_out) || is_reentry, No::Unreconciled)?;
+
+        ensure(!funds.is_unreconciled || kind == Deposit || is_reentry, No::Unreconciled)?;
         let at =
             funds.assets.iter().position(|it| it.0.name == asked.asset).ok_or(No::UnknownAsset)?;
         let (asset, supply) = funds.assets[at];

@@ -246,3 +246,25 @@ fn a_funded_instrument_is_neither_moved_nor_split() {
     assert!(venue.change(|draft| draft.split(&Split { symbol: SYMBOL, new: 2, old: 1 })).is_err());
     assert_eq!(venue.try_order(1, order(1, Buy, 5, 0)), ["1: new"]);
 }
+
+#[test]
+fn a_custodian_whose_whole_session_is_lost_reveals_an_old_image() {
+    let mut venue = funded();
+    venue.now.0 += 1_000_000_000;
+    venue.must(|draft| draft.reconcile());
+    venue.now.0 += 1_000_000_000;
+    venue.start(RulesVersion::CURRENT);
+    for (key_id, is_believed) in [(1, false), (BANK.into(), true)] {
+        let (uuid, last_index, last_number) = (SessionUuid([77; 16]), Index(9_999), ReportNo(1));
+        let ask = EstablishSession {
+            uuid,
+            key_id,
+            last_term: venue.term,
+            last_index,
+            last_number,
+            ..zeroed()
+        };
+        venue.apply(Command::establish(SessionSlot::NONE, SeqNo(0), &ask));
+        assert_eq!(venue.fast.machine().status().is_unreconciled, is_believed);
+    }
+}

@@ -151,7 +151,10 @@ fn fills_below_the_limit_and_a_cancel_leave_nothing_held<M: Subject>() {
 fn a_withdrawal_that_a_rollback_undid_is_not_paid_again<M: Subject>() {
     let mut desk = Desk::<M>::funded(rates(0, 0), 100);
     desk.machine.begin_history(1);
-    assert_eq!(desk.transfer(cash(Withdraw, "new", 100)), Is::Unreconciled);
+    for kind in gavel_types::TransferKind::ALL.iter().filter(|it| **it != Deposit) {
+        assert_eq!(desk.transfer(cash(*kind, "new", 100)), Is::Unreconciled);
+    }
+    assert_eq!(desk.transfer(cash(Deposit, "lost", 0)), Is::BadAmount, "and the id stays free");
     let lost = Transfer { is_reentry: true, ..cash(Withdraw, "lost", 100) };
     assert_eq!([desk.transfer(lost), desk.transfer(lost)], [Is::Done; 2]);
     desk.set(Amendment::Reconcile);
@@ -275,6 +278,28 @@ fn an_amount_includes_the_fee<M: Subject>() {
     assert_eq!(desk.order(A, spend(303)), "A trade 1 3@100 left 0 Y");
 }
 
+fn a_sale_by_amount_stays_within_it_beside_an_all_or_none_bid<M: Subject>() {
+    for (budget, proceeds) in [(100, 90), (230, 230)] {
+        let mut desk = Desk::<M>::funded(rates(0, 0), 1_200);
+        desk.order(A, whole(buy(1, 10, 20)));
+        desk.order(A, buy(2, 100, 10));
+        desk.order(B, NewOrder { budget, ..market(sell(1, 0, 0)) });
+        assert_eq!(desk.has(B)[1], (proceeds, 0));
+    }
+}
+
+fn an_order_that_cannot_pay_the_price_it_causes_cancels_no_older_one<M: Subject>() {
+    let mut desk = Desk::<M>::funded(rates(0, 0), 150);
+    desk.transfer(Transfer { account: Account(C + 1), ..cash(Deposit, "other", 110) });
+    desk.phase(TradingPhase::OpeningAuction, Some(10));
+    desk.order(B, sell(1, 20, 10));
+    desk.order(B, sell(2, 5, 1_000));
+    desk.order(A, market(buy(1, 10, 0)));
+    desk.order(C, market(buy(1, 11, 0)));
+    desk.phase(TradingPhase::Continuous, None);
+    assert_eq!([desk.has(A), desk.has(C)], [[(10, 0), (50, 0)], [(0, 0), (110, 0)]]);
+}
+
 fn older_rules_take_no_rates_and_no_ranges<M: Subject>() {
     let mut desk = Desk::<M>::new();
     under(&mut desk, RulesVersion::REGISTER);
@@ -300,5 +325,7 @@ examples!(
     what_a_cancel_or_a_fill_frees_serves_the_next_record,
     a_live_order_keeps_its_rates_and_its_rebate_is_at_most_the_other_fee,
     an_amount_includes_the_fee,
+    a_sale_by_amount_stays_within_it_beside_an_all_or_none_bid,
+    an_order_that_cannot_pay_the_price_it_causes_cancels_no_older_one,
     older_rules_take_no_rates_and_no_ranges,
 );
