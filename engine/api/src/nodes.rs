@@ -63,15 +63,19 @@ pub fn is_unavailable(problem: &Problem) -> bool {
 }
 
 /// Asks a node whether it is the primary. One that is removed or of an older history fails, so that
-/// a member is used instead.
-fn is_primary(client: &Client) -> Result<bool, crate::client::Error> {
+/// a member is used instead. The second flag is true for a rehearsal.
+fn is_primary(client: &Client) -> Result<(bool, bool), crate::client::Error> {
     let answer = client.send("GET /primary", &[], "")?;
     if answer.json().is_err_and(|problem| problem.code == OLDER_HISTORY) {
         return Err("it holds an older history than another node".into());
     }
     let is_removed = serde_json::from_str::<Probe>(&answer.body)
         .is_ok_and(|probe| probe.reasons.iter().any(|it| it.code == "removed"));
-    if is_removed { Err("it is removed from its cluster".into()) } else { Ok(answer.status == 200) }
+    if is_removed {
+        Err("it is removed from its cluster".into())
+    } else {
+        Ok((answer.status == 200, answer.is_of_rehearsal() == Some(true)))
+    }
 }
 
 impl Nodes {
@@ -188,7 +192,8 @@ impl Nodes {
     }
 
     /// Finds the primary (true), or else the first node that answers (false). All nodes are asked
-    /// at once, so that a frozen one does not delay an urgent change.
+    /// at once, so that a frozen one does not delay an urgent change. A rehearsal counts only if
+    /// no node of the venue answers.
     fn probe(&self) -> Result<(Arc<Client>, bool), Problem> {
         let ((sender, answers), mut awaited) = (mpsc::channel(), Vec::new());
         let mut found: Vec<_> = self.each().map(|it| it.map(|client| (client, false))).collect();
@@ -200,7 +205,7 @@ impl Nodes {
             std::thread::spawn(move || {
                 loop {
                     let answer = is_primary(&client).map(|leads| (Arc::clone(&client), leads));
-                    let is_standby = matches!(answer, Ok((_, false)));
+                    let is_standby = matches!(answer, Ok((_, (false, _))));
                     if sender.send((place, answer)).is_err() || !is_standby {
                         return;
                     }
@@ -209,20 +214,35 @@ impl Nodes {
             });
         }
         drop(sender);
+        let mut rehearsal = None;
         let (began, mut patience) = (Instant::now(), self.timeout);
         while let Some(left) = patience.checked_sub(began.elapsed())
             && let Ok((place, answer)) = answers.recv_timeout(left)
         {
             awaited.retain(|it| *it != place);
             match answer {
-                Ok((client, true)) => return Ok((client, true)),
+                Ok((client, (true, false))) => return Ok((client, true)),
+                Ok((_, (true, true))) => patience = ELECTION,
                 Ok(_) if awaited.is_empty() => patience = ELECTION,
                 Ok(_) => patience = patience.min(SILENCE),
                 Err(_) => {}
             }
-            found[place] = answer.map_err(|why| self.silent(place, &why));
+            match answer {
+                Ok((client, (leads, true))) if leads || rehearsal.is_none() => {
+                    rehearsal = Some((client, leads))
+                }
+                Ok((_, (_, true))) => {}
+                Ok((client, _)) => found[place] = Ok((client, false)),
+                Err(why) => found[place] = Err(self.silent(place, &why)),
+            }
+            if awaited.is_empty()
+                && matches!(rehearsal, Some((_, true)))
+                && found.iter().all(Result::is_err)
+            {
+                break;
+            }
         }
-        found.iter().flatten().next().cloned().ok_or_else(|| {
+        found.iter().flatten().next().cloned().or(rehearsal).ok_or_else(|| {
             let causes =
                 Vec::from_iter(found.iter().filter_map(|it| Some(&*it.as_ref().err()?.detail)));
             Problem::new(504, "no_answer", causes.join(" "))

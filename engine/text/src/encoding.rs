@@ -142,8 +142,8 @@ pub(crate) fn plain_lines(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for line in text.trim_end_matches('\u{1A}').split_inclusive('\n') {
         let bare = line.strip_suffix('\n').map(|bare| bare.trim_end_matches('\r'));
-        let letters = bare.unwrap_or(line).trim_start_matches('\u{feff}').chars();
-        plain.extend(letters.map(|letter| if letter == '\r' { '\n' } else { letter }));
+        let letters = bare.unwrap_or(line).trim_start_matches('\u{feff}');
+        plain.extend(letters.split('\r').flat_map(|part| ["\n", part]).skip(1));
         plain.extend(bare.map(|_| '\n'));
     }
     plain

@@ -135,7 +135,12 @@ fn divide(text: &str, marks: Marks, is_whole: bool) -> Result<(&str, &str)> {
     match (groups, has_point) {
         (true, _) => Ok((text, "")),
         (_, true) => Ok((before, behind)),
-        _ => bail!("it may mean {before}{behind} or {before}.{behind}: write it without {mark:?}"),
+        _ => {
+            let or = if is_whole { "" } else { ", or with a fourth decimal" };
+            bail!(
+                "it may mean {before}{behind} or {before}.{behind}: write it without {mark:?}{or}"
+            )
+        }
     }
 }
 

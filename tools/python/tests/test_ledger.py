@@ -90,7 +90,7 @@ def test_a_batch_raises_if_any_transfer_is_refused(address: str) -> None:
     batch = [ledger.deposit(5, 1, "USD", transfer_id=("batch", n + 1)) for n in range(2_000)]
     batch[7], batch[9] = (
         ledger.deposit(5, 1, "XYZ", transfer_id="i"),
-        ledger.deposit(5, 1, "USD", transfer_id="\n"),
+        ledger.deposit(5, 1, "USD", transfer_id="a\u00a0"),
     )
 
     async def send() -> None:

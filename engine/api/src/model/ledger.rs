@@ -69,6 +69,9 @@ documents! {
         /// A restore or a rollback has undone them, and they are entered again.
         #[serde(default)]
         pub reenter: bool,
+        /// They are for a rehearsal. The venue refuses those, and a rehearsal others.
+        #[serde(default)]
+        pub rehearsal: bool,
         /// From 1 to 8,192.
         pub transfers: Vec<MoneyTransfer>,
     }

@@ -25,4 +25,4 @@ pub use archived_trades::ArchivedTrades;
 pub use fix_orders::{FixOrders, report_files};
 pub use gavel_api::model::RowFormat;
 pub use gavel_venue::Amount;
-pub use rows::{Cell, Rows, Sides, TRADE_COLUMNS, csv_name, date, parse_date};
+pub use rows::{Cell, Rows, Sides, TRADE_COLUMNS, csv_name, date, name_of_csv, parse_date};

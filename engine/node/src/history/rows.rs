@@ -193,11 +193,22 @@ pub fn csv_name(name: &str) -> Cow<'_, str> {
         return name.into();
     }
     let as_text = |part: &str| {
-        let start = part.trim_start_matches(|c: char| c.is_whitespace() || c == '"');
-        let is_formula = start.starts_with(['=', '+', '-', '@', '\'', '＝', '＋', '－', '＠']);
-        format!("{}{}", if is_formula { "'" } else { "" }, part.replace('"', "\"\""))
+        format!("{}{}", if is_formula(part) { "'" } else { "" }, part.replace('"', "\"\""))
     };
     format!("\"{}\"", printable(name).split(';').map(as_text).collect::<Vec<_>>().join(";")).into()
+}
+
+/// The name in a field of CSV, without the apostrophes of [`csv_name`].
+#[must_use]
+pub fn name_of_csv(field: &str) -> String {
+    let parts =
+        field.split(';').map(|it| it.strip_prefix('\'').filter(|it| is_formula(it)).unwrap_or(it));
+    parts.collect::<Vec<_>>().join(";")
+}
+
+fn is_formula(text: &str) -> bool {
+    let start = text.trim_start_matches(|c: char| c.is_whitespace() || c == '"');
+    start.starts_with(['=', '+', '-', '@', '\'', '＝', '＋', '－', '＠'])
 }
 
 /// A trading day as YYYY-MM-DD.

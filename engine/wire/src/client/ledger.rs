@@ -32,10 +32,11 @@ fn transfer(frame: &Frame<'_>) -> Result<Transfer, Refusal> {
     Ok(asked)
 }
 
-/// Validates text that operators will read: UTF-8 without control characters, then only zeros.
+/// Validates text that operators will read, and may type again: UTF-8 without control characters
+/// or spaces at its ends, and then only zeros.
 fn text<const N: usize>(field: &Name<N>, tag: u32) -> Result<(), Refusal> {
     let text = field.as_str();
-    absent(Name::cut(text) != *field || text.contains(char::is_control), tag)
+    absent(Name::cut(text.trim()) != *field || text.contains(char::is_control), tag)
 }
 
 fn balances(frame: &Frame<'_>) -> Result<BalanceQuery, Refusal> {

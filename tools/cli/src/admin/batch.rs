@@ -11,8 +11,8 @@ use gavel_api::model::{
     MoneyTransfer, RowFormat, TRANSFER_TEXT_BYTES_MAX, TRANSFERS_MAX, TransferAnswer, TransferKind,
 };
 use gavel_node::history::Cell::{Name, Plain};
-use gavel_node::history::Rows;
-use gavel_text::{Row, Source, Table, plain, shown, whole};
+use gavel_node::history::{Rows, name_of_csv};
+use gavel_text::{Marks, Row, Source, Table, is_like_number, plain, shown, whole};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
@@ -82,6 +82,9 @@ pub(crate) fn run(BatchArgs { file, sending }: &BatchArgs) -> Result<Outcome> {
     });
     if is_json {
         let (all, error) = (rows.text.trim_end().replace('\n', ","), serde_json::json!(error));
+        let all = ["true", "false"].iter().fold(all, |all, it| {
+            all.replace(&format!(r#","repeat":"{it}""#), &format!(r#","repeat":{it}"#))
+        });
         println!(r#"{{"lines":{lines},"refused":{refused},"error":{error},"outcomes":[{all}]}}"#);
     }
     let Some(error) = error else { return Ok(Outcome::success_if(refused == 0)) };
@@ -139,20 +142,36 @@ fn transfer((columns, titles): &Columns, row: &Row<'_>) -> Result<MoneyTransfer>
     let [id, sender, number, to, reservation, reservation_number] = rest;
     let account = |text| account(text).map_err(anyhow::Error::msg);
     let count = |text: Option<&str>| text.map(|it| whole(it, row.marks())).transpose();
-    let known = serde_json::from_value::<TransferKind>(kind.to_lowercase().into()).ok();
+    // Some spreadsheets quote a decimal comma, so "1,125" has two meanings in any file.
+    let marks = if row.marks() == Marks::English { Marks::Typed } else { row.marks() };
+    let verb = kind.to_lowercase().replace("withdrawal", "withdraw");
+    let known = serde_json::from_value::<TransferKind>(verb.into()).ok();
     let kinds = "deposit, withdraw, transfer, reserve, complete or release";
     Ok(MoneyTransfer {
         kind: known.with_context(|| format!("The kind is {kinds}, not {}", shown(kind)))?,
         account: account(own).context("account")?,
-        amount: plain(amount, row.marks()).context("amount")?.into_owned().into(),
+        amount: plain(amount, marks).context("amount")?.into_owned().into(),
         asset: asset.into(),
-        id: id.map(String::from),
-        sender: sender.map(String::from),
+        id: id.map(read_id).transpose()?,
+        sender: sender.map(read_id).transpose()?,
         number: count(number).context("number")?,
         to: to.map(account).transpose().context("to")?,
-        reservation: reservation.map(String::from),
+        reservation: reservation.map(read_id).transpose()?,
         reservation_number: count(reservation_number).context("reservation_number")?,
     })
+}
+
+/// An id as its sender wrote it. One that an editor may have changed is refused, since its transfer
+/// would be made a second time.
+fn read_id(text: &str) -> Result<String> {
+    ensure!(
+        !(is_like_number(text) && text.to_uppercase().contains("E+")),
+        "A spreadsheet has rounded the id {text}: import its column as text"
+    );
+    let is_lookalike =
+        |c: char| c.is_whitespace() && c != ' ' || matches!(c, '\u{300}'..='\u{36F}');
+    ensure!(!text.contains(is_lookalike), "The id has an unusual space or a combining accent");
+    Ok(name_of_csv(text))
 }
 
 impl Tally {

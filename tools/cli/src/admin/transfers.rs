@@ -91,6 +91,9 @@ pub(super) struct Sending {
     /// Enter again what a restore or a rollback has undone. It needs the role admin.
     #[arg(long)]
     reenter: bool,
+    /// The node is a rehearsal, which takes no transfer without this.
+    #[arg(long)]
+    rehearsal: bool,
     /// Check only the form, and move nothing.
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -156,7 +159,11 @@ impl Sending {
     pub(super) fn send(&self, node: &mut Node, transfers: Vec<MoneyTransfer>) -> Result<Applied> {
         let mut request = format!("{TRANSFERS_ROUTE}?dry_run={}", self.dry_run);
         request.extend(self.reason.as_ref().map(|it| format!("&reason={}", encode(it))));
-        let body = serde_json::to_string(&Transfers { reenter: self.reenter, transfers })?;
+        let body = serde_json::to_string(&Transfers {
+            reenter: self.reenter,
+            rehearsal: self.rehearsal,
+            transfers,
+        })?;
         for _ in 0..=HANDOVERS_MAX {
             let response = node.client.send(&request, &[], &body);
             let response = response.map_err(|it| node.silent(&it)).context(UNKNOWN)?;

@@ -225,6 +225,19 @@ fn each_refused_withdrawal_is_reported_alone_and_in_a_batch() {
 }
 
 #[test]
+fn a_batch_pays_nothing_twice_or_a_thousandfold_after_a_spreadsheet() {
+    let venue = Venue::new();
+    let _node = funded(&venue);
+    ends(&venue, "deposit 1 3 USD --id=-Ab", "done");
+    let lines = ["3,'-Ab", "\"1,125\",a", "1,1.23457E+15", "1,a\u{A0}b", "1,u\u{308}"];
+    let lines = lines.map(|it| format!("deposit,1,USD,{it}\n")).concat();
+    let table = format!("kind,account,asset,amount,id\n{lines}withdrawal,1,USD,1,1e5\n");
+    std::fs::write(venue.path("a.csv"), table).unwrap();
+    assert_eq!(ledger(&venue, 1, "batch a.csv")["refused"], 4);
+    assert_eq!(rows(&venue, "balances"), ["1,USD,2,0,0,2,"]);
+}
+
+#[test]
 fn a_brokers_range_is_funded_by_a_long_batch_and_read_in_pages() {
     let venue = Venue::new();
     let config = CONFIG.replace("[book]", "[book]\nbalances_max = 65536");
@@ -250,4 +263,25 @@ fn a_brokers_range_is_funded_by_a_long_batch_and_read_in_pages() {
     assert_eq!(rows(&venue, "balances --account 50000"), ["50000,USD,5,0,0,5,"]);
     assert_eq!(run(&venue, "firm remove broker --cancel-orders")["cancelled"], 1);
     assert_eq!(rows(&venue, "balances --account 70"), ["70,USD,5,0,0,5,"]);
+}
+
+#[test]
+fn a_rehearsal_does_not_answer_for_the_venue() {
+    let venue = Venue::new();
+    let _node = funded(&venue);
+    ends(&venue, "deposit 1 100 USD --id in", "done");
+    venue.json(0, "data backup data copy");
+    let mut other = venue.node("other");
+    other.stop().unwrap();
+    std::fs::remove_dir_all(venue.path("other")).unwrap();
+    venue.json(0, "data restore copy other");
+    other.restart().unwrap();
+    wait("it answers", || venue.attempt("ledger reconcile --admin other").0 == 0);
+    venue.refuses(2, "ledger withdraw 1 1 USD --id try --admin other", "is a rehearsal");
+    venue.refuses(2, "ledger withdraw 1 1 USD --id try --rehearsal --admin data", "is the venue");
+    venue.json(0, "ledger withdraw 1 1 USD --id try --rehearsal --admin other");
+    (0..10).for_each(|id| {
+        _ = venue.json(0, &format!("ledger withdraw 1 2 USD --id {id} --admin other,data"))
+    });
+    assert_eq!(rows(&venue, "balances"), ["1,USD,80,0,0,80,"]);
 }

@@ -7,7 +7,7 @@ pub(super) fn explained(reason: &str) -> &'static str {
         "ExchangeClosed" => {
             ": the symbol does not trade now; gavel venue phase moves it to continuous"
         }
-        "OrderExceedsLimit" => ": it exceeds a limit of the symbol (symbol.qty_max)",
+        "OrderExceedsLimit" => ": the account lacks funds; see gavel ledger balances",
         "IncorrectQuantity" => {
             ": a quantity is a multiple of symbol.lot, and at most symbol.qty_max"
         }

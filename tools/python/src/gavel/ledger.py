@@ -107,8 +107,8 @@ def _logged(name: TransferId) -> tuple[str, int | None]:
     text, number = (name[0], as_integer(name[1])) if isinstance(name, tuple) else (name, None)
     if not isinstance(text, str):
         raise TypeError(f'{name!r} is no id: give a text, or a sender and a number: ("bank", 7)')
-    if "\0" in text:
-        raise ValueError(f"{name!r} is no id: give a text without control characters")
+    if "\0" in text or text != text.strip(" "):
+        raise ValueError(f"{name!r} is no id: leave out control characters and outer spaces")
     if len(raw := text.encode()) > _ID_BYTES:
         head = raw[:11].decode(errors="ignore").encode().ljust(12, b"~").decode()
         text = head + f"{_fnv(raw):032x}"[:24]

@@ -28,6 +28,13 @@ impl Service {
                 "Send 1 to {TRANSFERS_MAX} transfers at a time."
             )));
         }
+        if asked.rehearsal != self.is_rehearsal {
+            let detail = match asked.rehearsal {
+                true => "This node is the venue, and no rehearsal.",
+                false => "This node is a rehearsal. Ask the venue, or say --rehearsal.",
+            };
+            return Err(Problem::conflict("other_copy", detail));
+        }
         self.registrar.require_ledger()?;
         let read = Vec::from_iter(asked.transfers.iter().map(|it| read(it, asked.reenter)));
         let valid = Vec::from_iter(read.iter().flatten().filter(|_| !dry_run));
@@ -126,7 +133,11 @@ fn answer(TransferOutcome { result, is_repeat }: TransferOutcome) -> TransferAns
         return TransferAnswer { result: "done".into(), repeat: is_repeat, error: None };
     };
     let before = if is_repeat { "This id was refused before. " } else { "" };
-    let after = if result.is_kept() { " Another attempt needs a new id." } else { "" };
+    let after = if result.is_kept() {
+        " Unless the ledger is unreconciled, another attempt needs a new id."
+    } else {
+        ""
+    };
     TransferAnswer {
         result: snake_case(&result),
         repeat: is_repeat,
