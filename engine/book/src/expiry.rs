@@ -22,7 +22,8 @@ impl Book {
             // The trades of an uncross were decided when the call ended, so they come first.
             let is_uncrossing = self.backlog(book).leaving.is_uncrossing();
             actions += usize::from(is_uncrossing);
-            if actions > ACTIONS_PER_PAUSE || !emit.has_room(1 + usize::from(is_uncrossing)) {
+            let slots = if is_uncrossing { self.trade_slots() } else { 1 };
+            if actions > ACTIONS_PER_PAUSE || !emit.has_room(slots) {
                 return false;
             }
             match is_uncrossing {

@@ -196,7 +196,7 @@ impl Book {
             // The trades of an uncross were decided when the call ended, so they come first.
             let book = (slot != Slot::NIL).then(|| self.orders.order(slot).book);
             let uncrossing = book.filter(|it| self.backlog(*it).leaving.is_uncrossing());
-            if !is_silent && !emit.has_room(1 + usize::from(uncrossing.is_some())) {
+            if !is_silent && !emit.has_room(uncrossing.map_or(1, |_| self.trade_slots())) {
                 break;
             }
             self.look(looks);

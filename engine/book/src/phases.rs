@@ -287,8 +287,9 @@ impl Book {
             // Orders for the close expire before the auction that resumes trading.
             let change =
                 Change { asked_at: self.now, phase: TradingPhase::OpeningAuction, ..Change::NONE };
-            return backlog.leaving =
+            backlog.leaving =
                 Leaving { change, stage: Stage::Move, from: book.phase, ..Leaving::NONE };
+            return self.drop_call(place);
         }
         let change = core::mem::replace(&mut backlog.waiting[0], Change::NONE);
         backlog.waiting.rotate_left(1);

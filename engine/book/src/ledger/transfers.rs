@@ -61,7 +61,8 @@ impl Book {
     }
 
     fn try_transfer(&mut self, asked: &Transfer) -> Result<(), No> {
-        let waits = asked.kind != Kind::Deposit
+        // New numbers would push those of lost withdrawals out of their sender's window.
+        let waits = (asked.kind != Kind::Deposit || asked.number != 0)
             && !(asked.kind == Kind::Complete && planted!(self.funds, RollbackStopsNoCompletion));
         need(!waits || !self.funds.is_unreconciled || asked.is_reentry, No::Unreconciled)?;
         let AssetTotals { asset, supply, .. } =

@@ -21,7 +21,15 @@ impl Book {
         let (mut leaving, live) = (self.backlog(book).leaving, self.orders.live());
         self.look(1);
         leaving.stage = match leaving.stage {
-            Stage::Price => self.find_price(book, &mut leaving),
+            // A band that has changed meanwhile could otherwise leave the book crossed.
+            Stage::Price => match self.first_stray(book) {
+                Some(slot) => {
+                    let own_name = self.orders.order(slot).cl_ord_id;
+                    self.cancel_resting(slot, CancelReason::PriceBand, own_name, emit);
+                    Stage::Price
+                }
+                None => self.find_price(book, &mut leaving),
+            },
             Stage::Vet => self.vet_next(book, &mut leaving, emit),
             Stage::Trade if self.uncross(book, leaving.ticks, emit) => Stage::Trade,
             Stage::Trade => Stage::Move,

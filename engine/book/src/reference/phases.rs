@@ -237,22 +237,14 @@ impl ReferenceBook {
             .find_map(|id| is_there(&id))
             .cloned();
         leaving.stage = match (leaving.stage, next) {
-            (Stage::Price, _) => self.find_price(symbol, &mut leaving),
-            (Stage::Vet, Some(order)) => {
-                if !order.is_all_or_none() && self.fails_uncross(&order, leaving.price) {
-                    self.evict(self.place(order.id));
-                    leaving.ended += 1;
-                } else if self.lacks_funds_at(&order, leaving.price) {
-                    if !self.is_spared(&order, leaving.price) {
-                        self.evict(self.place(order.id));
-                    }
-                    leaving.ended += 1;
-                } else if order.price.is_none() {
-                    let at = self.place(order.id);
-                    self.live[at].stake.iter_mut().for_each(|it| it.basis = leaving.price);
+            (Stage::Price, _) => match self.first_stray(symbol) {
+                Some(at) => {
+                    self.evict(at);
+                    Stage::Price
                 }
-                Stage::Vet
-            }
+                None => self.find_price(symbol, &mut leaving),
+            },
+            (Stage::Vet, Some(order)) => self.vet_for_uncross(&order, &mut leaving),
             (Stage::Vet, None) if core::mem::take(&mut leaving.ended) > 0 => Stage::Price,
             (Stage::Vet, None) => Stage::Trade,
             (Stage::Trade, _) if self.uncross(symbol, leaving.price) => Stage::Trade,
@@ -293,6 +285,22 @@ impl ReferenceBook {
             }
         };
         self.backlog_mut(symbol).leaving = Some(leaving);
+    }
+
+    fn vet_for_uncross(&mut self, order: &Order, leaving: &mut Leaving) -> Stage {
+        if !order.is_all_or_none() && self.fails_uncross(order, leaving.price) {
+            self.evict(self.place(order.id));
+            leaving.ended += 1;
+        } else if self.lacks_funds_at(order, leaving.price) {
+            if !self.is_spared(order, leaving.price) {
+                self.evict(self.place(order.id));
+            }
+            leaving.ended += 1;
+        } else if order.price.is_none() {
+            let at = self.place(order.id);
+            self.live[at].stake.iter_mut().for_each(|it| it.basis = leaving.price);
+        }
+        Stage::Vet
     }
 
     /// "Finding the price costs a look for each level of bids and asks."

@@ -71,7 +71,10 @@ impl ReferenceBook {
     fn move_funds(&mut self, asked: &Transfer) -> Result<(), No> {
         let (Transfer { kind, account, id, number, is_reentry, .. }, funds) = (*asked, &self.funds);
 
-        ensure(!funds.is_unreconciled || kind == Deposit || is_reentry, No::Unreconciled)?;
+        ensure(
+            !funds.is_unreconciled || kind == Deposit && number == 0 || is_reentry,
+            No::Unreconciled,
+        )?;
         let at =
             funds.assets.iter().position(|it| it.0.name == asked.asset).ok_or(No::UnknownAsset)?;
         let (asset, supply) = funds.assets[at];

@@ -98,6 +98,21 @@ fn the_ledgers_agree_and_meet_every_outcome() {
 }
 
 #[test]
+fn a_band_that_changes_during_an_uncross_leaves_no_crossed_book() {
+    driver::run(44_100_618, 2_000, None, &mut met::Met::default());
+}
+
+#[test]
+fn a_timed_call_ends_when_its_symbol_begins_to_resume() {
+    driver::run(44_200_736, 2_000, None, &mut met::Met::default());
+}
+
+#[test]
+fn a_mass_cancel_waits_for_room_for_the_funded_trades_of_an_uncross() {
+    driver::run(44_302_297, 2_000, None, &mut met::Met::default());
+}
+
+#[test]
 fn each_bug_that_is_planted_in_the_ledger_is_found() {
     let fails = |bug, seed| {
         let run = || driver::run(seed, 2_000, bug, &mut met::Met::default());

@@ -154,6 +154,7 @@ fn a_withdrawal_that_a_rollback_undid_is_not_paid_again<M: Subject>() {
     for kind in gavel_types::TransferKind::ALL.iter().filter(|it| **it != Deposit) {
         assert_eq!(desk.transfer(cash(*kind, "new", 100)), Is::Unreconciled);
     }
+    assert_eq!(desk.transfer(Transfer { number: 9, ..cash(Deposit, "bank", 1) }), Is::Unreconciled);
     assert_eq!(desk.transfer(cash(Deposit, "lost", 0)), Is::BadAmount, "and the id stays free");
     let lost = Transfer { is_reentry: true, ..cash(Withdraw, "lost", 100) };
     assert_eq!([desk.transfer(lost), desk.transfer(lost)], [Is::Done; 2]);
