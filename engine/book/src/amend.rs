@@ -30,7 +30,7 @@ fn valid(holds: bool) -> Result<(), No> {
 
 impl Book {
     pub(crate) fn vet(&self, amendment: &Amendment, additions: &mut Additions) -> Result<(), No> {
-        let (limits, defined) = (&self.regime.limits, additions.defined);
+        let defined = additions.defined;
         let known = |symbol| {
             need(self.book_of(symbol).is_some() || defined == Some(symbol), No::UnknownSymbol)
         };
@@ -87,12 +87,7 @@ impl Book {
             }
             Amendment::CountAccount(account) => need(*account != Account(0), No::ValueIncorrect),
             Amendment::Firm(firm, _) | Amendment::CountFirm(firm) => valid(is_firm(*firm)),
-            Amendment::Own(account, firm) => {
-                need(is_firm(*firm) && *account != Account(0), No::ValueIncorrect)?;
-                additions.firm_accounts += 1;
-                let owned = i64::from(self.risk.firms.owned) + additions.firm_accounts;
-                need(owned <= firm_accounts_max(limits.accounts_max).into(), No::NoRoom)
-            }
+            Amendment::Own(account, firm) => self.vet_owner(*account, *firm, additions),
             Amendment::Disown(account, firm) => {
                 additions.firm_accounts -= i64::from(self.risk.firms.listing(*account) == *firm);
                 Ok(())
@@ -103,6 +98,18 @@ impl Book {
             | Amendment::Unwind(_)
             | Amendment::End => Ok(()),
         }
+    }
+
+    fn vet_owner(
+        &self,
+        account: Account,
+        firm: FirmId,
+        additions: &mut Additions,
+    ) -> Result<(), No> {
+        need(is_firm(firm) && account != Account(0), No::ValueIncorrect)?;
+        additions.firm_accounts += 1;
+        let owned = i64::from(self.risk.firms.owned) + additions.firm_accounts;
+        need(owned <= firm_accounts_max(self.regime.limits.accounts_max).into(), No::NoRoom)
     }
 
     /// Notes a definition in `additions`, and reserves a place for its symbol if it needs one.

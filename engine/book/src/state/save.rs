@@ -8,7 +8,7 @@
 
 use super::work::WorkHead;
 use super::{
-    ExtraRow, FirmRow, FirmsHead, Head2, OrderRow, PartyRow, PositionRow, Section, SymbolRow,
+    ExtraRow, FirmRow, FirmsHead, Head, Head2, OrderRow, PartyRow, PositionRow, Section, SymbolRow,
     VERSION_WITH_WORK, planned, put_rows,
 };
 use crate::book::Book;
@@ -66,11 +66,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     work.iter().for_each(|work| out.put(work.as_bytes()));
 
     save_symbols(book, out);
-    let generations = orders.nodes(head.used).iter().map(|node| node.generation);
-    put_rows(out, Section::Generations, head.used, generations);
-    // The free list continues with the never-used slots, which are not saved.
-    let freed = orders.free_slots().take(head.freed as usize).map(|slot| slot.0);
-    put_rows(out, Section::Freed, head.freed, freed);
+    save_slots(book, &head, out);
     let rows = slots.iter().map(|&slot| row_of(book, slot));
     put_rows(out, Section::Orders, head.live, rows);
     let extras = slots.iter().copied().filter(has_extra);
@@ -100,6 +96,14 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
         put_rows(out, Section::Recent, head2.recent, recent_rows(book));
     }
     work.iter().for_each(|work| work.save_sections(book, out));
+}
+
+fn save_slots(book: &Book, head: &Head, out: &mut impl StateSink) {
+    let generations = book.orders.nodes(head.used).iter().map(|node| node.generation);
+    put_rows(out, Section::Generations, head.used, generations);
+    // The free list continues with the never-used slots, which are not saved.
+    let freed = book.orders.free_slots().take(head.freed as usize).map(|slot| slot.0);
+    put_rows(out, Section::Freed, head.freed, freed);
 }
 
 fn save_symbols(book: &Book, out: &mut impl StateSink) {
