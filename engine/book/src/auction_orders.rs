@@ -12,7 +12,7 @@ use crate::grid::BOTTOM;
 use crate::levels::Level;
 use crate::orders::{Order, Slot, flag};
 use crate::reports::Emit;
-use crate::symbol::{BookIndex, waiting};
+use crate::symbol::{BookIndex, resting, waiting};
 use gavel_contract::Outbox;
 use gavel_types::{NewOrder, OrdType, Price, Side, TimeInForce, TradingPhase, exec_inst};
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
@@ -151,6 +151,27 @@ impl Book {
             self.set_call(slot, Call::Any);
         }
         joins
+    }
+
+    /// Turns a market order that cannot pay an auction's price into a limit order of that auction,
+    /// at the dearest price that it can pay. False if there is no such price, or no level for it.
+    pub(crate) fn limit_to_funds(
+        &mut self,
+        slot: Slot,
+        beyond: Price,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> bool {
+        let Some(price) = self.dearest_price(slot, beyond) else { return false };
+        let order = self.orders.order(slot);
+        if !self.has_level_for(order, resting(order.side), price, 0) || !self.hold_at(slot, price) {
+            return false;
+        }
+        self.remove_from_level(slot);
+        self.orders.order_mut(slot).price = price;
+        self.set_call(slot, self.call_of(slot));
+        emit.restated(self.counters.exec(), self.view(slot));
+        self.rest_and_publish(slot, emit);
+        true
     }
 
     fn set_call(&mut self, slot: Slot, call: Call) {

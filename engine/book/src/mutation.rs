@@ -28,6 +28,7 @@ mutations! {
     AggressorIsNotChecked,
     TriggeredFokIsNotChecked,
     UncrossIsNotChecked,
+    UncrossLimitsNoOrder,
     AmountIgnoresItsFee,
     RefusalIsNotKept,
     RollbackStopsNoCompletion,

@@ -111,8 +111,8 @@ pub(crate) struct Leaving {
     pub(crate) stage: Stage,
     /// The phase before the change.
     from: TradingPhase,
-    /// True if the stage Vet has cancelled an order, so that the price may be another.
-    has_cancelled: bool,
+    /// True if the stage Vet has ended or limited an order, so that the price may be another.
+    has_changed: bool,
     /// True once the stage Clear has begun.
     is_cleared: bool,
 }
@@ -149,7 +149,7 @@ impl Leaving {
         ended: 0,
         stage: Stage::None,
         from: TradingPhase::Closed,
-        has_cancelled: false,
+        has_changed: false,
         is_cleared: false,
     };
 

@@ -340,7 +340,7 @@ body! {
     }
 }
 body! {
-    /// ExecutionReport Restated: self-trade prevention reduced the order's quantity.
+    /// ExecutionReport Restated: the venue has changed the order's quantity, price or OrderID.
     ExecRestated {
         /// The order as it is now.
         order: OrderState,

@@ -19,8 +19,6 @@ use gavel_types::{
 
 /// Up to so many balances, prefetching them costs more than it gains.
 const BALANCES_CACHED: u32 = 8_192;
-/// The oldest orders without a price that an uncross cancels one at a time for lack of funds.
-const SPARED_MAX: usize = 32;
 
 /// Units of the base asset, and of the quote asset.
 pub(super) type Hold = [i128; 2];
@@ -275,14 +273,18 @@ impl Book {
             || planted!(self.funds, TriggeredFokIsNotChecked)
     }
 
-    /// True if an auction order that cannot pay this price may wait for the next one, because a
-    /// newer order cannot pay it either.
-    pub(crate) fn is_spared(&self, slot: Slot, price: Price) -> bool {
-        let oldest = self.levels.queue(&self.orders, self.orders.node(slot).level).take(SPARED_MAX);
-        oldest.skip_while(|it| *it != slot).skip(1).any(|newer| {
-            let Order { side, leaves, .. } = *self.orders.order(newer);
-            !self.covers(newer, paying(side, price, leaves))
-        })
+    /// The legal price nearest to `beyond` that an order without a price can pay, if there is one
+    /// on that side of 0. The order cannot pay `beyond` itself.
+    pub(crate) fn dearest_price(&self, slot: Slot, beyond: Price) -> Option<Price> {
+        let Order { book, side, leaves, .. } = *self.orders.order(slot);
+        let rules = &self.books[book.index()].rules;
+        let (mut within, mut beyond) = (rules.ticks(Price(0)), rules.ticks(beyond));
+        while within.abs_diff(beyond) > 1 && !planted!(self.funds, UncrossLimitsNoOrder) {
+            let middle = within.midpoint(beyond);
+            let can_pay = self.covers(slot, paying(side, rules.price(middle), leaves));
+            (within, beyond) = if can_pay { (middle, beyond) } else { (within, middle) };
+        }
+        Some(rules.price(within)).filter(|it| rules.is_legal_price(*it))
     }
 
     /// Holds an order without a price at this one. False if it cannot pay that.

@@ -75,7 +75,8 @@ impl Book {
         Stage::Vet
     }
 
-    /// Cancels the next order if its limits or its funds do not allow the auction's price.
+    /// Cancels the next order if its limits do not allow the auction's price, and gives it a price
+    /// of its own if its funds do not.
     fn vet_next(
         &mut self,
         book: BookIndex,
@@ -89,7 +90,7 @@ impl Book {
         }
         let Some(order) = (slot != Slot::NIL).then(|| *self.orders.order(slot)) else {
             leaving.at = Slot::NIL;
-            return if core::mem::take(&mut leaving.has_cancelled) {
+            return if core::mem::take(&mut leaving.has_changed) {
                 Stage::Price
             } else {
                 Stage::Trade
@@ -106,10 +107,10 @@ impl Book {
         let is_beyond =
             is_far || !order.is(flag::ALL_OR_NONE) && self.exceeds_value(&order, qty, price);
         if is_beyond || !self.hold_at(slot, price) {
-            if is_beyond || !self.is_spared(slot, price) {
+            if is_beyond || !self.limit_to_funds(slot, price, emit) {
                 self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
             }
-            leaving.has_cancelled = true;
+            leaving.has_changed = true;
         }
         Stage::Vet
     }

@@ -4,10 +4,11 @@
 
 use super::ReferenceBook;
 use super::order::Order;
+use super::room::Ladder;
 use crate::auction_orders::Call;
 use alloc::vec::Vec;
 use gavel_types::TradingPhase::{self, ClosingAuction, Continuous, OpeningAuction, PreOpen};
-use gavel_types::{Price, Side, SymbolId, TimeInForce, exec_inst};
+use gavel_types::{OrdType, Price, Side, SymbolId, TimeInForce, exec_inst};
 
 impl Order {
     /// The row of the table in RULES.md for an order that enters in this phase.
@@ -105,10 +106,26 @@ impl ReferenceBook {
         !self.can_pay(order, || order.pays(order.open(), price))
     }
 
-    /// True if a newer one among "the 32 oldest such orders of its side" lacks funds too.
-    pub(super) fn is_spared(&self, order: &Order, price: Price) -> bool {
-        let oldest = self.unpriced(order.symbol, order.side).into_iter().take(32);
-        let newer = oldest.map(|at| &self.live[at]).skip_while(|it| it.id != order.id);
-        newer.skip(1).any(|it| self.lacks_funds_at(it, price))
+    /// Gives an order that cannot pay `beyond` "the price farthest from 0 that it can pay".
+    pub(super) fn limit_or_evict(&mut self, order: &Order, beyond: Price) {
+        let (terms, sign) = (&self.symbol(order.symbol).terms, beyond.0.signum());
+        let size = (0..63).rev().fold(0, |size: i64, bit| {
+            let more = size | 1 << bit;
+            if more > beyond.0.abs() || self.lacks_funds_at(order, Price(sign * more)) {
+                size
+            } else {
+                more
+            }
+        });
+        let price = Price(sign * terms.round_down(size.into()) as i64);
+        let limit = Order { ord_type: OrdType::Limit, price: Some(price), ..order.clone() };
+        if !terms.is_legal(price)
+            || !self.has_room_for(&limit, (Ladder::of_orders(&limit), price), None)
+        {
+            return self.evict(self.place(order.id));
+        }
+        self.live.remove(self.place(order.id));
+        self.restated(&limit);
+        self.queue(limit);
     }
 }

@@ -37,7 +37,7 @@ pub(super) struct Leaving {
     pub(super) price: Price,
     /// The orders that the stage has yet to look at; some may have left the book since.
     pub(super) orders: VecDeque<OrderId>,
-    /// The orders that the stage has ended or spared.
+    /// The orders that the stage has ended or limited.
     pub(super) ended: u64,
 }
 
@@ -292,9 +292,7 @@ impl ReferenceBook {
             self.evict(self.place(order.id));
             leaving.ended += 1;
         } else if self.lacks_funds_at(order, leaving.price) {
-            if !self.is_spared(order, leaving.price) {
-                self.evict(self.place(order.id));
-            }
+            self.limit_or_evict(order, leaving.price);
             leaving.ended += 1;
         } else if order.price.is_none() {
             let at = self.place(order.id);

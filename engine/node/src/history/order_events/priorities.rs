@@ -22,11 +22,13 @@ pub(super) struct Priority {
     pub(super) place: OrderPlace,
     /// The most that the order displays at once.
     peak: Qty,
+    price: Price,
 }
 
 impl Priority {
-    fn new(time: Option<Nanos>, place: OrderPlace, display_qty: Qty) -> Self {
-        Self { time, place, peak: if display_qty == Qty(0) { Qty(u64::MAX) } else { display_qty } }
+    fn new(time: Option<Nanos>, place: OrderPlace, display_qty: Qty, price: Price) -> Self {
+        let peak = if display_qty == Qty(0) { Qty(u64::MAX) } else { display_qty };
+        Self { time, place, peak, price }
     }
 }
 
@@ -94,7 +96,7 @@ impl Priorities {
     /// Must see each report. Returns the priority of its order afterwards.
     pub(super) fn read(&mut self, record: &LogRecord, report: &Report) -> Option<Priority> {
         let (order, effect) = self.effect(record, report)?;
-        let Priority { time, place, peak } = self.live.get_mut(&order.order_id)?;
+        let Priority { time, place, peak, price } = self.live.get_mut(&order.order_id)?;
         let open = order.leaves_qty;
         if open == Qty(0) {
             return self.live.remove(&order.order_id);
@@ -105,13 +107,15 @@ impl Priorities {
             Effect::Requeues | Effect::Triggers | Effect::Refills => 0,
         };
         let is_refill = effect == Effect::Met && left == 0 && !self.refill_keeps_place;
-        if is_refill || matches!(effect, Effect::Requeues | Effect::Triggers) {
+        // A market order that gets a price joins the queue there.
+        let is_repriced = std::mem::replace(price, order.price) != order.price;
+        if is_refill || is_repriced || matches!(effect, Effect::Requeues | Effect::Triggers) {
             *time = Some(record.stamp.time);
         }
         let displayed = if left == 0 { open } else { open.min(Qty(left)) }.min(*peak);
         let awaits_trigger = place.awaits_trigger && effect != Effect::Triggers;
         *place = OrderPlace { open, displayed, awaits_trigger };
-        Some(Priority { time: *time, place: *place, peak: *peak })
+        Some(Priority { time: *time, place: *place, peak: *peak, price: *price })
     }
 
     fn effect(&mut self, record: &LogRecord, report: &Report) -> Option<(OrderState, Effect)> {
@@ -121,7 +125,10 @@ impl Priorities {
                 let Ok(Body::NewOrder(new)) = record.command.parse() else { return None };
                 let awaits_trigger = new.stop_px != Price::NULL;
                 let place = OrderPlace { open: new.qty, displayed: new.qty, awaits_trigger };
-                self.live.insert(body.order.order_id, Priority::new(None, place, new.display_qty));
+                self.live.insert(
+                    body.order.order_id,
+                    Priority::new(None, place, new.display_qty, new.price),
+                );
                 (body.order, Effect::Requeues)
             }
             ReportBody::Triggered(body) => (body.order, Effect::Triggers),
@@ -154,7 +161,8 @@ impl Priorities {
             let time = known.get(&order.id).map_or(arrival, |it| it.time);
             if let Some((place, terms)) = book.order_place(order.id).zip(book.order_terms(order.id))
             {
-                self.live.insert(order.id, Priority::new(time, place, terms.display_qty));
+                self.live
+                    .insert(order.id, Priority::new(time, place, terms.display_qty, order.price));
             }
         });
     }
