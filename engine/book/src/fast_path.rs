@@ -269,6 +269,7 @@ impl Book {
             symbol: asked.symbol,
             open: leaves,
         };
+        let is_funded = FUNDS && book.rules.pair.is_funded();
         self.cl_ord_ids.clear(spot);
         book.live -= 1;
         emit.canceled(self.counters.exec(), shown, CancelReason::Requested, asked.cl_ord_id);
@@ -278,7 +279,7 @@ impl Book {
         if RISK && flags & flag::RISK_TRACKED != 0 {
             self.uncount_live(slot);
         }
-        if FUNDS && self.is_funded(place) {
+        if is_funded {
             self.release_hold(slot);
         }
         self.release_resting(slot);

@@ -6,6 +6,7 @@
 
 use super::table::{GOLDEN, NEIGHBOURS, Row, Table};
 use alloc::vec::Vec;
+use core::hint::cold_path;
 use gavel_types::{Account, AssetId};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 use zerocopy::{FromBytes, Immutable, IntoBytes};
@@ -64,18 +65,9 @@ impl Entry {
         self.total - self.held
     }
 
-    /// Holds so much more, if that is available.
     #[inline(always)]
-    pub(super) fn try_hold(&mut self, more: i64) -> Option<()> {
-        let held = self.held + i128::from(more);
-        (held <= self.total).then(|| self.held = held)
-    }
-
-    /// Pays an amount out, and releases another. Neither is below 0.
-    #[inline(always)]
-    pub(super) fn give(&mut self, paid: i64, released: i64) {
-        self.total -= i128::from(paid as u64);
-        self.held -= i128::from(released as u64);
+    fn add(&mut self, total: i128, held: i128) {
+        (self.total, self.held) = (self.total + total, self.held + held);
     }
 
     pub(super) fn digest(&self) -> u64 {
@@ -98,7 +90,7 @@ pub(super) struct Balances {
     are_changes_merged: bool,
     is_watched: bool,
     /// False only if there is neither a watcher nor a debt.
-    pub(super) is_observed: bool,
+    is_observed: bool,
 }
 
 impl Balances {
@@ -124,10 +116,9 @@ impl Balances {
         keys.iter().filter(|key| self.table.seek(**key).is_none()).count() as u32
     }
 
-    #[inline(always)]
+    #[inline(never)]
     pub(super) fn owes(&self, account: Account) -> bool {
-        !self.debts.is_empty()
-            && self.debts.binary_search_by_key(&account, |it| it.account()).is_ok()
+        self.debts.binary_search_by_key(&account, |it| it.account()).is_ok()
     }
 
     /// Adds to a balance's total, held part and pins. Returns its row.
@@ -137,34 +128,72 @@ impl Balances {
             .table
             .seek(key)
             .unwrap_or_else(|| self.table.insert(Entry { key, ..Entry::default() }));
-        if self.is_observed || self.table.rows[at].available() + total < held {
-            self.observe(at, total, held);
-        }
-        let entry = &mut self.table.rows[at];
-        (entry.total, entry.held) = (entry.total + total, entry.held + held);
-        entry.pins += pins + 1;
-        self.unpin(at);
+        self.post_at(at, total, held);
+        self.table.rows[at].pins += pins;
+        self.remove_if_unused(at);
         at
     }
 
-    /// Takes a pin from a row, and removes it if nothing is left of it.
+    #[inline(never)]
+    fn post_at(&mut self, at: usize, total: i128, held: i128) {
+        if self.is_observed || self.table.rows[at].available() + total < held {
+            self.observe(at, total, held);
+        }
+        self.table.rows[at].add(total, held);
+    }
+
+    /// Adds to the totals and held parts of pinned rows. No available part may fall.
     #[inline(always)]
-    pub(super) fn unpin(&mut self, at: usize) {
+    pub(super) fn post_pinned<const N: usize>(&mut self, postings: [(u32, i128, i128); N]) {
+        if self.is_observed {
+            cold_path();
+            return postings.into_iter().for_each(|it| self.post_at(it.0 as usize, it.1, it.2));
+        }
+        let rows = &mut self.table.rows[..];
+        for (at, total, held) in postings {
+            rows[at as usize].add(total, held);
+        }
+    }
+
+    /// Holds so much more in a row, if that is available and its account does not owe.
+    #[inline(always)]
+    pub(super) fn try_hold(&mut self, at: usize, more: i128) -> Option<()> {
         let entry = &mut self.table.rows[at];
-        entry.pins -= 1;
+        (entry.held + more <= entry.total).then_some(())?;
+        if self.is_observed {
+            cold_path();
+            let account = entry.key.account();
+            return (!self.owes(account)).then(|| self.post_at(at, 0, more));
+        }
+        entry.held += more;
+        Some(())
+    }
+
+    /// Takes a pin from each of two rows.
+    #[inline(always)]
+    pub(super) fn unpin(&mut self, both: [u32; 2]) {
+        let rows = &mut self.table.rows[..];
         // One test stands for two, because the CPU cannot predict an account's last order.
-        if entry.pins | entry.total as i64 == 0 {
-            core::hint::cold_path();
-            if entry.total | entry.held == 0 {
-                let key = entry.key;
-                self.table.remove(key);
-            }
+        let mut may_be_unused = |at: u32| {
+            let entry = &mut rows[at as usize];
+            entry.pins -= 1;
+            entry.pins | entry.total as i64 == 0
+        };
+        if may_be_unused(both[0]) | may_be_unused(both[1]) {
+            cold_path();
+            both.into_iter().for_each(|at| self.remove_if_unused(at as usize));
+        }
+    }
+
+    #[inline]
+    fn remove_if_unused(&mut self, at: usize) {
+        let Entry { key, pins, total, held } = self.table.rows[at];
+        if total | held | i128::from(pins) == 0 {
+            self.table.remove(key);
         }
     }
 
     /// Notes a change that is about to be made, for the debts and for the watcher.
-    #[cold]
-    #[inline(never)]
     fn observe(&mut self, at: usize, total: i128, held: i128) {
         let old = self.table.rows[at];
         let new = Entry { total: old.total + total, held: old.held + held, ..old };

@@ -1,7 +1,7 @@
 //! The ledger's fast path, for *narrow* orders: those with a price above 0 and amounts of 62 bits.
 //!
 //! Invariants: every result equals that of holds.rs and settlement.rs. Each function leaves to
-//! those, before anything has changed, what is not narrow or has an observer.
+//! those, before anything has changed, what is not narrow.
 
 use super::amounts::{Leg, Pair, Stake, WHOLE};
 use super::balances::Key;
@@ -9,7 +9,6 @@ use super::holds::Hold;
 use super::settlement::capped;
 use crate::book::Book;
 use crate::orders::{Order, Slot};
-
 use crate::symbol::BookIndex;
 use core::hint::select_unpredictable;
 use gavel_types::{
@@ -39,6 +38,12 @@ pub(crate) struct Moved([i64; 4]);
 #[inline(always)]
 fn given(side: Side) -> usize {
     usize::from(side == Side::Buy)
+}
+
+/// Widens an amount that is not below 0.
+#[inline(always)]
+fn wide(units: i64) -> i128 {
+    (units as u64).into()
 }
 
 impl Stake {
@@ -97,7 +102,7 @@ impl Book {
     #[inline(always)]
     pub(crate) fn hold_narrow(&mut self, book: BookIndex, asked: &NewOrder) -> Option<()> {
         let NewOrder { account, side, price, qty, .. } = *asked;
-        if self.funds.balances.is_observed || price <= Price(0) || account == Account::FEES {
+        if price <= Price(0) || account == Account::FEES {
             return None;
         }
         let (pair, table) = (&self.books[book.index()].rules.pair, &self.funds.balances.table);
@@ -105,12 +110,13 @@ impl Book {
         let (&fees, rate) = self.rates(account, pair, leg);
         let pledge = &mut self.funds.pledges[self.orders.next_slot().index()];
         pledge.stake = Stake { fees, credit: 0 };
-        pledge.held = leg.hold(price, qty, rate, 0)?;
+        let held = leg.hold(price, qty, rate, 0)?;
+        pledge.held = held;
         let gives = table.seek(Key::of(account, leg.assets[0]))?;
         let gets = table.seek(Key::of(account, leg.assets[1]))?;
         pledge.rows = [gives as u32, gets as u32];
+        self.funds.balances.try_hold(gives, wide(held))?;
         let rows = &mut self.funds.balances.table.rows[..];
-        rows[gives].try_hold(pledge.held)?;
         rows[gives].pins += 1;
         rows[gets].pins += 1;
         Some(())
@@ -125,7 +131,7 @@ impl Book {
         open: Qty,
     ) -> Option<()> {
         let (order, old) = (self.orders.order(slot), &self.funds.pledges[slot.index()]);
-        if self.funds.balances.is_observed || asked.price <= Price(0) || old.held < 0 {
+        if asked.price <= Price(0) || old.held < 0 {
             return None;
         }
         let pair = self.pair(order.book);
@@ -134,7 +140,7 @@ impl Book {
         let fees = if planted!(self.funds, FastReplaceKeepsRates) { old.stake.fees } else { fees };
         let held = leg.hold(asked.price, open, rate, old.stake.credit)?;
         let pledge = &mut self.funds.pledges[slot.index()];
-        self.funds.balances.table.rows[pledge.rows[0] as usize].try_hold(held - pledge.held)?;
+        self.funds.balances.try_hold(pledge.rows[0] as usize, (held - pledge.held).into())?;
         (pledge.stake.fees, pledge.held) = (fees, held);
         Some(())
     }
@@ -143,11 +149,11 @@ impl Book {
     #[inline]
     pub(super) fn lessen_narrow(&mut self, slot: Slot, open: Qty) -> Option<()> {
         let (order, pledge) = (self.orders.order(slot), &mut self.funds.pledges[slot.index()]);
-        (!self.funds.balances.is_observed && pledge.held >= 0).then_some(())?;
+        (pledge.held >= 0).then_some(())?;
         let leg = &self.books[order.book.index()].rules.pair.legs[given(order.side)];
         let rate = pledge.stake.highest_rate() as u64 & leg.pays;
         let held = leg.hold(order.price, open, rate, pledge.stake.credit)?;
-        self.funds.balances.table.rows[pledge.rows[0] as usize].give(0, pledge.held - held);
+        self.funds.balances.post_pinned([(pledge.rows[0], 0, -wide(pledge.held - held))]);
         pledge.held = held;
         Some(())
     }
@@ -157,13 +163,12 @@ impl Book {
     pub(crate) fn release_hold(&mut self, slot: Slot) {
         let (Pledge { rows, held, .. }, balances) =
             (self.funds.pledges[slot.index()], &mut self.funds.balances);
-        if balances.is_observed || held < 0 {
+        if held < 0 {
             core::hint::cold_path();
             return self.release_wide(slot);
         }
-        balances.table.rows[rows[0] as usize].held -= i128::from(held as u64);
-        balances.unpin(rows[0] as usize);
-        balances.unpin(rows[1] as usize);
+        balances.post_pinned([(rows[0], 0, -wide(held))]);
+        balances.unpin(rows);
     }
 
     /// Settles a trade of two plain orders. `None` if nothing has changed.
@@ -178,7 +183,7 @@ impl Book {
         let swaps = planted!(self.funds, FastTradeSwapsRates);
         let pledges = &mut self.funds.pledges[..];
         let (one, other) = (&pledges[taker.index()], &pledges[maker.index()]);
-        if self.funds.balances.is_observed || one.held | other.held < 0 {
+        if one.held | other.held < 0 {
             return None;
         }
         let buyer = select_unpredictable(takes_offer, taker, maker);
@@ -192,18 +197,21 @@ impl Book {
             [one.stake.narrow_fee(value, rates[0])?, other.stake.narrow_fee(value, rates[1])?];
         let earned = u64::try_from(fees[0].0 + fees[1].0).ok()?;
         let (of_buy, of_sale) = (fees[usize::from(!takes_offer)], fees[usize::from(takes_offer)]);
-        let (rows, buy) = (&mut self.funds.balances.table.rows[..], &mut pledges[buyer.index()]);
+        let buy = &mut pledges[buyer.index()];
         let (open, rate) = (Qty(order.leaves.0 - qty.0), buy.stake.highest_rate() as u64);
         let held = pair.legs[1].hold(order.price, open, rate, of_buy.1)?;
-        rows[buy.rows[0] as usize].give(value + of_buy.0, buy.held - held);
-        rows[buy.rows[1] as usize].total += i128::from(size as u64);
+        self.funds.balances.post_pinned([
+            (buy.rows[0], -wide(value + of_buy.0), -wide(buy.held - held)),
+            (buy.rows[1], wide(size), 0),
+        ]);
         (buy.stake.credit, buy.held) = (of_buy.1, held);
         let sale = &mut pledges[(taker.0 ^ maker.0 ^ buyer.0) as usize];
-        rows[sale.rows[0] as usize].give(size, size);
-        rows[sale.rows[1] as usize].total += i128::from((value - of_sale.0) as u64);
         (sale.stake.credit, sale.held) = (of_sale.1, sale.held - size);
-        rows[self.funds.fee_rows[usize::from(pair.assets[1].0) - 1] as usize].total +=
-            i128::from(earned);
+        self.funds.balances.post_pinned([
+            (sale.rows[0], -wide(size), -wide(size)),
+            (sale.rows[1], wide(value - of_sale.0), 0),
+            (self.funds.fee_rows[usize::from(pair.assets[1].0) - 1], earned.into(), 0),
+        ]);
         let sign = select_unpredictable(takes_offer, 1, -1);
         Some(Moved([size * sign, -value * sign, fees[0].0, fees[1].0]))
     }
