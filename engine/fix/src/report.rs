@@ -32,9 +32,8 @@ impl Fee {
     /// Reads a decimal amount of an asset.
     #[must_use]
     pub fn parse(amount: &str, asset: &str) -> Option<Self> {
-        let (sign, size) = amount.strip_prefix('-').map_or((1, amount), |rest| (-1, rest));
-        let (digits, decimals) = Money::parse(size)?;
-        Some(Self { amount: Money::new(sign * digits.get()), decimals, asset: Name::cut(asset) })
+        let (amount, decimals) = Money::parse_signed(amount)?;
+        Some(Self { amount, decimals, asset: Name::cut(asset) })
     }
 }
 

@@ -96,6 +96,13 @@ impl Money {
             .then_some((Self::new(digits), fraction.len().try_into().ok()?))
     }
 
+    /// As [`Money::parse`], for a number that may begin with a minus sign.
+    #[must_use]
+    pub fn parse_signed(text: &str) -> Option<(Self, u8)> {
+        let (sign, size) = text.strip_prefix('-').map_or((1, text), |size| (-1, size));
+        Self::parse(size).map(|(digits, decimals)| (Self::new(sign * digits.get()), decimals))
+    }
+
     /// The amount as a decimal number, without trailing zeros.
     #[must_use]
     pub fn decimal(self, decimals: u8) -> impl fmt::Display {
@@ -283,6 +290,13 @@ mod tests {
     extern crate std;
     use super::*;
     use std::string::ToString;
+
+    #[test]
+    fn a_signed_amount_has_at_most_one_minus() {
+        assert_eq!(Money::parse_signed("-0.50"), Some((Money::new(-5), 1)));
+        assert_eq!(Money::parse_signed("7"), Some((Money::new(7), 0)));
+        assert_eq!(["-", "--1", "+1"].map(Money::parse_signed), [None; 3]);
+    }
 
     #[test]
     fn an_amount_is_read_and_shown_exactly() {

@@ -69,9 +69,8 @@ impl Journal {
     }
 
     fn add(&mut self, row: &Row<'_>, sum: Sum, sign: i128) -> Result<()> {
-        let (sign, text) =
-            row.amount.strip_prefix('-').map_or((sign, row.amount), |it| (-sign, it));
-        let (digits, decimals) = Money::parse(text).context("the node has sent no amount")?;
+        let (digits, decimals) =
+            Money::parse_signed(row.amount).context("the node has sent no amount")?;
         let key = (Account(row.account.parse()?), Name::cut(row.asset).0);
         self.posted.extend(matches!(sum, Sum::Posted).then_some(key));
         let sum = &mut self.sums.entry(key).or_insert([Amount::default(); 3])[sum as usize];

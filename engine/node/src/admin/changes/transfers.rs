@@ -93,19 +93,16 @@ fn read(asked: &MoneyTransfer, is_reentry: bool) -> Result<Transfer, String> {
             return Err(rule.into());
         }
     };
-    let (sign, digits) =
-        asked.amount.0.strip_prefix('-').map_or((1, &*asked.amount.0), |it| (-1, it));
-    let (size, decimals) = Money::parse(digits)
+    let (amount, decimals) = Money::parse_signed(&asked.amount.0)
         .ok_or("Write the amount as a decimal of up to 38 digits, such as 12.5.")?;
     // A name that is cut must not become that of another asset.
     let asset = Some(Name::cut(&asked.asset)).filter(|it| it.as_str() == asked.asset);
     let asset = asset.unwrap_or_else(|| Name::cut(&format!("?{}", asked.asset)));
-    let (amount, account) = (Money::new(sign * size.get()), Account(asked.account));
     Ok(Transfer {
         number,
         amount,
         other,
-        account,
+        account: Account(asked.account),
         asset,
         id,
         decimals,

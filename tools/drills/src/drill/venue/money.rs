@@ -118,10 +118,9 @@ impl Listing {
 
 /// A signed decimal number in units of 10^-18.
 fn units(text: &str) -> Result<i128> {
-    let (sign, size) = text.strip_prefix('-').map_or((1, text), |size| (-1, size));
-    let parsed = Money::parse(size).filter(|it| it.1 <= Asset::DECIMALS_MAX);
+    let parsed = Money::parse_signed(text).filter(|it| it.1 <= Asset::DECIMALS_MAX);
     let (digits, decimals) = parsed.with_context(|| format!("{text:?} is no amount"))?;
-    Ok(sign * digits.get() * 10_i128.pow((Asset::DECIMALS_MAX - decimals).into()))
+    Ok(digits.get() * 10_i128.pow((Asset::DECIMALS_MAX - decimals).into()))
 }
 
 /// A fill's fee and its asset; a space if it has none.
