@@ -114,7 +114,7 @@ impl Changes {
             }
             _ => NOT_UNDERSTOOD.into(),
         };
-        let record = audit_record(call, &body(false))?;
+        let mut record = audit_record(call, &body(false))?;
         let (request, reason) = (record.request.clone(), record.reason.clone());
         let (user, idempotency) = (call.user().name.clone(), crate::idempotency::digests(call));
         let note = Note { user, request, reason, idempotency, ..Note::default() };
@@ -125,6 +125,10 @@ impl Changes {
                 dry_run,
                 ..begin(&change?, caller, true)?.applied
             }));
+        }
+        if change.is_ok() && call.request == TRANSFERS_ROUTE {
+            // The log does not name a transfer's user, and a crash may follow the commit.
+            record.operation = Some(self.audit(&record, 202, "Received."));
         }
         let outcome = change.and_then(|change| match until {
             Until::Started => {
@@ -140,7 +144,9 @@ impl Changes {
             }
         });
         let Err(problem) = &outcome else { return outcome };
-        let mut record = audit_record(call, &body(true))?;
+        // A forbidden attempt goes to the other trail, which has its own numbers.
+        let operation = record.operation.filter(|_| problem.status != 403);
+        let mut record = AuditRecord { operation, ..audit_record(call, &body(true))? };
         record.request = masked_path(&record.request);
         // A parser's message quotes the body.
         let is_quoting = !is_understood && problem.status != 403 && !call.body.is_empty();

@@ -136,7 +136,7 @@ pub(crate) static ROUTES: &[Route] = &[
     .body_up_to(VENUE_BYTES_MAX)
     .role(Custodian),
     change(
-        "POST /admin/ledger/reconcile",
+        crate::idempotency::RECONCILE_ROUTE,
         "Allow withdrawals after a restore",
         ledger_routes::reconcile,
     ),

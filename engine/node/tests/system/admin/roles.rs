@@ -146,7 +146,10 @@ fn a_custodian_moves_money_on_a_trail_of_its_own_and_no_operator_can_become_one(
     let body = |reenter| json!({ "reenter": reenter, "transfers": [one] }).to_string();
     let send = |user: &Api, reenter| user.status("POST /admin/ledger/transfers", &body(reenter));
     assert_eq!(send(&custodian, false), 200);
-    assert_eq!(custodian.ok("GET /admin/ledger/audit", "")["records"][0]["actor"], "custodian");
+    let trail = custodian.ok("GET /admin/ledger/audit", "");
+    let [before, after] = [0, 1].map(|nth| &trail["records"][nth]);
+    assert!(before["actor"] == "custodian" && before["status"] == 202, "{trail}");
+    assert!(after["operation"] == before["seq"] && after["status"] == 200, "{trail}");
     assert_eq!(viewer.ok("GET /admin/audit", "")["last_seq"], 1);
     assert_eq!([&custodian, &operator, &admin].map(|it| send(it, true)), [403, 403, 200]);
     assert_eq!(viewer.metric("/metrics", "gavel_asset_supply{asset=\"USD\"}"), 2.5);
