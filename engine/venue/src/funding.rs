@@ -106,7 +106,13 @@ pub fn shown_fees(fees: Option<Fees>) -> [Option<Scalar>; 3] {
 /// The value that is wrong, and one that would do.
 pub fn check_funding(new: &DefineSymbol, contract: &Contract) -> Result<(), Flaw> {
     let Funding { base, quote, fees, .. } = &contract.funding;
+    let codes = [contract.currency, parse_currency(quote.name.as_str()).unwrap_or_default()];
+    let [currency, code] = codes.each_ref().map(|it| it.as_str());
     Err(match contract.check_funding(new) {
+        Ok(()) if !currency.is_empty() && !code.is_empty() && currency != code => {
+            let what = format!("is {currency}, but prices are in the quote asset {code}");
+            Flaw::new("currency", what, format!("Write {code}, or none"))
+        }
         Ok(()) if contract.funding.is_funded() && new.price_min == Price(0) => {
             let fix = format!("Write {} or more, or a price below 0", price(new.tick));
             Flaw::new("price_min", "is 0, at which a funded trade would pay nothing", fix)

@@ -35,6 +35,7 @@ fn a_listing_that_cannot_settle_is_refused_with_its_cure() {
         ("ticks = 'rts11-1'", "Choose a tick"),
         ("lot = 0.0001, qty_scale = 4", "a multiple of 0.001"),
         ("price_min = 0", "0.01 or more"),
+        ("currency = 'EUR'", "Write USD, or none"),
         ("multiplier = 10", "Write 1"),
         ("base = 'ETH'", "asset add"),
         ("base = 'USD'", "two different"),
