@@ -119,7 +119,7 @@ function instrumentRow(line) {
   const quote = level => level === null ? "–" : pair(price(level.price), `× ${amount(level.qty)}`);
   const ranges = line.ranges.filter((range, nth) => nth < 2 || range.breached)
     .map(range => element("div", "why", element("small", "", `${range.kind} `), edges(range, price)));
-  // A close, a bust or a new reference price leaves the book without a last price.
+  // A new reference price can leave the line without a last price.
   const last = line.last === null && line.chart.length > 0 ? pair(price(line.chart.at(-1)[1]), "earlier") : element("b", "", price(line.last));
   return [pair(button, named(line.currency ?? "")), stateOf(line), last, change(line, price),
     price(line.reference), ranges.length > 0 ? element("div", "", ...ranges) : "–",

@@ -265,3 +265,20 @@ fn days_of_trades_around_a_close(seconds: u64) -> Option<Vec<String>> {
     super::eventually("the auction ends", || days().len() == 2);
     Some(days())
 }
+
+#[test]
+fn after_busts_the_markets_last_price_is_the_one_that_stands() {
+    let (_place, node, api) = start(SYMBOL);
+    let mut client = Client::begin(node.address, 1);
+    for (id, price) in (1..).zip(100..104) {
+        order(&mut client, id, Side::Sell, price, 1);
+    }
+    order(&mut client, 5, Side::Buy, 103, 4);
+    assert_eq!(rows(&api, "trades?day=all", "price").len(), 4);
+    for (id, last) in [(4, Some("102")), (2, Some("102")), (3, Some("100")), (1, None)] {
+        api.ok(&format!("POST /admin/trades/{id}/bust?reason=x"), "");
+        super::eventually("the market shows the bust", || {
+            api.ok("GET /admin/market", "")["instruments"][0]["last"].as_str() == last
+        });
+    }
+}

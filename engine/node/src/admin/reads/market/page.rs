@@ -82,6 +82,11 @@ impl Service {
             };
             (line.volume, line.trades) = (qty.to_string(), *trades);
             line.chart = chart.iter().map(|it| (it.time.0 / 1_000_000, text(it.price))).collect();
+            // After a bust the book has the latest price that stands only as its reference.
+            let latest = line.chart.last().map(|it| &it.1);
+            if line.last.is_none() && latest.is_some() && latest == line.reference.as_ref() {
+                (line.last, line.change) = (latest.cloned(), Some("0".into()));
+            }
         }
         let chosen = market.chosen.as_ref().and_then(|it| volume(SymbolId(it.id)));
         Ok(Market {
