@@ -224,6 +224,10 @@ fn a_definition_gives_the_next_legal_price_on_both_sides_of_zero() {
         assert_eq!(it.price_above(&product, price), legal.into_iter().find(|it| *it > price));
         assert_eq!(it.price_below(&product, price), legal.into_iter().rfind(|it| *it < price));
     }
+    let mut funded = product;
+    funded.contract.funding.base.id = gavel_types::AssetId(1);
+    assert_eq!(it.price_above(&funded, Price(-2)), Some(Price(2)));
+    assert_eq!(it.price_below(&funded, Price(2)), Some(Price(-2)));
 }
 
 /// A stored report is restamped before it is resent, but version 0 and 1 clients know only Local.

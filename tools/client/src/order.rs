@@ -64,7 +64,8 @@ impl Order {
     }
 
     /// In a funded instrument: a market order that spends or receives at most `amount`, fees
-    /// included (units of 10^-9 of the quote asset). Its New report has the quantity.
+    /// included (units of 10^-9 of the quote asset). A rebate comes on top. Its New report has the
+    /// quantity.
     #[must_use]
     pub fn by_amount(cl_ord_id: ClOrdId, symbol: SymbolId, side: Side, amount: u64) -> Self {
         Self::market(cl_ord_id, symbol, side, Qty(0)).cash_order_qty(amount)

@@ -121,3 +121,10 @@ def test_a_transfer_is_reported_only_once_committed(tmp_path: Path, rule: str) -
         with gavel.Client(nodes.all("order"), gavel.Options(ack=gavel.AckRule.MEMORY)) as client:
             batch = [ledger.deposit(1, 1, "USD", transfer_id=("b", n + 1)) for n in range(2_000)]
             assert all(it.log_index <= it.commit_index for it in client.transfer_all(batch))
+
+
+def test_the_next_price_of_a_funded_instrument_is_never_zero(address: str, folder: Path) -> None:
+    operate(folder, "venue instrument add SIGNED --tick 1 --price-min=-5 --base ETH --quote USD")
+    with gavel.Client(address) as client:
+        it = client.instrument("SIGNED")
+        assert (it.price_below(1), it.price_above(-1)) == (Decimal(-1), Decimal(1))

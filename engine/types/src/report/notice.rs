@@ -98,7 +98,10 @@ impl InstrumentNotice {
     pub fn price_above(&self, product: &Product, price: Price) -> Option<Price> {
         let from = price.0.checked_add(1)?.max(self.price_min.0);
         let gap = (-from).checked_rem_euclid(self.tick_at(product, Price(from)).0)?;
-        from.checked_add(gap).map(Price).filter(|it| *it <= self.price_max)
+        match Price(from.checked_add(gap)?) {
+            Price(0) if product.contract.funding.is_funded() => self.price_above(product, Price(0)),
+            found => (found <= self.price_max).then_some(found),
+        }
     }
 
     /// The highest legal price below this one, if there is any.
@@ -106,7 +109,10 @@ impl InstrumentNotice {
     pub fn price_below(&self, product: &Product, price: Price) -> Option<Price> {
         let from = price.0.checked_sub(1)?.min(self.price_max.0);
         let gap = from.checked_rem_euclid(self.tick_at(product, Price(from)).0)?;
-        from.checked_sub(gap).map(Price).filter(|it| *it >= self.price_min)
+        match Price(from.checked_sub(gap)?) {
+            Price(0) if product.contract.funding.is_funded() => self.price_below(product, Price(0)),
+            found => (found >= self.price_min).then_some(found),
+        }
     }
 }
 

@@ -110,6 +110,8 @@ class Instrument:
         exact = sign * Fraction(_named("price", as_decimal, price)) * 10**PRICE_DECIMALS
         found = max(math.floor(exact) + 1, first)
         found += -found % to_mantissa(tick_at(it, to_decimal(found)))
+        if found == 0 and it.base_asset:  # A funded instrument has no price 0.
+            return self._next_price(0, sign)
         return to_decimal(sign * found) if found <= last else None
 
     def _known(self, term: str) -> m.SecurityDefinition:
@@ -186,7 +188,8 @@ class Instrument:
     ) -> m.NewOrderSingle:
         """A market order that spends or receives at most `amount`, fees included.
 
-        The instrument must be funded. The answer's `order_qty` is the quantity.
+        A rebate comes on top. The instrument must be funded. The answer's `order_qty` is the
+        quantity.
         """
         return self.order(
             side,
