@@ -258,6 +258,21 @@ fn a_requested_snapshot_is_written_unless_the_newest_is_current() {
 }
 
 #[test]
+fn a_ledger_that_does_not_balance_is_reported_within_a_minute_and_gets_no_snapshot() {
+    let mut rig = rig_of(plan());
+    orders(&mut rig, 10);
+    let seq = rig.truth.sessions()[0].expected_seq.0;
+    rig.log(order(0, seq, Tally::UNBALANCING_QTY));
+    rig.settle();
+    rig.now.0 += 60_000_000_000;
+    rig.settle();
+    let told = rig.news();
+    let Some(ShadowNews::GaveUp { why, .. }) = told.last() else { panic!("{told:?}") };
+    assert!(why.contains("does not balance") && why.contains("a unit is missing"), "{why}");
+    assert_eq!((snapshots(&rig), rig.floor.read()), (vec![], SegmentNo(0)));
+}
+
+#[test]
 fn a_snapshot_that_cannot_be_written_is_given_up_and_tried_again_later() {
     let mut rig = rig_of(plan());
     rig.disk.set_files_full(true);

@@ -2,10 +2,14 @@
 //! pauses after every two reports even if the outbox has space, as any machine may.
 
 use core::cell::RefCell;
-use gavel_contract::{BadState, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult};
+use gavel_contract::{
+    AssetTotals, BadState, Ledger, LedgerStatus, Machine, OrderMachine, Outbox, StateSink,
+    StateSource, StepResult, TransferOutcome,
+};
 use gavel_types::{
-    Body, CancelReason, ClOrdId, ExecId, ExecNew, Index, LogRecord, Nanos, OrdStatus, OrderId,
-    OrderState, Price, Qty, Regime, Report, SessionSlot, Side, Stamp, SymbolId,
+    Account, AssetId, Balance, Body, CancelReason, ClOrdId, ExecId, ExecNew, Index, LogRecord,
+    Nanos, OrdStatus, OrderId, OrderState, Price, Qty, Regime, Report, SessionSlot, Side, Stamp,
+    SymbolId, Transfer,
 };
 use xxhash_rust::xxh3::Xxh3Default;
 
@@ -21,7 +25,17 @@ pub(crate) struct Tally {
     pub(crate) trades: u64,
     /// The steps of work that remain, which tests set. Each makes one report for session 0.
     pub(crate) steps: u64,
+    /// The ledger, while the last order has [`Tally::UNBALANCING_QTY`].
+    pub(crate) ledger: Option<Unbalanced>,
 }
+
+impl Tally {
+    pub(crate) const UNBALANCING_QTY: u64 = 131;
+}
+
+/// A ledger without assets that fails its check.
+#[derive(Debug)]
+pub(crate) struct Unbalanced;
 
 /// Reports produced between two pauses.
 const TURN: u64 = 2;
@@ -48,6 +62,7 @@ impl Machine for Tally {
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         let Ok(Body::NewOrder(order)) = record.command.parse() else { return StepResult::Done };
         self.orders.push(order.cl_ord_id.0);
+        self.ledger = (order.qty.0 == Self::UNBALANCING_QTY).then_some(Unbalanced);
         self.owed = Some((record.stamp, record.command.session, order.qty.0));
         self.resume(out)
     }
@@ -114,6 +129,10 @@ impl Machine for Tally {
 }
 
 impl OrderMachine for Tally {
+    fn ledger(&self) -> Option<&dyn Ledger> {
+        Some(self.ledger.as_ref()?)
+    }
+
     fn last_trade(&self) -> gavel_types::TrdMatchId {
         gavel_types::TrdMatchId(self.trades)
     }
@@ -137,4 +156,36 @@ impl OrderMachine for Tally {
     }
 
     fn forget_session(&mut self, _session: SessionSlot) {}
+}
+
+impl Ledger for Unbalanced {
+    fn transfer(&mut self, _: &Transfer) -> TransferOutcome {
+        unreachable!("this ledger is only read")
+    }
+
+    fn status(&self) -> LedgerStatus {
+        LedgerStatus::default()
+    }
+
+    fn totals(&self, _: AssetId) -> Option<AssetTotals> {
+        None
+    }
+
+    fn balance(&self, _: Account, _: AssetId) -> Balance {
+        unreachable!("there is no asset")
+    }
+
+    fn for_each_balance(&self, _: &mut dyn FnMut(&Balance)) {}
+
+    fn for_each_reservation(&self, _: &mut dyn FnMut(&Transfer)) {}
+
+    fn watch(&mut self, _: bool) {}
+
+    fn next_changed(&mut self) -> Option<Balance> {
+        None
+    }
+
+    fn check(&self) -> Result<(), BadState> {
+        Err(BadState::new("a unit is missing"))
+    }
 }
