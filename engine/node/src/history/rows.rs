@@ -62,6 +62,8 @@ pub enum Cell<'a> {
     Plain(&'a dyn Display),
     /// Text that a user chose. An empty one is as [`Cell::Empty`].
     Name(&'a str),
+    /// True or false; a boolean in JSON.
+    Flag(bool),
     /// Nothing in CSV, null in JSON.
     Empty,
 }
@@ -109,6 +111,7 @@ impl Rows {
             let _ = match (cell, is_json) {
                 (Cell::Empty | Cell::Name(""), false) => Ok(()),
                 (Cell::Empty | Cell::Name(""), true) => text.write_str("null"),
+                (Cell::Flag(value), _) => write!(text, "{value}"),
                 (Cell::Plain(value), false) => write!(text, "{value}"),
                 (Cell::Plain(value), true) => write!(text, "\"{value}\""),
                 (Cell::Name(name), false) => text.write_str(&csv_name(name)),

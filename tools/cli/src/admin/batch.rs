@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use gavel_api::model::{
     MoneyTransfer, RowFormat, TRANSFER_TEXT_BYTES_MAX, TRANSFERS_MAX, TransferAnswer, TransferKind,
 };
-use gavel_node::history::Cell::{Name, Plain};
+use gavel_node::history::Cell::{Flag, Name, Plain};
 use gavel_node::history::{Rows, name_of_csv};
 use gavel_text::{Marks, Row, Source, Table, is_like_number, plain, shown, whole};
 use std::path::{Path, PathBuf};
@@ -82,9 +82,6 @@ pub(crate) fn run(BatchArgs { file, sending }: &BatchArgs) -> Result<Outcome> {
     });
     if is_json {
         let (all, error) = (rows.text.trim_end().replace('\n', ","), serde_json::json!(error));
-        let all = ["true", "false"].iter().fold(all, |all, it| {
-            all.replace(&format!(r#","repeat":"{it}""#), &format!(r#","repeat":{it}"#))
-        });
         println!(r#"{{"lines":{lines},"refused":{refused},"error":{error},"outcomes":[{all}]}}"#);
     }
     let Some(error) = error else { return Ok(Outcome::success_if(refused == 0)) };
@@ -188,7 +185,7 @@ impl Tally {
                     Plain(&line),
                     Name(&id),
                     Name(&answer.result),
-                    Plain(&answer.repeat),
+                    Flag(answer.repeat),
                     error,
                 ]);
                 self.lines += 1;

@@ -3,13 +3,13 @@
 use super::args::{ChangeArgs, Connection, UserArgs};
 use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};
-use gavel_api::client::{Client, Credentials, SeenTerm, encode};
+use gavel_api::client::{Client, Credentials, Response, SeenTerm, encode};
 use gavel_api::nodes::{Nodes, SURVEY_EVERY, is_directory};
 use gavel_api::{Problem, URL_FILE};
 use serde_json::Value;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 const DEFAULT_DIRECTORIES: [&str; 2] = ["gavel-data", "/var/lib/gavel"];
 const DEFAULT_ADDRESS: &str = "127.0.0.1:8080";
@@ -20,7 +20,9 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout of a short request when another node can be asked instead.
 pub(super) const QUICK: Duration = Duration::from_secs(5);
 /// Most times that a change is sent again because another node has become the primary.
-pub(super) const HANDOVERS_MAX: usize = 5;
+const HANDOVERS_MAX: usize = 5;
+/// How long a request that is safe to repeat is sent again after its first failure.
+const REPEAT_FOR: Duration = Duration::from_secs(10);
 const CURE: &str = "Check that the node runs, --admin, and --ca if it uses TLS";
 
 #[derive(Clone)]
@@ -85,7 +87,7 @@ impl Node {
     }
 
     /// The new primary, if this node has refused a change because it no longer leads.
-    pub(super) fn successor(&self, answer: &Result<Value>) -> Option<Self> {
+    fn successor(&self, answer: &Result<Value>) -> Option<Self> {
         answer.as_ref().err()?.downcast_ref::<Problem>().filter(|it| it.code == "not_primary")?;
         Some(Self { client: self.all.as_ref()?.primary()?, ..self.clone() })
     }
@@ -108,6 +110,28 @@ impl Node {
             eprintln!("This key was used before, so nothing is changed now. The answer then was:");
         }
         Ok(response.json()?)
+    }
+
+    /// Sends a request that is safe to repeat, and repeats it while the node is unavailable. With
+    /// `may_move`, it follows the primary among the nodes of `--admin`.
+    pub(super) fn insist(&mut self, request: &str, body: &str, may_move: bool) -> Result<Response> {
+        let (all, mut failed_at) = (self.all.clone().filter(|_| may_move), None);
+        loop {
+            let response = self.client.send(request, &[], body).map_err(|it| self.silent(&it));
+            let has_left = |it: Problem| matches!(&*it.code, "not_primary" | "stopping");
+            let may_pass = match &response {
+                Ok(it) if it.status == 409 => all.is_some() && it.json().is_err_and(has_left),
+                Ok(it) => it.status == 503,
+                Err(_) => all.is_some(),
+            };
+            if !may_pass || failed_at.get_or_insert_with(Instant::now).elapsed() > REPEAT_FOR {
+                return response;
+            }
+            pause(POLL);
+            if let Some(primary) = all.as_ref().and_then(|it| it.primary()) {
+                self.client = primary;
+            }
+        }
     }
 
     /// The error for a request that got no answer.

@@ -30,10 +30,10 @@ pub(crate) enum FirmVerb {
         #[arg(long, value_name = "NAME")]
         rename: Option<String>,
         /// Accounts that it gains.
-        #[arg(long, value_name = "ID,...", value_delimiter = ',')]
+        #[arg(long, value_name = "ID,...", value_delimiter = ',', value_parser = single)]
         add_accounts: Option<Vec<u32>>,
         /// Accounts that it loses.
-        #[arg(long, value_name = "ID,...", value_delimiter = ',')]
+        #[arg(long, value_name = "ID,...", value_delimiter = ',', value_parser = single)]
         remove_accounts: Option<Vec<u32>>,
         /// Cancel the orders of the accounts that it loses, instead of refusing the change.
         #[arg(long)]
@@ -184,6 +184,11 @@ fn public_key(argument: &str) -> Result<String> {
             "the file must have one line `public_key = ...`; the secret stays with the client"
         ),
     }
+}
+
+/// Reads an account's number where no range is taken.
+fn single(text: &str) -> Result<u32, &'static str> {
+    text.parse().map_err(|_| "write single accounts here, and set a range with --accounts")
 }
 
 pub(super) fn run(verb: &FirmVerb) -> Result<Outcome> {

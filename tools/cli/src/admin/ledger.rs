@@ -103,9 +103,11 @@ pub(crate) fn list(what: &str, args: &BalanceArgs) -> Result<Outcome> {
         path.extend(value.as_ref().map(|it| format!("&{name}={}", encode(it))));
     }
     // Nothing is printed before the last page, so that a part never passes for the whole.
-    let (node, mut rows) = (Node::find(connection, TIMEOUT)?, String::new());
+    let (mut node, mut rows) = (Node::find(connection, TIMEOUT)?, String::new());
     let last = loop {
-        let mut page = match node.client.page(&path).map_err(|it| it.downcast::<Problem>()) {
+        // Only the node that has begun a listing has its pages.
+        let response = node.insist(&format!("GET {path}"), "", false)?;
+        let mut page = match response.into_page().map_err(|it| it.downcast::<Problem>()) {
             Ok(page) => page,
             Err(Ok(problem)) => return Ok(refused(&problem, connection.json)),
             Err(Err(error)) => return Err(node.silent(&error)),

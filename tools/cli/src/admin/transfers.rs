@@ -3,12 +3,13 @@
 //! Invariants: a transfer whose outcome is unknown ends with status 2, and a refused one with 1.
 
 use super::args::Connection;
-use super::client::{HANDOVERS_MAX, Node, TIMEOUT};
+use super::client::{Node, TIMEOUT};
 use super::refused;
 use crate::outcome::Outcome;
 use anyhow::{Context, Result, bail};
 use gavel_api::client::encode;
 use gavel_api::model::{Applied, MoneyTransfer, TRANSFERS_ROUTE, TransferKind, Transfers};
+use gavel_node::history::name_of_csv;
 use gavel_text::{Marks, plain, printable};
 use gavel_types::Account;
 use serde_json::json;
@@ -53,6 +54,7 @@ pub(crate) struct OfAccount {
 pub(crate) struct Ending {
     /// The reservation's id; or its sender, if that is not --sender.
     #[arg(long, value_name = "TEXT", required_unless_present = "reservation_number")]
+    #[arg(value_parser = id)]
     reservation: Option<String>,
     /// The reservation's number, if it has one.
     #[arg(long, value_name = "N")]
@@ -75,9 +77,10 @@ pub(crate) struct MoneyArgs {
         required_unless_present = "sender",
         conflicts_with = "sender"
     )]
+    #[arg(value_parser = id)]
     id: Option<String>,
     /// In place of --id: the name of a sender that numbers its transfers.
-    #[arg(long, value_name = "NAME", requires = "number")]
+    #[arg(long, value_name = "NAME", requires = "number", value_parser = id)]
     sender: Option<String>,
     /// The sender's number, rising from 1.
     #[arg(long, value_name = "N", requires = "sender")]
@@ -107,6 +110,14 @@ pub(super) struct Sending {
 /// Reads an account's number, or the word for the fee account.
 pub(crate) fn account(text: &str) -> Result<u32, String> {
     if text.eq_ignore_ascii_case("fees") { Ok(Account::FEES.0) } else { gavel_text::typed(text) }
+}
+
+/// Reads an id or a sender. One that is copied from CSV with its apostrophe would be paid again.
+fn id(text: &str) -> Result<String, String> {
+    match name_of_csv(text) {
+        bare if bare == text => Ok(text.into()),
+        bare => Err(format!("CSV adds that apostrophe, so write {bare:?} after an equals sign")),
+    }
 }
 
 pub(crate) fn run(verb: &TransferVerb) -> Result<Outcome> {
@@ -164,19 +175,11 @@ impl Sending {
             rehearsal: self.rehearsal,
             transfers,
         })?;
-        for _ in 0..=HANDOVERS_MAX {
-            let response = node.client.send(&request, &[], &body);
-            let response = response.map_err(|it| node.silent(&it)).context(UNKNOWN)?;
-            if response.status == 200 {
-                return serde_json::from_str(&response.body).context(UNKNOWN);
-            }
-            let refusal = response.json().map_err(Into::into);
-            let Some(next) = node.successor(&refusal) else {
-                refusal?;
-                break;
-            };
-            *node = next;
+        let response = node.insist(&request, &body, true).context(UNKNOWN)?;
+        if response.status != 200 {
+            response.json()?;
+            bail!(UNKNOWN);
         }
-        bail!(UNKNOWN)
+        serde_json::from_str(&response.body).context(UNKNOWN)
     }
 }

@@ -8,12 +8,14 @@ use crate::venue::{CONFIG, GAVEL, Venue, trade_with, wait};
 use gavel_lab::Signal;
 use gavel_lab::node::PrivateNode;
 use serde_json::Value;
+use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
+use std::process::{Command, Stdio};
 
 const PAGE: &str = include_str!("../../../../docs/operating/ledger.md");
 
 /// A node on `data` with the assets BTC and USD, and the instrument X that exchanges them.
-fn funded(venue: &Venue) -> PrivateNode {
+pub(crate) fn funded(venue: &Venue) -> PrivateNode {
     let node = venue.node("data");
     ledger(venue, 0, "asset add BTC --decimals 8");
     ledger(venue, 0, "asset add USD --decimals 2");
@@ -25,7 +27,7 @@ fn ledger(venue: &Venue, status: i32, line: &str) -> Value {
     venue.json(status, &format!("ledger {line} --admin data"))
 }
 
-fn ends(venue: &Venue, line: &str, result: &str) {
+pub(crate) fn ends(venue: &Venue, line: &str, result: &str) {
     assert_eq!(ledger(venue, (result != "done").into(), line)["result"], result, "{line}");
 }
 
@@ -36,7 +38,7 @@ fn rows(venue: &Venue, line: &str) -> Vec<String> {
     String::from_utf8(output.stdout).unwrap().lines().skip(1).map(String::from).collect()
 }
 
-fn order(node: &PrivateNode, account: &str, order: &str) {
+pub(crate) fn order(node: &PrivateNode, account: &str, order: &str) {
     let flags = ["--symbol", "X", "--account", account];
     let (status, said) = trade_with(node.addr(), &flags, order.as_bytes());
     assert_eq!(status, 0, "{said}");
@@ -75,6 +77,8 @@ fn money_that_a_restore_brings_back_cannot_be_withdrawn_again() {
     let venue = Venue::new();
     let mut node = funded(&venue);
     ends(&venue, "deposit 1 100 USD --id in", "done");
+    let reconcile = || ledger(&venue, 0, "reconcile --idempotency-key k")["changed"].take();
+    assert_eq!(reconcile(), false);
     venue.json(0, "data backup data copy");
     ends(&venue, "withdraw 1 100 USD --id out", "done");
     node.stop().unwrap();
@@ -86,7 +90,7 @@ fn money_that_a_restore_brings_back_cannot_be_withdrawn_again() {
     (0..2).for_each(|_| ends(&venue, "withdraw 1 100 USD --id out --reenter", "done"));
     assert_eq!(ledger(&venue, 0, "balances")["balances"], serde_json::json!([]));
     ends(&venue, "withdraw 2 5 USD --id proceeds --reenter", "done");
-    assert_eq!([0, 1].map(|_| ledger(&venue, 0, "reconcile")["changed"].take()), [true, false]);
+    assert_eq!([0, 1].map(|_| reconcile()), [true, false]);
     ends(&venue, "withdraw 1 100 USD --id again", "insufficient_funds");
     let found = findings(&venue);
     assert!(found.contains("accounts_owe") && !found.contains("unreconciled"), "{found}");
@@ -220,6 +224,7 @@ fn each_refused_withdrawal_is_reported_alone_and_in_a_batch() {
     let results =
         Vec::from_iter(batch["outcomes"].as_array().unwrap().iter().map(|it| &it["result"]));
     assert!(results[0] == "malformed" && results[1..] == cases.map(|it| it.1), "{batch}");
+    assert_eq!(batch["outcomes"][8]["repeat"], false);
     assert_eq!(rows(&venue, "batch a.csv")[8], "10,b7,done,true,");
     assert_eq!(rows(&venue, "balances"), ["1,USD,98,0,0,98,"]);
 }
@@ -284,4 +289,52 @@ fn a_rehearsal_does_not_answer_for_the_venue() {
         _ = venue.json(0, &format!("ledger withdraw 1 2 USD --id {id} --admin other,data"))
     });
     assert_eq!(rows(&venue, "balances"), ["1,USD,80,0,0,80,"]);
+}
+
+#[test]
+fn a_misplaced_range_or_apostrophe_is_refused_with_its_cure() {
+    let venue = Venue::new();
+    for (line, cure) in [
+        ("venue firm change f --add-accounts 10-20", "a range with --accounts"),
+        ("ledger withdraw 1 1 USD --id '-W", "CSV adds that apostrophe"),
+    ] {
+        let words = Vec::from_iter(line.split(' ').chain(["--admin", "./data"]));
+        let said = String::from_utf8(gavel(&venue.path(""), &words).stderr).unwrap();
+        assert!(said.contains(cure), "{said}");
+    }
+}
+
+#[test]
+fn a_batch_goes_on_at_the_new_primary() {
+    let venue = Venue::new();
+    let mut cluster = venue.cluster(Path::new(GAVEL));
+    let all = |line| format!("ledger {line} --admin nodes/node-1,nodes/node-2,nodes/node-3");
+    wait("it has an asset", || venue.attempt(&all("asset add USD --decimals 2")).0 == 0);
+    let lines = String::from_iter((1..=9_000).map(|it| format!("deposit,1,1,USD,bank,{it}\n")));
+    let table = format!("kind,account,amount,asset,sender,number\n{lines}");
+    std::fs::write(venue.path("a.csv"), table).unwrap();
+    let mut command = Command::new(GAVEL);
+    command.current_dir(venue.path("")).args(all("batch a.csv").split(' '));
+    let mut batch = command.stdout(Stdio::piped()).spawn().unwrap();
+    // The first request's outcomes overfill the pipe, so the second waits until they are read.
+    let mut outcomes = BufReader::new(batch.stdout.take().unwrap()).lines();
+    outcomes.next().unwrap().unwrap();
+    cluster.kill(leader(&cluster)).unwrap();
+    assert_eq!(outcomes.map(Result::unwrap).filter(|it| it.contains(",done,")).count(), 9_000);
+    assert!(batch.wait().unwrap().success());
+    assert_eq!(venue.json(0, &all("balances"))["balances"][0]["total"], "9000");
+}
+
+#[test]
+fn balances_are_asked_for_again_after_a_503() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let line = format!("ledger balances --admin {}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for head in ["503 Service Unavailable", "200 OK\r\ngavel-cursor: 7"] {
+            let mut stream = listener.accept().unwrap().0;
+            BufReader::new(&stream).lines().map(Result::unwrap).find(String::is_empty).unwrap();
+            write!(stream, "HTTP/1.1 {head}\r\ncontent-length: 0\r\n\r\n").unwrap();
+        }
+    });
+    assert_eq!(Venue::new().json(0, &line)["index"], 7);
 }
