@@ -13,8 +13,10 @@ use crate::cl_ord_ids::Key;
 use crate::levels::LevelId;
 use crate::orders::Slot;
 use crate::symbol::{BookIndex, HOT_BYTES};
+use core::mem::offset_of;
 use gavel_simd::prefetch_start;
-use gavel_types::{Body, Command, LogRecord, NewOrder};
+use gavel_types::{Account, Body, Command, LogRecord, NewOrder, SymbolId};
+use zerocopy::FromBytes;
 
 /// Maximum number of records examined per call.
 const AHEAD: usize = u32::BITS as usize;
@@ -107,12 +109,11 @@ impl Book {
     #[inline(never)]
     fn prefetch_funds(&self, records: &[LogRecord], slots: &[Slot]) {
         slots.iter().for_each(|slot| self.prefetch_stake(*slot));
-        if self.has_many_balances() {
-            for record in select(records, Command::enters) {
-                if let Some((asked, place)) = self.order_of(record) {
-                    self.prefetch_balances(asked.account, place);
-                }
-            }
+        // A node's other work evicts even a thousand accounts from the cache.
+        for LogRecord { command, .. } in select(records, Command::enters) {
+            let field = |at: usize| u32::read_from_prefix(&command.body[at..]).map_or(0, |it| it.0);
+            let place = self.places.find_or_none(SymbolId(field(offset_of!(NewOrder, symbol))));
+            self.prefetch_balances(Account(field(offset_of!(NewOrder, account))), place);
         }
         slots.iter().for_each(|slot| self.prefetch_rows(*slot));
     }

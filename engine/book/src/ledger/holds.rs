@@ -17,9 +17,6 @@ use gavel_types::{
     planted,
 };
 
-/// Up to so many balances, prefetching them costs more than it gains.
-const BALANCES_CACHED: u32 = 8_192;
-
 /// Units of the base asset, and of the quote asset.
 pub(super) type Hold = [i128; 2];
 
@@ -300,11 +297,6 @@ impl Book {
             self.funds.bases[slot.index()] = price;
         }
         is_covered
-    }
-
-    /// True if there are more balances than stay in the cache.
-    pub(crate) fn has_many_balances(&self) -> bool {
-        self.funds.balances.table.len() > BALANCES_CACHED
     }
 
     #[inline(always)]
