@@ -52,10 +52,16 @@ impl Auction {
 impl Book {
     /// The best auction price for the current book; `None` if nothing would trade.
     pub(crate) fn auction(&self, place: BookIndex) -> Option<Auction> {
+        self.auction_without(place, Side::Buy, 0)
+    }
+
+    /// As [`Self::auction`], if one side's market orders had so much less quantity.
+    pub(crate) fn auction_without(&self, place: BookIndex, of: Side, less: u64) -> Option<Auction> {
         let book = &self.books[place.index()];
         let market = self.auction_reference(place);
-        let [mut demand, mut supply] =
-            [Side::Buy, Side::Sell].map(|side| self.market_qty(place, side));
+        let [mut demand, mut supply] = [Side::Buy, Side::Sell].map(|side| {
+            self.market_qty(place, side).saturating_sub(if side == of { less } else { 0 })
+        });
         // Only a market order reaches the limit orders outside the static band.
         let has_market = demand | supply != 0;
         let is_guarded = has_market && self.band_guards_trades();

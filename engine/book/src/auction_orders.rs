@@ -12,9 +12,12 @@ use crate::grid::BOTTOM;
 use crate::levels::Level;
 use crate::orders::{Order, Slot, flag};
 use crate::reports::Emit;
+use crate::risk::Limits;
 use crate::symbol::{BookIndex, resting, waiting};
 use gavel_contract::Outbox;
-use gavel_types::{NewOrder, OrdType, Price, Side, TimeInForce, TradingPhase, exec_inst};
+use gavel_types::{
+    CancelReason, NewOrder, OrdType, Price, Side, TimeInForce, TradingPhase, exec_inst,
+};
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// The auction that an order is for. The values are stored in snapshots and moves.
@@ -153,25 +156,40 @@ impl Book {
         joins
     }
 
+    /// True if an order's limits do not let it trade at this price in an auction.
+    pub(crate) fn fails_uncross(&self, slot: Slot, price: Price) -> bool {
+        let order = self.orders.order(slot);
+        let symbol = &self.books[order.book.index()];
+        let is_worse = order.price == Price::NULL
+            && (Some(price) > symbol.market()) == (order.side == Side::Buy);
+        let protection = Limits { collar: symbol.rules.protection, ..Limits::default() };
+        // Away from its own price an order is valued whole, as it may have traded its other part.
+        let qty = if price == order.price { self.orders.open(slot) } else { order.qty };
+        is_worse && self.limits_of(order).tightened(&protection).is_far(price, symbol.market())
+            || !order.is(flag::ALL_OR_NONE) && self.exceeds_value(order, qty, price)
+    }
+
     /// Turns a market order that cannot pay an auction's price into a limit order of that auction,
-    /// at the dearest price that it can pay. False if there is no such price, or no level for it.
+    /// at the dearest price that it can pay. Without such a price or its level, it is cancelled.
     pub(crate) fn limit_to_funds(
         &mut self,
         slot: Slot,
         beyond: Price,
         emit: &mut Emit<'_, impl Outbox>,
-    ) -> bool {
-        let Some(price) = self.dearest_price(slot, beyond) else { return false };
-        let order = self.orders.order(slot);
-        if !self.has_level_for(order, resting(order.side), price, 0) || !self.hold_at(slot, price) {
-            return false;
-        }
+    ) {
+        let order = *self.orders.order(slot);
+        let Some(price) = self.dearest_price(slot, beyond).filter(|&price| {
+            self.has_level_for(&order, resting(order.side), price, 0) && self.hold_at(slot, price)
+        }) else {
+            return self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
+        };
+        let book = &mut self.books[order.book.index()];
+        book.uncrossed_in = book.phase;
         self.remove_from_level(slot);
         self.orders.order_mut(slot).price = price;
         self.set_call(slot, self.call_of(slot));
         emit.restated(self.counters.exec(), self.view(slot));
         self.rest_and_publish(slot, emit);
-        true
     }
 
     fn set_call(&mut self, slot: Slot, call: Call) {

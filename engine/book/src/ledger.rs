@@ -10,6 +10,7 @@
 mod amounts;
 mod balances;
 mod by_amount;
+mod claims;
 mod holds;
 mod ids;
 mod narrow;
@@ -26,6 +27,7 @@ pub(crate) use settlement::Roles;
 use crate::book::Book;
 use alloc::vec::Vec;
 use balances::{Balances, Key};
+use claims::Claim;
 use gavel_contract::{Additions, AssetTotals};
 use gavel_types::limits::{AMOUNT_MAX, ASSETS_MAX, FIRMS_MAX};
 use gavel_types::{
@@ -58,6 +60,7 @@ pub(crate) struct Funds {
     names: Vec<([u8; 12], AssetId)>,
     ids: Ids,
     reservations: Table<Reservation>,
+    claims: Table<Claim>,
     /// See [`LENT_MAX`].
     lent: i128,
     #[cfg(feature = "mutate")]
@@ -78,6 +81,7 @@ impl Funds {
             fee_rows: Vec::with_capacity(ASSETS_MAX as usize),
             ids: Ids::new(limits),
             reservations: Table::new(limits.reservations_max()),
+            claims: Table::new(limits.claims_max()),
             lent: 0,
             #[cfg(feature = "mutate")]
             mutation: None,
@@ -128,6 +132,7 @@ impl Funds {
             + self.assets.capacity() * size_of::<(AssetTotals, Asset)>()
             + self.ids.memory_bytes()
             + self.reservations.memory_bytes()
+            + self.claims.memory_bytes()
     }
 }
 

@@ -6,6 +6,7 @@
 //! halt makes no trade: it *freezes* an auction, whose orders stay crossed.
 //! Not here: a change's stages (stages.rs), when it has its turn (backlog.rs).
 
+mod afford;
 mod stages;
 
 use crate::backlog::{ASKED_CHANGES_MAX, CHANGES_MAX, STEERED_CHANGES_MAX};
@@ -16,6 +17,7 @@ use crate::reports::{Emit, Steered};
 use crate::session_orders::about;
 use crate::steps::LOOKS_PER_REPORT;
 use crate::symbol::BookIndex;
+use afford::Search;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;
@@ -100,9 +102,10 @@ impl Change {
 #[repr(C)]
 pub(crate) struct Leaving {
     pub(crate) change: Change,
-    /// The auction's price, in the stages Vet and Trade.
+    /// The auction's price, while [`Self::is_priced`] holds.
     pub(crate) ticks: u64,
-    /// The next order to examine, in the stages Vet, Clear and DayEnd.
+    pub(crate) search: Search,
+    /// The next order to examine, in a stage that walks orders.
     pub(crate) at: Slot,
     /// The Day orders that have expired so far.
     expired: u32,
@@ -138,12 +141,17 @@ pub(crate) enum Stage {
     Clear,
     /// After Move, orders for the close join their auction.
     Wake,
+    /// Before Vet, the funds of market orders are tried at a price.
+    Trial,
+    /// Those that cannot pay the last trial price get one of their own.
+    Limit,
 }
 
 impl Leaving {
     pub(crate) const NONE: Self = Self {
         change: Change::NONE,
         ticks: 0,
+        search: Search::NONE,
         at: Slot::NIL,
         expired: 0,
         ended: 0,
@@ -155,7 +163,12 @@ impl Leaving {
 
     /// True from the end of a call until its last trade.
     pub(crate) fn is_uncrossing(&self) -> bool {
-        matches!(self.stage, Stage::Price | Stage::Vet | Stage::Trade)
+        self.stage == Stage::Price || self.is_priced()
+    }
+
+    pub(crate) fn is_priced(&self) -> bool {
+        use Stage::{Limit, Trade, Trial, Vet};
+        matches!(self.stage, Trial | Limit | Vet | Trade)
     }
 
     /// The phase after the change.
@@ -258,8 +271,7 @@ impl Book {
             return false;
         }
         let leaving = &self.backlog(node.order.book).leaving;
-        self.reaches_auction(slot, leaving.ticks)
-            && matches!(leaving.stage, Stage::Vet | Stage::Trade)
+        self.reaches_auction(slot, leaving.ticks) && leaving.is_priced()
     }
 
     /// Begins the first phase change that waits.

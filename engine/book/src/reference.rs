@@ -8,6 +8,7 @@
 //! Source: RULES.md, whose sentences the comments quote.
 
 mod adjust;
+mod afford;
 mod all_or_none;
 mod amend;
 mod auction;

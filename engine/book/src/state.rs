@@ -329,6 +329,7 @@ pub(crate) enum Section {
     Reservations = 36,
     Ids = 37,
     Numbers = 38,
+    Claims = 39,
 }
 
 impl SectionHead {

@@ -47,6 +47,12 @@ impl VenueLimits {
         (self.transfer_ids_max / 16).max(4)
     }
 
+    /// Most accounts whose market orders are tried together, over all uncrosses under way.
+    #[must_use]
+    pub fn claims_max(&self) -> u32 {
+        (self.orders_max / 16).max(4)
+    }
+
     /// Most senders of numbered transfers.
     #[must_use]
     pub fn senders_max(&self) -> u32 {

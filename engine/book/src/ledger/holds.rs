@@ -247,10 +247,16 @@ impl Book {
 
     /// True if a live order's hold and its account's available funds cover this outlay.
     fn covers(&self, slot: Slot, outlay: u128) -> bool {
+        let (more, available) = self.need(slot, outlay);
+        more <= available
+    }
+
+    /// What this outlay costs a live order beyond its hold, and what is available for that.
+    pub(super) fn need(&self, slot: Slot, outlay: u128) -> (i128, i128) {
         let order = self.orders.order(slot);
         let (pair, stake) = (self.pair(order.book), &self.funds.pledges[slot.index()].stake);
         let available = self.funds.balances.get(pair.keys(order.account)[1]).available();
-        stake.with_fee(pair.value().up(outlay)) <= self.held_by(slot)[1] + available.max(0)
+        (stake.with_fee(pair.value().up(outlay)) - self.held_by(slot)[1], available.max(0))
     }
 
     /// False if an aggressor without a price cannot pay for this trade and hold its rest.
@@ -270,18 +276,23 @@ impl Book {
             || planted!(self.funds, TriggeredFokIsNotChecked)
     }
 
-    /// The legal price nearest to `beyond` that an order without a price can pay, if there is one
-    /// on that side of 0. The order cannot pay `beyond` itself.
+    /// The price nearest to `beyond` that an order without a price can pay within its limits, if
+    /// that is legal. The order cannot pay `beyond` itself.
     pub(crate) fn dearest_price(&self, slot: Slot, beyond: Price) -> Option<Price> {
         let Order { book, side, leaves, .. } = *self.orders.order(slot);
         let rules = &self.books[book.index()].rules;
         let (mut within, mut beyond) = (rules.ticks(Price(0)), rules.ticks(beyond));
         while within.abs_diff(beyond) > 1 && !planted!(self.funds, UncrossLimitsNoOrder) {
             let middle = within.midpoint(beyond);
-            let can_pay = self.covers(slot, paying(side, rules.price(middle), leaves));
+            let can_pay = self.covers(slot, paying(side, rules.price(middle), leaves))
+                && !self.fails_uncross(slot, rules.price(middle));
             (within, beyond) = if can_pay { (middle, beyond) } else { (within, middle) };
         }
-        Some(rules.price(within)).filter(|it| rules.is_legal_price(*it))
+        if rules.price(within) == Price(0) {
+            within = within.checked_add_signed(if side == Side::Buy { -1 } else { 1 })?;
+        }
+        Some(rules.price(within))
+            .filter(|it| rules.is_legal_price(*it) && !self.fails_uncross(slot, *it))
     }
 
     /// Holds an order without a price at this one. False if it cannot pay that.

@@ -8,6 +8,7 @@
 //! SectionHead balances      a BalanceRow for each total that is not zero, ascending
 //! SectionHead stakes        a StakeRow for each live order of a funded symbol, by slot
 //! SectionHead reservations  ascending by key
+//! SectionHead claims        ascending by symbol and account
 //! SectionHead ids           the text ids, ascending by hash
 //! for each sender: a SenderRow, and SectionHead numbers
 //! ```
@@ -15,6 +16,7 @@
 use super::LENT_MAX;
 use super::amounts::Stake;
 use super::balances::{Key, with_reserve};
+use super::claims::Claim;
 use super::ids::{Numbered, Text};
 use super::table::Row;
 use super::transfers::Reservation;
@@ -49,6 +51,7 @@ rows! {
         ids: u32,
         senders: u32,
         is_unreconciled: u32,
+        claims: u64,
     }
     struct RangeRow(FirmId, AccountRange);
     struct FeesRow(FirmId, Fees);
@@ -95,6 +98,7 @@ impl Book {
             ids: status.ids,
             senders: status.senders,
             is_unreconciled: status.is_unreconciled.into(),
+            claims: funds.claims.len().into(),
         };
         out.put(head.as_bytes());
         put_rows(out, Section::Ranges, head.ranges, ranges.iter().map(|it| RangeRow(it.1, it.0)));
@@ -114,6 +118,7 @@ impl Book {
         put_rows(out, Section::Stakes, self.funded_slots().count() as u32, stakes);
         let reservations = funds.reservations.sorted().copied();
         put_rows(out, Section::Reservations, head.reservations, reservations);
+        put_rows(out, Section::Claims, funds.claims.len(), funds.claims.sorted().copied());
         put_rows(out, Section::Ids, head.ids, funds.ids.texts.sorted().copied());
         for sender in funds.ids.known_senders() {
             let numbers = sender.window.len() as u32;
@@ -129,6 +134,7 @@ impl Book {
         let fits = (0..=LENT_MAX).contains(&head.lent.get())
             && head.reservations <= limits.reservations_max()
             && head.ids <= limits.transfer_ids_max
+            && head.claims <= limits.claims_max().into()
             && head.is_unreconciled <= 1;
         fits.then_some(()).ok_or(BAD)?;
         (self.funds.lent, self.funds.is_unreconciled) =
@@ -149,6 +155,10 @@ impl Book {
         let is_watched = self.funds.balances.watch(false);
         self.take_balances(&head, from)?;
         self.funds.balances.watch(is_watched);
+        take_each(from, (Section::Claims, head.claims as u32), |it: Claim| {
+            let claims = &mut self.funds.claims;
+            (!it.is_empty() && claims.seek(it.key()).is_none()).then(|| _ = claims.insert(it))
+        })?;
         self.take_ids(&head, from)?;
         self.check()
     }

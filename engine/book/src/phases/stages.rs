@@ -4,14 +4,13 @@
 
 use super::{Change, Leaving, Stage, phase_event};
 use crate::book::Book;
-use crate::orders::{Slot, flag};
+use crate::orders::Slot;
 use crate::reports::{Emit, Steered};
-use crate::risk::Limits;
 use crate::symbol::{ASKS, BIDS, BookIndex};
 use gavel_contract::Outbox;
 use gavel_types::{
-    CancelReason, CommandKind, Event, OrderId, Price, RulesVersion, Side, SteeringResult,
-    TimeInForce, TradingPhase,
+    CancelReason, CommandKind, Event, OrderId, Price, RulesVersion, SteeringResult, TimeInForce,
+    TradingPhase,
 };
 
 impl Book {
@@ -30,6 +29,7 @@ impl Book {
                 }
                 None => self.find_price(book, &mut leaving),
             },
+            Stage::Trial | Stage::Limit => self.search_next(book, &mut leaving, emit),
             Stage::Vet => self.vet_next(book, &mut leaving, emit),
             Stage::Trade if self.uncross(book, leaving.ticks, emit) => Stage::Trade,
             Stage::Trade => Stage::Move,
@@ -58,15 +58,23 @@ impl Book {
         false
     }
 
-    fn find_price(&mut self, book: BookIndex, leaving: &mut Leaving) -> Stage {
+    /// Counts the cost of finding an auction's price.
+    pub(super) fn look_at_levels(&mut self, book: BookIndex) {
         let levels = [BIDS, ASKS].map(|it| self.books[book.index()].ladders[it.index()].len());
         self.look(u64::from(levels[0] + levels[1]));
+    }
+
+    fn find_price(&mut self, book: BookIndex, leaving: &mut Leaving) -> Stage {
+        self.look_at_levels(book);
         let Some(auction) = self.auction(book) else { return Stage::Move };
         (leaving.ticks, self.uncross_at) = (auction.ticks, [OrderId(0); 2]);
         if !self.is_bounded() {
             return Stage::Trade;
         }
         let price = self.books[book.index()].rules.price(auction.ticks);
+        if self.begin_search(book, leaving, price) {
+            return Stage::Trial;
+        }
         if let Some(phase) = self.hold_uncross(book, &leaving.change, price) {
             (leaving.change.phase, leaving.change.is_by_hours) = (phase, false);
             return Stage::Move;
@@ -84,7 +92,7 @@ impl Book {
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Stage {
         let (mut slot, symbol) = (leaving.at, &self.books[book.index()]);
-        let (price, market) = (symbol.rules.price(leaving.ticks), symbol.market());
+        let price = symbol.rules.price(leaving.ticks);
         while slot != Slot::NIL && !self.reaches_auction(slot, leaving.ticks) {
             slot = self.first_from(book, self.ladder_of(slot).next());
         }
@@ -97,19 +105,11 @@ impl Book {
             };
         };
         leaving.at = self.next_of_symbol(slot);
-        // Away from its own price an order is valued whole, as it may have traded its other part.
-        let qty = if price == order.price { self.orders.open(slot) } else { order.qty };
-        let is_worse =
-            order.price == Price::NULL && (Some(price) > market) == (order.side == Side::Buy);
-        let protection = Limits { collar: symbol.rules.protection, ..Limits::default() };
-        let is_far =
-            is_worse && self.limits_of(&order).tightened(&protection).is_far(price, market);
-        let is_beyond =
-            is_far || !order.is(flag::ALL_OR_NONE) && self.exceeds_value(&order, qty, price);
-        if is_beyond || !self.hold_at(slot, price) {
-            if is_beyond || !self.limit_to_funds(slot, price, emit) {
-                self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
-            }
+        if self.fails_uncross(slot, price) {
+            self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
+            leaving.has_changed = true;
+        } else if !self.hold_at(slot, price) {
+            self.limit_to_funds(slot, price, emit);
             leaving.has_changed = true;
         }
         Stage::Vet

@@ -23,6 +23,11 @@ impl ReferenceBook {
 
     /// The auction price, which maximises the volume; `None` if nothing would trade.
     pub(super) fn uncross_price(&self, symbol: SymbolId) -> Option<Price> {
+        self.price_without(symbol, (Side::Buy, 0))
+    }
+
+    /// The same, without this quantity of a side's orders that have no price.
+    pub(super) fn price_without(&self, symbol: SymbolId, less: (Side, u64)) -> Option<Price> {
         let known = self.symbol(symbol);
         let anchor = if self.is_bounded() {
             known.last_or_reference()
@@ -31,7 +36,9 @@ impl ReferenceBook {
         };
         let orders: Vec<&Order> = self.live.iter().filter(|o| takes_part(o, symbol)).collect();
         let mut prices: BTreeSet<Price> = orders.iter().filter_map(|o| o.price).collect();
-        let has_market = orders.iter().any(|o| o.price.is_none());
+        let has_market =
+            orders.iter().filter(|o| o.price.is_none()).map(|o| u128::from(o.open())).sum::<u128>()
+                > less.1.into();
         let rounded = anchor.map(|it| Price(known.terms.round_down(it.0.into()) as i64));
         prices.extend(if has_market { rounded } else { anchor }.filter(|&it| known.is_legal(it)));
         if self.band_guards_trades() && has_market {
@@ -39,7 +46,8 @@ impl ReferenceBook {
         }
         let open_of = |side: Side, price: Price| -> u128 {
             let trade = orders.iter().filter(|o| o.side == side && o.reaches(price));
-            trade.map(|o| u128::from(o.open())).sum()
+            let all: u128 = trade.map(|o| u128::from(o.open())).sum();
+            all.saturating_sub(if side == less.0 { less.1.into() } else { 0 })
         };
         let chosen = prices.into_iter().map(|price| {
             let (demand, supply) = (open_of(Side::Buy, price), open_of(Side::Sell, price));

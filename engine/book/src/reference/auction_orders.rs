@@ -4,11 +4,10 @@
 
 use super::ReferenceBook;
 use super::order::Order;
-use super::room::Ladder;
 use crate::auction_orders::Call;
 use alloc::vec::Vec;
 use gavel_types::TradingPhase::{self, ClosingAuction, Continuous, OpeningAuction, PreOpen};
-use gavel_types::{OrdType, Price, Side, SymbolId, TimeInForce, exec_inst};
+use gavel_types::{Price, Side, SymbolId, TimeInForce, exec_inst};
 
 impl Order {
     /// The row of the table in RULES.md for an order that enters in this phase.
@@ -100,32 +99,5 @@ impl ReferenceBook {
         self.exceeds_value(order, qty, price)
             || (1..worse_by).contains(&self.symbol(order.symbol).terms.protection.into())
             || self.limits_of(order).iter().any(|it| it.collar != 0 && worse_by > it.collar.into())
-    }
-
-    pub(super) fn lacks_funds_at(&self, order: &Order, price: Price) -> bool {
-        !self.can_pay(order, || order.pays(order.open(), price))
-    }
-
-    /// Gives an order that cannot pay `beyond` "the price farthest from 0 that it can pay".
-    pub(super) fn limit_or_evict(&mut self, order: &Order, beyond: Price) {
-        let (terms, sign) = (&self.symbol(order.symbol).terms, beyond.0.signum());
-        let size = (0..63).rev().fold(0, |size: i64, bit| {
-            let more = size | 1 << bit;
-            if more > beyond.0.abs() || self.lacks_funds_at(order, Price(sign * more)) {
-                size
-            } else {
-                more
-            }
-        });
-        let price = Price(sign * terms.round_down(size.into()) as i64);
-        let limit = Order { ord_type: OrdType::Limit, price: Some(price), ..order.clone() };
-        if !terms.is_legal(price)
-            || !self.has_room_for(&limit, (Ladder::of_orders(&limit), price), None)
-        {
-            return self.evict(self.place(order.id));
-        }
-        self.live.remove(self.place(order.id));
-        self.restated(&limit);
-        self.queue(limit);
     }
 }

@@ -99,7 +99,7 @@ impl ReferenceBook {
     }
 
     /// "That value, rounded up, plus the fee of a further fill of it at the order's highest rate."
-    fn cost(&self, order: &Order, sum: i128) -> i128 {
+    pub(super) fn cost(&self, order: &Order, sum: i128) -> i128 {
         let mut stake = order.stake.expect("the symbol is funded");
         let Fees { maker, taker, auction } = stake.rates;
         let value = self.symbol(order.symbol).terms.quote_units(sum);

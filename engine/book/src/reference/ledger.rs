@@ -12,7 +12,8 @@ use core::ops::RangeInclusive;
 use gavel_contract::{Additions, AssetTotals, BadState, Ledger, LedgerStatus, TransferOutcome};
 use gavel_types::limits::ASSETS_MAX;
 use gavel_types::{
-    Account, Asset, AssetId, Balance, Fees, FirmId, SteeringResult as No, TradeFunds, Transfer,
+    Account, Asset, AssetId, Balance, Fees, FirmId, Price, SteeringResult as No, SymbolId,
+    TradeFunds, Transfer,
 };
 
 /// "All busts and re-entries together may take 10^36 units unchecked."
@@ -36,6 +37,8 @@ pub(super) struct Funds {
     pub(super) reservations: BTreeMap<u64, (AssetId, Transfer)>,
     pub(super) texts: BTreeMap<[u8; 36], Kept>,
     pub(super) senders: BTreeMap<[u8; 36], Window>,
+    /// Each claim in an uncross, with its trial price.
+    pub(super) claims: BTreeMap<(SymbolId, Account), (Price, i128)>,
     pub(super) unchecked: i128,
     pub(super) is_unreconciled: bool,
     /// The balances as the watcher knows them.

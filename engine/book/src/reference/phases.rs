@@ -37,13 +37,18 @@ pub(super) struct Leaving {
     pub(super) price: Price,
     /// The orders that the stage has yet to look at; some may have left the book since.
     pub(super) orders: VecDeque<OrderId>,
-    /// The orders that the stage has ended or limited.
+    /// The orders that the stage has ended or limited; in a trial, the quantity that is short.
     pub(super) ended: u64,
+    /// The absolute low, trial and high prices of "Funds in an uncross".
+    pub(super) search: [i64; 3],
+    pub(super) tries_left: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {
     Price,
+    Trial,
+    Limit,
     Vet,
     Trade,
     Move,
@@ -58,8 +63,10 @@ pub(super) enum Stage {
 }
 
 impl Stage {
-    pub(super) const ALL: [Self; 9] = [
+    pub(super) const ALL: [Self; 11] = [
         Self::Price,
+        Self::Trial,
+        Self::Limit,
         Self::Vet,
         Self::Trade,
         Self::Move,
@@ -173,8 +180,9 @@ impl ReferenceBook {
 
     /// True if an uncross is under way at a price that this order reaches.
     pub(super) fn is_in_uncross(&self, order: &Order) -> bool {
-        let priced =
-            self.leaving(order.symbol).filter(|it| matches!(it.stage, Stage::Vet | Stage::Trade));
+        let priced = self
+            .leaving(order.symbol)
+            .filter(|it| (Stage::Trial..=Stage::Trade).contains(&it.stage));
         takes_part(order, order.symbol) && priced.is_some_and(|it| order.reaches(it.price))
     }
 
@@ -223,8 +231,16 @@ impl ReferenceBook {
         };
         let stage = if from.is_collecting() && trades { Stage::Price } else { Stage::Move };
         let (price, orders) = (Price::NULL, VecDeque::new());
-        self.backlog_mut(id).leaving =
-            Some(Leaving { change, from, stage, price, orders, ended: 0 });
+        self.backlog_mut(id).leaving = Some(Leaving {
+            change,
+            from,
+            stage,
+            price,
+            orders,
+            ended: 0,
+            search: [0; 3],
+            tries_left: 8,
+        });
     }
 
     /// Does the next action of the phase change that is under way.
@@ -243,6 +259,10 @@ impl ReferenceBook {
                     Stage::Price
                 }
                 None => self.find_price(symbol, &mut leaving),
+            },
+            (Stage::Trial | Stage::Limit, next) => match next {
+                Some(order) => self.try_funds(&order, &mut leaving),
+                None => self.end_trial(symbol, &mut leaving),
             },
             (Stage::Vet, Some(order)) => self.vet_for_uncross(&order, &mut leaving),
             (Stage::Vet, None) if core::mem::take(&mut leaving.ended) > 0 => Stage::Price,
@@ -302,14 +322,23 @@ impl ReferenceBook {
     }
 
     /// "Finding the price costs a look for each level of bids and asks."
-    fn find_price(&mut self, symbol: SymbolId, leaving: &mut Leaving) -> Stage {
+    pub(super) fn look_at_levels(&mut self, symbol: SymbolId) {
         let resting = self.live.iter().filter(|o| o.symbol == symbol && o.rests());
         self.work.looks +=
             resting.map(|o| (o.side.code(), o.price)).collect::<BTreeSet<_>>().len() as u64;
+    }
+
+    fn find_price(&mut self, symbol: SymbolId, leaving: &mut Leaving) -> Stage {
+        self.look_at_levels(symbol);
         let Some(price) = self.uncross_price(symbol) else { return Stage::Move };
         leaving.price = price;
         if !self.is_bounded() {
             return Stage::Trade;
+        }
+        if self.is_funded(symbol) && leaving.tries_left > 0 && self.list_payers(symbol, leaving) {
+            leaving.tries_left -= 1;
+            leaving.search = [0, price.0.abs(), price.0.abs()];
+            return Stage::Trial;
         }
         if let Some(phase) = self.held(symbol, &leaving.change, price) {
             leaving.change = Change { phase, by_hours: false, ..leaving.change };

@@ -20,7 +20,6 @@ use crate::book::Book;
 use crate::leap::LEAPT_MAX;
 use crate::mass::{MassCancel, Walk};
 use crate::orders::{Slot, flag};
-use crate::phases::Stage;
 use crate::steps::MASS_CANCELS_MAX;
 use crate::symbol::BookIndex;
 use alloc::vec::Vec;
@@ -58,7 +57,7 @@ struct BacklogRow {
 }
 
 // These sizes are part of the format.
-const _: () = assert!(size_of::<MassCancel>() == 88 && size_of::<BacklogRow>() == 560);
+const _: () = assert!(size_of::<MassCancel>() == 88 && size_of::<BacklogRow>() == 600);
 
 impl WorkHead {
     /// The head for `book`; `None` if its snapshot needs none of these sections.
@@ -275,12 +274,13 @@ fn take_backlog(
         node.is_some_and(|node| node.is_at_level() && node.order.book == place)
     };
     // Check an uncross's price only while orders are left: an empty symbol may have been redefined.
-    let is_priced = matches!(leaving.stage, Stage::Vet | Stage::Trade) && symbol.live > 0;
+    let is_priced = leaving.is_priced() && symbol.live > 0;
     let is_price = |price| price == Price::NULL || symbol.rules.is_legal_price(price);
     let is_aggressor = || !book.orders.order(head).is(flag::WAITS | flag::ALL_OR_NONE);
     let is_sound = usize::from(backlog.waiting_count) <= CHANGES_MAX
         && backlog.cleaned <= book.work.serial
         && is_walk(book, backlog.walk, place)
+        && leaving.search.is_sound()
         && (leaving.at == Slot::NIL || is_resting(leaving.at))
         && (!is_priced || symbol.rules.is_legal_price(symbol.rules.price(leaving.ticks)))
         && (!parked.is_parked || head != Slot::NIL && is_aggressor() && is_price(parked.traded_at))

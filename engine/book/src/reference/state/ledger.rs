@@ -19,6 +19,8 @@ impl ReferenceBook {
         self.ranges.iter().for_each(|(firm, range)| put!(u64::from(firm.0), range));
         put!(funds.rates.len() as u64);
         funds.rates.iter().for_each(|(firm, rates)| put!(firm, rates));
+        put!(funds.claims.len() as u64);
+        funds.claims.iter().for_each(|(key, claim)| put!(key.0, key.1, claim.0, claim.1));
         put!(funds.assets.len() as u64);
         funds.assets.iter().for_each(|(asset, supply)| put!(asset, supply));
         put!(funds.totals.len() as u64);
@@ -42,6 +44,9 @@ impl ReferenceBook {
         }
         for _ in 0..word(from)? {
             self.funds.rates.insert(row(from)?, rates(from)?);
+        }
+        for _ in 0..word(from)? {
+            self.funds.claims.insert((row(from)?, row(from)?), (row(from)?, row(from)?));
         }
         for id in 1..=word(from)? {
             let asset: Asset = row(from)?;

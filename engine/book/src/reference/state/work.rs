@@ -53,7 +53,8 @@ impl ReferenceBook {
                     leaving.stage as u64,
                     leaving.price.0 as u64,
                 ]);
-                words.extend([leaving.ended, leaving.orders.len() as u64]);
+                words.extend(leaving.search.map(|it| it as u64));
+                words.extend([leaving.tries_left, leaving.ended, leaving.orders.len() as u64]);
                 words.extend(leaving.orders.iter().map(|id| id.0));
             }
         }
@@ -144,6 +145,8 @@ fn take_backlog(from: &mut impl StateSource) -> Result<Backlog, BadState> {
             from: code(word(from)?, TradingPhase::from_code)?,
             stage: code(word(from)?, |code| Stage::ALL.get(usize::from(code)).copied())?,
             price: price(from)?,
+            search: [price(from)?.0, price(from)?.0, price(from)?.0],
+            tries_left: word(from)?,
             ended: word(from)?,
             orders: (0..word(from)?).map(|_| word(from).map(OrderId)).collect::<Result<_, _>>()?,
         });

@@ -1,6 +1,8 @@
 //! Examples for RULES.md, "The ledger". Symbol 1 trades whole COINs for billionths of CASH, so a
 //! price times a quantity is a number of units. Session n trades for account n + 1.
 
+mod auctions;
+
 use super::*;
 use gavel_contract::Ledger;
 use gavel_types::TransferKind::{Complete, Deposit, Release, Reserve, Withdraw};
@@ -290,55 +292,6 @@ fn a_sale_by_amount_stays_within_it_beside_an_all_or_none_bid<M: Subject>() {
     }
 }
 
-fn a_market_order_that_cannot_pay_an_auction_bids_what_it_can_pay<M: Subject>() {
-    let desk = Desk::<M>::of(BookPlan { orders_max: 200, levels_max: 200, ..plan() });
-    let mut desk = desk.with_funds(rates(0, 0), 10_000);
-    desk.phase(TradingPhase::OpeningAuction, Some(100));
-    desk.order(A, market(buy(1, 100, 0)));
-    for nth in 1..=79 {
-        let deposit = cash(Deposit, &format!("d{nth}"), 100 + i128::from(nth));
-        desk.transfer(Transfer { account: Account(100 + nth), ..deposit });
-        desk.order(B, sell(nth.into(), 1, 100 + i64::from(nth)));
-        desk.enter(C, of_account(market(buy(nth.into(), 1, 0)), 100 + nth));
-    }
-    desk.phase(TradingPhase::Continuous, None);
-    while desk.machine.due() == Nanos(0) {
-        desk.run(Command::tick());
-    }
-    assert_eq!([desk.has(A)[1], desk.has(B)[1]], [(10_000, 0), (40 * 140, 0)]);
-    assert_eq!([desk.has(138), desk.has(139)], [[(0, 0), (139, 0)], [(1, 0), (0, 0)]]);
-}
-
-fn a_market_sale_below_zero_offers_what_it_can_pay<M: Subject>() {
-    let mut desk = Desk::<M>::funded(rates(0, PERCENT), 100);
-    desk.give_coins(A, 2);
-    desk.phase(TradingPhase::OpeningAuction, Some(-10));
-    desk.order(A, market(sell(1, 2, 0)));
-    desk.order(B, buy(1, 1, -49));
-    desk.order(B, buy(2, 1, -50));
-    desk.phase(TradingPhase::Continuous, None);
-    assert_eq!(desk.has(A), [(1, 0), (51, 0)]);
-}
-
-fn an_expiry_waits_for_room_for_the_funded_trades_of_an_uncross<M: Subject>() {
-    let desk = Desk::<M>::of(BookPlan { orders_max: 302, ..plan() });
-    let mut desk = Desk { is_restored: false, ..desk }.with_funds(rates(0, 0), 300);
-    desk.phase(TradingPhase::OpeningAuction, None);
-    (1..=300).for_each(|name| _ = desk.order(B, sell(name, 1, 1)));
-    desk.order(B, gtd(sell(301, 1, 9), desk.now + MS));
-    desk.order(A, buy(1, 300, 1));
-    desk.phase(TradingPhase::Continuous, None);
-    assert!(desk.has(A)[0].0 < 200, "the uncross is under way");
-    desk.now += MS;
-    while desk.machine.due() <= Nanos(desk.now) {
-        desk.record(Command::tick(), |machine, record, out| {
-            out.free = BURST + 2;
-            machine.apply(record, out)
-        });
-    }
-    assert_eq!(desk.has(B), [(1_700, 0), (300, 0)]);
-}
-
 fn older_rules_take_no_rates_and_no_ranges<M: Subject>() {
     let mut desk = Desk::<M>::new();
     under(&mut desk, RulesVersion::REGISTER);
@@ -365,8 +318,5 @@ examples!(
     a_live_order_keeps_its_rates_and_its_rebate_is_at_most_the_other_fee,
     an_amount_includes_the_fee,
     a_sale_by_amount_stays_within_it_beside_an_all_or_none_bid,
-    a_market_order_that_cannot_pay_an_auction_bids_what_it_can_pay,
-    a_market_sale_below_zero_offers_what_it_can_pay,
-    an_expiry_waits_for_room_for_the_funded_trades_of_an_uncross,
     older_rules_take_no_rates_and_no_ranges,
 );
