@@ -1172,7 +1172,7 @@
         <field name="ExecType" id="150" type="ExecType" offset="112"/>
     </sbe:message>
     <sbe:message name="ExecutionReportRestated" id="123" blockLength="114" semanticType="8"
-            sinceVersion="1" description="self-trade prevention reduced the order's quantity">
+            sinceVersion="1" description="self-trade prevention, funds or a move changed the order">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
                description="number in the session's server flow"/>
         <field name="LogIndex" id="20001" type="Index" offset="8"

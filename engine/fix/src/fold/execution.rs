@@ -17,6 +17,8 @@ pub(crate) enum Event {
     Replaced,
     Triggered,
     Restated,
+    /// A market order has got the price that its funds allow.
+    Limited,
     /// A new order was rejected for this OrdRejReason. The order may be a live one of that name.
     Rejected(u8),
     Status,
@@ -71,7 +73,7 @@ impl<'a> Execution<'a> {
             out.qty(tag::ORDER_QTY, state.qty, *scale);
         }
         if terms.ord_type != 0 {
-            let (ord_type, time) = match (version, terms.ord_type, terms.time_in_force) {
+            let (ord_type, time) = match (version, self.order.ord_type(), terms.time_in_force) {
                 (Version::Fix42, b'1', Terms::AT_CLOSE) => (b'5', b'0'),
                 (Version::Fix42, _, Terms::AT_CLOSE) => (b'B', b'0'),
                 (_, ord_type, time) => (ord_type, time),
@@ -120,7 +122,7 @@ impl<'a> Execution<'a> {
             Event::Rejected(_) => b'8',
             Event::Replaced => b'5',
             Event::Triggered if version == Version::Fixt11 => b'L',
-            Event::Triggered | Event::Restated => b'D',
+            Event::Triggered | Event::Restated | Event::Limited => b'D',
             Event::Status => b'I',
             Event::Bust(_) => b'H',
         };
@@ -205,6 +207,10 @@ impl<'a> Execution<'a> {
                     0 => "Stop price reached, or closing auction begun",
                     _ => "Stop price reached",
                 }
+            }
+            Event::Limited => {
+                out.number(tag::EXEC_RESTATEMENT_REASON, 3);
+                "Limited to the price that the account can pay"
             }
             Event::Restated => {
                 out.number(tag::EXEC_RESTATEMENT_REASON, 5);

@@ -9,8 +9,8 @@ use super::record::{Asked, Item, Particulars, Terms, item_as, item_of};
 use crate::codec::{Put, integer, tag};
 use crate::{Instruments, Report};
 use gavel_types::{
-    ClOrdId, ExecBust, ExecId, Nanos, OrdStatus, OrderId, OrderState, Price, Qty, Side, SymbolId,
-    TimeInForce,
+    ClOrdId, ExecBust, ExecId, ExecRestated, Nanos, OrdStatus, OrderId, OrderState, Price, Qty,
+    Side, SymbolId, TimeInForce,
 };
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
@@ -122,6 +122,14 @@ impl Order {
 
     pub(crate) fn is_live(&self) -> bool {
         is_live(&self.state)
+    }
+
+    /// OrdType (40). A market order is a limit order once the venue has given it a price.
+    pub(crate) fn ord_type(&self) -> u8 {
+        match self.terms.ord_type {
+            b'1' if self.state.price != Price::NULL => b'2',
+            asked => asked,
+        }
     }
 
     /// False if the order came by the binary protocol, or its FIX fields are not known.
@@ -256,7 +264,12 @@ impl Orders {
             Report::Canceled(exec) => (exec.order, exec.exec_id, Event::Canceled),
             Report::Replaced(exec) => (exec.order, exec.exec_id, Event::Replaced),
             Report::Triggered(exec) => (exec.order, exec.exec_id, Event::Triggered),
-            Report::Restated(exec) => (exec.order, exec.exec_id, Event::Restated),
+            Report::Restated(ExecRestated { order, exec_id }) => {
+                let old = self.by_id.get(&order.order_id).map(|it| it.state);
+                let is_limited =
+                    old.is_some_and(|it| it.price != order.price && it.qty == order.qty);
+                (order, exec_id, if is_limited { Event::Limited } else { Event::Restated })
+            }
             Report::Rejected(exec) => {
                 (exec.order, exec.exec_id, Event::Rejected(exec.order.detail))
             }
@@ -395,13 +408,11 @@ mod tests {
     use crate::Config;
     use crate::codec::Version;
     use crate::fold::{Fold, checkpoint};
-    use gavel_types::ExecRestated;
 
-    #[test]
-    fn an_order_that_moves_away_and_back_keeps_its_name_and_is_live_once() {
-        let state = OrderState {
+    const fn resting(cl_ord_id: ClOrdId) -> OrderState {
+        OrderState {
             order_id: OrderId(1),
-            cl_ord_id: number_of(b"mine"),
+            cl_ord_id,
             price: Price(100),
             qty: Qty(10),
             leaves_qty: Qty(10),
@@ -411,7 +422,32 @@ mod tests {
             ord_status: OrdStatus::New,
             detail: 0,
             reserved: 0,
-        };
+        }
+    }
+
+    #[test]
+    fn a_market_order_that_gets_a_price_is_reported_as_a_limit_order() {
+        let (order, instruments) = (resting(ClOrdId(1)), Instruments::default());
+        let asked =
+            Asked { terms: Terms { ord_type: b'1', ..Terms::default() }, ..Asked::default() };
+        let (mut orders, mut text) = (Fold::new().orders, Vec::new());
+        orders.adopt(Order::new(
+            OrderState { price: Price::NULL, ..order },
+            Some(&asked),
+            &instruments,
+        ));
+        let report = Report::Restated(ExecRestated { order, exec_id: ExecId(9) });
+        orders
+            .apply(Nanos(5), &report, None, &instruments)
+            .unwrap()
+            .write_own(Version::Fix44, &mut text);
+        let text = String::from_utf8(text).unwrap().replace('\u{1}', "|");
+        assert!(text.contains("|40=2|") && text.contains("|378=3|"), "{text}");
+    }
+
+    #[test]
+    fn an_order_that_moves_away_and_back_keeps_its_name_and_is_live_once() {
+        let state = resting(number_of(b"mine"));
         let (config, instruments) = (Config::new(Version::Fix44, "A", "B"), Instruments::default());
         let asked = Asked { cl_ord_id: b"mine", ..Asked::default() };
         let order = OrderState { order_id: OrderId(2), ..state };

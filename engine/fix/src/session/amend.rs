@@ -151,7 +151,7 @@ impl<'a> Draft<'a> {
             return refuse(&tag::TIME_IN_FORCE);
         }
         let was_stop = order.is_triggered && order.terms.auction() == 0;
-        if kind.code() != order.terms.ord_type && !(was_stop && kind == OrdType::Limit) {
+        if kind.code() != order.ord_type() && !(was_stop && kind == OrdType::Limit) {
             return refuse(&tag::ORD_TYPE);
         }
         let (asked, own) = (self.stp_digests(), order.origin.stp);

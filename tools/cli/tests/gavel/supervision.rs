@@ -3,6 +3,7 @@
 use crate::archive::{columns, text, venue};
 use crate::consent::run;
 use crate::firm_orders::{settle, start};
+use crate::ledger::{ends, funded, order};
 use crate::venue::{Venue, trade, trade_with, wait};
 use gavel_client::Order;
 use gavel_lab::Signal;
@@ -53,6 +54,26 @@ fn a_trigger_and_an_icebergs_refill_give_a_new_priority_time() {
     let expected = "NEWO,ACTI,0 NEWO,INAC,1 NEWO,ACTI,2 FILL,INAC,2 PARF,ACTI,0 TRIG,ACTI,2 \
                     NEWO,ACTI,6 FILL,INAC,6 PARF,ACTI,6 NEWO,ACTI,9 REMA,ACTI,9 CAMO,INAC,9";
     assert_eq!(priorities(&text(&venue, "data orders data"))[..12].join(" "), expected);
+}
+
+#[test]
+fn a_market_order_that_its_funds_limit_gets_a_new_priority_time() {
+    let venue = Venue::new();
+    let mut node = funded(&venue);
+    ends(&venue, "deposit 1 2 BTC --id a", "done");
+    ends(&venue, "deposit 2 30 USD --id b", "done");
+    run(&venue, "phase X opening-auction");
+    order(&node, "1", "sell 1 units @ 10 gtc\nsell 1 units @ 20 gtc\n");
+    order(&node, "2", "buy 2 units @ market gtc\n");
+    run(&venue, "phase X continuous");
+    node.stop().unwrap();
+    let events = text(&venue, "data orders data");
+    assert_eq!(
+        columns(&events, "event,price")[2..],
+        ["NEWO,", "REMA,15", "PARF,15", "FILL,10", "EXPI,15"]
+    );
+    assert_eq!(priorities(&events)[3], "REMA,ACTI,3");
+    assert_eq!(columns(&events, "phase")[3], "OpeningAuction");
 }
 
 #[test]

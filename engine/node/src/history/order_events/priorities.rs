@@ -23,12 +23,14 @@ pub(super) struct Priority {
     /// The most that the order displays at once.
     peak: Qty,
     price: Price,
+    /// True if the last report has changed only the price, which requeues the order.
+    pub(super) is_repriced: bool,
 }
 
 impl Priority {
     fn new(time: Option<Nanos>, place: OrderPlace, display_qty: Qty, price: Price) -> Self {
         let peak = if display_qty == Qty(0) { Qty(u64::MAX) } else { display_qty };
-        Self { time, place, peak, price }
+        Self { time, place, peak, price, is_repriced: false }
     }
 }
 
@@ -96,7 +98,7 @@ impl Priorities {
     /// Must see each report. Returns the priority of its order afterwards.
     pub(super) fn read(&mut self, record: &LogRecord, report: &Report) -> Option<Priority> {
         let (order, effect) = self.effect(record, report)?;
-        let Priority { time, place, peak, price } = self.live.get_mut(&order.order_id)?;
+        let Priority { time, place, peak, price, .. } = self.live.get_mut(&order.order_id)?;
         let open = order.leaves_qty;
         if open == Qty(0) {
             return self.live.remove(&order.order_id);
@@ -107,15 +109,15 @@ impl Priorities {
             Effect::Requeues | Effect::Triggers | Effect::Refills => 0,
         };
         let is_refill = effect == Effect::Met && left == 0 && !self.refill_keeps_place;
-        // A market order that gets a price joins the queue there.
-        let is_repriced = std::mem::replace(price, order.price) != order.price;
+        let is_repriced =
+            std::mem::replace(price, order.price) != order.price && open == place.open;
         if is_refill || is_repriced || matches!(effect, Effect::Requeues | Effect::Triggers) {
             *time = Some(record.stamp.time);
         }
         let displayed = if left == 0 { open } else { open.min(Qty(left)) }.min(*peak);
         let awaits_trigger = place.awaits_trigger && effect != Effect::Triggers;
         *place = OrderPlace { open, displayed, awaits_trigger };
-        Some(Priority { time: *time, place: *place, peak: *peak, price: *price })
+        Some(Priority { time: *time, place: *place, peak: *peak, price: *price, is_repriced })
     }
 
     fn effect(&mut self, record: &LogRecord, report: &Report) -> Option<(OrderState, Effect)> {

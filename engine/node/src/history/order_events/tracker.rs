@@ -273,9 +273,10 @@ impl<'a> Tracker<'a> {
         let account = known.map_or(Account(0), |(terms, _)| terms.account);
         let (party, instrument) = self.labels(machine, slot, account, order.symbol);
         let is_for_close = known.is_some_and(|(terms, _)| terms.auction == exec_inst::AT_CLOSE);
-        let phase = match is_for_close && code == b"TRIG" {
-            true => Some(TradingPhase::ClosingAuction),
-            false => state.and_then(|state| self.phase_of(step, state.phase, book)),
+        let phase = match code {
+            b"TRIG" if is_for_close => Some(TradingPhase::ClosingAuction),
+            b"REMA" if priority.is_some_and(|it| it.is_repriced) => book.uncrossed_in(order.symbol),
+            _ => state.and_then(|state| self.phase_of(step, state.phase, book)),
         };
         let has_its_phase = match phase {
             None | Some(TradingPhase::Halt | TradingPhase::Closed) => false,

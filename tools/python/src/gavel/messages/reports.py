@@ -261,7 +261,7 @@ class ExecutionReportTriggered(Report):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExecutionReportRestated(Report):
-    """Self-trade prevention reduced the order's quantity."""
+    """Self-trade prevention, funds or a move changed the order."""
 
     TEMPLATE = 123
     order_id: U64  # the engine's name for the order
