@@ -305,6 +305,9 @@ pub(super) const CHANGES: &[Situation] = &[
     ]),
     ("feed-session", &[Change("feed next-session")]),
     (MOVE, &[
+        // The clusters must agree in their firms, and the neighbour has the ranges from the start.
+        AwaitRules,
+        PRODUCTS,
         Run("directory symbols move {unfunded} neighbour --endpoints {directory}"),
         Run("directory symbols move {unfunded} home --endpoints {directory}"),
     ]),
