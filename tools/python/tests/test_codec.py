@@ -59,7 +59,8 @@ def test_the_definition_of_an_older_node_has_no_contract() -> None:
 
 def test_the_next_legal_price_follows_the_table_on_both_sides_of_zero() -> None:
     definition = decode(FRAMES["125_SecurityDefinition"])
-    it = gavel.Instrument(1, dataclasses.replace(definition, start_tick_price_range=Decimal(-11)))
+    unfunded = dataclasses.replace(definition, start_tick_price_range=Decimal(-11), base_asset="")
+    it = gavel.Instrument(1, unfunded)
     for price, below, above in [
         ("10", "9.995", "10.02"),
         ("-10", "-10.02", "-9.995"),
