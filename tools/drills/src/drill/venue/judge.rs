@@ -125,7 +125,8 @@ fn sources(site: &Site) -> impl Iterator<Item = String> {
 /// The rows of a verb of `gavel venue` from each running node and the archive, with the commands.
 fn exports(site: &Site, verb: &str) -> Vec<(String, Result<Vec<Row>>)> {
     let all = sources(site).map(|source| {
-        let text = site.gavel(&format!("venue {verb} {source} --format jsonl"));
+        // A node that falls behind gets a snapshot, and refuses until it has its reports again.
+        let text = site.insist(&format!("venue {verb} {source} --format jsonl"));
         (format!("`gavel venue {verb} {source}`"), text.and_then(|it| clearing::rows(&it)))
     });
     all.collect()

@@ -91,7 +91,7 @@ pub(super) fn list(site: &Site, source: String) -> Result<Listing> {
     let text = site.insist(&format!("ledger balances {source} --json"))?;
     let listing = Listing { source, ..serde_json::from_str(&text)? };
     let words = format!("ledger postings {} --day all --format jsonl", listing.source);
-    let postings = clearing::rows(&site.gavel(&words)?)?;
+    let postings = clearing::rows(&site.insist(&words)?)?;
     listing.check(&postings).with_context(|| format!("`gavel {words}`"))?;
     Ok(listing)
 }
