@@ -110,6 +110,11 @@ pub(crate) const ROWS: &[Row] = &[
         "a mass cancel frees a hold of each account, and a session hears of each",
         ledger::funded_cancel,
     ),
+    row(
+        "funded-uncross",
+        "an auction with an order of each account; half of its market orders lack funds",
+        ledger::funded_uncross,
+    ),
     row("firm-balances", "a firm lists the balances of a large range", ledger::firm_balances),
     row("balance-pages", "it asks for 2,000 pages at once", ledger::balance_pages),
 ];

@@ -2,13 +2,15 @@
 
 use crate::desk::{PATIENCE, frames};
 use crate::quiet::Quiet;
-use crate::venue::{EMPTY, LEVELS, Market, QTY, Used, Venue, enter};
+use crate::venue::{EMPTY, LEVELS, Market, QTY, Used, Venue, enter, price};
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::model::{TRANSFERS_MAX, TRANSFERS_ROUTE};
-use gavel_client::{Amount, Balances, Client, Key, NoticeBody, TransferId, TransferRequest};
+use gavel_client::{
+    Amount, Balances, Client, Key, NoticeBody, Order, Steer, TransferId, TransferRequest,
+};
 use gavel_command::session::new_uuid;
 use gavel_lab::load::Access;
-use gavel_types::{Account, Side};
+use gavel_types::{Account, ClOrdId, Qty, Side, TradingPhase};
 use serde_json::{Value, json};
 
 const ASSETS: [&str; 2] = ["BASE", "QUOTE"];
@@ -121,6 +123,34 @@ pub(super) fn funded_cancel(venue: &mut Venue) -> Result<f64> {
         market.holder.wait(|heard| heard.receipts, receipts)
     })?;
     listener.balances(all.unsubscribe(), PATIENCE, &mut |_| {})?;
+    Ok(figure)
+}
+
+/// Every other market order is beyond its account's funds, so the uncross must search for a price.
+pub(super) fn funded_uncross(venue: &mut Venue) -> Result<f64> {
+    /// At a price of 1, a deposit pays for this quantity; at 100 it does not.
+    const LARGE_QTY: u64 = 20_000;
+    let (market, quiet) = funded(venue)?;
+    let low = Some(price(-9_900));
+    market.steer([Steer(market.id()).phase(EMPTY, TradingPhase::OpeningAuction, low)])?;
+    // The buys come before any offer, so that they are held at the low reference price.
+    let first_seller = FIRST_ACCOUNT + market.size.accounts() as u32 / 3 * 2;
+    let orders = accounts(market).map(|it| {
+        let buy = |qty| Order::market(ClOrdId(market.id()), EMPTY, Side::Buy, Qty(qty));
+        match it.0 % 2 {
+            _ if it.0 >= first_seller => {
+                market.order(EMPTY, Side::Sell, QTY, i64::from(it.0) % LEVELS)
+            }
+            1 => buy(QTY),
+            _ => buy(LARGE_QTY),
+        }
+        .account(it)
+    });
+    enter(&market.holder, orders)?;
+    let fills = market.holder.heard().fills + market.size.accounts() / 3;
+    let figure = quiet.during(|| market.steer([market.phase(EMPTY, TradingPhase::Continuous)]))?;
+    ensure!(market.holder.heard().fills >= fills, "the auction is small");
+    market.steer([market.mass_cancel(Some(EMPTY))])?;
     Ok(figure)
 }
 
