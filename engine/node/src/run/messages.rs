@@ -141,8 +141,8 @@ pub(crate) fn restarting(cause: RestartCause) {
     }
     event!(
         RolledBack,
-        "another node leads, and its log lacks records that this one had executed: they are kept \
-         in `orphans`, and this node restarts as a standby"
+        "another node leads, and its log lacks records that this one had executed: any that it \
+         may have acknowledged are kept in `orphans`, and this node restarts as a standby"
     );
 }
 
