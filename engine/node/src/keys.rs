@@ -4,6 +4,7 @@ use crate::events::event;
 use gavel_api::Refusals;
 use gavel_contract::SessionKey;
 use gavel_pipeline::{LogonFault, RefusedLogon};
+use gavel_types::Term;
 use gavel_venue::InForce;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,6 +21,8 @@ const WITHDRAW_WITHIN: Duration = Duration::from_secs(1);
 pub(crate) struct Admitted {
     /// Clients must sign with a key.
     pub(crate) is_required: bool,
+    /// The keys have every change from before this term.
+    pub(crate) term: Term,
     /// The valid keys, by public key.
     pub(crate) keys: BTreeMap<[u8; 32], SessionKey>,
     /// The name of every key, even a revoked one, by id. `by_public_key` gives each key's id.
@@ -38,6 +41,10 @@ impl Admitted {
         let mut admitted = Self { is_required, ..Self::default() };
         keys.iter().for_each(|key| admitted.add(key, true));
         admitted
+    }
+
+    pub(crate) fn in_term(self, term: Term) -> Self {
+        Self { term, ..self }
     }
 
     fn add(&mut self, key: &SessionKey, is_valid: bool) {

@@ -17,7 +17,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_contract::{Agent, Now, SessionKey, Verifier};
 use gavel_link::{Reader, Writer};
-use gavel_types::{ConnId, Identity, SessionUuid};
+use gavel_types::{ConnId, Identity, SessionUuid, Term};
 use gavel_wire::acceptor::Claim;
 use gavel_wire::credentials::signed_bytes;
 
@@ -46,6 +46,8 @@ pub struct Authenticator<V> {
     withdrawn: Vec<ConnId>,
     /// Whether keys are required, until the gateway is told.
     required: Option<bool>,
+    /// The term for which the keys are current, until the gateway is told.
+    current: Option<Term>,
     /// The refusals of the last duty cycle.
     refused: Vec<RefusedLogon>,
 }
@@ -100,8 +102,16 @@ impl<V: Verifier> Authenticator<V> {
     #[must_use]
     pub fn new(keys: Vec<SessionKey>, links: AuthenticatorLinks, verifier: V) -> Self {
         let (grants, withdrawn, refused) = (BTreeMap::new(), Vec::new(), Vec::new());
-        let mut authenticator =
-            Self { links, keys: Vec::new(), verifier, grants, withdrawn, required: None, refused };
+        let mut authenticator = Self {
+            links,
+            keys: Vec::new(),
+            verifier,
+            grants,
+            withdrawn,
+            required: None,
+            current: None,
+            refused,
+        };
         authenticator.know(keys);
         authenticator
     }
@@ -121,6 +131,11 @@ impl<V: Verifier> Authenticator<V> {
     /// Has the gateway turn authentication on or off.
     pub fn require(&mut self, is_on: bool) {
         self.required = Some(is_on);
+    }
+
+    /// Tells the gateway that the keys have every change from before `term`.
+    pub fn confirm(&mut self, term: Term) {
+        self.current = Some(term);
     }
 
     /// The claims that the last duty cycle refused.
@@ -167,6 +182,10 @@ impl<V: Verifier> Agent for Authenticator<V> {
         self.refused.clear();
         if let Some(is_on) = self.required.take_if(|_| self.links.answers.has_room(1)) {
             self.links.answers.push(FromAuthenticator::Required(is_on));
+            answered += 1;
+        }
+        if let Some(term) = self.current.take_if(|_| self.links.answers.has_room(1)) {
+            self.links.answers.push(FromAuthenticator::Current(term));
             answered += 1;
         }
         while self.links.answers.has_room(1)

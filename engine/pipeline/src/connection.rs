@@ -124,6 +124,8 @@ pub enum FromAuthenticator {
     Withdrawn { conn: ConnId },
     /// Authentication is turned on or off.
     Required(bool),
+    /// Later answers rest on keys that have every change from before this term.
+    Current(Term),
 }
 
 /// Egress to gateway: changes in a connection's state.

@@ -381,6 +381,9 @@ impl<P: Ingress> Gateway<P> {
             Verdict::Retransmit(request) => {
                 self.links.requests.push(ToEgress::Retransmit { conn: id, request });
             }
+            _ if verify::is_for_credentials(&verdict) && self.place.may_lack_keys() => {
+                conn.gone = Some(standing::NOT_LEADING);
+            }
             Verdict::RefuseNegotiate { uuid, timestamp, code } => {
                 let answer = ToEgress::RefuseNegotiate { conn: id, uuid, timestamp, code };
                 self.links.requests.push(answer);

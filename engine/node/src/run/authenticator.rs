@@ -61,6 +61,7 @@ pub(crate) fn start(
                 (admitted, pending) = (newest, Some(sender));
                 authenticator.know(valid(&admitted));
                 authenticator.require(admitted.is_required);
+                authenticator.confirm(admitted.term);
             }
             if authenticator.duty_cycle(clock.now()) == 0 {
                 thread::park_timeout(if admitted.is_required || pending.is_some() {

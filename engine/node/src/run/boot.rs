@@ -249,6 +249,7 @@ fn follow_register(life: &Life<'_>, node: &mut Node<Book, TcpIngress, TcpEgress>
     let (since, now) = (node.handles.recovered.last.time, life.clock.now().utc);
     let found = Found::new(life.start, node.executor.machine(), since, now);
     node.gateway.require_keys(found.admitted.is_required);
+    node.gateway.trust_keys_through(found.admitted.term);
     if found.is_founded() {
         node.sequencer.end_hours();
     }

@@ -28,7 +28,7 @@ use gavel_book::Book;
 use gavel_contract::Clock;
 use gavel_session::Sessioned;
 use gavel_session::register::{ChangeReceipt, Draft};
-use gavel_types::Nanos;
+use gavel_types::{Nanos, Term};
 use gavel_venue::{InForce, Plan, Seed, SeedPlan};
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
@@ -52,6 +52,8 @@ struct Keeper {
     scanned: u64,
     /// True once this node, as the primary, has seen all changes of the former primary.
     was_primary: bool,
+    /// The cached register has every change from before this term.
+    term: Term,
     /// The key file's modification time and the register's revision, when the two were last
     /// compared.
     followed: Option<(SystemTime, u64)>,
@@ -75,6 +77,7 @@ pub(crate) fn start(
         renewed,
         scanned,
         was_primary,
+        term: Term(0),
         followed: None,
     };
     if keeper.registrar.replicator.is_none() {
@@ -111,7 +114,11 @@ impl Keeper {
             return;
         }
         let (was_primary, is_primary) = (self.was_primary, registrar.is_primary());
+        let executed = registrar.monitor().readers.executor.last.counts;
         self.was_primary = (self.refresh() || was_primary) && is_primary;
+        if executed.changed_at <= self.scanned && executed.term > self.term {
+            (self.term, self.seen) = (executed.term, None);
+        }
         let (venue, now) = (registrar.in_force(), registrar.clock.now().utc);
         let state = Some((venue.revision, venue.has_register, registrar.is_primary()));
         if now.0.abs_diff(self.renewed.0) >= RENEW_EVERY_NS
@@ -249,7 +256,8 @@ impl Keeper {
             Arc::make_mut(&mut venue).has_shares = true;
         }
         let planned = files.plan(start, &venue, is_fresh, registrar.clock.now().utc);
-        let admitted = Arc::new(files.admitted(start, &venue, planned.as_ref().ok()));
+        let admitted =
+            Arc::new(files.admitted(start, &venue, planned.as_ref().ok()).in_term(self.term));
         let former =
             std::mem::replace(&mut *lock(&registrar.examiner.admitted), Arc::clone(&admitted));
         if former != admitted {

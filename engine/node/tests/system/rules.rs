@@ -229,14 +229,14 @@ fn a_session_that_sends_too_fast_is_refused_and_may_still_cancel() {
     node.stop();
 }
 
-fn sign(key: &SigningKey, nonce: &[u8; 32], message: Signed) -> Credentials {
+pub(crate) fn sign(key: &SigningKey, nonce: &[u8; 32], message: Signed) -> Credentials {
     let bytes = signed_bytes(nonce, uuid(S), say::TIMESTAMP, message);
     let public_key = key.verifying_key().to_bytes();
     Credentials { public_key, signature: key.sign(&bytes).to_bytes() }
 }
 
 /// Connects to a node that requires keys, and returns the client and its challenge.
-fn challenged(node: &crate::support::Node) -> (Client, [u8; 32]) {
+pub(crate) fn challenged(node: &crate::support::Node) -> (Client, [u8; 32]) {
     let mut client = Client::connect(node.address, S);
     let heard = client.hear();
     let ServerMessage::Challenge { nonce } = heard.message() else { panic!("{heard:?}") };

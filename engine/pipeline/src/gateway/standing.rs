@@ -35,7 +35,8 @@ const HEARSAY_NS: u64 = 20_000_000;
 
 /// The close reason when there is no leader to redirect to. Clients of every schema version know
 /// it, and react by reconnecting here or elsewhere.
-const NOT_LEADING: Close = Close::of(TerminationCode::ShuttingDown, DisconnectCause::ShuttingDown);
+pub(super) const NOT_LEADING: Close =
+    Close::of(TerminationCode::ShuttingDown, DisconnectCause::ShuttingDown);
 
 /// The gateway's view of the cluster's leadership.
 #[derive(Debug)]
@@ -50,17 +51,24 @@ pub(super) struct Place {
     leader: Option<(NodeId, Term)>,
     /// While the leader is unknown, the time until which clients wait for a redirect (monotone).
     hearsay_until: Nanos,
+    /// In later terms than this one, the node may lack keys that a former leader added.
+    keys_term: Term,
 }
 
 impl Place {
     pub(super) fn new(standing: Option<Reader<Standing>>) -> Self {
         let leads = standing.is_none().then_some(Term(0));
-        Self { standing, leads, past: Term(0), leader: None, hearsay_until: Nanos(0) }
+        let keys_term = Term(u64::MAX);
+        Self { standing, leads, past: Term(0), leader: None, hearsay_until: Nanos(0), keys_term }
     }
 
     #[inline]
     pub(super) fn is_leading(&self) -> bool {
         self.leads.is_some()
+    }
+
+    pub(super) fn may_lack_keys(&self) -> bool {
+        self.leads > Some(self.keys_term)
     }
 }
 
@@ -68,6 +76,12 @@ impl<P: Ingress> Gateway<P> {
     /// The ring to the sequencer, for a service that replaces the gateway.
     pub(crate) fn into_commands(self) -> gavel_link::Writer<gavel_types::Command> {
         self.links.commands
+    }
+
+    /// In terms after `term`, a logon with bad credentials is ended and not refused. Clients take a
+    /// refusal as final, and the key may be one that this node has yet to learn.
+    pub fn trust_keys_through(&mut self, term: Term) {
+        self.place.keys_term = term;
     }
 
     /// Takes leadership changes while the sequencer's ring has room for them.

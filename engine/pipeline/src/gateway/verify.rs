@@ -68,6 +68,7 @@ impl<P: Ingress> Gateway<P> {
                 }
                 FromAuthenticator::Withdrawn { conn } => self.lose(conn, WITHDRAWN),
                 FromAuthenticator::Required(is_on) => self.require_keys(is_on),
+                FromAuthenticator::Current(term) => self.trust_keys_through(term),
             }
         }
         taken

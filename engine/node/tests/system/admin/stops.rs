@@ -1,7 +1,13 @@
-//! Emergency stops must work while the shadow's thread is frozen, which these tests do by ptrace.
+//! Emergency stops and logons while the shadow's thread is frozen, which these tests do by ptrace.
 
 use super::{Api, eventually, start, url};
-use crate::support::{Config, Node, Place};
+use crate::rules::{challenged, sign};
+use crate::support::{Config, Node, Place, say};
+use ed25519_dalek::SigningKey;
+use gavel_types::NegotiationRejectCode::{Credentials, DuplicateId};
+use gavel_types::TerminationCode::ShuttingDown;
+use gavel_wire::credentials::Signed;
+use gavel_wire::server::ServerMessage::{NegotiationReject, NegotiationResponse, Terminate};
 use serde_json::json;
 use std::fs::Permissions;
 use std::io::Write;
@@ -164,6 +170,39 @@ fn a_new_primary_takes_no_keyed_release_until_its_shadow_is_back_and_then_follow
         std::fs::read_to_string(place.data().join("taken.json"))
             .is_ok_and(|it| it.contains("added"))
     });
+}
+
+#[test]
+fn a_new_primary_refuses_no_key_while_its_shadow_has_missed_changes() {
+    let members = cluster(&Config::default(), |_| ());
+    let [(.., old), (_, node, new), _] = &members;
+    let [first, added, unknown] = [1, 2, 3].map(|seed| SigningKey::from_bytes(&[seed; 32]));
+    let add = |api: &Api, name: &str, key: &SigningKey| {
+        let public = gavel_text::hex(key.verifying_key().as_bytes());
+        api.ok("POST /admin/keys", &json!({ "name": name, "public_key": public }).to_string());
+    };
+    let logon = |key| {
+        let (mut client, nonce) = challenged(node);
+        client.send(&say::negotiate_with(1, sign(key, &nonce, Signed::Negotiate)));
+        client.hear()
+    };
+    hand_over(&members, 2);
+    add(new, "first", &first);
+    hand_over(&members, 1);
+    if !hold_shadow(node.id()) {
+        return eprintln!("SKIPPED: a child cannot be traced");
+    }
+    add(old, "added", &added);
+    hand_over(&members, 2);
+    let [early, known] = [&added, &first].map(logon);
+    release_shadow(node.id());
+    assert!(matches!(early.message(), Terminate { code: ShuttingDown, .. }), "{early:?}");
+    assert!(matches!(known.message(), NegotiationResponse { .. }), "{known:?}");
+    eventually("an unknown key is refused", || {
+        matches!(logon(&unknown).message(), NegotiationReject { code: Credentials, .. })
+    });
+    // The session exists, which only a valid key is told.
+    assert!(matches!(logon(&added).message(), NegotiationReject { code: DuplicateId, .. }));
 }
 
 #[test]
