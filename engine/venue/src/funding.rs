@@ -45,8 +45,9 @@ pub(crate) fn overlay(
 /// A firm's own rates after `given`.
 pub(crate) fn of_firm(old: Option<Fees>, given: &Firm) -> Result<Option<Fees>, Flaw> {
     let rates = [&given.maker_fee, &given.taker_fee, &given.auction_fee];
-    if rates.iter().copied().flatten().all(|it| means_none(&it.0)) {
-        return Ok(old.filter(|_| rates.iter().all(|it| it.is_none())));
+    let keeps_own = old.is_some() && rates[..2].iter().all(|it| it.is_none());
+    if !keeps_own && rates.iter().copied().flatten().all(|it| means_none(&it.0)) {
+        return Ok(None);
     }
     let fees = overlay_fees(old.unwrap_or_default(), rates);
     match rates[..2].iter().position(|it| it.is_none()).filter(|_| old.is_none()) {
@@ -62,8 +63,8 @@ fn overlay_fees(old: Fees, given: [&Option<Scalar>; 3]) -> Result<Fees, Flaw> {
     let rate =
         |at: usize, old| given[at].as_ref().map_or(Ok(old), |it| parse_rate(RATE_KEYS[at], &it.0));
     let (maker, taker) = (rate(0, old.maker)?, rate(1, old.taker)?);
-    let auction =
-        rate(2, if old.auction == old.taker.max(0) { taker.max(0) } else { old.auction })?;
+    let follows = given[2].as_ref().map_or(old.auction == old.taker.max(0), |it| means_none(&it.0));
+    let auction = if follows { taker.max(0) } else { rate(2, old.auction)? };
     let fees = Fees { maker, taker, auction };
     fees.check().map(|()| fees).map_err(|why| wrong_rates(&fees, why))
 }

@@ -19,7 +19,8 @@ impl Planner<'_> {
         self.require_shares("split").map_err(|flaw| place.refuse(flaw))?;
         if was.product.contract.funding.is_funded() {
             let what = "would leave the balances of a funded instrument in the old units";
-            let fix = "Deposit or withdraw the difference, or list it with a new base asset";
+            let fix =
+                "Deposit or withdraw the difference, or add an instrument with a new base asset";
             return Err(place.flaw("split", what, fix));
         }
         if new.min(old) == 0 || new == old {

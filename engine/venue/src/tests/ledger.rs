@@ -81,6 +81,8 @@ fn a_firm_has_rates_and_one_range_that_overlaps_nothing() {
         (false, "'a', accounts = [] }, { name = 'b', account_range = '8-9'", "earlier change"),
         (false, "'a', maker_fee = '1%'", "taker_fee is missing"),
         (true, "'a', maker_fee = '-1%', taker_fee = '1%'", "keep the rates"),
+        (true, "'a', auction_fee = '2%'", "auction_fee 1% -> 2%"),
+        (true, "'a', auction_fee = 'none'", "auction_fee 2% -> 1%"),
         (true, "'a', maker_fee = 'none'", "taker_fee 1% -> none"),
     ] {
         assert_eq!(says(&mut venue, "firm", &format!("name = {fields}"), part), is_applied);
