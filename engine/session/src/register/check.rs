@@ -94,7 +94,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Checks that a Bust step follows its entry, and that its money can be moved back.
+    /// Checks that a Bust step follows its entry, and that its money can be moved back, once.
     fn check_bust(
         &self,
         step: &VenueCommand,
@@ -107,6 +107,9 @@ impl<M: OrderMachine> Sessioned<M> {
         };
         match before {
             [.., seller] if is_row(seller, 2) => Ok(()),
+            _ if before.iter().any(|it| (it.step, it.id) == (step.step, step.id)) => {
+                Err(ChangeRefusal::Busted(TrdMatchId(step.id)))
+            }
             [.., buyer, seller, funds] if is_row(funds, 3) => {
                 let account =
                     |row: &VenueCommand| row.read().map_or(Account(0), |it: BustSide| it.account);

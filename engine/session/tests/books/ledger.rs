@@ -181,6 +181,10 @@ fn a_bust_takes_back_spent_proceeds_and_the_debt_blocks_the_account() {
         BustSide { session, account, key_id: id.into(), firm: FirmId(id.into()), ..zeroed() }
     });
     let entry = BustEntry { qty: Qty(10), symbol: SYMBOL, ..zeroed() };
+    let twice = venue.change(|draft| {
+        (0..2).fold(draft, |it, _| it.bust(TrdMatchId(1), &entry, &sides, Some(&funds)))
+    });
+    assert!(twice.is_err(), "one change busts a trade twice");
     let outcomes = [(); 2]
         .map(|()| venue.change(|it| it.bust(TrdMatchId(1), &entry, &sides, Some(&funds))).is_ok());
     assert_eq!(outcomes, [true, false]);
