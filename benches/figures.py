@@ -28,6 +28,7 @@ ISOLATED = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "s
 ONE_AT_A_TIME = "--closed 1 --rate 100000"
 AT_FULL_LOAD = "--closed 4096 --rate 3000000 --warmup 0.5 --floor-seconds 0"
 LEDGER_ROUNDS = 3
+LEDGER_NODE_ROUNDS = 15  # With three, the ratio varies by a tenth between runs.
 LEDGER_ACCOUNTS = 1_000_000
 LEDGER_OPERATIONS = 2_000_000
 
@@ -203,7 +204,7 @@ def with_ratios(*cases: Iterable[float]) -> list[str]:
 
 
 def ledger() -> Rows:
-    runs = in_turns({"plain": "", "funded": "--funded"}, AT_FULL_LOAD, LEDGER_ROUNDS)
+    runs = in_turns({"plain": "", "funded": "--funded"}, AT_FULL_LOAD, LEDGER_NODE_ROUNDS)
     cpu_ns = ([1e3 * it["cpu_us_per_message"] for it in case] for case in runs.values())
     yield ["all threads of a node, ns a message", *with_ratios(*cpu_ns), ""]
     for name in ("w1", "w2"):
