@@ -7,13 +7,13 @@
 //! Source: RULES.md, *Products*.
 
 use crate::book::{Book, Step, Task};
-use crate::grid::{BOTTOM, Grid};
+use crate::grid::{BOTTOM, Grid, TOP};
 use crate::levels::LevelId;
 use crate::orders::{Slot, flag};
 use crate::reports::Emit;
 use crate::rules::Rules;
 use crate::steps::ACTIONS_PER_PAUSE;
-use crate::symbol::{BIDS, Bands, BookIndex, LadderIndex};
+use crate::symbol::{ASKS, BIDS, BUY_STOPS, Bands, BookIndex, LadderIndex};
 use gavel_contract::{Additions, Outbox};
 use gavel_types::limits::SIFTED_MAX;
 use gavel_types::{CancelReason, DefineSymbol, Price, Product, SteeringResult as No, TradingPhase};
@@ -64,7 +64,7 @@ impl Book {
             self.specified(asked, product).filter(|_| has_assets).ok_or(No::ValueIncorrect)?;
         let Some(book) = self.narrowed_by(&rules) else { return Ok(()) };
         let has_misfit = || {
-            self.next_misfit(self.first_from(book, Some(BIDS)), &rules) != Slot::NIL
+            self.first_misfit(book, &rules) != Slot::NIL
                 || self.deferred(book).any(|slot| !self.fits(slot, &rules))
         };
         if !cancels && has_misfit() {
@@ -123,12 +123,15 @@ impl Book {
             if !emit.has_room(1) {
                 break;
             }
-            let from = task.at.unwrap_or_else(|| self.first_from(book, Some(BIDS)));
-            let slot = if task.ends_all { from } else { self.next_misfit(from, &rules) };
+            let slot = match task.at {
+                None => self.first_misfit(book, &rules),
+                Some(at) if task.ends_all => at,
+                Some(at) => self.next_misfit(at, &rules),
+            };
             match (slot, task.sifts) {
                 (Slot::NIL, Some(_)) | (_, Some(0)) => return Step::Done,
                 (Slot::NIL, None) if self.further_pages(book, &rules) > self.pages.free_count() => {
-                    (task.at, task.ends_all) = (None, true);
+                    (task.at, task.ends_all) = (Some(self.first_from(book, Some(BIDS))), true);
                 }
                 (Slot::NIL, None) => {
                     self.renumber(book, &rules.grid);
@@ -153,6 +156,21 @@ impl Book {
             && (!order.is(flag::WAITS) || has_place(rules, self.home_of(slot).2))
     }
 
+    /// A symbol's first queued misfit. Each sift passes the levels that stay, so this reads none
+    /// of their orders, which would miss the cache one after the other.
+    fn first_misfit(&self, place: BookIndex, rules: &Rules) -> Slot {
+        let book = &self.books[place.index()];
+        if !rules.keeps_quantities(&book.rules) {
+            return self.first_from(place, Some(BIDS));
+        }
+        let sides = [BIDS, ASKS].map(|it| book.ladders[it.index()].levels(&self.pages));
+        let mut levels = sides.into_iter().flatten().map(|id| self.levels.level(id));
+        match levels.find(|it| !has_place(rules, price_at(&book.rules, it.ticks))) {
+            Some(level) => level.head,
+            None => self.next_misfit(self.first_from(place, Some(BUY_STOPS)), rules),
+        }
+    }
+
     /// The first misfit from this queued order on. One resting order stands for its whole level.
     fn next_misfit(&self, mut slot: Slot, rules: &Rules) -> Slot {
         while slot != Slot::NIL && self.fits(slot, rules) {
@@ -163,16 +181,13 @@ impl Book {
         slot
     }
 
-    fn price_of(&self, level: LevelId) -> Price {
-        self.home_of(self.levels.level(level).head).2
-    }
-
     /// How many more pages the symbol's levels with legal prices would take under these rules.
     fn further_pages(&self, place: BookIndex, rules: &Rules) -> u32 {
         let (book, mut now, mut then) = (&self.books[place.index()], 0, 0_u32);
         for ladder in book.ladders.iter().filter(|_| rules.keeps_quantities(&book.rules)) {
-            now += pages_for(ladder.levels(&self.pages).map(|id| self.levels.level(id).ticks));
-            let prices = ladder.levels(&self.pages).map(|id| self.price_of(id));
+            let ticks = || ladder.levels(&self.pages).map(|id| self.levels.level(id).ticks);
+            now += pages_for(ticks());
+            let prices = ticks().map(|it| price_at(&book.rules, it));
             then += pages_for(prices.filter(|it| has_place(rules, *it)).map(|it| rules.ticks(it)));
         }
         then.saturating_sub(now)
@@ -184,14 +199,15 @@ impl Book {
         for which in LadderIndex::ALL {
             let ladder = &mut self.books[place.index()].ladders[which.index()];
             while let Some(id) = ladder.first() {
+                self.orders.prefetch(self.levels.level(id).head);
                 let ticks = self.levels.replace_ticks(id, taken.0.into());
                 ladder.remove(&mut self.pages, ticks, |it| self.levels.level(it).ticks);
                 taken = id;
             }
         }
         while taken != LevelId::NIL {
-            let (ticks, which) =
-                (grid.ticks(self.price_of(taken)), self.levels.level(taken).ladder.which());
+            let (_, which, price) = self.home_of(self.levels.level(taken).head);
+            let ticks = grid.ticks(price);
             let ladder = &mut self.books[place.index()].ladders[which.index()];
             ladder.find_or_insert(&mut self.pages, ticks, || taken);
             taken = LevelId(self.levels.replace_ticks(taken, ticks) as u32);
@@ -216,6 +232,15 @@ impl Book {
         if scales[0] != scales[1] && self.is_bounded() {
             self.rescale(place, scales);
         }
+    }
+}
+
+/// The price of a level with these ticks.
+fn price_at(rules: &Rules, ticks: u64) -> Price {
+    match ticks {
+        0 => BOTTOM,
+        TOP => Price::NULL,
+        _ => rules.price(ticks),
     }
 }
 

@@ -78,6 +78,18 @@ fn finer_ticks_need_free_pages<M: Subject>() {
     desk.set(with_ticks(table(1, &[(0, 1)]), true));
 }
 
+fn an_order_for_the_close_keeps_its_page_under_finer_ticks<M: Subject>() {
+    for waiting in [buy(9, 1, 100), sell(9, 1, 500)] {
+        let mut desk = Desk::<M>::of(BookPlan { pages_max: 5, ..plan() });
+        desk.set(with_ticks(table(1, &[(0, 100)]), false));
+        desk.rest(&[(B, inst(day(waiting), exec_inst::AT_CLOSE))]);
+        desk.rest(&[1, 2, 3, 4].map(|nth| (A, buy(nth, 1, 100 * nth as i64))));
+        assert_eq!(desk.amend(with_ticks(table(1, &[(0, 1)]), true)), ["NoRoom"]);
+        desk.cancel(A, cancel_of(5, 4, Side::Buy));
+        desk.set(with_ticks(table(1, &[(0, 1)]), true));
+    }
+}
+
 fn values_include_the_multiplier<M: Subject>() {
     let mut desk = Desk::<M>::new();
     let (multiplier, qty_min) = (2_500_000_000, Qty(2));
@@ -184,6 +196,7 @@ examples!(
     new_ticks_cancel_only_misfits_and_only_with_consent,
     a_sift_cancels_misfits_and_keeps_the_ticks,
     finer_ticks_need_free_pages,
+    an_order_for_the_close_keeps_its_page_under_finer_ticks,
     values_include_the_multiplier,
     an_expiry_ends_every_order_without_an_uncross,
     a_protected_market_sale_passes_zero_in_the_order_of_prices,
