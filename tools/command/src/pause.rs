@@ -27,14 +27,16 @@ impl Wait {
         self.find(what, || Ok(holds()?.then_some(())))
     }
 
-    /// As [`Wait::until`], but polls until `look` returns a value, and returns that value.
+    /// As [`Wait::until`], but polls until `look` returns a value, and returns that value. The
+    /// last look begins after the deadline, because a slow one reports an old state.
     pub fn find<T>(self, what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
-        let began = Instant::now();
+        let (began, mut is_late) = (Instant::now(), false);
         loop {
             if let Some(found) = look()? {
                 return Ok(found);
             }
-            ensure!(began.elapsed() < self.within, "waited {:?} in vain for {what}", self.within);
+            ensure!(!is_late, "waited {:?} in vain for {what}", self.within);
+            is_late = began.elapsed() >= self.within;
             pause(self.every);
         }
     }
@@ -47,4 +49,18 @@ pub fn stop_flag() -> Result<Arc<AtomicBool>> {
         signal_hook::flag::register(signal, Arc::clone(&flag)).context("taking signals")?;
     }
     Ok(flag)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_more_look_follows_the_one_that_passes_the_deadline() {
+        let wait = Wait { within: Duration::ZERO, every: Duration::ZERO };
+        for (needed, succeeds) in [(2, true), (3, false)] {
+            let mut looks = 1..;
+            assert_eq!(wait.until("it", || Ok(looks.next() == Some(needed))).is_ok(), succeeds);
+        }
+    }
 }
