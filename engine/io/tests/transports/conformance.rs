@@ -347,8 +347,7 @@ fn two_thousand_idle_clients_cost_nothing_and_are_read_when_they_send(kind: Kind
         let want = if who == 0 { vec![0; 4 * speakers] } else { (who as u32).to_le_bytes().into() };
         assert_eq!(*bytes, want, "client {who}");
     }
-    // Busy connections are read once more after going quiet; then none is read.
-    std::thread::sleep(Duration::from_millis(2));
+    // A few events may be left over; after them no connection is named.
     let mut told = [0; 2];
     for poll in 0..200 {
         if let Some(IngressEvent::Readable(conn)) = server.ingress.poll(server.clock.now()) {
@@ -356,7 +355,7 @@ fn two_thousand_idle_clients_cost_nothing_and_are_read_when_they_send(kind: Kind
             told[poll / 100] += 1;
         }
     }
-    assert!(told[0] <= 8, "only the busy ones: {told:?}");
+    assert!(told[0] <= 8, "only those left over: {told:?}");
     assert_eq!(told[1], 0, "idle connections are not looked at");
 }
 

@@ -3,7 +3,6 @@
 use super::super::slots::{SlotOwner, slot_of};
 use super::super::stack::SharedStack;
 use super::multishot::Multishot;
-use super::readiness::Readiness;
 use gavel_contract::{Ingress, IngressEvent, Now, Received};
 use gavel_types::{ConnId, Nanos};
 use mio::unix::SourceFd;
@@ -16,6 +15,9 @@ use std::time::Duration;
 
 /// Most events taken in one epoll call; the rest come with the next.
 const EVENTS_MAX: usize = 256;
+
+/// With io_uring or AF_XDP, epoll is polled only once in this many rounds.
+const EPOLL_EVERY: u32 = 16;
 
 /// Most connections accepted or refused in a round: a storm of them must not hold up the rest.
 const ACCEPTS_MAX: usize = 16;
@@ -54,8 +56,6 @@ pub struct IngressCounters {
 struct Client {
     conn: ConnId,
     socket: OwnedFd,
-    /// A short read emptied this busy connection, so it is not read again in this round.
-    emptied: bool,
     /// The peer will send no more.
     over: bool,
     /// The client is on another host.
@@ -78,12 +78,12 @@ pub struct TcpIngress {
     poll: Poll,
     events: Events,
     /// Connections that epoll reported readable and that `poll` has not returned yet, newest last.
-    told: Vec<ConnId>,
+    told: VecDeque<ConnId>,
     /// There may be more to accept.
     accepting: bool,
     accepts_left: usize,
     in_round: bool,
-    readiness: Readiness,
+    rounds: u32,
     slots: SlotOwner,
     clients: Box<[Option<Client>]>,
     lingering: VecDeque<Lingering>,
@@ -110,11 +110,11 @@ impl TcpIngress {
             address,
             poll,
             events: Events::with_capacity(EVENTS_MAX),
-            told: Vec::with_capacity(EVENTS_MAX),
+            told: VecDeque::with_capacity(EVENTS_MAX),
             accepting: false,
             accepts_left: 0,
             in_round: false,
-            readiness: Readiness::default(),
+            rounds: 0,
             slots,
             clients: (0..connections_max).map(|_| None).collect(),
             lingering: VecDeque::with_capacity(connections_max as usize + LINGERING_MAX),
@@ -174,14 +174,15 @@ impl TcpIngress {
         for event in &self.events {
             match event.token() {
                 LISTENER => self.accepting = true,
-                Token(name) => self.told.push(ConnId(name as u64)),
+                Token(name) => self.told.push_back(ConnId(name as u64)),
             }
         }
     }
 
     /// The next connection that epoll or io_uring named and that is still of interest.
     fn next_told(&mut self) -> Option<ConnId> {
-        while let Some(conn) = self.told.pop().or_else(|| self.multishot.as_mut()?.next_readable())
+        while let Some(conn) =
+            self.told.pop_front().or_else(|| self.multishot.as_mut()?.next_readable())
         {
             if self.client(conn).is_some_and(|client| !client.over) {
                 return Some(conn);
@@ -229,7 +230,7 @@ impl TcpIngress {
             return None;
         }
         let is_remote = from.ip() != self.address.ip() && !from.ip().is_loopback();
-        let client = Client { conn, socket, emptied: false, over: false, is_remote };
+        let client = Client { conn, socket, over: false, is_remote };
         self.clients[slot_of(conn)] = Some(client);
         self.set_remote_clients(self.remote_clients + u64::from(is_remote));
         self.counters.accepted += 1;
@@ -278,7 +279,8 @@ impl TcpIngress {
                 conn
             });
         }
-        if self.readiness.begin_round(has_rings) {
+        self.rounds = self.rounds.wrapping_add(1);
+        if !has_rings || self.rounds.is_multiple_of(EPOLL_EVERY) {
             self.ask_epoll();
         }
     }
@@ -294,11 +296,6 @@ impl Ingress for TcpIngress {
         }
         if let Some(event) = self.stack.as_ref().and_then(|stack| stack.lock().next_event()) {
             return Some(event);
-        }
-        if let Some(conn) = self.readiness.next(self.now) {
-            let client = self.client(conn).expect("a busy connection is open");
-            client.emptied = false;
-            return Some(IngressEvent::Readable(conn));
         }
         if let Some(conn) = self.next_told() {
             return Some(IngressEvent::Readable(conn));
@@ -325,22 +322,8 @@ impl Ingress for TcpIngress {
             client.over = received == Received::Closed;
             return received;
         }
-        if client.emptied {
-            return Received::Empty;
-        }
         let received = receive(client.socket.as_raw_fd(), into);
-        match received {
-            Received::Bytes(bytes) => {
-                let emptied = self.readiness.bytes(conn, bytes < into.len(), self.now);
-                let client = self.client(conn).expect("it was there");
-                client.emptied = emptied;
-            }
-            Received::Empty => self.readiness.dry(conn),
-            Received::Closed => {
-                client.over = true;
-                self.readiness.forget(conn);
-            }
-        }
+        client.over = received == Received::Closed;
         received
     }
 
@@ -352,7 +335,6 @@ impl Ingress for TcpIngress {
         let client = client.expect("a connection is released once");
         self.set_remote_clients(self.remote_clients - u64::from(client.is_remote));
         self.multishot.iter_mut().for_each(|multishot| multishot.release(conn));
-        self.readiness.forget(conn);
         self.slots.close(conn);
         let until = Nanos(self.now.0 + LINGER_NS);
         self.let_die(Lingering { holds: Some(conn), socket: client.socket, until });

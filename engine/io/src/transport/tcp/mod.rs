@@ -10,7 +10,6 @@
 mod egress;
 mod ingress;
 mod multishot;
-mod readiness;
 
 pub use egress::TcpEgress;
 pub use ingress::{IngressCounters, TcpIngress};
