@@ -3,13 +3,15 @@
 //! ```text
 //! +---------+------+------+----+------------+------+-------------+------+-------------+---------+
 //! | version | kind | from | to | generation | disk | incarnation | term | words, by   | records |
-//! |         |      |      |    |            |      |             |      | kind: 8 each| 128 each|
+//! |         |      |      |    |            |      |             |      | kind: 8 each|         |
 //! +---------+------+------+----+------------+------+-------------+------+-------------+---------+
 //! 0         1      2      3    4            8      12            16     24
 //! ```
 //!
 //! Inputs -> outputs: a [`Message`] <-> the head of a frame; the records of an append follow it as
-//! they lie in memory, or under [`PACKED_VERSION`] as differences (gavel-delta).
+//! they lie in memory, or under [`PACKED_VERSION`] as differences (gavel-delta). A packed record
+//! lacks its extension if that is zero, and plain records do if all of theirs are. So a build that
+//! knows no extensions reads every append under the rules that it knows.
 //! Invariants: a decoded head encodes to the same bytes; anything else is refused. Decoded records
 //! have the indexes and terms that the header gives.
 //! Limits: [`HEAD_BYTES_MAX`]; [`RECORDS_PER_APPEND`] records.
@@ -393,7 +395,11 @@ impl Unpacked {
     fn fill(&mut self, body: &[u8], count: usize, is_packed: bool) -> Option<&[LogRecord]> {
         let records = self.records.get_mut(..count)?;
         if is_packed {
-            self.unpacker.unpack(body, records.as_mut_bytes())?;
+            self.unpacker.unpack_padded(body, records.as_mut_bytes(), RECORD_BYTES)?;
+        } else if body.len() == count * LogRecord::BASE_BYTES {
+            for (record, bytes) in records.iter_mut().zip(body.chunks(LogRecord::BASE_BYTES)) {
+                *record = LogRecord::from_stored(bytes)?;
+            }
         } else {
             body.write_to(records.as_mut_bytes()).ok()?;
         }
@@ -407,11 +413,24 @@ pub(crate) struct Packed {
     packer: Packer,
     /// The last record and the number of records. By Raft's log matching, these name all of them.
     holds: (Option<LogId>, usize),
+    /// Room for plain records without their extensions.
+    bases: Vec<u8>,
 }
 
 impl Packed {
     pub(crate) fn new() -> Self {
-        Self { packer: Packer::new(PACKED_BYTES_MAX), holds: (None, 0) }
+        let bases = Vec::with_capacity(RECORDS_PER_APPEND * LogRecord::BASE_BYTES);
+        Self { packer: Packer::new(PACKED_BYTES_MAX), holds: (None, 0), bases }
+    }
+
+    /// The body of an append with these records, not packed.
+    pub(crate) fn plain_body<'a>(&'a mut self, records: &'a [LogRecord]) -> &'a [u8] {
+        if records.iter().any(LogRecord::is_extended) {
+            return records.as_bytes();
+        }
+        self.bases.clear();
+        records.iter().for_each(|it| self.bases.extend_from_slice(it.as_stored()));
+        &self.bases
     }
 
     /// The body of an append with these records. Marks its head as that of a packed one.
@@ -419,7 +438,7 @@ impl Packed {
         let last = records.last().map(|it| LogId { term: it.stamp.term, index: it.stamp.index });
         if core::mem::replace(&mut self.holds, (last, records.len())) != self.holds {
             self.packer.clear();
-            records.iter().for_each(|it| self.packer.put(it.command.kind.into(), it.as_bytes()));
+            records.iter().for_each(|it| self.packer.put(it.command.kind.into(), it.as_stored()));
         }
         head.bytes[offset_of!(Fixed, version)] = PACKED_VERSION;
         self.packer.packed()

@@ -20,6 +20,7 @@ pub const END_OF_TERM: LogRecord = LogRecord {
         len: 0,
         client_seq: SeqNo(0),
         body: [0; COMMAND_BODY_BYTES],
+        received: Nanos(0),
     },
 };
 

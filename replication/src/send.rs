@@ -163,13 +163,16 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if !records.first().is_some_and(is_ours) || !records.last().is_some_and(is_ours) {
             return Shipped::NoRecords;
         }
-        let (mut head, mut body) = (Head::of(msg), zerocopy::IntoBytes::as_bytes(records));
+        let mut head = Head::of(msg);
         // Room is checked first, so that a parked append is not packed again in every cycle.
-        let has_room = self.peers.room_bytes(msg.to) >= head.bytes().len() + body.len();
-        if has_room && records.len() > 1 && self.builds.reads(msg.to, READS_PACKED) {
-            body = self.outbox.packed.body(&mut head, records);
+        if self.peers.room_bytes(msg.to) < head.bytes().len() + size_of_val(records) {
+            return Shipped::NoRoom;
         }
-        match has_room && self.peers.send(msg.to, Lane::Stream, head.bytes(), body) {
+        let body = match records.len() > 1 && self.builds.reads(msg.to, READS_PACKED) {
+            true => self.outbox.packed.body(&mut head, records),
+            false => self.outbox.packed.plain_body(records),
+        };
+        match self.peers.send(msg.to, Lane::Stream, head.bytes(), body) {
             true => Shipped::Sent,
             false => Shipped::NoRoom,
         }

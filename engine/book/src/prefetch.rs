@@ -290,6 +290,6 @@ mod tests {
             body[16..24].copy_from_slice(&(roll(4) * roll(100)).to_le_bytes());
         }
         let (session, client_seq) = (SessionSlot(roll(3) as u32), SeqNo(1));
-        Command { session, kind, reserved: 0, len: 0, client_seq, body }
+        Command { session, kind, reserved: 0, len: 0, client_seq, body, received: Nanos(0) }
     }
 }

@@ -167,7 +167,29 @@ pub struct Unpacker(ByKind<Template>);
 
 impl Unpacker {
     /// Fills `into` with the packed items. `None` unless they have exactly its length.
-    pub fn unpack(&mut self, packed: &[u8], mut into: &mut [u8]) -> Option<()> {
+    pub fn unpack(&mut self, packed: &[u8], into: &mut [u8]) -> Option<()> {
+        self.unpack_to(packed, into, None)
+    }
+
+    /// Fills `into` with the packed items, each padded with zeros to `slot_bytes`. `None` if an
+    /// item is longer, or unless there is exactly one item for each slot.
+    #[inline]
+    pub fn unpack_padded(
+        &mut self,
+        packed: &[u8],
+        into: &mut [u8],
+        slot_bytes: usize,
+    ) -> Option<()> {
+        self.unpack_to(packed, into, Some(slot_bytes))
+    }
+
+    #[inline]
+    fn unpack_to(
+        &mut self,
+        packed: &[u8],
+        mut into: &mut [u8],
+        slot_bytes: Option<usize>,
+    ) -> Option<()> {
         self.0.clear();
         let mut rest = packed;
         while let Some(&kind) = rest.split_off_first() {
@@ -175,7 +197,11 @@ impl Unpacker {
                 rest = packed.get(self.read_more(kind, packed, packed.len() - rest.len())?..)?;
             }
             let Template { place, offsets, count } = self.0.get(kind)?;
-            let item = into.split_off_mut(..place.len())?;
+            let slot = into.split_off_mut(..slot_bytes.unwrap_or(place.len()))?;
+            let (item, padding) = slot.split_at_mut_checked(place.len())?;
+            if !padding.is_empty() {
+                padding.fill(0);
+            }
             item.copy_from_slice(&packed[place.clone()]);
             for (offset, byte) in offsets.iter().zip(rest.split_off(..*count)?) {
                 *item.get_mut(usize::from(*offset))? = *byte;

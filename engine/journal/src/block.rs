@@ -37,11 +37,13 @@ pub(crate) struct BlockFrame {
 
 /// Gathers records, then closes them into a block.
 pub(crate) struct BlockBuilder {
-    /// The block without sector stamps: space for the header, the records, and a body to spare.
+    /// The block without sector stamps: space for the header, the records, and a command to spare.
     image: Box<[u8]>,
     /// Holds the payload of a packed block until that is closed.
     packer: Packer,
     is_packed: bool,
+    /// A record that was taken has an extension.
+    is_extended: bool,
     /// The number of bytes of `image` that the current block may use.
     limit: usize,
     used: usize,
@@ -54,10 +56,20 @@ impl BlockBuilder {
     /// Creates a builder of blocks of up to `block_bytes_max` bytes, for a log that ends at `last`.
     pub(crate) fn new(block_bytes_max: usize, last: Stamp) -> Self {
         let bytes = HEADER_BYTES + record_room_bytes(block_bytes_max);
-        let image = vec![0; bytes + COMMAND_BODY_BYTES].into_boxed_slice();
+        let image = vec![0; bytes + size_of::<Command>()].into_boxed_slice();
         let packer = Packer::new(bytes + size_of::<LogRecord>() + GROWTH_BYTES_MAX);
         let (limit, used) = (HEADER_BYTES, HEADER_BYTES);
-        Self { image, packer, is_packed: false, limit, used, count: 0, first: last, last }
+        Self {
+            image,
+            packer,
+            is_packed: false,
+            is_extended: false,
+            limit,
+            used,
+            count: 0,
+            first: last,
+            last,
+        }
     }
 
     /// Begins a block of at most `block_bytes` bytes.
@@ -104,6 +116,7 @@ impl BlockBuilder {
         };
         self.used = end;
         self.count += 1;
+        self.is_extended |= record.is_extended();
         self.last = record.stamp;
         true
     }
@@ -119,10 +132,11 @@ impl BlockBuilder {
         (record.stamp.term == self.first.term && self.used < self.limit).then_some(())?;
         if self.is_packed {
             (self.count < PACKED_RECORDS_MAX).then_some(())?;
-            self.packer.put(record.command.kind.into(), record.as_bytes());
+            self.packer.put(record.command.kind.into(), record.as_stored());
             return Some(HEADER_BYTES + self.packer.packed().len()).filter(|it| *it <= self.limit);
         }
-        let end = Some(self.used + RECORD_HEAD_BYTES + len).filter(|it| *it <= self.limit)?;
+        let bytes = RECORD_HEAD_BYTES + len + extension_bytes(record);
+        let end = Some(self.used + bytes).filter(|it| *it <= self.limit)?;
         let time_delta = u32::try_from(record.stamp.time.since(self.first.time)).ok()?;
         encode(record, time_delta, &mut self.image[self.used..]);
         Some(end)
@@ -189,6 +203,7 @@ impl BlockBuilder {
         let fields = BlockFields {
             name: frame.name,
             kind,
+            is_extended: self.is_extended,
             term: if sealed { self.last.term } else { self.first.term },
             first_index: if sealed { self.last.index.next() } else { self.first.index },
             count: self.count,
@@ -208,6 +223,7 @@ impl BlockBuilder {
         }
         self.used = HEADER_BYTES;
         self.count = 0;
+        self.is_extended = false;
         fields
     }
 
@@ -230,9 +246,10 @@ impl BlockBuilder {
 /// next record overwrites the padding.
 #[inline]
 fn encode(record: &LogRecord, time_delta: u32, into: &mut [u8]) {
-    let Command { session, kind, reserved, len, client_seq, ref body } = record.command;
+    let Command { session, kind, reserved, len, client_seq, ref body, received } = record.command;
     let head = RecordHead {
-        len: len.into(),
+        len: len as u8,
+        extension_bytes: extension_bytes(record) as u8,
         kind,
         reserved,
         session: session.0.into(),
@@ -241,6 +258,13 @@ fn encode(record: &LogRecord, time_delta: u32, into: &mut [u8]) {
     };
     into[..RECORD_HEAD_BYTES].copy_from_slice(head.as_bytes());
     into[RECORD_HEAD_BYTES..][..COMMAND_BODY_BYTES].copy_from_slice(body);
+    let extension = &mut into[RECORD_HEAD_BYTES + usize::from(len)..][..LogRecord::EXTENSION_BYTES];
+    extension.copy_from_slice(received.as_bytes());
+}
+
+#[inline]
+fn extension_bytes(record: &LogRecord) -> usize {
+    record.as_stored().len() - LogRecord::BASE_BYTES
 }
 
 /// Copies a block's bytes into its sectors after their stamps, and zeroes the rest.

@@ -17,11 +17,14 @@
 //!          +----------------+----------+----------+--- ---+----------+------+
 //!                           |<------------ payload_bytes ----------->|
 //!
-//! record   +-----+------+------+---------+------------+------------+-------------+
-//!          | len | kind | rsvd | session | time_delta | client_seq | body[..len] |
-//!          +-----+------+------+---------+------------+------------+-------------+
-//!          0     2      3      4         8            12           20
+//! record   +-----+-----+------+------+---------+------------+------------+------+-----------+
+//!          | len | ext | kind | rsvd | session | time_delta | client_seq | body | extension |
+//!          +-----+-----+------+------+---------+------------+------------+------+-----------+
+//!          0     1     2      3      4         8            12           20     20 + len
 //! ```
+//!
+//! The *extension* holds the fields that follow a command's body, and has `ext` bytes. It is left
+//! out if it is zero, in a packed block too.
 //!
 //! The payload of a *packed* block is what gavel-delta makes of whole `LogRecord`s, with the
 //! command's kind as their kind. Appends to standbys have the same encoding.
@@ -62,8 +65,11 @@ pub const HEADER_BYTES: usize = 128;
 pub const RECORD_HEAD_BYTES: usize = 20;
 
 /// The newest format version; all earlier ones are read too. A block is written with the oldest
-/// version that has its kind, so a log of plain blocks is of version 1.
-pub const FORMAT_VERSION: u16 = 3;
+/// version that can hold it, so a log of plain blocks without extensions is of version 1.
+pub const FORMAT_VERSION: u16 = 4;
+
+/// The first format version in which records have extensions.
+const EXTENDED_VERSION: u16 = 4;
 
 /// Most records of a packed block. It bounds a reader's memory, and the time that packing takes.
 pub const PACKED_RECORDS_MAX: u32 = 4_096;
@@ -89,7 +95,7 @@ const _: () = assert!(size_of::<RecordHead>() == RECORD_HEAD_BYTES);
 const _: () = assert!(HEADER_BYTES <= SECTOR_ROOM_BYTES);
 // The smallest block has room for the largest record, so every free unit can take one.
 const _: () = assert!(
-    UNIT_ROOM_BYTES >= HEADER_BYTES + RECORD_HEAD_BYTES + gavel_types::limits::COMMAND_BODY_BYTES
+    UNIT_ROOM_BYTES >= HEADER_BYTES + RECORD_HEAD_BYTES + size_of::<gavel_types::Command>()
 );
 
 /// What a block is for.
@@ -223,7 +229,9 @@ pub(crate) use truncation::{TRUNCATION_BYTES, TruncationBytes};
 #[repr(C)]
 pub(crate) struct RecordHead {
     /// Bytes of the body that follow.
-    pub(crate) len: U16,
+    pub(crate) len: u8,
+    /// Bytes of the extension that follow the body.
+    pub(crate) extension_bytes: u8,
     pub(crate) kind: u8,
     pub(crate) reserved: u8,
     pub(crate) session: U32,

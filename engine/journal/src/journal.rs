@@ -37,7 +37,7 @@ pub use truncations::LogTruncation;
 use truncations::Truncations;
 
 /// Fewer records than this fit in one unit as they are, so packing them would only cost time.
-const PACKED_RECORDS_MIN: usize = 37;
+const PACKED_RECORDS_MIN: usize = 34;
 
 /// The state from which a journal continues the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,6 +12,11 @@
 //! earlier. Log time then advances at half the speed of monotonic time until UTC has caught up. A
 //! timer takes at most twice as long, whatever the size of the clock step. A forward step is
 //! followed only once it has lasted (step_guard.rs).
+//!
+//! A record's time is never before its command's *receive time*. A message may arrive after the
+//! sequencer's tile has read the clock, so a later receive time counts as a newer reading. One that
+//! is ahead by more than a small clock step is lowered to log time instead. Rules before version 6
+//! log no receive time, because older builds must be able to read their records.
 
 mod member;
 mod step_guard;
@@ -22,8 +27,9 @@ use crate::counts::Occupancy;
 use alloc::boxed::Box;
 use gavel_contract::{Agent, ClusterTiming, Now, TradingHours};
 use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Writer, counter};
+use gavel_replication::regime_of;
 use gavel_session::NEVER;
-use gavel_types::{Command, CommandKind, Index, LogRecord, Nanos, Stamp, Term};
+use gavel_types::{Command, CommandKind, Index, LogRecord, Nanos, RulesVersion, Stamp, Term};
 use member::Member;
 pub use member::{MemberLinks, MemberTail, RestartCause, RestartRequest, TailLimits};
 pub use step_guard::StepGuard;
@@ -68,6 +74,10 @@ pub struct Sequencer {
     end: NextRecord,
     /// Log time now: never before the last record's.
     time: Nanos,
+    /// The latest receive time to which log time may advance in this duty cycle.
+    time_max: Nanos,
+    /// The rules of the last term that this node began have receive times.
+    logs_receive_times: bool,
     /// The monotone time of the previous duty cycle; None before the first.
     mono: Option<Nanos>,
     /// When the next Tick is due, or `NEVER`.
@@ -98,6 +108,8 @@ impl Sequencer {
             links,
             end,
             time,
+            time_max: time,
+            logs_receive_times: false,
             mono,
             tick_at,
             has_ticked: false,
@@ -240,7 +252,7 @@ impl Sequencer {
     /// how many. In a cluster the run ends where the gateway names a term.
     fn stamp_run(&mut self, most: usize, replicator: Option<&mut Writer<LogRecord>>) -> usize {
         let SequencerLinks { gateway, journal, executor, .. } = &mut self.links;
-        let (NextRecord { next, term, .. }, time) = (self.end, self.time);
+        let NextRecord { next, term, .. } = self.end;
         let stamped = gateway.take_run(most, |commands| {
             let mut count = executor.room_for(journal.room_for(commands.len()));
             if let Some(replicator) = &replicator {
@@ -249,8 +261,13 @@ impl Sequencer {
             }
             let last = Index(next.0 + count as u64 - 1);
             assert!(last <= LogPosition::INDEX_MAX, "the log ends where indexes do");
+            let time = time_of(&commands[..count], self.time, self.time_max);
+            self.time = time;
+            let received_max = if self.logs_receive_times { time } else { Nanos(0) };
             for ring in [Some(journal), replicator, Some(executor)].into_iter().flatten() {
-                ring.extend(commands[..count].iter().enumerate().map(|(nth, &command)| {
+                ring.extend(commands[..count].iter().enumerate().map(|(nth, command)| {
+                    let received = command.received.min(received_max);
+                    let command = Command { received, ..*command };
                     let index = Index(next.0 + nth as u64);
                     LogRecord { stamp: Stamp { index, term, time }, command }
                 }));
@@ -258,7 +275,7 @@ impl Sequencer {
             count
         });
         if stamped > 0 {
-            self.end = NextRecord { next: Index(next.0 + stamped as u64), term, time };
+            self.end = NextRecord { next: Index(next.0 + stamped as u64), term, time: self.time };
             self.taken += stamped as u64;
         }
         stamped
@@ -276,7 +293,9 @@ impl Sequencer {
     fn look_at_clocks(&mut self, now: Now) {
         let passed = now.mono.since(self.mono.unwrap_or(now.mono));
         self.mono = Some(now.mono);
-        self.time = self.steps.utc(now).max(Nanos(self.time.0 + passed / 2));
+        let utc = self.steps.utc(now);
+        self.time = utc.max(Nanos(self.time.0 + passed / 2));
+        self.time_max = Nanos(utc.0.saturating_add(self.steps.step_max_ns()));
     }
 
     /// Returns a Tick if one is due. No further Tick is due until the executor requests one.
@@ -300,10 +319,17 @@ impl Sequencer {
     #[inline]
     fn stamp(&mut self, command: Command) -> LogRecord {
         assert!(self.end.next <= LogPosition::INDEX_MAX, "the log ends where indexes do");
+        self.time = time_of(&[command], self.time, self.time_max);
         self.end.time = self.time;
         let stamp = Stamp { index: self.end.next, term: self.end.term, time: self.end.time };
         self.end.next = self.end.next.next();
-        LogRecord { stamp, command }
+        let received_max = if self.logs_receive_times { stamp.time } else { Nanos(0) };
+        let received = command.received.min(received_max);
+        let record = LogRecord { stamp, command: Command { received, ..command } };
+        if let Some(regime) = regime_of(&record) {
+            self.logs_receive_times = regime.rules >= RulesVersion::RECEIVE_TIMES;
+        }
+        record
     }
 
     fn append(&mut self, command: Command) {
@@ -311,6 +337,14 @@ impl Sequencer {
         self.links.journal.push(record);
         self.links.executor.push(record);
     }
+}
+
+/// The time for these commands' records: `time`, or their latest receive time if that lies between
+/// `time` and `time_max`.
+#[inline]
+fn time_of(commands: &[Command], time: Nanos, time_max: Nanos) -> Nanos {
+    let latest = commands.iter().fold(time, |latest, it| latest.max(it.received));
+    if latest <= time_max { latest } else { time }
 }
 
 impl Agent for Sequencer {

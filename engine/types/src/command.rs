@@ -1,4 +1,4 @@
-//! What enters the log: commands, 104 bytes each, one body layout per kind.
+//! What enters the log: commands, 112 bytes each, one body layout per kind.
 //!
 //! A command is what a client (or the node itself) asked for, before it has an index or a time.
 //! Everything that consumes a client or server sequence number is a command (SAFETY 17), so
@@ -6,8 +6,8 @@
 
 use crate::limits::COMMAND_BODY_BYTES;
 use crate::order::code;
-use crate::{SeqNo, SessionSlot};
-use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
+use crate::{Nanos, SeqNo, SessionSlot};
+use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
 code! {
     /// Kind of a command. Values are part of the log format: never reuse one.
@@ -93,9 +93,12 @@ pub struct Command {
     pub client_seq: SeqNo,
     /// One of the body structs of this module.
     pub body: [u8; COMMAND_BODY_BYTES],
+    /// When the node received the client's message (UTC); 0 if there is no such time. In the log it
+    /// is never after the record's time, and it is 0 before version 6 of the rules.
+    pub received: Nanos,
 }
 
-const _: () = assert!(size_of::<Command>() == 104);
+const _: () = assert!(size_of::<Command>() == 112);
 const _: () = assert!(align_of::<Command>() == 8);
 
 /// The error for an invalid command: an unknown kind or a field outside its enumeration.
@@ -280,6 +283,22 @@ constructors! {
 }
 
 impl Command {
+    /// The size of a command up to the end of its body.
+    pub const BASE_BYTES: usize = core::mem::offset_of!(Self, received);
+
+    /// Reads a command that was stored with or without the fields after its body. Missing fields
+    /// are zero. `None` for any other length.
+    #[must_use]
+    #[inline]
+    pub fn from_stored(bytes: &[u8]) -> Option<Self> {
+        if bytes.len() != Self::BASE_BYTES {
+            return Self::read_from_bytes(bytes).ok();
+        }
+        let mut command = Self::new_zeroed();
+        command.as_mut_bytes()[..Self::BASE_BYTES].copy_from_slice(bytes);
+        Some(command)
+    }
+
     /// A command that only advances log time.
     #[must_use]
     pub fn tick() -> Self {
@@ -334,6 +353,7 @@ impl Command {
             len: body.len() as u16,
             client_seq,
             body: [0; COMMAND_BODY_BYTES],
+            received: Nanos(0),
         };
         command.body[..body.len()].copy_from_slice(body);
         command
@@ -406,6 +426,9 @@ impl Command {
 impl core::fmt::Debug for Command {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         write!(f, "Command {{ session: {}, client_seq: {}, ", self.session, self.client_seq)?;
+        if self.received != Nanos(0) {
+            write!(f, "received: {}, ", self.received)?;
+        }
         match self.parse() {
             Ok(body) => write!(f, "{body:?} }}"),
             Err(bad) => write!(f, "{bad:?} }}"),

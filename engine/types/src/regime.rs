@@ -183,8 +183,10 @@ impl RulesVersion {
     /// No firm can stop the venue or pass its limits: long work goes in steps, shared tables have
     /// shares, and risk limits bound what an order can trade.
     pub const BOUNDED: Self = Self(5);
+    /// Records hold the time at which their request was received, and answers carry it.
+    pub const RECEIVE_TIMES: Self = Self(6);
     /// The newest version, used for new records.
-    pub const CURRENT: Self = Self(5);
+    pub const CURRENT: Self = Self(6);
 }
 
 /// The limits and rules in force from one AdminStart to the next.

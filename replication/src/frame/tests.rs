@@ -72,7 +72,7 @@ fn packed(with: &mut Packed, count: usize) -> Vec<u8> {
 fn bytes(body: Body) -> Vec<u8> {
     let mut bytes = Head::of(&message(body)).bytes().to_vec();
     if let Body::Append(_) = body {
-        bytes.extend_from_slice(append().1.as_bytes());
+        bytes.extend_from_slice(Packed::new().plain_body(&append().1));
     }
     bytes
 }
@@ -99,10 +99,39 @@ fn a_packed_append_is_shorter_and_has_the_same_records() {
     let (mut with, mut room) = (Packed::new(), Unpacked::new());
     for count in [3, 3, 2, 3] {
         let bytes = packed(&mut with, count);
-        assert!(bytes.len() < 2 * RECORD_BYTES);
+        assert!(bytes.len() < 2 * LogRecord::BASE_BYTES);
         assert_eq!(Frame::read(&bytes, &mut room).unwrap().records, &append().1[..count]);
         assert!((0..bytes.len()).all(|len| Frame::read(&bytes[..len], &mut room).is_err()));
     }
+}
+
+#[test]
+fn receive_times_reach_a_follower_and_do_not_stay_for_the_next_append() {
+    let mut room = Unpacked::new();
+    for is_packed in [false, true] {
+        for received in [77, 0] {
+            let (append, mut records) = append();
+            records[1].command.received.0 = received;
+            let mut head = Head::of(&message(Body::Append(append)));
+            let mut with = Packed::new();
+            let body = match is_packed {
+                true => with.body(&mut head, &records),
+                false => with.plain_body(&records),
+            };
+            let bytes = [head.bytes(), body].concat();
+            assert_eq!(Frame::read(&bytes, &mut room).unwrap().records, records);
+        }
+    }
+}
+
+#[test]
+fn records_without_receive_times_are_sent_as_older_builds_read_them() {
+    let (append, records) = append();
+    let mut head = Head::of(&message(Body::Append(append)));
+    let mut with = Packed::new();
+    let mut unpacked = [0; 3 * 128];
+    Unpacker::default().unpack(with.body(&mut head, &records), &mut unpacked).unwrap();
+    assert_eq!(with.plain_body(&records), unpacked);
 }
 
 // Records enter the log unchanged, so they must match the header.
@@ -110,9 +139,14 @@ fn a_packed_append_is_shorter_and_has_the_same_records() {
 fn records_of_another_place_or_term_are_refused() {
     let mut room = Unpacked::new();
     let good = bytes(Body::Append(append().0));
-    let first = good.len() - 3 * RECORD_BYTES;
-    for at in [first, first + 8, good.len() - 1, first + RECORD_BYTES, first + 2 * RECORD_BYTES + 8]
-    {
+    let first = good.len() - 3 * LogRecord::BASE_BYTES;
+    for at in [
+        first,
+        first + 8,
+        good.len() - 1,
+        first + LogRecord::BASE_BYTES,
+        first + 2 * LogRecord::BASE_BYTES + 8,
+    ] {
         let mut bad = good.clone();
         bad[at] ^= 1;
         assert_eq!(Frame::read(&bad, &mut room).unwrap_err(), BadFrame::Records);
@@ -148,7 +182,7 @@ fn any_bytes_are_understood_or_refused() {
             let head = Head::of(&frame.msg);
             let (read, body) = bytes.split_at(head.bytes().len());
             assert_eq!(head.bytes()[1..], read[1..]);
-            assert!(read[0] == PACKED_VERSION || frame.records.as_bytes() == body);
+            assert!(read[0] == PACKED_VERSION || Packed::new().plain_body(frame.records) == body);
         }
     });
 }

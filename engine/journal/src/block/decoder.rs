@@ -12,6 +12,8 @@ use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, Index, LogRecord, Nanos, SeqNo, SessionSlot, Stamp};
 use zerocopy::{FromBytes, FromZeros, IntoBytes};
 
+const RECORD_BYTES: usize = size_of::<LogRecord>();
+
 /// The records of a block.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Decoded<'a> {
@@ -37,7 +39,11 @@ impl Decoder {
         let records = &mut self.records[..count];
         let good = if fields.kind != BlockKind::Packed {
             decode_plain(fields, payload, records)
-        } else if self.unpacker.unpack(payload, records.as_mut_bytes()).is_some() {
+        } else if self
+            .unpacker
+            .unpack_padded(payload, records.as_mut_bytes(), RECORD_BYTES)
+            .is_some()
+        {
             let is_good = |(index, it): &(u64, &LogRecord)| {
                 (it.stamp.index.0, it.stamp.term) == (*index, fields.term) && it.command.is_padded()
             };
@@ -78,16 +84,22 @@ fn decode_plain(fields: &BlockFields, mut payload: &[u8], records: &mut [LogReco
 #[inline]
 fn take(payload: &mut &[u8], base: Stamp) -> Option<LogRecord> {
     let (head, rest) = RecordHead::read_from_prefix(payload).ok()?;
-    let len = Some(usize::from(head.len.get())).filter(|len| *len <= COMMAND_BODY_BYTES)?;
-    *payload = rest.get(len..)?;
+    let len = Some(usize::from(head.len)).filter(|len| *len <= COMMAND_BODY_BYTES)?;
+    let (extension, after) = rest.get(len..)?.split_at_checked(head.extension_bytes.into())?;
+    *payload = after;
+    let received = match extension {
+        [] => Nanos(0),
+        _ => Nanos::read_from_bytes(extension).ok()?,
+    };
     let time = Nanos(base.time.0.checked_add(u64::from(head.time_delta.get()))?);
     let command = Command {
         session: SessionSlot(head.session.get()),
         kind: head.kind,
         reserved: head.reserved,
-        len: head.len.get(),
+        len: head.len.into(),
         client_seq: SeqNo(head.client_seq.get()),
         body: padded(rest, len),
+        received,
     };
     Some(LogRecord { stamp: Stamp { time, ..base }, command })
 }

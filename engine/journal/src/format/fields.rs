@@ -5,8 +5,8 @@
 //! Not here: where the header lies (format.rs).
 
 use super::{
-    BLOCK_BYTES_MAX, BlockHeader, BlockKind, BlockName, HEADER_CRC_AT, MAGIC, PACKED_RECORDS_MAX,
-    RECORD_HEAD_BYTES, TRUNCATION_BYTES, block_bytes_for,
+    BLOCK_BYTES_MAX, BlockHeader, BlockKind, BlockName, EXTENDED_VERSION, HEADER_CRC_AT, MAGIC,
+    PACKED_RECORDS_MAX, RECORD_HEAD_BYTES, TRUNCATION_BYTES, block_bytes_for,
 };
 use gavel_link::LogPosition;
 use gavel_types::{Index, Nanos, Term};
@@ -36,6 +36,8 @@ impl DurableMark {
 pub struct BlockFields {
     pub name: BlockName,
     pub kind: BlockKind,
+    /// True if a record of the block has an extension, such as a receive time.
+    pub is_extended: bool,
     /// The term of all records in the block.
     pub term: Term,
     /// The index of the first record; in a block without records, of the log's next record.
@@ -77,11 +79,16 @@ impl BlockFields {
         mix(self.chain.rotate_left(23) ^ word)
     }
 
+    /// The oldest format version that can hold the block.
+    const fn version(&self) -> u16 {
+        if self.is_extended { EXTENDED_VERSION } else { self.kind.version() }
+    }
+
     /// The header, with its CRC.
     pub(crate) fn header(&self) -> BlockHeader {
         let mut header = BlockHeader {
             magic: MAGIC,
-            version: self.kind.version().into(),
+            version: self.version().into(),
             kind: self.kind.code(),
             reserved_0: 0,
             count: self.count.into(),
@@ -119,6 +126,7 @@ impl BlockHeader {
                 block_seq: self.block_seq.get(),
             },
             kind,
+            is_extended: self.version.get() >= EXTENDED_VERSION,
             term: Term(self.term.get()),
             first_index: Index(self.first_index.get()),
             count: self.count.get(),
@@ -135,7 +143,7 @@ impl BlockHeader {
             chain: self.chain.get(),
             payload_crc: self.payload_crc.get(),
         };
-        let is_as_said = self.version.get() == kind.version()
+        let is_as_said = self.version.get() == fields.version()
             && self.block_bytes.get() as usize == fields.block_bytes();
         (is_as_said && fields.hold_together()).then_some(fields)
     }
@@ -156,6 +164,7 @@ impl BlockFields {
         };
         let last = self.first_index.0.checked_add(u64::from(self.count));
         records
+            && (self.count > 0 || !self.is_extended)
             && self.block_bytes() <= BLOCK_BYTES_MAX
             && self.first_index.0 >= 1
             && last.is_some_and(|last| last <= LogPosition::INDEX_MAX.0)

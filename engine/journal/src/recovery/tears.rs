@@ -267,7 +267,7 @@ fn a_block_of_a_newer_version_is_refused_wherever_it_lies() {
         image.disk.put_segment(SegmentNo(1), bytes);
         let text = image.scan().unwrap_err().to_string();
         assert!(
-            text.contains("is of format version 9, and this build reads versions 1 to 3"),
+            text.contains("is of format version 9, and this build reads versions 1 to 4"),
             "{text}"
         );
         assert!(text.contains("Start the build that wrote it"), "{text}");

@@ -38,6 +38,7 @@ pub(crate) fn record(stamp: Stamp) -> LogRecord {
         len: len as u16,
         client_seq: SeqNo(random.word()),
         body,
+        received: Nanos(0),
     };
     LogRecord { stamp, command }
 }

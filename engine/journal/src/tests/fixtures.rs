@@ -86,7 +86,20 @@ fn cases() -> Vec<Case> {
     packed.push(&super::packed::orders(40));
     packed.settle();
     cases.push(Case { version: 3, ..case("packed", &packed.disk) });
+    cases.push(Case { version: 4, ..case("receive_times", &extended().disk) });
     cases
+}
+
+/// A plain and a packed block with receive times, and between them a block without any.
+fn extended() -> Rig {
+    let records = super::packed::with_receive_times(super::packed::orders(45));
+    let mut rig = written(&[]);
+    rig.pack();
+    for block in [&records[..4], &records[4..5], &records[5..]] {
+        rig.push(block);
+        rig.settle();
+    }
+    rig
 }
 
 /// Seven records, truncated to four, two more; then a truncation to a snapshot and one more record.
@@ -179,9 +192,13 @@ impl Case {
         let _ = writeln!(text, "{}", found.cut.map_or("no cut".into(), |cut| cut.to_string()));
         for LogRecord { stamp, command } in records {
             let crc = crc32c::crc32c(command.body.as_slice());
+            let received = match command.received.0 {
+                0 => String::new(),
+                time => format!(" received {time}"),
+            };
             let _ = writeln!(
                 text,
-                "{} {} {}: session {} number {} kind {} length {} crc {crc:08x}",
+                "{} {} {}: session {} number {} kind {} length {} crc {crc:08x}{received}",
                 stamp.index,
                 stamp.term,
                 stamp.time,
@@ -262,7 +279,7 @@ fn a_log_is_written_as_the_version_that_it_names_was_released() {
             );
         }
     }
-    assert_eq!(crate::format::FORMAT_VERSION, 3, "a version has cases of its own");
+    assert_eq!(crate::format::FORMAT_VERSION, 4, "a version has cases of its own");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::format::{
     UNIT_ROOM_BYTES,
 };
 use gavel_delta::{GROWTH_BYTES_MAX, Packer};
-use gavel_types::{Command, Index, LogRecord, SeqNo, Stamp};
+use gavel_types::{Command, Index, LogRecord, Nanos, SeqNo, Stamp};
 use zerocopy::IntoBytes;
 
 /// Records of two kinds that differ in a few bytes, as a client's orders do.
@@ -18,6 +18,14 @@ pub(super) fn orders(count: u64) -> Vec<LogRecord> {
         let (kind, client_seq) = (16 + number as u8 % 2, SeqNo(number));
         record.command = Command { kind, client_seq, len: 88, ..like };
         record.command.body[..8].copy_from_slice(&number.to_le_bytes());
+    }
+    records
+}
+
+/// Gives four of five records a receive time.
+pub(super) fn with_receive_times(mut records: Vec<LogRecord>) -> Vec<LogRecord> {
+    for record in records.iter_mut().filter(|it| !it.stamp.index.0.is_multiple_of(5)) {
+        record.command.received = Nanos(record.stamp.time.0 - 1);
     }
     records
 }
@@ -62,7 +70,7 @@ fn a_packed_record_that_would_look_like_a_header_begins_the_next_block() {
     let mut records = orders(40);
     (0..).zip(&mut records).for_each(|(kind, record)| record.command.kind = kind);
     assert_eq!(taken(&records), 40);
-    let (room, each) = (UNIT_ROOM_BYTES - HEADER_BYTES, GROWTH_BYTES_MAX + size_of::<LogRecord>());
+    let (room, each) = (UNIT_ROOM_BYTES - HEADER_BYTES, GROWTH_BYTES_MAX + LogRecord::BASE_BYTES);
     let bytes = &mut records[room / each].as_mut_bytes()[room % each - GROWTH_BYTES_MAX..];
     bytes[..MAGIC.len()].copy_from_slice(&MAGIC);
     assert_eq!(taken(&records), room / each);
@@ -82,4 +90,14 @@ fn a_packed_record_that_contradicts_its_header_is_malformed() {
     assert_eq!(malformed(|it| it.stamp.term.0 += 1), Some(Index(2)));
     assert_eq!(malformed(|it| it.command.len = 0), Some(Index(2)));
     assert_eq!(malformed(|it| it.command.len = 89), Some(Index(2)));
+}
+
+#[test]
+fn receive_times_read_back_from_plain_and_packed_blocks() {
+    for records in [orders(1_000), records_of(1, 1_000)] {
+        let timed = with_receive_times(records.clone());
+        for packs in [false, true] {
+            assert!(log_bytes(&timed, packs) > log_bytes(&records, packs));
+        }
+    }
 }

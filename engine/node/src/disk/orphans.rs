@@ -1,7 +1,7 @@
 //! Archives the records that a deposed primary truncates, for operators to inspect.
 //!
 //! ```text
-//! orphans/<first index>-<term>.gvo    "GAVELORP", version, count, records of 128 bytes, crc32c
+//! orphans/<first index>-<term>.gvo    "GAVELORP", version, count, records, crc32c
 //! ```
 //!
 //! Inputs -> outputs: records -> a file that is durable before they are cut off.
@@ -17,11 +17,14 @@ use std::fs::{self, File};
 use std::io::{self};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use zerocopy::{FromBytes, IntoBytes};
+use zerocopy::IntoBytes;
 
 const FOLDER: &str = "orphans";
 const MAGIC: &[u8; 8] = b"GAVELORP";
-const VERSION: u32 = 1;
+/// The version of a file whose records have 128 bytes, because none has an extension.
+const BASE_VERSION: u32 = 1;
+/// The version of a file whose records have 136 bytes.
+const EXTENDED_VERSION: u32 = 2;
 
 /// Most records in one archive: the most uncommitted records that a leader may have.
 pub(crate) const RECORDS_MAX: usize = 65_536;
@@ -69,12 +72,17 @@ fn keep(folder: &Path, records: &[LogRecord]) -> io::Result<()> {
         }
     }
     let name = format!("{:016x}-{:x}", first.stamp.index.0, first.stamp.term.0);
+    let is_extended = records.iter().any(LogRecord::is_extended);
+    let version = if is_extended { EXTENDED_VERSION } else { BASE_VERSION };
     let mut head = [0; 16];
     head[..8].copy_from_slice(MAGIC);
-    head[8..12].copy_from_slice(&VERSION.to_le_bytes());
+    head[8..12].copy_from_slice(&version.to_le_bytes());
     head[12..].copy_from_slice(&(records.len() as u32).to_le_bytes());
-    let crc = crc32c::crc32c_append(crc32c::crc32c(&head), records.as_bytes());
-    let bytes = [&head, records.as_bytes(), &crc.to_le_bytes()].concat();
+    let mut bytes = head.to_vec();
+    for record in records {
+        bytes.extend_from_slice(&record.as_bytes()[..LogRecord::stored_bytes(is_extended)]);
+    }
+    bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
     replace(&folder.join(format!("{name}.gvo")), &bytes, Care::DurablePrivate)
 }
 
@@ -100,11 +108,13 @@ fn decode(bytes: &[u8]) -> Result<Vec<LogRecord>, &'static str> {
     if crc32c::crc32c(checked).to_le_bytes() != *crc {
         return Err("its checksum is wrong");
     }
-    if head[..8] != *MAGIC || head[8..12] != VERSION.to_le_bytes() {
+    let is_extended = head[8..12] == EXTENDED_VERSION.to_le_bytes();
+    let is_known = is_extended || head[8..12] == BASE_VERSION.to_le_bytes();
+    if head[..8] != *MAGIC || !is_known {
         return Err("it has another format");
     }
-    let record = |bytes| LogRecord::read_from_bytes(bytes).map_err(|_| "it ends within a record");
-    body.chunks(size_of::<LogRecord>()).map(record).collect()
+    let record = |bytes| LogRecord::from_stored(bytes).ok_or("it ends within a record");
+    body.chunks(LogRecord::stored_bytes(is_extended)).map(record).collect()
 }
 
 impl TailArchive for OrphanFiles {
@@ -147,10 +157,21 @@ mod tests {
         let path = directory.path().join("orphans/0000000000000007-3.gvo");
         let bytes = fs::read(path).unwrap();
         assert_eq!(&bytes[..8], MAGIC);
-        assert_eq!(bytes[16..16 + 256], *records.as_bytes());
+        assert_eq!(bytes[16..16 + 256], [records[0].as_stored(), records[1].as_stored()].concat());
         let crc = crc32c::crc32c(&bytes[..16 + 256]);
         assert_eq!(bytes[16 + 256..], crc.to_le_bytes());
         assert_eq!(read(directory.path()).unwrap().remove(0).1.unwrap(), records);
         assert!((0..bytes.len()).all(|length| decode(&bytes[..length]).is_err()));
+    }
+
+    #[test]
+    fn an_archive_keeps_receive_times() {
+        let directory = tempfile::tempdir().unwrap();
+        let records = [0, 5].map(|time| LogRecord {
+            stamp: Stamp::default(),
+            command: Command { received: Nanos(time), ..Command::tick() },
+        });
+        keep(&directory.path().join(FOLDER), &records).unwrap();
+        assert_eq!(read(directory.path()).unwrap().remove(0).1.unwrap(), records);
     }
 }

@@ -16,11 +16,14 @@ pub const HASH_BYTES: usize = 32;
 pub type Hash = [u8; HASH_BYTES];
 
 const MAGIC: [u8; 8] = *b"GVLARCH\n";
-const VERSION: u32 = 1;
+/// The version of a file in which no record has an extension. Its records have 128 bytes.
+const BASE_VERSION: u32 = 1;
+/// The version of a file whose records have 136 bytes.
+const EXTENDED_VERSION: u32 = 2;
 pub(super) const HEADER_BYTES: usize = size_of::<Header>();
 const _: () = assert!(HEADER_BYTES == 224);
 /// The number of records in a chunk. Only a file's last chunk may have fewer.
-pub(super) const CHUNK_RECORDS: usize = (1 << 20) / size_of::<LogRecord>();
+pub(super) const CHUNK_RECORDS: usize = 8_192;
 /// Most bytes of one chunk after decompression; a founding of a million instruments fits.
 const CHUNK_BYTES_MAX: usize = 1 << 28;
 
@@ -101,7 +104,17 @@ pub struct Header {
 impl Header {
     /// The header that stands for an empty archive.
     pub(super) fn empty() -> Self {
-        Self { magic: MAGIC, version: VERSION, ..Self::new_zeroed() }
+        Self { magic: MAGIC, version: BASE_VERSION, ..Self::new_zeroed() }
+    }
+
+    /// Sets the version by whether the file's records are stored with their extensions.
+    pub(super) fn set_extended(&mut self, is_extended: bool) {
+        self.version = if is_extended { EXTENDED_VERSION } else { BASE_VERSION };
+    }
+
+    /// The size of each record in the file.
+    pub(super) fn record_bytes(&self) -> usize {
+        LogRecord::stored_bytes(self.version == EXTENDED_VERSION)
     }
 
     /// Limits under which every record so far can be replayed.
@@ -124,7 +137,8 @@ impl Header {
         if !bytes.starts_with(&MAGIC) {
             return Err("it does not begin as a file of an archive does");
         }
-        if bytes.get(MAGIC.len()..).is_some_and(|rest| !rest.starts_with(VERSION.as_bytes())) {
+        let version = u32::read_from_prefix(&bytes[MAGIC.len()..]);
+        if !matches!(version, Ok((BASE_VERSION | EXTENDED_VERSION, _))) {
             return Err("it is damaged, or has the format of a newer build");
         }
         let header = Self::try_read_from_bytes(bytes).ok();

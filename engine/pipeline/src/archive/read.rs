@@ -19,7 +19,7 @@ use gavel_contract::{
 };
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord};
-use zerocopy::{FromBytes, IntoBytes};
+use zerocopy::IntoBytes;
 
 /// The most bytes of a file that are held in memory: twice a full file's records.
 const BODY_BYTES_MAX: u64 = 2 * FILE_RECORDS_MAX * size_of::<LogRecord>() as u64;
@@ -107,8 +107,8 @@ impl<A: ArchiveFiles, C: Codec> Reader<A, C> {
         let (mut rest, mut raw, mut reached) = (&body[..], Vec::new(), after);
         while !rest.is_empty() {
             rest = take_chunk(&mut self.codec, rest, &mut raw).ok_or_else(invalid)?;
-            for bytes in raw.chunks(size_of::<LogRecord>()) {
-                let record = LogRecord::read_from_bytes(bytes).map_err(|_| invalid())?;
+            for bytes in raw.chunks(head.header.record_bytes()) {
+                let record = LogRecord::from_stored(bytes).ok_or_else(invalid)?;
                 reached = Index(reached.0.wrapping_add(1));
                 if record.stamp.index != reached {
                     return Err(invalid());

@@ -4,7 +4,7 @@
 //! name is durable. Nothing is added to another venue's archive, or to one that has lost its end.
 //! Not here: which records come next, and when (archiver.rs).
 
-use super::format::{CHUNK_RECORDS, put_chunk};
+use super::format::{CHUNK_RECORDS, put_chunk, take_chunk};
 use super::{
     ArchiveFolder, Author, ChainHash, FileKind, Founding, Gap, Head, Header, Memo, Reader, Trouble,
 };
@@ -24,16 +24,22 @@ pub(super) struct Pending {
     /// The records that are compressed already, in chunks of [`CHUNK_RECORDS`].
     body: Vec<u8>,
     /// The records that do not fill a chunk yet.
-    open: Vec<LogRecord>,
+    open: Vec<u8>,
+    /// A record has an extension, so all are stored with theirs.
+    is_extended: bool,
     pub(super) count: u64,
     last: Stamp,
 }
 
 impl Pending {
     pub(super) fn push(&mut self, record: &LogRecord, codec: &mut impl Codec) {
-        self.open.push(*record);
+        if record.is_extended() && !self.is_extended {
+            self.extend_all(codec);
+        }
+        let record_bytes = LogRecord::stored_bytes(self.is_extended);
+        self.open.extend_from_slice(&record.as_bytes()[..record_bytes]);
         (self.count, self.last) = (self.count + 1, record.stamp);
-        if self.open.len() == CHUNK_RECORDS {
+        if self.open.len() == CHUNK_RECORDS * record_bytes {
             self.pack(codec);
         }
     }
@@ -42,11 +48,33 @@ impl Pending {
         self.body.clear();
         self.open.clear();
         self.count = 0;
+        self.is_extended = false;
+    }
+
+    /// Appends an extension of zeros to each record so far, since a file's records have one size.
+    #[cold]
+    fn extend_all(&mut self, codec: &mut impl Codec) {
+        let extended = |bases: &[u8]| -> Vec<u8> {
+            let bases = bases.chunks(LogRecord::BASE_BYTES);
+            bases
+                .flat_map(|it| it.iter().chain(&[0; LogRecord::EXTENSION_BYTES]))
+                .copied()
+                .collect()
+        };
+        let chunks = core::mem::take(&mut self.body);
+        let mut rest = chunks.as_slice();
+        let mut raw = Vec::new();
+        while !rest.is_empty() {
+            rest = take_chunk(codec, rest, &mut raw).expect("a codec unpacks what it has packed");
+            put_chunk(codec, &extended(&raw), &mut self.body);
+        }
+        self.open = extended(&self.open);
+        self.is_extended = true;
     }
 
     fn pack(&mut self, codec: &mut impl Codec) {
         if !self.open.is_empty() {
-            put_chunk(codec, self.open.as_bytes(), &mut self.body);
+            put_chunk(codec, &self.open, &mut self.body);
             self.open.clear();
         }
     }
@@ -128,6 +156,7 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
     ) -> Published {
         records.pack(&mut self.archive.codec);
         let mut header = self.next(to, FileKind::Records, utc);
+        header.set_extended(records.is_extended);
         (header.last, header.body_bytes) = (records.last, records.body.len() as u64);
         self.add(to, header, |put| put(&records.body))
     }
@@ -142,6 +171,7 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
         utc: Nanos,
     ) -> Published {
         let mut header = self.next(to, kind, utc);
+        header.set_extended(false);
         (header.snapshot_file, header.snapshot) = (header.number, of);
         if of.index == Index(0) {
             // Index 0 has no time. Use the present, from which the wait for the next snapshot runs.
@@ -229,4 +259,35 @@ fn copy(
         put(piece)?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::snapshot::Plain;
+    use gavel_types::Command;
+
+    #[test]
+    fn a_files_records_have_128_bytes_unless_one_has_a_receive_time() {
+        let mut pending = Pending::default();
+        for (received, record_bytes) in [(9, 136), (0, 128)] {
+            let record = |index| LogRecord {
+                stamp: Stamp { index: Index(index), ..Stamp::default() },
+                command: Command::tick(),
+            };
+            let mut records: Vec<_> = (0..CHUNK_RECORDS as u64 + 5).map(record).collect();
+            records[CHUNK_RECORDS + 2].command.received = Nanos(received);
+            pending.clear();
+            records.iter().for_each(|it| pending.push(it, &mut Plain));
+            pending.pack(&mut Plain);
+
+            let mut rest = pending.body.as_slice();
+            let mut raw = Vec::new();
+            for expected in records.chunks(CHUNK_RECORDS) {
+                rest = take_chunk(&mut Plain, rest, &mut raw).unwrap();
+                let read = raw.chunks(record_bytes).map(|it| LogRecord::from_stored(it).unwrap());
+                assert!(read.eq(expected.iter().copied()));
+            }
+        }
+    }
 }

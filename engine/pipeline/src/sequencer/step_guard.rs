@@ -53,6 +53,11 @@ impl StepGuard {
         (self.accepted, self.held) = (Some(now), None);
     }
 
+    /// The largest step that is followed at once.
+    pub(super) fn step_max_ns(&self) -> u64 {
+        self.step_max_ns
+    }
+
     /// The clock's UTC, minus a forward step that has not lasted long enough yet.
     #[inline]
     pub fn utc(&mut self, now: Now) -> Nanos {

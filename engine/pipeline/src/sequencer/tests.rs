@@ -174,3 +174,35 @@ fn due_phase_changes_are_logged_before_client_commands() {
     assert_eq!(sequencer.duty_cycle(at(2 * DAY - 1)), 0, "an idle log stays idle");
     assert_eq!(sequencer.duty_cycle(at(2 * DAY)), 2);
 }
+
+/// The record's time and the receive time that are logged for a command when the clock reads 150.
+fn logged_times(rules: RulesVersion, received: u64) -> (u64, u64) {
+    let (mut control_in, control) = ring(4);
+    let (mut gateway_in, gateway) = ring(4);
+    let (journal, mut journal_out) = ring(8);
+    let (executor, _executor_out) = ring(8);
+    let (_ticks_in, ticks) = ring(1);
+    let links = SequencerLinks { control, gateway, journal, executor, ticks };
+    let mut sequencer = Sequencer::new(links, START);
+    let regime = gavel_types::Regime { rules, ..<_>::default() }.stored();
+    let start = AdminStart { incarnation: 1, configuration: 0, idle_expiry_ms: 0, regime };
+    control_in.push(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
+    let command = Command { received: Nanos(received), ..Command::tick() };
+    gateway_in.push(command);
+    assert_eq!(sequencer.duty_cycle(at(150)), 2);
+    let record = core::iter::from_fn(|| journal_out.pop()).last().unwrap();
+    assert_eq!(sequencer.stamp(command).command, record.command, "alone as in a run");
+    (record.stamp.time.0, record.command.received.0)
+}
+
+#[test]
+fn receive_times_are_logged_from_version_6_of_the_rules() {
+    assert_eq!(logged_times(RulesVersion::BOUNDED, 140), (150, 0));
+    assert_eq!(logged_times(RulesVersion::RECEIVE_TIMES, 140), (150, 140));
+}
+
+#[test]
+fn a_receive_time_is_never_after_its_records_time() {
+    assert_eq!(logged_times(RulesVersion::CURRENT, 160), (160, 160));
+    assert_eq!(logged_times(RulesVersion::CURRENT, 37_000_000_000), (150, 150));
+}

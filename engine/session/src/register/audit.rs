@@ -107,15 +107,11 @@ impl Trail {
         command: &Command,
         is_shared: bool,
     ) {
-        self.add(request(stamp, key_id, command.kind.into()), command.as_bytes(), is_shared);
+        self.add(request(stamp, key_id, command.kind.into()), stored(command), is_shared);
     }
 
     pub(super) fn add_refused(&mut self, stamp: Stamp, key_id: u64, command: &Command) {
-        self.add(
-            request(stamp, key_id, REFUSED | u32::from(command.kind)),
-            command.as_bytes(),
-            true,
-        );
+        self.add(request(stamp, key_id, REFUSED | u32::from(command.kind)), stored(command), true);
     }
 
     /// Adds a rollback, whose history begins with the record `first`. Its number leaps to `now_us`,
@@ -206,7 +202,7 @@ impl Trail {
         let wanted = numbered.filter(move |(number, _, head)| *number > after && head.kind != GAP);
         wanted.map(|(number, at, Head { stamp, author: key_id, bytes, kind })| {
             let bytes: Vec<u8> = self.bytes.range(at..at + bytes as usize).copied().collect();
-            let cause = match Command::read_from_bytes(&bytes).ok().filter(|_| kind != CHANGE) {
+            let cause = match Command::from_stored(&bytes).filter(|_| kind != CHANGE) {
                 Some(command) if kind & REFUSED != 0 => AuditCause::Refused { key_id, command },
                 Some(command) => AuditCause::Request { key_id, command },
                 None => AuditCause::Change(bytes),
@@ -264,8 +260,13 @@ impl Trail {
     }
 }
 
+/// The trail keeps a request without its receive time, so an entry has one size under all rules.
+fn stored(command: &Command) -> &[u8] {
+    &command.as_bytes()[..Command::BASE_BYTES]
+}
+
 fn request(stamp: Stamp, key_id: u64, kind: u32) -> Head {
-    Head { stamp, author: key_id, bytes: size_of::<Command>() as u32, kind }
+    Head { stamp, author: key_id, bytes: Command::BASE_BYTES as u32, kind }
 }
 
 /// The new value of [`Trail::latest_day`] after the entry with this head is added.

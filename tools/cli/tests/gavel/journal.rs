@@ -186,12 +186,12 @@ const DAMAGES: &[Damage] = &[
         done: |dir| {
             change(dir, 1, |bytes| {
                 let header = &mut bytes[8..8 + 128];
-                header[8] = 4;
+                header[8] = 5;
                 let crc = crc32c(&header[..124]);
                 header[124..].copy_from_slice(&crc.to_le_bytes());
             });
         },
-        said: &["is of format version 4, and this build reads versions 1 to 3"],
+        said: &["is of format version 5, and this build reads versions 1 to 4"],
         readable: &[4, 5, 6, 7, 8],
     },
 ];

@@ -333,7 +333,7 @@ fn standbys_that_wait_for_a_restart_elect_the_old_primary_again() {
 }
 
 #[test]
-fn memory_needs_the_newest_matching_rules_and_serves_other_clients_under_held() {
+fn memory_needs_matching_rules_5_and_serves_other_clients_under_held() {
     for (rules, part) in [(4, "gavel cluster upgrade"), (5, "lost without a trace")] {
         let dir = place();
         let (data, config) = (dir.path().join("nodes"), dir.path().join("small.toml"));
