@@ -34,6 +34,8 @@ struct Chunk {
     next: u32,
     used_bytes: u32,
     first: ReportNo,
+    /// Bytes of the session's flow before this chunk.
+    before_bytes: u64,
     /// Incremented whenever the chunk is freed or reused.
     epoch: u32,
 }
@@ -131,6 +133,7 @@ impl Windows {
             next: if i + 1 < count { i as u32 + 1 } else { NONE },
             used_bytes: 0,
             first: ReportNo(0),
+            before_bytes: 0,
             epoch: 0,
         };
         let empty = Chain {
@@ -230,8 +233,9 @@ impl Windows {
         let taken = self.free;
         let chunk = &mut self.chunks[taken as usize];
         self.free = chunk.next;
-        *chunk = Chunk { next: NONE, used_bytes: 0, first, epoch: chunk.epoch.wrapping_add(1) };
         let chain = &mut self.chains[slot.0 as usize];
+        let epoch = chunk.epoch.wrapping_add(1);
+        *chunk = Chunk { next: NONE, used_bytes: 0, first, before_bytes: chain.total_bytes, epoch };
         match chain.tail {
             NONE => chain.head = taken,
             tail => self.chunks[tail as usize].next = taken,
@@ -297,6 +301,7 @@ impl Windows {
             cursor.offset_bytes += self.frame_bytes(&cursor) as u32;
             cursor.number.0 += 1;
         }
+        cursor.passed_bytes = meta.before_bytes + u64::from(cursor.offset_bytes);
         Some(cursor)
     }
 
@@ -372,9 +377,8 @@ impl Windows {
                 Some(&Chunk { epoch, .. }) => {
                     Cursor { chunk: next, epoch, offset_bytes: 0, ..*cursor }
                 }
-                None => {
-                    Cursor { passed_bytes: cursor.passed_bytes, ..self.seek(slot, cursor.number)? }
-                }
+                // This also corrects the lag after pages, whose frames may have been shorter.
+                None => self.seek(slot, cursor.number)?,
             };
         }
         Some(())
