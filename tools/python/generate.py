@@ -49,8 +49,8 @@ TEXT = {"55": "Text32"}
 ENTRIES = {"TermRuns": "TermRun", "Bids": "Level", "Asks": "Level", "TickRules": "TickRule"}
 # Every report begins with this many fields, MsgSeqNum to PossResend.
 REPORT_FIELDS = 8
-# A node of the last release sends reports without the fields of this version of the schema.
-NEWER_FIELD = "field[@sinceVersion='4']"
+# A node of an older release sends reports without the fields from this version of the schema on.
+NEWER_VERSION = 4
 # The defaults of such fields by type, so that a program of that release can still make the report.
 ZEROS = {"Text12": '""', "U8": "0", "U16": "0", "FeeRate": "NO_FEE"}
 # A report whose name has this word extends the one whose name lacks it.
@@ -96,6 +96,11 @@ def snake(name: str) -> str:
 
 def described(element: Element) -> str:
     return " ".join(element.get("description", "").split())
+
+
+def newer_fields(block: Element) -> list[Element]:
+    fields = block.findall("field")
+    return [field for field in fields if int(field.get("sinceVersion", 0)) >= NEWER_VERSION]
 
 
 def docstring(text: str) -> list[str]:
@@ -161,7 +166,7 @@ class Module:
                 sys.exit(f"{block.get('name')}.{field.get('name')} does not follow its neighbour")
             offset += size
             default = " = None" if alias.startswith("Optional") else ""
-            if not default and field in block.findall(NEWER_FIELD):
+            if not default and field in newer_fields(block):
                 default = f" = {ZEROS[alias]}"
                 self.from_codec.update(filter(str.isidentifier, [ZEROS[alias]]))
             line, note = f"    {snake(field.attrib['name'])}: {alias}{default}", described(field)
@@ -193,8 +198,8 @@ class Module:
             self.declare("Report", "Message", "what every report begins with", head)
             fields = fields[REPORT_FIELDS:]
         body = [f"    TEMPLATE = {message.attrib['id']}"]
-        if base == "Report" and (newer := message.find(NEWER_FIELD)) is not None:
-            body.append(f"    OLDER_BYTES = {newer.attrib['offset']}")
+        if base == "Report" and (newer := newer_fields(message)):
+            body.append(f"    OLDER_BYTES = {newer[0].attrib['offset']}")
         if base == "Application":
             tags = tuple(int(field.attrib["id"]) for field in message.findall("field"))
             line = f"    TAGS = {tags}"

@@ -59,6 +59,7 @@ fn foreign_clients_of_every_version_trade_over_the_wire() {
     // Clients generated from each schema version trade on the same node, one after the other.
     let schemas = [
         "schema/gavel.xml",
+        "tests/schemas/version_5.xml",
         "tests/schemas/version_3.xml",
         "tests/schemas/version_2.xml",
         "tests/schemas/version_1.xml",

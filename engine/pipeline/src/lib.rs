@@ -62,6 +62,7 @@ pub use gateway::{
     AuthenticatorRings, EVENTS_PER_CYCLE, Gateway, GatewayLinks, HELD_BYTES, READ_BYTES_MAX,
     TURNS_PER_CYCLE,
 };
+pub use gavel_wire::server::decode_receive_time;
 #[cfg(feature = "mutate")]
 pub use mutation::Mutation;
 pub use replica::{NoOrders, Replica, ReplicaParts};

@@ -71,6 +71,8 @@ pub struct Fetch {
     pub(crate) released: Index,
     /// The schema numbering that the client uses.
     pub(crate) numbers: Numbers,
+    /// The client's schema version has ReceiveTime.
+    pub(crate) reads_receive_times: bool,
     /// The envelope stamps to put on the frames.
     pub(crate) stamps: Stamps,
     /// The page to fill.

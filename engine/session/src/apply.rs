@@ -164,20 +164,21 @@ impl<M: OrderMachine> Sessioned<M> {
     pub(crate) fn resume_unpublished(&mut self, out: &mut impl Outbox) -> StepResult {
         let pause = self.pause.take().expect("only a paused record is resumed");
         let is_inside = match pause {
-            Pause::Machine(_) | Pause::Ending(_) | Pause::Cancelling(_) => true,
+            Pause::Machine(..) | Pause::Ending(_) | Pause::Cancelling(_) => true,
             Pause::Waiting(_) | Pause::Sweep(_) | Pause::Telling(_) => false,
             Pause::Turning { is_inside, .. } => is_inside,
             Pause::Publishing => false,
         };
         if is_inside {
-            let mut numbering = Numbering { out, sessions: &mut self.sessions };
+            let received = if let Pause::Machine(_, time) = pause { time } else { Nanos(0) };
+            let mut numbering = Numbering::answering(out, &mut self.sessions, received);
             if self.machine.resume(&mut numbering) == StepResult::Paused {
                 self.pause = Some(pause);
                 return StepResult::Paused;
             }
         }
         let (stamp, progress) = match pause {
-            Pause::Machine(stamp) | Pause::Telling(stamp) => (stamp, StepResult::Done),
+            Pause::Machine(stamp, _) | Pause::Telling(stamp) => (stamp, StepResult::Done),
             Pause::Cancelling(stamp) | Pause::Sweep(stamp) => (stamp, self.tick(stamp, out)),
             Pause::Ending(record) | Pause::Waiting(record) => {
                 (record.stamp, self.handle_with_room(&record, &parse(&record.command), out))
@@ -263,7 +264,7 @@ impl<M: OrderMachine> Sessioned<M> {
             self.note_break(record);
         }
         let room = out.free();
-        let mut numbering = Numbering { out, sessions: &mut self.sessions };
+        let mut numbering = Numbering::new(out, &mut self.sessions);
         if self.machine.advance(record.stamp, &mut numbering) == StepResult::Paused {
             self.pause = Some(Pause::Ending(*record));
             return StepResult::Paused;
@@ -348,10 +349,10 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Passes a record to the inner machine.
     #[inline(always)]
     pub(super) fn pass_on(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
-        let mut numbering = Numbering { out, sessions: &mut self.sessions };
+        let mut numbering = Numbering::answering(out, &mut self.sessions, record.command.received);
         let progress = self.machine.apply(record, &mut numbering);
         if progress == StepResult::Paused {
-            self.pause = Some(Pause::Machine(record.stamp));
+            self.pause = Some(Pause::Machine(record.stamp, record.command.received));
         }
         progress
     }
@@ -422,7 +423,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if self.take_seq(record, out) {
             self.note_memo(record, memo);
             let report = Report::memo(record.stamp, record.command.session, memo);
-            Numbering { out, sessions: &mut self.sessions }.push(report);
+            Numbering::new(out, &mut self.sessions).push(report);
         }
         StepResult::Done
     }
@@ -435,7 +436,7 @@ impl<M: OrderMachine> Sessioned<M> {
     ) {
         let body = business_reject(record.command.client_seq, why);
         let report = Report::business_reject(record.stamp, record.command.session, &body);
-        Numbering { out, sessions: &mut self.sessions }.push(report);
+        Numbering::answering(out, &mut self.sessions, record.command.received).push(report);
     }
 
     /// Passes an application message to the machine, if the session's key may send it.

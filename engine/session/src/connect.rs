@@ -266,11 +266,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 keepalive_ms: ask.keepalive_ms,
                 finished: u8::from(session.is_finished),
                 takes_memos: reads_notices.into(),
-                reserved: if has_firm_orders {
-                    EstablishmentAccepted::HAS_FIRM_ORDERS
-                } else {
-                    [0; 2]
-                },
+                reserved: [has_firm_orders.into(), ask.reserved],
             },
         ));
         if session.is_finished {
@@ -369,6 +365,6 @@ impl<M: OrderMachine> Sessioned<M> {
         session.expected_seq = until;
         let count = until.0 - from.0;
         let report = Report::not_applied(stamp, slot, &NotAppliedRange { from, count });
-        Numbering { out, sessions: &mut self.sessions }.push(report);
+        Numbering::new(out, &mut self.sessions).push(report);
     }
 }

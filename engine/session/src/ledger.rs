@@ -183,7 +183,7 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) {
         let Self { machine, register, sessions, .. } = self;
-        let mut out = Numbering { out, sessions };
+        let mut out = Numbering::new(out, sessions);
         let mut end = BalancesEnd { request_id, count: 0, cursor: 0 };
         if let Some(ledger) = machine.ledger().filter(|it| it.status().assets > 0) {
             let (named, assets) =

@@ -133,7 +133,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let reference = Price::NULL;
         let hours = SetPhase { request_id: 0, reference, symbol, phase, reserved: [0; 3] };
         let command = Command::set_phase(SessionSlot::NONE, SeqNo(0), &hours);
-        let mut numbering = Numbering { out, sessions: &mut self.sessions };
+        let mut numbering = Numbering::new(out, &mut self.sessions);
         self.machine.apply(&LogRecord { stamp, command }, &mut numbering)
     }
 
@@ -177,7 +177,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 }
             }
         }
-        let mut numbering = Numbering { out, sessions: &mut self.sessions };
+        let mut numbering = Numbering::new(out, &mut self.sessions);
         let progress = self.machine.move_symbol(stamp, &row, &mut numbering)?;
         self.moves.store(entry);
         if matches!(step, MoveStep::Open | MoveStep::Discard) {

@@ -1,12 +1,15 @@
-//! An outbox that gives every sequenced report the next number of its session.
+//! An outbox that gives every sequenced report the next number of its session, and an answer the
+//! receive time of its request.
 
 use super::Session;
 use gavel_contract::Outbox;
-use gavel_types::{Account, Event, Report, ReportNo};
+use gavel_types::{Account, Event, Nanos, Report, ReportNo};
 
 pub(super) struct Numbering<'a, O> {
     pub(super) out: &'a mut O,
     pub(super) sessions: &'a mut [Session],
+    /// The receive time of the request that is being answered, or 0.
+    received: Nanos,
 }
 
 impl<O: Outbox> Outbox for Numbering<'_, O> {
@@ -24,7 +27,8 @@ impl<O: Outbox> Outbox for Numbering<'_, O> {
 
     #[inline(always)]
     fn push(&mut self, report: Report) {
-        let report = self.numbered(report);
+        let mut report = self.numbered(report);
+        report.set_received(self.received);
         self.out.push(report);
     }
 
@@ -35,7 +39,18 @@ impl<O: Outbox> Outbox for Numbering<'_, O> {
     }
 }
 
-impl<O> Numbering<'_, O> {
+impl<'a, O> Numbering<'a, O> {
+    #[inline(always)]
+    pub(super) fn new(out: &'a mut O, sessions: &'a mut [Session]) -> Self {
+        Self::answering(out, sessions, Nanos(0))
+    }
+
+    /// An outbox for the reports of a request with this receive time.
+    #[inline(always)]
+    pub(super) fn answering(out: &'a mut O, sessions: &'a mut [Session], received: Nanos) -> Self {
+        Self { out, sessions, received }
+    }
+
     #[inline(always)]
     fn numbered(&mut self, mut report: Report) -> Report {
         if report.is_sequenced() {

@@ -20,8 +20,8 @@ pub const TICK_NS: u64 = 10_000_000;
 /// Where a paused record resumes.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Pause {
-    /// The inner machine is applying the record.
-    Machine(Stamp),
+    /// The inner machine is applying the record with this stamp and this receive time.
+    Machine(Stamp, Nanos),
     /// The inner machine is firing its due timers before this record is handled.
     Ending(LogRecord),
     /// This record is waiting for free outbox slots.
@@ -125,7 +125,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 return StepResult::Paused;
             }
             self.change(slot, |session| session.cod_at = NEVER);
-            let mut numbering = Numbering { out, sessions: &mut self.sessions };
+            let mut numbering = Numbering::new(out, &mut self.sessions);
             let why = CancelReason::CancelOnDisconnect;
             let progress = self.machine.cancel_session(stamp, slot, why, &mut numbering);
             if progress == StepResult::Paused {

@@ -98,7 +98,7 @@ pub struct Report {
     pub parts: u8,
     /// Must be zero.
     pub reserved: u8,
-    /// One of the body structs of this module.
+    /// One of the body structs of this module. An answer also ends with [`Report::received`].
     pub body: [u8; REPORT_BODY_BYTES],
 }
 
@@ -129,6 +129,7 @@ mod connection;
 mod ledger;
 mod notice;
 mod open_order;
+mod receive_time;
 mod typed;
 pub use connection::{
     ConnectionClosed, EstablishmentAccepted, EstablishmentRefused, FlowFinished,

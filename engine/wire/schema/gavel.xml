@@ -14,6 +14,8 @@
     Version 4 has SecurityMark, and the messages by which a firm lists and cancels its orders. It
     also has contracts, tick tables and the ledger, and takes 0 as the StopPx of a replace.
     Version 5 has the AckRule Memory. Reports to older clients always wait for a disk.
+    Version 6 has ReceiveTime in the answers to orders, cancels and replaces. It is null in an
+    unsolicited report, and before version 6 of the venue's matching rules.
 
     Codes are FIXP's and FIX's; those that neither has are numbered from 100 on. Versions 0 and 1
     number some codes in another way. The version in the header of Negotiate and Establish says
@@ -28,7 +30,7 @@
     field needs its offset to be found.
 -->
 <sbe:messageSchema xmlns:sbe="http://fixprotocol.io/2016/sbe" package="gavel" id="18262"
-        version="5" semanticVersion="FIX.5.0SP2" byteOrder="littleEndian"
+        version="6" semanticVersion="FIX.5.0SP2" byteOrder="littleEndian"
         headerType="messageHeader" description="Gavel order entry">
     <types>
         <composite name="messageHeader" description="in front of every root block">
@@ -827,7 +829,7 @@
     </sbe:message>
 
     <!-- Application, from the server. -->
-    <sbe:message name="ExecutionReportNew" id="110" blockLength="113" semanticType="8">
+    <sbe:message name="ExecutionReportNew" id="110" blockLength="121" semanticType="8">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
                description="number in the session's server flow"/>
         <field name="LogIndex" id="20001" type="Index" offset="8"
@@ -857,6 +859,8 @@
         <field name="Side" id="54" type="Side" offset="110"/>
         <field name="OrdStatus" id="39" type="OrdStatus" offset="111"/>
         <field name="ExecType" id="150" type="ExecType" offset="112"/>
+        <field name="ReceiveTime" id="20143" type="OptionalTime" offset="113" presence="optional"
+               sinceVersion="6" description="when the node received the request"/>
     </sbe:message>
     <sbe:message name="ExecutionReportTrade" id="111" blockLength="138" semanticType="8">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
@@ -894,7 +898,7 @@
                description="one match; both sides' reports carry it"/>
         <field name="AggressorIndicator" id="1057" type="YesNo" offset="137"/>
     </sbe:message>
-    <sbe:message name="ExecutionReportCanceled" id="112" blockLength="122" semanticType="8">
+    <sbe:message name="ExecutionReportCanceled" id="112" blockLength="130" semanticType="8">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
                description="number in the session's server flow"/>
         <field name="LogIndex" id="20001" type="Index" offset="8"
@@ -927,8 +931,10 @@
         <field name="ExecType" id="150" type="ExecType" offset="112"/>
         <field name="OrigClOrdID" id="41" type="ID" offset="113" description="the order's"/>
         <field name="ExecRestatementReason" id="378" type="ExecRestatementReason" offset="121"/>
+        <field name="ReceiveTime" id="20143" type="OptionalTime" offset="122" presence="optional"
+               sinceVersion="6" description="when the node received the request"/>
     </sbe:message>
-    <sbe:message name="ExecutionReportReplaced" id="113" blockLength="121" semanticType="8">
+    <sbe:message name="ExecutionReportReplaced" id="113" blockLength="129" semanticType="8">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
                description="number in the session's server flow"/>
         <field name="LogIndex" id="20001" type="Index" offset="8"
@@ -961,8 +967,10 @@
         <field name="ExecType" id="150" type="ExecType" offset="112"/>
         <field name="OrigClOrdID" id="41" type="ID" offset="113"
                description="the order's previous ClOrdID"/>
+        <field name="ReceiveTime" id="20143" type="OptionalTime" offset="121" presence="optional"
+               sinceVersion="6" description="when the node received the request"/>
     </sbe:message>
-    <sbe:message name="ExecutionReportRejected" id="114" blockLength="114" semanticType="8">
+    <sbe:message name="ExecutionReportRejected" id="114" blockLength="122" semanticType="8">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
                description="number in the session's server flow"/>
         <field name="LogIndex" id="20001" type="Index" offset="8"
@@ -993,8 +1001,10 @@
         <field name="OrdStatus" id="39" type="OrdStatus" offset="111"/>
         <field name="ExecType" id="150" type="ExecType" offset="112"/>
         <field name="OrdRejReason" id="103" type="OrdRejReason" offset="113"/>
+        <field name="ReceiveTime" id="20143" type="OptionalTime" offset="114" presence="optional"
+               sinceVersion="6" description="when the node received the request"/>
     </sbe:message>
-    <sbe:message name="OrderCancelReject" id="117" blockLength="77" semanticType="9">
+    <sbe:message name="OrderCancelReject" id="117" blockLength="85" semanticType="9">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
                description="number in the session's server flow"/>
         <field name="LogIndex" id="20001" type="Index" offset="8"
@@ -1017,6 +1027,8 @@
         <field name="CxlRejReason" id="102" type="CxlRejReason" offset="74"/>
         <field name="OrdStatus" id="39" type="OrdStatus" offset="75"/>
         <field name="CxlRejResponseTo" id="434" type="CxlRejResponseTo" offset="76"/>
+        <field name="ReceiveTime" id="20143" type="OptionalTime" offset="77" presence="optional"
+               sinceVersion="6" description="when the node received the request"/>
     </sbe:message>
     <sbe:message name="OrderMassActionReport" id="118" blockLength="83" semanticType="BZ"
             description="follows the ExecutionReportCanceled of each order">
@@ -1048,7 +1060,7 @@
         <field name="MassActionRejectReason" id="1376" type="MassActionRejectReason" offset="81"/>
         <field name="Side" id="54" type="SideOrBoth" offset="82"/>
     </sbe:message>
-    <sbe:message name="BusinessMessageReject" id="119" blockLength="73" semanticType="j">
+    <sbe:message name="BusinessMessageReject" id="119" blockLength="81" semanticType="j">
         <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
                description="number in the session's server flow"/>
         <field name="LogIndex" id="20001" type="Index" offset="8"
@@ -1074,6 +1086,8 @@
         <field name="RefMsgType" id="372" type="TemplateID" offset="70"
                description="template id of the message"/>
         <field name="BusinessRejectReason" id="380" type="BusinessRejectReason" offset="72"/>
+        <field name="ReceiveTime" id="20143" type="OptionalTime" offset="73" presence="optional"
+               sinceVersion="6" description="when the node received the request"/>
     </sbe:message>
     <sbe:message name="MarketDataSnapshotFullRefresh" id="120" blockLength="62" semanticType="W"
             description="best first; empty levels are left out">

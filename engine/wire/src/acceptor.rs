@@ -196,6 +196,8 @@ pub struct Acceptor {
     is_spare: bool,
     /// The client's schema version has notices.
     reads_notices: bool,
+    /// The client's schema version has receive times.
+    reads_receive_times: bool,
     opened: Nanos,
     heard: Nanos,
     refusals: u8,
@@ -227,6 +229,7 @@ impl Acceptor {
             bound: None,
             is_spare: false,
             reads_notices: false,
+            reads_receive_times: false,
             opened: now,
             heard: now,
             refusals: 0,
@@ -236,6 +239,7 @@ impl Acceptor {
     /// Notes the schema version of the Negotiate or Establish that comes next.
     pub fn set_version(&mut self, version: u16) {
         self.reads_notices = version >= crate::frame::NOTICES_VERSION;
+        self.reads_receive_times = version >= crate::frame::RECEIVE_TIME_VERSION;
     }
 
     /// A spare connection, on which only operators may open a session. Other clients get NoRoom, as

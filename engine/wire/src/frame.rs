@@ -23,7 +23,7 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 pub const SCHEMA_ID: u16 = 18262;
 
 /// Version of the schema that this build speaks.
-pub const SCHEMA_VERSION: u16 = 5;
+pub const SCHEMA_VERSION: u16 = 6;
 
 /// The version that this build writes in headers. Its clients may refuse a later one, so only
 /// Negotiate, Establish and messages that this version cannot express carry a later one.
@@ -49,6 +49,9 @@ pub const LEDGER_VERSION: u16 = 4;
 
 /// First version whose clients take reports of orders that are on no disk yet.
 pub const MEMORY_VERSION: u16 = 5;
+
+/// First version in which the answers to orders, cancels and replaces end with ReceiveTime.
+pub const RECEIVE_TIME_VERSION: u16 = 6;
 
 const MARK_BYTES: usize = 8;
 
@@ -263,7 +266,7 @@ pub(crate) fn put<T: Template>(block: &T, out: &mut [u8]) -> usize {
 }
 
 /// Like [`put`], but writes this version in the header.
-#[inline]
+#[inline(always)]
 pub(crate) fn put_as<T: Template>(version: u16, block: &T, out: &mut [u8]) -> usize {
     let whole_bytes = put(block, out);
     set_version(out, version);

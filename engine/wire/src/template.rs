@@ -9,10 +9,14 @@
 
 #[macro_use]
 mod macros;
+mod answers;
 mod blocks;
 pub(crate) mod feed;
 mod ledger;
 
+pub(crate) use answers::{
+    BusinessRejectBlock, CancelRejectBlock, CanceledBlock, NewBlock, RejectedBlock, ReplacedBlock,
+};
 pub(crate) use blocks::{
     Common, GroupSize, MdEntry, OrderBlock, Selection, TermRunEntry, TickRule, WireContract,
     WireCredentials, WirePrimary,
@@ -238,9 +242,9 @@ templates! {
     108 Memo(88) {
         memo_data: [u8; 88],
     };
-    110 ExecutionReportNew(113) {
-        common: Common,
-        order: OrderBlock,
+    110 ExecutionReportNew(121, 113 before version 6) {
+        answer: NewBlock,
+        receive_time: U64,
     };
     111 ExecutionReportTrade(138) {
         common: Common,
@@ -250,30 +254,21 @@ templates! {
         trd_match_id: U64,
         aggressor_indicator: u8,
     };
-    112 ExecutionReportCanceled(122) {
-        common: Common,
-        order: OrderBlock,
-        orig_cl_ord_id: U64,
-        exec_restatement_reason: u8,
+    112 ExecutionReportCanceled(130, 122 before version 6) {
+        answer: CanceledBlock,
+        receive_time: U64,
     };
-    113 ExecutionReportReplaced(121) {
-        common: Common,
-        order: OrderBlock,
-        orig_cl_ord_id: U64,
+    113 ExecutionReportReplaced(129, 121 before version 6) {
+        answer: ReplacedBlock,
+        receive_time: U64,
     };
-    114 ExecutionReportRejected(114) {
-        common: Common,
-        order: OrderBlock,
-        ord_rej_reason: u8,
+    114 ExecutionReportRejected(122, 114 before version 6) {
+        answer: RejectedBlock,
+        receive_time: U64,
     };
-    117 OrderCancelReject(77) {
-        common: Common,
-        cl_ord_id: U64,
-        orig_cl_ord_id: U64,
-        order_id: U64,
-        cxl_rej_reason: u8,
-        ord_status: u8,
-        cxl_rej_response_to: u8,
+    117 OrderCancelReject(85, 77 before version 6) {
+        answer: CancelRejectBlock,
+        receive_time: U64,
     };
     118 OrderMassActionReport(83) {
         common: Common,
@@ -288,13 +283,9 @@ templates! {
         mass_action_reject_reason: u8,
         side: u8,
     };
-    119 BusinessMessageReject(73) {
-        common: Common,
-        ref_seq_num: U64,
-        business_reject_ref_id: U64,
-        ref_tag_id: U32,
-        ref_msg_type: U16,
-        business_reject_reason: u8,
+    119 BusinessMessageReject(81, 73 before version 6) {
+        answer: BusinessRejectBlock,
+        receive_time: U64,
     };
     120 MarketDataSnapshotFullRefresh(62) {
         common: Common,

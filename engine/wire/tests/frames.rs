@@ -256,7 +256,10 @@ fn fields_that_version_0_lacks_get_defaults() {
 
 #[test]
 fn only_a_newer_server_may_send_longer_blocks() {
-    for (name, frame) in samples::server_frames() {
+    for (name, mut frame) in samples::server_frames() {
+        frame.extend([0; server::RETOLD_GROWTH_MAX]);
+        let whole_bytes = server::retell_with_receive_time(&mut frame);
+        frame.truncate(whole_bytes);
         let block_bytes = usize::from(u16::from_le_bytes([frame[6], frame[7]]));
         let newer = resized(&frame, block_bytes + 3, NEWER);
         assert_eq!(samples::decode_server(&newer), samples::decode_server(&frame), "{name}");

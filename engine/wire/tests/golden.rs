@@ -8,14 +8,16 @@
 mod samples;
 
 use gavel_types::{
-    AckRule, Index, InstrumentNotice, Price, Product, TICK_ROWS_MAX, Term, TickRow, TickTable,
+    AckRule, Index, InstrumentNotice, Nanos, Price, Product, TICK_ROWS_MAX, Term, TickRow,
+    TickTable,
 };
 use gavel_wire::client::encode_ack_rule_request;
 use gavel_wire::frame::split_server;
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{
-    NoticeBody, RETOLD_GROWTH_MAX, ServerMessage, Stamps, decode_notice, decode_product,
-    decode_settlement, restamp, retell,
+    MAX_SERVER_FRAME_BYTES, NoticeBody, RETOLD_GROWTH_MAX, ServerMessage, Stamps,
+    copy_without_receive_times, decode_notice, decode_product, decode_receive_time,
+    decode_settlement, encode_report, restamp, retell, retell_with_receive_time,
 };
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -254,4 +256,45 @@ fn clients_of_versions_0_and_1_always_get_the_local_ack_rule() {
         }
     }
     assert!(reports > 10, "{reports}");
+}
+
+fn retold_for_version_6(frame: &[u8]) -> Vec<u8> {
+    let mut bytes = [frame, &[0xC3; RETOLD_GROWTH_MAX]].concat();
+    let length = retell_with_receive_time(&mut bytes);
+    bytes[..length].to_vec()
+}
+
+#[test]
+fn an_answer_ends_with_its_receive_time_only_for_version_6() {
+    const RECEIVED: Nanos = Nanos(1_700_000_000_000_000_007);
+    let mut templates = BTreeSet::new();
+    let mut all_golden = Vec::new();
+    let mut all_timed = Vec::new();
+    for (name, golden) in samples::server_frames() {
+        let ServerMessage::Sequenced(message) = samples::decode_server(&golden) else { continue };
+        let mut parts = samples::parts_of(&message);
+        parts[0].set_received(RECEIVED);
+        let encode = |out: &mut [u8]| encode_report(&parts, &message.envelope, out);
+        let timed = samples::framed(MAX_SERVER_FRAME_BYTES, encode);
+        assert_eq!(samples::decode_server(&timed), ServerMessage::Sequenced(message), "{name}");
+        for numbers in (0..=5).map(Numbers::read_by) {
+            assert_eq!(retold(&timed, numbers), retold(&golden, numbers), "{name}");
+        }
+        let frame = split_server(&timed).unwrap().unwrap();
+        if decode_receive_time(&frame) == Some(RECEIVED) {
+            templates.insert(frame.template);
+            assert_eq!(frame.block, [&golden[14..], &RECEIVED.0.to_le_bytes()].concat(), "{name}");
+            assert_eq!(retold_for_version_6(&timed), timed, "{name}");
+            let with_null = [&timed[..golden.len()], &[0; 8]].concat();
+            assert_eq!(retold_for_version_6(&golden), with_null, "{name}");
+            assert_eq!(retold_for_version_6(&retold(&golden, Numbers::Early)), with_null, "{name}");
+        }
+        all_golden.extend_from_slice(&golden);
+        all_timed.extend_from_slice(&timed);
+    }
+    assert_eq!(Vec::from_iter(templates), [110, 112, 113, 114, 117, 119]);
+    let mut out = vec![0; all_timed.len()];
+    let copied = copy_without_receive_times(&all_timed, &mut out);
+    assert_eq!(copied.read_bytes, all_timed.len());
+    assert_eq!(out[..copied.written_bytes], all_golden);
 }

@@ -138,6 +138,12 @@ fn messages_grow_at_their_end_and_say_when() {
         "OrderCancelReplaceRequest",
         "OrderMassActionRequest",
         "OrderReduceRequest",
+        "ExecutionReportNew",
+        "ExecutionReportCanceled",
+        "ExecutionReportReplaced",
+        "ExecutionReportRejected",
+        "OrderCancelReject",
+        "BusinessMessageReject",
         "ExecutionReportRestated",
         "SecurityDefinition",
     ];

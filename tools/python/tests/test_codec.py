@@ -25,13 +25,24 @@ def decode(frame: bytes) -> Any:
     return m.SCHEMA.take(bytearray(frame))
 
 
+def with_field(frame: bytes, value: int) -> bytes:
+    """The frame with one more field of eight bytes."""
+    lengths = bytes([0, 0, 0, frame[3] + 8, *frame[4:6], frame[6] + 8])
+    return lengths + frame[7:] + value.to_bytes(8, "little")
+
+
 @pytest.mark.parametrize("name", FRAMES)
 def test_a_golden_frame_is_read_and_written_back(name: str) -> None:
     frame = FRAMES[name]
     if hasattr(m.SCHEMA.templates[frame[8]], "security_mark") and frame[VERSION.start] < 4:
         # The Rust client leaves a null mark out.
-        frame = bytes([0, 0, 0, frame[3] + 8, *frame[4:6], frame[6] + 8]) + frame[7:] + bytes(8)
+        frame = with_field(frame, 0)
     message = decode(frame)
+    if hasattr(message, "receive_time"):
+        # The golden answers are those of a node before version 6.
+        assert message.receive_time is None
+        assert decode(with_field(frame, 77)).receive_time == 77
+        frame = with_field(frame, 0)
     assert type(message).__name__ == name.split("_")[1]
     again = bytearray(m.SCHEMA.frame(message))
     again[VERSION] = frame[VERSION]

@@ -10,10 +10,12 @@
 //! that follows the log on disk and writes snapshots; a *schema numbering* is the set of message
 //! codes of a client's protocol version.
 
+mod copies;
+
 use super::gate::Gate;
 use super::resend::{Announce, Resend};
 use super::unfinished::Unfinished;
-use super::window::{Cursor, Windows, frame_length};
+use super::window::{Cursor, Windows};
 use crate::stored_pages::{Flow, Page};
 use alloc::boxed::Box;
 use gavel_contract::{Deadline, Egress as Port, Sent};
@@ -72,6 +74,8 @@ pub(super) struct Link {
     pub(super) uuid: SessionUuid,
     /// The schema numbering that the client uses.
     pub(super) numbers: Numbers,
+    /// The client's schema version has ReceiveTime.
+    pub(super) reads_receive_times: bool,
     /// The session, and the send position in its live reports.
     pub(super) live: Option<(SessionSlot, Cursor)>,
     /// For a closing connection, the report number at which sending stops.
@@ -137,6 +141,7 @@ impl Link {
         state: LinkState::Free,
         uuid: SessionUuid([0; 16]),
         numbers: Numbers::Early,
+        reads_receive_times: false,
         live: None,
         live_end: None,
         gate: None,
@@ -301,7 +306,13 @@ impl Link {
             let is_retold = self.numbers == Numbers::Early
                 || self.numbers != Numbers::WithOrders
                     && windows.has_newer_from(slot, cursor.number);
-            let is_as_kept = !is_retold && cleared.is_none();
+            let is_plain = !is_retold && cleared.is_none();
+            let is_as_kept = is_plain && self.reads_receive_times;
+            let was_full = self.retry_at > self.moved_at;
+            let scratch = if was_full { &mut scratch[..LIVE_COPY_BYTES] } else { scratch };
+            if is_plain && !is_as_kept && end.is_none() && cursor.into_bytes == 0 {
+                return self.send_without_receive_times(windows, scratch, send);
+            }
             let bytes = match (is_as_kept, end) {
                 (true, None) => windows.pending(slot, &mut cursor),
                 (true, Some(end)) => windows.pending_until(slot, &mut cursor, end),
@@ -309,8 +320,6 @@ impl Link {
                     let until = end.unwrap_or_else(|| windows.next(slot));
                     let until = cleared.map_or(until, |(cleared, _)| cleared.min(until));
                     let stamps = cleared.and_then(|(_, stamps)| Some((stamps?, Flow::Live)));
-                    let was_full = self.retry_at > self.moved_at;
-                    let scratch = if was_full { &mut scratch[..LIVE_COPY_BYTES] } else { scratch };
                     self.copy(windows, (slot, &mut cursor, until), stamps, scratch)
                 }
             };
@@ -381,49 +390,6 @@ impl Link {
             true => Step::Sent(0),
             false => Step::Stop(Pumped::Stuck { broken: false }),
         }
-    }
-
-    /// Copies whole frames from the window into `scratch`, from the cursor's frame up to but
-    /// excluding `until`. Converts them to the client's schema and applies `stamps`, if given.
-    /// Returns None when [`Windows::frames`] does.
-    fn copy<'a>(
-        &self,
-        windows: &Windows,
-        (slot, cursor, until): (SessionSlot, &mut Cursor, ReportNo),
-        stamps: Option<(Stamps, Flow)>,
-        scratch: &'a mut [u8],
-    ) -> Option<&'a [u8]> {
-        let frames = windows.frames(slot, cursor, until, scratch.len())?;
-        let (mut from, mut used) = (0, 0);
-        while from < frames.len() {
-            let length = frame_length(&frames[from..]);
-            let room = used..used + length + server::RETOLD_GROWTH_MAX;
-            let Some(frame) = scratch.get_mut(room) else { break };
-            frame[..length].copy_from_slice(&frames[from..from + length]);
-            if let Some((stamps, flow)) = &stamps {
-                server::restamp(frame, stamps, *flow == Flow::Resend);
-            }
-            used += server::retell(frame, self.numbers);
-            from += length;
-        }
-        Some(&scratch[..used])
-    }
-
-    /// Sends the unsent part of `copy`, which holds the frames from the cursor on.
-    fn send_copy(
-        &mut self,
-        windows: &Windows,
-        (slot, cursor): (SessionSlot, &mut Cursor),
-        copy: &[u8],
-        send: &mut impl FnMut(ConnId, &[u8]) -> Step,
-    ) -> Step {
-        let offered = &copy[cursor.into_bytes as usize..];
-        let step = send(self.conn, offered);
-        if let Step::Sent(bytes) = step {
-            self.unfinished.follow(offered, bytes);
-            windows.advance_copy(slot, cursor, copy, bytes);
-        }
-        step
     }
 
     /// Sends frames out of the window, with the retransmission's stamps on them.
@@ -525,7 +491,7 @@ mod tests {
         let mut turns = Vec::new();
         while turns.last() != Some(&Pumped::Idle) {
             let sent = port.0;
-            let pumped = link.pump(Nanos(0), Deadline::Never, &windows, &mut [], &mut port);
+            let pumped = link.pump(Nanos(0), Deadline::Never, &windows, &mut [0; 64], &mut port);
             assert!(port.0 - sent <= SENDS_PER_TURN);
             turns.push(pumped);
         }

@@ -54,7 +54,9 @@ const STALL_NS: u64 = 5_000_000_000;
 /// A client that reads nothing for this long returns its page if others are waiting (ns).
 const HOLD_NS: u64 = 5_000_000;
 /// Bytes that a retransmission copies at once, and room for the last frame to grow.
-const SCRATCH_BYTES: usize = (32 << 10) + server::RETOLD_GROWTH_MAX;
+const COPY_BYTES: usize = (32 << 10) + server::RETOLD_GROWTH_MAX;
+/// Room for a whole chunk of a window, so that a client without receive times needs no more sends.
+const SCRATCH_BYTES: usize = 64 << 10;
 /// Longest unsequenced message: EstablishmentAck with its term runs.
 const CONTROL_FRAME_BYTES_MAX: usize = 1_536;
 

@@ -157,6 +157,7 @@ impl<P: Port> Egress<P> {
             begun: self.begun[want.slot.0 as usize],
             released,
             numbers: link.numbers,
+            reads_receive_times: link.reads_receive_times,
             stamps,
             page,
         };

@@ -165,6 +165,7 @@ impl<P: Port> Egress<P> {
         let cursor = self.windows.end(slot);
         let link = &mut self.conns[at as usize];
         link.uuid = body.uuid;
+        link.reads_receive_times = body.reads_receive_times();
         link.live = Some((slot, cursor));
         if !link.takes_memory && !self.on_disk.contains(&at) {
             self.on_disk.push(at);
@@ -182,7 +183,7 @@ impl<P: Port> Egress<P> {
             client_next_seq: body.client_next_seq,
             ended_at: (body.finished == 1).then_some(body.expected_seq),
             takes_memos: body.takes_memos == 1,
-            has_firm_orders: body.reserved == EstablishmentAccepted::HAS_FIRM_ORDERS,
+            has_firm_orders: body.has_firm_orders(),
         });
     }
 
@@ -229,7 +230,7 @@ fn append(windows: &mut Windows, parts: &[Report], stamps: &Stamps) {
         *number,
         #[inline(always)]
         |out| {
-            let bytes = server::encode_report(parts, &stamps.envelope(stamp.index), out);
+            let bytes = server::encode_newest(parts, &stamps.envelope(stamp.index), out);
             if stamps.is_only_in_memory(stamp.index) {
                 server::restamp(out, stamps, false);
             }

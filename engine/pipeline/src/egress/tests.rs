@@ -2,6 +2,7 @@
 //! speed, while reports drop out of the windows.
 
 mod ledger;
+mod receive_times;
 
 use super::*;
 use crate::shadow::store::{Found, ReportStore};
@@ -137,6 +138,10 @@ impl Bench {
     }
 
     fn establish_with(&mut self, session: u64, numbers: Numbers) {
+        self.establish_reading(session, numbers, false);
+    }
+
+    fn establish_reading(&mut self, session: u64, numbers: Numbers, receive_times: bool) {
         let conn = conn_of(session);
         self.requests.push(ToEgress::Reads { conn, numbers, takes_memory: false });
         let body = EstablishmentAccepted {
@@ -149,7 +154,7 @@ impl Bench {
             keepalive_ms: 1_000_000,
             finished: 0,
             takes_memos: 0,
-            reserved: [0; 2],
+            reserved: [0, receive_times.into()],
         };
         let stamp = self.stamp();
         let slot = SessionSlot(session as u32);
@@ -170,6 +175,7 @@ impl Bench {
                 let body = ExecRestated { order: *order, exec_id: *exec_id };
                 report = Report::exec_restated(stamp, slot, &body);
             }
+            report.set_received(receive_times::received_at(stamp.index));
             report.number = ReportNo(self.next[session as usize]);
             self.next[session as usize] += 1;
             self.store.gather(&report, &mut self.files, &mut Plain);

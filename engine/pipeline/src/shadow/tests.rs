@@ -85,6 +85,7 @@ fn fetch_all(rig: &mut LogRig, slot: u32) -> Result<usize, ReportNo> {
             begun: Index(0),
             released,
             numbers: Numbers::Standard,
+            reads_receive_times: false,
             stamps,
             page: page.take().unwrap(),
         });
@@ -402,6 +403,7 @@ fn a_fetch_ahead_of_the_shadow_waits_until_it_has_caught_up() {
         begun: Index(0),
         released,
         numbers: Numbers::Standard,
+        reads_receive_times: false,
         stamps: Stamps::alone(Term(1), Index(9)),
         page: Page::new(),
     };

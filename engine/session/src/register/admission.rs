@@ -170,7 +170,7 @@ impl<M: OrderMachine> Sessioned<M> {
         order: &NewOrder,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let Command { session: slot, client_seq, .. } = record.command;
+        let Command { session: slot, client_seq, received, .. } = record.command;
         let session = &self.sessions[slot.0 as usize];
         let (firm, account) = (session.firm, session.default_account);
         if firm == FirmId::NONE && session.may(Right::Steer) || planted!(self, ForeignAccountTaken)
@@ -179,6 +179,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         if order.account == Account(0) && self.machine.firm_of(account) == firm {
             let command = Command::new_order(slot, client_seq, &NewOrder { account, ..*order });
+            let command = Command { received, ..command };
             return self.pass_on(&LogRecord { command, ..*record }, out);
         }
         self.refuse_account(record, out)

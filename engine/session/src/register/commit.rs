@@ -336,7 +336,7 @@ impl<M: OrderMachine> Sessioned<M> {
                     (parts..).map(SessionSlot).zip(self.sessions.iter().skip(parts as usize));
                 let (slot, _) =
                     slots.into_iter().find(|(_, session)| session.firm == FirmId(target))?;
-                let mut numbering = Numbering { out, sessions: &mut self.sessions };
+                let mut numbering = Numbering::new(out, &mut self.sessions);
                 Some((
                     slot.0 + 1,
                     self.machine.cancel_session(stamp, slot, CancelReason::Killed, &mut numbering),
@@ -387,6 +387,6 @@ impl<M: OrderMachine> Sessioned<M> {
         amendment: &Amendment,
         out: &mut impl Outbox,
     ) -> StepResult {
-        self.machine.amend(stamp, amendment, &mut Numbering { out, sessions: &mut self.sessions })
+        self.machine.amend(stamp, amendment, &mut Numbering::new(out, &mut self.sessions))
     }
 }

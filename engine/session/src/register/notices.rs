@@ -272,6 +272,6 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     pub(crate) fn push(&mut self, report: Report, out: &mut impl Outbox) {
-        Numbering { out, sessions: &mut self.sessions }.push(report);
+        Numbering::new(out, &mut self.sessions).push(report);
     }
 }

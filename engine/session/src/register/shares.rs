@@ -8,6 +8,7 @@
 //! machine), of accounts and rows (gavel-venue).
 
 use crate::Sessioned;
+use crate::numbering::Numbering;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::{OrderMachine, Outbox, StepResult};
@@ -133,9 +134,9 @@ impl<M: OrderMachine> Sessioned<M> {
             && !self.machine.has_deferred(symbol)
         {
             let order = NewOrder { time_in_force: TimeInForce::Ioc, ..*asked };
-            let Command { session, client_seq, .. } = record.command;
-            let record =
-                LogRecord { command: Command::new_order(session, client_seq, &order), ..*record };
+            let Command { session, client_seq, received, .. } = record.command;
+            let command = Command { received, ..Command::new_order(session, client_seq, &order) };
+            let record = LogRecord { command, ..*record };
             return match self.is_for_own_account(&record, &order) {
                 true => self.pass_on(&record, out),
                 false => self.enter_for_other(&record, &order, out),
@@ -155,7 +156,8 @@ impl<M: OrderMachine> Sessioned<M> {
             reserved: 0,
         };
         let body = ExecRejected { order, exec_id: self.machine.take_exec_id() };
-        self.push(Report::exec_rejected(record.stamp, record.command.session, &body), out);
+        let report = Report::exec_rejected(record.stamp, record.command.session, &body);
+        Numbering::answering(out, &mut self.sessions, record.command.received).push(report);
         StepResult::Done
     }
 }

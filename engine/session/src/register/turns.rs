@@ -158,9 +158,7 @@ impl<M: OrderMachine> Sessioned<M> {
             if self.has_shares() {
                 self.turns.last_pass = [self.turns.done, stamp.time];
             }
-            return self
-                .machine
-                .advance(stamp, &mut Numbering { out, sessions: &mut self.sessions });
+            return self.machine.advance(stamp, &mut Numbering::new(out, &mut self.sessions));
         };
         let Some(symbol) = self.machine.nth_symbol(step / 2) else {
             self.turns.go_on(&self.register, stamp.time);
@@ -216,7 +214,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         // Without a session, SetPhase ends a halted symbol's day and leaves it halted.
         let command = Command::set_phase(SessionSlot::NONE, SeqNo(0), &asked);
-        let mut numbering = Numbering { out, sessions: &mut self.sessions };
+        let mut numbering = Numbering::new(out, &mut self.sessions);
         self.machine.apply(&LogRecord { stamp, command }, &mut numbering)
     }
 

@@ -138,6 +138,21 @@ fn restart<M: OrderMachine>(machine: &mut Sessioned<M>, sessions: &SessionPlan, 
     assert_eq!(machine.node_digest(), digest);
 }
 
+/// A request for one order has one answer with its receive time. No unsolicited report has any.
+fn check_receive_times(command: &Command, reports: &[Report]) {
+    let timed = reports.iter().filter(|it| it.received() != Nanos(0));
+    let timed = Vec::from_iter(timed.map(|it| (it.session, it.received())));
+    let is_for_order = matches!(
+        command.parse(),
+        Ok(Body::NewOrder(_) | Body::Cancel(_) | Body::Replace(_) | Body::Reduce(_))
+    );
+    let is_rejected = reports.iter().any(|it| it.kind == ReportKind::BusinessReject.code());
+    // A finished session's request is ignored.
+    let is_answered = is_for_order && !reports.is_empty() || is_rejected;
+    let expected = is_answered.then_some((command.session, command.received));
+    assert_eq!(timed, expected.as_slice(), "{command:?}: {reports:?}");
+}
+
 pub(crate) struct Cluster {
     plan: BookPlan,
     sessions: SessionPlan,
@@ -174,10 +189,12 @@ impl Cluster {
         }
     }
 
+    /// Applies a command with a receive time. The reports lose theirs once it is checked.
     pub(crate) fn apply(&mut self, command: Command) {
+        let command = Command { received: self.now, ..command };
         let stamp = Stamp { index: self.fast.applied().next(), term: self.term, time: self.now };
         let told = self.feed.len();
-        let reports = run(&mut self.fast, &LogRecord { stamp, command }, &mut self.feed);
+        let mut reports = run(&mut self.fast, &LogRecord { stamp, command }, &mut self.feed);
         if let Some(check) = &mut self.feed_check {
             check.follow(&self.fast, &reports, &self.feed[told..]).unwrap();
         }
@@ -188,6 +205,8 @@ impl Cluster {
                 "{command:?}"
             );
         }
+        check_receive_times(&command, &reports);
+        reports.iter_mut().for_each(|it| it.set_received(Nanos(0)));
         let client = |it: Report| (self.fast.sessions()[it.session.0 as usize].uuid.0[0], it);
         self.reports.extend(reports.into_iter().filter(Report::is_sequenced).map(client));
     }

@@ -84,7 +84,7 @@ body! {
         role: KeyRole,
         /// 1 if the client's schema version has notices, such as busts; else 0.
         reads_notices: u8,
-        /// Must be zero.
+        /// 1 if the client's schema version has receive times; else 0. Older builds ignore it.
         reserved: u8,
         /// Cancel-on-disconnect window (ms).
         cod_window_ms: u64,

@@ -57,7 +57,7 @@ body! {
         finished: u8,
         /// 1 if both the rules in force and the client's schema version have memos.
         takes_memos: u8,
-        /// Zero, or [`Self::HAS_FIRM_ORDERS`].
+        /// Two flags: [`Self::has_firm_orders`] and [`Self::reads_receive_times`].
         reserved: [u8; 2],
     }
 }
@@ -105,6 +105,15 @@ body! {
 }
 
 impl EstablishmentAccepted {
-    /// The value of `reserved` if the rules in force have the requests for a firm's orders.
-    pub const HAS_FIRM_ORDERS: [u8; 2] = [1, 0];
+    /// True if the rules in force have the requests for a firm's orders.
+    #[must_use]
+    pub fn has_firm_orders(&self) -> bool {
+        self.reserved[0] == 1
+    }
+
+    /// True if the client's schema version has receive times.
+    #[must_use]
+    pub fn reads_receive_times(&self) -> bool {
+        self.reserved[1] == 1
+    }
 }

@@ -161,7 +161,7 @@ impl Acceptor {
             cod_type: message.cod_type,
             role: ANONYMOUS.role,
             reads_notices: self.reads_notices.into(),
-            reserved: 0,
+            reserved: self.reads_receive_times.into(),
             cod_window_ms: message.cod_window_ms,
             key_id: ANONYMOUS.key_id,
         };

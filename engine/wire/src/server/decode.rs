@@ -1,5 +1,6 @@
 //! Decodes server frames into messages.
 
+use super::receive_time::view_answer;
 use super::{
     Entries, Envelope, EstablishmentAck, EstablishmentReject, Levels, MarketDataSnapshot, Primary,
     Sequenced, SequencedBody, ServerMessage, TERM_RUNS_MAX, TermRuns,
@@ -222,7 +223,7 @@ fn sequenced<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, DecodeFault> {
             (&block.common, SequencedBody::NotApplied(range))
         }
         wire::ExecutionReportNew::ID => {
-            let block: &wire::ExecutionReportNew = view(frame)?;
+            let block: &wire::NewBlock = view_answer(frame)?;
             let (order, exec_id) = order_state(frame, &block.order, ExecType::New, 0)?;
             (&block.common, SequencedBody::New(ExecNew { order, exec_id }))
         }
@@ -232,14 +233,14 @@ fn sequenced<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, DecodeFault> {
         }
         wire::ExecutionReportCanceled::ID => canceled(frame)?,
         wire::ExecutionReportReplaced::ID => {
-            let block: &wire::ExecutionReportReplaced = view(frame)?;
+            let block: &wire::ReplacedBlock = view_answer(frame)?;
             let (order, exec_id) = order_state(frame, &block.order, ExecType::Replaced, 0)?;
             let orig_cl_ord_id = ClOrdId(block.orig_cl_ord_id.get());
             let body = ExecReplaced { order, exec_id, orig_cl_ord_id };
             (&block.common, SequencedBody::Replaced(body))
         }
         wire::ExecutionReportRejected::ID => {
-            let block: &wire::ExecutionReportRejected = view(frame)?;
+            let block: &wire::RejectedBlock = view_answer(frame)?;
             let reason = block.ord_rej_reason;
             known(OrderRejectReason::from_code(reason), frame, "OrdRejReason")?;
             let (order, exec_id) = order_state(frame, &block.order, ExecType::Rejected, reason)?;
@@ -362,7 +363,7 @@ fn trade<'a>(
 
 #[inline(always)]
 fn canceled<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
-    let block: &wire::ExecutionReportCanceled = view(frame)?;
+    let block: &wire::CanceledBlock = view_answer(frame)?;
     let reason = CancelReason::from_number(block.exec_restatement_reason, frame.numbers());
     let reason = known(reason, frame, "ExecRestatementReason")?;
     let exec_type = exec_type_of_end(reason, frame.numbers());
@@ -374,7 +375,7 @@ fn canceled<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
 }
 
 fn cancel_reject<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
-    let block: &wire::OrderCancelReject = view(frame)?;
+    let block: &wire::CancelRejectBlock = view_answer(frame)?;
     let response_to = block.cxl_rej_response_to;
     known(matches!(response_to, b'1' | b'2').then_some(()), frame, "CxlRejResponseTo")?;
     let reason = CancelRejectReason::from_number(block.cxl_rej_reason, frame.numbers());
@@ -391,7 +392,7 @@ fn cancel_reject<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
 }
 
 fn business_reject<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
-    let block: &wire::BusinessMessageReject = view(frame)?;
+    let block: &wire::BusinessRejectBlock = view_answer(frame)?;
     let reason = BusinessRejectReason::from_code(block.business_reject_reason);
     let body = BusinessReject {
         ref_seq: SeqNo(block.ref_seq_num.get()),

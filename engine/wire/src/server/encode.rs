@@ -1,63 +1,86 @@
 //! Encodes server messages. Every encoder returns the frame's length, and panics if `out` is too
 //! short; [`MAX_SERVER_FRAME_BYTES`](super::MAX_SERVER_FRAME_BYTES) always suffices.
 
-use super::{Envelope, Primary, Stamps, TERM_RUNS_MAX, TermRun, ledger, notice};
+mod answers;
+
+use super::{Envelope, Primary, Stamps, TERM_RUNS_MAX, TermRun, ledger, notice, receive_time};
 use crate::client::template_of;
 use crate::frame::{PREAMBLE_BYTES, block_prefix_mut, put, put_with_groups};
-use crate::numbers::{Numbered, Numbers, PARTIAL_DECLINE, exec_type_of_end, status_reason_number};
+use crate::numbers::{Numbered, Numbers, PARTIAL_DECLINE, status_reason_number};
 use crate::template::{
     self as wire, Common, GroupSize, MdEntry, OrderBlock, Template, TermRunEntry, WirePrimary,
 };
+use answers::{business_reject, cancel_reject, canceled, new, rejected, replaced};
 use core::net::IpAddr;
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{
-    BusinessReject, CancelReason, CancelReject, CommandKind, EstablishmentAccepted,
-    EstablishmentRefused, ExecCanceled, ExecId, ExecNew, ExecReplaced, ExecTrade, ExecType,
+    CommandKind, EstablishmentAccepted, EstablishmentRefused, ExecId, ExecTrade, ExecType,
     FlowFinished, FlowType, Index, IntakeReason, IntakeState, MarketDataPart, MassActionReport,
     MdLevel, Nanos, NegotiationAccepted, NegotiationRefused, OrderState, Report, ReportBody,
     ReportNo, RetransmitRejectCode, SessionUuid, SteeringReport, TerminationCode,
 };
 use zerocopy::IntoBytes;
 
-/// Encodes one sequenced report, given all its parts, as one frame.
+/// Encodes one sequenced report, given all its parts, as one frame. A null ReceiveTime is left
+/// out, so that a build without that field can read the reports that are stored under its rules.
 ///
 /// # Panics
 /// If the report is unsequenced, cannot be parsed, or lacks a part. Each is a bug.
 #[inline(always)]
 pub fn encode_report(parts: &[Report], envelope: &Envelope, out: &mut [u8]) -> usize {
+    if parts[0].may_have_received() && parts[0].received() == Nanos(0) {
+        return encode_without_receive_time(parts, envelope, out);
+    }
+    encode_newest(parts, envelope, out)
+}
+
+#[inline(never)]
+fn encode_without_receive_time(parts: &[Report], envelope: &Envelope, out: &mut [u8]) -> usize {
+    // ExecutionReportCanceled is the longest message with the field.
+    let mut frame = [0; PREAMBLE_BYTES + size_of::<wire::ExecutionReportCanceled>()];
+    encode_newest(parts, envelope, &mut frame);
+    let whole_bytes = receive_time::remove(&mut frame);
+    out[..whole_bytes].copy_from_slice(&frame[..whole_bytes]);
+    whole_bytes
+}
+
+/// As [`encode_report`], for a client of the newest version: a null ReceiveTime is written too.
+///
+/// # Panics
+/// As [`encode_report`].
+#[inline(always)]
+pub fn encode_newest(parts: &[Report], envelope: &Envelope, out: &mut [u8]) -> usize {
     let first = parts.first().expect("a report has a part");
     assert!(first.is_sequenced(), "an unsequenced message has its own encoder");
     assert_eq!(parts.len(), usize::from(first.parts), "a report is encoded whole");
     // The frequent kinds are inlined, so that each field goes from the report straight to `out`.
     match first.parse() {
-        Ok(ReportBody::New(body)) => new(head(first, envelope), body, out),
+        Ok(ReportBody::New(body)) => new(head(first, envelope), body, first.received(), out),
         Ok(ReportBody::Trade(body)) => trade(head(first, envelope), body, parts, out),
-        Ok(ReportBody::Canceled(body)) => canceled(head(first, envelope), body, out),
-        Ok(ReportBody::Replaced(body)) => replaced(head(first, envelope), body, out),
+        Ok(ReportBody::Canceled(body)) => {
+            canceled(head(first, envelope), body, first.received(), out)
+        }
+        Ok(ReportBody::Replaced(body)) => {
+            replaced(head(first, envelope), body, first.received(), out)
+        }
         _ => encode_any(parts, head(first, envelope), out),
     }
 }
 
 fn encode_any(parts: &[Report], common: Common, out: &mut [u8]) -> usize {
+    let received = parts[0].received();
     match parts[0].parse().expect("the machine makes reports that have a meaning") {
         ReportBody::NotApplied(body) => put(
             &wire::NotApplied { common, from_seq_no: body.from.0.into(), count: body.count.into() },
             out,
         ),
-        ReportBody::BusinessReject(body) => business_reject(common, body, out),
-        ReportBody::New(body) => new(common, body, out),
+        ReportBody::BusinessReject(body) => business_reject(common, body, received, out),
+        ReportBody::New(body) => new(common, body, received, out),
         ReportBody::Trade(body) => trade(common, body, parts, out),
-        ReportBody::Canceled(body) => canceled(common, body, out),
-        ReportBody::Replaced(body) => replaced(common, body, out),
-        ReportBody::Rejected(body) => put(
-            &wire::ExecutionReportRejected {
-                common,
-                order: order_block(&body.order, body.exec_id, ExecType::Rejected),
-                ord_rej_reason: body.order.detail,
-            },
-            out,
-        ),
-        ReportBody::CancelReject(body) => cancel_reject(common, body, out),
+        ReportBody::Canceled(body) => canceled(common, body, received, out),
+        ReportBody::Replaced(body) => replaced(common, body, received, out),
+        ReportBody::Rejected(body) => rejected(common, body, received, out),
+        ReportBody::CancelReject(body) => cancel_reject(common, body, received, out),
         ReportBody::MarketData(body) => market_data(common, body, parts, out),
         ReportBody::MassAction(body) => mass_action(common, body, out),
         ReportBody::Status(body) => put(
@@ -161,19 +184,6 @@ fn order_block(order: &OrderState, exec_id: ExecId, exec_type: ExecType) -> Orde
 }
 
 #[inline(always)]
-fn new(common: Common, body: &ExecNew, out: &mut [u8]) -> usize {
-    let order = order_block(&body.order, body.exec_id, ExecType::New);
-    put(&wire::ExecutionReportNew { common, order }, out)
-}
-
-#[inline(always)]
-fn replaced(common: Common, body: &ExecReplaced, out: &mut [u8]) -> usize {
-    let order = order_block(&body.order, body.exec_id, ExecType::Replaced);
-    let orig_cl_ord_id = body.orig_cl_ord_id.0.into();
-    put(&wire::ExecutionReportReplaced { common, order, orig_cl_ord_id }, out)
-}
-
-#[inline(always)]
 fn trade(common: Common, body: &ExecTrade, parts: &[Report], out: &mut [u8]) -> usize {
     let block = wire::ExecutionReportTrade {
         common,
@@ -187,47 +197,6 @@ fn trade(common: Common, body: &ExecTrade, parts: &[Report], out: &mut [u8]) -> 
         None => put(&block, out),
         Some(second) => ledger::fill(block, second, out),
     }
-}
-
-/// Encodes a Canceled report. As in FIX, ClOrdID is the request's and OrigClOrdID the order's.
-#[inline(always)]
-fn canceled(common: Common, body: &ExecCanceled, out: &mut [u8]) -> usize {
-    let reason = CancelReason::from_code(body.order.detail).expect("an order ends for a reason");
-    let mut order = order_block(&body.order, body.exec_id, ExecType::Canceled);
-    order.cl_ord_id = body.request_cl_ord_id.0.into();
-    order.exec_type = exec_type_of_end(reason, Numbers::Standard);
-    let block = wire::ExecutionReportCanceled {
-        common,
-        order,
-        orig_cl_ord_id: body.order.cl_ord_id.0.into(),
-        exec_restatement_reason: reason.number(Numbers::Standard),
-    };
-    put(&block, out)
-}
-
-fn cancel_reject(common: Common, body: &CancelReject, out: &mut [u8]) -> usize {
-    let block = wire::OrderCancelReject {
-        common,
-        cl_ord_id: body.cl_ord_id.0.into(),
-        orig_cl_ord_id: body.orig_cl_ord_id.0.into(),
-        order_id: body.order_id.0.into(),
-        cxl_rej_reason: body.reason.number(Numbers::Standard),
-        ord_status: body.ord_status.code(),
-        cxl_rej_response_to: body.response_to,
-    };
-    put(&block, out)
-}
-
-fn business_reject(common: Common, body: &BusinessReject, out: &mut [u8]) -> usize {
-    let block = wire::BusinessMessageReject {
-        common,
-        ref_seq_num: body.ref_seq.0.into(),
-        business_reject_ref_id: body.ref_id.into(),
-        ref_tag_id: body.ref_tag.into(),
-        ref_msg_type: body.ref_template.into(),
-        business_reject_reason: body.reason.code(),
-    };
-    put(&block, out)
 }
 
 fn mass_action(common: Common, body: &MassActionReport, out: &mut [u8]) -> usize {

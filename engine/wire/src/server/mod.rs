@@ -13,17 +13,19 @@ mod decode;
 mod encode;
 mod ledger;
 mod notice;
+mod receive_time;
 mod retell;
 
 pub use decode::decode;
 pub use encode::{
-    challenge, encode_report, establishment_ack, establishment_reject, finished_receiving,
-    intake_status, negotiation_reject, negotiation_response, new_leader, redirect, reenvelope,
-    restamp, retransmission, retransmit_reject, sequence, terminate,
+    challenge, encode_newest, encode_report, establishment_ack, establishment_reject,
+    finished_receiving, intake_status, negotiation_reject, negotiation_response, new_leader,
+    redirect, reenvelope, restamp, retransmission, retransmit_reject, sequence, terminate,
 };
 pub use ledger::decode_settlement;
 pub use notice::{NoticeBody, TRADE_CANCEL, decode_notice, decode_product, is_notice};
-pub use retell::{RETOLD_GROWTH_MAX, retell};
+pub use receive_time::{Copied, copy_without_receive_times, decode_receive_time};
+pub use retell::{RETOLD_GROWTH_MAX, retell, retell_with_receive_time};
 
 use crate::frame::PREAMBLE_BYTES;
 use crate::template::{self as wire, GroupSize, MdEntry, TermRunEntry};

@@ -11,8 +11,8 @@ use super::encode::put_with_group;
 use super::ledger;
 use crate::client::DecodeFault;
 use crate::frame::{
-    FIRM_ORDERS_VERSION, Frame, NOTICES_VERSION, PRODUCTS_VERSION, block_prefix_mut, put, put_as,
-    set_version,
+    FIRM_ORDERS_VERSION, Frame, NOTICES_VERSION, PRODUCTS_VERSION, RECEIVE_TIME_VERSION,
+    block_prefix_mut, put_as, set_version,
 };
 use crate::numbers::{Numbered, Numbers};
 use crate::template::{self as wire, Common, Template, TickRule};
@@ -199,7 +199,7 @@ pub(super) fn stand_in(ref_template: u16) -> BusinessReject {
 /// Overwrites a notice's frame with its stand-in, and returns the new length.
 pub(super) fn replace(frame: &mut [u8], template: u16) -> usize {
     let common: Common = *block_prefix_mut(frame).expect("a notice holds the common block");
-    let reject = wire::BusinessMessageReject {
+    let answer = wire::BusinessRejectBlock {
         common,
         ref_seq_num: 0.into(),
         business_reject_ref_id: 0.into(),
@@ -207,7 +207,8 @@ pub(super) fn replace(frame: &mut [u8], template: u16) -> usize {
         ref_msg_type: template.into(),
         business_reject_reason: stand_in(template).reason.code(),
     };
-    put(&reject, frame)
+    let reject = wire::BusinessMessageReject { answer, receive_time: 0.into() };
+    put_as(RECEIVE_TIME_VERSION, &reject, frame)
 }
 
 pub(super) fn encode(common: Common, parts: &[Report], out: &mut [u8]) -> usize {

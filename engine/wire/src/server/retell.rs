@@ -10,10 +10,11 @@
 //! unchanged. A notice becomes its stand-in (notice.rs) for a client that cannot read it.
 //! A SecurityDefinition loses its contract and tick table for a client of version 3.
 //! A funded fill or bust becomes a plain one for a client of a version before 4.
+//! An answer has ReceiveTime, perhaps null, exactly if the client has version 6 or later.
 //! Limits: [`RETOLD_GROWTH_MAX`].
 //! Not here: the numberings themselves (`numbers.rs`), each client's version (egress).
 
-use super::notice;
+use super::{notice, receive_time};
 use crate::frame::{NOTICES_VERSION, PREAMBLE_BYTES, Preamble, WRITTEN_VERSION, block_prefix_mut};
 use crate::numbers::{Numbered, Numbers, exec_type_of_end, status_reason, status_reason_number};
 use crate::template::{self as wire, Block, Common, ExecutionReportRestated, Grown, Template};
@@ -34,12 +35,28 @@ const _: () = assert!(
         <= RETOLD_GROWTH_MAX
 );
 
-/// Converts the frame at the start of `frame` to `numbers`, and returns its new length. The rest of
-/// the slice is room for the frame to grow.
+const _: () = assert!(receive_time::FIELD_BYTES <= RETOLD_GROWTH_MAX);
+
+/// As [`retell`], for a client of version 6 or later.
+///
+/// # Panics
+/// As [`retell`].
+pub fn retell_with_receive_time(frame: &mut [u8]) -> usize {
+    let (head, _) = Preamble::ref_from_prefix(frame).expect("a frame has a preamble");
+    if receive_time::is_in(head) {
+        return head.frame_bytes.get() as usize;
+    }
+    retell(frame, Numbers::WithOrders);
+    receive_time::append_null(frame)
+}
+
+/// Converts the frame at the start of `frame` for a client before version 6 that reads `numbers`,
+/// and returns its new length. The rest of the slice is room for the frame to grow.
 ///
 /// # Panics
 /// If there is no whole frame, or it would grow and there is no room.
 pub fn retell(frame: &mut [u8], numbers: Numbers) -> usize {
+    receive_time::remove(frame);
     let (head, _) = Preamble::mut_from_prefix(frame).expect("a frame has a preamble");
     match head.template.get() {
         wire::ExecutionReportFundedTrade::ID if numbers < Numbers::WithOrders => {
@@ -91,7 +108,7 @@ fn renumber_block(frame: &mut [u8], template: u16, from: Numbers, numbers: Numbe
             renumber::<NegotiationRejectCode>(&mut block.code, from, numbers);
         }
         wire::ExecutionReportCanceled::ID => {
-            let block: &mut wire::ExecutionReportCanceled = block(frame);
+            let block: &mut wire::CanceledBlock = block(frame);
             renumber::<CancelReason>(&mut block.exec_restatement_reason, from, numbers);
             let reason = CancelReason::from_number(block.exec_restatement_reason, numbers);
             if let Some(reason) = reason {
@@ -99,7 +116,7 @@ fn renumber_block(frame: &mut [u8], template: u16, from: Numbers, numbers: Numbe
             }
         }
         wire::OrderCancelReject::ID => {
-            let block: &mut wire::OrderCancelReject = block(frame);
+            let block: &mut wire::CancelRejectBlock = block(frame);
             renumber::<CancelRejectReason>(&mut block.cxl_rej_reason, from, numbers);
         }
         wire::OrderMassActionReport::ID => {

@@ -29,8 +29,8 @@ def expand(expected, shared):
     return fields
 
 
-def with_null_mark(frame):
-    """A request of an older version, lengthened by the field that version 4 appends."""
+def with_null_field(frame):
+    """A message of an older version, lengthened by a null SecurityMark or ReceiveTime."""
     longer = bytearray(frame + bytes(8))
     longer[3] += 8
     longer[6] += 8
@@ -41,7 +41,10 @@ def check(path, expected):
     """What is wrong with one golden frame; an empty list if nothing is."""
     frame = bytes.fromhex(path.read_text())
     if codec.has(path.stem.split("_")[1], "SecurityMark") and frame[12] < 4:
-        frame, expected = with_null_mark(frame), expected | {"SecurityMark": None}
+        frame, expected = with_null_field(frame), expected | {"SecurityMark": None}
+    if codec.has(path.stem.split("_")[1], "ReceiveTime"):
+        frame = with_null_field(frame)
+        expected = expected | {"ReceiveTime": None}
     name, fields = codec.decode(frame)
     faults = []
     if name != path.stem.split("_")[1]:

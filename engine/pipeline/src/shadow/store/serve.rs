@@ -57,7 +57,12 @@ impl ReportStore {
             page.first = chunk.first;
         }
         let resent = fetch.flow == Flow::Resend;
-        let encoding = Encoding { stamps: fetch.stamps, resent, numbers: fetch.numbers };
+        let encoding = Encoding {
+            stamps: fetch.stamps,
+            resent,
+            numbers: fetch.numbers,
+            reads_receive_times: fetch.reads_receive_times,
+        };
         if !page.cut(fetch.from, fetch.until, &encoding, &mut self.packed) {
             return self.lose_up_to(slot, 0, "stored reports are not valid frames".into());
         }
@@ -107,6 +112,7 @@ struct Encoding {
     stamps: Stamps,
     resent: bool,
     numbers: Numbers,
+    reads_receive_times: bool,
 }
 
 impl Page {
@@ -141,7 +147,10 @@ impl Page {
             self.bytes.extend_from_slice(&kept[at..at + bytes]);
             server::restamp(&mut self.bytes[used..], &encoding.stamps, encoding.resent);
             self.bytes.extend_from_slice(&[0; RETOLD_GROWTH_MAX]);
-            let length = server::retell(&mut self.bytes[used..], encoding.numbers);
+            let length = match encoding.reads_receive_times {
+                true => server::retell_with_receive_time(&mut self.bytes[used..]),
+                false => server::retell(&mut self.bytes[used..], encoding.numbers),
+            };
             self.bytes.truncate(used + length);
             at += bytes;
             number.0 += 1;

@@ -63,6 +63,7 @@ impl Bench {
             begun: Index(0),
             released: Index(self.index),
             numbers: Numbers::Standard,
+            reads_receive_times: false,
             stamps: STAMPS,
             page: self.page.take().unwrap(),
         };

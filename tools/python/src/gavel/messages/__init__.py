@@ -265,4 +265,4 @@ __all__ = [
     "UnsequencedHeartbeat",
 ]
 
-SCHEMA = Schema(schema_id=18262, version=5, names=globals())
+SCHEMA = Schema(schema_id=18262, version=6, names=globals())

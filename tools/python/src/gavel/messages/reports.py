@@ -80,6 +80,7 @@ class NotApplied(Report):
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExecutionReportNew(Report):
     TEMPLATE = 110
+    OLDER_BYTES = 113
     order_id: U64  # the engine's name for the order
     cl_ord_id: U64
     exec_id: U64
@@ -91,6 +92,7 @@ class ExecutionReportNew(Report):
     side: Side
     ord_status: OrdStatus
     exec_type: ExecType
+    receive_time: OptionalU64 = None  # when the node received the request
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -116,6 +118,7 @@ class ExecutionReportTrade(Report):
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExecutionReportCanceled(Report):
     TEMPLATE = 112
+    OLDER_BYTES = 122
     order_id: U64  # the engine's name for the order
     cl_ord_id: U64  # the request's, or the order's own if the cancel is unsolicited
     exec_id: U64
@@ -129,11 +132,13 @@ class ExecutionReportCanceled(Report):
     exec_type: ExecType
     orig_cl_ord_id: U64  # the order's
     exec_restatement_reason: ExecRestatementReason
+    receive_time: OptionalU64 = None  # when the node received the request
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExecutionReportReplaced(Report):
     TEMPLATE = 113
+    OLDER_BYTES = 121
     order_id: U64  # the engine's name for the order
     cl_ord_id: U64  # the order's new ClOrdID
     exec_id: U64
@@ -146,11 +151,13 @@ class ExecutionReportReplaced(Report):
     ord_status: OrdStatus
     exec_type: ExecType
     orig_cl_ord_id: U64  # the order's previous ClOrdID
+    receive_time: OptionalU64 = None  # when the node received the request
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExecutionReportRejected(Report):
     TEMPLATE = 114
+    OLDER_BYTES = 114
     order_id: OptionalU64 = None  # null: a rejected order has no id
     cl_ord_id: U64
     exec_id: U64
@@ -163,17 +170,20 @@ class ExecutionReportRejected(Report):
     ord_status: OrdStatus
     exec_type: ExecType
     ord_rej_reason: OrdRejReason
+    receive_time: OptionalU64 = None  # when the node received the request
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OrderCancelReject(Report):
     TEMPLATE = 117
+    OLDER_BYTES = 77
     cl_ord_id: U64
     orig_cl_ord_id: OptionalU64 = None
     order_id: OptionalU64 = None
     cxl_rej_reason: CxlRejReason
     ord_status: OrdStatus
     cxl_rej_response_to: CxlRejResponseTo
+    receive_time: OptionalU64 = None  # when the node received the request
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -196,11 +206,13 @@ class OrderMassActionReport(Report):
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BusinessMessageReject(Report):
     TEMPLATE = 119
+    OLDER_BYTES = 73
     ref_seq_num: U64  # number of the message in the client's flow
     business_reject_ref_id: U64  # ClOrdID or MDReqID of the message; 0 if it has none
     ref_tag_id: U32  # field that is wrong; 0 if none in particular
     ref_msg_type: U16  # template id of the message
     business_reject_reason: BusinessRejectReason
+    receive_time: OptionalU64 = None  # when the node received the request
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
