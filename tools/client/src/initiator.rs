@@ -122,6 +122,8 @@ pub struct Initiator {
     /// The notices that the application has not taken; `None` unless it reads notices.
     notices: Option<std::collections::VecDeque<crate::Notice>>,
     settlements: Option<crate::Settlements>,
+    /// `None` unless the application reads receive times.
+    receive_times: Option<crate::ReceiveTimes>,
     history: History,
     /// The last report that survives a rollback that is not confirmed yet.
     surviving: LastReport,
@@ -164,6 +166,7 @@ impl Initiator {
             is_shared: false,
             notices: None,
             settlements: None,
+            receive_times: None,
             history: History::new(config.acknowledged_max, config.in_flight_max),
             surviving: LastReport::default(),
             standing: Standing::Unknown { next, negotiate: config.resume.is_none() },

@@ -95,6 +95,9 @@ class Stage:
         self.step()
 
     def hear(self, link: Link, kind: type[M]) -> M:
+        if kind is m.Establish:
+            # Without this request, the node could answer before a disk has the order.
+            assert self.hear(link, m.AckRuleRequest).ack_rule is m.AckRule.LOCAL
         message = m.SCHEMA.take(self.sent[link])
         assert isinstance(message, kind)
         return message
@@ -438,8 +441,10 @@ def test_a_replaced_history_is_named_once() -> None:
     assert ["replaced" in it.reason for it in stage.events(gavel.Disconnected)] == [False, True]
 
 
-@pytest.mark.parametrize(("ack", "version"), [(None, 4), (m.AckRule.MEMORY, 5)])
-def test_only_a_session_that_accepts_memory_names_its_version(ack: m.AckRule, version: int) -> None:
+@pytest.mark.parametrize(
+    ("ack", "first"), [(None, m.AckRuleRequest), (m.AckRule.MEMORY, m.Establish)]
+)
+def test_a_session_asks_for_a_disk_unless_it_accepts_memory(ack: m.AckRule, first: type) -> None:
     stage = Stage(A, ack=ack)
     _, frames = stage.session.inquire(stage.now, bytes(32))
-    assert (frames[8], frames[12]) == (m.Establish.TEMPLATE, version)
+    assert isinstance(m.SCHEMA.take(bytearray(frames)), first)

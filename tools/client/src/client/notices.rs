@@ -22,6 +22,15 @@ impl Client {
         self.session.accept_memory();
     }
 
+    /// A handle by which a sink of events learns when the node received each request. It makes the
+    /// client use schema version 6, and so includes [`Client::read_notices`].
+    ///
+    /// # Panics
+    /// If the client is already connected: make the first call before the first [`Client::poll`].
+    pub fn receive_times(&mut self) -> crate::ReceiveTimes {
+        self.session.receive_times()
+    }
+
     /// Removes the oldest notice from the queue of received ones. That queue allocates as it grows,
     /// and [`Client::checkpoint`] counts the notices still in it as delivered.
     pub fn take_notice(&mut self) -> Option<crate::Notice> {

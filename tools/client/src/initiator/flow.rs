@@ -137,6 +137,9 @@ impl Initiator {
                 if let (Some(kept), SequencedBody::Trade(_)) = (&self.settlements, &report.body) {
                     kept.keep(report.number, frame);
                 }
+                if let Some(times) = &self.receive_times {
+                    times.keep(report.number, frame);
+                }
                 sink(Event::Report(*report));
             }
         }

@@ -14,7 +14,9 @@ use gavel_wire::client::{
     encode_sequence,
 };
 use gavel_wire::credentials::Signed;
-use gavel_wire::frame::{FIRM_ORDERS_VERSION, MEMORY_VERSION, WRITTEN_VERSION, set_version};
+use gavel_wire::frame::{
+    FIRM_ORDERS_VERSION, MEMORY_VERSION, RECEIVE_TIME_VERSION, WRITTEN_VERSION, set_version,
+};
 use gavel_wire::server::{EstablishmentAck, EstablishmentReject};
 
 /// Most Sequence messages on the way to the engine's number. They fit the send buffer.
@@ -57,6 +59,18 @@ impl Initiator {
         self.accepts_memory = true;
     }
 
+    /// As [`Client::receive_times`](crate::Client::receive_times).
+    ///
+    /// # Panics
+    /// If the first call comes while there is a connection.
+    pub fn receive_times(&mut self) -> crate::ReceiveTimes {
+        if self.receive_times.is_none() {
+            assert!(self.state == State::Offline, "receive times are asked for before a poll");
+            self.read_notices();
+        }
+        self.receive_times.get_or_insert_default().clone()
+    }
+
     /// The oldest notice that has arrived and was not taken.
     pub fn take_notice(&mut self) -> Option<crate::Notice> {
         self.notices.as_mut()?.pop_front()
@@ -64,6 +78,11 @@ impl Initiator {
 
     /// The acknowledgement rule and the schema version that this client's Establish asks for.
     pub(super) fn terms(&self) -> (Option<AckRule>, u16) {
+        if self.receive_times.is_some() {
+            // This version accepts the rule `memory`, unless the client asks for a disk.
+            let weakest = (!self.accepts_memory).then_some(AckRule::Local);
+            return (self.ack_rule.or(weakest), RECEIVE_TIME_VERSION);
+        }
         let newest = if self.accepts_memory { MEMORY_VERSION } else { FIRM_ORDERS_VERSION };
         (self.ack_rule, if self.notices.is_some() { newest } else { WRITTEN_VERSION })
     }

@@ -11,6 +11,7 @@ mod flow;
 mod lossy;
 #[path = "../../../../engine/book/examples/argue/orders.rs"]
 mod orders;
+mod receive_times;
 mod rollbacks;
 mod rules;
 mod scripted;

@@ -49,9 +49,6 @@ _ADVICE = {
     "SESSION_BLOCKED": ". The firm has all the connections of its share: close one",
 }
 
-# The newest schema version whose clients get no report before a disk has its order.
-_DISK_VERSION = 4
-
 
 class State(Enum):
     OFFLINE = auto()
@@ -236,8 +233,9 @@ class Session:
         rule = self.options.ack
         if rule is m.AckRule.MEMORY:
             return Inquiry(establish, nonce), m.SCHEMA.frame(establish)
-        before = m.SCHEMA.frame(m.AckRuleRequest(ack_rule=rule)) if rule else b""
-        return Inquiry(establish, nonce), before + m.SCHEMA.frame(establish, _DISK_VERSION)
+        # A client of this schema accepts the rule `memory`, unless it asks for a disk.
+        before = m.SCHEMA.frame(m.AckRuleRequest(ack_rule=rule or m.AckRule.LOCAL))
+        return Inquiry(establish, nonce), before + m.SCHEMA.frame(establish)
 
     def is_current(self, inquiry: Inquiry) -> bool:
         """True if an Establish sent now would name the same request and report as `inquiry`."""
