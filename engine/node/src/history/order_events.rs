@@ -58,6 +58,8 @@ struct Event {
     /// Whether the order can trade after the event; `None` for a refused request.
     is_active: Option<bool>,
     priority_time: Option<Nanos>,
+    /// When the node received the request that the event answers; 0 if it has no such time.
+    received: Nanos,
     /// In a call: the auction's price and volume after the event's record, and the volume's scale.
     indicative: Option<(Price, Qty, u8)>,
     /// What a FIX session adds. For a refusal by its gateway, `order` has only the two ids.

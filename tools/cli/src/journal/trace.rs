@@ -20,11 +20,11 @@ use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_node::history::{FixOrders, report_files};
 use gavel_node::stored::{History, Moment, Player, Replayed};
-use gavel_pipeline::scan_reports;
 use gavel_pipeline::trades::SymbolNames;
+use gavel_pipeline::{decode_receive_time, scan_reports};
 use gavel_session::Sessioned;
 use gavel_text::printable;
-use gavel_types::{ClOrdId, Index, LogRecord, Name, OrderId, SessionSlot, Stamp};
+use gavel_types::{ClOrdId, Index, LogRecord, Name, Nanos, OrderId, SessionSlot, Stamp};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -51,6 +51,8 @@ pub(crate) struct TraceArgs {
 
 struct Step {
     stamp: Stamp,
+    /// When the node received the request that the step answers.
+    received: Option<Nanos>,
     session: SessionSlot,
     execution: Execution,
     fix: Identified,
@@ -147,7 +149,8 @@ impl Player for Search<'_> {
         self.fix.before(record, machine);
         let take = |report: gavel_types::Report| {
             let told = (Execution::of_report(&report), self.fix.read(&report));
-            self.take(report.stamp, report.session, told, Some(record));
+            let received = Some(report.received()).filter(|it| *it != Nanos(0));
+            self.take(report.stamp, received, report.session, told, Some(record));
         };
         machine.apply_whole(record, &mut ForEach(take));
         self.name_steps(known, machine);
@@ -192,7 +195,8 @@ impl Search<'_> {
                         return;
                     }
                     self.from = self.from.min(report.stamp.index);
-                    self.take(report.stamp, session, (Execution::of(&report.body), fix), None);
+                    let told = (Execution::of(&report.body), fix);
+                    self.take(report.stamp, decode_receive_time(frame), session, told, None);
                     if self.steps.len() > keys.len() {
                         taken.insert(key);
                         keys.push(key);
@@ -229,6 +233,7 @@ impl Search<'_> {
     fn take(
         &mut self,
         stamp: Stamp,
+        received: Option<Nanos>,
         session: SessionSlot,
         (execution, fix): (Option<Execution>, Option<Identified>),
         cause: Option<&LogRecord>,
@@ -247,6 +252,7 @@ impl Search<'_> {
         self.followed.extend(Some(execution.order_id).filter(|id| *id != OrderId(0)));
         self.steps.push(Step {
             stamp,
+            received,
             session,
             execution,
             fix: fix.unwrap_or_default(),
@@ -279,7 +285,7 @@ fn print_order(steps: &[Step]) {
     if first.order.is_some() && !matches!(first.kind, "new" | "rejected") {
         println!("  (it was entered before the records searched, or under another ClOrdID)");
     }
-    for Step { stamp, execution, fix, cause, instrument, .. } in steps {
+    for Step { stamp, received, execution, fix, cause, instrument, .. } in steps {
         let mut notes = match &fix.order {
             Some(order) => format!("ClOrdID {}", printable(&order.cl_ord_id)),
             None => format!("ClOrdID {}", execution.cl_ord_id),
@@ -296,6 +302,7 @@ fn print_order(steps: &[Step]) {
                 notes += &format!(" of session {}", record.command.session);
             }
         }
+        notes.extend(received.map(|it| format!(", received {}", words::time(it))));
         let (time, index) = (words::time(stamp.time), stamp.index.0);
         let execution = execution.words(instrument.map_or(0, |(_, scale)| scale));
         println!("  {time}  record {index:<8} {execution}  ({notes})");
@@ -329,6 +336,7 @@ impl Step {
             "text": self.fix.refused.as_ref().map(|it| &it.text),
             "name": self.instrument.as_ref().map(|(name, _)| name.as_str()),
             "qty_scale": self.instrument.map(|(_, scale)| scale),
+            "receive_time": self.received.map(words::time),
             "record": self.cause.as_ref().map(words::fields),
         })
     }

@@ -17,10 +17,12 @@ pub(super) fn fields(record: &LogRecord) -> Value {
         Err(bad) => ("unknown", json!({ "kind_code": bad.kind, "length": command.len })),
     };
     let session = (command.session != SessionSlot::NONE).then_some(command.session.0);
+    let received = (command.received != Nanos(0)).then_some(command.received);
     let mut fields = json!({
         "index": stamp.index.0, "term": stamp.term.0, "time": time(stamp.time),
         "time_ns": stamp.time.0, "kind": kind, "session": session,
-        "client_seq": command.client_seq.0,
+        "client_seq": command.client_seq.0, "receive_time": received.map(time),
+        "receive_time_ns": received.map(|it| it.0),
     });
     fields["body"] = body;
     fields
@@ -51,6 +53,9 @@ pub(super) fn line(record: &LogRecord) -> String {
             let value = term.as_ref().unwrap_or(value);
             line += &format!(" {name}={}", plain(value));
         }
+    }
+    if let Some(received) = fields["receive_time"].as_str() {
+        line += &format!(" receive_time={received}");
     }
     line
 }

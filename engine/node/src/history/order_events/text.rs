@@ -5,8 +5,8 @@ use super::{Batch, Detail, Event, Reason, fix};
 use gavel_book::OrderTerms;
 use gavel_config::STP_NAMES;
 use gavel_types::{
-    BusinessRejectReason, CancelReason, CancelRejectReason, OrderRejectReason, Price, Qty, Side,
-    TimeInForce, TradingPhase, exec_inst,
+    BusinessRejectReason, CancelReason, CancelRejectReason, Nanos, OrderRejectReason, Price, Qty,
+    Side, TimeInForce, TradingPhase, exec_inst,
 };
 use std::fmt::Debug;
 use std::io::{self, Write};
@@ -16,7 +16,7 @@ const HEADER: &str = "time,record,nth,event,reason,firm,account,key,session,symb
     order_id,cl_ord_id,side,order_type,validity,expire_time,price,stop_price,qty,leaves_qty,\
     cum_qty,display_qty,passive_only,all_or_none,stp_id,min_qty,stp,trade_id,trade_price,\
     trade_qty,liquidity,fix_account,parties,capacity,short_sale,fix_request_id,text,status,\
-    priority_time,auction,indicative_price,indicative_qty\n";
+    priority_time,auction,indicative_price,indicative_qty,receive_time\n";
 /// The commas of the columns from `order_type` to `stp_id`.
 const NO_TERMS: &[u8; 12] = b",,,,,,,,,,,,";
 /// The buffered rows are written out once they take this many bytes.
@@ -78,6 +78,7 @@ struct Columns {
     now: Second,
     expiry: Second,
     priority: Second,
+    received: Second,
 }
 
 impl Columns {
@@ -92,6 +93,7 @@ impl Columns {
             now: Second::default(),
             expiry: Second::default(),
             priority: Second::default(),
+            received: Second::default(),
         }
     }
 
@@ -156,6 +158,10 @@ impl Columns {
         let (price, qty, scale) = event.indicative.unwrap_or((Price::NULL, Qty(0), 0));
         line.price(price);
         optional_qty(line, qty, scale);
+        match event.received {
+            Nanos(0) => line.raw(b","),
+            time => line.time(time, &mut self.received),
+        }
         line.bytes[line.end - 1] = b'\n';
     }
 

@@ -115,7 +115,7 @@ impl Player for Tracker<'_> {
             };
             let Some(step) = step else { return Ok(()) };
             nth += 1;
-            self.add((record, nth), report.session, (&step, fix, priority), machine);
+            self.add((record, nth), report, (&step, fix, priority), machine);
             let has_many = self.parties.len() + self.instruments.len() >= LABELS_MAX;
             if has_many || self.batch.events.len() >= BATCH_EVENTS {
                 self.send(has_many)?;
@@ -241,11 +241,12 @@ impl<'a> Tracker<'a> {
     fn add(
         &mut self,
         (record, nth): (&LogRecord, u32),
-        slot: SessionSlot,
+        report: &Report,
         (step, fix, priority): (&Step, Option<Identified>, Option<Priority>),
         machine: &State,
     ) {
         let Step { code, order, reason, mut detail } = *step;
+        let slot = report.session;
         let (book, session) = (machine.machine(), &machine.sessions()[slot.0 as usize]);
         let state = book.symbol_state(order.symbol);
         let has_ended = order.leaves_qty == Qty(0);
@@ -298,6 +299,7 @@ impl<'a> Tracker<'a> {
             detail,
             is_active: priority.map(|it| has_its_phase && !has_ended && !it.place.awaits_trigger),
             priority_time: priority.and_then(|it| it.time),
+            received: report.received(),
             indicative,
             fix: fix.map(Box::new),
         });
