@@ -46,6 +46,9 @@ impl Habits {
         if self.reads_notices {
             initiator.read_notices();
         }
+        if self.reads_notices && client.is_multiple_of(3) {
+            initiator.receive_times();
+        }
         if self.knows_memory && takes_memory(client) {
             initiator.accept_memory();
         } else if self.knows_memory && asks_for_quorum(client) {

@@ -1,7 +1,10 @@
 //! Collects the reports and the feed's messages of one record.
 
 use gavel_contract::Outbox;
-use gavel_types::{Account, FeedMessage, Product, Report, ReportBody, Settlement};
+use gavel_types::{
+    Account, Body, CancelReason, FeedMessage, LogRecord, Nanos, Product, Report, ReportBody,
+    Settlement,
+};
 
 /// All that one record makes. A fill comes with its order's account.
 #[derive(Default)]
@@ -27,6 +30,23 @@ impl Made {
             _ => None,
         }
     }
+}
+
+/// The receive time that a report of this record must carry: the log's, if it is the answer.
+pub(super) fn receive_time(record: &LogRecord, body: ReportBody<'_>) -> Option<Nanos> {
+    let is_answer = match (record.command.parse().ok()?, body) {
+        (Body::Cancel(_) | Body::Reduce(_), ReportBody::Canceled(it)) => {
+            it.order.detail == CancelReason::Requested.code()
+        }
+        (Body::Replace(_), ReportBody::Canceled(it)) => {
+            it.order.detail == CancelReason::ReplacedToFilled.code()
+        }
+        (Body::NewOrder(_), ReportBody::New(_) | ReportBody::Rejected(_))
+        | (Body::Replace(_) | Body::Reduce(_), ReportBody::Replaced(_))
+        | (_, ReportBody::CancelReject(_) | ReportBody::BusinessReject(_)) => true,
+        _ => false,
+    };
+    Some(record.command.received).filter(|it| is_answer && *it != Nanos(0))
 }
 
 impl Outbox for Made {

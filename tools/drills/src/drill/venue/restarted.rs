@@ -1,7 +1,7 @@
 //! A firm's program that has lost its session id. It lists the firm's orders, and cancels them.
 
 use super::site::{PATIENCE, Site};
-use super::statement::Statement;
+use super::statement::{Statement, received_words};
 use anyhow::{Result, ensure};
 use gavel_api::lock;
 use gavel_client::{Client, Event, FirmOrders};
@@ -15,9 +15,10 @@ pub(super) fn run(site: &Site, firm: &str) -> Result<()> {
     let orders = client.open_orders(FirmOrders::all(1), PATIENCE, &mut |_| {})?;
     let mut told: Vec<_> = orders.iter().map(listed).collect();
     client.cancel_firm_orders(FirmOrders::all(2))?;
+    let times = client.receive_times();
     let mut keep = |event: Event<'_>| {
         if let Event::Report(it) = event {
-            let content = format!("{:?} {:?}", it.stamp, it.body);
+            let content = format!("{:?} {:?}{}", it.stamp, it.body, received_words(times.of(&it)));
             told.push(Statement { subject: format!("report {}", it.number), content });
         }
     };

@@ -21,6 +21,11 @@ pub(super) fn settlement_words(settled: Option<Settlement>) -> String {
     settled.map(|it| format!(" {it:?}")).unwrap_or_default()
 }
 
+/// What the statement of an answer says of its request's receive time.
+pub(super) fn received_words(received: Option<gavel_types::Nanos>) -> String {
+    received.map(|it| format!(" received {it}")).unwrap_or_default()
+}
+
 /// Describes the first difference between what a party was `told` and what is `logged` for it. The
 /// party must have the first `owed` statements; later ones may still be on their way.
 pub(super) fn difference(told: &[Statement], logged: &[Statement], owed: usize) -> Option<String> {

@@ -8,12 +8,12 @@
 use super::custody::Custody;
 use super::ids::Ids;
 use super::intents::{Intent, Intents};
-use super::made::Made;
+use super::made::{Made, receive_time};
 use super::money::{Accounts, fee_fields, fee_words};
 use super::moved::Moved;
 use super::restarted;
 use super::site::{CUSTODIAN, FIRMS, PYTHON_FIRM, session_of};
-use super::statement::{Statement, product_words, settlement_words};
+use super::statement::{Statement, product_words, received_words, settlement_words};
 use anyhow::{Result, ensure};
 use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;
@@ -243,7 +243,7 @@ impl Truth {
                 }
                 _ => {}
             }
-            self.deliver(report, body, &made);
+            self.deliver(record, report, body, &made);
         }
         self.follow_command(record);
         self.compare_balances();
@@ -374,7 +374,7 @@ impl Truth {
     }
 
     /// Adds a report to the statements of its session, and of its firm's drop copy.
-    fn deliver(&mut self, report: &Report, body: ReportBody<'_>, made: &Made) {
+    fn deliver(&mut self, record: &LogRecord, report: &Report, body: ReportBody<'_>, made: &Made) {
         let session = &self.machine.sessions()[report.session.0 as usize];
         let (firm, is_fix) = (self.firm_name(session.firm), session.uuid.fix_id().is_some());
         let settled = made.settlement(report);
@@ -395,6 +395,7 @@ impl Truth {
         {
             let (subject, stamp) = (format!("report {}", report.number), report.stamp);
             let mut content = format!("{stamp:?} {body:?}{}", settlement_words(settled));
+            content += &received_words(receive_time(record, body));
             if matches!(body, ReportBody::Instrument(_)) {
                 content += &product_words(&made.product(report));
             }

@@ -14,8 +14,9 @@ use super::once::{Asked, AskedFor, Says, answer_of};
 use super::{Once, Oracle, Sights, Verdict, Violation};
 use crate::shared::habits::{asks_for_quorum, takes_memory};
 use crate::shared::timeline::{Happened, Timeline};
-use gavel_types::{AckRule, Index, LogId, Term};
-use gavel_wire::frame::split_server;
+use gavel_types::{AckRule, Index, LogId, Nanos, Term};
+use gavel_wire::frame::{RECEIVE_TIME_VERSION, split_server};
+use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{
     self, Envelope, MAX_SERVER_FRAME_BYTES, NoticeBody, SequencedBody, ServerMessage, reenvelope,
 };
@@ -29,7 +30,10 @@ pub(super) const ENVELOPE: Envelope =
 
 #[derive(Clone, Copy, Debug)]
 struct SeenReport {
+    /// The hash of the frame without ReceiveTime.
     hash: u64,
+    /// ReceiveTime, if the frame has the field; 0 if it is null.
+    received: Option<Nanos>,
     index: Index,
     term: Term,
     says: Says,
@@ -108,7 +112,10 @@ impl Ledger {
         bare.copy_from_slice(frame);
         reenvelope(bare, &ENVELOPE, false);
         let (number, index) = (report.number.0, report.stamp.index);
-        let hash = xxh3_64(bare);
+        let has_field = split.version >= RECEIVE_TIME_VERSION;
+        let received = has_field.then(|| server::decode_receive_time(&split).unwrap_or_default());
+        let bytes = if has_field { server::retell(bare, Numbers::WithOrders) } else { bare.len() };
+        let hash = xxh3_64(&bare[..bytes]);
         timeline.note(Happened::Received { client, number, hash });
         let says = match server::decode_notice(&split) {
             Ok(NoticeBody::InstrumentsEnd(end)) => {
@@ -120,7 +127,7 @@ impl Ledger {
             Ok(_) => Says::Nothing,
             Err(_) => answer_of(&report.body),
         };
-        let told = SeenReport { hash, index, term: report.stamp.term, says };
+        let told = SeenReport { hash, received, index, term: report.stamp.term, says };
         self.session(client).write(client, number, told)
     }
 
@@ -130,7 +137,9 @@ impl Ledger {
             for number in core::mem::take(&mut ledger.unconfirmed) {
                 let told = ledger.told[number as usize - 1].expect("what is unconfirmed was told");
                 let given = oracle.report(client, number);
-                if given != Some(told.hash) {
+                let is_told =
+                    |(hash, time)| hash == told.hash && told.received.is_none_or(|it| it == time);
+                if !given.is_some_and(is_told) {
                     let how = if given.is_none() { "has no such report" } else { "says otherwise" };
                     return fail(format!(
                         "client {client} was told report {number} of record {}.{}, and the log \
@@ -156,7 +165,8 @@ impl SessionLedger {
             self.told.resize(at + 1, None);
         }
         if let Some(before) = self.told[at] {
-            if before.hash != told.hash {
+            let is_other_time = before.received.zip(told.received).is_some_and(|(a, b)| a != b);
+            if before.hash != told.hash || is_other_time {
                 return fail(format!(
                     "client {client} was told report {number} twice, of record {}.{} and of {}.{}, \
                      and not the same",

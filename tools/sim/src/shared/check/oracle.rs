@@ -17,7 +17,8 @@ use gavel_journal::recovery::{self, LogPoint, Recovered};
 use gavel_journal::tail::Tail;
 use gavel_session::Sessioned;
 use gavel_types::{Body, Index, LogRecord, Nanos, Report, ReportBody, SessionUuid};
-use gavel_wire::server::{MAX_SERVER_FRAME_BYTES, encode_report};
+use gavel_wire::numbers::Numbers;
+use gavel_wire::server::{MAX_SERVER_FRAME_BYTES, encode_report, retell};
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -40,8 +41,8 @@ pub fn uuid(session: usize) -> SessionUuid {
 struct ExpectedReports {
     /// By slot: the session that has it.
     slots: BTreeMap<u32, SessionUuid>,
-    /// By session: hash of each report's frame, by number from 1.
-    hashes: BTreeMap<SessionUuid, Vec<u64>>,
+    /// By session: by number from 1, the hash of each frame without ReceiveTime, and that time.
+    hashes: BTreeMap<SessionUuid, Vec<(u64, Nanos)>>,
     parts: Vec<Report>,
     conserve: Conserve,
     absence: Absence,
@@ -68,10 +69,11 @@ impl Outbox for ExpectedReports {
         self.parts.push(report);
         if report.is_last_part() {
             let mut frame = [0; MAX_SERVER_FRAME_BYTES];
-            let bytes = encode_report(&self.parts, &ENVELOPE, &mut frame);
+            encode_report(&self.parts, &ENVELOPE, &mut frame);
+            let bytes = retell(&mut frame, Numbers::WithOrders);
             let hashes = self.hashes.entry(self.slots[&report.session.0]).or_default();
             assert_eq!(hashes.len() as u64 + 1, report.number.0, "numbers have no gap");
-            hashes.push(xxh3_64(&frame[..bytes]));
+            hashes.push((xxh3_64(&frame[..bytes]), report.received()));
             self.parts.clear();
         }
     }
@@ -227,9 +229,9 @@ impl Oracle {
         &self.history.records
     }
 
-    /// The hash of a session's report, if the log produces it.
+    /// The hash and the receive time of a session's report, if the log produces it.
     #[must_use]
-    pub fn report(&self, session: usize, number: u64) -> Option<u64> {
+    pub fn report(&self, session: usize, number: u64) -> Option<(u64, Nanos)> {
         self.history.told.hashes.get(&uuid(session))?.get(number as usize - 1).copied()
     }
 

@@ -5,7 +5,7 @@ use super::{ROLLBACK_NEWS, Session};
 use crate::drill::venue::custody::Custody;
 use crate::drill::venue::intents::{Intent, Intents};
 use crate::drill::venue::site::{CUSTODIAN, FIRMS, FUNDED, Site, account_of, session_of};
-use crate::drill::venue::statement::{Statement, product_words, settlement_words};
+use crate::drill::venue::statement::{Statement, product_words, received_words, settlement_words};
 use anyhow::Result;
 use gavel_api::lock;
 use gavel_client::{Application, Balances, Client, Event, Instruments, NoticeBody};
@@ -126,10 +126,12 @@ impl Session for Firm {
     fn poll(&mut self) -> Result<()> {
         let (mut new, mut standing) = (Vec::new(), None);
         let settlements = self.client.settlements();
+        let times = self.client.receive_times();
         self.client.poll(&mut |event| match event {
             Event::Report(it) => {
                 let settled = settlement_words(settlements.of(&it));
-                new.push((it.number, format!("{:?} {:?}{settled}", it.stamp, it.body)));
+                let received = received_words(times.of(&it));
+                new.push((it.number, format!("{:?} {:?}{settled}{received}", it.stamp, it.body)));
             }
             Event::RolledBack { surviving, .. } if self.expects_rollback => {
                 standing = Some(surviving.number.0 as usize);
