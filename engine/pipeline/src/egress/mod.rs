@@ -127,10 +127,12 @@ pub struct Egress<P> {
     /// The record of the newest TransferReport that waits for its commit.
     awaited: Option<Index>,
     /// Connection slots with something to send at once, and those that take turns (turns.rs).
-    dirty: Vec<u32>,
+    dirty: VecDeque<u32>,
     deferred: VecDeque<u32>,
     /// The record of the last report, and how many of its reports were taken.
     record: (Index, usize),
+    /// The last record with notices, and how many connections at the end of `deferred` get them.
+    shuffled: (Index, usize),
     /// The connection slots of clients that wait for disks under any rule, and some that did.
     on_disk: Vec<u32>,
     has_feed: bool,
@@ -190,9 +192,10 @@ impl<P: Port> Egress<P> {
             begun: vec![Index(0); sessions],
             transfers: vec![Index(0); sessions],
             awaited: None,
-            dirty: Vec::with_capacity(connections),
+            dirty: VecDeque::with_capacity(connections),
             deferred: VecDeque::with_capacity(connections),
             record: (Index(0), 0),
+            shuffled: (Index(0), 0),
             on_disk: Vec::with_capacity(connections),
             has_feed: plan.feed.is_some(),
             pages,

@@ -82,6 +82,7 @@ impl<P: Port> Egress<P> {
             let before = if self.record.0 == report.stamp.index { self.record.1 } else { 0 };
             self.record = (report.stamp.index, before + 1);
             match self.carrier(report.session) {
+                Some(at) if is_notice(report) => self.defer_shuffled(at, report.stamp),
                 Some(at) if before < PROMPT_REPORTS => self.mark(at),
                 Some(at) => self.defer(at),
                 None => {}
@@ -220,6 +221,12 @@ impl<P: Port> Egress<P> {
         append(&mut self.windows, &self.parts, stamps);
         self.parts.clear();
     }
+}
+
+/// True for a part of a SecurityDefinition, by which all subscribers learn of a halt or an opening.
+#[inline]
+fn is_notice(report: &Report) -> bool {
+    report.kind == ReportKind::Instrument.code() || report.kind == ReportKind::Product.code()
 }
 
 #[inline(always)]

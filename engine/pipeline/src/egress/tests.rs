@@ -2,6 +2,7 @@
 //! speed, while reports drop out of the windows.
 
 mod ledger;
+mod order;
 mod receive_times;
 
 use super::*;
@@ -36,6 +37,8 @@ fn conn_of(session: u64) -> ConnId {
 struct Socket {
     room: usize,
     bytes: Vec<u8>,
+    /// The number of its last send, counted over all sockets.
+    last_send: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -43,7 +46,10 @@ struct Wire(Arc<Mutex<Vec<Socket>>>);
 
 impl Port for Wire {
     fn send(&mut self, conn: ConnId, bytes: &[u8], _: Deadline) -> Sent {
-        let socket = &mut self.0.lock().unwrap()[conn.0 as u32 as usize];
+        let mut sockets = self.0.lock().unwrap();
+        let sends = sockets.iter().map(|socket| socket.last_send).max().unwrap();
+        let socket = &mut sockets[conn.0 as u32 as usize];
+        socket.last_send = sends + 1;
         let taken = bytes.len().min(socket.room);
         socket.room -= taken;
         socket.bytes.extend_from_slice(&bytes[..taken]);
@@ -626,6 +632,23 @@ fn retransmissions_share_a_budget_and_a_live_report_does_not_wait_for_them() {
     assert!(served(&mut bench)[passed_over]);
 }
 
+fn halt() -> InstrumentNotice {
+    InstrumentNotice {
+        tick: Price(1),
+        price_min: Price(1),
+        price_max: Price(1),
+        lot: Qty(1),
+        qty_max: Qty(1),
+        protection: Price(0),
+        symbol: SymbolId(1),
+        qty_scale: 0,
+        stp: StpInstruction::Allow,
+        phase: TradingPhase::Halt,
+        listing: Listing::Listed,
+        name: Name::cut("A"),
+    }
+}
+
 #[test]
 fn a_live_definition_has_the_length_of_its_clients_version() {
     for (numbers, expected) in [(Numbers::WithNotices, (3, 152)), (Numbers::WithOrders, (4, 542))] {
@@ -633,23 +656,9 @@ fn a_live_definition_has_the_length_of_its_clients_version() {
         bench.establish_with(0, numbers);
         bench.settle();
         bench.got(0);
-        let notice = InstrumentNotice {
-            tick: Price(1),
-            price_min: Price(1),
-            price_max: Price(1),
-            lot: Qty(1),
-            qty_max: Qty(1),
-            protection: Price(0),
-            symbol: SymbolId(1),
-            qty_scale: 0,
-            stp: StpInstruction::Allow,
-            phase: TradingPhase::Halt,
-            listing: Listing::Listed,
-            name: Name::cut("A"),
-        };
         let product =
             Product { ticks: TickTable::built_in("rts11-1").unwrap(), ..Product::default() };
-        for part in notice.parts(&product, bench.stamp(), SessionSlot(0)) {
+        for part in halt().parts(&product, bench.stamp(), SessionSlot(0)) {
             bench.reports.push(Report { number: ReportNo(1), ..part });
         }
         bench.settle();

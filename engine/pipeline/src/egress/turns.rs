@@ -4,13 +4,15 @@
 //! many reports, and all that is sent again, is *deferred*: those connections take turns within a
 //! budget, because a send to each of hundreds would hold up the whole tile.
 //!
-//! Invariants: a connection is in each queue at most once.
+//! Invariants: a connection is in each queue at most once. Turns follow the order of the reports,
+//! except that the subscribers of an instrument's notice are shuffled. So neither a connection's
+//! slot nor its age decides when it is served.
 //! Limits: deferred connections share a budget of [`DEFERRED_BYTES_PER_CYCLE`] in each duty cycle.
 //! Not here: what one turn sends (link.rs).
 
 use super::{Egress, Left};
 use gavel_contract::Egress as Port;
-use gavel_types::Nanos;
+use gavel_types::{Nanos, Random, Stamp};
 
 /// How many of a record's reports are sent at once; the rest are deferred.
 pub(super) const PROMPT_REPORTS: usize = 16;
@@ -27,7 +29,7 @@ impl<P: Port> Egress<P> {
     #[inline]
     pub(super) fn mark(&mut self, at: u32) {
         if !core::mem::replace(&mut self.conns[at as usize].is_dirty, true) {
-            self.dirty.push(at);
+            self.dirty.push_back(at);
         }
     }
 
@@ -38,10 +40,27 @@ impl<P: Port> Egress<P> {
         }
     }
 
+    /// Defers a connection to a random place among those that get the present record's notices,
+    /// which the machine makes in the order of the sessions' slots (Fisher-Yates, inside out).
+    #[cold]
+    pub(super) fn defer_shuffled(&mut self, at: u32, record: Stamp) {
+        if self.shuffled.0 != record.index {
+            self.shuffled = (record.index, 0);
+        }
+        if !self.conns[at as usize].is_deferred {
+            let last = self.deferred.len();
+            self.defer(at);
+            self.shuffled.1 = self.shuffled.1.min(last) + 1;
+            let mut random = Random::new(record.time.0 ^ u64::from(at) << 32);
+            self.deferred.swap(last, last - random.index(self.shuffled.1));
+        }
+    }
+
     /// Runs this cycle's turns. Returns how many were not blocked, plus one if the budget ran out.
     pub(super) fn pump_all(&mut self, now: Nanos) -> usize {
-        let (mut i, mut moved) = (0, 0);
-        while let Some(&at) = self.dirty.get(i) {
+        let mut moved = 0;
+        for _ in 0..self.dirty.len() {
+            let Some(at) = self.dirty.pop_front() else { break };
             let link = &self.conns[at as usize];
             let left = if link.resend.is_some() || link.behind.is_some() {
                 self.defer(at);
@@ -51,9 +70,8 @@ impl<P: Port> Egress<P> {
             };
             if left == Left::Nothing {
                 self.conns[at as usize].is_dirty = false;
-                self.dirty.swap_remove(i);
             } else {
-                i += 1;
+                self.dirty.push_back(at);
             }
         }
         let (waiting, limit) = (self.deferred.len(), self.cost() + DEFERRED_BYTES_PER_CYCLE);
