@@ -54,7 +54,7 @@ pub fn serve(transport: &str, address: SocketAddr, socket: &Path) -> Result<()> 
         let now = clock.now();
         while let Some(event) = ingress.poll(now) {
             let IngressEvent::Readable(conn) = event else { continue };
-            while let Received::Bytes(count) = ingress.recv(conn, &mut bytes) {
+            while let Received::Bytes(count, _) = ingress.recv(conn, &mut bytes) {
                 bytes[..8].copy_from_slice(&busy_ns.to_le_bytes());
                 ensure!(egress.send(conn, &bytes[..count], Deadline::Never) == Sent::Bytes(count));
                 worked_at = now.mono;

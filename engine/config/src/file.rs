@@ -29,6 +29,7 @@ section!(Orders {
     connections_max: u32 = 2048,
     establish_timeout_ms: u32 = 10_000,
     receive: String = "epoll".into(),
+    card_timestamps: bool = false,
 });
 section!(Xdp {
     orders: String = String::new(),

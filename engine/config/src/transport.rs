@@ -14,6 +14,7 @@ const INTERFACE_BYTES_MAX: usize = 15;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TransportSettings {
     pub uses_io_uring: bool,
+    pub uses_card_timestamps: bool,
     pub orders_interface: Option<String>,
     pub peers_interface: Option<String>,
     pub loader: PathBuf,
@@ -38,6 +39,16 @@ impl Check<'_> {
                 fix,
             ));
         }
+        if raw.orders.card_timestamps && !xdp.orders.is_empty() {
+            let what = "is set, but AF_XDP uses the kernel's clock".into();
+            return Err(self.refuse(
+                "orders",
+                0,
+                "card_timestamps",
+                what,
+                "Remove it or xdp.orders",
+            ));
+        }
         let interface = |key, name: &String| {
             if name.len() > INTERFACE_BYTES_MAX || !name.bytes().all(|b| b.is_ascii_graphic()) {
                 let fix = "Name a network interface as `ip link` shows it, such as eth0";
@@ -47,6 +58,7 @@ impl Check<'_> {
         };
         Ok(TransportSettings {
             uses_io_uring: receive == "io_uring",
+            uses_card_timestamps: raw.orders.card_timestamps,
             orders_interface: interface("orders", &xdp.orders)?,
             peers_interface: interface("peers", &xdp.peers)?,
             loader: xdp.loader.clone().into(),

@@ -19,20 +19,31 @@ pub enum IngressEvent {
 /// Outcome of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Received {
-    /// This many bytes were read, at least 1.
-    Bytes(usize),
+    /// This many bytes were read, at least 1. By this time on the transport's clock, they and all
+    /// earlier bytes of the connection had arrived.
+    Bytes(usize, Nanos),
     /// No bytes are available; a Readable event follows when some arrive.
     Empty,
     /// The peer closed or reset the connection. Nothing can be sent to it either.
     Closed,
 }
 
-/// The reading half.
+/// The reading half. It has a monotone clock of its own for the arrival of bytes.
 pub trait Ingress {
-    /// The next event, if there is one. Never blocks.
+    /// The next event of this round, in no particular order. `None` ends the round, which has a
+    /// bounded number of events; the next call begins another. Never blocks.
     fn poll(&mut self, now: Now) -> Option<IngressEvent>;
 
-    /// Reads what is there, up to the length of `into`. Never blocks.
+    /// The cut-off of the last round: all bytes that had arrived by this time have been announced.
+    fn cutoff(&self) -> Nanos;
+
+    /// The present time on the transport's clock.
+    fn time(&self) -> Nanos;
+
+    /// Converts a time on the transport's clock to UTC.
+    fn utc_of(&self, time: Nanos) -> Nanos;
+
+    /// Reads bytes that have one time of arrival, up to the length of `into`. Never blocks.
     fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Received;
 
     /// Closes the connection and frees its slot. Call it once the writing half is done with the

@@ -7,7 +7,7 @@
 //! Limits: `now` reads CLOCK_BOOTTIME once per [`REBASE_NS`]; `latest` reads it on every call.
 //! Not here: the slower of the two clocks, used to wait for a lease to end (the consensus core
 //! takes it from [`lease_clocks`]).
-//! Source: clock_gettime(2); vDSO. All four clocks are read without entering the kernel.
+//! Source: clock_gettime(2); vDSO. All clocks are read without entering the kernel.
 
 use gavel_contract::{Clock, LeaseClocks, Now};
 use gavel_types::Nanos;
@@ -154,6 +154,23 @@ impl SharedBase {
 pub fn lease_clocks() -> LeaseClocks {
     let boot = Nanos(read(libc::CLOCK_BOOTTIME));
     LeaseClocks { boot, raw: Nanos(read(libc::CLOCK_MONOTONIC_RAW)) }
+}
+
+/// CLOCK_MONOTONIC, on which the transports and the XDP program take the arrival of bytes.
+pub(crate) fn monotonic() -> Nanos {
+    Nanos(read(libc::CLOCK_MONOTONIC))
+}
+
+/// UTC minus CLOCK_MONOTONIC, modulo 2^64. It changes only when UTC is set. The coarse clocks stand
+/// still between two ticks, so their difference is exact, however long reading them takes.
+pub(crate) fn utc_offset_ns() -> u64 {
+    loop {
+        let before = read(libc::CLOCK_MONOTONIC_COARSE);
+        let utc = read(libc::CLOCK_REALTIME_COARSE);
+        if read(libc::CLOCK_MONOTONIC_COARSE) == before {
+            return utc.wrapping_sub(before);
+        }
+    }
 }
 
 fn read(clock: libc::clockid_t) -> u64 {

@@ -94,7 +94,7 @@ fn tcp_allocates() -> u64 {
             let mut bytes = [0; 64];
             loop {
                 match ingress.recv(conn, &mut bytes) {
-                    Received::Bytes(got) => {
+                    Received::Bytes(got, _) => {
                         let sent = egress.send(conn, &bytes[..got], Deadline::Never);
                         assert_eq!(sent, Sent::Bytes(got));
                     }

@@ -20,6 +20,10 @@ pub struct GatewayCounts {
     pub slow_readers: u64,
     /// Logons that were refused for having no key where one is required, or one where none is.
     pub wrong_logons: u64,
+    /// How often a connection lost its place because its backlog exceeded the quota.
+    pub backlogs: u64,
+    /// Reads that the transport announced only after a later arrival had been sequenced.
+    pub late_arrivals: u64,
 }
 
 /// How full a ring is.

@@ -3,13 +3,13 @@
 //! Inputs -> outputs: the transport's reading half, `egress_to_gateway`,
 //! `authenticator_to_gateway`, leadership changes in a cluster (standing.rs) ->
 //! `gateway_to_sequencer`, `gateway_to_egress`, `gateway_to_authenticator`.
-//! Invariants: a frame is handled only when it fits downstream and in its connection's share
-//! (share.rs), and input is never dropped; a connection is closed only after egress has released
-//! it; malformed input affects only its own connection; a throttled message uses up its sequence
-//! number and is logged as refused.
-//! Limits: [`EVENTS_PER_CYCLE`], [`TURNS_PER_CYCLE`], [`READ_BYTES_MAX`] a read, [`HELD_BYTES`] of
-//! partial input a connection, `connections_max`. A few spare connections accept operators'
-//! sessions only, so a full venue can still be administered.
+//! Invariants: frames are handled in the order of their arrival (turns.rs), and only when they fit
+//! downstream (share.rs); input is never dropped; a connection is closed only after egress has
+//! released it; malformed input affects only its own connection; a throttled message uses up its
+//! sequence number and is logged as refused.
+//! Limits: [`BACKLOG_QUOTA`], [`READ_BYTES_MAX`] a read, [`HELD_BYTES`] of partial input a
+//! connection, `connections_max`. A few spare connections accept operators' sessions only, so a
+//! full venue can still be administered.
 //! Not here: stamping, matching, waiting for the disk; detecting duplicates (the machine).
 
 mod admin;
@@ -17,6 +17,8 @@ mod brake;
 mod events;
 mod hear;
 mod holds;
+mod input;
+mod queue;
 mod share;
 mod standing;
 #[cfg(test)]
@@ -26,8 +28,10 @@ mod turns;
 mod verify;
 
 pub(crate) use brake::Brake;
+pub use input::READ_BYTES_MAX;
+pub use queue::BACKLOG_QUOTA;
 pub(crate) use share::Progress;
-pub use turns::{READ_BYTES_MAX, TURNS_PER_CYCLE};
+pub use turns::Waited;
 pub use verify::AuthenticatorRings;
 
 use crate::connection::{FromEgress, ToEgress};
@@ -46,12 +50,12 @@ use gavel_wire::client;
 use gavel_wire::frame::{self, MAX_CLIENT_FRAME_BYTES};
 use gavel_wire::numbers::Numbers;
 use holds::Holds;
-use share::{SESSION_WEIGHT, Share, extra_weight};
+use input::{Input, LONG_READS_MAX, LastRead};
+use queue::{Arrival, Backlog, Queue};
+use share::{QUANTUM_MAX, SESSION_WEIGHT, Share, extra_weight};
 use standing::Place;
-use turns::{Input, LONG_READS_MAX, Turn};
+use turns::Next;
 
-/// Most transport events taken in one duty cycle.
-pub const EVENTS_PER_CYCLE: usize = 64;
 /// Most buffered input per connection: a partial frame, or frames that arrived before the session
 /// was established.
 pub const HELD_BYTES: usize = 1_024;
@@ -86,6 +90,12 @@ struct Conn {
     held_used: usize,
     /// In place of `held`: the rest of a long read, which the next turn goes on with.
     unhandled: Option<Input>,
+    last_read: LastRead,
+    /// When the bytes of the last read arrived.
+    arrival: Arrival,
+    /// When the frames that were handled last arrived (UTC).
+    received: Nanos,
+    backlog: Backlog,
     /// The fields of the last [`ToEgress::Reads`].
     reads: (Numbers, bool),
     /// The client has sent an AckRuleRequest for another rule than `memory`.
@@ -96,7 +106,9 @@ struct Conn {
     takes_memos: bool,
     /// As `takes_memos`, for the requests for a firm's orders.
     takes_firm_orders: bool,
-    /// The connection is in one of the ready queues.
+    /// The connection is in [`Gateway::woken`].
+    is_woken: bool,
+    /// The connection is in [`Gateway::queue`].
     is_queued: bool,
     /// The challenge has not been requested from the authenticator yet.
     is_unchallenged: bool,
@@ -137,10 +149,15 @@ pub struct Gateway<P> {
     /// Unused input buffers, for new connections.
     #[expect(clippy::vec_box, reason = "a buffer moves between here and its connection")]
     buffers: Vec<Box<[u8; HELD_BYTES]>>,
-    /// The connections that wait for a turn: those that are not busy, and those that are.
-    ready: [VecDeque<u32>; 2],
-    /// The last duty cycle had no turn for some of them.
-    is_passing_over: bool,
+    /// The slots of the connections that have had an event, such as new input or an answer.
+    woken: VecDeque<u32>,
+    queue: Queue,
+    /// The number of reads so far.
+    reads: u64,
+    /// The latest arrival that has had its turn.
+    sequenced_until: Nanos,
+    /// How long the commands of the last duty cycle have waited.
+    waits: Vec<Waited>,
     share: Share,
     holds: Option<Holds>,
     /// The limit on ordinary connections, and how many are open.
@@ -184,8 +201,11 @@ impl<P: Ingress> Gateway<P> {
             },
             conns: (0..connections).map(|_| None).collect(),
             buffers: (0..connections).map(|_| Box::new([0xA5; HELD_BYTES])).collect(),
-            ready: [(); 2].map(|()| VecDeque::with_capacity(connections)),
-            is_passing_over: false,
+            woken: VecDeque::with_capacity(connections),
+            queue: Queue::new(connections),
+            reads: 0,
+            sequenced_until: Nanos(0),
+            waits: Vec::with_capacity(2 * QUANTUM_MAX),
             share: Share::new(),
             holds: None,
             ordinary_max: plan.connections_max,
@@ -220,7 +240,9 @@ impl<P: Ingress> Gateway<P> {
     pub fn memory_bytes(&self) -> usize {
         self.conns.capacity() * (size_of::<Option<Conn>>() + HELD_BYTES)
             + self.buffers.capacity() * size_of::<usize>()
-            + 2 * self.ready[0].capacity() * size_of::<u32>()
+            + self.woken.capacity() * size_of::<u32>()
+            + self.queue.memory_bytes()
+            + self.waits.capacity() * size_of::<Waited>()
             + (LONG_READS_MAX + 1) * READ_BYTES_MAX
             + self.share.memory_bytes()
             + self.throttle.memory_bytes()
@@ -237,12 +259,13 @@ impl<P: Ingress> Gateway<P> {
         (conn.acceptor.conn() == id).then_some(conn)
     }
 
-    fn queue(&mut self, id: ConnId) {
+    /// Has the next duty cycle look at a connection.
+    fn wake(&mut self, id: ConnId) {
         if let Some(conn) = self.conn(id)
-            && !conn.is_queued
+            && !conn.is_woken
         {
-            conn.is_queued = true;
-            self.ready[0].push_back(id.0 as u32);
+            conn.is_woken = true;
+            self.woken.push_back(id.0 as u32);
         }
     }
 
@@ -260,11 +283,16 @@ impl<P: Ingress> Gateway<P> {
             held,
             held_used: 0,
             unhandled: None,
+            last_read: LastRead::Nothing,
+            arrival: Arrival::default(),
+            received: Nanos(0),
+            backlog: Backlog::default(),
             reads: Default::default(),
             has_asked_for_disk: false,
             version: 0,
             takes_memos: false,
             takes_firm_orders: false,
+            is_woken: false,
             is_queued: false,
             is_unchallenged: self.limits.needs_credentials,
             claim: None,
@@ -277,7 +305,7 @@ impl<P: Ingress> Gateway<P> {
             is_dismissed: false,
         });
         if self.limits.needs_credentials {
-            self.queue(id);
+            self.wake(id);
         }
         if self.buffers.len() < SPARE_LEFT_MIN {
             self.end_a_trial();
@@ -298,21 +326,18 @@ impl<P: Ingress> Gateway<P> {
         }
     }
 
-    fn poll_transport(&mut self, now: Now) -> usize {
-        let mut taken = 0;
-        while taken < EVENTS_PER_CYCLE {
-            match self.port.poll(now) {
-                Some(IngressEvent::Opened(id)) => self.open(id, now.mono),
-                Some(IngressEvent::Readable(id)) => self.queue(id),
-                None => break,
+    fn poll_transport(&mut self, now: Now) {
+        while let Some(event) = self.port.poll(now) {
+            match event {
+                IngressEvent::Opened(id) => self.open(id, now.mono),
+                IngressEvent::Readable(id) => self.wake(id),
             }
-            taken += 1;
         }
-        taken
     }
 
     /// Handles the whole frames in `bytes` while the turn lasts; returns how many bytes they take.
     fn frames(&mut self, conn: &mut Conn, now: Nanos, bytes: &[u8], moved: &mut usize) -> usize {
+        let received = conn.received;
         let mut used = 0;
         while conn.gone.is_none() && !conn.is_waiting() && !self.share.is_turn_over() {
             let message = match frame::split(&bytes[used..]) {
@@ -325,7 +350,7 @@ impl<P: Ingress> Gateway<P> {
                             now,
                             &frame,
                             #[inline(always)]
-                            |command| self.admit(now, command),
+                            |command| self.admit(now, Command { received, ..command }),
                         )
                     {
                         *moved += 1;
@@ -372,7 +397,7 @@ impl<P: Ingress> Gateway<P> {
         match verdict {
             Verdict::Log(command) => {
                 self.hold(conn, &command);
-                self.admit(now, command);
+                self.admit(now, Command { received: conn.received, ..command });
             }
             Verdict::Verify(claim) => {
                 conn.claim = Some(claim);
@@ -415,7 +440,8 @@ impl<P: Ingress> Gateway<P> {
             return self.submit(command);
         }
         let body = client::refusal(&{ command }, BusinessRejectReason::ThrottleLimitExceeded);
-        self.submit(Command::rejected(command.session, command.client_seq, &body));
+        let refusal = Command::rejected(command.session, command.client_seq, &body);
+        self.submit(Command { received: command.received, ..refusal });
     }
 }
 
@@ -431,7 +457,7 @@ impl<P: Ingress> Agent for Gateway<P> {
         self.follow_intake(now.mono);
         self.is_stopping |= self.links.stop.is_set();
         self.poll_transport(now);
-        let moved = self.take_turns(now.mono);
+        let moved = self.take_turns(now);
         self.check_timers(now.mono);
         events + moved
     }

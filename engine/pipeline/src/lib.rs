@@ -59,8 +59,7 @@ pub use egress::{
 pub use executor::{Executor, WORK_PER_CYCLE};
 pub use feed::{Feed, FeedHead, FeedHistory, FeedLinks, Rerequest};
 pub use gateway::{
-    AuthenticatorRings, EVENTS_PER_CYCLE, Gateway, GatewayLinks, HELD_BYTES, READ_BYTES_MAX,
-    TURNS_PER_CYCLE,
+    AuthenticatorRings, BACKLOG_QUOTA, Gateway, GatewayLinks, HELD_BYTES, READ_BYTES_MAX, Waited,
 };
 pub use gavel_wire::server::decode_receive_time;
 #[cfg(feature = "mutate")]

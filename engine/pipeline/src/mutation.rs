@@ -15,6 +15,12 @@ pub enum Mutation {
     GateFollowsRelease,
     /// The gateway drops a message when [`TIGHT`] commands wait in the ring to the sequencer.
     DropsWhenTight,
+    /// The gateway serves connections in the order of their readiness events.
+    OrderOfReadiness,
+    /// The gateway sequences what arrived after the transport's cut-off.
+    CutoffIgnored,
+    /// A connection's later bytes get the place of its earlier ones.
+    LaterBytesKeepPlace,
     /// The shadow applies what is in the log's files, durable or not.
     ShadowAheadOfDurable,
     /// A snapshot names the record after the one that its state holds.

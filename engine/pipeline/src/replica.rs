@@ -15,7 +15,7 @@ use gavel_contract::{
 use gavel_journal::Journal;
 use gavel_link::{Flag, Writer};
 use gavel_replication::{ReadIndex, ReadTicket};
-use gavel_types::{Command, ConnId, Index, Term};
+use gavel_types::{Command, ConnId, Index, Nanos, Term};
 
 /// Most read requests that are tracked separately. Further ones share an answer.
 const TICKETS_MAX: usize = 1_024;
@@ -27,6 +27,18 @@ pub struct NoOrders;
 impl Ingress for NoOrders {
     fn poll(&mut self, _: Now) -> Option<IngressEvent> {
         None
+    }
+
+    fn cutoff(&self) -> Nanos {
+        Nanos(0)
+    }
+
+    fn time(&self) -> Nanos {
+        Nanos(0)
+    }
+
+    fn utc_of(&self, time: Nanos) -> Nanos {
+        time
     }
 
     fn recv(&mut self, _: ConnId, _: &mut [u8]) -> Received {

@@ -88,6 +88,15 @@ fn orders(page: &mut Text, Status { totals, venue, rates, .. }: &Status) {
     page.gauge("gavel_book_levels", "Price levels of all books.").value(venue.levels);
     page.gauge("gavel_message_capacity_used_ratio", "Share of admin.capacity_per_s in use.")
         .optional(rates.capacity_used_ratio);
+    page.counter(
+        "gavel_input_backlogs_total",
+        "Times that a connection lost its place for its backlog.",
+    )
+    .value(totals.backlogs);
+    page.counter("gavel_input_late_total", "Reads that came after a later arrival was sequenced.")
+        .value(totals.late_arrivals);
+    page.counter("gavel_input_card_timestamps_total", "Reads with the network card's timestamp.")
+        .value(totals.card_timestamps);
     page.counter("gavel_net_receive_bytes_total", "Bytes from clients.")
         .value(totals.received_bytes);
     page.counter("gavel_net_transmit_bytes_total", "Bytes to clients.").value(totals.sent_bytes);

@@ -340,6 +340,15 @@ documents! {
         pub trades: u64,
         /// Bytes read from clients.
         pub received_bytes: u64,
+        /// Times that a connection lost its place for its backlog.
+        #[serde(default)]
+        pub backlogs: u64,
+        /// Reads that came after a later arrival was sequenced.
+        #[serde(default)]
+        pub late_arrivals: u64,
+        /// Reads with the network card's timestamp.
+        #[serde(default)]
+        pub card_timestamps: u64,
         /// Bytes sent to clients.
         pub sent_bytes: u64,
         /// Records received from a leader.

@@ -8,7 +8,8 @@
 //! Limits: slots are fixed; a slot that was used 2^32 - 1 times is retired.
 //! Not here: system calls.
 
-use gavel_types::ConnId;
+use crate::clock::monotonic;
+use gavel_types::{ConnId, Nanos};
 use std::os::fd::RawFd;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, AtomicU64, Ordering};
@@ -25,13 +26,16 @@ struct Table {
     slots: Box<[Slot]>,
     /// The connection that the writing half uses at this moment, or [`NO_CONN`].
     in_use: AtomicU64,
+    /// When the writing half last began to use a connection (CLOCK_MONOTONIC).
+    in_use_since: AtomicU64,
 }
 
 /// Makes a table; one owner, one user.
 pub(super) fn slots(count: u32) -> (SlotOwner, SlotUser) {
     let slot = || Slot { open: AtomicU64::new(NO_CONN), fd: AtomicI32::new(-1) };
     let slots = (0..count).map(|_| slot()).collect();
-    let table = Arc::new(Table { slots, in_use: AtomicU64::new(NO_CONN) });
+    let in_use = AtomicU64::new(NO_CONN);
+    let table = Arc::new(Table { slots, in_use, in_use_since: AtomicU64::new(0) });
     // The lowest slots are used first.
     let free = (0..count).rev().collect();
     let owner = SlotOwner { table: Arc::clone(&table), free, used: vec![0; count as usize].into() };
@@ -54,6 +58,12 @@ pub(super) struct SlotOwner {
 impl SlotOwner {
     pub(super) fn any_free(&self) -> bool {
         !self.free.is_empty()
+    }
+
+    /// If the writing half is in a call on a connection at this moment, when that call began.
+    pub(super) fn in_use_since(&self) -> Option<Nanos> {
+        let is_in_use = self.table.in_use.load(Ordering::SeqCst) != NO_CONN;
+        is_in_use.then(|| Nanos(self.table.in_use_since.load(Ordering::Relaxed)))
     }
 
     /// Takes a slot and returns the new connection's id. Generations start at 1, so no id is
@@ -110,13 +120,14 @@ pub(super) struct SlotUser {
 
 impl SlotUser {
     /// Calls `act` with the connection's descriptor, which stays open meanwhile; `None` if the
-    /// connection is closed. Costs one locked instruction (6 ns); a system call takes 200 ns or
-    /// more.
+    /// connection is closed. Costs one locked instruction and a reading of the clock (30 ns); a
+    /// system call takes 200 ns or more.
     pub(super) fn with<T>(&mut self, conn: ConnId, act: impl FnOnce(RawFd) -> T) -> Option<T> {
         let slot = self.table.slots.get(slot_of(conn))?;
         if conn.0 == NO_CONN {
             return None;
         }
+        self.table.in_use_since.store(monotonic().0, Ordering::Relaxed);
         self.table.in_use.store(conn.0, Ordering::SeqCst);
         let open = slot.open.load(Ordering::SeqCst) == conn.0;
         let done = open.then(|| act(slot.fd.load(Ordering::Relaxed)));
@@ -164,7 +175,10 @@ mod tests {
     fn a_connection_in_use_is_seen_in_use() {
         let (mut owner, mut user) = slots(1);
         let conn = owner.open(7);
+        assert_eq!(owner.in_use_since(), None);
+        let before = monotonic();
         user.with(conn, |_| {
+            assert!((before..=monotonic()).contains(&owner.in_use_since().unwrap()));
             owner.close(conn);
             assert!(!owner.reclaim(conn), "taking back waits for the call");
             assert!(!owner.any_free());

@@ -2,13 +2,14 @@
 //!
 //! Invariants: both users run on one thread, and the thread that replaces sockets (keeper.rs) takes
 //! their lock only when sockets come or go. Unread UDP frames do not hold up TCP. Frames leave
-//! through queue 0, in order.
+//! through queue 0, in order. Received frames of all queues are merged by their timestamps.
 //! Limits: [`DEFERRED_MAX`] UDP frames wait for their reader; more are dropped.
 
 use super::meter::{Counts, Meter};
 use super::packet::{Route, allow_fragments, is_udp};
 use super::socket::{FRAME_BYTES, Socket};
 use super::{MTU_MAX, QUEUES_MAX, State, checked};
+use gavel_types::Nanos;
 use std::collections::VecDeque;
 use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
@@ -32,6 +33,7 @@ struct Shared {
 
 pub(crate) struct Queues {
     sockets: Vec<Socket>,
+    /// The queue that goes first among frames without timestamps.
     next: usize,
     /// UDP frames, each with its length.
     deferred: VecDeque<([u8; FRAME_BYTES], usize)>,
@@ -132,15 +134,11 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Queues {
-    /// Takes the next TCP frame, and sets aside the UDP frames before it.
-    pub(crate) fn receive_tcp(&mut self, into: &mut Vec<u8>) -> bool {
-        for _ in 0..DEFERRED_MAX {
-            if !self.receive(into, |_| true) {
-                break;
-            }
-            if !is_udp(into) {
-                return true;
-            }
+    /// Takes the oldest frame, and returns when it arrived. A UDP frame is set aside for its reader,
+    /// and leaves `into` empty.
+    pub(crate) fn receive_tcp(&mut self, into: &mut Vec<u8>) -> Option<Nanos> {
+        let arrived = self.receive(into, |_| true)?;
+        if is_udp(into) {
             if self.deferred.len() < DEFERRED_MAX && into.len() <= FRAME_BYTES {
                 let mut frame = [0; FRAME_BYTES];
                 frame[..into.len()].copy_from_slice(into);
@@ -148,31 +146,35 @@ impl Queues {
             } else {
                 self.meter.own_drops.add(1);
             }
+            into.clear();
         }
-        false
+        Some(arrived)
     }
 
     /// Takes the next UDP frame. A TCP frame stays in its ring, where it keeps the thread from
     /// sleeping.
     pub(crate) fn receive_udp(&mut self, into: &mut Vec<u8>) -> bool {
-        let Some((frame, bytes)) = self.deferred.front() else { return self.receive(into, is_udp) };
+        let Some((frame, bytes)) = self.deferred.front() else {
+            return self.receive(into, is_udp).is_some();
+        };
         frame[..*bytes].clone_into(into);
         self.deferred.pop_front();
         true
     }
 
-    /// Leaves `into` empty for a frame that exceeds its capacity.
-    fn receive(&mut self, into: &mut Vec<u8>, is_wanted: fn(&[u8]) -> bool) -> bool {
-        for _ in 0..self.sockets.len() {
-            self.next = if self.next + 1 < self.sockets.len() { self.next + 1 } else { 0 };
-            let socket = &mut self.sockets[self.next];
-            if socket.peek().is_some_and(is_wanted) && socket.take(into) {
-                let meter = &self.meter;
-                if into.is_empty() { &meter.own_drops } else { &meter.received_frames }.add(1);
-                return true;
-            }
-        }
-        false
+    /// Takes the oldest wanted frame at the head of a queue, and returns when it arrived. Leaves
+    /// `into` empty for a frame that exceeds its capacity.
+    fn receive(&mut self, into: &mut Vec<u8>, is_wanted: fn(&[u8]) -> bool) -> Option<Nanos> {
+        let first = self.next.min(self.sockets.len());
+        let heads = (first..self.sockets.len()).chain(0..first).filter_map(|queue| {
+            let (frame, timestamp) = self.sockets[queue].peek()?;
+            is_wanted(frame).then_some((queue, timestamp))
+        });
+        let (queue, _) = heads.min_by_key(|(_, timestamp)| *timestamp)?;
+        self.next = queue + 1;
+        let arrived = self.sockets[queue].take(into)?;
+        if into.is_empty() { &self.meter.own_drops } else { &self.meter.received_frames }.add(1);
+        Some(arrived)
     }
 
     pub(crate) fn flush(&mut self) {

@@ -6,6 +6,7 @@
 //! Source: RFC 9669 (instructions), bpf(2), bpf-helpers(7).
 
 use super::netlink::{Tag, reason_of_refusal};
+use super::socket::TIMESTAMP_BYTES;
 use super::{Redirect, checked, doing, failing};
 use std::io;
 use std::net::SocketAddrV4;
@@ -44,7 +45,9 @@ const CALL: u8 = 0x85;
 const EXIT: u8 = 0x95;
 const PSEUDO_MAP_FD: u8 = 1;
 const MAP_LOOKUP_ELEM: i32 = 1;
+const KTIME_GET_NS: i32 = 5;
 const REDIRECT_MAP: i32 = 51;
+const XDP_ADJUST_META: i32 = 54;
 const SK_RELEASE: i32 = 86;
 const SKC_LOOKUP_TCP: i32 = 99;
 const XDP_DROP: i32 = 1;
@@ -186,6 +189,7 @@ fn rule(protocol: i32, to: SocketAddrV4, tags: &[Tag], map: &OwnedFd) -> Vec<Ste
         steps.extend(skip_kernel_connections(ip));
         steps.extend(drop_on_new_queues(map));
     }
+    steps.extend(timestamp());
     // return bpf_redirect_map(map, context->rx_queue_index, register 9)
     steps.extend([
         (LOAD_32, (2, 6), 16, 0),
@@ -196,11 +200,30 @@ fn rule(protocol: i32, to: SocketAddrV4, tags: &[Tag], map: &OwnedFd) -> Vec<Ste
         (EXIT, (0, 0), 0, 0),
     ]);
     for (left, (code, _, offset, _)) in (0..).zip(steps.iter_mut().rev()) {
-        if matches!(*code, JUMP_IF_ABOVE | JUMP_UNLESS_32) {
+        if matches!(*code, JUMP_IF_ABOVE | JUMP_UNLESS_32) && *offset == 0 {
             *offset = left;
         }
     }
     steps
+}
+
+/// The instructions that write CLOCK_MONOTONIC into the metadata in front of the frame.
+fn timestamp() -> [Step; 10] {
+    const BYTES: i32 = TIMESTAMP_BYTES as i32;
+    [
+        (COPY, (1, 6), 0, 0),
+        (SET, (2, 0), 0, -BYTES),
+        (CALL, (0, 0), 0, XDP_ADJUST_META),
+        (CALL, (0, 0), 0, KTIME_GET_NS),
+        // Registers 2 and 3 get the start of the metadata and the start of the frame.
+        (LOAD_32, (2, 6), 8, 0),
+        (LOAD_32, (3, 6), 0, 0),
+        (COPY, (4, 2), 0, 0),
+        (ADD, (4, 0), 0, BYTES),
+        // If the driver has no room for metadata, skip the store.
+        (JUMP_IF_ABOVE, (4, 3), 1, 0),
+        (STORE_64, (2, 0), 0, 0),
+    ]
 }
 
 /// Leaves the rule if the kernel has a connection for the segment whose IP header is at `ip`. So a

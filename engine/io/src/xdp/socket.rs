@@ -6,7 +6,9 @@
 //! several frames, or before Linux 6.6 not at all.
 
 use super::{checked, doing, failing};
+use crate::clock::monotonic;
 use crate::mapping::Mapping;
+use gavel_types::Nanos;
 use libc::{xdp_desc, xdp_ring_offset};
 use rustix::io::Errno;
 use rustix::net::{SendFlags, send};
@@ -18,6 +20,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 pub(crate) const FRAME_BYTES: usize = 2_048;
 const FRAMES: usize = 2_048;
+/// The XDP program writes a timestamp of this size into the headroom in front of a packet.
+pub(super) const TIMESTAMP_BYTES: usize = 8;
 /// Frames that one system call sends in copy mode.
 const SEND_BATCH: usize = 32;
 
@@ -30,6 +34,8 @@ pub(super) struct Socket {
     frames: Mapping,
     /// Offsets of the transmit frames that are ours.
     free: Vec<u64>,
+    /// The arrival of the last packet that was taken.
+    arrived: Nanos,
 }
 
 impl Socket {
@@ -65,6 +71,7 @@ impl Socket {
             fd: Arc::new(fd),
             frames,
             free: (FRAMES..2 * FRAMES).map(offset).collect(),
+            arrived: Nanos(0),
         };
         (0..FRAMES).for_each(|frame| socket.fill.push(offset(frame)));
         Ok(socket)
@@ -78,8 +85,8 @@ impl Socket {
         Arc::clone(&self.fd)
     }
 
-    /// The first frame of the oldest received packet.
-    pub(super) fn peek(&mut self) -> Option<&[u8]> {
+    /// The first frame of the oldest received packet, and its timestamp or else 0.
+    pub(super) fn peek(&mut self) -> Option<(&[u8], Nanos)> {
         let Some(frame) = self.receive.peek(0) else {
             if self.fill.needs_wakeup() {
                 // SAFETY: no memory is named. A failure leaves the flag set for the next call.
@@ -89,17 +96,30 @@ impl Socket {
             }
             return None;
         };
+        let timestamp = Nanos(u64::from_ne_bytes(*self.timestamp(&frame)));
         // SAFETY: the frame is ours until `take` puts it into the fill ring.
-        Some(unsafe { self.frames.slice(frame.addr as usize, frame.len as usize) })
+        Some((unsafe { self.frames.slice(frame.addr as usize, frame.len as usize) }, timestamp))
+    }
+
+    /// The place of the timestamp of a frame that is in the receive ring.
+    fn timestamp(&mut self, frame: &xdp_desc) -> &mut [u8; TIMESTAMP_BYTES] {
+        // SAFETY: a received frame is ours with its headroom, of which the kernel leaves 256 bytes.
+        unsafe { &mut *self.frames.at(frame.addr as usize - TIMESTAMP_BYTES) }
     }
 
     /// Moves the oldest packet into `into`, which is left empty if its capacity is too small.
-    /// Returns false if the packet's last frame has not arrived.
-    pub(super) fn take(&mut self, into: &mut Vec<u8>) -> bool {
+    /// Returns its arrival, which is later than that of the packet before; `None` if the packet's
+    /// last frame is not there yet.
+    pub(super) fn take(&mut self, into: &mut Vec<u8>) -> Option<Nanos> {
         let mut frames = (0..).map_while(|nth| self.receive.peek(nth));
-        let Some(last) = frames.position(|frame| frame.options & libc::XDP_PKT_CONTD == 0) else {
-            return false;
+        let last = frames.position(|frame| frame.options & libc::XDP_PKT_CONTD == 0)?;
+        // The timestamp is cleared, so that a later packet without one does not inherit it.
+        let first = self.receive.peek(0)?;
+        let arrived = match u64::from_ne_bytes(std::mem::take(self.timestamp(&first))) {
+            0 => monotonic(),
+            timestamp => monotonic().min(Nanos(timestamp)),
         };
+        self.arrived = arrived.max(Nanos(self.arrived.0 + 1));
         into.clear();
         let mut fits = true;
         for _ in 0..=last {
@@ -115,7 +135,7 @@ impl Socket {
             }
             self.fill.push(frame.addr & !(FRAME_BYTES as u64 - 1));
         }
-        true
+        Some(self.arrived)
     }
 
     pub(super) fn can_transmit(&mut self) -> bool {

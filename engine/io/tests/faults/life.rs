@@ -65,6 +65,7 @@ fn record(index: u64, life: u64) -> LogRecord {
         len: 80,
         client_seq: SeqNo(index),
         body,
+        received: Nanos(0),
     };
     LogRecord { stamp, command }
 }

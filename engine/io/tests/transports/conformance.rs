@@ -36,6 +36,7 @@ macro_rules! for_each_transport {
         }
     )*};
 }
+pub(crate) use for_each_transport;
 
 for_each_transport! {
     bytes_go_both_ways_in_order,

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod arrival;
 mod conformance;
 mod interfaces;
 mod network;
@@ -9,11 +10,10 @@ mod peers;
 mod server;
 mod xdp;
 
-use gavel_contract::{Ingress, IngressEvent};
+use gavel_contract::Ingress;
 use gavel_io::clock::SystemClock;
 use gavel_io::tcp::{self, ListenFault};
 use server::{Kind, Server};
-use std::io::Write;
 use std::net::SocketAddr;
 
 #[global_allocator]
@@ -51,18 +51,4 @@ fn a_second_release_is_a_bug() {
     let conn = server.opened();
     server.ingress.release(conn);
     server.ingress.release(conn);
-}
-
-#[test]
-fn epoll_names_the_first_sender_first() {
-    let mut server = Server::new(Kind::Epoll, 8);
-    let mut clients: Vec<_> = (0..8).map(|_| (server.connect(), server.opened())).collect();
-    for _ in 0..8 {
-        clients.rotate_left(3);
-        clients.iter_mut().for_each(|(client, _)| client.write_all(b"order").unwrap());
-        for (_, conn) in &clients {
-            assert_eq!(server.next(), IngressEvent::Readable(*conn));
-            server::drain(&mut server.ingress, *conn, &mut Vec::new());
-        }
-    }
 }

@@ -6,9 +6,9 @@ use gavel_io::clock::SystemClock;
 use gavel_io::doorbell::Sleeper;
 use gavel_io::hot_alloc::{self, HotMode};
 use gavel_io::tcp::{self, IngressCounters, TcpEgress, TcpIngress};
-use gavel_types::ConnId;
+use gavel_types::{ConnId, Nanos};
 use std::net::{SocketAddr, TcpStream};
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, Mutex, MutexGuard, mpsc};
 use std::time::{Duration, Instant};
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
@@ -54,6 +54,11 @@ impl Reader {
         self.ingress.lock().unwrap().counters()
     }
 
+    /// The transport itself, which no other thread polls while the guard lives.
+    pub(crate) fn pause(&self) -> MutexGuard<'_, TcpIngress> {
+        self.ingress.lock().unwrap()
+    }
+
     fn poll_in_background(&mut self, mut sleeper: Sleeper, clock: SystemClock) {
         let (ingress, (events, polled)) = (Arc::downgrade(&self.ingress), mpsc::channel());
         self.polled = Some(polled);
@@ -74,6 +79,18 @@ impl Ingress for Reader {
             Some(polled) => polled.recv_timeout(Duration::from_millis(1)).ok(),
             None => hot(&self.ingress, |ingress| ingress.poll(now)),
         }
+    }
+
+    fn cutoff(&self) -> Nanos {
+        self.ingress.lock().unwrap().cutoff()
+    }
+
+    fn time(&self) -> Nanos {
+        self.ingress.lock().unwrap().time()
+    }
+
+    fn utc_of(&self, time: Nanos) -> Nanos {
+        self.ingress.lock().unwrap().utc_of(time)
     }
 
     fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Received {
@@ -163,6 +180,8 @@ pub(crate) fn connect(address: SocketAddr) -> TcpStream {
     let stream = TcpStream::connect_timeout(&address, TIMEOUT).unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream.set_nodelay(true).unwrap();
+    // BBR may hold a segment back after the write has returned.
+    rustix::net::sockopt::set_tcp_congestion(&stream, "reno").unwrap();
     stream
 }
 
@@ -181,7 +200,7 @@ pub(crate) fn drain(ingress: &mut Reader, conn: ConnId, into: &mut Vec<u8>) -> b
     let mut piece = [0; 1500];
     loop {
         match ingress.recv(conn, &mut piece) {
-            Received::Bytes(bytes) => into.extend_from_slice(&piece[..bytes]),
+            Received::Bytes(bytes, _) => into.extend_from_slice(&piece[..bytes]),
             Received::Empty => return true,
             Received::Closed => return false,
         }

@@ -8,8 +8,8 @@
 //! The gateway knows no indexes. It counts commands, and the sequencer publishes the offset between
 //! the two numberings. The few requests in flight while that offset changes are not sampled.
 //!
-//! Invariants: the stages of a sample add up to its total.
-//! Limits: [`SAMPLES_PER_TICK_MAX`]; time in the kernel's socket buffers is not seen.
+//! Invariants: the stages of a sample add up to its total, which begins at the receive timestamp.
+//! Limits: [`SAMPLES_PER_TICK_MAX`].
 
 use gavel_api::histogram::Histogram;
 use gavel_api::model::StageLatency;
@@ -79,11 +79,16 @@ pub(crate) fn links(clock: &SystemClock) -> ([Stamper; HOPS], Latency) {
 }
 
 impl Stamper {
-    /// Records that the gateway has forwarded `commands` commands in total.
+    /// Records that the gateway has forwarded `commands` commands in total, of which the new ones
+    /// arrived at `received`.
     #[inline]
-    pub(crate) fn read(&mut self, commands: u64, now: Nanos) {
+    pub(crate) fn read(&mut self, commands: u64, received: Nanos) {
         if commands != self.position {
-            self.stamp(commands, commands.wrapping_add(self.sampling.offset.load(Relaxed)), now);
+            self.stamp(
+                commands,
+                commands.wrapping_add(self.sampling.offset.load(Relaxed)),
+                received,
+            );
         }
     }
 

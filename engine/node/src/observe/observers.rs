@@ -8,8 +8,9 @@ use crate::cluster::fail_stop::FailStop as Replicating;
 use crate::disk::fail_stop::FailStop as Journaling;
 use gavel_api::histogram::{BATCH, Histogram};
 use gavel_book::{Book, Receipt};
-use gavel_contract::{Ingress, LogStore};
+use gavel_contract::LogStore;
 use gavel_io::clock::SystemClock;
+use gavel_io::tcp::{IngressCounters, TcpIngress};
 use gavel_journal::JournalCounts;
 use gavel_link::{Reader, Writer, ring};
 use gavel_pipeline::{
@@ -26,8 +27,8 @@ use std::sync::{Arc, Mutex};
 /// Most in-flight log writes that are timed at once.
 const WRITES_MAX: usize = 64;
 
-/// The gateway's counters, its ring to the sequencer, and its open connections.
-type GatewaySample = (GatewayCounts, Occupancy, usize);
+/// The gateway's counters, its ring to the sequencer, its open connections, and its port's counters.
+type GatewaySample = (GatewayCounts, Occupancy, usize, IngressCounters);
 
 /// One probe for each hot agent.
 pub(crate) struct Probes {
@@ -110,20 +111,23 @@ pub(crate) struct GatewayObserver {
     disconnects: Reader<ConnId>,
 }
 
-impl<P: Ingress> Observer<Gateway<P>> for GatewayObserver {
+impl Observer<Gateway<TcpIngress>> for GatewayObserver {
     type Counts = GatewaySample;
 
     #[inline]
-    fn after_cycle(&mut self, gateway: &Gateway<P>, now: Nanos) {
+    fn after_cycle(&mut self, gateway: &Gateway<TcpIngress>, now: Nanos) {
+        for run in gateway.waits() {
+            self.stamper.read(run.commands, Nanos(now.0.saturating_sub(run.waited_ns)));
+        }
         self.stamper.read(gateway.counts().commands, now);
     }
 
-    fn sample(&mut self, gateway: &mut Gateway<P>, _: Nanos) -> Self::Counts {
+    fn sample(&mut self, gateway: &mut Gateway<TcpIngress>, _: Nanos) -> Self::Counts {
         self.stamper.refresh();
         if let Some(conn) = self.disconnects.pop() {
             gateway.disconnect(conn);
         }
-        (gateway.counts(), gateway.occupancy(), gateway.connections())
+        (gateway.counts(), gateway.occupancy(), gateway.connections(), gateway.port().counters())
     }
 }
 

@@ -34,6 +34,11 @@ pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Fail
     }
     let (mut ingress, mut egress) = tcp::listen(*listen, plan.session.connections(), clock)
         .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
+    if transport.uses_card_timestamps {
+        let failure =
+            |error| Failure::new(exit::ADDRESS, format!("orders.card_timestamps: {error}"));
+        ingress.use_card_timestamps().map_err(failure)?;
+    }
     let (mut readiness, mut peers) = (vec![ingress.readiness()], None);
     let mut names = Vec::new();
     for (redirect, device) in start.redirects.iter().zip(devices(start)?) {

@@ -12,6 +12,7 @@ fn a_transport_that_cannot_work_is_refused_with_its_line() {
         ("[xdp]\norders = \"a-name-that-is-too-long\"", "`ip link`"),
         ("[xdp]\norders = \"eth0\"", "IPv4 address and a fixed port"),
         ("[xdp]\npeers = \"eth0\"", "without a cluster"),
+        ("[orders]\ncard_timestamps = true\n[xdp]\norders = \"eth0\"", "the kernel's clock"),
         ("[xdp]\nrequired = true", "without an interface"),
         ("[xdp]\nbuffer_kib = 0", "between 4 and 1024"),
     ];

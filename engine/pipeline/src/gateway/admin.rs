@@ -1,6 +1,6 @@
 //! What the admin API reads from the gateway and asks of it.
 
-use super::Gateway;
+use super::{Gateway, Waited};
 use crate::counts::{GatewayCounts, Occupancy};
 use gavel_contract::Ingress;
 use gavel_types::{Command, ConnId, DisconnectCause, TerminationCode};
@@ -11,6 +11,19 @@ impl<P: Ingress> Gateway<P> {
     #[inline]
     pub fn counts(&self) -> GatewayCounts {
         self.counts
+    }
+
+    /// How long the commands of the last duty cycle had waited since their arrival.
+    #[must_use]
+    #[inline]
+    pub fn waits(&self) -> &[Waited] {
+        &self.waits
+    }
+
+    /// The transport, for its counters.
+    #[must_use]
+    pub fn port(&self) -> &P {
+        &self.port
     }
 
     /// Occupancy of the ring to the sequencer.

@@ -1,6 +1,6 @@
 //! Handles connection events from egress, and closes connections.
 
-use super::{Conn, Gateway, Turn};
+use super::{Conn, Gateway, Next};
 use crate::connection::{FromEgress, ToEgress};
 use gavel_contract::{Ingress, Received};
 use gavel_types::{ConnId, DisconnectCause, TerminationCode};
@@ -24,7 +24,7 @@ impl<P: Ingress> Gateway<P> {
                     if let Some(conn) = self.conn(id) {
                         conn.acceptor.on_negotiated(accepted);
                     }
-                    self.queue(id);
+                    self.wake(id);
                 }
                 FromEgress::Established {
                     conn: id,
@@ -41,17 +41,17 @@ impl<P: Ingress> Gateway<P> {
                             && conn.version >= gavel_wire::frame::FIRM_ORDERS_VERSION;
                         conn.acceptor.on_established(slot, keepalive_ms, client_next_seq, ended_at);
                     }
-                    self.queue(id);
+                    self.wake(id);
                 }
                 FromEgress::EstablishRefused { conn: id } => {
                     if let Some(conn) = self.conn(id) {
                         conn.acceptor.on_establish_refused();
                     }
-                    self.queue(id);
+                    self.wake(id);
                 }
                 FromEgress::Stuck { conn: id, broken: true } => {
                     self.conn(id).into_iter().for_each(|conn| conn.is_broken = true);
-                    self.queue(id);
+                    self.wake(id);
                 }
                 FromEgress::Stuck { conn, broken: false } => {
                     self.counts.slow_readers += 1;
@@ -72,16 +72,16 @@ impl<P: Ingress> Gateway<P> {
             && !conn.is_told
         {
             conn.gone.get_or_insert(close);
-            self.queue(id);
+            self.wake(id);
         }
     }
 
     /// Reports a connection's end to the log, or directly to egress if the log does not know the
     /// connection.
-    pub(super) fn tell(&mut self, conn: &mut Conn, close: Close) -> Turn {
+    pub(super) fn tell(&mut self, conn: &mut Conn, close: Close) -> Next {
         if conn.acceptor.is_negotiating() {
             // Wait: egress must not release the connection before the answer to Negotiate arrives.
-            return Turn::Rest;
+            return Next::Event;
         }
         let (id, uuid) = (conn.acceptor.conn(), conn.acceptor.uuid());
         // A node that stops with a full disk cannot wait for the log, and the next start's first
@@ -103,11 +103,11 @@ impl<P: Ingress> Gateway<P> {
 
     /// Discards a slow reader's further input. A client blocked in a write would otherwise never
     /// read its Terminate.
-    pub(super) fn discard(&mut self, conn: &Conn) -> Turn {
+    pub(super) fn discard(&mut self, conn: &Conn) -> Next {
         let is_slow = conn.gone.is_some_and(|close| close.cause == DisconnectCause::SlowReader);
         match is_slow.then(|| self.port.recv(conn.acceptor.conn(), &mut self.inputs[0].bytes)) {
-            Some(Received::Bytes(_)) => Turn::Again,
-            _ => Turn::Rest,
+            Some(Received::Bytes(..)) => Next::Cycle,
+            _ => Next::Event,
         }
     }
 
@@ -115,8 +115,8 @@ impl<P: Ingress> Gateway<P> {
         let at = id.0 as u32 as usize;
         let conn = self.conns[at].take().expect("egress releases a connection once");
         assert!(conn.is_told, "egress lets go of what the gateway has closed");
-        if conn.is_queued {
-            self.ready.iter_mut().for_each(|queue| queue.retain(|queued| *queued as usize != at));
+        if conn.is_woken {
+            self.woken.retain(|slot| *slot as usize != at);
         }
         self.buffers.push(conn.held);
         self.inputs.extend(conn.unhandled);

@@ -46,7 +46,7 @@ impl<P: Ingress> Gateway<P> {
             {
                 conn.is_held = false;
                 conn.acceptor.on_not_read(now);
-                self.queue(id);
+                self.wake(id);
             }
         }
     }

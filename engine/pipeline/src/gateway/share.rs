@@ -25,8 +25,8 @@ pub(super) const SESSION_WEIGHT: usize = 47;
 const MASS_WEIGHT: usize = 63;
 /// A depth query weighs 1 more for every this many price levels that it asks for.
 const LEVELS_PER_WEIGHT: usize = 8;
-/// The turn of a connection without a backlog takes at most the quantum divided by this.
-const FIRST_TURNS_PER_QUANTUM: usize = 8;
+/// However many others wait, backlogged connections get the budget of a cycle divided by this.
+const BACKLOG_PARTS: usize = 8;
 /// One turn may take the whole quantum once no other connection has sent for this long (ns).
 const ALONE_NS: u64 = 1_000_000_000;
 
@@ -143,22 +143,28 @@ impl Share {
         }
     }
 
-    /// Raises a budget that this cycle has used up, so that a backlogged connection gets one frame.
-    pub(super) fn reserve_for_busy(&mut self) {
-        if self.budget > 0 {
-            self.budget = self.budget.max(self.spent + 1);
-        }
+    /// Raises a budget that this cycle has used up, so that backlogged connections do not starve.
+    pub(super) fn reserve_for_backlogs(&mut self) {
+        self.budget = self.budget.max(self.spent + self.budget.div_ceil(BACKLOG_PARTS));
     }
 
-    /// Begins a turn that may take `frames_max` frames. False if the cycle's budget is spent.
-    pub(super) fn begin_turn(&mut self, is_busy: bool, frames_max: usize, now: Nanos) -> bool {
-        let parts = match is_busy {
-            true => 1 + usize::from(now < self.speaker.1),
-            false => FIRST_TURNS_PER_QUANTUM,
-        };
-        let most = self.quantum.div_ceil(parts).min(frames_max);
-        self.turn_end = self.budget.min(self.spent + most);
-        !self.is_turn_over()
+    pub(super) fn has_budget(&self) -> bool {
+        self.spent < self.budget
+    }
+
+    /// The weight that this duty cycle has taken so far.
+    pub(super) fn spent(&self) -> usize {
+        self.spent
+    }
+
+    /// The most weight for one turn of a backlogged connection.
+    pub(super) fn backlog_turn(&self, now: Nanos) -> usize {
+        if now < self.speaker.1 { self.quantum.div_ceil(2) } else { self.quantum }
+    }
+
+    /// Begins a turn that ends with this weight, or with the cycle's budget.
+    pub(super) fn begin_turn(&mut self, weight: usize) {
+        self.turn_end = self.budget.min(self.spent + weight);
     }
 
     #[inline]

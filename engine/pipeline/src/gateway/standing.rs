@@ -21,7 +21,7 @@
 #[cfg(test)]
 mod tests;
 
-use super::{Conn, Gateway, Turn};
+use super::{Conn, Gateway, Next};
 use crate::connection::{ToEgress, speak_for};
 use gavel_contract::Ingress;
 use gavel_link::Reader;
@@ -115,7 +115,7 @@ impl<P: Ingress> Gateway<P> {
             let Some(conn) = &mut self.conns[at] else { continue };
             conn.is_dismissed = true;
             let id = conn.acceptor.conn();
-            self.queue(id);
+            self.wake(id);
         }
     }
 
@@ -130,14 +130,14 @@ impl<P: Ingress> Gateway<P> {
     /// Tells egress to send a redirect or Terminate and release the connection. The caller has
     /// checked that the ring has space.
     #[cold]
-    pub(super) fn dismiss(&mut self, conn: &mut Conn, now: Nanos) -> Turn {
+    pub(super) fn dismiss(&mut self, conn: &mut Conn, now: Nanos) -> Next {
         let close = conn.gone.unwrap_or(NOT_LEADING);
         // A connection that is closing for another reason gets that reason, not a redirect.
         let is_sent_on = close == NOT_LEADING && conn.reads.0 != Numbers::Early;
         let leader = self.place.leader.filter(|_| is_sent_on);
         let may_hear = leader.is_none() && now < self.place.hearsay_until;
         if is_sent_on && may_hear && !self.is_stopping {
-            return Turn::Again;
+            return Next::Cycle;
         }
         let (id, uuid) = (conn.acceptor.conn(), conn.acceptor.uuid());
         // Only the leader may write to the log, so drop the disconnect command.
@@ -145,6 +145,6 @@ impl<P: Ingress> Gateway<P> {
         let (code, past) = (conn.code_of(close), self.place.past);
         self.links.requests.push(ToEgress::Dismiss { conn: id, uuid, code, leader, past });
         (conn.is_dismissed, conn.is_told) = (false, true);
-        Turn::Rest
+        Next::Event
     }
 }

@@ -1,5 +1,7 @@
 //! Tests of the gateway alone, with fake clients and rings that the test drains.
 
+mod arrival;
+
 use super::*;
 use crate::testing::Net;
 use gavel_link::{CounterWriter, LogPosition, WatermarkWriter, counter, flag, ring, watermark};
@@ -142,7 +144,8 @@ fn a_memo_is_logged_as_refused_unless_the_rules_and_the_client_have_memos() {
         bench.turn();
         bench.commands.pop().expect("a memo takes its number")
     });
-    assert_eq!(logged[0], Command::memo(SessionSlot(0), SeqNo(1), &memo));
+    let expected = Command::memo(SessionSlot(0), SeqNo(1), &memo);
+    assert_eq!(logged[0], Command { received: Nanos(3), ..expected });
     let Ok(gavel_types::Body::Rejected(why)) = logged[1].parse() else { panic!("{logged:?}") };
     assert_eq!((why.ref_template, why.reason), (108, BusinessRejectReason::UnsupportedMessageType));
 }
@@ -169,8 +172,6 @@ fn ahead_of_quiet(work: u64, frame: impl Fn(&mut [u8]) -> usize) -> usize {
     (0..20_000).for_each(|_| bench.net.say(loud, &frame));
     (0..10).for_each(|_| _ = bench.round(work));
     bench.ask(quiet);
-    // The network names the flood's frames one by one, before the quiet client's.
-    bench.gateway.queue(quiet);
     let taken = bench.round(work);
     assert!(taken.iter().any(|it| it.session == SessionSlot(1)), "it has its turn at once");
     taken.len() - 1
@@ -214,7 +215,9 @@ fn little_is_taken_while_the_executor_applies_nothing() {
 fn more_busy_clients_than_buffers_are_all_served_in_full() {
     let (mut bench, clients) = (Bench::paced(), 2 * LONG_READS_MAX as u32);
     let conns: Vec<_> = (0..clients).map(|slot| bench.client(slot)).collect();
-    conns.iter().for_each(|conn| (0..500).for_each(|_| bench.ask(*conn)));
+    let mut frame = [0; MAX_CLIENT_FRAME_BYTES];
+    let bytes = depth(1)(&mut frame);
+    conns.iter().for_each(|conn| _ = bench.net.deliver(*conn, &frame[..bytes].repeat(500)));
     let mut next = vec![1; conns.len()];
     for command in (0..500).flat_map(|_| bench.round(2)) {
         assert_eq!(command.client_seq.0, next[command.session.0 as usize]);

@@ -32,7 +32,7 @@ impl<P: Ingress> Gateway<P> {
                 self.lose(id, Close::of(code, DisconnectCause::ShuttingDown));
             } else if self.intake_stopped {
                 // Intake is stopped and clients are not read, so keep-alive timers do not run.
-            } else if conn.is_held || self.is_passing_over && conn.is_queued {
+            } else if conn.is_held || conn.is_queued {
                 conn.acceptor.on_not_read(now);
             } else if let Some(close) = conn.acceptor.on_timer(now) {
                 let id = conn.acceptor.conn();

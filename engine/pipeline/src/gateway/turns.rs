@@ -1,99 +1,98 @@
-//! Serves the connections in turns, and reads them.
+//! Merges the connections' messages in the order of their arrival.
 //!
-//! A connection is *busy* if its last turn ended with input left. The others are served first, in
-//! the order in which their input arrived, but with short turns. Busy ones share the rest.
+//! A duty cycle has three steps:
 //!
-//! Invariants: a connection that is passed over keeps its place; bytes that were read are kept
-//! until their frames are handled.
-//! Limits: [`TURNS_PER_CYCLE`], [`READ_BYTES_MAX`]. At most [`LONG_READS_MAX`] connections keep a
-//! large buffer of unhandled input; while that many do, the others read at most [`HELD_BYTES`].
-//! Not here: the length of a turn (share.rs); what a frame means.
+//! 1. Each connection with an event is read, and is queued by the arrival of its next message.
+//! 2. The queue is served up to the transport's cut-off. A later message waits for the next cycle,
+//!    because the transport may not have announced an earlier one yet.
+//! 3. Backlogged connections, which have exceeded their quota, share what the cycle has left.
+//!
+//! Invariants: a message is overtaken only while its own connection is backlogged, or waits for an
+//! answer (holds.rs, verify.rs).
+//! Limits: [`CLOSES_PER_CYCLE`].
+//! Not here: the budget of a cycle (share.rs); the quota (queue.rs); reading (input.rs).
+//! Source: docs/concepts/guarantees.md, *Order of arrival*.
 
-use super::{Conn, Gateway, HELD_BYTES};
-use alloc::boxed::Box;
-use alloc::vec;
-use alloc::vec::Vec;
-use gavel_contract::{Ingress, Received};
+use super::input::LastRead;
+use super::{Conn, Gateway};
+use gavel_contract::{Ingress, Now};
 use gavel_types::limits::GATEWAY_ROOM_MIN;
-use gavel_types::{DisconnectCause, Nanos, TerminationCode};
+use gavel_types::{DisconnectCause, Nanos, TerminationCode, planted};
 use gavel_wire::acceptor::Close;
 
-/// Most turns that one duty cycle gives to busy connections, and to the others.
-pub const TURNS_PER_CYCLE: usize = 16;
-/// Most bytes of one read.
-pub const READ_BYTES_MAX: usize = 64 << 10;
-/// Most connections that keep more than [`HELD_BYTES`] of input.
-pub(super) const LONG_READS_MAX: usize = 16;
+/// Most connections that one duty cycle closes.
+const CLOSES_PER_CYCLE: usize = 16;
 /// Most slots that one frame takes in a ring.
 const SLOTS_PER_FRAME: usize = 2;
 
-/// The result of serving a connection once.
+/// What a connection waits for after the gateway has dealt with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Turn {
-    /// There may be more to do at once.
-    Again,
-    /// The turn was too short for the connection's input.
-    Busy,
-    /// The connection leaves the queue until something new happens to it, such as more input.
-    Rest,
-    /// Skipped, because the rings are too full or this duty cycle may take no more input.
-    PassedOver,
+pub(super) enum Next {
+    /// A new event, such as more input.
+    Event,
+    /// The first step of the next duty cycle.
+    Cycle,
+    /// Its turn in the order of arrival.
+    Turn,
+    /// Its turn among the backlogged connections.
+    BacklogTurn,
 }
 
-/// A buffer for one read. The bytes `from..to` are not handled yet.
-#[derive(Debug)]
-pub(super) struct Input {
-    pub(super) bytes: Box<[u8]>,
-    from: usize,
-    to: usize,
-}
-
-impl Input {
-    /// Makes the read buffers: [`LONG_READS_MAX`] that connections may keep, and one to spare.
-    pub(super) fn pool() -> Vec<Self> {
-        let new = |_| Self { bytes: vec![0xA5; READ_BYTES_MAX].into(), from: 0, to: 0 };
-        (0..=LONG_READS_MAX).map(new).collect()
-    }
-
-    fn rest(&self) -> &[u8] {
-        &self.bytes[self.from..self.to]
-    }
+/// Consecutive commands that arrived together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Waited {
+    /// The gateway's count of commands after the last of them.
+    pub commands: u64,
+    /// The time from their arrival to the start of the duty cycle that took them.
+    pub waited_ns: u64,
 }
 
 impl<P: Ingress> Gateway<P> {
-    /// Serves the queued connections. Returns the number of frames handled.
-    pub(super) fn take_turns(&mut self, now: Nanos) -> usize {
-        self.is_passing_over = false;
-        if self.ready.iter().all(|queue| queue.is_empty()) {
+    /// Runs the three steps. Returns the frames handled, plus one if some wait for a later cut-off.
+    pub(super) fn take_turns(&mut self, now: Now) -> usize {
+        self.waits.clear();
+        let mut closes_left = CLOSES_PER_CYCLE;
+        for _ in 0..self.woken.len() {
+            let Some(slot) = self.woken.pop_front() else { break };
+            self.with_conn(slot, |this, conn| this.on_event(conn, now.mono, &mut closes_left));
+        }
+        if self.queue.is_empty() || self.intake_stopped {
             return 0;
         }
-        self.share.begin_cycle(self.place.is_leading(), now);
+        let cutoff =
+            if planted!(self, CutoffIgnored) { self.port.time() } else { self.port.cutoff() };
         let mut moved = 0;
-        self.serve(false, now, &mut moved);
-        self.share.reserve_for_busy();
-        self.serve(true, now, &mut moved);
+        self.share.begin_cycle(self.place.is_leading(), now.mono);
+        while self.may_take()
+            && let Some(slot) = self.queue.pop_until(cutoff)
+        {
+            self.with_conn(slot, |this, conn| this.turn(conn, now, cutoff, &mut moved));
+        }
+        self.share.reserve_for_backlogs();
+        for _ in 0..self.queue.backlogged.len() {
+            if !self.may_take() {
+                break;
+            }
+            let Some(slot) = self.queue.backlogged.pop_front() else { break };
+            self.with_conn(slot, |this, conn| this.backlog_turn(conn, now, cutoff, &mut moved));
+        }
         self.share.end_cycle(self.counts.commands);
-        moved
+        moved + usize::from(self.queue.earliest() > Some(cutoff))
     }
 
-    /// Gives turns to the busy connections, or to the others. Adds the frames handled to `moved`.
-    fn serve(&mut self, is_busy: bool, now: Nanos, moved: &mut usize) {
-        let (queue, mut place) = (usize::from(is_busy), 0);
-        for _ in 0..TURNS_PER_CYCLE.min(self.ready[queue].len()) {
-            let at = self.ready[queue][place];
-            let mut conn = self.conns[at as usize].take().expect("a queued connection is open");
-            let turn = self.turn(&mut conn, is_busy, now, moved);
-            conn.is_queued = turn != Turn::Rest;
-            if turn == Turn::PassedOver {
-                conn.acceptor.on_not_read(now);
-                (place, self.is_passing_over) = (place + 1, true);
-            } else {
-                self.ready[queue].remove(place);
-                if conn.is_queued {
-                    self.ready[usize::from(turn == Turn::Busy)].push_back(at);
-                }
-            }
-            self.conns[at as usize] = Some(conn);
+    /// Calls `act` for a connection, and then puts the connection where it is to wait.
+    fn with_conn(&mut self, slot: u32, act: impl FnOnce(&mut Self, &mut Conn) -> Next) {
+        let mut conn = self.conns[slot as usize].take().expect("a waiting connection is open");
+        let id = conn.acceptor.conn();
+        let next = act(self, &mut conn);
+        conn.is_queued |= matches!(next, Next::Turn | Next::BacklogTurn);
+        let arrival = conn.arrival;
+        self.conns[slot as usize] = Some(conn);
+        match next {
+            Next::Event => {}
+            Next::Cycle => self.wake(id),
+            Next::Turn => self.queue.push(arrival, slot),
+            Next::BacklogTurn => self.queue.backlogged.push_back(slot),
         }
     }
 
@@ -101,98 +100,117 @@ impl<P: Ingress> Gateway<P> {
         self.links.commands.free().min(self.links.requests.free())
     }
 
-    fn turn(&mut self, conn: &mut Conn, is_busy: bool, now: Nanos, moved: &mut usize) -> Turn {
-        if conn.gone.is_some() {
-            self.inputs.extend(conn.unhandled.take());
+    fn may_take(&self) -> bool {
+        self.share.has_budget() && self.room() >= GATEWAY_ROOM_MIN
+    }
+
+    fn on_event(&mut self, conn: &mut Conn, now: Nanos, closes_left: &mut usize) -> Next {
+        conn.is_woken = false;
+        if conn.gone.is_some() || conn.is_told || conn.is_dismissed {
+            return self.close(conn, now, closes_left);
+        }
+        if conn.is_queued {
+            return Next::Event;
+        }
+        if !self.ask_authenticator(conn) {
+            conn.acceptor.on_not_read(now);
+            return Next::Cycle;
+        }
+        if conn.is_waiting() {
+            return Next::Event;
+        }
+        let mut input = self.take_input(conn);
+        let has_frame = self.read_frame(conn, &mut input);
+        self.keep_input(conn, input);
+        if has_frame { Next::Turn } else { Next::Event }
+    }
+
+    /// Takes the next step in closing a connection. Its unhandled input is dropped.
+    fn close(&mut self, conn: &mut Conn, now: Nanos, closes_left: &mut usize) -> Next {
+        self.inputs.extend(conn.unhandled.take());
+        if core::mem::take(&mut conn.is_queued) {
+            self.queue.remove(conn.acceptor.conn().0 as u32);
         }
         if conn.is_told && !conn.is_dismissed {
             return self.discard(conn);
         }
-        let room = self.room();
-        if room < GATEWAY_ROOM_MIN {
-            return Turn::PassedOver;
-        }
-        if conn.is_dismissed || (conn.gone.is_some() && !self.place.is_leading()) {
-            return self.dismiss(conn, now);
-        }
-        if let Some(close) = conn.gone {
-            return self.tell(conn, close);
-        }
-        if !self.ask_authenticator(conn) {
+        if *closes_left == 0 || self.room() < GATEWAY_ROOM_MIN {
             conn.acceptor.on_not_read(now);
-            return Turn::Again;
+            return Next::Cycle;
         }
-        if conn.is_waiting() {
-            return Turn::Rest;
-        }
-        if self.intake_stopped {
-            conn.acceptor.on_not_read(now);
-            return Turn::Again;
-        }
-        if !self.share.begin_turn(is_busy, room / SLOTS_PER_FRAME, now) {
-            return Turn::PassedOver;
-        }
-        let (mut input, commands) = (self.take_input(conn), self.counts.commands);
-        let turn = self.read(conn, &mut input, now, moved);
-        self.keep_input(conn, input);
-        if self.counts.commands > commands {
-            self.share.hear(conn.acceptor.conn(), now);
-        }
-        turn
+        let next = match conn.gone {
+            Some(close) if self.serves(conn) => self.tell(conn, close),
+            _ => self.dismiss(conn, now),
+        };
+        *closes_left -= usize::from(conn.is_told);
+        next
     }
 
-    /// A buffer with the connection's unhandled bytes.
-    fn take_input(&mut self, conn: &mut Conn) -> Input {
-        conn.unhandled.take().unwrap_or_else(|| {
-            let mut bytes = self.inputs.pop().expect("no connection keeps the last buffer").bytes;
-            bytes[..conn.held_used].copy_from_slice(&conn.held[..conn.held_used]);
-            Input { bytes, from: 0, to: conn.held_used }
-        })
-    }
-
-    fn keep_input(&mut self, conn: &mut Conn, input: Input) {
-        let rest = if conn.gone.is_none() { input.rest() } else { &[] };
-        if rest.len() > HELD_BYTES {
-            conn.unhandled = Some(input);
-            return;
+    /// Serves the connection whose message arrived first, within its quota.
+    fn turn(&mut self, conn: &mut Conn, now: Now, cutoff: Nanos, moved: &mut usize) -> Next {
+        let quota = conn.backlog.quota_left(conn.arrival, cutoff);
+        if quota == 0 {
+            self.counts.backlogs += 1;
+            return Next::BacklogTurn;
         }
-        conn.held[..rest.len()].copy_from_slice(rest);
-        conn.held_used = rest.len();
-        self.inputs.push(input);
+        self.sequenced_until = self.sequenced_until.max(conn.arrival.time);
+        self.share.begin_turn(quota.min(self.room() / SLOTS_PER_FRAME));
+        let spent = self.share.spent();
+        let next = self.handle_read(conn, now, moved);
+        conn.backlog.weight += self.share.spent() - spent;
+        next
     }
 
-    /// Handles the frames in `input`, and reads more while the turn lasts.
-    fn read(&mut self, conn: &mut Conn, input: &mut Input, now: Nanos, moved: &mut usize) -> Turn {
-        let mut may_have_more = true;
-        loop {
-            input.from += self.frames(conn, now, input.rest(), moved);
-            if conn.gone.is_some() || conn.is_waiting() {
-                return Turn::Again;
-            }
+    /// Serves a backlogged connection. It has caught up, and takes its place in the queue again,
+    /// when its next message is younger than another that waits there, or than the cut-off.
+    fn backlog_turn(
+        &mut self,
+        conn: &mut Conn,
+        now: Now,
+        cutoff: Nanos,
+        moved: &mut usize,
+    ) -> Next {
+        let front = self.queue.earliest().map_or(cutoff, |earliest| earliest.min(cutoff));
+        let most = self.share.backlog_turn(now.mono);
+        self.share.begin_turn(most.min(self.room() / SLOTS_PER_FRAME));
+        while conn.arrival.time <= front {
             if self.share.is_turn_over() {
-                return Turn::Busy;
+                return Next::BacklogTurn;
             }
-            if !may_have_more {
-                return Turn::Again;
-            }
-            // Less than a frame is left. A connection without a session gets no buffer to keep.
-            input.bytes.copy_within(input.from..input.to, 0);
-            (input.from, input.to) = (0, input.to - input.from);
-            let may_keep = conn.acceptor.slot().is_some() && !self.inputs.is_empty();
-            let most = if may_keep { READ_BYTES_MAX } else { HELD_BYTES };
-            match self.port.recv(conn.acceptor.conn(), &mut input.bytes[input.to..most]) {
-                Received::Bytes(bytes) => {
-                    self.counts.received_bytes += bytes as u64;
-                    input.to += bytes;
-                    may_have_more = input.to == most;
-                }
-                Received::Empty if !conn.is_broken => return Turn::Rest,
-                Received::Empty | Received::Closed => {
-                    let cause = DisconnectCause::PeerClosed;
-                    conn.gone = Some(Close::of(TerminationCode::Finished, cause));
-                    return Turn::Again;
-                }
+            match self.handle_read(conn, now, moved) {
+                Next::Turn => {}
+                next => return next,
             }
         }
+        Next::Turn
+    }
+
+    /// Handles the frames of the connection's last read while the turn lasts, and then reads on to
+    /// learn when its next frame arrived.
+    fn handle_read(&mut self, conn: &mut Conn, now: Now, moved: &mut usize) -> Next {
+        conn.is_queued = false;
+        if conn.last_read == LastRead::End {
+            conn.gone = Some(Close::of(TerminationCode::Finished, DisconnectCause::PeerClosed));
+            *moved += 1;
+            return Next::Cycle;
+        }
+        conn.received = self.port.utc_of(conn.arrival.time);
+        let commands_before = self.counts.commands;
+        let mut input = self.take_input(conn);
+        input.from += self.frames(conn, now.mono, input.rest(), moved);
+        if self.counts.commands > commands_before {
+            self.share.hear(conn.acceptor.conn(), now.mono);
+            let waited_ns = now.utc.since(conn.received);
+            self.waits.push(Waited { commands: self.counts.commands, waited_ns });
+        }
+        let next = if conn.gone.is_some() || conn.is_waiting() {
+            Next::Cycle
+        } else if self.read_frame(conn, &mut input) {
+            Next::Turn
+        } else {
+            Next::Event
+        };
+        self.keep_input(conn, input);
+        next
     }
 }

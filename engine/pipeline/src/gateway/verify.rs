@@ -64,7 +64,7 @@ impl<P: Ingress> Gateway<P> {
                         let verdict = conn.acceptor.on_verified(identity);
                         self.carry_out_verified(id, verdict);
                     }
-                    self.queue(id);
+                    self.wake(id);
                 }
                 FromAuthenticator::Withdrawn { conn } => self.lose(conn, WITHDRAWN),
                 FromAuthenticator::Required(is_on) => self.require_keys(is_on),

@@ -3,12 +3,11 @@
 use gavel_contract::{Deadline, Egress, Ingress, IngressEvent, Now, Received, Sent};
 use gavel_types::{AckRule, ConnId, FlowType, Nanos, ReportNo, SeqNo, TerminationCode};
 use gavel_wire::client::{self, Credentials, Establish, LastReport, Negotiate};
-use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, PREAMBLE_BYTES, split_server};
+use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split_server};
 use gavel_wire::server::{Primary, ServerMessage, TermRun, decode};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-const ESTABLISH_BYTES: usize = PREAMBLE_BYTES + 165;
 /// The offset of the schema version in a frame.
 const VERSION_AT: usize = 12;
 
@@ -28,7 +27,9 @@ pub(crate) enum Heard {
 
 #[derive(Debug, Default)]
 struct Pipe {
-    said: VecDeque<u8>,
+    /// The unread packets of the client, each with its arrival.
+    said: VecDeque<(Vec<u8>, Nanos)>,
+    is_closed: bool,
     told: Vec<u8>,
     is_finished: bool,
 }
@@ -39,6 +40,9 @@ struct State {
     pipes: BTreeMap<u64, Pipe>,
     now: Nanos,
     opened: u64,
+    /// The arrival of the last packet. Each packet takes one nanosecond.
+    arrived: Nanos,
+    cutoff: Option<Nanos>,
 }
 
 /// A fake network: a node's ingress and egress ports, and the clients' ends.
@@ -67,9 +71,30 @@ impl Net {
     pub(crate) fn say(&self, conn: ConnId, encode: impl FnOnce(&mut [u8]) -> usize) {
         let mut frame = [0; MAX_CLIENT_FRAME_BYTES];
         let length = encode(&mut frame);
-        let mut state = self.lock();
-        state.pipes.get_mut(&conn.0).expect("it is open").said.extend(&frame[..length]);
+        self.deliver(conn, &frame[..length]);
+    }
+
+    /// Delivers one packet of a client, and returns its arrival.
+    pub(crate) fn deliver(&self, conn: ConnId, bytes: &[u8]) -> Nanos {
+        let state = &mut *self.lock();
+        state.arrived.0 += 1;
+        let pipe = state.pipes.get_mut(&conn.0).expect("it is open");
+        pipe.said.push_back((bytes.into(), state.arrived));
         state.events.push_back(IngressEvent::Readable(conn));
+        state.arrived
+    }
+
+    /// The client closes its connection. The node hears of that before any other event.
+    pub(crate) fn hang_up(&self, conn: ConnId) {
+        let mut state = self.lock();
+        state.arrived.0 += 1;
+        state.pipes.get_mut(&conn.0).expect("it is open").is_closed = true;
+        state.events.push_front(IngressEvent::Readable(conn));
+    }
+
+    /// Fixes the transport's cut-off, or lets it follow the packets again.
+    pub(crate) fn set_cutoff(&self, cutoff: Option<Nanos>) {
+        self.lock().cutoff = cutoff;
     }
 
     pub(crate) fn negotiate(&self, conn: ConnId, session: u64) {
@@ -101,8 +126,7 @@ impl Net {
         self.establish(conn, session, 1, LastReport::default());
         let mut state = self.lock();
         let said = &mut state.pipes.get_mut(&conn.0).expect("it is open").said;
-        let frame = said.len() - ESTABLISH_BYTES;
-        said[frame + VERSION_AT] = version;
+        said.back_mut().unwrap().0[VERSION_AT] = version;
     }
 
     pub(crate) fn ask_again(&self, conn: ConnId, session: u64, from: u64, count: u64) {
@@ -182,12 +206,31 @@ impl Ingress for Net {
         self.lock().events.pop_front()
     }
 
+    fn cutoff(&self) -> Nanos {
+        let state = self.lock();
+        state.cutoff.unwrap_or(state.arrived)
+    }
+
+    fn time(&self) -> Nanos {
+        self.lock().arrived
+    }
+
+    fn utc_of(&self, time: Nanos) -> Nanos {
+        time
+    }
+
     fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Received {
         let mut state = self.lock();
-        let said = &mut state.pipes.get_mut(&conn.0).expect("it is open").said;
-        let bytes = said.len().min(into.len());
-        said.drain(..bytes).zip(into).for_each(|(byte, place)| *place = byte);
-        if bytes == 0 { Received::Empty } else { Received::Bytes(bytes) }
+        let pipe = state.pipes.get_mut(&conn.0).expect("it is open");
+        let Some((packet, arrived)) = pipe.said.pop_front() else {
+            return if pipe.is_closed { Received::Closed } else { Received::Empty };
+        };
+        let (read, rest) = packet.split_at(packet.len().min(into.len()));
+        into[..read.len()].copy_from_slice(read);
+        if !rest.is_empty() {
+            pipe.said.push_front((rest.into(), arrived));
+        }
+        Received::Bytes(read.len(), arrived)
     }
 
     fn release(&mut self, _: ConnId) {}

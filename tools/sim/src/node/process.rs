@@ -130,6 +130,9 @@ impl Node {
             }
             Some(Mutation::ReleaseIgnored) => egress.plant(InPipeline::ReleaseIgnored),
             Some(Mutation::GatewayDropsWhenTight) => gateway.plant(InPipeline::DropsWhenTight),
+            Some(Mutation::OrderOfReadiness) => gateway.plant(InPipeline::OrderOfReadiness),
+            Some(Mutation::CutoffIgnored) => gateway.plant(InPipeline::CutoffIgnored),
+            Some(Mutation::LaterBytesKeepPlace) => gateway.plant(InPipeline::LaterBytesKeepPlace),
             Some(Mutation::SequencesForgotten) => executor.plant(InSessions::SequencesForgotten),
             Some(Mutation::ShadowAheadOfDurable) => shadow.plant(InPipeline::ShadowAheadOfDurable),
             Some(Mutation::SnapshotIndexOffByOne) => {

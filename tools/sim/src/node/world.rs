@@ -403,6 +403,7 @@ impl World {
         let mut checkers = self.checkers.borrow_mut();
         checkers.ledger.confirm(&self.oracle)?;
         self.oracle.finish()?;
+        self.oracle.priority().judge(&self.net.captured(), &mut checkers.sights)?;
         for client in &self.clients {
             let at = client.session();
             let session = checkers.ledger.session(at);

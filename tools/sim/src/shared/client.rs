@@ -367,7 +367,8 @@ impl SimClient {
         if session.transmit().is_empty() {
             return false;
         }
-        match turn.net.client_send(socket, session.transmit()) {
+        let now = turn.checkers.borrow().timeline.now();
+        match turn.net.client_send(socket, session.transmit(), now) {
             Some(sent) => {
                 let forgets = self.mutation == Some(Mutation::SdkForgets);
                 let all = session.transmit().len();

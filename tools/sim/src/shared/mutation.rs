@@ -24,6 +24,12 @@ pub enum Mutation {
     SequencesForgotten,
     /// The gateway drops a message when the ring to the sequencer is filling up.
     GatewayDropsWhenTight,
+    /// The gateway serves connections in the order of their readiness events.
+    OrderOfReadiness,
+    /// The gateway sequences what arrived after the transport's cut-off.
+    CutoffIgnored,
+    /// A connection's later bytes get the place of its earlier ones.
+    LaterBytesKeepPlace,
     /// The transport drops what a full socket did not take.
     ShortWriteForgotten,
     /// The transport sends bytes but reports a full socket, so they are sent again.
@@ -93,6 +99,8 @@ impl Mutation {
             Self::CompletionLost => "calm",
             // Only this profile makes file calls fail.
             Self::FileSyncRetried => "tight",
+            // Requests race most often where there are many clients.
+            Self::OrderOfReadiness | Self::CutoffIgnored | Self::LaterBytesKeepPlace => "clients",
             _ => "storm",
         }
     }

@@ -3,12 +3,14 @@
 //! Inputs -> outputs: bytes in, the same bytes out, in pieces of any size.
 //! Invariants: a connection keeps its bytes in order; a crash or a cut may lose any suffix of those
 //! in flight. Each node process numbers its connections from generation 1, so ids recur.
+//! Each packet to the node has a time of its own. A round names packets in any order, and may leave
+//! out the newest, as if they had come just after the poll.
 //! Limits: [`NetLimits`].
-//! Not here: time, since the scheduler decides when bytes move; the node's ports (ports.rs).
+//! Not here: delays, since the scheduler decides when bytes move; the node's ports (ports.rs).
 
+use crate::shared::check::{Captured, Tap};
 use gavel_contract::{IngressEvent, Received, Sent};
-use gavel_types::ConnId;
-use gavel_types::Random;
+use gavel_types::{ConnId, Nanos, Random};
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::io::Read;
@@ -45,6 +47,9 @@ impl Pipe {
 #[derive(Debug, Default)]
 struct Connection {
     to_node: Pipe,
+    /// For each packet in `to_node`: how many of its bytes are unread, and its arrival.
+    packets: VecDeque<(usize, Nanos)>,
+    tap: Tap,
     to_client: Pipe,
     /// Identifies the client's socket.
     serial: u64,
@@ -60,7 +65,15 @@ struct Connection {
 struct State {
     limits: NetLimits,
     connections: Vec<Connection>,
-    events: VecDeque<IngressEvent>,
+    /// The events that no round has taken, each with its time.
+    events: VecDeque<(IngressEvent, Nanos)>,
+    /// The remaining events of the present round, last first.
+    round: Option<Vec<IngressEvent>>,
+    cutoff: Nanos,
+    /// The time of the last event, and what that was at the start of the last round.
+    time: Nanos,
+    polled_at: Nanos,
+    captured: Vec<Captured>,
     random: Random,
     serials: u64,
     is_listening: bool,
@@ -97,8 +110,27 @@ impl State {
     fn readable(&mut self, slot: usize) {
         let connection = &self.connections[slot];
         if !connection.is_free {
-            self.events.push_back(IngressEvent::Readable(name(slot, connection.generation)));
+            self.raise(IngressEvent::Readable(name(slot, connection.generation)));
         }
+    }
+
+    fn raise(&mut self, event: IngressEvent) {
+        self.time.0 += 1;
+        self.events.push_back((event, self.time));
+    }
+
+    /// Chooses the cut-off of a new round, and returns the events up to it, last first.
+    fn begin_round(&mut self) -> Vec<IngressEvent> {
+        let mut count = self.events.len();
+        if count > 1 && self.random.one_in(2) {
+            let overdue = self.events.partition_point(|(_, time)| *time <= self.polled_at);
+            count = overdue.max(1 + self.random.index(count));
+        }
+        self.polled_at = self.time;
+        self.cutoff = self.events.get(count).map_or(self.time, |(_, time)| Nanos(time.0 - 1));
+        let mut events: Vec<_> = self.events.drain(..count).map(|(event, _)| event).collect();
+        events.sort_by_cached_key(|it| (matches!(it, IngressEvent::Opened(_)), self.random.word()));
+        events
     }
 }
 
@@ -115,6 +147,11 @@ impl Net {
             limits,
             connections: (0..limits.connections).map(connection).collect(),
             events: VecDeque::new(),
+            round: None,
+            cutoff: Nanos(0),
+            time: Nanos(0),
+            polled_at: Nanos(0),
+            captured: Vec::new(),
             random,
             serials: 0,
             is_listening: false,
@@ -136,6 +173,7 @@ impl Net {
         let state = &mut *self.0.borrow_mut();
         state.is_listening = false;
         state.events.clear();
+        state.round = None;
         for connection in state.connections.iter_mut().filter(|connection| !connection.is_free) {
             connection.to_client.lose(&mut state.random);
             connection.to_node.bytes.clear();
@@ -157,12 +195,12 @@ impl Net {
         let generation = connection.generation + 1;
         *connection = Connection { serial: state.serials, generation, ..Connection::default() };
         let conn = name(slot, connection.generation);
-        state.events.push_back(IngressEvent::Opened(conn));
+        state.raise(IngressEvent::Opened(conn));
         Some(Socket { slot, serial: state.serials })
     }
 
     /// Sends a client's bytes; returns how many were taken. None if the connection is gone.
-    pub fn client_send(&self, socket: Socket, bytes: &[u8]) -> Option<usize> {
+    pub fn client_send(&self, socket: Socket, bytes: &[u8], now: Nanos) -> Option<usize> {
         let state = &mut *self.0.borrow_mut();
         let limit = state.limits.socket_bytes;
         let in_pieces = state.random.one_in(8);
@@ -173,7 +211,11 @@ impl Net {
         let taken = if in_pieces { (share % (most as u64 + 1)) as usize } else { most };
         connection.to_node.bytes.extend(&bytes[..taken]);
         if taken > 0 {
+            state.time = state.time.max(now);
             state.readable(socket.slot);
+            let connection = &mut state.connections[socket.slot];
+            connection.packets.push_back((taken, state.time));
+            connection.tap.on_bytes(&bytes[..taken], state.time, &mut state.captured);
         }
         Some(taken)
     }
@@ -217,7 +259,29 @@ impl Net {
     /// The node's next event.
     #[must_use]
     pub fn poll(&self) -> Option<IngressEvent> {
-        self.0.borrow_mut().events.pop_front()
+        let state = &mut *self.0.borrow_mut();
+        let mut round = state.round.take().unwrap_or_else(|| state.begin_round());
+        let event = round.pop()?;
+        state.round = Some(round);
+        Some(event)
+    }
+
+    /// The time up to which the last round has named all events.
+    #[must_use]
+    pub fn cutoff(&self) -> Nanos {
+        self.0.borrow().cutoff
+    }
+
+    /// The time of the last event.
+    #[must_use]
+    pub fn time(&self) -> Nanos {
+        self.0.borrow().time
+    }
+
+    /// The orders, cancels and replaces that have reached the node's host.
+    #[must_use]
+    pub fn captured(&self) -> Vec<Captured> {
+        self.0.borrow().captured.clone()
     }
 
     /// Reads bytes for the node.
@@ -228,12 +292,18 @@ impl Net {
         let pipe = &mut connection.to_node;
         let most = into.len().min(pipe.bytes.len());
         if most == 0 {
+            connection.tap.on_empty();
             return if pipe.is_finished { Received::Closed } else { Received::Empty };
         }
-        // Three reads in four return all available bytes.
+        let (unread, arrived) = connection.packets.pop_front().expect("bytes come in packets");
+        let most = most.min(unread);
+        // Three reads in four return all that is left of a packet.
         let taken = if share.is_multiple_of(4) { 1 + (share >> 2) as usize % most } else { most };
         pipe.take(&mut into[..taken]);
-        Received::Bytes(taken)
+        if taken < unread {
+            connection.packets.push_front((unread - taken, arrived));
+        }
+        Received::Bytes(taken, arrived)
     }
 
     /// Releases the node's end of a connection.
@@ -302,9 +372,9 @@ mod tests {
         let (mut sent, mut got) = (0_usize, Vec::new());
         while got.len() < 1_000 {
             let bytes: Vec<u8> = (sent..sent + 40).map(|n| n as u8).collect();
-            sent += net.client_send(socket, &bytes).unwrap();
+            sent += net.client_send(socket, &bytes, Nanos(0)).unwrap();
             let mut into = [0; 50];
-            if let Received::Bytes(bytes) = net.recv(conn, &mut into) {
+            if let Received::Bytes(bytes, _) = net.recv(conn, &mut into) {
                 got.extend_from_slice(&into[..bytes]);
             }
         }
@@ -322,8 +392,8 @@ mod tests {
         net.listen();
         let new = net.connect().unwrap();
         assert_eq!(opened(&net), first);
-        assert_eq!(net.client_send(old, &[1]), None);
-        assert!(net.client_send(new, &[1]).is_some());
+        assert_eq!(net.client_send(old, &[1], Nanos(0)), None);
+        assert!(net.client_send(new, &[1], Nanos(0)).is_some());
     }
 
     #[test]

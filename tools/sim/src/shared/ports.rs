@@ -18,7 +18,7 @@ use gavel_contract::{
 };
 use gavel_journal::format::{Probe, UNIT_BYTES, probe};
 use gavel_journal::memory::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, heal};
-use gavel_types::ConnId;
+use gavel_types::{ConnId, Nanos};
 
 /// A clock that stands still, for recovery.
 pub(crate) struct StartClock(pub(crate) Now);
@@ -214,6 +214,8 @@ impl FileStore for SimFiles {
 
 /// The port on which the node reads from clients.
 pub struct SimIngress {
+    /// The node's UTC minus the time of the world, as of the last poll.
+    utc_offset_ns: u64,
     net: Net,
     context: PortContext,
 }
@@ -221,13 +223,26 @@ pub struct SimIngress {
 impl SimIngress {
     #[must_use]
     pub fn new(net: &Net, context: PortContext) -> Self {
-        Self { net: net.clone(), context }
+        Self { utc_offset_ns: 0, net: net.clone(), context }
     }
 }
 
 impl Ingress for SimIngress {
-    fn poll(&mut self, _now: Now) -> Option<IngressEvent> {
+    fn poll(&mut self, now: Now) -> Option<IngressEvent> {
+        self.utc_offset_ns = now.utc.since(self.context.checkers.borrow().timeline.now());
         if self.context.crash.is_dead() { None } else { self.net.poll() }
+    }
+
+    fn cutoff(&self) -> Nanos {
+        self.net.cutoff()
+    }
+
+    fn time(&self) -> Nanos {
+        self.net.time()
+    }
+
+    fn utc_of(&self, time: Nanos) -> Nanos {
+        Nanos(time.0 + self.utc_offset_ns)
     }
 
     fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Received {

@@ -334,6 +334,8 @@ impl World {
             }
         }
         checkers.ledger.confirm(&oracle)?;
+        let captured: Vec<_> = self.members.iter().flat_map(|it| it.net.captured()).collect();
+        oracle.priority().judge(&captured, &mut checkers.sights)?;
         for (client, _) in &self.clients {
             checkers.ledger.session(client.session()).once.finish(client.life())?;
             client.delivery().finish(oracle.reports(client.session()))?;

@@ -7,6 +7,7 @@
 //! one buffer of a connection is in flight.
 //! Not here: connections that the kernel accepts on the same port (tcp/).
 
+mod arrivals;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -44,7 +45,7 @@ const NEVER: Nanos = Nanos(u64::MAX);
 /// Memory of a stack's buffers.
 #[must_use]
 pub fn stack_bytes(connections_max: u32, buffer_bytes: usize) -> u64 {
-    (2 * buffer_bytes * (connections_max as usize + table::SPARE)) as u64
+    ((2 * buffer_bytes + arrivals::MEMORY_BYTES) * (connections_max as usize + table::SPARE)) as u64
 }
 
 /// Both halves of the transport run on one thread, so the lock is never contended.
@@ -91,8 +92,12 @@ impl SharedStack {
 
 impl Stack {
     /// Processes frames and fires timers. `admit` returns an id for a new connection, or refuses
-    /// it.
-    pub(super) fn begin_round(&mut self, now: Nanos, mut admit: impl FnMut() -> Option<ConnId>) {
+    /// it. Returns the time of arrival up to which all frames have been taken.
+    pub(super) fn begin_round(
+        &mut self,
+        now: Nanos,
+        mut admit: impl FnMut() -> Option<ConnId>,
+    ) -> Nanos {
         let (tcp, queues) = (&mut self.tcp, &mut *self.device.lock());
         tcp.now = now.max(tcp.now);
         let withdrawals = self.device.meter().withdrawals.get();
@@ -102,11 +107,14 @@ impl Stack {
         if tcp.mtu != queues.mtu() {
             (tcp.mtu, tcp.interface) = (queues.mtu(), interface(queues, tcp.address));
         }
+        let mut taken_until = NEVER;
         for _ in 0..FRAMES_PER_ROUND {
-            if !queues.receive_tcp(&mut self.frame) {
+            let Some(arrived) = queues.receive_tcp(&mut self.frame) else {
+                taken_until = NEVER;
                 break;
-            }
-            if let Some(at) = tcp.process(&self.frame, queues) {
+            };
+            taken_until = arrived;
+            if let Some(at) = tcp.process(&self.frame, arrived, queues) {
                 tcp.announce(at, &mut admit);
                 tcp.dispatch(at, queues);
             }
@@ -120,6 +128,7 @@ impl Stack {
             }
         }
         queues.flush();
+        taken_until
     }
 
     pub(super) fn next_event(&mut self) -> Option<IngressEvent> {
@@ -133,10 +142,8 @@ impl Stack {
         self.device.meter().kernel_connections.set(count);
     }
 
-    /// True if the device has sockets, and the kernel serves no client on another host.
-    pub(super) fn serves_all(&self) -> bool {
-        let meter = self.device.meter();
-        meter.sockets.get() > 0 && meter.kernel_connections.get() == 0
+    pub(super) fn has_sockets(&self) -> bool {
+        self.device.meter().sockets.get() > 0
     }
 
     /// This and the following methods return `None` if the connection does not belong to this
@@ -144,7 +151,8 @@ impl Stack {
     pub(super) fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Option<Received> {
         let at = self.tcp.table.named(conn)?;
         let entry = &mut self.tcp.table.entries[at];
-        Some(match entry.socket().recv_slice(into) {
+        let (most, arrived) = entry.arrivals.take(into.len()).unwrap_or_default();
+        Some(match entry.socket().recv_slice(&mut into[..most]) {
             Ok(0) => {
                 entry.is_announced = false;
                 Received::Empty
@@ -153,7 +161,7 @@ impl Stack {
                 // Reading may have opened the TCP receive window, so send any window update.
                 self.dispatch(at);
                 self.device.meter().received_bytes.add(bytes as u64);
-                Received::Bytes(bytes)
+                Received::Bytes(bytes, arrived)
             }
             Err(_) => Received::Closed,
         })
@@ -246,7 +254,7 @@ impl Tcp {
     }
 
     /// Gives a segment to its connection. One without a connection is answered with a reset.
-    fn process(&mut self, frame: &[u8], link: &mut impl Link) -> Option<usize> {
+    fn process(&mut self, frame: &[u8], arrived: Nanos, link: &mut impl Link) -> Option<usize> {
         let packet = Packet::parse(frame)?;
         let segment = packet.tcp()?;
         let client = SocketAddrV4::new(packet.ip.src_addr(), segment.src_port());
@@ -285,6 +293,7 @@ impl Tcp {
         self.interface.poll_ingress_single(clock, &mut wire, &mut entry.set);
         if let Some(bytes @ 1..) = entry.socket().recv_queue().checked_sub(unread) {
             entry.expected += bytes;
+            entry.arrivals.push(bytes, arrived);
             // Take the return route from this packet, in case the router changed. Only in-sequence
             // data may change it.
             entry.route = route;

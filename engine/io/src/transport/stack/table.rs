@@ -6,6 +6,7 @@
 //! Limits: [`SPARE`].
 
 use super::super::slots::slot_of;
+use super::arrivals::Arrivals;
 use super::wire::Acknowledgement;
 use crate::xdp::packet::Route;
 use gavel_types::{ConnId, Nanos};
@@ -36,6 +37,7 @@ pub(super) struct Connection {
     /// The approximate sequence number of the client's next byte.
     pub(super) expected: TcpSeqNumber,
     pub(super) phase: Phase,
+    pub(super) arrivals: Arrivals,
     /// A Readable event was given, and no read has returned Empty since.
     pub(super) is_announced: bool,
 }
@@ -56,6 +58,7 @@ impl Connection {
             sent: Acknowledgement::default(),
             expected: TcpSeqNumber(0),
             phase: Phase::Free,
+            arrivals: Arrivals::new(),
             is_announced: false,
         }
     }
@@ -117,6 +120,7 @@ impl Table {
         let entry = &mut self.entries[at];
         (entry.client, entry.route, entry.is_announced) = (Some(client), route, false);
         entry.phase = Phase::Handshake { until };
+        entry.arrivals.clear();
         self.by_client.insert(client, at);
         at
     }

@@ -74,7 +74,7 @@ impl Client {
         tcp.set_ack_number(TcpSeqNumber(self.ack.wrapping_add(ack)));
         tcp.set_window_len(self.pick(&[0, 1, 100, 100, 100, u16::MAX]));
         tcp.fill_checksum(&src_addr.into(), &dst_addr.into());
-        if let Some(at) = server.process(&frame, self) {
+        if let Some(at) = server.process(&frame, server.now, self) {
             server.announce(at, || (flags == ACK && self.segments == 1).then_some(CONN));
             server.dispatch(at, self);
         }

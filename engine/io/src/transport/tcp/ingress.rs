@@ -3,6 +3,8 @@
 use super::super::slots::{SlotOwner, slot_of};
 use super::super::stack::SharedStack;
 use super::multishot::Multishot;
+use super::timestamps::{self, ArrivalClock, Read, Stream, receive};
+use crate::clock::monotonic;
 use gavel_contract::{Ingress, IngressEvent, Now, Received};
 use gavel_types::{ConnId, Nanos};
 use mio::unix::SourceFd;
@@ -13,10 +15,8 @@ use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::time::Duration;
 
-/// Most events taken in one epoll call; the rest come with the next.
-const EVENTS_MAX: usize = 256;
-
-/// With io_uring or AF_XDP, epoll is polled only once in this many rounds.
+/// While epoll watches only the listener, because io_uring or AF_XDP serves all clients, it is
+/// polled once in this many rounds.
 const EPOLL_EVERY: u32 = 16;
 
 /// Most connections accepted or refused in a round: a storm of them must not hold up the rest.
@@ -50,12 +50,15 @@ pub struct IngressCounters {
     pub refused: u64,
     /// Times that accepting failed (too many open files, no memory); it is tried again.
     pub accept_faults: u64,
+    /// Reads that had a plausible timestamp of the network card.
+    pub card_timestamps: u64,
 }
 
 /// What this half knows of a connection.
 struct Client {
     conn: ConnId,
     socket: OwnedFd,
+    stream: Stream,
     /// The peer will send no more.
     over: bool,
     /// The client is on another host.
@@ -88,7 +91,11 @@ pub struct TcpIngress {
     clients: Box<[Option<Client>]>,
     lingering: VecDeque<Lingering>,
     now: Nanos,
+    clock: ArrivalClock,
+    cutoff: Nanos,
     counters: IngressCounters,
+    /// The number of connections that use kernel sockets.
+    kernel_clients: usize,
     /// The number of connections from other hosts that use kernel sockets, not AF_XDP.
     remote_clients: u64,
     /// Reads the sockets in place of epoll and recv.
@@ -105,12 +112,14 @@ impl TcpIngress {
     ) -> io::Result<Self> {
         let poll = Poll::new()?;
         poll.registry().register(&mut listener, LISTENER, Interest::READABLE)?;
+        // One call returns every event, so that no earlier arrival is left for a later round.
+        let events_max = connections_max as usize + LINGERING_MAX + 1;
         Ok(Self {
             listener,
             address,
             poll,
-            events: Events::with_capacity(EVENTS_MAX),
-            told: VecDeque::with_capacity(EVENTS_MAX),
+            events: Events::with_capacity(events_max),
+            told: VecDeque::with_capacity(events_max),
             accepting: false,
             accepts_left: 0,
             in_round: false,
@@ -119,7 +128,10 @@ impl TcpIngress {
             clients: (0..connections_max).map(|_| None).collect(),
             lingering: VecDeque::with_capacity(connections_max as usize + LINGERING_MAX),
             now: Nanos(0),
+            clock: ArrivalClock::new(),
+            cutoff: Nanos(0),
             counters: IngressCounters::default(),
+            kernel_clients: 0,
             remote_clients: 0,
             multishot: None,
             stack: None,
@@ -140,6 +152,14 @@ impl TcpIngress {
             "the way to receive is chosen before the first client"
         );
         Ok(self.multishot.insert(Multishot::new(self.clients.len())?).readiness())
+    }
+
+    /// Prefers the network card's timestamps to the kernel's, for clients that connect from now on.
+    ///
+    /// # Errors
+    /// If the kernel refuses.
+    pub fn use_card_timestamps(&mut self) -> io::Result<()> {
+        timestamps::enable(self.listener.as_raw_fd(), true)
     }
 
     pub(super) fn connections_max(&self) -> u32 {
@@ -184,7 +204,8 @@ impl TcpIngress {
         while let Some(conn) =
             self.told.pop_front().or_else(|| self.multishot.as_mut()?.next_readable())
         {
-            if self.client(conn).is_some_and(|client| !client.over) {
+            if let Some(client) = self.client(conn).filter(|client| !client.over) {
+                client.stream.is_drained = false;
                 return Some(conn);
             }
         }
@@ -230,7 +251,8 @@ impl TcpIngress {
             return None;
         }
         let is_remote = from.ip() != self.address.ip() && !from.ip().is_loopback();
-        let client = Client { conn, socket, over: false, is_remote };
+        let client = Client { conn, socket, stream: Stream::default(), over: false, is_remote };
+        self.kernel_clients += 1;
         self.clients[slot_of(conn)] = Some(client);
         self.set_remote_clients(self.remote_clients + u64::from(is_remote));
         self.counters.accepted += 1;
@@ -268,16 +290,22 @@ impl TcpIngress {
         if !self.lingering.is_empty() {
             self.close_lingering();
         }
+        self.cutoff = self.clock.now();
+        // A send on another thread locks its socket, and hides what arrives there until it returns.
+        if let Some(sending_since) = self.slots.in_use_since() {
+            self.cutoff = self.cutoff.min(sending_since);
+        }
         self.multishot.iter_mut().for_each(Multishot::begin_round);
         let mut has_rings = self.multishot.is_some();
         if let Some(mut stack) = self.stack.as_ref().map(SharedStack::lock) {
-            has_rings |= stack.serves_all();
-            stack.begin_round(self.now, || {
+            has_rings |= stack.has_sockets() && self.kernel_clients == 0;
+            let taken_until = stack.begin_round(self.now, || {
                 let conn = self.slots.any_free().then(|| self.slots.open(NO_DESCRIPTOR));
                 self.counters.accepted += u64::from(conn.is_some());
                 self.counters.refused += u64::from(conn.is_none());
                 conn
             });
+            self.cutoff = self.cutoff.min(taken_until);
         }
         self.rounds = self.rounds.wrapping_add(1);
         if !has_rings || self.rounds.is_multiple_of(EPOLL_EVERY) {
@@ -287,8 +315,6 @@ impl TcpIngress {
 }
 
 impl Ingress for TcpIngress {
-    /// Returns `None` at the end of a round (one pass over the connections); the next call begins
-    /// another.
     fn poll(&mut self, now: Now) -> Option<IngressEvent> {
         self.now = now.mono;
         if !self.in_round {
@@ -307,6 +333,18 @@ impl Ingress for TcpIngress {
         None
     }
 
+    fn cutoff(&self) -> Nanos {
+        self.cutoff
+    }
+
+    fn time(&self) -> Nanos {
+        monotonic()
+    }
+
+    fn utc_of(&self, time: Nanos) -> Nanos {
+        self.clock.utc_of(time)
+    }
+
     fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Received {
         assert!(!into.is_empty(), "who reads has room");
         let client = self.clients.get_mut(slot_of(conn)).and_then(Option::as_mut);
@@ -317,14 +355,24 @@ impl Ingress for TcpIngress {
         if client.over {
             return Received::Closed;
         }
-        if let Some(multishot) = &mut self.multishot {
-            let received = multishot.recv(conn, client.socket.as_raw_fd(), into);
-            client.over = received == Received::Closed;
-            return received;
+        let fd = client.socket.as_raw_fd();
+        let read = match &mut self.multishot {
+            Some(multishot) => multishot.recv(conn, fd, into),
+            None if client.stream.is_drained => Read::Empty,
+            None => receive(fd, into),
+        };
+        match read {
+            Read::Bytes(bytes, timestamps) => {
+                self.counters.card_timestamps += u64::from(timestamps.card_delay_ns().is_some());
+                let arrived = client.stream.on_read(fd, bytes, &timestamps, &mut self.clock);
+                Received::Bytes(bytes, arrived)
+            }
+            Read::Empty => Received::Empty,
+            Read::Closed => {
+                client.over = true;
+                Received::Closed
+            }
         }
-        let received = receive(client.socket.as_raw_fd(), into);
-        client.over = received == Received::Closed;
-        received
     }
 
     fn release(&mut self, conn: ConnId) {
@@ -333,24 +381,12 @@ impl Ingress for TcpIngress {
         }
         let client = self.clients[slot_of(conn)].take_if(|client| client.conn == conn);
         let client = client.expect("a connection is released once");
+        self.kernel_clients -= 1;
         self.set_remote_clients(self.remote_clients - u64::from(client.is_remote));
         self.multishot.iter_mut().for_each(|multishot| multishot.release(conn));
         self.slots.close(conn);
         let until = Nanos(self.now.0 + LINGER_NS);
         self.let_die(Lingering { holds: Some(conn), socket: client.socket, until });
-    }
-}
-
-pub(super) fn receive(fd: RawFd, into: &mut [u8]) -> Received {
-    // SAFETY: the kernel writes at most the bytes named, borrowed for the call.
-    let got = unsafe { libc::recv(fd, into.as_mut_ptr().cast(), into.len(), libc::MSG_DONTWAIT) };
-    match usize::try_from(got) {
-        Ok(0) => Received::Closed,
-        Ok(bytes) => Received::Bytes(bytes),
-        Err(_) => match io::Error::last_os_error().raw_os_error() {
-            Some(libc::EAGAIN | libc::EINTR) => Received::Empty,
-            _ => Received::Closed,
-        },
     }
 }
 

@@ -10,6 +10,7 @@
 mod egress;
 mod ingress;
 mod multishot;
+mod timestamps;
 
 pub use egress::TcpEgress;
 pub use ingress::{IngressCounters, TcpIngress};
@@ -20,6 +21,7 @@ use crate::clock::SystemClock;
 use crate::xdp::Device;
 use std::io;
 use std::net::SocketAddr;
+use std::os::fd::AsRawFd;
 
 /// A transport that could not be made.
 #[derive(Debug, thiserror::Error)]
@@ -89,6 +91,7 @@ pub fn listen(
         _ => system("binding")(error),
     })?;
     let bound = listener.local_addr().map_err(system("asking for the port"))?;
+    timestamps::enable(listener.as_raw_fd(), false).map_err(system("asking for timestamps"))?;
     let (owner, user) = slots::slots(connections_max);
     let ingress = TcpIngress::new(listener, bound, owner, connections_max)
         .map_err(system("setting epoll up"))?;

@@ -1,27 +1,29 @@
 //! Receives through io_uring, with a multishot request and a provided-buffer ring per connection.
 //!
 //! With one ring for all, a client that is not being read would use up the others' buffers. A
-//! connection that fills its own is read by recv(2) until it is empty, and then armed again.
+//! connection that fills its own is read by recvmsg(2) until it is empty, and then armed again.
 //!
 //! Invariants: a socket is read directly only when no request is armed and no buffer is unread.
 //! Limits: Linux 6.0; [`BUFFERS`] of [`BUFFER_BYTES`] a connection; 65,536 connections.
-//! Source: io_uring_prep_recv_multishot(3), io_uring_register_buf_ring(3).
+//! Source: io_uring_prep_recvmsg_multishot(3), io_uring_register_buf_ring(3).
 
 use super::super::slots::slot_of;
-use super::ingress::receive;
+use super::timestamps::{Read, Timestamps, message_header, receive};
 use crate::mapping::Mapping;
-use gavel_contract::Received;
 use gavel_types::ConnId;
-use io_uring::types::{BufRingEntry, CancelBuilder, Fd};
+use io_uring::types::{BufRingEntry, CancelBuilder, Fd, RecvMsgOut};
 use io_uring::{IoUring, cqueue, opcode};
 use std::collections::VecDeque;
 use std::io;
 use std::ops::Range;
 use std::os::fd::{AsRawFd, RawFd};
 use std::sync::atomic::{AtomicU16, Ordering};
+use zerocopy::{FromBytes, FromZeros};
 
 const BUFFERS: u16 = 8;
 const BUFFER_BYTES: usize = 496;
+/// A buffer begins with `struct io_uring_recvmsg_out` and the timestamps; received bytes follow.
+const PAYLOAD_OFFSET: usize = 16 + size_of::<Timestamps>();
 /// A connection's page begins with its ring; the buffers fill the rest.
 const RING_BYTES: usize = BUFFERS as usize * size_of::<BufRingEntry>();
 const TAIL_OFFSET: usize = 14;
@@ -39,6 +41,7 @@ struct Group {
 
 pub(super) struct Multishot {
     ring: IoUring,
+    /// A page for each connection, and a last one with the message header of all requests.
     pages: Mapping,
     page_bytes: usize,
     groups: Box<[Group]>,
@@ -57,7 +60,9 @@ impl Multishot {
         cancel(&ring, CancelBuilder::any())?;
         // SAFETY: takes no memory.
         let page_bytes = unsafe { libc::sysconf(libc::_SC_PAGESIZE) } as usize;
-        let pages = Mapping::anonymous(connections_max * page_bytes)?;
+        let pages = Mapping::anonymous((connections_max + 1) * page_bytes)?;
+        // SAFETY: the last page is ours, and no request names it yet.
+        unsafe { pages.at::<libc::msghdr>(connections_max * page_bytes).write(message_header()) };
         let filled = || VecDeque::with_capacity(BUFFERS.into());
         let group = |_| Group { conn: None, is_armed: false, filled: filled(), tail: 0 };
         let mut made = Self { ring, pages, page_bytes, groups: (0..=last).map(group).collect() };
@@ -101,7 +106,9 @@ impl Multishot {
             // error).
             group.is_armed &= !is_open || cqueue::more(done.flags());
             match cqueue::buffer_select(done.flags()) {
-                Some(buffer) if is_open && bytes > 0 => group.filled.push_back((buffer, 0..bytes)),
+                Some(buffer) if is_open && bytes > PAYLOAD_OFFSET => {
+                    group.filled.push_back((buffer, PAYLOAD_OFFSET..bytes));
+                }
                 Some(buffer) => self.provide(slot_of(conn), buffer),
                 None => {}
             }
@@ -111,30 +118,32 @@ impl Multishot {
         }
     }
 
-    pub(super) fn recv(&mut self, conn: ConnId, fd: RawFd, into: &mut [u8]) -> Received {
-        let (slot, mut taken) = (slot_of(conn), 0);
-        while taken < into.len()
-            && let Some((buffer, unread)) = self.groups[slot].filled.pop_front()
-        {
-            let bytes = unread.len().min(into.len() - taken);
-            let from = self.offset(slot, buffer) + unread.start;
-            // SAFETY: a completed buffer is ours until it is provided again.
-            into[taken..][..bytes].copy_from_slice(unsafe { self.pages.slice(from, bytes) });
-            taken += bytes;
-            if bytes < unread.len() {
-                self.groups[slot].filled.push_front((buffer, unread.start + bytes..unread.end));
-            } else {
-                self.provide(slot, buffer);
+    /// Reads from one buffer only, because each has a timestamp of its own.
+    pub(super) fn recv(&mut self, conn: ConnId, fd: RawFd, into: &mut [u8]) -> Read {
+        let slot = slot_of(conn);
+        let Some((buffer, unread)) = self.groups[slot].filled.pop_front() else {
+            if self.groups[slot].is_armed {
+                return Read::Empty;
             }
+            return match receive(fd, into) {
+                Read::Empty if !self.arm(conn, fd) => Read::Closed,
+                read => read,
+            };
+        };
+        let offset = self.offset(slot, buffer);
+        // SAFETY: a completed buffer is ours until it is provided again.
+        let filled = unsafe { self.pages.slice(offset, unread.end) };
+        let message = RecvMsgOut::parse(filled, &message_header()).expect("it has a payload");
+        let timestamps = Timestamps::read_from_bytes(message.control_data());
+        let timestamps = timestamps.unwrap_or(Timestamps::new_zeroed());
+        let bytes = unread.len().min(into.len());
+        into[..bytes].copy_from_slice(&filled[unread.start..][..bytes]);
+        if bytes < unread.len() {
+            self.groups[slot].filled.push_front((buffer, unread.start + bytes..unread.end));
+        } else {
+            self.provide(slot, buffer);
         }
-        match taken {
-            1.. => Received::Bytes(taken),
-            0 if self.groups[slot].is_armed => Received::Empty,
-            0 => match receive(fd, into) {
-                Received::Empty if !self.arm(conn, fd) => Received::Closed,
-                received => received,
-            },
-        }
+        Read::Bytes(bytes, timestamps)
     }
 
     /// Cancels the connection's request and returns its buffers. Call it before closing the
@@ -157,8 +166,9 @@ impl Multishot {
         if self.ring.submission().is_full() {
             self.begin_round();
         }
-        let request = opcode::RecvMulti::new(Fd(fd), slot_of(conn) as u16).build();
-        // SAFETY: the request uses only the group's buffers, which outlive it (`drop`).
+        let header = self.pages.at(self.groups.len() * self.page_bytes);
+        let request = opcode::RecvMsgMulti::new(Fd(fd), header, slot_of(conn) as u16).build();
+        // SAFETY: the request uses only the mapped pages, which outlive it (`drop`).
         let is_armed = unsafe { self.ring.submission().push(&request.user_data(conn.0)) }.is_ok();
         self.groups[slot_of(conn)].is_armed = is_armed;
         is_armed

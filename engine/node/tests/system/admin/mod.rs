@@ -1,6 +1,7 @@
 //! The admin API of a real single node. tools/cli/tests has the cluster and the verbs.
 
 mod access;
+mod arrival;
 mod bypass;
 mod certificates;
 mod feed;

@@ -6,6 +6,7 @@
 //! | ledger | a report number always has the same bytes, across all crashes |
 //! | delivery | every report reaches the application once and in order, or is declared lost |
 //! | once | every request is answered once and in order, or declared not applied |
+//! | priority | the log has the requests in the order of their arrival |
 //! | absence | a disconnected session's orders are cancelled if and only if it asked for that |
 //! | conserve | no quantity appears or vanishes |
 //! | oracle | the node's state equals the reference machine's, applied to the surviving log |
@@ -24,6 +25,7 @@ mod durable;
 mod ledger;
 mod once;
 mod oracle;
+mod priority;
 mod snapshots;
 
 pub use absence::Absence;
@@ -33,6 +35,7 @@ pub use durable::Durable;
 pub use ledger::Ledger;
 pub use once::{Asked, AskedFor, Once, Says, answer_of};
 pub use oracle::{CLIENTS_MAX, Oracle, uuid};
+pub use priority::{Captured, Priority, Tap};
 pub use snapshots::Snapshots;
 
 use crate::shared::timeline::{Happened, Timeline};

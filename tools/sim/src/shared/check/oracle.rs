@@ -9,7 +9,7 @@
 //! Source: ARCHITECTURE.md: the state is a function of the log alone.
 
 use super::ledger::ENVELOPE;
-use super::{Absence, Conserve, Sights, Verdict, Violation};
+use super::{Absence, Conserve, Priority, Sights, Verdict, Violation};
 use gavel_book::reference::ReferenceBook;
 use gavel_contract::{LogReader, Machine, OrderMachine, Outbox, Plan, SegmentNo};
 use gavel_journal::memory::MemoryDisk;
@@ -84,6 +84,7 @@ struct History {
     machine: Sessioned<ReferenceBook>,
     records: Vec<LogRecord>,
     told: ExpectedReports,
+    priority: Priority,
     /// The first record that differed when it was read again.
     changed: Option<Index>,
 }
@@ -99,6 +100,9 @@ impl History {
                 self.records.push(*record);
                 if let Ok(Body::Disconnect(gone)) = record.command.parse() {
                     sights.see(&format!("disconnected: {:?}", gone.cause));
+                }
+                if let Some(session) = self.told.slots.get(&record.command.session.0) {
+                    self.priority.on_record(record, *session);
                 }
                 self.told.absence.on_record(record);
                 self.machine.apply_whole(record, &mut self.told);
@@ -139,12 +143,19 @@ impl Oracle {
                     absence: Absence::new(plan.session.sessions_max as usize),
                     ..ExpectedReports::default()
                 },
+                priority: Priority::default(),
                 changed: None,
             },
             points: vec![LogPoint::ORIGIN],
             read: LogPoint::ORIGIN,
             segment_bytes: plan.journal.segment_bytes,
         }
+    }
+
+    /// The order of the requests in the log so far.
+    #[must_use]
+    pub fn priority(&self) -> &Priority {
+        &self.history.priority
     }
 
     /// Reads a disk to its end.

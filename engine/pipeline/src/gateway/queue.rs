@@ -1,0 +1,87 @@
+//! The connections that have a message for the log, in the order in which those messages arrived.
+//!
+//! Invariants: a connection is queued at most once, by the arrival of its oldest message. A
+//! connection whose backlog never exceeds [`BACKLOG_QUOTA`] never loses its place.
+//! Not here: serving the queue (turns.rs); what a message weighs (share.rs).
+
+use alloc::collections::{BinaryHeap, VecDeque};
+use core::cmp::Reverse;
+use gavel_types::Nanos;
+
+/// The weight of a connection's waiting messages from which its further ones lose their place. A
+/// plain order weighs 1.
+pub const BACKLOG_QUOTA: usize = 64;
+
+/// When the bytes of one read arrived.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Arrival {
+    /// On the transport's clock.
+    pub(super) time: Nanos,
+    /// The read's number. It decides between equal times, so that no slot has an advantage.
+    pub(super) read: u64,
+}
+
+/// Connection slots that wait for a turn.
+#[derive(Debug)]
+pub(super) struct Queue {
+    by_arrival: BinaryHeap<Reverse<(Arrival, u32)>>,
+    /// The connections that have exceeded their quota. They are served round robin.
+    pub(super) backlogged: VecDeque<u32>,
+}
+
+impl Queue {
+    pub(super) fn new(connections: usize) -> Self {
+        Self {
+            by_arrival: BinaryHeap::with_capacity(connections),
+            backlogged: VecDeque::with_capacity(connections),
+        }
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.by_arrival.capacity() * size_of::<(Arrival, u32)>()
+            + self.backlogged.capacity() * size_of::<u32>()
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.by_arrival.is_empty() && self.backlogged.is_empty()
+    }
+
+    pub(super) fn push(&mut self, arrival: Arrival, slot: u32) {
+        self.by_arrival.push(Reverse((arrival, slot)));
+    }
+
+    /// The earliest arrival among the connections that have kept their place.
+    pub(super) fn earliest(&self) -> Option<Nanos> {
+        self.by_arrival.peek().map(|Reverse((arrival, _))| arrival.time)
+    }
+
+    /// Takes the connection with the earliest arrival, unless that is after `cutoff`.
+    pub(super) fn pop_until(&mut self, cutoff: Nanos) -> Option<u32> {
+        self.earliest().filter(|earliest| *earliest <= cutoff)?;
+        self.by_arrival.pop().map(|Reverse((_, slot))| slot)
+    }
+
+    pub(super) fn remove(&mut self, slot: u32) {
+        self.by_arrival.retain(|Reverse((_, queued))| *queued != slot);
+        self.backlogged.retain(|queued| *queued != slot);
+    }
+}
+
+/// Measures a connection's backlog without reading ahead: it adds up the weight of the messages
+/// that had arrived by a certain time, and were handled after it.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Backlog {
+    at: Nanos,
+    pub(super) weight: usize,
+}
+
+impl Backlog {
+    /// What the quota leaves for a message that is due now. If it arrived after the time that is
+    /// being measured, a new measurement begins at `cutoff`.
+    pub(super) fn quota_left(&mut self, arrival: Arrival, cutoff: Nanos) -> usize {
+        if arrival.time > self.at {
+            *self = Self { at: cutoff, weight: 0 };
+        }
+        BACKLOG_QUOTA.saturating_sub(self.weight)
+    }
+}
