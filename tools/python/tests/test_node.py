@@ -6,6 +6,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import time
 import uuid
 from collections.abc import Iterator
 from datetime import datetime, timedelta, timezone
@@ -56,6 +57,18 @@ def address(folder: Path) -> Iterator[str]:
 def python(*words: object) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-W", "error", *map(str, words)]
     return subprocess.run(command, capture_output=True, text=True, timeout=venues.PATIENCE_S)
+
+
+def test_an_answer_says_when_its_request_was_received(tmp_path: Path) -> None:
+    with venues.node(tmp_path, COIN) as address, gavel.Client(address) as client:
+        bid = client.instrument("GVL1").order(BUY, 1, "1")
+        sent = time.time_ns()
+        new = client.request(bid)
+        canceled = client.request(gavel.cancel(bid))
+    assert new.receive_time is not None
+    assert canceled.receive_time is not None
+    assert sent <= new.receive_time <= new.transact_time
+    assert new.receive_time < canceled.receive_time <= canceled.transact_time
 
 
 def test_every_kind_of_request_gets_its_answer(address: str) -> None:

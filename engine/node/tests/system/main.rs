@@ -17,6 +17,7 @@ mod limits;
 mod mass;
 mod memory;
 mod process;
+mod receive_times;
 mod rules;
 mod session;
 mod snapshot;

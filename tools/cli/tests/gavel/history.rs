@@ -43,6 +43,8 @@ fn an_order_is_traced_and_its_book_replayed_also_once_the_log_is_gone() {
     node.stop().unwrap();
     let stored = venue.json(0, &by_id);
     assert_eq!(kinds(&stored), kinds(&life));
+    assert!(stored["steps"][0]["receive_time"].is_string(), "{stored}");
+    assert_eq!(stored["steps"][0]["receive_time"], life["steps"][0]["receive_time"]);
     assert_eq!(stored["steps"][2]["trade"], life["steps"][2]["trade"]);
     let own = venue.path("data/rep-0000000000000001.gvr");
     std::fs::copy(&own, venue.path("data/rep-f000000000000000.gvf")).unwrap();

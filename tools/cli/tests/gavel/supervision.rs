@@ -127,3 +127,25 @@ fn values_have_their_sign_and_the_multiplier_and_currency_of_their_time() {
         assert_eq!(positions, ["4,-60.25,EUR", "2,0,CHF"]);
     }
 }
+
+#[test]
+fn the_export_the_trace_and_the_log_show_when_each_request_was_received() {
+    let venue = venue("");
+    let mut node = venue.node("data");
+    trade(node.addr(), "buy 9 @ 50 gtc\nreplace 1 8 @ 50\nsell 1 @ 50\ncancel 1\n");
+    node.stop().unwrap();
+    let events = text(&venue, "data orders archive");
+    assert_eq!(events, text(&venue, "data orders data"));
+    assert_eq!(columns(&events, "event"), ["NEWO", "REME", "NEWO", "FILL", "PARF", "CAME"]);
+    let received = columns(&events, "receive_time");
+    assert_eq!(received[3..5], ["", ""], "a fill answers no request");
+    let times = columns(&events, "time");
+    let log = text(&venue, "data journal cat data");
+    let trace = text(&venue, "data trace --cl-ord-id 1 data");
+    for row in [0, 1, 5] {
+        assert_eq!(received[row].len(), times[row].len(), "{events}");
+        assert!(received[row] <= times[row], "{events}");
+        assert!(log.contains(&format!("receive_time={}", received[row])), "{log}");
+        assert!(trace.contains(&format!("received {}", received[row])), "{trace}");
+    }
+}

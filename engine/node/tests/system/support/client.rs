@@ -1,7 +1,7 @@
 //! A raw test client that sends exactly the bytes it is given, and reads frames.
 
 use super::{WITHIN, say, uuid};
-use gavel_types::{ReportNo, TerminationCode};
+use gavel_types::{Nanos, ReportNo, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::frame::split_server;
 use gavel_wire::server::{self, Sequenced, SequencedBody, ServerMessage};
@@ -24,6 +24,10 @@ impl Heard {
             ServerMessage::Sequenced(report) => report,
             other => panic!("not a report: {other:?}"),
         }
+    }
+
+    pub(crate) fn receive_time(&self) -> Option<Nanos> {
+        server::decode_receive_time(&split_server(&self.0).unwrap().unwrap())
     }
 
     pub(crate) fn is_sequence(&self) -> bool {
