@@ -14,6 +14,7 @@
 mod crash;
 mod fault;
 mod feed;
+mod fix_engine;
 mod moves;
 mod report;
 mod steady;

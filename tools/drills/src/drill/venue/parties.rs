@@ -3,7 +3,6 @@
 
 mod binary;
 mod fix;
-mod fix_engine;
 mod fix_prices;
 mod python;
 mod requests;

@@ -6,6 +6,7 @@ use super::intents::Intents;
 use super::neighbour::{Neighbour, registration};
 use super::statement::Statement;
 use crate::cluster::{ClusterSetup, PrivateCluster};
+use crate::drill::fix_engine::{PASSWORD, Resets};
 use crate::pause::pause;
 use anyhow::{Context, Result, ensure};
 use gavel_api::lock;
@@ -16,14 +17,13 @@ use gavel_lab::node::{own_binary, scratch_dir};
 use gavel_node::control::Status;
 use gavel_text::hex;
 use gavel_types::{Random, SessionUuid, SymbolId};
-use std::collections::HashMap;
 use std::fs::{self, File};
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 pub(super) const NODES: u8 = 3;
 /// The name and the quantity scale of each instrument of venue.toml. Their ids count from 1.
@@ -40,8 +40,6 @@ pub(super) const FIRMS: [(&str, &str); 2] = [("alpha", "all"), ("beta", "fills")
 pub(super) const PYTHON_FIRM: &str = "gamma";
 /// The name by which a FIX session may call its firm's account.
 pub(super) const ACCOUNT_NAME: &str = "HOUSE";
-/// The password of every FIX session.
-pub(super) const PASSWORD: &str = "only for this drill";
 /// How long the venue may take to recover from a fault, or refuse a command.
 pub(super) const PATIENCE: Duration = Duration::from_secs(60);
 const RETRY: Duration = Duration::from_millis(100);
@@ -67,9 +65,6 @@ const FILES: [(&str, &str); 4] = [
     ("table.toml", "[[tick_table]]\nname = 'near-zero'\nrows = [{ from = '0', tick = '0.02' }]\n"),
     ("holidays.csv", "2030-12-25\n2030-12-26\n"),
 ];
-
-/// The latest scheduled reset of each FIX session that has one, by the session's name.
-pub(super) type Resets = Arc<Mutex<HashMap<String, SystemTime>>>;
 
 /// What only some situations need.
 #[derive(Clone, Copy)]

@@ -3,10 +3,10 @@
 //!
 //! Invariants checked: each request has one answer, and an order is accepted as it was sent.
 
-use super::fix_engine::{Engine, Message, ROLLED_BACK, timestamp};
 use super::fix_prices::Prices;
 use super::requests::{Requests, instrument, intent, units};
 use super::{ROLLBACK_NEWS, Session};
+use crate::drill::fix_engine::{Engine, Message, ROLLED_BACK, timestamp};
 use crate::drill::venue::intents::{Intent, Intents};
 use crate::drill::venue::site::{ACCOUNT_NAME, FIRMS, Site, account_of};
 use crate::drill::venue::statement::Statement;

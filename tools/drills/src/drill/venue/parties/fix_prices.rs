@@ -1,6 +1,6 @@
 //! A FIX session's subscriptions to market data, and the levels and trades that they bring.
 
-use super::fix_engine::{Engine, Message};
+use crate::drill::fix_engine::{Engine, Message};
 use crate::drill::venue::site::INSTRUMENTS;
 use crate::drill::venue::truth::{Levels, Truth};
 use gavel_client::feed::CROSS_NUMBERS;

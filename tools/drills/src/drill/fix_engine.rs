@@ -2,21 +2,26 @@
 //! after another, asks for what it has missed, and resends on request. It resets its numbers at
 //! the scheduled time, at its firm's wish, and to confirm a rollback.
 
-use crate::drill::venue::site::{PASSWORD, Resets};
 use anyhow::{Context, Result, ensure};
 use gavel_api::lock;
 use gavel_types::Random;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
+/// The password of every FIX session.
+pub(super) const PASSWORD: &str = "only for this drill";
 const RECONNECT: Duration = Duration::from_millis(100);
 const TRAILER: &str = "|10=000|";
 /// How the texts of the Logout and of the News begin that tell of a rollback.
 pub(super) const ROLLED_BACK: &str = "The venue was rolled back";
 /// How the text of the Logout at a scheduled reset begins.
 const SESSION_ENDED: &str = "End of the session";
+
+/// The latest scheduled reset of each FIX session that has one, by the session's name.
+pub(super) type Resets = Arc<Mutex<HashMap<String, SystemTime>>>;
 
 /// A message with `|` after each field.
 pub(super) struct Message(pub(super) String);
