@@ -25,7 +25,7 @@ use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
-use watch::Watcher;
+use watch::{Watcher, Watchers};
 
 const LINGER: Duration = Duration::from_secs(60);
 /// The longest and the shortest time between two questions for the feed's position.
@@ -40,7 +40,7 @@ const OLD_RULES_TEXT: &str = "The venue gives no market data until its upgrade i
 pub(crate) struct SharedMarket {
     market: RwLock<Market>,
     /// The sessions that have an open request.
-    watchers: Mutex<Vec<Watcher>>,
+    watchers: Mutex<Watchers>,
     /// A session has made a request since the thread of [`follow`] last looked.
     is_asked: AtomicBool,
     is_joined: AtomicBool,
@@ -60,7 +60,7 @@ impl SharedMarket {
             self.wake_follower();
         }
         drop(market);
-        lock(&self.watchers).iter().for_each(|watcher| watcher.wake_for(&changed));
+        lock(&self.watchers).concerned(&changed).for_each(Watcher::wake);
         result
     }
 

@@ -5,9 +5,11 @@ use gavel_api::lock;
 use gavel_client::Client;
 use gavel_fix::market::{Changed, FeedName};
 use gavel_fix::{Now, Session};
+use gavel_types::Random;
 use rustix::event::{EventfdFlags, eventfd};
 use socket2::SockRef;
 use std::collections::HashSet;
+use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::TcpStream;
 use std::os::fd::{AsFd, OwnedFd};
@@ -29,15 +31,41 @@ struct Waker {
 pub(super) struct Watcher(Arc<Waker>, HashSet<FeedName>);
 
 impl Watcher {
-    pub(super) fn wake_for(&self, changed: &Changed) {
-        let Self(waker, names) = self;
-        if changed.concerns(names)
-            && !waker.is_woken.swap(true, SeqCst)
+    pub(super) fn wake(&self) {
+        let waker = &self.0;
+        if !waker.is_woken.swap(true, SeqCst)
             && let Some(event) = waker.event.get()
         {
             // Each write wakes the poller, and the counter is too wide ever to be full.
             let _ = rustix::io::write(event, &1_u64.to_ne_bytes());
         }
+    }
+}
+
+/// All sessions with open requests.
+pub(super) struct Watchers {
+    all: Vec<Watcher>,
+    random: Random,
+}
+
+impl Default for Watchers {
+    fn default() -> Self {
+        Self { all: Vec::new(), random: Random::new(RandomState::new().hash_one(())) }
+    }
+}
+
+impl Watchers {
+    pub(super) fn len(&self) -> usize {
+        self.all.len()
+    }
+
+    /// The sessions that a change concerns, in a new random order. In a fixed order the oldest
+    /// subscriber would always get prices first, and in a rotation nearly always before the next.
+    pub(super) fn concerned(&mut self, changed: &Changed) -> impl Iterator<Item = &Watcher> {
+        for last in 1..self.all.len() {
+            self.all.swap(last, self.random.index(last + 1));
+        }
+        self.all.iter().filter(|it| changed.concerns(&it.1))
     }
 }
 
@@ -90,9 +118,9 @@ impl<'a> Watch<'a> {
         let Some(waker) = &self.waker else { return };
         let shared = &self.gateway.market;
         let mut watchers = lock(&shared.watchers);
-        watchers.retain(|it| !Arc::ptr_eq(&it.0, waker));
+        watchers.all.retain(|it| !Arc::ptr_eq(&it.0, waker));
         if !names.is_empty() {
-            watchers.push(Watcher(Arc::clone(waker), names));
+            watchers.all.push(Watcher(Arc::clone(waker), names));
             shared.is_asked.store(true, SeqCst);
             shared.wake_follower();
         }
@@ -102,5 +130,30 @@ impl<'a> Watch<'a> {
 impl Drop for Watch<'_> {
     fn drop(&mut self) {
         self.watch(HashSet::new());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_fix::market::Market;
+
+    #[test]
+    fn an_older_subscriber_is_not_always_woken_before_a_newer_one() {
+        let wakers: [Arc<Waker>; 8] = Default::default();
+        let all = wakers.iter().map(|it| Watcher(Arc::clone(it), HashSet::new())).collect();
+        let mut watchers = Watchers { all, random: Random::new(1) };
+        let mut market = Market::default();
+        market.refuse(Some("a change that concerns every subscriber"));
+        let changed = market.take_changed();
+        for pair in wakers.windows(2) {
+            let mut older_first = 0;
+            for _ in 0..1_000 {
+                let woken: Vec<_> = watchers.concerned(&changed).collect();
+                let place = |waker| woken.iter().position(|it| Arc::ptr_eq(&it.0, waker)).unwrap();
+                older_first += u32::from(place(&pair[0]) < place(&pair[1]));
+            }
+            assert!((430..570).contains(&older_first), "{older_first} of 1,000");
+        }
     }
 }
