@@ -13,6 +13,7 @@
 //! Limits: Linux, with `ip`, `bridge`, `unshare` and `nsenter`; without root, user namespaces.
 //! Not here: the nodes (cluster.rs).
 
+mod queues;
 mod xdp;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -144,6 +145,16 @@ impl Hosts {
     /// # Errors
     /// If `ip` fails; its message is on standard error.
     pub fn new(count: u8) -> Result<Self> {
+        Self::with_queues(count, 1)
+    }
+
+    /// As [`Hosts::new`], with this many queues in each direction of every link. The kernel chooses
+    /// a connection's queue at random.
+    ///
+    /// # Errors
+    /// As for [`Hosts::new`].
+    pub fn with_queues(count: u8, queues: u8) -> Result<Self> {
+        let queues = format!("numrxqueues {queues} numtxqueues {queues}");
         ensure!(std::env::var_os(INSIDE).is_some(), "hosts are made in a namespace of their own");
         let mut hosts = Self { keepers: Vec::new(), uses_xdp: false, loaders: Vec::new() };
         let mut bridges = String::new();
@@ -162,7 +173,8 @@ impl Hosts {
             for net in Net::ALL {
                 let (name, address) = (net.name(), net.address(host));
                 outside += &format!(
-                    "link add {name}-{host} type veth peer name {name} netns {process}\n\
+                    "link add {name}-{host} {queues} type veth \
+                     peer name {name} {queues} netns {process}\n\
                      link set {name}-{host} master {name} up\n"
                 );
                 inside += &format!("address add {address}/24 dev {name}\nlink set {name} up\n");
