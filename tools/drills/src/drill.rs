@@ -16,6 +16,7 @@ mod fault;
 mod feed;
 mod fix_engine;
 mod moves;
+mod race;
 mod report;
 mod steady;
 mod storm;
@@ -60,6 +61,8 @@ pub enum DrillVerb {
     Feed(feed::FeedArgs),
     /// Use a whole venue through changes and faults, and compare all that it tells with its log.
     Venue(venue::VenueArgs),
+    /// Race the orders of two sessions, and count how often the later one is first in the log.
+    Race(race::RaceArgs),
     /// Read the book of one node, for `drill storm`.
     #[command(hide = true)]
     Reader { data: PathBuf },
@@ -149,6 +152,7 @@ pub fn run(verb: &DrillVerb) -> Result<Outcome> {
         DrillVerb::Move(args) => return moves::run(args),
         DrillVerb::Feed(args) => return feed::run(args),
         DrillVerb::Venue(args) => return venue::run(args),
+        DrillVerb::Race(args) => return race::run(args),
         DrillVerb::Watch(args) => return watch::run(args),
     };
     if args.kill == Kill::Partition {

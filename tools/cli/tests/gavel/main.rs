@@ -36,6 +36,7 @@ mod month;
 mod network;
 mod postings;
 mod products;
+mod race;
 mod reads;
 mod register;
 mod replay;

@@ -185,6 +185,15 @@ impl Engine {
         }
     }
 
+    /// Writes the messages that [`Engine::send`] has queued.
+    pub(super) fn flush(&mut self) {
+        self.connection.iter_mut().for_each(Connection::flush);
+    }
+
+    pub(super) fn socket(&self) -> Option<&TcpStream> {
+        self.connection.as_ref().map(|it| &it.socket)
+    }
+
     /// Connects, writes and reads. Returns the new messages, each once and in order.
     pub(super) fn poll(&mut self) -> Result<Vec<Message>> {
         if self.connection.is_none() && Instant::now() >= self.connects_at && self.dial().is_err() {
