@@ -95,6 +95,11 @@ pub(super) const ROUTINE: &[Run] = &[
     run("day-4096", replay!(recorded, "--pipeline 4096")).needs(&[RECORDED_DAY]),
     run("failover", gavel!("lab drill failover --trials 5 --json")),
     run("venue", gavel!("lab drill venue --seconds 15 --json")),
+    run("race-epoll", gavel!("lab drill race --transport epoll --races 4000")),
+    run("race-io-uring", gavel!("lab drill race --transport io_uring --races 4000")),
+    run("race-xdp", gavel!("lab drill race --transport xdp --races 4000")).needs(&[ROOT]),
+    run("race-xdp-queues", gavel!("lab drill race --transport xdp --queues 4 --races 4000"))
+        .needs(&[ROOT]),
     run("fix-days", "benches/fix/days.py --bin {RELEASE} --days 3").needs(&[QUICKFIX_DATA]),
 ];
 
@@ -116,6 +121,13 @@ pub(super) const LONG: &[Run] = &[
     run("feed-drill", gavel!("lab drill feed --ack local --trials 3 --json")).needs(&[ROOT]),
     run("cluster-storm", gavel!("lab drill storm --seconds 0")).needs(&[ROOT]),
     run("venue-long", gavel!("lab drill venue --seconds 180 --seed 2 --json")),
+    // Half of the races are at an idle node, and half beside busy sessions.
+    run("race-epoll-long", gavel!("lab drill race --transport epoll --races 200000")),
+    run("race-io-uring-long", gavel!("lab drill race --transport io_uring --races 200000")),
+    run("race-xdp-long", gavel!("lab drill race --transport xdp --races 200000")).needs(&[ROOT]),
+    run("race-xdp-queues-long", gavel!("lab drill race --transport xdp --queues 4 --races 200000"))
+        .needs(&[ROOT]),
+    run("race-fix", gavel!("lab drill race --fix --races 20000")),
     run("demo-cluster", "cargo xtask demo cluster"),
     run("storm", gavel!("lab drill crash --kills 20 --over-snapshots")),
     run("demo", "cargo xtask demo --orders 20000"),
