@@ -16,6 +16,7 @@
 use crate::config::ClientConfig;
 use crate::event::DisconnectReason;
 use gavel_types::Random;
+use std::hash::{BuildHasher, RandomState};
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -122,9 +123,8 @@ impl Route {
     /// If there is no address.
     pub(crate) fn new(config: &ClientConfig, follow: Follow) -> Self {
         assert!(!config.addrs.is_empty(), "a client has somewhere to go");
-        let seed = config.session.0.iter().fold(0u64, |seed, byte| {
-            seed.wrapping_mul(0x100_0000_01b3).wrapping_add(u64::from(*byte))
-        });
+        // The seed is new each time, so that no session is always the first to reconnect.
+        let seed = RandomState::new().hash_one(config.session.0);
         let (min_ms, max_ms) = (config.backoff_min_ms, config.backoff_max_ms);
         let mut nodes = Vec::with_capacity(NODES_MAX.max(config.addrs.len()));
         nodes.extend(config.addrs.iter().copied().map(Node::new));

@@ -166,3 +166,12 @@ fn addresses_can_be_replaced_any_number_of_times() {
         assert_eq!(trip.next(), port);
     }
 }
+
+#[test]
+fn a_sessions_id_does_not_fix_its_pauses() {
+    let pauses = || {
+        let mut backoff = Trip::new(1, Follow::Configured).route.backoff;
+        [(); 8].map(|()| backoff.pause(None))
+    };
+    assert_ne!(pauses(), pauses());
+}
