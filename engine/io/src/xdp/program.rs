@@ -6,7 +6,7 @@
 //! Source: RFC 9669 (instructions), bpf(2), bpf-helpers(7).
 
 use super::netlink::{Tag, reason_of_refusal};
-use super::socket::TIMESTAMP_BYTES;
+use super::socket::{PREFIX_BYTES, wants_timestamps};
 use super::{Redirect, checked, doing, failing};
 use std::io;
 use std::net::SocketAddrV4;
@@ -46,12 +46,17 @@ const EXIT: u8 = 0x95;
 const PSEUDO_MAP_FD: u8 = 1;
 const MAP_LOOKUP_ELEM: i32 = 1;
 const KTIME_GET_NS: i32 = 5;
+const XDP_ADJUST_HEAD: i32 = 44;
 const REDIRECT_MAP: i32 = 51;
-const XDP_ADJUST_META: i32 = 54;
 const SK_RELEASE: i32 = 86;
 const SKC_LOOKUP_TCP: i32 = 99;
 const XDP_DROP: i32 = 1;
 const XDP_PASS: i32 = 2;
+const XDP_REDIRECT: i32 = 4;
+
+/// The map's key after those of the queues. It holds a socket while the node wants timestamps,
+/// which a node of an older release cannot read.
+const TIMESTAMPS_KEY: u32 = super::QUEUES_MAX as u32;
 
 const _: () = assert!(cfg!(target_endian = "little"));
 
@@ -76,7 +81,7 @@ impl Program {
         index: u32,
         try_native: bool,
     ) -> io::Result<Self> {
-        let map = create(MAP_CREATE, [pair(MAP_TYPE_XSKMAP, 4), pair(4, super::QUEUES_MAX as u32)]);
+        let map = create(MAP_CREATE, [pair(MAP_TYPE_XSKMAP, 4), pair(4, TIMESTAMPS_KEY + 1)]);
         let cure = "Give the loader CAP_BPF and CAP_NET_ADMIN";
         let map = map.map_err(failing("creating a BPF map", cure))?;
         // Probe with an invalid descriptor: a kernel that supports XDP links rejects the
@@ -110,6 +115,9 @@ impl Program {
     }
 
     pub(super) fn insert(&self, queue: u32, socket: &OwnedFd) -> io::Result<()> {
+        if queue == 0 && wants_timestamps(socket) {
+            self.insert(TIMESTAMPS_KEY, socket)?;
+        }
         let fd = socket.as_raw_fd();
         let entry = [self.map.as_raw_fd() as u64, &raw const queue as u64, &raw const fd as u64];
         bpf(MAP_UPDATE_ELEM, entry).map(drop)
@@ -117,7 +125,7 @@ impl Program {
 
     /// Gives all queues back to the kernel.
     pub(super) fn clear(&self) {
-        for queue in 0..super::QUEUES_MAX as u32 {
+        for queue in 0..=TIMESTAMPS_KEY {
             // It fails only for a key outside the map.
             let _ = bpf(MAP_DELETE_ELEM, [self.map.as_raw_fd() as u64, &raw const queue as u64]);
         }
@@ -189,40 +197,66 @@ fn rule(protocol: i32, to: SocketAddrV4, tags: &[Tag], map: &OwnedFd) -> Vec<Ste
         steps.extend(skip_kernel_connections(ip));
         steps.extend(drop_on_new_queues(map));
     }
-    steps.extend(timestamp());
-    // return bpf_redirect_map(map, context->rx_queue_index, register 9)
+    // register 9 = bpf_redirect_map(map, context->rx_queue_index, register 9)
     steps.extend([
         (LOAD_32, (2, 6), 16, 0),
         (LOAD_WIDE, (1, PSEUDO_MAP_FD), 0, map.as_raw_fd()),
         (0, (0, 0), 0, 0),
         (COPY, (3, 9), 0, 0),
         (CALL, (0, 0), 0, REDIRECT_MAP),
-        (EXIT, (0, 0), 0, 0),
+        (COPY, (9, 0), 0, 0),
     ]);
-    for (left, (code, _, offset, _)) in (0..).zip(steps.iter_mut().rev()) {
-        if matches!(*code, JUMP_IF_ABOVE | JUMP_UNLESS_32) && *offset == 0 {
-            *offset = left;
-        }
-    }
+    steps.extend(prefix_timestamp(map));
+    steps.extend([(COPY, (0, 9), 0, 0), (EXIT, (0, 0), 0, 0)]);
+    jump_to_end(&mut steps);
     steps
 }
 
-/// The instructions that write CLOCK_MONOTONIC into the metadata in front of the frame.
-fn timestamp() -> [Step; 10] {
-    const BYTES: i32 = TIMESTAMP_BYTES as i32;
-    [
+/// Points each jump that has no offset yet to the end of these instructions.
+fn jump_to_end(steps: &mut [Step]) {
+    for (left, (code, _, offset, _)) in (0..).zip(steps.iter_mut().rev()) {
+        if matches!(*code, JUMP_IF | JUMP_IF_ABOVE | JUMP_UNLESS_32) && *offset == 0 {
+            *offset = left;
+        }
+    }
+}
+
+/// The instructions that put CLOCK_MONOTONIC in front of a redirected frame, if the node wants that.
+/// XDP metadata would be the usual place, but some drivers and kernels lack it.
+fn prefix_timestamp(map: &OwnedFd) -> Vec<Step> {
+    const BYTES: i32 = PREFIX_BYTES as i32;
+    let mut steps = vec![(JUMP_UNLESS_32, (9, 0), 0, XDP_REDIRECT)];
+    steps.extend(look_up(map, TIMESTAMPS_KEY));
+    steps.extend([
+        (JUMP_IF, (0, 0), 0, 0),
         (COPY, (1, 6), 0, 0),
         (SET, (2, 0), 0, -BYTES),
-        (CALL, (0, 0), 0, XDP_ADJUST_META),
+        (CALL, (0, 0), 0, XDP_ADJUST_HEAD),
+        (JUMP_UNLESS_32, (0, 0), 0, 0),
         (CALL, (0, 0), 0, KTIME_GET_NS),
-        // Registers 2 and 3 get the start of the metadata and the start of the frame.
-        (LOAD_32, (2, 6), 8, 0),
-        (LOAD_32, (3, 6), 0, 0),
+        (LOAD_32, (2, 6), 0, 0),
+        (LOAD_32, (3, 6), 4, 0),
         (COPY, (4, 2), 0, 0),
         (ADD, (4, 0), 0, BYTES),
-        // If the driver has no room for metadata, skip the store.
-        (JUMP_IF_ABOVE, (4, 3), 1, 0),
+        (JUMP_IF_ABOVE, (4, 3), 0, 0),
         (STORE_64, (2, 0), 0, 0),
+        (SET, (0, 0), 0, 0),
+        (STORE_64, (2, 0), 8, 0),
+    ]);
+    jump_to_end(&mut steps);
+    steps
+}
+
+/// The instructions that set register 0 to the map's socket for `key`, or to 0 if it has none.
+fn look_up(map: &OwnedFd, key: u32) -> [Step; 7] {
+    [
+        (SET, (4, 0), 0, key as i32),
+        (STORE_64, (10, 4), -16, 0),
+        (LOAD_WIDE, (1, PSEUDO_MAP_FD), 0, map.as_raw_fd()),
+        (0, (0, 0), 0, 0),
+        (COPY, (2, 10), 0, 0),
+        (ADD, (2, 0), 0, -16),
+        (CALL, (0, 0), 0, MAP_LOOKUP_ELEM),
     ]
 }
 
@@ -258,22 +292,13 @@ fn skip_kernel_connections(ip: i16) -> Vec<Step> {
 
 /// The instructions that drop every segment but a SYN on a queue without a socket, while queue 0
 /// has one. Such a queue was just added, and the kernel would reset the node's connections on it.
-fn drop_on_new_queues(map: &OwnedFd) -> [Step; 11] {
+fn drop_on_new_queues(map: &OwnedFd) -> Vec<Step> {
     const SYN: i32 = 2;
-    [
-        (AND_32, (8, 0), 0, SYN),
-        // For a SYN, skip the other nine instructions.
-        (JUMP_IF, (8, 0), 9, SYN),
-        (SET, (4, 0), 0, 0),
-        (STORE_64, (10, 4), -16, 0),
-        (LOAD_WIDE, (1, PSEUDO_MAP_FD), 0, map.as_raw_fd()),
-        (0, (0, 0), 0, 0),
-        (COPY, (2, 10), 0, 0),
-        (ADD, (2, 0), 0, -16),
-        (CALL, (0, 0), 0, MAP_LOOKUP_ELEM),
-        (JUMP_IF, (0, 0), 1, 0),
-        (SET, (9, 0), 0, XDP_DROP),
-    ]
+    let mut steps = vec![(AND_32, (8, 0), 0, SYN), (JUMP_IF, (8, 0), 0, SYN)];
+    steps.extend(look_up(map, 0));
+    steps.extend([(JUMP_IF, (0, 0), 0, 0), (SET, (9, 0), 0, XDP_DROP)]);
+    jump_to_end(&mut steps);
+    steps
 }
 
 fn instruction((code, (to, from), offset, value): Step) -> u64 {

@@ -17,11 +17,15 @@ use std::marker::PhantomData;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use zerocopy::FromBytes;
 
 pub(crate) const FRAME_BYTES: usize = 2_048;
 const FRAMES: usize = 2_048;
-/// The XDP program writes a timestamp of this size into the headroom in front of a packet.
-pub(super) const TIMESTAMP_BYTES: usize = 8;
+/// The XDP program puts this many bytes in front of a packet: its timestamp, and eight zeros. The
+/// zeros lie where every redirected packet has its EtherType, so no client can forge a prefix.
+pub(super) const PREFIX_BYTES: usize = 16;
+/// A node sets this option on its sockets to tell the loader that it reads the prefix.
+const WANTS_TIMESTAMPS: (i32, i32) = (libc::SOL_SOCKET, libc::SO_TIMESTAMP);
 /// Frames that one system call sends in copy mode.
 const SEND_BATCH: usize = 32;
 
@@ -42,6 +46,7 @@ impl Socket {
     /// Sets up a socket that is not bound yet. This needs no capability.
     pub(super) fn new(fd: OwnedFd) -> io::Result<Self> {
         let (raw, bytes) = (fd.as_raw_fd(), 2 * FRAMES * FRAME_BYTES);
+        set_option(raw, WANTS_TIMESTAMPS, &1_i32).map_err(doing("asking for timestamps"))?;
         let frames = Mapping::anonymous(bytes)?;
         let region = [frames.at::<u8>(0) as u64, bytes as u64, FRAME_BYTES as u64];
         set_option(raw, (libc::SOL_XDP, libc::XDP_UMEM_REG), &region).map_err(failing(
@@ -85,8 +90,8 @@ impl Socket {
         Arc::clone(&self.fd)
     }
 
-    /// The first frame of the oldest received packet, and its timestamp or else 0.
-    pub(super) fn peek(&mut self) -> Option<(&[u8], Nanos)> {
+    /// The first frame of the oldest received packet, and its timestamp if it has one.
+    pub(super) fn peek(&mut self) -> Option<(&[u8], Option<Nanos>)> {
         let Some(frame) = self.receive.peek(0) else {
             if self.fill.needs_wakeup() {
                 // SAFETY: no memory is named. A failure leaves the flag set for the next call.
@@ -96,15 +101,8 @@ impl Socket {
             }
             return None;
         };
-        let timestamp = Nanos(u64::from_ne_bytes(*self.timestamp(&frame)));
         // SAFETY: the frame is ours until `take` puts it into the fill ring.
-        Some((unsafe { self.frames.slice(frame.addr as usize, frame.len as usize) }, timestamp))
-    }
-
-    /// The place of the timestamp of a frame that is in the receive ring.
-    fn timestamp(&mut self, frame: &xdp_desc) -> &mut [u8; TIMESTAMP_BYTES] {
-        // SAFETY: a received frame is ours with its headroom, of which the kernel leaves 256 bytes.
-        unsafe { &mut *self.frames.at(frame.addr as usize - TIMESTAMP_BYTES) }
+        Some(split_prefix(unsafe { self.frames.slice(frame.addr as usize, frame.len as usize) }))
     }
 
     /// Moves the oldest packet into `into`, which is left empty if its capacity is too small.
@@ -113,23 +111,22 @@ impl Socket {
     pub(super) fn take(&mut self, into: &mut Vec<u8>) -> Option<Nanos> {
         let mut frames = (0..).map_while(|nth| self.receive.peek(nth));
         let last = frames.position(|frame| frame.options & libc::XDP_PKT_CONTD == 0)?;
-        // The timestamp is cleared, so that a later packet without one does not inherit it.
-        let first = self.receive.peek(0)?;
-        let arrived = match u64::from_ne_bytes(std::mem::take(self.timestamp(&first))) {
-            0 => monotonic(),
-            timestamp => monotonic().min(Nanos(timestamp)),
-        };
-        self.arrived = arrived.max(Nanos(self.arrived.0 + 1));
         into.clear();
         let mut fits = true;
-        for _ in 0..=last {
+        for nth in 0..=last {
             let frame = self.receive.pop().expect("the packet's frames were counted");
-            fits &= frame.len as usize <= into.capacity() - into.len();
+            // SAFETY: the frame is ours until it is in the fill ring.
+            let mut bytes = &*unsafe { self.frames.slice(frame.addr as usize, frame.len as usize) };
+            if nth == 0 {
+                let (packet, timestamp) = split_prefix(bytes);
+                let now = monotonic();
+                let arrived = timestamp.map_or(now, |timestamp| timestamp.min(now));
+                self.arrived = arrived.max(Nanos(self.arrived.0 + 1));
+                bytes = packet;
+            }
+            fits &= bytes.len() <= into.capacity() - into.len();
             if fits {
-                // SAFETY: the frame is ours until it is in the fill ring.
-                into.extend_from_slice(unsafe {
-                    self.frames.slice(frame.addr as usize, frame.len as usize)
-                });
+                into.extend_from_slice(bytes);
             } else {
                 into.clear();
             }
@@ -167,6 +164,25 @@ impl Socket {
             }
         }
     }
+}
+
+/// Separates a packet's first frame from the timestamp in front of it.
+fn split_prefix(frame: &[u8]) -> (&[u8], Option<Nanos>) {
+    match <[u64; PREFIX_BYTES / 8]>::read_from_prefix(frame) {
+        Ok(([timestamp, 0], packet)) => (packet, Some(Nanos(timestamp))),
+        _ => (frame, None),
+    }
+}
+
+/// True if the node that has set this socket up reads timestamps in front of its packets.
+pub(super) fn wants_timestamps(socket: &OwnedFd) -> bool {
+    let (level, option) = WANTS_TIMESTAMPS;
+    let mut value = 0_i32;
+    let mut length = size_of_val(&value) as u32;
+    let into = (&raw mut value).cast();
+    // SAFETY: the kernel writes at most `length` bytes, which are ours.
+    unsafe { libc::getsockopt(socket.as_raw_fd(), level, option, into, &raw mut length) };
+    value != 0
 }
 
 /// A ring shared with the kernel. This process is either its only producer or its only consumer.

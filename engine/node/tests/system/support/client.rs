@@ -78,6 +78,8 @@ impl Client {
     pub(crate) fn connect(address: SocketAddr, session: u32) -> Self {
         let stream = TcpStream::connect_timeout(&address, WITHIN).unwrap();
         stream.set_nodelay(true).unwrap();
+        // BBR may hold an order back after the write has returned.
+        rustix::net::sockopt::set_tcp_congestion(&stream, "reno").unwrap();
         stream.set_read_timeout(Some(WITHIN)).unwrap();
         stream.set_write_timeout(Some(WITHIN)).unwrap();
         Self { stream, session, inbox: Vec::new(), at: 0 }
