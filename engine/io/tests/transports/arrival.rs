@@ -25,6 +25,10 @@ for_each_transport! {
     urgent_data_gains_no_place_and_hides_no_byte,
 }
 
+/// The server sends nothing here, and so may acknowledge nothing. A client would hold back what
+/// exceeds its initial congestion window of ten segments.
+const ROUNDS: usize = 8;
+
 /// A byte that was read: its arrival, its connection and its value.
 type Byte = (Nanos, ConnId, u8);
 
@@ -85,7 +89,7 @@ fn bytes_that_waited_have_the_order_and_the_time_of_their_arrival(kind: Kind) {
     let (server, mut clients) = serving(kind, 16);
     let ingress = &mut *server.ingress.pause();
     let mut random = Random::new(1);
-    for _ in 0..100 {
+    for _ in 0..ROUNDS {
         clients.sort_by_cached_key(|_| random.word());
         let began = server.clock.now().utc;
         clients.iter().for_each(|(client, _)| send(client, b"x"));
@@ -219,7 +223,7 @@ fn a_local_client_beside_bypassed_ones_is_named_in_every_round() {
     let local = server.network.as_ref().unwrap().on_server(|| crate::server::connect(address));
     server.opened();
     let ingress = &mut *server.ingress.pause();
-    for _ in 0..50 {
+    for _ in 0..ROUNDS {
         send(&local, b"a");
         send(&remote, b"b");
         let first = read_sorted(ingress, 1);

@@ -61,7 +61,7 @@ const NODE_BUGS: &[(Mutation, &[&str])] = &[
     (Mutation::LaterBytesKeepPlace, &["priority"]),
     (Mutation::ShortWriteForgotten, &["durable", "session", "ledger", "delivery"]),
     (Mutation::SentTwice, &["durable", "session", "ledger", "delivery"]),
-    (Mutation::Unrepeatable, &["ledger", "oracle"]),
+    (Mutation::Unrepeatable, &["ledger", "oracle", "snapshot"]),
     (Mutation::QuantityLost, &["ledger"]),
     (Mutation::WrongSide, &["ledger", "oracle", "snapshot"]),
     (Mutation::CompletionLost, &["liveness"]),
