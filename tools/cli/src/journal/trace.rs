@@ -149,7 +149,10 @@ impl Player for Search<'_> {
         self.fix.before(record, machine);
         let take = |report: gavel_types::Report| {
             let told = (Execution::of_report(&report), self.fix.read(&report));
-            let received = Some(report.received()).filter(|it| *it != Nanos(0));
+            // A FIX gateway logs its refusal as a memo, whose report has no receive time.
+            let is_memo = report.kind == gavel_types::ReportKind::Memo.code();
+            let received = if is_memo { record.command.received } else { report.received() };
+            let received = Some(received).filter(|it| *it != Nanos(0));
             self.take(report.stamp, received, report.session, told, Some(record));
         };
         machine.apply_whole(record, &mut ForEach(take));
@@ -300,6 +303,9 @@ fn print_order(steps: &[Step]) {
             notes += &format!(", caused by `{}`", words::kind(&record));
             if record.command.session != SessionSlot::NONE {
                 notes += &format!(" of session {}", record.command.session);
+            }
+            if record.command.received != Nanos(0) {
+                notes += &format!(", which was received {}", words::time(record.command.received));
             }
         }
         notes.extend(received.map(|it| format!(", received {}", words::time(it))));

@@ -119,7 +119,8 @@ fn a_trader_cancels_the_orders_of_an_earlier_run_and_the_records_say_so() {
     let printed = |line: &[&str]| String::from_utf8(gavel(&venue.path(""), line).stdout).unwrap();
     let trace = printed(&["data", "trace", id, "data"]);
     assert!(
-        trace.contains("MassAction  (ClOrdID 1, caused by `firm_cancel` of session"),
+        trace.contains("MassAction  (ClOrdID 1, caused by `firm_cancel` of session")
+            && trace.contains(", which was received 2"),
         "{trace}"
     );
     assert_eq!(printed(&["data", "orders", "data"]).matches("CAME").count(), 2);

@@ -51,10 +51,12 @@ fn an_order_from_before_a_snapshot_keeps_the_firms_texts() {
             "RERJ,IncorrectQuantity,ACME,007,,,A,new",
         ];
         assert_eq!(columns(&events, names)[2..], expected);
+        assert!(columns(&events, "receive_time")[3..].iter().all(|it| !it.is_empty()), "{events}");
         for (name, count) in [("007", 4), ("fine", 1)] {
             let trace = venue.json(0, &format!("data trace --cl-ord-id {name} {source}"));
             let names = trace["steps"].as_array().unwrap().iter().map(|it| &it["fix_cl_ord_id"]);
             assert_eq!(Vec::from_iter(names), vec![name; count]);
+            assert!(trace["steps"][0]["receive_time"].is_string(), "{trace}");
         }
         assert!(
             text(&venue, &format!("data state {source} --book ACME --orders")).contains(" 007")

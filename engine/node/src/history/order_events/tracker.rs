@@ -299,7 +299,11 @@ impl<'a> Tracker<'a> {
             detail,
             is_active: priority.map(|it| has_its_phase && !has_ended && !it.place.awaits_trigger),
             priority_time: priority.and_then(|it| it.time),
-            received: report.received(),
+            // A FIX gateway logs its refusal as a memo, whose report has no receive time.
+            received: match report.parse() {
+                Ok(ReportBody::Memo(_)) => record.command.received,
+                _ => report.received(),
+            },
             indicative,
             fix: fix.map(Box::new),
         });
