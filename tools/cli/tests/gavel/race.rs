@@ -67,11 +67,14 @@ fn a_running_venue_needs_its_key_and_a_symbol_and_every_session_is_finished() {
     let sessions = "[sessions]\nkeys = 'keys.toml'\nthrottle_per_s = 1\nthrottle_burst = 10\n";
     fs::write(dir.join("keyed.toml"), small + sessions).unwrap();
     let mut node = Node::start(dir, "keyed.toml");
-    let run = |flags| drill(dir, &format!("--connect {} --sessions 2 {flags}", node.addr));
+    let run = |flags| drill(dir, &format!("--connect {} {flags}", node.addr));
     refused(run(""), "--key");
     refused(run("--key race.key --symbol 99"), "no symbol 99");
     measured(run("--key race.key"));
+    // By default the drill takes only two of a running venue's sessions.
+    let line = format!("lab drill race --races 4 --key race.key --connect {}", node.addr);
+    gavel(dir, &line.split(' ').collect::<Vec<_>>());
     node.process.stop().unwrap();
     let log = String::from_utf8(gavel(dir, &["data", "journal", "cat", "log"]).stdout).unwrap();
-    assert_eq!(log.matches("finish").count(), 2 + 2 + 5, "{log}");
+    assert_eq!(log.matches("finish").count(), 2 + 2 + 5 + 2, "{log}");
 }

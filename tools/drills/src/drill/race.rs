@@ -22,6 +22,7 @@ use crate::outcome::Outcome;
 use crate::{output, session};
 use anyhow::{Context, Result, bail, ensure};
 use binary::BinarySession;
+use clap::builder::ArgPredicate;
 use fix::FixSession;
 use gavel_io::cpu;
 use private::PrivateVenue;
@@ -66,13 +67,15 @@ pub struct RaceArgs {
     #[arg(long, value_name = "N", default_value_t = 10_000,
           value_parser = clap::value_parser!(u32).range(1..))]
     races: u32,
-    /// Sessions that race, in random pairs.
+    /// Sessions that race, in random pairs; with --connect, 2 by default.
     #[arg(long, value_name = "N", default_value_t = 16,
+          default_value_if("connect", ArgPredicate::IsPresent, "2"),
           value_parser = clap::value_parser!(u8).range(2..=RACING_SESSIONS_MAX))]
     sessions: u8,
     /// Further sessions that keep sending orders. Several numbers, separated by commas, are
-    /// measured in turn.
+    /// measured in turn; with --connect, none by default.
     #[arg(long, value_name = "N", default_value = "0,100", value_delimiter = ',',
+          default_value_if("connect", ArgPredicate::IsPresent, "0"),
           value_parser = clap::value_parser!(u8).range(..=BUSY_SESSIONS_MAX))]
     busy: Vec<u8>,
     /// Print one line of JSON.
