@@ -7,9 +7,11 @@
 use alloc::collections::{BinaryHeap, VecDeque};
 use core::cmp::Reverse;
 use gavel_types::Nanos;
+use gavel_wire::client::{self, Application, ClientMessage};
+use gavel_wire::frame;
 
-/// The weight of a connection's waiting messages from which its further ones lose their place. A
-/// plain order weighs 1.
+/// How many waiting messages of a connection keep their place. A query or a logon loses its place
+/// as soon as the messages before it weigh as much as this many orders.
 pub const BACKLOG_QUOTA: usize = 64;
 
 /// When the bytes of one read arrived.
@@ -67,21 +69,42 @@ impl Queue {
     }
 }
 
-/// Measures a connection's backlog without reading ahead: it adds up the weight of the messages
+/// Measures a connection's backlog without reading ahead: it counts and weighs the messages
 /// that had arrived by a certain time, and were handled after it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Backlog {
     at: Nanos,
+    pub(super) messages: usize,
     pub(super) weight: usize,
 }
 
 impl Backlog {
-    /// What the quota leaves for a message that is due now. If it arrived after the time that is
-    /// being measured, a new measurement begins at `cutoff`.
-    pub(super) fn quota_left(&mut self, arrival: Arrival, cutoff: Nanos) -> usize {
+    /// The weight that a turn may take, which begins with the first frame of `input`. If that arrived
+    /// after the time that is being measured, a new measurement begins at `cutoff`.
+    pub(super) fn quota_left(&mut self, input: &[u8], arrival: Arrival, cutoff: Nanos) -> usize {
         if arrival.time > self.at {
-            *self = Self { at: cutoff, weight: 0 };
+            *self = Self { at: cutoff, ..Self::default() };
         }
-        BACKLOG_QUOTA.saturating_sub(self.weight)
+        match BACKLOG_QUOTA.saturating_sub(self.weight) {
+            // A costly query must not cost the cancel behind it its place.
+            0 => usize::from(self.messages < BACKLOG_QUOTA && is_order_flow(input)),
+            weight => weight,
+        }
     }
+}
+
+/// True if the first frame enters, changes or cancels orders, or is a heartbeat or a memo.
+#[cold]
+fn is_order_flow(input: &[u8]) -> bool {
+    use Application::{Cancel, MassAction, NewOrder, Reduce, Replace};
+    let Ok(Some(frame)) = frame::split(input) else { return false };
+    matches!(
+        client::decode(&frame),
+        Ok(ClientMessage::Application(
+            NewOrder(_) | Cancel(_) | Replace(_) | Reduce(_) | MassAction(_)
+        ) | ClientMessage::FirmCancel(_)
+            | ClientMessage::Memo(_)
+            | ClientMessage::Sequence { .. }
+            | ClientMessage::UnsequencedHeartbeat)
+    )
 }

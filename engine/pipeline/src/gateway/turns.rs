@@ -13,7 +13,7 @@
 //! Not here: the budget of a cycle (share.rs); the quota (queue.rs); reading (input.rs).
 //! Source: docs/concepts/guarantees.md, *Order of arrival*.
 
-use super::input::LastRead;
+use super::input::{Input, LastRead};
 use super::{Conn, Gateway};
 use gavel_contract::{Ingress, Now};
 use gavel_types::limits::GATEWAY_ROOM_MIN;
@@ -148,16 +148,19 @@ impl<P: Ingress> Gateway<P> {
 
     /// Serves the connection whose message arrived first, within its quota.
     fn turn(&mut self, conn: &mut Conn, now: Now, cutoff: Nanos, moved: &mut usize) -> Next {
-        let quota = conn.backlog.quota_left(conn.arrival, cutoff);
+        let input = conn.unhandled.as_ref().map_or(&conn.held[..conn.held_used], Input::rest);
+        let quota = conn.backlog.quota_left(input, conn.arrival, cutoff);
         if quota == 0 {
             self.counts.backlogs += 1;
             return Next::BacklogTurn;
         }
         self.sequenced_until = self.sequenced_until.max(conn.arrival.time);
         self.share.begin_turn(quota.min(self.room() / SLOTS_PER_FRAME));
-        let spent = self.share.spent();
+        let spent_before = self.share.spent();
+        let moved_before = *moved;
         let next = self.handle_read(conn, now, moved);
-        conn.backlog.weight += self.share.spent() - spent;
+        conn.backlog.weight += self.share.spent() - spent_before;
+        conn.backlog.messages += *moved - moved_before;
         next
     }
 

@@ -1,7 +1,7 @@
 //! The log has the order of arrival, whatever a firm does to gain a place.
 
 use super::*;
-use gavel_types::{NewOrder, Price, Qty, Random, Side};
+use gavel_types::{InstrumentQuery, NewOrder, Price, Qty, Random, Side};
 
 fn frame(encode: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
     let mut bytes = [0; MAX_CLIENT_FRAME_BYTES];
@@ -99,6 +99,20 @@ fn a_burst_keeps_its_place_up_to_the_quota_and_each_excess_is_counted() {
         assert_eq!(log.len(), burst + 1);
         assert_eq!(log.iter().position(|it| *it == 1), Some(burst.min(BACKLOG_QUOTA)));
         assert_eq!(bench.gateway.counts().backlogs, backlogs);
+    }
+}
+
+#[test]
+fn a_costly_query_costs_the_next_query_its_place_but_no_order() {
+    let list = InstrumentQuery { request_id: 1, symbol: None, subscribes: None };
+    let list = frame(|out| encode_market_data(&list.logged(), out));
+    let cases = [(order(), 2), (order().repeat(100), BACKLOG_QUOTA), (list.repeat(9), 1)];
+    for (behind, ahead) in cases {
+        let (mut bench, [asking, other]) = firms();
+        bench.net.deliver(asking, &list);
+        bench.net.deliver(asking, &behind);
+        bench.net.deliver(other, &order());
+        assert_eq!(logged(&mut bench).iter().position(|it| *it == 1), Some(ahead));
     }
 }
 
