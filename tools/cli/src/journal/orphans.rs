@@ -13,7 +13,7 @@ use gavel_config::Settings;
 use gavel_journal::LogPoint;
 use gavel_node::stored::{StoredLog, read_orphans};
 use gavel_pipeline::trades::SymbolNames;
-use gavel_types::{Index, LogRecord, SeqNo, SessionSlot, SymbolId};
+use gavel_types::{Command, Index, LogRecord, SeqNo, SessionSlot, SymbolId};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -105,7 +105,9 @@ fn find_in_log(log: &StoredLog, orphans: &mut [Orphan]) -> Result<()> {
     let mut visit = |record: &LogRecord| {
         for place in places.get(&key(record)).into_iter().flatten() {
             let Orphan { record: cut, logged_at, .. } = &mut orphans[*place];
-            if record.stamp.term >= cut.stamp.term && record.command == cut.command {
+            // A request that was sent again has another receive time.
+            let resent = Command { received: record.command.received, ..cut.command };
+            if record.stamp.term >= cut.stamp.term && record.command == resent {
                 logged_at.get_or_insert(record.stamp.index);
             }
         }

@@ -329,10 +329,13 @@ fn orders_that_a_replaced_primary_cut_off_are_listed_with_their_session() {
     let log = gavel_node::stored::StoredLog::open(&venue.path("data")).unwrap();
     let mut records = Vec::new();
     log.read(&log.oldest_start().unwrap(), &mut |record| records.push(*record)).unwrap();
-    let kept = *records.iter().find(|it| it.command.kind == CommandKind::NewOrder.code()).unwrap();
+    let mut kept =
+        *records.iter().find(|it| it.command.kind == CommandKind::NewOrder.code()).unwrap();
+    // The former primary had received its copy earlier.
+    kept.command.received.0 -= 1_000_000;
     let mut lost = kept;
     (lost.stamp.index, lost.command.client_seq) = (Index(kept.stamp.index.0 + 1), SeqNo(99));
-    let mut bytes = [b"GAVELORP\x01\0\0\0\x02\0\0\0", [kept, lost].as_bytes()].concat();
+    let mut bytes = [b"GAVELORP\x02\0\0\0\x02\0\0\0", [kept, lost].as_bytes()].concat();
     bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
     std::fs::create_dir(venue.path("data/orphans")).unwrap();
     std::fs::write(venue.path("data/orphans/a.gvo"), &bytes).unwrap();
