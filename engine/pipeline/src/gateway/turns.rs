@@ -14,13 +14,14 @@
 //! Source: docs/concepts/guarantees.md, *Order of arrival*.
 
 use super::input::{Input, LastRead};
+use super::share::QUANTUM_MAX;
 use super::{Conn, Gateway};
 use gavel_contract::{Ingress, Now};
 use gavel_types::limits::GATEWAY_ROOM_MIN;
 use gavel_types::{DisconnectCause, Nanos, TerminationCode, planted};
 use gavel_wire::acceptor::Close;
 
-/// Most connections that one duty cycle closes.
+/// Most connections that one step of a duty cycle closes.
 const CLOSES_PER_CYCLE: usize = 16;
 /// Most slots that one frame takes in a ring.
 const SLOTS_PER_FRAME: usize = 2;
@@ -195,7 +196,7 @@ impl<P: Ingress> Gateway<P> {
         if conn.last_read == LastRead::End {
             conn.gone = Some(Close::of(TerminationCode::Finished, DisconnectCause::PeerClosed));
             *moved += 1;
-            return Next::Cycle;
+            return self.close_in_turn(conn, now.mono);
         }
         conn.received = self.port.utc_of(conn.arrival.time);
         let commands_before = self.counts.commands;
@@ -214,6 +215,13 @@ impl<P: Ingress> Gateway<P> {
             Next::Event
         };
         self.keep_input(conn, input);
-        next
+        if conn.gone.is_some() { self.close_in_turn(conn, now.mono) } else { next }
+    }
+
+    /// Logs the end that a client has caused, before the messages that arrived after it.
+    #[cold]
+    fn close_in_turn(&mut self, conn: &mut Conn, now: Nanos) -> Next {
+        self.share.spend(QUANTUM_MAX / CLOSES_PER_CYCLE);
+        self.close(conn, now, &mut 1)
     }
 }

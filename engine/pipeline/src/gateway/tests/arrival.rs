@@ -79,6 +79,16 @@ fn hanging_up_cancels_no_order_before_an_earlier_one_can_trade_with_it() {
 }
 
 #[test]
+fn a_quick_reconnect_does_not_overtake_the_end_of_the_last_connection() {
+    let (mut bench, [old, other]) = firms();
+    bench.net.hang_up(old);
+    bench.net.establish(bench.net.connect(2), 0, 1, LastReport::default());
+    bench.net.deliver(other, &order()[..1]);
+    let kinds: Vec<_> = (0..3).flat_map(|_| bench.round(2)).map(|it| it.kind).collect();
+    assert_eq!(kinds, [CommandKind::Disconnect.code(), CommandKind::Establish.code()]);
+}
+
+#[test]
 fn an_order_after_the_cutoff_waits_and_keeps_the_thread_awake() {
     let (mut bench, [first, second]) = firms();
     bench.net.set_cutoff(Some(bench.net.deliver(first, &order())));
