@@ -134,7 +134,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Queues {
-    /// Takes the oldest frame, and returns when it arrived. A UDP frame is set aside for its reader,
+    /// Takes the oldest frame, and returns its arrival. A UDP frame is set aside for its reader,
     /// and leaves `into` empty.
     pub(crate) fn receive_tcp(&mut self, into: &mut Vec<u8>) -> Option<Nanos> {
         let arrived = self.receive(into, |_| true)?;

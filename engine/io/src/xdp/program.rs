@@ -221,7 +221,7 @@ fn jump_to_end(steps: &mut [Step]) {
     }
 }
 
-/// The instructions that put CLOCK_MONOTONIC in front of a redirected frame, if the node wants that.
+/// The instructions that put CLOCK_MONOTONIC in front of a redirected frame, if the node asks.
 /// XDP metadata would be the usual place, but some drivers and kernels lack it.
 fn prefix_timestamp(map: &OwnedFd) -> Vec<Step> {
     const BYTES: i32 = PREFIX_BYTES as i32;

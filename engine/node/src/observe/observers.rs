@@ -27,7 +27,7 @@ use std::sync::{Arc, Mutex};
 /// Most in-flight log writes that are timed at once.
 const WRITES_MAX: usize = 64;
 
-/// The gateway's counters, its ring to the sequencer, its open connections, and its port's counters.
+/// The gateway's counters, its ring to the sequencer, its connections, and its port's counters.
 type GatewaySample = (GatewayCounts, Occupancy, usize, IngressCounters);
 
 /// One probe for each hot agent.

@@ -25,7 +25,7 @@ pub(super) const LONG_READS_MAX: usize = 16;
 pub(super) enum LastRead {
     Bytes,
     Nothing,
-    /// The end of the stream. It waits for its turn as a message does, because it may cancel orders.
+    /// The end of the stream. It waits for its turn like a message, because it may cancel orders.
     End,
 }
 

@@ -79,7 +79,7 @@ pub(super) struct Backlog {
 }
 
 impl Backlog {
-    /// The weight that a turn may take, which begins with the first frame of `input`. If that arrived
+    /// The weight that a turn may take, from the first frame of `input` on. If that arrived
     /// after the time that is being measured, a new measurement begins at `cutoff`.
     pub(super) fn quota_left(&mut self, input: &[u8], arrival: Arrival, cutoff: Nanos) -> usize {
         if arrival.time > self.at {
