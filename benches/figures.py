@@ -145,6 +145,14 @@ def stalls() -> Rows:
         yield [f"`{row['row']}`, {row['book']}", *times, f"`{row['verdict']}`"]
 
 
+def races() -> Rows:
+    names = ["epoll", "io_uring", "xdp", "xdp --queues 4"]
+    runs = [(f"--transport {name}", 200_000) for name in names]
+    for flags, count in [*runs, ("--fix", 20_000)]:
+        loads = ask(f"gavel lab drill race {flags} --races {count}")["loads"]
+        yield [f"`{flags}`", *(f"{it['overtaken']:,} of {it['races']:,}" for it in loads)]
+
+
 def feed() -> Rows:
     (runs,) = in_turns({"feed": "--feed"}, "--rate 5000 --floor-seconds 0").values()
     yield ["the owner's report", percentiles(runs)]
@@ -234,8 +242,9 @@ def write(part: Callable[[], Rows]) -> None:
 
 
 def main() -> None:
-    of_nodes = [rates, latency, rules, replication, failover, stalls, restart, feed, transports]
-    tables = {it.__name__: it for it in [*of_nodes, fix, directory, books, ledger, consensus]}
+    of_nodes = [rates, latency, rules, replication, failover, stalls, races, restart, feed]
+    others = [transports, fix, directory, books, ledger, consensus]
+    tables = {it.__name__: it for it in [*of_nodes, *others]}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", nargs="+", choices=["picture", *tables], help="these parts")
     parts = parser.parse_args().only or ["picture", *tables]
