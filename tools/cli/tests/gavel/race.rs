@@ -37,11 +37,11 @@ fn fix_sessions_are_measured_without_a_verdict() {
 fn the_sessions_use_every_receive_queue() {
     let dir = place();
     refused(drill(dir.path(), "--queues 4"), "--transport xdp");
-    let outcome = drill(dir.path(), "--transport xdp --queues 4 --sessions 8");
-    if outcome.1["error"].to_string().contains("root") {
-        println!("SKIPPED: {}", outcome.1["error"]);
-        return;
+    let probe = std::process::Command::new("unshare").args(["--net", "true"]).output();
+    if !probe.is_ok_and(|probe| probe.status.success()) {
+        return eprintln!("SKIPPED: AF_XDP needs root, and the right to make network namespaces");
     }
+    let outcome = drill(dir.path(), "--transport xdp --queues 4 --sessions 8");
     let report = measured(outcome);
     // Each racing session sends at least 24 orders.
     let is_used = |queue: usize| report["queue_frames"][queue].as_u64().unwrap() >= 24;
