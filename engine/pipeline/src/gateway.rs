@@ -110,6 +110,8 @@ struct Conn {
     is_woken: bool,
     /// The connection is in [`Gateway::queue`].
     is_queued: bool,
+    /// Its waiting logon has been through the queue once.
+    has_queued_again: bool,
     /// The challenge has not been requested from the authenticator yet.
     is_unchallenged: bool,
     /// A claim that is still to be sent to the authenticator.
@@ -294,6 +296,7 @@ impl<P: Ingress> Gateway<P> {
             takes_firm_orders: false,
             is_woken: false,
             is_queued: false,
+            has_queued_again: false,
             is_unchallenged: self.limits.needs_credentials,
             claim: None,
             is_held: false,

@@ -108,9 +108,10 @@ impl<P: Ingress> Gateway<P> {
             return;
         }
         let arrived = if planted!(self, OrderOfReadiness) { self.port.cutoff() } else { arrived };
-        // The end of a stream has no timestamp, and counts from its read. A logon does too, or it
-        // would overtake the end of its session's last connection, and be refused.
-        let arrived = if conn.acceptor.slot().is_none() { self.port.time() } else { arrived };
+        self.set_arrival(conn, arrived);
+    }
+
+    pub(super) fn set_arrival(&mut self, conn: &mut Conn, arrived: Nanos) {
         self.reads += 1;
         conn.arrival = Arrival { time: arrived.max(conn.arrival.time), read: self.reads };
     }

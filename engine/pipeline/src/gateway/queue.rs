@@ -10,8 +10,8 @@ use gavel_types::Nanos;
 use gavel_wire::client::{self, Application, ClientMessage};
 use gavel_wire::frame;
 
-/// How many waiting messages of a connection keep their place. A query or a logon loses its place
-/// as soon as the messages before it weigh as much as this many orders.
+/// How many waiting messages of a connection keep their place. A query loses its place as soon as
+/// the messages before it weigh as much as this many orders.
 pub const BACKLOG_QUOTA: usize = 64;
 
 /// When the bytes of one read arrived.

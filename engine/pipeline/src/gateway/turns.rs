@@ -5,9 +5,9 @@
 //! 1. Each connection with an event is read, and is queued by the arrival of its next message.
 //! 2. The queue is served up to the transport's cut-off. A later message waits for the next cycle,
 //!    because the transport may not have announced an earlier one yet.
-//! 3. Backlogged connections, which have exceeded their quota, share what the cycle has left.
+//! 3. Logons, and connections that have exceeded their quota, share what the cycle has left.
 //!
-//! Invariants: a message is overtaken only while its own connection is backlogged, or waits for an
+//! Invariants: a request is overtaken only while its own connection is backlogged, or waits for an
 //! answer (holds.rs, verify.rs).
 //! Limits: [`CLOSES_PER_CYCLE`].
 //! Not here: the budget of a cycle (share.rs); the quota (queue.rs); reading (input.rs).
@@ -149,6 +149,9 @@ impl<P: Ingress> Gateway<P> {
 
     /// Serves the connection whose message arrived first, within its quota.
     fn turn(&mut self, conn: &mut Conn, now: Now, cutoff: Nanos, moved: &mut usize) -> Next {
+        if conn.acceptor.slot().is_none() {
+            return self.defer_logon(conn);
+        }
         let input = conn.unhandled.as_ref().map_or(&conn.held[..conn.held_used], Input::rest);
         let quota = conn.backlog.quota_left(input, conn.arrival, cutoff);
         if quota == 0 {
@@ -163,6 +166,19 @@ impl<P: Ingress> Gateway<P> {
         conn.backlog.weight += self.share.spent() - spent_before;
         conn.backlog.messages += *moved - moved_before;
         next
+    }
+
+    /// A logon has no time priority, and many of them must not hold up an order. So it is served
+    /// with the backlogs. Before that it queues once more, behind the ends of connections that were
+    /// found meanwhile: one may be its own session's, for which it would be refused.
+    #[cold]
+    fn defer_logon(&mut self, conn: &mut Conn) -> Next {
+        if core::mem::take(&mut conn.has_queued_again) {
+            return Next::BacklogTurn;
+        }
+        conn.has_queued_again = true;
+        self.set_arrival(conn, self.port.time());
+        Next::Turn
     }
 
     /// Serves a backlogged connection. It has caught up, and takes its place in the queue again,
@@ -202,6 +218,10 @@ impl<P: Ingress> Gateway<P> {
         let commands_before = self.counts.commands;
         let mut input = self.take_input(conn);
         input.from += self.frames(conn, now.mono, input.rest(), moved);
+        // If the thread was paused in this cycle, the client was heard later than `now` says.
+        if conn.received > now.utc && conn.acceptor.slot().is_some() {
+            conn.acceptor.on_not_read(Nanos(now.mono.0 + conn.received.since(now.utc)));
+        }
         if self.counts.commands > commands_before {
             self.share.hear(conn.acceptor.conn(), now.mono);
             let waited_ns = now.utc.since(conn.received);

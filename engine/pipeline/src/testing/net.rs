@@ -84,6 +84,11 @@ impl Net {
         state.arrived
     }
 
+    /// Sets the network's clock, from which further bytes get their arrival.
+    pub(crate) fn set_time(&self, time: Nanos) {
+        self.lock().arrived = time;
+    }
+
     /// The client closes its connection. The node hears of that before any other event.
     pub(crate) fn hang_up(&self, conn: ConnId) {
         let mut state = self.lock();

@@ -89,6 +89,41 @@ fn a_quick_reconnect_does_not_overtake_the_end_of_the_last_connection() {
 }
 
 #[test]
+fn a_quick_reconnect_does_not_overtake_an_end_behind_an_unread_order() {
+    let (mut bench, [old]) = firms();
+    bench.net.deliver(old, &order());
+    bench.net.hang_up(old);
+    bench.net.establish(bench.net.connect(1), 0, 1, LastReport::default());
+    bench.net.set_cutoff(Some(bench.net.time()));
+    bench.net.set_time(Nanos(1_000));
+    let mut kinds: Vec<_> = bench.round(2).iter().map(|it| it.kind).collect();
+    bench.net.set_cutoff(None);
+    kinds.extend((0..3).flat_map(|_| bench.round(2)).map(|it| it.kind));
+    assert_eq!(kinds[1..], [CommandKind::Disconnect.code(), CommandKind::Establish.code()]);
+}
+
+#[test]
+fn an_order_does_not_wait_for_a_crowd_of_logons() {
+    let (mut bench, [firm]) = firms();
+    (1..=20).for_each(|slot| bench.net.negotiate(bench.net.connect(slot), slot.into()));
+    assert!(bench.round(2).len() < 10);
+    bench.net.deliver(firm, &order());
+    assert_eq!(bench.round(2)[0].kind, CommandKind::NewOrder.code());
+}
+
+#[test]
+fn a_pause_within_a_cycle_times_out_only_the_silent_firm() {
+    let (mut bench, [busy, _silent]) = firms();
+    let resumed = Nanos(bench.now.0 + 3_600_000_000_000);
+    bench.net.set_time(resumed);
+    bench.net.deliver(busy, &order());
+    assert_eq!(bench.round(2).len(), 1);
+    bench.now = resumed;
+    let kinds: Vec<_> = (0..100).flat_map(|_| bench.round(2)).map(|it| it.kind).collect();
+    assert_eq!(kinds, [CommandKind::Disconnect.code()]);
+}
+
+#[test]
 fn an_order_after_the_cutoff_waits_and_keeps_the_thread_awake() {
     let (mut bench, [first, second]) = firms();
     bench.net.set_cutoff(Some(bench.net.deliver(first, &order())));
