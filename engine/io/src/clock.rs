@@ -161,6 +161,16 @@ pub(crate) fn monotonic() -> Nanos {
     Nanos(read(libc::CLOCK_MONOTONIC))
 }
 
+/// This process's CLOCK_MONOTONIC minus the kernel's, which an XDP program reads. It is 0 outside a
+/// time namespace (time_namespaces(7)).
+pub(crate) fn namespace_offset_ns() -> i64 {
+    let offsets = std::fs::read_to_string("/proc/self/timens_offsets").unwrap_or_default();
+    let mut numbers = offsets.split_whitespace().skip(1).map_while(|it| it.parse::<i64>().ok());
+    let seconds = numbers.next().unwrap_or(0);
+    let nanoseconds = numbers.next().unwrap_or(0);
+    seconds * 1_000_000_000 + nanoseconds
+}
+
 /// UTC minus CLOCK_MONOTONIC, modulo 2^64. It changes only when UTC is set. The coarse clocks stand
 /// still between two ticks, so their difference is exact, however long reading them takes.
 pub(crate) fn utc_offset_ns() -> u64 {

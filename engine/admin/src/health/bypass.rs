@@ -26,10 +26,20 @@ pub(super) fn check(found: &mut Findings, bypass: &Bypass) {
         );
         found.add(Warning, "bypass_partial", summary, &action);
     }
+    if bypass.lacks_timestamps && bypass.orders.is_some() {
+        let summary = format!(
+            "Frames on {name} have no timestamps, so orders may be sequenced out of their order \
+             of arrival."
+        );
+        let action = "Restart the loader with this release. If that does not help, the card's \
+                      driver leaves no room for a timestamp: remove xdp.orders.";
+        found.add(Warning, "bypass_no_timestamps", summary, action);
+    }
     if bypass.dropped_recently {
         let summary = format!("AF_XDP has dropped frames on {name} in the last minute.");
-        let action = "Check whether a hot thread stalled. Before Linux 6.6, also turn off GRO \
-                      below the interface, and TSO at the far end of a virtual link.";
+        let action = "Check whether a hot thread stalled, or a firm flooded the port. Before Linux \
+                      6.6, also turn off GRO below the interface, and TSO at the far end of a \
+                      virtual link.";
         found.add(Warning, "bypass_drops", summary, action);
     }
 }

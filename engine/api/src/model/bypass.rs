@@ -22,6 +22,9 @@ documents! {
         pub dropped_frames: u64,
         /// True if frames were dropped in the last minute.
         pub dropped_recently: bool,
+        /// True if the latest frame came without the time of its arrival.
+        #[serde(default)]
+        pub lacks_timestamps: bool,
         /// The clients' traffic; null if only the cluster's other nodes use this interface.
         pub orders: Option<BypassedOrders>,
     }

@@ -170,8 +170,9 @@ impl Queues {
             let (frame, timestamp) = self.sockets[queue].peek()?;
             is_wanted(frame).then_some((queue, timestamp))
         });
-        let (queue, _) = heads.min_by_key(|(_, timestamp)| *timestamp)?;
+        let (queue, timestamp) = heads.min_by_key(|(_, timestamp)| *timestamp)?;
         self.next = queue + 1;
+        self.meter.lacks_timestamps.set(timestamp.is_none().into());
         let arrived = self.sockets[queue].take(into)?;
         if into.is_empty() { &self.meter.own_drops } else { &self.meter.received_frames }.add(1);
         Some(arrived)

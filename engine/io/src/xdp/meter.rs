@@ -29,6 +29,8 @@ pub(crate) struct Meter {
     pub(super) sent_frames: Number,
     /// Frames that the node dropped for lack of buffer space.
     pub(super) own_drops: Number,
+    /// 1 if the latest frame had no timestamp.
+    pub(super) lacks_timestamps: Number,
     pub(crate) received_bytes: Number,
     pub(crate) sent_bytes: Number,
     pub(crate) connections: Number,
@@ -48,6 +50,8 @@ pub struct Counts {
     pub sent_frames: u64,
     /// Frames that XDP passed to the node and that were lost: too long, or not read fast enough.
     pub dropped_frames: u64,
+    /// True if the latest frame had no timestamp.
+    pub lacks_timestamps: bool,
     /// Bytes that the node has read from clients through AF_XDP.
     pub received_bytes: u64,
     /// Bytes that the node has written to clients through AF_XDP.
@@ -64,6 +68,7 @@ impl Meter {
             received_frames: self.received_frames.get(),
             sent_frames: self.sent_frames.get(),
             dropped_frames: self.own_drops.get() + self.kernel_drops.get(),
+            lacks_timestamps: self.lacks_timestamps.get() != 0,
             received_bytes: self.received_bytes.get(),
             sent_bytes: self.sent_bytes.get(),
             connections: self.connections.get(),

@@ -6,7 +6,7 @@
 //! several frames, or before Linux 6.6 not at all.
 
 use super::{checked, doing, failing};
-use crate::clock::monotonic;
+use crate::clock::{monotonic, namespace_offset_ns};
 use crate::mapping::Mapping;
 use gavel_types::Nanos;
 use libc::{xdp_desc, xdp_ring_offset};
@@ -40,6 +40,8 @@ pub(super) struct Socket {
     free: Vec<u64>,
     /// The arrival of the last packet that was taken.
     arrived: Nanos,
+    /// What to add to a packet's timestamp, to get the time on this process's clock.
+    clock_offset_ns: i64,
 }
 
 impl Socket {
@@ -77,6 +79,7 @@ impl Socket {
             frames,
             free: (FRAMES..2 * FRAMES).map(offset).collect(),
             arrived: Nanos(0),
+            clock_offset_ns: namespace_offset_ns(),
         };
         (0..FRAMES).for_each(|frame| socket.fill.push(offset(frame)));
         Ok(socket)
@@ -120,7 +123,9 @@ impl Socket {
             if nth == 0 {
                 let (packet, timestamp) = split_prefix(bytes);
                 let now = monotonic();
-                let arrived = timestamp.map_or(now, |timestamp| timestamp.min(now));
+                let timestamp =
+                    timestamp.map(|it| it.0.saturating_add_signed(self.clock_offset_ns));
+                let arrived = timestamp.map_or(now, |timestamp| Nanos(timestamp).min(now));
                 self.arrived = arrived.max(Nanos(self.arrived.0 + 1));
                 bytes = packet;
             }

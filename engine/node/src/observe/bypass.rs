@@ -25,6 +25,7 @@ pub(crate) fn figures() -> Vec<Bypass> {
             sent_frames: counts.sent_frames,
             dropped_frames: counts.dropped_frames,
             dropped_recently: has_recent_drops,
+            lacks_timestamps: counts.lacks_timestamps,
             orders: redirect.tcp.map(|_| BypassedOrders {
                 received_bytes: counts.received_bytes,
                 sent_bytes: counts.sent_bytes,

@@ -18,7 +18,7 @@ fn start(receive: &str, split: bool) -> (Place, Node, Vec<Client>) {
 }
 
 /// Calls `send` while the node is stopped. Returns how long it stayed so afterwards, at least.
-fn while_paused(node: &Node, send: impl FnOnce()) -> Duration {
+pub(super) fn while_paused(node: &Node, send: impl FnOnce()) -> Duration {
     let is_stopped = || {
         let mut threads = std::fs::read_dir(format!("/proc/{}/task", node.id())).unwrap().flatten();
         threads.all(|thread| {

@@ -1,7 +1,8 @@
 //! A node with AF_XDP whose loader comes and goes, and what its status and metrics say meanwhile.
 
+use super::arrival::while_paused;
 use super::{Api, configure, eventually};
-use crate::support::{Client, Config, Place, say};
+use crate::support::{Client, Config, Node, Place, say};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use std::io::Read;
 use std::os::fd::AsFd;
@@ -55,19 +56,52 @@ fn order(client: &mut Client, number: u64) {
     client.hear_report(number);
 }
 
-#[test]
-fn bypass_follows_its_loader_and_status_and_metrics_say_what_runs() {
+/// Makes the namespaces of the clients and of the server, and enters the server's.
+fn network() -> Option<(Process, Process)> {
     let Some((clients, server)) = namespace().zip(namespace()) else {
-        return eprintln!("SKIPPED: a network namespace needs root");
+        eprintln!("SKIPPED: a network namespace needs root");
+        return None;
     };
     let wire = format!("ip link add wire up type veth peer eth0 netns {}", server.0.id());
     enter(&clients, &format!("{wire}; ip address add 198.18.0.2/24 dev wire"));
     enter(&server, "ip link set lo up; ip link set eth0 up; ip address add 198.18.0.1/24 dev eth0");
+    Some((clients, server))
+}
+
+/// Starts a node with AF_XDP by a command that ends with the node's program.
+fn start(mut command: Command) -> (Place, Node) {
     let place = Place::new(&Config::default());
     configure(&place, "[xdp]\norders = \"eth0\"\nloader = \"DIR/socket\"");
-    let (usual, mut command) = (place.command(), Command::new(env!("CARGO_BIN_EXE_gaveld")));
+    let usual = place.command();
     command.args(usual.get_args().map(|it| if it == "127.0.0.1:0" { ORDERS.as_ref() } else { it }));
-    let (node, api) = (place.start_by(command), Api::of(&place));
+    let node = place.start_by(command);
+    (place, node)
+}
+
+#[test]
+fn the_oldest_session_gains_no_place_in_a_time_namespace() {
+    let Some((clients, _server)) = network() else { return };
+    let mut command = Command::new("unshare");
+    command.args(["--time", "--monotonic=3600", env!("CARGO_BIN_EXE_gaveld")]);
+    let (place, node) = start(command);
+    let _loader = loader(&place);
+    let api = Api::of(&place);
+    let is_active = || api.metric("/metrics", "gavel_bypass_active{interface=\"eth0\"}") == 1.0;
+    eventually("AF_XDP is in use", is_active);
+    enter(&clients, "");
+    let mut firms: Vec<_> = (1..=4).map(|session| Client::begin(node.address, session)).collect();
+    firms.reverse();
+    while_paused(&node, || firms.iter_mut().for_each(|firm| firm.send(&say::bid(1))));
+    let indexes: Vec<_> =
+        firms.iter_mut().map(|firm| firm.hear_report(1).report().stamp.index).collect();
+    assert!(indexes.is_sorted(), "{indexes:?}");
+}
+
+#[test]
+fn bypass_follows_its_loader_and_status_and_metrics_say_what_runs() {
+    let Some((clients, server)) = network() else { return };
+    let (place, node) = start(Command::new(env!("CARGO_BIN_EXE_gaveld")));
+    let api = Api::of(&place);
     let remote = |session| {
         enter(&clients, "");
         let client = Client::begin(node.address, session);
@@ -93,6 +127,7 @@ fn bypass_follows_its_loader_and_status_and_metrics_say_what_runs() {
     order(&mut late, 1);
     assert_eq!(metric("receive_bytes_total") - before, say::bid(1).len() as f64);
     assert_eq!(["connections", "native"].map(metric), [1.0, 1.0]);
+    assert!(!has("bypass_no_timestamps"));
 
     drop(first);
     assert!(late.try_hear().is_none(), "a silent client is told that its connection has ended");
