@@ -9,7 +9,7 @@
 //! Not here: the node digest, over all state.
 //! Source: XXH3, seed 0, of the xxHash specification.
 
-use crate::orders::{Slot, flag};
+use crate::tables::orders::{Slot, flag};
 use gavel_contract::Ledger;
 use gavel_types::{AssetId, ClOrdId, Price, Qty, SessionSlot, Side, SymbolId};
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};

@@ -22,99 +22,48 @@
 #![forbid(unsafe_code)]
 #![allow(
     clippy::inline_always,
-    reason = "the fast path is one function for each request, which is measured (fast_path.rs)"
+    reason = "the fast path is one function for each request, which is measured (matching/fast_path.rs)"
 )]
 
 extern crate alloc;
 
-mod adjust;
-mod amend;
-mod aon_match;
-mod aon_retry;
+mod admin;
 mod auction;
-mod auction_orders;
-mod audit;
-mod backlog;
 mod book;
-mod bounds;
-mod calls;
-mod cancel;
-mod carried;
-mod checks;
-mod cl_ord_ids;
-mod depth;
+mod budgets;
 mod digest;
-mod ended;
-mod entry;
-mod expiry;
-mod fast_path;
-mod fillable;
-mod firms;
-mod grid;
-mod ladder;
-mod leap;
+mod instrument;
+mod invariants;
 mod ledger;
-mod levels;
-mod lifecycle;
 mod lookup;
-mod market_events;
-mod mass;
 mod matching;
-mod meter;
-mod moves;
+mod order_lifecycle;
 #[cfg(feature = "mutate")]
-mod mutation;
-mod onsets;
-mod open_orders;
-mod operator;
-mod order_kinds;
-mod order_terms;
-mod orders;
-mod pages;
-mod phases;
-mod positions;
+mod planted_bugs;
 mod prefetch;
-mod preview;
-mod recent;
+mod queries;
 pub mod reference;
-mod refit;
-mod regime;
-mod replace;
 mod reports;
-mod reuse;
 mod risk;
-mod rules;
-mod scoped;
-mod session_orders;
-mod shares;
-mod simd_tags;
-mod state;
-mod status;
-mod steering;
-mod steps;
-mod stops;
-mod strays;
-mod symbol;
-mod terms;
+mod scheduler;
+mod snapshot;
+mod tables;
 #[cfg(test)]
 mod testing;
-mod timers;
-mod tracking;
-mod uncounted;
-mod usage;
-mod verify;
 
+pub use admin::operator_commands::{
+    Controls, CountedPosition, Holder, Receipt, SymbolSettings, SymbolSummary,
+};
+pub use admin::symbol_move::{Export, moves_guards, moving_account};
+pub use auction::volatility_auction::GuardNotes;
 pub use book::Book;
-pub use calls::GuardNotes;
 pub use digest::LiveOrder;
-pub use ended::ENDED_MAX;
-pub use moves::{Export, moves_guards, moving_account};
 #[cfg(feature = "mutate")]
-pub use mutation::Mutation;
-pub use onsets::{Cause, Onset, Onsets};
-pub use operator::{Controls, CountedPosition, Holder, Receipt, SymbolSettings, SymbolSummary};
-pub use order_terms::{OrderPlace, OrderTerms};
-pub use usage::Usage;
+pub use planted_bugs::Mutation;
+pub use queries::interruptions::{Cause, Onset, Onsets};
+pub use queries::order_terms::{OrderPlace, OrderTerms};
+pub use queries::table_usage::Usage;
+pub use tables::ended_orders::ENDED_MAX;
 
 /// The wire template id of OrderStatusRequest, quoted in a BusinessMessageReject.
 pub const ORDER_STATUS_REQUEST_TEMPLATE: u16 = 104;

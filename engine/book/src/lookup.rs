@@ -1,12 +1,12 @@
 //! Finds symbols and orders in the fast book, and walks them.
 //!
 //! Invariants: nothing changes.
-//! Not here: how they are stored (symbol.rs, orders.rs, levels.rs).
+//! Not here: how they are stored (instrument/symbol_book.rs, tables/orders.rs, tables/levels.rs).
 
 use crate::book::Book;
-use crate::orders::{Order, Slot, flag};
+use crate::instrument::symbol_book::{BookIndex, LadderIndex, resting, waiting};
 use crate::reports::OrderView;
-use crate::symbol::{BookIndex, LadderIndex, resting, waiting};
+use crate::tables::orders::{Order, Slot, flag};
 use alloc::vec::Vec;
 use gavel_types::{ClOrdId, OrderId, SessionSlot, SymbolId, TradingPhase};
 

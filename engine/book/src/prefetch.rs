@@ -9,10 +9,10 @@
 //! advances all records by one step and prefetches the next, so their cache misses overlap.
 
 use crate::book::Book;
-use crate::cl_ord_ids::Key;
-use crate::levels::LevelId;
-use crate::orders::Slot;
-use crate::symbol::{BookIndex, HOT_BYTES};
+use crate::instrument::symbol_book::{BookIndex, HOT_BYTES};
+use crate::tables::cl_ord_ids::Key;
+use crate::tables::levels::LevelId;
+use crate::tables::orders::Slot;
 use core::mem::offset_of;
 use gavel_simd::prefetch_start;
 use gavel_types::{Account, Body, Command, LogRecord, NewOrder, SymbolId};

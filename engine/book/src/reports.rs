@@ -6,8 +6,8 @@
 //! Limits: BURST reports before the outbox is asked again.
 //! Not here: session sequence numbers (0 here; the session layer assigns them).
 
-use crate::ended::EndedOrder;
-use crate::orders::Order;
+use crate::tables::ended_orders::EndedOrder;
+use crate::tables::orders::Order;
 use gavel_contract::Outbox;
 use gavel_types::limits::BURST;
 use gavel_types::{

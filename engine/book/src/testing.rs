@@ -1,8 +1,8 @@
 //! Fixtures for unit tests of the book's internals.
 
 use crate::book::Book;
-use crate::orders::{Order, Slot};
-use crate::symbol::BookIndex;
+use crate::instrument::symbol_book::BookIndex;
+use crate::tables::orders::{Order, Slot};
 use alloc::vec;
 use gavel_contract::{BookPlan, SymbolSpec};
 use gavel_types::{

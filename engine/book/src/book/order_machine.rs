@@ -2,11 +2,11 @@
 //!
 //! Inputs -> outputs: the calls of [`OrderMachine`] -> answers, reports and events.
 //! Invariants: a paused record is finished before a call that changes the book.
-//! Not here: the dispatch of records (book.rs), the rules themselves (one file each).
+//! Not here: the dispatch of records (mod.rs), the rules themselves (one file each).
 
 use super::Book;
-use crate::mass::MassCancel;
 use crate::reports::Emit;
+use crate::scheduler::mass_cancel::MassCancel;
 use alloc::vec::Vec;
 use gavel_contract::{
     Additions, Amendment, BadState, Indicative, Ledger, MoveRefusal, MoveRow, OrderMachine, Outbox,

@@ -2,14 +2,14 @@
 
 #[cfg(doc)]
 use super::Book;
-use crate::aon_match::AonMatch;
-use crate::aon_retry::AonRetry;
-use crate::matching::Sweep;
-use crate::moves::Handover;
-use crate::phases::Change;
-use crate::refit::Refit;
-use crate::steps::TickStage;
-use crate::symbol::BookIndex;
+use crate::admin::redefine_instrument::Refit;
+use crate::admin::symbol_move::Handover;
+use crate::auction::phase_change::Change;
+use crate::instrument::symbol_book::BookIndex;
+use crate::matching::all_or_none::AonMatch;
+use crate::matching::all_or_none_retry::AonRetry;
+use crate::matching::sweep::Sweep;
+use crate::scheduler::steps::TickStage;
 use gavel_types::DefineSymbol;
 
 /// The unfinished work of the current record.

@@ -4,7 +4,7 @@
 //! both of its balances, so that no trade needs room.
 //! Limits: callers keep the rows below [`with_reserve`].
 
-use super::table::{GOLDEN, NEIGHBOURS, Row, Table};
+use crate::tables::hash_table::{GOLDEN, NEIGHBOURS, Row, Table};
 use alloc::vec::Vec;
 use core::hint::cold_path;
 use gavel_types::{Account, AssetId};

@@ -2,14 +2,14 @@
 //!
 //! Invariants: a hold follows from an order's price, open quantity and stake, so whatever changes
 //! one of those must post the difference.
-//! Not here: trades (settlement.rs), the fast path (narrow.rs).
+//! Not here: trades (settlement.rs), the fast path (fast_path.rs).
 
-use super::amounts::{Pair, Stake};
 use super::balances::Key;
 use crate::book::Book;
-use crate::entry::order_of;
-use crate::orders::{Order, Slot, flag};
-use crate::symbol::BookIndex;
+use crate::instrument::asset_amounts::{Pair, Stake};
+use crate::instrument::symbol_book::BookIndex;
+use crate::matching::new_order::order_of;
+use crate::tables::orders::{Order, Slot, flag};
 use core::hint::select_unpredictable;
 use gavel_simd::prefetch;
 use gavel_types::{
@@ -79,7 +79,7 @@ impl Book {
     }
 
     /// The rates of an order that enters now.
-    pub(super) fn fees_for(&self, order: &Order) -> Fees {
+    pub(crate) fn fees_for(&self, order: &Order) -> Fees {
         let fees = *self.fees_of(order.account, self.pair(order.book));
         let only_takes = order.price == Price::NULL
             && order.time_in_force == TimeInForce::Fok

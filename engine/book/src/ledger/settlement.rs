@@ -6,8 +6,8 @@
 use super::LENT_MAX;
 use super::balances::{Key, with_reserve};
 use crate::book::Book;
-use crate::orders::{Order, Slot};
 use crate::reports::Match;
+use crate::tables::orders::{Order, Slot};
 use core::hint::select_unpredictable;
 use gavel_contract::Additions;
 use gavel_types::{

@@ -5,9 +5,9 @@
 //! The order of the checks is that of RULES.md, *Transfers*.
 
 use super::balances::Key;
-use super::table::{GOLDEN, Row};
 use super::{Funds, LENT_MAX};
 use crate::book::Book;
+use crate::tables::hash_table::{GOLDEN, Row};
 use gavel_contract::{AssetTotals, TransferOutcome};
 use gavel_types::limits::AMOUNT_MAX;
 use gavel_types::{

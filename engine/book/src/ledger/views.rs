@@ -2,7 +2,7 @@
 
 use super::balances::{Entry, Key};
 use crate::book::Book;
-use crate::orders::Slot;
+use crate::tables::orders::Slot;
 use alloc::vec::Vec;
 use gavel_contract::{AssetTotals, BadState, Ledger, LedgerStatus, TransferOutcome};
 use gavel_types::{Account, Asset, AssetId, Balance, Transfer, TransferKind};

@@ -3,8 +3,8 @@
 //! Source: RULES.md, "Cancel, reduce, replace".
 
 use super::ReferenceBook;
+use super::ended_orders::{Meant, Past};
 use super::order::Order;
-use super::past::{Meant, Past};
 use gavel_types::{
     CancelOrder, CancelReason, CancelReject, CancelRejectReason as No, ClOrdId, OrdStatus, OrderId,
     ReduceOrder, RulesVersion, SessionSlot, Side, SymbolId,

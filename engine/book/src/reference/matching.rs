@@ -6,11 +6,11 @@
 //! Source: RULES.md, "The aggressor".
 
 use super::ReferenceBook;
+use super::capacity::Ladder;
+use super::fillable_quantity::Bounds;
 use super::order::Order;
-use super::reach::Bounds;
-use super::room::Ladder;
 use super::self_trade::Aggressor;
-use crate::auction_orders::Call;
+use crate::auction::auction_orders::Call;
 use gavel_types::{CancelReason, OrdType, OrderId, Side, TimeInForce};
 
 impl ReferenceBook {

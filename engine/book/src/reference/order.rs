@@ -4,8 +4,8 @@
 //! hidden quantity.
 
 use super::holds::Stake;
-use super::steps::Deferral;
-use crate::auction_orders::Call;
+use super::scheduler::Deferral;
+use crate::auction::auction_orders::Call;
 use gavel_types::{
     Account, ClOrdId, FirmId, Nanos, NewOrder, OpenOrder, OrdStatus, OrdType, OrderId, Price, Qty,
     SessionSlot, Side, StpInstruction, SymbolId, TimeInForce, exec_inst,

@@ -1,7 +1,7 @@
 //! What the session layer asks of the naive book, beside applying records.
 
 use super::ReferenceBook;
-use super::mass::MassCancel;
+use super::mass_cancel::MassCancel;
 use super::order::Order;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -5,7 +5,7 @@
 use super::ReferenceBook;
 use super::auction::takes_part;
 use super::order::{Order, some_price};
-use super::steps::REPORT;
+use super::scheduler::REPORT;
 use alloc::collections::{BTreeSet, VecDeque};
 use gavel_types::{
     CommandKind, OrderId, Price, RulesVersion, SessionSlot, SetPhase, Side, SteeringResult,

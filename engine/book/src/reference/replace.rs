@@ -5,10 +5,10 @@
 //! Source: RULES.md, "A replace".
 
 use super::cancel::Request;
+use super::capacity::Ladder;
 use super::order::{Order, some_price};
-use super::room::Ladder;
 use super::{ReferenceBook, ensure};
-use crate::auction_orders::Call;
+use crate::auction::auction_orders::Call;
 use gavel_types::{
     CancelReason, CancelRejectReason as No, OrderRejectReason, Price, ReplaceOrder, SessionSlot,
     TimeInForce, TradingPhase, exec_inst,

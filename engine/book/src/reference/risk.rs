@@ -7,7 +7,7 @@ use super::order::Order;
 use super::symbols::Symbol;
 use super::{ReferenceBook, ensure};
 use crate::Holder;
-use crate::recent::{Sender, recent_max};
+use crate::risk::duplicate_orders::{Sender, recent_max};
 use alloc::vec::Vec;
 use gavel_types::{
     Account, Nanos, OrderRejectReason as No, Price, RulesVersion, SetRisk, Side, SymbolId,

@@ -11,12 +11,12 @@ mod restore;
 mod work;
 
 use super::ReferenceBook;
+use super::ended_orders::Remembered;
 use super::order::Order;
-use super::past::Remembered;
 use super::risk::{Likeness, Limits, Party};
 use super::symbols::Symbol;
 use crate::Holder;
-use crate::recent::Sender;
+use crate::risk::duplicate_orders::Sender;
 use alloc::vec::Vec;
 use gavel_contract::StateSink;
 use gavel_types::{Nanos, OrdStatus, Price};

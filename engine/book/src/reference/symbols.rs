@@ -1,7 +1,7 @@
 //! A symbol's definition and trading state.
 
-use crate::calls::Guards;
-use crate::moves::Custody;
+use crate::admin::symbol_move::Custody;
+use crate::auction::volatility_auction::Guards;
 use gavel_contract::SymbolSpec;
 use gavel_types::{
     BandAction, Body, DefineSymbol, Price, Product, Qty, SetBands, StpInstruction, SymbolId,

@@ -2,10 +2,10 @@
 //!
 //! Inputs -> outputs: two parties and a request -> the first reason to reject it, if any.
 //! Invariants: a check changes nothing.
-//! Not here: position limits, and counting an accepted request against the rate limit (risk.rs).
+//! Not here: position limits, and counting an accepted request against the rate limit (mod.rs).
 
 use super::party::{Memory, Party, TOKEN, Wish};
-use crate::recent::{Recent, Sender};
+use crate::risk::duplicate_orders::{Recent, Sender};
 use gavel_types::OrderRejectReason;
 
 /// Checks kill switches, rates, quantity, notional value and the number of open orders.

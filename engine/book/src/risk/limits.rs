@@ -1,7 +1,7 @@
 //! The risk limits of one session, account or firm, and what they allow of a single order.
 //!
 //! Inputs -> outputs: a value or a price -> whether it is beyond the limits.
-//! Not here: the state that limits on rate, open orders and positions need (risk.rs).
+//! Not here: the state that limits on rate, open orders and positions need (mod.rs).
 
 use gavel_types::{Price, SetRisk};
 

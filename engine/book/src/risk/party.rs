@@ -1,10 +1,10 @@
 //! The risk state of a *party* (a session, account or firm), and the request checked against it.
 //!
-//! Not here: the table of all parties (risk.rs), the order of the checks (checks.rs).
+//! Not here: the table of all parties (mod.rs), the order of the checks (checks.rs).
 
 use super::Limits;
-use crate::orders::Order;
-use crate::recent::{Fields, Hashed, Recent, Sender};
+use crate::risk::duplicate_orders::{Fields, Hashed, Recent, Sender};
+use crate::tables::orders::Order;
 use gavel_types::{Nanos, OrderRejectReason, Price, Qty};
 
 /// What one request takes from the rate limit's token bucket, in the bucket's *units*. A rate of n

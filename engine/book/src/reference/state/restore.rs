@@ -3,17 +3,17 @@
 //! Invariants: each part is validated, also against the plan, as it is read; the parts are checked
 //! against each other at the end.
 
+use super::super::ended_orders::{Memory, Remembered};
 use super::super::order::{Order, some_price};
-use super::super::past::{Memory, Remembered};
 use super::super::risk::{Likeness, Limits, Party};
 use super::super::symbols::{Bands, Symbol, Terms};
-use super::super::{ReferenceBook, kinds};
+use super::super::{ReferenceBook, field_combinations};
 use crate::Holder;
-use crate::auction_orders::Call;
-use crate::ended::ENDED_MAX;
-use crate::leap::LEAPT_MAX;
-use crate::moves::Custody;
-use crate::recent::Sender;
+use crate::admin::symbol_move::Custody;
+use crate::auction::auction_orders::Call;
+use crate::risk::duplicate_orders::Sender;
+use crate::tables::ended_orders::ENDED_MAX;
+use crate::tables::id_skip::LEAPT_MAX;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX};
@@ -285,7 +285,7 @@ impl ReferenceBook {
             "an order may neither wait nor rest",
         )?;
         check(
-            is_deferred || kinds::fields_go_together(&order),
+            is_deferred || field_combinations::fields_go_together(&order),
             "an order's terms contradict each other",
         )?;
         check(symbol.is_legal_if_any(order.price), "an order's price is wrong")?;

@@ -1,10 +1,10 @@
 //! Saves and restores the naive book's unfinished work, such as mass cancels, as 64-bit words.
 
 use super::super::ReferenceBook;
-use super::super::mass::MassCancel;
+use super::super::fillable_quantity::Bounds;
+use super::super::mass_cancel::MassCancel;
 use super::super::phases::{Change, Leaving, Stage};
-use super::super::reach::Bounds;
-use super::super::steps::{Backlog, Deferral};
+use super::super::scheduler::{Backlog, Deferral};
 use super::restore::{check, code, flag, price, small, word};
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};

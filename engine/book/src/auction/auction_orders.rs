@@ -1,0 +1,202 @@
+//! *Auction orders*: market orders in a call, and orders for the open or the close only.
+//!
+//! Those that have no price, or whose auction has not begun, wait unseen among the stop orders:
+//! the first in a queue before all stops of their side, the second in one behind them.
+//!
+//! Invariants: in continuous trading there are only dormant ones.
+//! Not here: the price and the trades (uncross.rs); the stages of a change of phase
+//! (phase_change.rs).
+//! Source: RULES.md, *Auction orders*.
+
+use crate::book::Book;
+use crate::instrument::symbol_book::{BookIndex, resting, waiting};
+use crate::reports::Emit;
+use crate::risk::Limits;
+use crate::tables::levels::Level;
+use crate::tables::orders::{Order, Slot, flag};
+use crate::tables::price_grid::BOTTOM;
+use gavel_contract::Outbox;
+use gavel_types::{
+    CancelReason, NewOrder, OrdType, Price, Side, TimeInForce, TradingPhase, exec_inst,
+};
+use zerocopy::{Immutable, IntoBytes, TryFromBytes};
+
+/// The auction that an order is for. The values are stored in snapshots and moves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(u8)]
+pub(crate) enum Call {
+    /// It is no auction order.
+    None = 0,
+    /// It is a market order in the present call.
+    Any = 1,
+    Opening = 2,
+    Closing = 3,
+    /// It is for a closing auction that has not begun.
+    Dormant = 4,
+}
+
+impl Call {
+    /// True if an order for this auction can be in a symbol with this phase.
+    pub(crate) fn suits(self, phase: TradingPhase) -> bool {
+        let is_opening = matches!(phase, TradingPhase::PreOpen | TradingPhase::OpeningAuction);
+        match self {
+            Self::None => true,
+            Self::Any => phase.is_collecting(),
+            Self::Opening => is_opening,
+            Self::Closing => phase == TradingPhase::ClosingAuction,
+            Self::Dormant => is_opening || phase == TradingPhase::Continuous,
+        }
+    }
+
+    /// True for an auction order that takes part in the next uncross.
+    pub(crate) fn is_active(self) -> bool {
+        !matches!(self, Self::None | Self::Dormant)
+    }
+
+    /// The flags that an order with this price has for its auction.
+    pub(crate) fn flags(self, price: Price) -> u8 {
+        match (self, price) {
+            (Self::None, _) => 0,
+            (Self::Dormant, _) | (_, Price::NULL) => flag::EXTRA | flag::WAITS,
+            _ => flag::EXTRA,
+        }
+    }
+
+    pub(crate) fn exec_inst(self) -> u8 {
+        match self {
+            Self::None | Self::Any => 0,
+            Self::Opening => exec_inst::AT_OPEN,
+            Self::Closing | Self::Dormant => exec_inst::AT_CLOSE,
+        }
+    }
+
+    /// The price at which a waiting order is queued among the stops of its side.
+    pub(crate) fn queue(self, side: Side, stop_px: Price) -> Price {
+        match self {
+            Self::None => stop_px,
+            _ if self.is_active() == (side == Side::Buy) => BOTTOM,
+            _ => Price::NULL,
+        }
+    }
+}
+
+fn may_wait(time_in_force: TimeInForce) -> bool {
+    matches!(time_in_force, TimeInForce::Day | TimeInForce::Gtc)
+}
+
+impl Book {
+    /// The auction that a new order is for.
+    #[inline]
+    pub(crate) fn call_for(&self, book: BookIndex, asked: &NewOrder) -> Call {
+        let is_market = asked.ord_type == OrdType::Market
+            && may_wait(asked.time_in_force)
+            && asked.min_qty.0 == 0
+            && self.is_bounded();
+        match asked.exec_inst {
+            exec_inst::AT_OPEN => Call::Opening,
+            exec_inst::AT_CLOSE if Call::Closing.suits(self.coming_phase(book)) => Call::Closing,
+            exec_inst::AT_CLOSE => Call::Dormant,
+            _ if is_market && self.coming_phase(book).is_collecting() => Call::Any,
+            _ => Call::None,
+        }
+    }
+
+    /// The auction that a live order is for.
+    #[inline]
+    pub(crate) fn call_of(&self, slot: Slot) -> Call {
+        if self.orders.order(slot).is(flag::EXTRA) {
+            self.orders.extra(slot).call
+        } else {
+            Call::None
+        }
+    }
+
+    /// True if a stored order may be for this auction.
+    pub(crate) fn is_sound_call(&self, order: &Order, call: Call, stop_px: Price) -> bool {
+        let flags = order.flags & !(flag::SMP_ID | flag::RISK_TRACKED);
+        call == Call::None
+            || self.is_bounded() && stop_px == Price::NULL && flags == call.flags(order.price)
+    }
+
+    /// The queue of a side's market orders in the call.
+    pub(crate) fn market_orders(&self, book: BookIndex, side: Side) -> Option<&Level> {
+        self.unseen(book, side, Call::Any)
+    }
+
+    fn unseen(&self, place: BookIndex, side: Side, call: Call) -> Option<&Level> {
+        let book = &self.books[place.index()];
+        let ticks = book.rules.ticks(call.queue(side, Price::NULL));
+        book.ladders[waiting(side).index()].find(&self.pages, ticks).map(|id| self.levels.level(id))
+    }
+
+    /// The order for the close that wakes next: the oldest buy, else the oldest sale.
+    pub(crate) fn first_dormant(&self, book: BookIndex) -> Option<Slot> {
+        Side::ALL.iter().find_map(|side| Some(self.unseen(book, *side, Call::Dormant)?.head))
+    }
+
+    /// Lets a dormant order join the closing auction, or cancels it as a triggered stop would be.
+    pub(crate) fn wake(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) {
+        let name = self.remove_from_level(slot).cl_ord_id;
+        self.set_call(slot, Call::Closing);
+        emit.triggered(self.counters.exec(), self.view(slot));
+        match self.objection(slot) {
+            Some(why) => self.cancel_aggressor(slot, why, name, emit),
+            None => self.rest_and_publish(slot, emit),
+        }
+    }
+
+    /// Makes the rest of a market order, which has begun a call, an order of that call if it may.
+    pub(crate) fn joins_call(&mut self, slot: Slot) -> bool {
+        let order @ &Order { side, price, .. } = self.orders.order(slot);
+        let joins = price == Price::NULL
+            && may_wait(order.time_in_force)
+            && self.has_level_for(order, waiting(side), Call::Any.queue(side, price), 0);
+        if joins {
+            self.set_call(slot, Call::Any);
+        }
+        joins
+    }
+
+    /// True if an order's limits do not let it trade at this price in an auction.
+    pub(crate) fn fails_uncross(&self, slot: Slot, price: Price) -> bool {
+        let order = self.orders.order(slot);
+        let symbol = &self.books[order.book.index()];
+        let is_worse = order.price == Price::NULL
+            && (Some(price) > symbol.market()) == (order.side == Side::Buy);
+        let protection = Limits { collar: symbol.rules.protection, ..Limits::default() };
+        // Away from its own price an order is valued whole, as it may have traded its other part.
+        let qty = if price == order.price { self.orders.open(slot) } else { order.qty };
+        is_worse && self.limits_of(order).tightened(&protection).is_far(price, symbol.market())
+            || !order.is(flag::ALL_OR_NONE) && self.exceeds_value(order, qty, price)
+    }
+
+    /// Turns a market order that cannot pay an auction's price into a limit order of that auction,
+    /// at the dearest price that it can pay. Without such a price or its level, it is cancelled.
+    pub(crate) fn limit_to_funds(
+        &mut self,
+        slot: Slot,
+        beyond: Price,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) {
+        let order = *self.orders.order(slot);
+        let Some(price) = self.dearest_price(slot, beyond).filter(|&price| {
+            self.has_level_for(&order, resting(order.side), price, 0) && self.hold_at(slot, price)
+        }) else {
+            return self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
+        };
+        let book = &mut self.books[order.book.index()];
+        book.uncrossed_in = book.phase;
+        self.remove_from_level(slot);
+        self.orders.order_mut(slot).price = price;
+        self.set_call(slot, self.call_of(slot));
+        emit.restated(self.counters.exec(), self.view(slot));
+        self.rest_and_publish(slot, emit);
+    }
+
+    fn set_call(&mut self, slot: Slot, call: Call) {
+        let order = self.orders.order_mut(slot);
+        order.flags = order.flags & !flag::WAITS | call.flags(order.price);
+        let extra = self.orders.extra_mut(slot);
+        (extra.call, extra.stop_px) = (call, Price::NULL);
+    }
+}

@@ -1,0 +1,185 @@
+//! The stages of a symbol's change of phase. Each call makes one trade or looks at one order.
+//!
+//! Not here: asking for a change and beginning it (auction/phase_change.rs); the auction's price
+//! (auction/uncross.rs).
+
+use super::{Change, Leaving, Stage, phase_event};
+use crate::book::Book;
+use crate::instrument::symbol_book::{ASKS, BIDS, BookIndex};
+use crate::reports::{Emit, Steered};
+use crate::tables::orders::Slot;
+use gavel_contract::Outbox;
+use gavel_types::{
+    CancelReason, CommandKind, Event, OrderId, Price, RulesVersion, SteeringResult, TimeInForce,
+    TradingPhase,
+};
+
+impl Book {
+    /// Does the next action of the phase change that is under way. Returns true if that has begun
+    /// continuous trading, and all-or-none orders must be retried.
+    pub(crate) fn leave(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) -> bool {
+        let (mut leaving, live) = (self.backlog(book).leaving, self.orders.live());
+        self.look(1);
+        leaving.stage = match leaving.stage {
+            // A band that has changed meanwhile could otherwise leave the book crossed.
+            Stage::Price => match self.first_stray(book) {
+                Some(slot) => {
+                    let own_name = self.orders.order(slot).cl_ord_id;
+                    self.cancel_resting(slot, CancelReason::PriceBand, own_name, emit);
+                    Stage::Price
+                }
+                None => self.find_price(book, &mut leaving),
+            },
+            Stage::Trial | Stage::Limit => self.search_next(book, &mut leaving, emit),
+            Stage::Vet => self.vet_next(book, &mut leaving, emit),
+            Stage::Trade if self.uncross(book, leaving.ticks, emit) => Stage::Trade,
+            Stage::Trade => Stage::Move,
+            Stage::Move => self.set_new_phase(book, &mut leaving, emit),
+            Stage::Clear => self.clear_next(book, &mut leaving, emit),
+            Stage::Wake => self.first_dormant(book).map_or(Stage::Answer, |slot| {
+                self.wake(slot, emit);
+                Stage::Wake
+            }),
+            Stage::DayEnd if leaving.at == Slot::NIL => Stage::Answer,
+            Stage::DayEnd => {
+                let slot = leaving.at;
+                leaving.at = self.next_of_symbol(slot);
+                if self.orders.order(slot).time_in_force == TimeInForce::Day
+                    || leaving.change.is_expiry
+                {
+                    self.expire_order(slot, emit);
+                    leaving.expired += 1;
+                }
+                Stage::DayEnd
+            }
+            Stage::Answer | Stage::None => return self.answer_change(book, &leaving, emit),
+        };
+        leaving.ended += live - self.orders.live();
+        self.backlog_mut(book).leaving = leaving;
+        false
+    }
+
+    /// Counts the cost of finding an auction's price.
+    pub(super) fn look_at_levels(&mut self, book: BookIndex) {
+        let levels = [BIDS, ASKS].map(|it| self.books[book.index()].ladders[it.index()].len());
+        self.look(u64::from(levels[0] + levels[1]));
+    }
+
+    fn find_price(&mut self, book: BookIndex, leaving: &mut Leaving) -> Stage {
+        self.look_at_levels(book);
+        let Some(auction) = self.auction(book) else { return Stage::Move };
+        (leaving.ticks, self.uncross_at) = (auction.ticks, [OrderId(0); 2]);
+        if !self.is_bounded() {
+            return Stage::Trade;
+        }
+        let price = self.books[book.index()].rules.price(auction.ticks);
+        if self.begin_search(book, leaving, price) {
+            return Stage::Trial;
+        }
+        if let Some(phase) = self.hold_uncross(book, &leaving.change, price) {
+            (leaving.change.phase, leaving.change.is_by_hours) = (phase, false);
+            return Stage::Move;
+        }
+        leaving.at = self.first_from(book, Some(if price < Price(0) { BIDS } else { ASKS }));
+        Stage::Vet
+    }
+
+    /// Cancels the next order if its limits do not allow the auction's price, and gives it a price
+    /// of its own if its funds do not.
+    fn vet_next(
+        &mut self,
+        book: BookIndex,
+        leaving: &mut Leaving,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Stage {
+        let (mut slot, symbol) = (leaving.at, &self.books[book.index()]);
+        let price = symbol.rules.price(leaving.ticks);
+        while slot != Slot::NIL && !self.reaches_auction(slot, leaving.ticks) {
+            slot = self.first_from(book, self.ladder_of(slot).next());
+        }
+        let Some(order) = (slot != Slot::NIL).then(|| *self.orders.order(slot)) else {
+            leaving.at = Slot::NIL;
+            return if core::mem::take(&mut leaving.has_changed) {
+                Stage::Price
+            } else {
+                Stage::Trade
+            };
+        };
+        leaving.at = self.next_of_symbol(slot);
+        if self.fails_uncross(slot, price) {
+            self.cancel_resting(slot, CancelReason::PriceBand, order.cl_ord_id, emit);
+            leaving.has_changed = true;
+        } else if !self.hold_at(slot, price) {
+            self.limit_to_funds(slot, price, emit);
+            leaving.has_changed = true;
+        }
+        Stage::Vet
+    }
+
+    /// Lets the next order expire if it is for an auction that has ended.
+    fn clear_next(
+        &mut self,
+        book: BookIndex,
+        leaving: &mut Leaving,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Stage {
+        let slot = core::mem::replace(&mut leaving.at, Slot::NIL);
+        if slot == Slot::NIL || self.books[book.index()].auction_orders == 0 {
+            return Stage::Move;
+        }
+        leaving.at = self.next_of_symbol(slot);
+        let call = self.call_of(slot);
+        if call.is_active() && !call.suits(leaving.to()) {
+            self.expire_order(slot, emit);
+            leaving.expired += 1;
+        }
+        Stage::Clear
+    }
+
+    fn set_new_phase(
+        &mut self,
+        book: BookIndex,
+        leaving: &mut Leaving,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Stage {
+        let phase = leaving.to();
+        let ends_call = leaving.ends_day() || ![leaving.from, TradingPhase::Halt].contains(&phase);
+        if ends_call && !leaving.is_cleared && self.books[book.index()].auction_orders > 0 {
+            (leaving.at, leaving.is_cleared) = (self.first_from(book, Some(BIDS)), true);
+            return Stage::Clear;
+        }
+        self.books[book.index()].phase = phase;
+        let ends_auction = leaving.from.is_collecting() && !phase.is_collecting();
+        self.publish_event(book, emit, Event { other: ends_auction.into(), ..phase_event(phase) });
+        if phase == TradingPhase::ClosingAuction && self.first_dormant(book).is_some() {
+            return Stage::Wake;
+        }
+        if !leaving.ends_day() {
+            return Stage::Answer;
+        }
+        if self.regime.rules >= RulesVersion::TRADING_DAYS {
+            self.books[book.index()].turn_prices();
+        }
+        if self.is_bounded() {
+            self.books[book.index()].guards.notes.closed_after = self.counters.trd_match;
+        }
+        leaving.at = self.first_from(book, Some(BIDS));
+        Stage::DayEnd
+    }
+
+    fn answer_change(
+        &mut self,
+        book: BookIndex,
+        leaving: &Leaving,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> bool {
+        let Change { serial, request_id, answer_to: session, .. } = leaving.change;
+        self.backlog_mut(book).leaving = Leaving::NONE;
+        self.work.owe(session, -1);
+        self.work.finished(serial, leaving.ended);
+        let steered = Steered { session, command: CommandKind::SetPhase, request_id };
+        emit.steered(steered, SteeringResult::Done, leaving.expired.into());
+        let begins = leaving.from != TradingPhase::Continuous && self.is_continuous(book);
+        begins && self.books[book.index()].all_or_none > 0
+    }
+}

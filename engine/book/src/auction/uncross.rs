@@ -1,0 +1,311 @@
+//! Call auctions: finds the price with the highest volume, and uncrosses at it.
+//!
+//! Inputs -> outputs: a symbol's book after a call phase -> the auction price, volume and
+//! imbalance; then the trades, one at a time.
+//! Invariants: nothing is allocated; the price depends on the book, the reference and the last
+//! trade alone.
+//! Limits: a walk over the levels between the lowest ask and the highest bid.
+//! Not here: when an auction ends (phase_change.rs), publishing its indicative price
+//! (gavel-session).
+//! Source: RULES.md, *Phases*; the order of criteria is that of most venues (volume, imbalance,
+//! reference).
+
+use crate::book::Book;
+use crate::instrument::symbol_book::{ASKS, BIDS, BookIndex, LadderIndex};
+use crate::ledger::Roles;
+use crate::reports::{Aggressor, Emit, Match};
+use crate::tables::levels::LevelId;
+use crate::tables::orders::{Slot, flag};
+use crate::tables::price_grid::TOP;
+use core::cmp::Ordering;
+use gavel_contract::Outbox;
+use gavel_types::{Event, EventKind, OrderId, Price, Qty, Side};
+
+/// Demand and supply at one candidate auction price.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Auction {
+    pub(crate) ticks: u64,
+    /// Total bid quantity at or above the price.
+    pub(crate) demand: u64,
+    /// Total ask quantity at or below the price.
+    pub(crate) supply: u64,
+    /// The price levels that were read to find the price.
+    pub(crate) levels: u32,
+}
+
+impl Auction {
+    /// The quantity that trades at this price.
+    pub(crate) fn volume(&self) -> u64 {
+        self.demand.min(self.supply)
+    }
+
+    /// Which side is left over at the price: bids (greater), asks (less) or neither.
+    fn surplus(&self) -> Ordering {
+        self.demand.cmp(&self.supply)
+    }
+
+    /// The quantity left unmatched at this price.
+    pub(crate) fn imbalance(&self) -> u64 {
+        self.demand.abs_diff(self.supply)
+    }
+}
+
+impl Book {
+    /// The best auction price for the current book; `None` if nothing would trade.
+    pub(crate) fn auction(&self, place: BookIndex) -> Option<Auction> {
+        self.auction_without(place, Side::Buy, 0)
+    }
+
+    /// As [`Self::auction`], if one side's market orders had so much less quantity.
+    pub(crate) fn auction_without(&self, place: BookIndex, of: Side, less: u64) -> Option<Auction> {
+        let book = &self.books[place.index()];
+        let market = self.auction_reference(place);
+        let [mut demand, mut supply] = [Side::Buy, Side::Sell].map(|side| {
+            self.market_qty(place, side).saturating_sub(if side == of { less } else { 0 })
+        });
+        // Only a market order reaches the limit orders outside the static band.
+        let has_market = demand | supply != 0;
+        let is_guarded = has_market && self.band_guards_trades();
+        // Above the highest bid and below the lowest ask, only market orders trade.
+        let mut bids = self.collected(place, BIDS);
+        let mut bid = bids.next();
+        let top = if demand > 0 { TOP - 1 } else { bid?.0 };
+        let mut asks =
+            self.collected(place, ASKS).take_while(|(ticks, _)| *ticks <= top).peekable();
+        let lowest = if supply > 0 { 0 } else { asks.peek()?.0 };
+        let mut levels = 0;
+        for (_, qty) in asks {
+            (supply, levels) = (supply + qty, levels + 1);
+        }
+        let mut ask = self.ask_below(place, top + 1);
+        let on_grid = |it| if has_market { book.rules.price(book.rules.ticks(it)) } else { it };
+        let wanted = market.map(on_grid).filter(|&price| book.rules.is_legal_price(price));
+        let mut wanted = wanted.map(|price| book.rules.ticks(price)).filter(|&ticks| ticks <= top);
+        let mut best: Option<Auction> = None;
+
+        loop {
+            let level = |of: Option<(u64, u64)>| of.map(|(ticks, _)| ticks);
+            let Some(ticks) = level(bid).max(level(ask)).max(wanted) else { break };
+            // At lower prices the quantity for sale only falls, and no traded volume can exceed it.
+            if ticks < lowest || best.is_some_and(|best| supply < best.volume()) {
+                break;
+            }
+            if let Some((_, qty)) = bid.filter(|(at, _)| *at == ticks) {
+                demand += qty;
+                bid = bids.next();
+            }
+            levels += 1;
+            let auction = Auction { ticks, demand, supply, levels };
+            if auction.volume() > 0
+                && (!is_guarded || book.is_within_band(book.rules.price(ticks)))
+                && best.is_none_or(|best| self.is_better(place, &auction, &best))
+            {
+                best = Some(auction);
+            }
+            if let Some((_, qty)) = ask.filter(|(at, _)| *at == ticks) {
+                supply -= qty;
+                ask = self.ask_below(place, ticks);
+            }
+            wanted = wanted.filter(|at| *at != ticks);
+        }
+        best.map(|best| Auction { levels, ..best })
+    }
+
+    /// The price that breaks ties. Older rules prefer the reference to a later trade.
+    fn auction_reference(&self, place: BookIndex) -> Option<Price> {
+        let book = &self.books[place.index()];
+        book.price_or_market(if self.is_bounded() { book.last } else { book.reference })
+    }
+
+    /// The open quantity of a side's market orders in the call.
+    pub(crate) fn market_qty(&self, book: BookIndex, side: Side) -> u64 {
+        self.market_orders(book, side).map_or(0, |level| level.qty.0)
+    }
+
+    /// True if the candidate at the lower price is better than the one at the higher price.
+    fn is_better(&self, place: BookIndex, lower: &Auction, higher: &Auction) -> bool {
+        if lower.volume() != higher.volume() {
+            return lower.volume() > higher.volume();
+        }
+        let book = &self.books[place.index()];
+        let gain = higher.imbalance().cmp(&lower.imbalance());
+        let surplus = if self.conventions.surplus_before_reference {
+            // With equal imbalance, a bid surplus at both prices favours the higher one and an ask
+            // surplus the lower. Mixed surpluses do not decide.
+            match (lower.surplus(), higher.surplus()) {
+                (Ordering::Greater, Ordering::Greater) => Ordering::Less,
+                (Ordering::Less, Ordering::Less) => Ordering::Greater,
+                _ => Ordering::Equal,
+            }
+        } else {
+            Ordering::Equal
+        };
+        gain.then(surplus)
+            .then_with(|| match self.auction_reference(place) {
+                // Prefer the price nearer to the reference; on a tie, the higher one.
+                Some(market) => {
+                    let far =
+                        |auction: &Auction| book.rules.price(auction.ticks).0.abs_diff(market.0);
+                    far(higher).cmp(&far(lower))
+                }
+                None => Ordering::Greater,
+            })
+            .is_gt()
+    }
+
+    /// Ticks and quantity of each level that takes part in an auction, in priority order.
+    fn collected(&self, place: BookIndex, ladder: LadderIndex) -> impl Iterator<Item = (u64, u64)> {
+        let levels = self.books[place.index()].ladders[ladder.index()].levels(&self.pages);
+        let levels = levels.map(move |id| (self.levels.level(id).ticks, self.seen(place, id)));
+        levels.filter(|(_, qty)| *qty > 0)
+    }
+
+    /// A level's auction quantity: includes hidden quantity, excludes all-or-none orders.
+    #[inline]
+    pub(crate) fn seen(&self, place: BookIndex, id: LevelId) -> u64 {
+        let displayed = self.levels.level(id).qty.0;
+        if self.books[place.index()].has_plain_levels() {
+            return displayed;
+        }
+        let parts = self.levels.parts(id);
+        displayed - parts.all_or_none + parts.hidden
+    }
+
+    /// Ticks and auction quantity of the highest ask level below `ticks` that takes part.
+    fn ask_below(&self, book: BookIndex, ticks: u64) -> Option<(u64, u64)> {
+        let ladder = &self.books[book.index()].ladders[ASKS.index()];
+        let mut level = ladder.before(&self.pages, ticks);
+        loop {
+            let id = level?;
+            let ticks = self.levels.level(id).ticks;
+            let qty = self.seen(book, id);
+            if qty > 0 {
+                return Some((ticks, qty));
+            }
+            level = ladder.before(&self.pages, ticks);
+        }
+    }
+
+    /// Executes the next auction trade; returns false if none is left.
+    pub(crate) fn uncross(
+        &mut self,
+        book: BookIndex,
+        at_ticks: u64,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> bool {
+        // Going on from the last trade's orders passes over each all-or-none order once.
+        let [bid, ask] = [(Side::Buy, BIDS), (Side::Sell, ASKS)].map(|(side, ladder)| {
+            if let Some(level) = self.market_orders(book, side) {
+                return level.head;
+            }
+            let known = self.orders.find(self.uncross_at[ladder.index()]).filter(|slot| {
+                let node = self.orders.node(*slot);
+                node.is_at_level() && node.order.book == book
+            });
+            self.regular(known.unwrap_or_else(|| self.first_in(book, ladder)))
+        });
+        self.uncross_at = [OrderId(0); 2];
+        if [bid, ask].iter().any(|it| *it == Slot::NIL || !self.reaches_auction(*it, at_ticks)) {
+            return false;
+        }
+        let qty = self.orders.open(bid).min(self.orders.open(ask));
+        let next = |slot| match self.orders.open(slot) == qty {
+            _ if self.orders.order(slot).is(flag::WAITS) => Slot::NIL,
+            true => self.following(slot),
+            false => slot,
+        };
+        let id = |slot| if slot == Slot::NIL { OrderId(0) } else { self.orders.id(slot) };
+        self.uncross_at = [id(next(bid)), id(next(ask))];
+        self.mark_if_recounting([bid, ask]);
+        let price = self.books[book.index()].rules.price(at_ticks);
+        let symbol = &mut self.books[book.index()];
+        (symbol.last, symbol.uncrossed_in) = (price, symbol.phase);
+        symbol.guards.anchor_at(Some(price));
+        self.count_positions([bid, ask], Slot::NIL);
+        let matched = Match { id: self.counters.trd_match(), price, qty };
+        let both =
+            self.is_funded(book).then(|| self.settle_trade([bid, ask], matched, Roles::Auction));
+        for slot in [bid, ask] {
+            self.fill_collected(slot, matched, emit);
+        }
+        for (nth, slot) in [bid, ask].into_iter().enumerate() {
+            let settled = both.as_ref().map(|it| &it[nth]);
+            emit.trade(self.counters.exec(), self.view(slot), matched, (Aggressor::No, settled));
+            if self.orders.order(slot).is(flag::RISK_TRACKED) {
+                self.count_trade(slot, qty);
+            }
+            if self.orders.open(slot) == Qty(0) {
+                self.remove_filled(slot);
+            }
+        }
+        let (kind, other) = (EventKind::Trade.code(), matched.id.0);
+        self.publish_event(book, emit, Event { kind, price, qty, other, ..Event::default() });
+        true
+    }
+
+    /// True if a queued order would trade at an auction's price.
+    pub(crate) fn reaches_auction(&self, slot: Slot, ticks: u64) -> bool {
+        let node = self.orders.node(slot);
+        match node.order.side {
+            _ if node.order.is(flag::WAITS) => self.call_of(slot).is_active(),
+            Side::Buy => self.levels.level(node.level).ticks >= ticks,
+            Side::Sell => self.levels.level(node.level).ticks <= ticks,
+        }
+    }
+
+    /// This order, or the first behind it that is not all-or-none.
+    pub(crate) fn regular(&self, mut slot: Slot) -> Slot {
+        while slot != Slot::NIL && self.orders.order(slot).is(flag::ALL_OR_NONE) {
+            self.note_effort(1);
+            slot = self.following(slot);
+        }
+        slot
+    }
+
+    /// Applies an auction fill to an order. An iceberg refills without losing its queue position.
+    fn fill_collected(&mut self, slot: Slot, matched: Match, emit: &mut Emit<'_, impl Outbox>) {
+        let displayed = self.orders.order(slot).leaves;
+        let executed = displayed.min(matched.qty);
+        let event = Event {
+            order_id: self.orders.id(slot),
+            price: Price(matched.price.0),
+            qty: executed,
+            other: matched.id.0,
+            side: self.orders.order(slot).side.code(),
+            kind: EventKind::Execute.code(),
+            ..Event::default()
+        };
+        let order = self.orders.order(slot);
+        if !order.is(flag::WAITS) {
+            self.publish_event(order.book, emit, event);
+        }
+        let left = Qty(self.orders.open(slot).0 - matched.qty.0);
+        if left == Qty(0) {
+            self.remove_from_level(slot);
+            self.orders.order_mut(slot).leaves = Qty(0);
+            if self.orders.order(slot).is(flag::ICEBERG) {
+                self.orders.extra_mut(slot).hidden = Qty(0);
+            }
+            return;
+        }
+        self.shrink(slot, executed);
+        if self.orders.order(slot).is(flag::ICEBERG) {
+            self.show_rest(slot, left, emit);
+        }
+    }
+
+    /// Refills an iceberg with `left` open quantity, keeping its queue position.
+    fn show_rest(&mut self, slot: Slot, left: Qty, emit: &mut Emit<'_, impl Outbox>) {
+        let before = self.orders.order(slot).leaves;
+        if before > Qty(0) {
+            self.publish_order(slot, EventKind::Delete, before, emit);
+        }
+        let displayed = left.min(self.orders.extra(slot).display);
+        self.hide(slot, Qty(left.0 - displayed.0));
+        self.orders.order_mut(slot).leaves = displayed;
+        let level = self.orders.node(slot).level;
+        self.levels.shrink(level, before);
+        self.levels.swell(level, displayed);
+        self.publish_add_in_place(slot, emit);
+    }
+}

@@ -1,0 +1,6 @@
+//! One instrument: its validated definition, its price guards, and its ladders of price levels.
+
+pub(crate) mod asset_amounts;
+pub(crate) mod definition;
+pub(crate) mod fast_path_window;
+pub(crate) mod symbol_book;

@@ -1,0 +1,140 @@
+//! The first outcomes of transfers: of every text id, and of each sender's highest numbers.
+//!
+//! Invariants: a number that has left its sender's window is never taken again.
+//! Limits: `transfer_ids_max`, and the senders and the window that follow from it.
+
+use crate::tables::hash_table::{Row, Table};
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use gavel_contract::TransferOutcome;
+use gavel_types::{Name, Transfer, TransferResult, VenueLimits};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+use zerocopy::{FromBytes, Immutable, IntoBytes};
+
+/// 56 bits of a hash of a transfer's content, above the code of its result.
+#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
+#[repr(transparent)]
+pub(super) struct Kept(u64);
+
+impl Kept {
+    fn of(asked: &Transfer, result: TransferResult) -> Self {
+        Self(xxh3_64(asked.content().as_bytes()) << 8 | u64::from(result.code()))
+    }
+
+    pub(super) fn result(self) -> Option<TransferResult> {
+        TransferResult::from_code(self.0 as u8).filter(|it| it.is_kept())
+    }
+
+    fn answer(self, asked: &Transfer) -> TransferOutcome {
+        let same = self.result().filter(|result| Self::of(asked, *result).0 == self.0);
+        let result = same.unwrap_or(TransferResult::IdReused);
+        TransferOutcome { result, is_repeat: same.is_some() }
+    }
+}
+
+#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(super) struct Text {
+    hash: [u64; 2],
+    pub(super) kept: Kept,
+}
+
+impl Row for Text {
+    type Key = [u64; 2];
+
+    fn key(&self) -> [u64; 2] {
+        self.hash
+    }
+
+    fn hash(key: [u64; 2]) -> (u64, usize) {
+        (key[0], 0)
+    }
+}
+
+fn hash_of(id: &Name<36>) -> [u64; 2] {
+    let hash = xxh3_128(&id.0);
+    [(hash >> 64) as u64, hash as u64 | 1]
+}
+
+#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(super) struct Numbered {
+    pub(super) number: u64,
+    pub(super) kept: Kept,
+}
+
+#[derive(Debug)]
+pub(super) struct Sender {
+    /// Empty while the place is free.
+    pub(super) name: Name<36>,
+    /// The highest number that has left the window.
+    pub(super) floor: u64,
+    /// Ascending.
+    pub(super) window: VecDeque<Numbered>,
+}
+
+#[derive(Debug)]
+pub(super) struct Ids {
+    pub(super) texts: Table<Text>,
+    pub(super) senders: Vec<Sender>,
+}
+
+impl Ids {
+    pub(super) fn new(limits: &VenueLimits) -> Self {
+        let window = || VecDeque::with_capacity(limits.transfer_window() as usize + 1);
+        let free = |_| Sender { name: Name::default(), floor: 0, window: window() };
+        let senders = (0..limits.senders_max()).map(free).collect();
+        Self { texts: Table::new(limits.transfer_ids_max), senders }
+    }
+
+    pub(super) fn known_senders(&self) -> &[Sender] {
+        &self.senders[..self.senders.partition_point(|it| it.name != Name::default())]
+    }
+
+    /// A sender's place, or else the first free one.
+    pub(super) fn place_of(&self, name: &Name<36>, limits: &VenueLimits) -> Option<usize> {
+        let mut places = self.senders.iter().take(limits.senders_max() as usize);
+        places.position(|it| it.name == *name || it.name == Name::default())
+    }
+
+    /// The answer that a transfer's id alone decides; `None` if it is new and has room.
+    pub(super) fn answer(&self, asked: &Transfer, limits: &VenueLimits) -> Option<TransferOutcome> {
+        let (kept, refusal) = if asked.id.0[0] == 0 {
+            (None, Some(TransferResult::NoId))
+        } else if asked.number == 0 {
+            let is_full = self.texts.len() >= limits.transfer_ids_max;
+            let kept = self.texts.get(hash_of(&asked.id)).map(|it| it.kept);
+            (kept, is_full.then_some(TransferResult::IdsFull))
+        } else if let Some(place) = self.place_of(&asked.id, limits) {
+            let Sender { floor, window, .. } = &self.senders[place];
+            let at = window.binary_search_by_key(&asked.number, |it| it.number).ok();
+            let is_old = asked.number <= *floor;
+            (at.map(|at| window[at].kept), is_old.then_some(TransferResult::TooOld))
+        } else {
+            (None, Some(TransferResult::SendersFull))
+        };
+        let refused = refusal.map(|result| TransferOutcome { result, is_repeat: false });
+        kept.map(|it| it.answer(asked)).or(refused)
+    }
+
+    /// Keeps the result of a transfer for which [`Self::answer`] had none.
+    pub(super) fn keep(&mut self, asked: &Transfer, result: TransferResult, limits: &VenueLimits) {
+        let (kept, number) = (Kept::of(asked, result), asked.number);
+        if number == 0 {
+            self.texts.insert(Text { hash: hash_of(&asked.id), kept });
+            return;
+        }
+        let place = self.place_of(&asked.id, limits).expect("room is looked for before");
+        let Sender { name, floor, window } = &mut self.senders[place];
+        *name = asked.id;
+        window.insert(window.partition_point(|it| it.number < number), Numbered { number, kept });
+        if window.len() > limits.transfer_window() as usize {
+            *floor = window.pop_front().map_or(*floor, |it| it.number);
+        }
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        let numbers: usize = self.senders.iter().map(|it| it.window.capacity()).sum();
+        self.texts.memory_bytes() + size_of_val(&self.senders[..]) + numbers * size_of::<Numbered>()
+    }
+}

@@ -1,0 +1,66 @@
+//! What an account's market orders would take of its funds at an auction's trial price.
+//!
+//! Invariants: a claim changes no balance, so no other order or transfer notices a trial.
+//! Limits: `VenueLimits::claims_max`. Without a claim, each order is tried alone.
+//! Source: RULES.md, *Funds in an uncross*.
+
+use super::holds::paying;
+use crate::book::Book;
+use crate::tables::hash_table::{GOLDEN, Row};
+use crate::tables::orders::{Order, Slot};
+use gavel_types::{Money, Price};
+use zerocopy::{FromBytes, Immutable, IntoBytes};
+
+#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(super) struct Claim {
+    /// The symbol in the upper half, and the account in the lower.
+    key: u64,
+    trial: Price,
+    units: Money,
+}
+
+impl Row for Claim {
+    type Key = u64;
+
+    fn key(&self) -> u64 {
+        self.key
+    }
+
+    fn hash(key: u64) -> (u64, usize) {
+        (key.wrapping_mul(GOLDEN), 0)
+    }
+}
+
+impl Book {
+    fn claim_key(&self, slot: Slot) -> u64 {
+        let Order { book, account, .. } = *self.orders.order(slot);
+        u64::from(self.books[book.index()].rules.symbol.0) << 32 | u64::from(account.0)
+    }
+
+    /// Claims what an order needs beyond its hold. False if the whole claim is not available.
+    pub(crate) fn claim_at(&mut self, slot: Slot, trial: Price) -> bool {
+        let (Order { side, leaves, .. }, key) = (*self.orders.order(slot), self.claim_key(slot));
+        let (more, available) = self.need(slot, paying(side, trial, leaves));
+        if more <= 0 {
+            return true;
+        }
+        let claims = &mut self.funds.claims;
+        let older = claims.get(key).filter(|it| it.trial == trial);
+        let units = Money::new(older.map_or(0, |it| it.units.get()).saturating_add(more));
+        let claim = Claim { key, trial, units };
+        match claims.seek(key) {
+            Some(at) => claims.rows[at] = claim,
+            None if claims.len() < self.regime.limits.claims_max() => _ = claims.insert(claim),
+            None => {}
+        }
+        units.get() <= available
+    }
+
+    pub(crate) fn drop_claim(&mut self, slot: Slot) {
+        let key = self.claim_key(slot);
+        if self.funds.claims.get(key).is_some() {
+            self.funds.claims.remove(key);
+        }
+    }
+}

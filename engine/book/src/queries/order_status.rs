@@ -1,0 +1,109 @@
+//! OrderStatusRequest: an order's current or final state.
+//!
+//! Inputs -> outputs: [`OrderStatusQuery`] -> one Status, or a BusinessReject if the order may have
+//! dropped out of the session's history.
+//! Invariants: no state or counter changes; another session's order is reported as unknown.
+//! Limits: those of tables/ended_orders.rs.
+
+use crate::ORDER_STATUS_REQUEST_TEMPLATE;
+use crate::book::Book;
+use crate::reports::Emit;
+use crate::tables::ended_orders::{EndedOrder, Sought};
+use crate::tables::orders::Slot;
+use gavel_contract::Outbox;
+use gavel_types::{
+    BusinessReject, BusinessRejectReason, ClOrdId, Command, OrderId, OrderState, OrderStatusQuery,
+    Report, RulesVersion, SessionSlot, Side,
+};
+
+/// The FIX tag of ClOrdID.
+const TAG_CL_ORD_ID: u32 = 11;
+/// The FIX tag of OrderID.
+const TAG_ORDER_ID: u32 = 37;
+
+/// The result of a history lookup for an id that no live order has.
+pub(crate) enum Past<'a> {
+    /// The order is live under a new ClOrdID.
+    Renamed(Slot),
+    /// The order has ended.
+    Ended(&'a EndedOrder),
+    /// The order was not found, but the history is incomplete, so it may have existed.
+    Forgotten,
+    /// The order never existed.
+    Never,
+}
+
+impl Book {
+    /// The newest order of a session that has or had this ClOrdID, if it is live or remembered.
+    #[must_use]
+    pub fn order_state(&self, session: SessionSlot, cl_ord_id: ClOrdId) -> Option<OrderState> {
+        let order_id = OrderId(0);
+        if let Some(slot) = self.named(session, order_id, cl_ord_id) {
+            return Some(self.view(slot).now(0));
+        }
+        let known = self.ended.known(session).filter(|it| it.cl_ord_id == cl_ord_id).last()?;
+        let (symbol, side) = (known.symbol, Side::from_code(known.side)?);
+        match self.past(session, &Sought { order_id, cl_ord_id, symbol, side }) {
+            Past::Renamed(slot) => Some(self.view(slot).now(0)),
+            Past::Ended(order) => Some(order.state(order.cl_ord_id)),
+            Past::Forgotten | Past::Never => None,
+        }
+    }
+
+    pub(crate) fn order_status(
+        &self,
+        command: &Command,
+        asked: &OrderStatusQuery,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) {
+        let session = command.session;
+        let named = self.named(session, asked.order_id, asked.cl_ord_id);
+        let meant = named.map(|slot| self.view(slot)).filter(|shown| {
+            // A live order matches only if its symbol and side equal those of the query.
+            shown.symbol == asked.symbol && shown.order.side == asked.side
+        });
+        if let Some(shown) = meant {
+            return emit.status(shown, shown.order.cl_ord_id);
+        }
+        if emit.rules < RulesVersion::TRADING_DAYS {
+            return emit.unknown_status(session, asked);
+        }
+        let OrderStatusQuery { order_id, cl_ord_id, symbol, side, .. } = *asked;
+        match self.past(session, &Sought { order_id, cl_ord_id, symbol, side }) {
+            Past::Renamed(slot) => emit.status(self.view(slot), cl_ord_id),
+            Past::Ended(order) => {
+                let name = if order_id == OrderId(0) { cl_ord_id } else { order.cl_ord_id };
+                emit.ended_status(session, order, name);
+            }
+            Past::Forgotten => {
+                let is_named = order_id == OrderId(0);
+                let body = BusinessReject {
+                    ref_seq: command.client_seq,
+                    ref_id: cl_ord_id.0,
+                    ref_tag: if is_named { TAG_CL_ORD_ID } else { TAG_ORDER_ID },
+                    ref_template: ORDER_STATUS_REQUEST_TEMPLATE,
+                    reason: BusinessRejectReason::Other,
+                    reserved: 0,
+                };
+                emit.push(Report::business_reject(emit.stamp(), session, &body));
+            }
+            Past::Never => emit.unknown_status(session, asked),
+        }
+    }
+
+    /// Searches the session's history for an id that no live order has.
+    pub(crate) fn past(&self, session: SessionSlot, sought: &Sought) -> Past<'_> {
+        let unknown =
+            || if self.ended.has_forgotten(session) { Past::Forgotten } else { Past::Never };
+        let Some(found) = self.ended.find(session, sought) else { return unknown() };
+        if found.end().is_some() {
+            return Past::Ended(found);
+        }
+        // The ClOrdID was replaced, so follow the entry's OrderID.
+        let by_id = Sought { order_id: found.order_id, ..*sought };
+        match self.orders.find(found.order_id) {
+            Some(slot) => Past::Renamed(slot),
+            None => self.ended.find(session, &by_id).map_or_else(unknown, Past::Ended),
+        }
+    }
+}

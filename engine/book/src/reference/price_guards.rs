@@ -1,0 +1,49 @@
+//! The static band as a guard of every trade, in the naive book.
+//!
+//! Source: RULES.md, "Price guards".
+
+use super::ReferenceBook;
+use super::fillable_quantity::Bounds;
+use super::order::Order;
+use crate::admin::symbol_move::Custody;
+use gavel_types::{CancelReason, Price, Side, SymbolId};
+
+impl ReferenceBook {
+    pub(super) fn band_guards_trades(&self) -> bool {
+        self.is_bounded() && !self.plan.conventions.band_on_entry_only
+    }
+
+    /// "An aggressor treats a price outside the static band as one outside its dynamic band."
+    pub(super) fn bands_allow(&self, order: &Order, bounds: &Bounds, price: Price) -> bool {
+        let is_inside = self.symbol(order.symbol).is_within_static_band(Some(price));
+        bounds.is_within_band(price) && (is_inside || !self.band_guards_trades())
+    }
+
+    /// "A bid above the static band, or an ask below it, is stray."
+    pub(super) fn is_stray(&self, order: &Order) -> bool {
+        let bands = self.symbol(order.symbol).bands;
+        let edge = if order.side == Side::Buy { bands.high } else { bands.lowest() };
+        self.band_guards_trades()
+            && order.price.is_some_and(|price| price != edge && order.reaches(edge))
+    }
+
+    /// The index in `live` of the stray order that is cancelled next.
+    pub(super) fn first_stray(&self, symbol: SymbolId) -> Option<usize> {
+        self.symbols.get(&symbol).filter(|it| it.custody == Custody::Own)?;
+        self.live.iter().find(|it| it.symbol == symbol && self.is_stray(it))?;
+        let mut all = [Side::Buy, Side::Sell].into_iter().flat_map(|it| self.resting(symbol, it));
+        all.find(|&at| self.is_stray(&self.live[at]))
+    }
+
+    pub(super) fn evict(&mut self, at: usize) {
+        let order = self.live.remove(at);
+        self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);
+    }
+
+    /// Leaves a symbol's stray orders to Ticks.
+    pub(super) fn list_strays(&mut self, symbol: SymbolId) {
+        if self.first_stray(symbol).is_some() {
+            self.list(symbol);
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! Ranges, volatility auctions and extensions in the naive book.
+//!
+//! Source: RULES.md, "Ranges and timed calls".
+
+use super::ReferenceBook;
+use super::phases::Change;
+use super::symbols::Symbol;
+use crate::admin::symbol_move::Custody;
+use core::ops::RangeInclusive;
+use gavel_types::TradingPhase::{self, Closed, ClosingAuction, Continuous, Halt, OpeningAuction};
+use gavel_types::{BandAction, Nanos, Price, SessionSlot, SymbolId, Width};
+
+impl Symbol {
+    /// "A distance, or millionths of its middle's absolute value, rounded down but at least the
+    /// definition's tick." `None` if the range is not set.
+    pub(super) fn distance(&self, Width(width): Width, middle: Price) -> Option<i64> {
+        if width >= 0 {
+            return (width > 0).then_some(width);
+        }
+        let share = -i128::from(width) * i128::from(middle.0).abs() / 1_000_000;
+        Some(share.clamp(self.terms.tick.into(), i64::MAX.into()) as i64)
+    }
+
+    /// "Its edges belong to it. A range whose middle is not known allows every price."
+    fn range(&self, width: Width, middle: Option<Price>) -> RangeInclusive<i128> {
+        let known = middle.and_then(|it| Some([it.0, self.distance(width, it)?].map(i128::from)));
+        known.map_or(i128::MIN..=i128::MAX, |[at, distance]| at - distance..=at + distance)
+    }
+
+    pub(super) fn static_middle(&self) -> Option<Price> {
+        self.guards.anchor().or(self.reference)
+    }
+
+    /// "What both the dynamic and the static range allow."
+    pub(super) fn within_ranges(&self) -> RangeInclusive<i128> {
+        let ranges = self.guards.ranges;
+        let dynamic =
+            self.range(ranges.dynamic(Price(self.bands.dynamic)), self.last_or_reference());
+        let fixed = self.range(ranges.fixed, self.static_middle());
+        *dynamic.start().max(fixed.start())..=*dynamic.end().min(fixed.end())
+    }
+
+    pub(super) fn drop_call(&mut self) {
+        (self.guards.call_ends, self.guards.call_closes) = (Nanos(0), false);
+    }
+}
+
+impl ReferenceBook {
+    /// The middles of a symbol's dynamic and static range.
+    #[must_use]
+    pub fn range_middles(&self, symbol: SymbolId) -> [Option<Price>; 2] {
+        self.symbols
+            .get(&symbol)
+            .map_or([None; 2], |it| [it.last_or_reference(), it.static_middle()])
+    }
+
+    fn time_call(&mut self, id: SymbolId, closes: bool) {
+        let (now, guards) = (self.now, &mut self.symbol_mut(id).guards);
+        (guards.call_ends, guards.call_closes) = (guards.draw_end(id, now), closes);
+    }
+
+    pub(super) fn first_call(&self) -> Option<(Nanos, SymbolId)> {
+        let ends = self.symbols.iter().map(|(id, it)| (it.guards.call_ends, *id));
+        ends.filter(|(ends, _)| *ends != Nanos(0)).min()
+    }
+
+    /// Begins a volatility auction, if a trade at this price outside a range does so.
+    pub(super) fn interrupts(&mut self, id: SymbolId, price: Price) -> bool {
+        let symbol = self.symbol_mut(id);
+        let begins = symbol.guards.ranges.interrupts && symbol.is_within_static_band(Some(price));
+        if begins {
+            symbol.phase = OpeningAuction;
+            self.halted = Some(id);
+            self.time_call(id, false);
+        }
+        begins
+    }
+
+    /// "A Tick after that time ends the call, and does nothing else." False if none is due.
+    pub(super) fn ends_call(&mut self) -> bool {
+        let Some((ends, id)) = self.first_call().filter(|it| it.0 <= self.now) else {
+            return false;
+        };
+        let (symbol, backlog) = (*self.symbol(id), self.backlog(id));
+        let (closes, is_late) = (symbol.guards.call_closes, self.now.0 - ends.0 > 60_000_000_000);
+        let is_free = symbol.custody == Custody::Own
+            && backlog.leaving.is_none()
+            && backlog.waiting.is_empty();
+        if is_free && (closes || !is_late) {
+            self.symbol_mut(id).drop_call();
+            self.halted = Some(id);
+            let change = Change::to(if closes { Closed } else { Continuous });
+            self.queue_change(id, Change { is_timed: true, spares_halt: is_late, ..change });
+        } else {
+            self.time_call(id, closes);
+        }
+        true
+    }
+
+    /// The phase that follows if `change` may not uncross at `price`, by the table in RULES.md.
+    pub(super) fn held(
+        &mut self,
+        id: SymbolId,
+        change: &Change,
+        price: Price,
+    ) -> Option<TradingPhase> {
+        let symbol = *self.symbol(id);
+        let is_calendars = !change.is_timed && (change.by_hours || change.spares_halt);
+        if !is_calendars && !change.is_timed {
+            return None;
+        }
+        let extension = symbol.range(symbol.guards.ranges.extension, symbol.last_or_reference());
+        let [is_outside, is_far] =
+            [symbol.within_ranges(), extension].map(|it| !it.contains(&price.0.into()));
+        let (call, halts) = (symbol.phase, symbol.bands.action == BandAction::Halt);
+        let table = [
+            (change.is_timed && is_outside && halts, Halt, Closed),
+            (self.killed || self.stopped || symbol.killed, call, Closed),
+            (change.is_timed && is_far, call, Closed),
+            (is_calendars && (is_outside || is_far), call, ClosingAuction),
+        ];
+        let (_, opening, closing) = table.into_iter().find(|row| row.0)?;
+        let phase = if change.phase == Closed { closing } else { opening };
+        if phase.is_collecting() {
+            self.time_call(id, change.phase == Closed);
+        }
+        self.halted = Some(id);
+        Some(phase)
+    }
+}
+
+impl Change {
+    /// A change that no session has asked for.
+    pub(super) fn to(phase: TradingPhase) -> Self {
+        Self {
+            serial: 0,
+            request_id: 0,
+            answer_to: SessionSlot::NONE,
+            phase,
+            reference: Price::NULL,
+            by_hours: false,
+            spares_halt: false,
+            is_timed: false,
+            is_expiry: false,
+        }
+    }
+}

@@ -1,0 +1,405 @@
+//! Mass cancels: OrderMassActionRequest, FirmCancelRequest, cancel-on-disconnect, kill switches.
+//!
+//! Inputs -> outputs: a scope -> a Canceled for every order in it, then the asker's answer.
+//! Invariants: a mass cancel *condemns* the orders in its scope that are live when it begins, and
+//! no later one. A condemned order does not trade: its symbol is *cleaned* of it first. A refused
+//! request changes nothing but the count of reports.
+//! Limits: a mass cancel reads the orders of its session and symbol, as far as it names them.
+//! Not here: deciding to cancel on disconnect (the session layer), kill switch state
+//! (admin/session_commands.rs).
+
+use crate::book::{Book, Step, Task};
+use crate::instrument::symbol_book::BookIndex;
+use crate::reports::{Emit, Steered};
+use crate::scheduler::steps::{ACTIONS_PER_PAUSE, LOOKS_PER_REPORT, MASS_CANCELS_MAX};
+use crate::tables::orders::Slot;
+use gavel_contract::Outbox;
+use gavel_types::limits::firm_accounts_max;
+use gavel_types::{
+    Account, CancelReason, ClOrdId, CommandKind, FirmId, Kill, KillScope, MassAction,
+    MassActionRejectReason, MassActionScope, MassActionType, OrderId, OrderSelection, Participant,
+    SessionSlot, SteeringResult, SymbolId,
+};
+use zerocopy::{Immutable, IntoBytes, TryFromBytes};
+
+/// The mass cancels of other symbols that a cleaning passes over for one look.
+const PASSED_PER_LOOK: usize = 16;
+
+/// A place in the sessions' lists of orders.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(crate) struct Walk {
+    pub(crate) session: SessionSlot,
+    /// The session's last order that was examined and stays; NIL if there is none.
+    pub(crate) kept: Slot,
+}
+
+impl Walk {
+    pub(crate) const START: Self = Self { session: SessionSlot(0), kept: Slot::NIL };
+}
+
+/// A mass cancel that is under way. It is also a row of a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+pub(crate) struct MassCancel {
+    pub(crate) serial: u64,
+    /// The ClOrdID of an OrderMassActionRequest, or the request id of a kill switch.
+    request_id: u64,
+    /// Counts only with `has_participant`.
+    participant: Participant,
+    /// The ids that an order in scope has; 0 for any.
+    order_id: OrderId,
+    cl_ord_id: ClOrdId,
+    pub(crate) walk: Walk,
+    /// The scope. Each part is NONE (for the side, 0) if it takes in all.
+    pub(crate) session: SessionSlot,
+    pub(crate) book: BookIndex,
+    firm: FirmId,
+    /// Counts only with `has_account`.
+    account: Account,
+    /// The session that gets the answer, or NONE.
+    pub(crate) answer_to: SessionSlot,
+    /// The number of orders cancelled so far.
+    pub(crate) affected: u32,
+    why: CancelReason,
+    side: u8,
+    has_account: bool,
+    has_participant: bool,
+    reserved: [u8; 4],
+}
+
+impl MassCancel {
+    /// A mass cancel of the venue's orders, without an answer.
+    pub(crate) const fn of_all(why: CancelReason) -> Self {
+        Self {
+            serial: 0,
+            request_id: 0,
+            participant: Participant { firm: 0, key_id: 0 },
+            order_id: OrderId(0),
+            cl_ord_id: ClOrdId(0),
+            walk: Walk::START,
+            session: SessionSlot::NONE,
+            book: BookIndex::NONE,
+            firm: FirmId::NONE,
+            account: Account(0),
+            answer_to: SessionSlot::NONE,
+            affected: 0,
+            why,
+            side: 0,
+            has_account: false,
+            has_participant: false,
+            reserved: [0; 4],
+        }
+    }
+
+    pub(crate) const fn of_session(session: SessionSlot, why: CancelReason) -> Self {
+        Self { session, ..Self::of_all(why) }
+    }
+
+    pub(crate) const fn of_firm(firm: FirmId) -> Self {
+        Self { firm, ..Self::of_all(CancelReason::Killed) }
+    }
+
+    pub(crate) const fn of_symbol(book: BookIndex) -> Self {
+        Self { book, ..Self::of_all(CancelReason::Killed) }
+    }
+
+    /// Where a walk over its orders begins.
+    fn start(&self) -> Walk {
+        let is_of_all = self.session == SessionSlot::NONE;
+        if is_of_all { Walk::START } else { Walk { session: self.session, ..Walk::START } }
+    }
+
+    fn covers(&self, book: BookIndex) -> bool {
+        self.book == BookIndex::NONE || self.book == book
+    }
+}
+
+impl Book {
+    /// Starts the mass cancel of an OrderMassActionRequest, or refuses the request. With `of_firm`,
+    /// it covers all sessions of the participant.
+    pub(crate) fn mass_action(
+        &mut self,
+        session: SessionSlot,
+        asked: &MassAction,
+        of_firm: Option<&OrderSelection>,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
+        match asked.action {
+            MassActionType::CancelOrders => {}
+        }
+        let book = match asked.scope {
+            MassActionScope::AllOrders => Some(BookIndex::NONE),
+            MassActionScope::Security => self.book_of(asked.symbol),
+        };
+        let Some(book) = book else {
+            let (why, report_id) = (MassActionRejectReason::UnknownSecurity, self.counters.mass());
+            emit.mass_action(report_id, session, asked, 0, why);
+            return Step::Done;
+        };
+        let own = MassCancel {
+            request_id: asked.cl_ord_id.0,
+            book,
+            account: asked.account,
+            has_account: asked.account != Account(0),
+            side: asked.side,
+            answer_to: session,
+            ..MassCancel::of_session(session, CancelReason::MassAction)
+        };
+        self.begin_mass_cancel(of_firm.map_or(own, |it| MassCancel {
+            session: SessionSlot::NONE,
+            participant: self.participants[session.0 as usize],
+            has_participant: true,
+            order_id: it.order_id,
+            cl_ord_id: it.cl_ord_id,
+            ..own
+        }))
+    }
+
+    /// Starts to cancel the orders in the scope of a kill switch. A symbol that it names exists.
+    pub(crate) fn begin_kill(&mut self, kill: &Kill, answer_to: SessionSlot) -> Step {
+        let all = MassCancel::of_all(CancelReason::Killed);
+        let scoped = match kill.scope {
+            KillScope::Venue => all,
+            KillScope::Account => {
+                MassCancel { account: Account(kill.target), has_account: true, ..all }
+            }
+            KillScope::Session => MassCancel { session: SessionSlot(kill.target), ..all },
+            KillScope::Symbol => {
+                MassCancel::of_symbol(self.book_of(SymbolId(kill.target)).expect("it was checked"))
+            }
+        };
+        self.begin_mass_cancel(MassCancel { request_id: kill.request_id, answer_to, ..scoped })
+    }
+
+    /// Condemns the orders in scope, and cancels as many as the budget allows.
+    pub(crate) fn begin_mass_cancel(&mut self, mass: MassCancel) -> Step {
+        let (serial, at) = (self.next_serial(), self.work.cancels.len());
+        self.work.cancels.push_back(MassCancel { serial, walk: mass.start(), ..mass });
+        self.work.owe(mass.answer_to, 1);
+        self.is_calm = false;
+        if at == MASS_CANCELS_MAX {
+            self.lift_budget();
+        }
+        self.continue_with(Task::MassCancel(at))
+    }
+
+    /// Continues the mass cancel at this place of the list, until it is done or out of budget.
+    pub(crate) fn mass_cancel(&mut self, at: usize, emit: &mut Emit<'_, impl Outbox>) -> Step {
+        for _ in 0..ACTIONS_PER_PAUSE {
+            if !self.has_budget() {
+                return Step::Done;
+            }
+            let mass = self.work.cancels[at];
+            let mut walk = mass.walk;
+            let (slot, looks) = self.next_in_walk(&mass, mass.book, &mut walk);
+            let is_silent = slot == Slot::NIL && mass.answer_to == SessionSlot::NONE;
+            // The trades of an uncross were decided when the call ended, so they come first.
+            let book = (slot != Slot::NIL).then(|| self.orders.order(slot).book);
+            let uncrossing = book.filter(|it| self.backlog(*it).leaving.is_uncrossing());
+            if !is_silent && !emit.has_room(uncrossing.map_or(1, |_| self.trade_slots())) {
+                break;
+            }
+            self.look(looks);
+            if slot == Slot::NIL {
+                self.end_mass_cancel(at, emit);
+                return Step::Done;
+            }
+            self.work.cancels[at].walk = walk;
+            if let Some(book) = uncrossing.filter(|_| self.condemns(&mass, slot)) {
+                self.leave(book, emit);
+            } else if !self.cancel_if_condemned(at, slot, emit) {
+                (self.work.cancels[at].walk.kept, self.work.has_cursors) = (slot, true);
+            }
+        }
+        self.pause(Task::MassCancel(at))
+    }
+
+    /// Looks at one order of a symbol, for the oldest mass cancel that it is not clean of.
+    pub(crate) fn clean(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
+        let (cancels, backlog) = (&self.work.cancels, self.backlog(book));
+        let first = cancels.partition_point(|it| it.serial <= backlog.cleaned);
+        let passed = cancels.range(first..).take_while(|it| !it.covers(book)).count();
+        let Some(&mass) = cancels.get(first + passed) else {
+            self.backlog_mut(book).cleaned = self.work.serial;
+            return self.look(1 + (passed / PASSED_PER_LOOK) as u64);
+        };
+        let mut walk = if backlog.cleaning == mass.serial { backlog.walk } else { mass.start() };
+        let (slot, looks) = self.next_in_walk(&mass, book, &mut walk);
+        self.look(looks + (passed / PASSED_PER_LOOK) as u64);
+        if slot != Slot::NIL && !self.cancel_if_condemned(first + passed, slot, emit) {
+            walk.kept = slot;
+        }
+        let backlog = self.backlog_mut(book);
+        (backlog.cleaned, backlog.cleaning, backlog.walk) = match slot {
+            Slot::NIL => (mass.serial, 0, Walk::START),
+            _ => (mass.serial - 1, mass.serial, walk),
+        };
+    }
+
+    /// Moves a walk to its next order, within a symbol unless `book` is NONE. Returns that order or
+    /// NIL, and the looks that it took: one, and one for each further session that has orders.
+    fn next_in_walk(&self, mass: &MassCancel, book: BookIndex, walk: &mut Walk) -> (Slot, u64) {
+        if mass.order_id != OrderId(0) {
+            let named = self.orders.find(mass.order_id).filter(|slot| {
+                walk.kept == Slot::NIL
+                    && [BookIndex::NONE, self.orders.order(*slot).book].contains(&book)
+            });
+            walk.session = named.map_or(walk.session, |slot| self.orders.order(slot).session);
+            return (named.unwrap_or(Slot::NIL), 1);
+        }
+        let lists = &self.session_orders;
+        let end = if mass.session == SessionSlot::NONE { lists.used } else { 0 };
+        let is_next = |it: &SessionSlot| lists.count(*it) > 0 && self.takes_in(mass, *it);
+        let mut looks = 0;
+        loop {
+            looks += 1;
+            let slot = match (book, walk.kept) {
+                _ if !self.takes_in(mass, walk.session) => Slot::NIL,
+                (BookIndex::NONE, Slot::NIL) => lists.first(walk.session),
+                (BookIndex::NONE, kept) => lists.after(kept),
+                (book, kept) => self.next_in_symbol((walk.session, book), kept),
+            };
+            let mut later = (walk.session.0 + 1..end).map(SessionSlot);
+            match (slot == Slot::NIL).then(|| later.find(is_next)).flatten() {
+                Some(session) => *walk = Walk { session, kept: Slot::NIL },
+                None => return (slot, looks),
+            }
+        }
+    }
+
+    /// True if a session is in a mass cancel's scope.
+    fn takes_in(&self, mass: &MassCancel, session: SessionSlot) -> bool {
+        [SessionSlot::NONE, session].contains(&mass.session)
+            && (!mass.has_participant || self.participants[session.0 as usize] == mass.participant)
+    }
+
+    /// True if the order is in a mass cancel's scope, and was live when that began.
+    fn condemns(&self, mass: &MassCancel, slot: Slot) -> bool {
+        let node = self.orders.node(slot);
+        let order = &node.order;
+        let after = if node.is_deferred() {
+            self.deferral(slot).after()
+        } else {
+            self.backlog(order.book).cleaned
+        };
+        after < mass.serial
+            && mass.covers(order.book)
+            && self.takes_in(mass, order.session)
+            && [OrderId(0), self.orders.id(slot)].contains(&mass.order_id)
+            && [ClOrdId(0), order.cl_ord_id].contains(&mass.cl_ord_id)
+            && (mass.side == 0 || mass.side == order.side.code())
+            && (!mass.has_account || mass.account == order.account)
+            && (mass.firm == FirmId::NONE
+                || mass.firm == self.risk.firms.of(order.account)
+                || self.work.disowned.binary_search(&(order.account, mass.firm)).is_ok())
+    }
+
+    /// Keeps an account's orders condemned, if its firm loses it during a mass cancel.
+    pub(crate) fn note_disowned(&mut self, account: Account, firm: FirmId) {
+        let most = firm_accounts_max(self.regime.limits.accounts_max) as usize;
+        if self.is_cancelling(firm)
+            && self.work.disowned.len() < most
+            && let Err(at) = self.work.disowned.binary_search(&(account, firm))
+        {
+            self.work.disowned.insert(at, (account, firm));
+        }
+    }
+
+    /// True if a mass cancel of this firm's orders is under way.
+    pub(crate) fn is_cancelling(&self, firm: FirmId) -> bool {
+        firm != FirmId::NONE && self.work.cancels.iter().rev().any(|mass| mass.firm == firm)
+    }
+
+    /// True if a session waits for the answer to a mass action that names this symbol.
+    pub(crate) fn is_named_by_mass_action(&self, book: BookIndex) -> bool {
+        self.work.cancels.iter().any(|it| it.book == book && it.why == CancelReason::MassAction)
+    }
+
+    /// True if any mass cancel is still to cancel the order.
+    pub(crate) fn is_condemned(&self, slot: Slot) -> bool {
+        self.note_effort((self.work.cancels.len() / PASSED_PER_LOOK) as u64);
+        self.work.cancels.iter().any(|mass| self.condemns(mass, slot))
+    }
+
+    /// Cancels an order if the mass cancel at this place of the list condemns it. Returns whether.
+    fn cancel_if_condemned(
+        &mut self,
+        at: usize,
+        slot: Slot,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> bool {
+        let (mass, order) = (self.work.cancels[at], *self.orders.order(slot));
+        let ends =
+            self.condemns(&mass, slot) && self.books[order.book.index()].custody.admit_cancel();
+        if ends {
+            let is_request = mass.why == CancelReason::MassAction && !mass.has_participant;
+            let request = if is_request { ClOrdId(mass.request_id) } else { order.cl_ord_id };
+            self.cancel_resting(slot, mass.why, request, emit);
+            self.work.cancels[at].affected += 1;
+        }
+        ends
+    }
+
+    /// Removes a mass cancel that is done, and sends its answer with the number of its orders.
+    fn end_mass_cancel(&mut self, at: usize, emit: &mut Emit<'_, impl Outbox>) {
+        let mass = self.work.cancels.remove(at).expect("it is under way");
+        let MassCancel { serial, request_id, answer_to: session, affected, account, side, .. } =
+            mass;
+        self.work.has_cursors &= !self.work.cancels.is_empty();
+        if mass.firm != FirmId::NONE && !self.is_cancelling(mass.firm) {
+            self.work.disowned.retain(|(_, firm)| *firm != mass.firm);
+        }
+        self.work.owe(session, -1);
+        self.work.finished(serial, affected);
+        self.count_cancelled(serial, affected);
+        self.look(LOOKS_PER_REPORT);
+        if mass.why != CancelReason::MassAction || session == SessionSlot::NONE {
+            let steered = Steered { session, command: CommandKind::Kill, request_id };
+            return emit.steered(steered, SteeringResult::Done, affected.into());
+        }
+        let (scope, symbol) = match self.books.get(mass.book.index()) {
+            Some(book) => (MassActionScope::Security, book.rules.symbol),
+            None => (MassActionScope::AllOrders, SymbolId(0)),
+        };
+        let (cl_ord_id, action) = (ClOrdId(request_id), MassActionType::CancelOrders);
+        let asked =
+            MassAction { cl_ord_id, symbol, account, action, scope, side, reserved: [0; 5] };
+        emit.mass_action(
+            self.counters.mass(),
+            session,
+            &asked,
+            affected,
+            MassActionRejectReason::None,
+        );
+    }
+
+    /// Moves the walks that have kept an order back to the one before it, because it ends.
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn step_walks_back(&mut self, slot: Slot) {
+        let (lists, book) = (&self.session_orders, self.orders.order(slot).book);
+        let before = |within: BookIndex| {
+            let mut before = if within == BookIndex::NONE {
+                lists.before(slot)
+            } else {
+                lists.before_in_symbol(slot)
+            };
+            while before != Slot::NIL
+                && ![BookIndex::NONE, self.orders.order(before).book].contains(&within)
+            {
+                before = lists.before_in_symbol(before);
+            }
+            before
+        };
+        let walk = &mut self.work.backlogs[book.index()].walk;
+        if walk.kept == slot {
+            walk.kept = before(book);
+        }
+        if self.work.has_cursors {
+            for mass in self.work.cancels.iter_mut().filter(|mass| mass.walk.kept == slot) {
+                mass.walk.kept = before(mass.book);
+            }
+        }
+    }
+}
