@@ -6,7 +6,7 @@
 
 use crate::ethtool::{self, Setting};
 use crate::value::choose;
-use gavel_io::replace::{Care, replace};
+use gavel_io::atomic_file::{Care, replace};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};

@@ -11,10 +11,10 @@
 
 use crate::access::Role;
 use crate::audit::AuditTrail;
-use crate::call::Call;
-use crate::node::{Caller, Progress};
+use crate::audit_quotas::Shares;
+use crate::node_trait::{Caller, Progress};
 use crate::redact;
-use crate::shares::Shares;
+use crate::request::Call;
 use gavel_api::model::{
     Applied, AuditRecord, Change, Note, Operation, OperationState, TRANSFERS_ROUTE,
 };

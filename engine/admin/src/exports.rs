@@ -4,9 +4,9 @@
 //! the trades of all firms.
 //! Source: RFC 8288 (the header Link).
 
-use crate::api::Api;
-use crate::call::{Call, Reply, ok};
+use crate::handler_state::Api;
 use crate::reads::consistency;
+use crate::request::{Call, Reply, ok};
 use crate::route::{JSON_LINES, Parameter, Values};
 use gavel_api::Problem;
 use gavel_api::client::{

@@ -1,9 +1,9 @@
 //! The handlers of the routes for FIX sessions and their gateways.
 
-use crate::api::Api;
-use crate::call::{Call, Reply, ok};
 use crate::exports::check;
+use crate::handler_state::Api;
 use crate::reads::consistency;
+use crate::request::{Call, Reply, ok};
 use crate::route::{Parameter, Values};
 use crate::venue_routes::{change, name_in_path};
 use gavel_api::model::{

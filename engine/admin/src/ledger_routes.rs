@@ -1,9 +1,9 @@
 //! The handlers of the routes for assets, transfers and balances.
 
-use crate::api::Api;
-use crate::call::{Call, Reply, ok};
 use crate::exports::{FORMAT, FROM, LIMIT, STALE, check};
+use crate::handler_state::Api;
 use crate::reads::consistency;
+use crate::request::{Call, Reply, ok};
 use crate::route::{JSON_LINES, Parameter, Values};
 use crate::venue_routes::change;
 use gavel_api::Problem;

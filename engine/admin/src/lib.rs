@@ -9,34 +9,34 @@
 #![forbid(unsafe_code)]
 
 pub mod access;
-mod api;
 mod audit;
-mod call;
+mod audit_quotas;
 mod changes;
+mod control_socket_changes;
 mod exports;
+pub mod fix_logon_tickets;
 mod fix_routes;
+mod handler_state;
 pub mod health;
 mod idempotency;
 mod ledger_routes;
-mod local;
 mod metrics;
-mod node;
+mod node_trait;
 mod openapi;
+#[cfg(test)]
+mod permissions_doc;
 mod reads;
 mod redact;
-#[cfg(test)]
-mod rights;
+mod request;
 mod route;
 mod routes;
 mod server;
-mod shares;
-pub mod tickets;
 mod venue_routes;
 
 pub use changes::{Begin, Changes};
+pub use control_socket_changes::LocalRequest;
 pub use gavel_api::{
     Problem, Refusals, Text, URL_FILE, client, histogram, lock, model, tls, unix_seconds,
 };
-pub use local::LocalRequest;
-pub use node::{Caller, Node, Pending, Progress};
+pub use node_trait::{Caller, Node, Pending, Progress};
 pub use server::serve;

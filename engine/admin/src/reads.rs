@@ -1,8 +1,8 @@
 //! Handlers that change nothing.
 
-use crate::api::Api;
-use crate::call::{Call, Reply, ok};
+use crate::handler_state::Api;
 use crate::health::{self, ProbeKind};
+use crate::request::{Call, Reply, ok};
 use crate::route::{Parameter, Values};
 use base64::Engine;
 use gavel_api::Problem;

@@ -1,10 +1,10 @@
 //! One route: its method and path, role, handler and schemas.
 
 use crate::access::Role::{self, Operator, Viewer};
-use crate::api::Api;
-use crate::call::{Call, Reply};
 use crate::changes::Parse;
+use crate::handler_state::Api;
 use crate::health::ProbeKind;
+use crate::request::{Call, Reply};
 use gavel_api::model::{Applied, Change, Probe};
 use gavel_api::{JSON, Problem};
 use schemars::{JsonSchema, Schema, SchemaGenerator};

@@ -1,10 +1,10 @@
 //! The table of routes, from which the router and the OpenAPI document are made.
 
 use crate::access::Role::{Admin, Clearing, Custodian, Gateway, Operator, Risk};
-use crate::call::{Call, ok};
+use crate::fix_logon_tickets::FixTickets;
 use crate::health::ProbeKind;
+use crate::request::{Call, ok};
 use crate::route::{BOOK, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
-use crate::tickets::FixTickets;
 use crate::{exports, fix_routes, ledger_routes, metrics, openapi, reads, venue_routes};
 use gavel_api::model::{
     AckRule, Audit, Bands, Book, Change, ConfigCheck, ConfigText, Configuration, Definition, Empty,

@@ -5,11 +5,11 @@
 //! Limits: the constants below.
 
 use crate::access::{self, Access, Remote, User};
-use crate::api::{Api, READERS_MAX, STOPS_MAX};
-use crate::call::{Call, Reply};
 use crate::changes::{Changes, Until};
-use crate::node::Node;
+use crate::handler_state::{Api, READERS_MAX, STOPS_MAX};
+use crate::node_trait::Node;
 use crate::reads;
+use crate::request::{Call, Reply};
 use crate::route::{Handler, Route};
 use crate::routes::ROUTES;
 use axum::Router;

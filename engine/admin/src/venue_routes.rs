@@ -1,9 +1,9 @@
 //! The handlers of the routes for instruments, calendars, firms and keys.
 
 use crate::access::Role;
-use crate::api::Api;
-use crate::call::{Call, Reply, ok};
+use crate::handler_state::Api;
 use crate::reads::consistency;
+use crate::request::{Call, Reply, ok};
 use gavel_api::Problem;
 use gavel_api::model::{AccountLimits, Calendar, Change, Empty, Firm, VenueChange, VenueFile};
 

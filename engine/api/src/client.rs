@@ -1,7 +1,8 @@
 //! A blocking client of the admin API, for `gavel`, tests and benchmarks.
 //!
 //! Invariants: a token leaves the host only under TLS; no proxy is used and no redirect followed.
-//! Limits: [`RESPONSE_BYTES_MAX`]. Each request has a connection of its own, except in nodes.rs.
+//! Limits: [`RESPONSE_BYTES_MAX`]. Each request has a connection of its own, except in
+//! failover_client.rs.
 
 use crate::lock;
 use crate::problem::Problem;

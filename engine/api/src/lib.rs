@@ -8,22 +8,22 @@
 #![forbid(unsafe_code)]
 
 #[macro_use]
-mod document;
+mod document_macro;
 
 pub mod client;
+pub mod failover_client;
 pub mod histogram;
 pub mod model;
-pub mod nodes;
 mod primitives;
 mod problem;
 mod prometheus;
-mod refusals;
+mod refusal_log_limit;
 pub mod tls;
 
 pub use primitives::{is_loopback, lock, sha256_hex, to_json, unix_seconds};
 pub use problem::Problem;
 pub use prometheus::Text;
-pub use refusals::Refusals;
+pub use refusal_log_limit::Refusals;
 
 /// The media type of documents.
 pub const JSON: &str = "application/json";

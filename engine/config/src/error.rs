@@ -1,6 +1,6 @@
 //! Configuration errors, with file, line and advice.
 
-use crate::typography::dressed;
+use crate::lookalike_characters::dressed;
 use std::fmt;
 
 /// One thing wrong: where, what, and what to do about it.

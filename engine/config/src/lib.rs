@@ -11,7 +11,6 @@
 mod admin;
 mod appliance;
 mod archive;
-mod changes;
 mod cluster;
 mod decimal;
 mod directory;
@@ -19,21 +18,21 @@ mod directory_server;
 mod error;
 mod feed;
 mod file;
-mod hours;
+mod incompatible_changes;
 mod keys;
+mod lookalike_characters;
 mod path;
 #[cfg(test)]
-mod reference;
+mod reference_doc;
 mod settings;
 mod symbol;
 mod topology;
+mod trading_hours;
 mod transport;
-mod typography;
 
 pub use admin::{AdminListen, AdminSettings, effective_keys};
 pub use appliance::{Appliance, Core, Hardware, UnfitHost};
 pub use archive::ArchiveSettings;
-pub use changes::{changes, conventions_set};
 pub use cluster::{ClusterSettings, FOUNDING_DISK, PEERS_MAX, PeerSettings};
 pub use decimal::{parse_decimal, parse_signed_decimal};
 pub use directory::{DirectoryLogin, DirectorySettings};
@@ -41,7 +40,7 @@ pub use directory_server::DirectoryServerSettings;
 pub use error::{ConfigError, from_toml, line_of};
 pub use feed::{ChannelSettings, FeedSettings};
 pub use file::{AdminUser, DirectoryRole};
-pub use hours::WEEKDAYS;
+pub use incompatible_changes::{changes, conventions_set};
 pub use keys::{
     ALL_FIX_SESSIONS, key_entry, parse_keys, parse_public_key, parse_role, parse_sessions,
 };
@@ -49,6 +48,7 @@ pub use path::{NoPath, expand};
 pub use settings::{DurableMode, HotAlloc, Settings};
 pub use symbol::{Flaw, QTY_SCALE_MAX, STP_NAMES, check_symbol, parse_stp, qty_most, stp_name};
 pub use topology::{AGENTS, Host, Idle, Tile, TileCpu, Topology};
+pub use trading_hours::WEEKDAYS;
 pub use transport::TransportSettings;
 
 /// The manual: every key at its default.

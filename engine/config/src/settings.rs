@@ -4,7 +4,7 @@ use crate::cluster::ClusterSettings;
 use crate::error::{MANUAL, from_toml, line_of};
 use crate::file::{Conventions as RawConventions, File, Symbol};
 use crate::symbol::{Flaw, check_symbol, parse_stp};
-use crate::{ConfigError, DEFAULT_TOML, hours, parse_decimal};
+use crate::{ConfigError, DEFAULT_TOML, parse_decimal, trading_hours};
 use gavel_contract::{
     AckRule, BookPlan, Conventions, JournalPlan, Plan, ReportStorePlan, RetransmitPlan, RingPlan,
     SessionPlan, SnapshotPlan, SymbolSpec, TradingHours,
@@ -381,8 +381,8 @@ impl Check<'_> {
         })
     }
 
-    fn hours(&self, raw: &File) -> Result<hours::Checked, ConfigError> {
-        hours::check(&raw.hours, &raw.symbol)
+    fn hours(&self, raw: &File) -> Result<trading_hours::Checked, ConfigError> {
+        trading_hours::check(&raw.hours, &raw.symbol)
             .map_err(|(nth, Flaw { key, what, fix })| self.refuse("hours", nth, key, what, &fix))
     }
 }

@@ -10,54 +10,54 @@
 
 extern crate alloc;
 
+mod ack_rule;
 mod address;
 mod agent;
-mod amendment;
+mod capacity_plan;
 mod cluster;
-mod copies;
+#[cfg(feature = "suite")]
+pub mod conformance_suite;
 mod credentials;
 mod files;
 mod ledger;
 mod machine;
-mod moves;
 mod order_machine;
 mod outbox;
 mod peers;
-mod plan;
 mod replicated;
 mod storage;
-#[cfg(feature = "suite")]
-pub mod suite;
+mod symbol_move;
 mod transport;
+mod venue_amendment;
 
+pub use ack_rule::{BadCopyRule, Copies, CopyRule, CopyRuleAt};
 pub use address::{Address, BadAddress, HOST_BYTES_MAX, HostName};
 pub use agent::{Agent, Clock, Now};
-pub use amendment::{Additions, Amendment, BustedFill, SymbolState};
+pub use capacity_plan::{
+    BookPlan, Conventions, FeedPlan, JournalPlan, MemoryLine, Plan, ReportStorePlan,
+    RetransmitPlan, RingPlan, SessionPlan, SnapshotPlan, SymbolSpec, TradingHours,
+};
 pub use cluster::{
     AckBounds, ClusterPlan, ClusterTiming, MemberAddress, MemberPlan, MemberRole, VerifyPlan,
 };
-pub use copies::{BadCopyRule, Copies, CopyRule, CopyRuleAt};
 pub use credentials::{SessionKey, Verifier};
 pub use files::{Codec, FileInfo, FileName, FileStore};
 pub use gavel_types::AckRule;
 pub use ledger::{AssetTotals, Ledger, LedgerStatus, TransferOutcome};
 pub use machine::{AuditedOrder, BadState, Machine, StateSink, StateSource, StepResult};
-pub use moves::{MoveRefusal, MoveRow};
 pub use order_machine::{Indicative, OrderMachine, WithoutOrders};
 pub use outbox::{Discard, EVENTS_PER_REPORT, ForEach, ForEachMessage, Outbox, Slots};
 pub use peers::{
     DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive,
     VoteStore,
 };
-pub use plan::{
-    BookPlan, Conventions, FeedPlan, JournalPlan, MemoryLine, Plan, ReportStorePlan,
-    RetransmitPlan, RingPlan, SessionPlan, SnapshotPlan, SymbolSpec, TradingHours,
-};
 pub use replicated::{Leadership, ReplicatedLog};
 pub use storage::{
     BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentInfo, SegmentNo, StoreFault,
     StoreFaultKind,
 };
+pub use symbol_move::{MoveRefusal, MoveRow};
 pub use transport::{
     BATCH_PACKETS_MAX, Deadline, Egress, Ingress, IngressEvent, Lines, Received, Sent,
 };
+pub use venue_amendment::{Additions, Amendment, BustedFill, SymbolState};

@@ -3,7 +3,8 @@
 //! Inputs -> outputs: a certificate and a call's credentials -> a [`Role`] or a refusal.
 //! Invariants: a token is the same at every node and lasts as long as its password; only digests of
 //! secrets are compared, so the time of a comparison says nothing about them.
-//! Not here: reading the files (gavel-node); ending the calls that a reload concerns (port.rs).
+//! Not here: reading the files (gavel-node); ending the calls that a reload concerns
+//! (service_channel.rs).
 
 use crate::roles::Role;
 use base64::prelude::{BASE64_STANDARD, Engine};

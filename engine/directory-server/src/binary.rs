@@ -5,9 +5,9 @@
 //! A client with [`BACKLOG_BYTES_MAX`] of unread responses is disconnected.
 
 use crate::access::Credential;
-use crate::hub::{Hub, race};
 use crate::listen::{Connection, Reader, Writer};
-use crate::port::{Framing, Port};
+use crate::service_channel::{Framing, Port};
+use crate::shared_state::{Hub, race};
 use gavel_directory::Error;
 use gavel_directory::codec::{Message, take_frame};
 use gavel_directory::limits::{FRAME_BYTES_MAX, REPLY_BYTES_MAX};

@@ -5,8 +5,8 @@
 //! always shows that it has the cluster's key.
 
 use crate::access::binding_of;
-use crate::hub::{Hub, race};
 use crate::listen::{Reader, Writer};
+use crate::shared_state::{Hub, race};
 use gavel_contract::ReplicatedLog;
 use gavel_directory::codec::Message;
 use gavel_directory::limits::{PENDING_BYTES_MAX, REQUEST_TIMEOUT_MS};

@@ -6,10 +6,10 @@
 //! Source: the gRPC project's "gRPC over HTTP2", "Compression" and "Status codes".
 
 use crate::access::{Credential, Peer};
-use crate::exchange::Exchange;
+use crate::etcd_call::Exchange;
 use crate::http2::{Headers, Received};
-use crate::hub::Hub;
-use crate::port::Partial;
+use crate::service_channel::Partial;
+use crate::shared_state::Hub;
 use bytes::{Buf, BufMut};
 use futures_util::{Stream, StreamExt};
 use gavel_directory::Error;

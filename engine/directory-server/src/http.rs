@@ -3,11 +3,11 @@
 //! Invariants: only probes, /version, Authenticate and the list of members need no user.
 
 use crate::access::{Credential, Peer};
-use crate::exchange::Exchange;
-use crate::gateway::{self, JsonCall, Refusal};
-use crate::hub::{Hub, race};
+use crate::etcd_call::Exchange;
+use crate::json_gateway::{self, JsonCall, Refusal};
 use crate::listen::{Connection, GREETING};
 use crate::maintenance::{CLUSTER_VERSION, VERSION};
+use crate::shared_state::{Hub, race};
 use crate::{grpc, metrics, probes};
 use gavel_directory::Error;
 use gavel_directory::protocol::{METHODS, Method};
@@ -162,13 +162,13 @@ fn upgrade<B>(hub: &Rc<Hub>, call: JsonCall, request: Request<B>) -> Response<Ou
     let key = request.headers().get(header::SEC_WEBSOCKET_KEY);
     let key =
         key.filter(|_| request.headers().get(header::SEC_WEBSOCKET_VERSION) == Some(&version));
-    let Some(accept) = key.map(|key| gateway::accept_key(key.as_bytes())) else {
+    let Some(accept) = key.map(|key| json_gateway::accept_key(key.as_bytes())) else {
         let why = "a WebSocket needs Sec-WebSocket-Key, and Sec-WebSocket-Version 13\n";
         let mut response = text(StatusCode::BAD_REQUEST, why);
         response.headers_mut().insert(header::SEC_WEBSOCKET_VERSION, version);
         return response;
     };
-    spawn_local(gateway::serve_websocket(Rc::clone(hub), hyper::upgrade::on(request), call));
+    spawn_local(json_gateway::serve_websocket(Rc::clone(hub), hyper::upgrade::on(request), call));
     let response = Response::builder()
         .status(StatusCode::SWITCHING_PROTOCOLS)
         .header(header::CONNECTION, "Upgrade")

@@ -6,9 +6,9 @@
 //! Limits: [`STREAMS_MAX`], [`HEADER_BYTES_MAX`].
 
 use crate::access::Peer;
-use crate::authority::WithoutAuthority;
-use crate::hub::Hub;
+use crate::authority_header::WithoutAuthority;
 use crate::listen::{Connection, GREETING};
+use crate::shared_state::Hub;
 use crate::{grpc, http};
 use h2::server::SendResponse;
 use h2::{Reason, RecvStream, SendStream};

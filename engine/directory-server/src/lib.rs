@@ -2,39 +2,39 @@
 //!
 //! Inputs -> outputs: a command line -> a serving process and its exit status.
 //! Invariants: one thread runs the service and all connections; consensus runs on another.
-//! Limits: those of gavel-directory, and the buffers in port.rs.
+//! Limits: those of gavel-directory, and the buffers in service_channel.rs.
 //! Not here: what requests mean (gavel-directory), the node's life cycle (gavel-node).
 #![forbid(unsafe_code)]
 
 mod access;
-mod authority;
+mod authority_header;
 mod binary;
-mod concurrency;
-mod exchange;
-mod findings;
+mod etcd_call;
 mod forward;
-mod gateway;
 mod grpc;
+mod health_issues;
 mod http;
 mod http2;
-mod hub;
 mod json;
+mod json_gateway;
 mod listen;
+mod locks_and_elections;
 mod maintenance;
 mod metrics;
-mod port;
 mod probes;
 mod roles;
+mod service_channel;
+mod shared_state;
 
 use access::Access;
 use gavel_config::DirectoryServerSettings;
 use gavel_contract::ReplicatedLog;
 use gavel_directory::service::{Identity, Service};
 use gavel_directory::{Directory, Quota};
-use gavel_node::boot::Failure;
 use gavel_node::cli::Start;
 use gavel_node::directory_files::{self, Loaded};
-use gavel_node::{exit, hosted};
+use gavel_node::matching_node::Failure;
+use gavel_node::{directory_node, exit};
 use gavel_pipeline::Replica;
 use listen::{Order, Running};
 use std::ffi::OsString;
@@ -71,7 +71,7 @@ struct Server<'a> {
     running: Running,
 }
 
-impl hosted::Service for Server<'_> {
+impl directory_node::Service for Server<'_> {
     fn address(&self) -> SocketAddr {
         self.running.address
     }
@@ -122,12 +122,13 @@ fn serve(start: &Start, flags: QuotaFlags) -> Result<(), Failure> {
     };
     let files = directory_files::read(start).map_err(|error| usage(&error.to_string()))?;
     let (address, data) = (start.settings.listen, &start.settings.data_dir);
-    let service: hosted::StartService<'_> = Box::new(|mut hosted| {
+    let service: directory_node::StartService<'_> = Box::new(|mut hosted| {
         let is_empty = hosted.replica.machine().usage().revision == 1;
-        let joining_file = findings::mark_joining(data, is_empty).map_err(|error| Failure {
-            code: exit::DIRECTORY,
-            what: format!("cannot write in {}: {error}", data.display()),
-        })?;
+        let joining_file =
+            health_issues::mark_joining(data, is_empty).map_err(|error| Failure {
+                code: exit::DIRECTORY,
+                what: format!("cannot write in {}: {error}", data.display()),
+            })?;
         let running = listen::start((address, flags.access(files)), hosted, identity, joining_file);
         let running = running.map_err(|error| Failure {
             code: exit::ADDRESS,
@@ -135,5 +136,5 @@ fn serve(start: &Start, flags: QuotaFlags) -> Result<(), Failure> {
         })?;
         Ok(Box::new(Server { start, flags, running }))
     });
-    hosted::serve(start, service)
+    directory_node::serve(start, service)
 }

@@ -3,11 +3,11 @@
 //! Limits: [`CONNECTIONS_MAX`], [`GREETING`], [`DRAIN`].
 
 use crate::access::{Access, Peer};
-use crate::hub::{Bell, Counted, Hub, race};
-use crate::{binary, findings, forward, http, http2};
+use crate::shared_state::{Bell, Counted, Hub, race};
+use crate::{binary, forward, health_issues, http, http2};
 use gavel_directory::protocol::PREFACE;
 use gavel_directory::service::Identity;
-use gavel_node::hosted::Hosted;
+use gavel_node::directory_node::Hosted;
 use std::io;
 use std::net::SocketAddr;
 use std::panic::{set_hook, take_hook};
@@ -109,7 +109,7 @@ pub(crate) fn start(
         let tasks = LocalSet::new();
         tasks.spawn_local(accept(Rc::clone(&hub), listener, connections_max));
         tasks.spawn_local(forward::run(Rc::clone(&hub)));
-        tasks.spawn_local(findings::monitor(Rc::clone(&hub), joining_file));
+        tasks.spawn_local(health_issues::monitor(Rc::clone(&hub), joining_file));
         tasks.spawn_local(obey(Rc::clone(&hub), ordered));
         tasks.spawn_local(hub.run());
         runtime.block_on(tasks);

@@ -1,7 +1,7 @@
 //! The calls that concern the node and not the store: status, members, leadership.
 
-use crate::hub::Hub;
-use crate::{findings, probes};
+use crate::shared_state::Hub;
+use crate::{health_issues, probes};
 use gavel_api::model::Severity;
 use gavel_contract::ReplicatedLog;
 use gavel_directory::Error;
@@ -84,9 +84,9 @@ fn status(hub: &Hub) -> StatusResponse {
     // etcd's own texts come first: its clients look for them.
     let known = [(!hub.has_leader(), Error::NoLeader), (lacks_space(hub), Error::NoSpace)];
     let mut errors: Vec<_> = known.iter().filter(|it| it.0).map(|it| it.1.to_string()).collect();
-    let findings = findings::all(hub).into_iter();
-    let findings =
-        findings.filter(|it| it.severity == Severity::Critical || it.code == findings::NOT_JOINED);
+    let findings = health_issues::all(hub).into_iter();
+    let findings = findings
+        .filter(|it| it.severity == Severity::Critical || it.code == health_issues::NOT_JOINED);
     errors.extend(findings.map(|it| format!("{}: {} {}", it.code, it.summary, it.action)));
     let mut service = hub.service.borrow_mut();
     let (header, log) = (service.header(), service.log());

@@ -1,6 +1,6 @@
 //! A directory node's metrics, in Prometheus' text format.
 
-use crate::hub::Hub;
+use crate::shared_state::Hub;
 use gavel_api::Text;
 use gavel_api::histogram::{BOUNDS, Histogram};
 use gavel_contract::ReplicatedLog;
@@ -103,7 +103,7 @@ fn store(hub: &Hub, page: &mut Text) {
 }
 
 fn node(hub: &Hub, page: &mut Text) {
-    let findings = crate::findings::all(hub).into_iter();
+    let findings = crate::health_issues::all(hub).into_iter();
     let findings = findings.map(|it| (it.code, format!("{:?}", it.severity).to_lowercase()));
     page.gauge("problem", "1 for each finding of this node.");
     for (code, severity) in BTreeSet::from_iter(findings) {

@@ -3,9 +3,9 @@
 //! Invariants: a probe that fails names the finding (the diagnosed problem) behind it; /livez fails
 //! only for problems that a restart would cure.
 
-use crate::findings::{self, REMOVED, STORE_FULL};
-use crate::hub::Hub;
-use crate::port::Port;
+use crate::health_issues::{self, REMOVED, STORE_FULL};
+use crate::service_channel::Port;
+use crate::shared_state::Hub;
 use gavel_directory::Error;
 use gavel_directory::etcd::{RangeRequest, RangeResponse};
 use gavel_directory::protocol::{Call, HealthResponse, Reply, ServingStatus};
@@ -33,7 +33,7 @@ fn copy_refusal(hub: &Hub) -> Option<&'static str> {
     } else if hub.is_stopping() {
         Some("stopping")
     } else {
-        (!hub.service.borrow().serves_own_copy()).then_some(findings::NOT_JOINED)
+        (!hub.service.borrow().serves_own_copy()).then_some(health_issues::NOT_JOINED)
     }
 }
 
@@ -55,7 +55,7 @@ async fn read_refusal(hub: &Rc<Hub>, serializable: bool) -> Option<&'static str>
 /// `/health`: etcd's two fields, plus the node's findings if the caller is authenticated.
 pub(crate) async fn health(hub: &Rc<Hub>, query: &str, is_user: bool) -> (StatusCode, Value) {
     let refusal = read_refusal(hub, query.contains("serializable=true")).await;
-    let findings = findings::all(hub);
+    let findings = health_issues::all(hub);
     let is_full = findings.iter().any(|it| [STORE_FULL, "disk_full"].contains(&&*it.code));
     let reason = match refusal {
         Some("no_leader") => "RAFT NO LEADER".into(),
@@ -86,13 +86,15 @@ pub(crate) async fn checks(hub: &Rc<Hub>, path: &str, query: &str) -> Option<(St
         let refusal = match *name {
             // Answering at all proves liveness: this thread also serves the reads.
             _ if probe == "livez" => None,
-            "data_corruption" => findings::corruption(hub),
+            "data_corruption" => health_issues::corruption(hub),
             "non_learner" => hub.is_learner.get().then_some("learner"),
             _ => read_refusal(hub, *name == "serializable_read").await,
         };
         passes &= refusal.is_none();
         let _ = match refusal {
-            Some(code) => writeln!(report, "[-]{name} failed: {}", findings::explain(hub, code)),
+            Some(code) => {
+                writeln!(report, "[-]{name} failed: {}", health_issues::explain(hub, code))
+            }
             None => writeln!(report, "[+]{name} ok"),
         };
     }

@@ -22,7 +22,7 @@ pub mod keys;
 pub mod limits;
 mod machine;
 #[cfg(feature = "sim")]
-mod mutation;
+mod planted_bugs;
 pub mod protocol;
 #[cfg(any(test, feature = "sim"))]
 pub mod random_calls;
@@ -38,5 +38,5 @@ pub use error::Error;
 pub use keys::Bytes;
 pub use machine::{Directory, Quota};
 #[cfg(feature = "sim")]
-pub use mutation::Mutation;
+pub use planted_bugs::Mutation;
 pub use store::Usage;

@@ -1,7 +1,7 @@
 //! What the venue's operators decide about a session.
 
 use crate::codec::integer;
-use crate::scratch::Memory;
+use crate::spill_storage::Memory;
 use crate::{Scratch, Version};
 use gavel_types::{Account, ExecId, Nanos};
 use std::collections::BTreeMap;

@@ -20,16 +20,16 @@
 
 mod codec;
 mod config;
-pub mod copy;
 pub mod driver;
-mod fold;
-mod identity;
+pub mod drop_copy;
 mod instruments;
 mod logon;
-pub mod market;
-mod report;
-mod scratch;
+pub mod market_data;
+mod node_messages;
+mod order_identity;
 mod session;
+mod session_state;
+mod spill_storage;
 #[cfg(test)]
 mod tests;
 
@@ -37,13 +37,13 @@ pub use codec::{MESSAGE_BYTES_MAX, Version, for_log};
 #[cfg(feature = "mutate")]
 pub use config::Mutation;
 pub use config::{Config, Numbers, Rollback, Service, Void};
-pub use fold::{Execution, Recall, number_of};
-pub use identity::{Identified, Identities, Identity, Lookup, Refused};
 pub use instruments::Instruments;
 pub use logon::{BadLogon, Logon};
-pub use report::{Fee, Report, Request};
-pub use scratch::{Block, Scratch};
+pub use node_messages::{Fee, Report, Request};
+pub use order_identity::{Identified, Identities, Identity, Lookup, Refused};
 pub use session::{Close, Session, Status};
+pub use session_state::{Execution, Recall, number_of};
+pub use spill_storage::{Block, Scratch};
 
 use gavel_types::Nanos;
 

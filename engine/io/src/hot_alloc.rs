@@ -4,11 +4,11 @@
 //! HotGuard;`, hot threads call [`mark_hot`] after their init; every allocation or free on them is
 //! counted from then on, and aborts the process if [`set_mode`] says so.
 //! Invariants: unmarked threads are served by the system's allocator, or for large pieces by
-//! huge.rs, with one thread-local load on top; the guard itself allocates nothing.
+//! huge_pages.rs, with one thread-local load on top; the guard itself allocates nothing.
 //! Limits: sees Rust's allocator only, not C's.
 //! Not here: choosing the hot threads (the tile runner).
 
-use crate::huge;
+use crate::huge_pages;
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -85,8 +85,8 @@ fn caught(what: &'static str) {
 unsafe impl GlobalAlloc for HotGuard {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         Self::look("allocate");
-        if huge::serves(layout) {
-            return huge::take(layout);
+        if huge_pages::serves(layout) {
+            return huge_pages::take(layout);
         }
         // SAFETY: the caller upholds `alloc`'s contract.
         unsafe { System.alloc(layout) }
@@ -94,8 +94,8 @@ unsafe impl GlobalAlloc for HotGuard {
 
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         Self::look("allocate");
-        if huge::serves(layout) {
-            return huge::take(layout);
+        if huge_pages::serves(layout) {
+            return huge_pages::take(layout);
         }
         // SAFETY: the caller upholds `alloc_zeroed`'s contract.
         unsafe { System.alloc_zeroed(layout) }
@@ -103,9 +103,9 @@ unsafe impl GlobalAlloc for HotGuard {
 
     unsafe fn dealloc(&self, at: *mut u8, layout: Layout) {
         Self::look("free");
-        if huge::serves(layout) {
+        if huge_pages::serves(layout) {
             // SAFETY: the caller upholds `dealloc`'s contract; this layout was served by `huge`.
-            return unsafe { huge::give(at, layout) };
+            return unsafe { huge_pages::give(at, layout) };
         }
         // SAFETY: the caller upholds `dealloc`'s contract; `at` came from `System`.
         unsafe { System.dealloc(at, layout) }
@@ -115,7 +115,7 @@ unsafe impl GlobalAlloc for HotGuard {
         Self::look("reallocate");
         // SAFETY: the caller says that the new size makes a layout with this alignment.
         let new = unsafe { Layout::from_size_align_unchecked(new_size, layout.align()) };
-        if huge::serves(layout) || huge::serves(new) {
+        if huge_pages::serves(layout) || huge_pages::serves(new) {
             // SAFETY: the caller keeps `realloc`'s contract.
             return unsafe { self.moved(at, layout, new) };
         }

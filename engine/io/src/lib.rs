@@ -7,34 +7,34 @@
 //! Not here: what bytes mean, who is a client, when to write.
 //! Source: the manual pages of the calls, named where they are used.
 
+pub mod atomic_file;
 pub mod clock;
-pub mod codec;
-pub mod confines;
 pub mod cpu;
 pub mod credentials;
 pub mod doorbell;
+pub mod fast_exit;
 #[cfg(feature = "faults")]
 pub mod faults;
 #[cfg(not(feature = "faults"))]
 mod faults;
+pub mod feed_sockets;
 pub mod files;
-pub mod gauges;
+pub mod free_ports;
+pub mod host_readings;
 pub mod hot_alloc;
-mod huge;
-pub mod lines;
-mod mapping;
+mod huge_pages;
 pub mod memory;
-pub mod memory_holder;
 pub mod open_files;
 pub mod peers;
-pub mod ports;
-pub mod replace;
+pub mod resource_limits;
+pub mod service_user;
+mod shared_memory;
 pub mod signals;
 pub mod storage;
 pub mod transport;
-pub mod unit_user;
 pub mod write_back;
 pub mod xdp;
+pub mod zstd_codec;
 
 pub use transport::tcp;
 

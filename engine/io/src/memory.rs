@@ -23,7 +23,7 @@ pub struct MemoryFault {
 /// addresses for each thread, which no estimate could count. Call it before any thread starts.
 pub fn share_heap_if_confined() {
     #[cfg(target_env = "gnu")]
-    if crate::confines::Confines::read().addresses.is_some() {
+    if crate::resource_limits::Confines::read().addresses.is_some() {
         // SAFETY: sets a parameter of the allocator; names no memory.
         unsafe { libc::mallopt(libc::M_ARENA_MAX, 1) };
     }

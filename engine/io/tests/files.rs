@@ -1,6 +1,6 @@
 //! Files beside the log, on a real disk.
 
-use gavel_contract::{FileName, FileStore, StoreFaultKind, suite};
+use gavel_contract::{FileName, FileStore, StoreFaultKind, conformance_suite};
 use gavel_io::faults::{Failpoints, Failure};
 use gavel_io::files::{DataFiles, text};
 use gavel_types::Index;
@@ -11,7 +11,7 @@ use tempfile::TempDir;
 #[test]
 fn data_files_pass_the_file_store_suite() {
     let mut directories = Vec::new();
-    suite::file_store(|| {
+    conformance_suite::file_store(|| {
         let directory = TempDir::new().unwrap();
         // The file store must ignore the log's own files.
         std::fs::write(directory.path().join("meta"), "log").unwrap();

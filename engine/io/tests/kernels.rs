@@ -5,7 +5,7 @@
 
 use gavel_contract::{BufferId, LogDone, LogStore, LogWrite, SegmentNo};
 use gavel_io::cpu;
-use gavel_io::memory_holder::MemoryHolder;
+use gavel_io::fast_exit::MemoryHolder;
 use gavel_io::storage::{DurableMode, FileLogStore, LogDirectory, StoreOptions, UringFlavour};
 use std::path::Path;
 use std::process::Command;

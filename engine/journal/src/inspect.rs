@@ -9,8 +9,8 @@
 pub use crate::block::Damage;
 use crate::block::{Decoded, Decoder, strip};
 use crate::format::{BlockFields, Probe, SECTOR_BYTES, UNIT_BYTES, probe};
+use crate::recovery::read_buffer::Window;
 use crate::recovery::room;
-use crate::recovery::window::Window;
 use gavel_contract::{LogReader, SegmentNo, StoreFault};
 use gavel_types::{Index, LogRecord};
 

@@ -10,8 +10,8 @@
 //! store has buffers; no allocation after construction but for a fault's text.
 //! Not here: reading back (recovery); the decision to truncate a member's log (replication).
 
-mod gathering;
-mod no_room;
+mod disk_full;
+mod group_commit;
 mod segments;
 #[cfg(test)]
 mod tests;
@@ -25,13 +25,13 @@ use crate::format::{
 use crate::recovery::{LogPoint, Place};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
-use gathering::{Due, Gathering};
+use disk_full::Refused;
 use gavel_contract::{
     Agent, BufferId, JournalPlan, LogDone, LogStore, LogWrite, Now, SegmentNo, StoreFault,
 };
 use gavel_link::{Counter, Flag, FlagWriter, LogPosition, Reader, Watermark, WatermarkWriter};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term, planted};
-use no_room::Refused;
+use group_commit::{Due, Gathering};
 use segments::{Intake, Segments};
 pub use truncations::LogTruncation;
 use truncations::Truncations;

@@ -17,7 +17,7 @@
 
 mod disk;
 mod files;
-mod heal;
+mod forge_checksum;
 #[cfg(test)]
 mod tests;
 
@@ -25,12 +25,12 @@ use alloc::vec;
 use alloc::vec::Vec;
 use disk::{Disk, Operation};
 pub use files::MemoryFiles;
+pub use forge_checksum::heal;
 use gavel_contract::{
     BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentInfo, SegmentNo, StoreFault,
     StoreFaultKind,
 };
 pub use gavel_types::Xorshift as Random;
-pub use heal::heal;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Most completed writes that a lying disk has not yet made durable.

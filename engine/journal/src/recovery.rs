@@ -75,13 +75,13 @@
 
 mod layout;
 mod member;
-mod point;
+pub(crate) mod read_buffer;
 mod refusal;
-#[cfg(test)]
-mod tears;
+mod resume_point;
 #[cfg(test)]
 mod tests;
-pub(crate) mod window;
+#[cfg(test)]
+mod torn_write_tests;
 
 use crate::block::{self, Damage, Decoder};
 use crate::format::{
@@ -96,9 +96,9 @@ use gavel_link::LogPosition;
 use gavel_types::{Index, LogRecord, Stamp};
 use layout::{lay_out, wrong_length};
 pub use member::{Damaged, scan_member};
-pub use point::{LogPoint, LogPointBytes};
+use read_buffer::Window;
 pub use refusal::{Breach, Corruption, Place, Refusal};
-use window::Window;
+pub use resume_point::{LogPoint, LogPointBytes};
 
 /// A torn tail that recovery cut off: never durable, so never acknowledged. For the operator's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

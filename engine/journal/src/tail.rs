@@ -22,8 +22,8 @@ mod tests;
 
 use crate::block::{self, Damage, Decoder};
 use crate::format::{BlockFields, Probe, UNIT_BYTES, probe};
-pub use crate::recovery::window::READ_BYTES;
-use crate::recovery::window::Window;
+pub use crate::recovery::read_buffer::READ_BYTES;
+use crate::recovery::read_buffer::Window;
 use crate::recovery::{Breach, Corruption, LogPoint, Place, Refusal, Step, room, view};
 use alloc::boxed::Box;
 use alloc::vec::Vec;

@@ -16,15 +16,15 @@ extern crate alloc;
 
 mod counter;
 mod lease;
-mod recent;
+mod overwriting_ring;
+mod read_batching;
 mod ring;
-mod surge;
 mod watermark;
 
 pub use counter::{Counter, CounterWriter, Flag, FlagWriter, counter, flag};
 pub use gavel_types::LogPosition;
 pub use lease::{Lease, LeaseWriter, lease};
-pub use recent::{Recent, RecentWriter, recent};
+pub use overwriting_ring::{Recent, RecentWriter, recent};
+pub use read_batching::Surge;
 pub use ring::{Reader, Writer, ring, touched_ring};
-pub use surge::Surge;
 pub use watermark::{Watermark, WatermarkWriter, watermark};

@@ -3,12 +3,12 @@
 use crate::events::{self, event};
 use crate::exit::{self, Failure};
 use crate::observe::reload_result;
-use crate::run::{boot, supervisor, transport};
+use crate::run::{matching_node, systemd, transport};
 pub use crate::start::Start;
 use crate::start::args::Args;
-use crate::start::origin::Origin;
-use crate::start::prepare::{prepare, prepare_loader};
+use crate::start::paths::Origin;
 use crate::start::ready_file::ReadyFile;
+use crate::start::resolve_args::{prepare, prepare_loader};
 use crate::start::{directory_files, warnings};
 use clap::{CommandFactory, Parser};
 use gavel_config::{ConfigError, DEFAULT_TOML, TOPOLOGIES, key_entry};
@@ -29,7 +29,7 @@ pub fn command() -> clap::Command {
 
 /// Runs a node as the command line says; returns when it has stopped.
 pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    run_with(args.into_iter().collect(), &boot::serve)
+    run_with(args.into_iter().collect(), &matching_node::serve)
 }
 
 /// As [`run`], with another life cycle than the matching engine's.
@@ -53,7 +53,7 @@ pub fn run_with(args: Vec<OsString>, life: LifeCycle<'_>) -> ExitCode {
         reload_result::request(process)
     } else if args.check {
         let prints_topology = args.print_topology;
-        if let Some(Err(why)) = args.config.as_deref().map(gavel_io::unit_user::assume) {
+        if let Some(Err(why)) = args.config.as_deref().map(gavel_io::service_user::assume) {
             event!(ConfigSuspect, "the files are checked as root, not as the unit's user: {why}");
         }
         match prepare(args, Vec::new()).and_then(|it| directory_files::check(&it).map(|()| it)) {
@@ -77,7 +77,7 @@ pub fn run_with(args: Vec<OsString>, life: LifeCycle<'_>) -> ExitCode {
 
 fn refuse(error: &ConfigError) -> u8 {
     event!(Failed, "{error}");
-    supervisor::failed(&error.to_string());
+    systemd::failed(&error.to_string());
     exit::USAGE
 }
 
@@ -108,7 +108,7 @@ fn serve(mut args: Args, life: LifeCycle<'_>) -> u8 {
         Ok(Ok(())) => exit::OK,
         Ok(Err(failure)) => {
             event!(Failed, "{}", failure.what);
-            supervisor::failed(&failure.what);
+            systemd::failed(&failure.what);
             failure.code
         }
     }

@@ -28,7 +28,7 @@
 #![forbid(unsafe_code)]
 
 mod admin;
-pub mod balances;
+pub mod balance_rows;
 pub mod cli;
 mod cluster;
 pub mod control;
@@ -44,10 +44,10 @@ mod start;
 mod venue;
 mod wait;
 
-pub use control::{members, verification};
-pub use disk::{alone, backup, digest, stored};
+pub use control::{digest_comparison, members};
+pub use disk::{backup, force_single_node, state_digest, stored};
 pub use keys::log_refusal;
-pub use observe::diagnosis;
-pub use run::{boot, hosted};
+pub use observe::health_issues;
+pub use run::{directory_node, matching_node};
 pub use start::{directory_files, preflight};
-pub use venue::trail::document as audit_entry;
+pub use venue::audit_trail::document as audit_entry;

@@ -8,24 +8,24 @@
 //! Limits: the Plan's.
 //! Not here: threads; the replicator.
 
-mod found;
 mod member;
 mod parts;
+mod recovered_state;
 
-pub use found::{MemberFound, ReplicatorInputs};
 pub use member::Member;
 pub use parts::{Assembly, Handles, MemberPorts, PortTypes, Ports, StartMode};
+pub use recovered_state::{MemberFound, ReplicatorInputs};
 
 use crate::egress::{Egress, EgressStart};
 use crate::executor::Executor;
 use crate::feed::FeedLinks;
 use crate::gateway::{Brake, Gateway, Progress};
-use crate::openings::admin_start;
 use crate::restart::{Loaded, MemberLog, Restart, StartRefusal, Vouched, load, take_received};
+use crate::rings::{Outside, Wires};
 use crate::sequencer::{NextRecord, Sequencer, SequencerLinks};
 use crate::shadow::{NewMachine, Shadow, ShadowPorts};
 use crate::snapshot::CHUNK_BYTES;
-use crate::wires::{Outside, Wires};
+use crate::term_start::admin_start;
 use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;

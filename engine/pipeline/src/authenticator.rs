@@ -12,7 +12,7 @@
 //! housekeeping thread. A challenge is derived from the connection and a
 //! per-process secret.
 
-use crate::connection::{FromAuthenticator, ToAuthenticator};
+use crate::connection_events::{FromAuthenticator, ToAuthenticator};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_contract::{Agent, Now, SessionKey, Verifier};

@@ -8,16 +8,16 @@
 //! waiting records at a time.
 //! Not here: clocks, I/O, deciding when a report may be sent (egress checks `release`).
 
-mod answers;
+mod completions;
 #[cfg(test)]
 mod tests;
-mod ticks;
+mod timer_requests;
 
-pub(crate) use answers::{Answered, may_take_steps};
+pub(crate) use completions::{Answered, may_take_steps};
 
 use crate::Occupancy;
-use crate::audit::AuditLinks;
-use answers::Answers;
+use crate::state_digests::AuditLinks;
+use completions::Answers;
 use gavel_contract::{Agent, Machine, Now, OrderMachine, Outbox, StepResult};
 use gavel_link::{
     Counter, CounterWriter, LogPosition, Reader, WatermarkWriter, Writer, counter, ring,
@@ -26,7 +26,7 @@ use gavel_replication::marker_slice;
 use gavel_session::Sessioned;
 use gavel_types::limits::{BURST, FEED_BURST};
 use gavel_types::{CommandKind, FeedMessage, LogRecord, Nanos, Report};
-use ticks::{Outputs, TickRequests};
+use timer_requests::{Outputs, TickRequests};
 
 /// The work after which a duty cycle ends, so that the tile's other agents get their turn. A
 /// record, a report and a message of the feed count 1 each, so an order counts 2 to 4.

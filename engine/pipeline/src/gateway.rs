@@ -1,45 +1,46 @@
 //! The gateway: clients' bytes in, commands out.
 //!
 //! Inputs -> outputs: the transport's reading half, `egress_to_gateway`,
-//! `authenticator_to_gateway`, leadership changes in a cluster (standing.rs) ->
+//! `authenticator_to_gateway`, leadership changes in a cluster (leadership.rs) ->
 //! `gateway_to_sequencer`, `gateway_to_egress`, `gateway_to_authenticator`.
-//! Invariants: frames are handled in the order of their arrival (turns.rs), and only when they fit
-//! downstream (share.rs); input is never dropped; a connection is closed only after egress has
-//! released it; malformed input affects only its own connection; a throttled message uses up its
-//! sequence number and is logged as refused.
+//! Invariants: frames are handled in the order of their arrival (arrival_order.rs), and only when
+//! they fit downstream (input_quota.rs); input is never dropped; a connection is closed only after
+//! egress has released it; malformed input affects only its own connection; a throttled message
+//! uses up its sequence number and is logged as refused.
 //! Limits: [`BACKLOG_QUOTA`], [`READ_BYTES_MAX`] a read, [`HELD_BYTES`] of partial input a
 //! connection, `connections_max`. A few spare connections accept operators' sessions only, so a
 //! full venue can still be administered.
 //! Not here: stamping, matching, waiting for the disk; detecting duplicates (the machine).
 
 mod admin;
-mod brake;
+mod arrival_order;
+mod authentication;
+mod back_pressure;
+mod decode;
 mod events;
-mod hear;
-mod holds;
 mod input;
+mod input_quota;
+mod leadership;
+mod paused_input;
 mod queue;
-mod share;
-mod standing;
 #[cfg(test)]
 mod tests;
 mod timers;
-mod turns;
-mod verify;
 
-pub(crate) use brake::Brake;
+pub use arrival_order::Waited;
+pub use authentication::AuthenticatorRings;
+pub(crate) use back_pressure::Brake;
 pub use input::READ_BYTES_MAX;
+pub(crate) use input_quota::Progress;
 pub use queue::BACKLOG_QUOTA;
-pub(crate) use share::Progress;
-pub use turns::Waited;
-pub use verify::AuthenticatorRings;
 
-use crate::connection::{FromEgress, ToEgress};
-use crate::counts::GatewayCounts;
+use crate::connection_events::{FromEgress, ToEgress};
+use crate::counters::GatewayCounts;
 use crate::throttle::Throttle;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
+use arrival_order::Next;
 use gavel_contract::{Agent, Ingress, IngressEvent, Now, SessionPlan};
 use gavel_link::{Flag, Reader, Writer};
 use gavel_replication::Standing;
@@ -49,12 +50,11 @@ use gavel_wire::acceptor::{Acceptor, Claim, Close, Limits, NO_ROOM, Verdict};
 use gavel_wire::client;
 use gavel_wire::frame::{self, MAX_CLIENT_FRAME_BYTES};
 use gavel_wire::numbers::Numbers;
-use holds::Holds;
 use input::{Input, LONG_READS_MAX, LastRead};
+use input_quota::{QUANTUM_MAX, SESSION_WEIGHT, Share, extra_weight};
+use leadership::Place;
+use paused_input::Holds;
 use queue::{Arrival, Backlog, Queue};
-use share::{QUANTUM_MAX, SESSION_WEIGHT, Share, extra_weight};
-use standing::Place;
-use turns::Next;
 
 /// Most buffered input per connection: a partial frame, or frames that arrived before the session
 /// was established.
@@ -116,7 +116,7 @@ struct Conn {
     is_unchallenged: bool,
     /// A claim that is still to be sent to the authenticator.
     claim: Option<Claim>,
-    /// Its input waits until the machine has answered its last request (holds.rs).
+    /// Its input waits until the machine has answered its last request (paused_input.rs).
     is_held: bool,
     /// Sending has failed. The connection ends once its input is handled, which may hold cancels.
     is_broken: bool,
@@ -373,7 +373,8 @@ impl<P: Ingress> Gateway<P> {
             match message {
                 Some(message) => {
                     let verdict = conn.acceptor.on_message(now, &message);
-                    self.counts.wrong_logons += u64::from(verify::is_for_credentials(&verdict));
+                    self.counts.wrong_logons +=
+                        u64::from(authentication::is_for_credentials(&verdict));
                     self.carry_out(conn, now, verdict);
                 }
                 None => {
@@ -409,8 +410,8 @@ impl<P: Ingress> Gateway<P> {
             Verdict::Retransmit(request) => {
                 self.links.requests.push(ToEgress::Retransmit { conn: id, request });
             }
-            _ if verify::is_for_credentials(&verdict) && self.place.may_lack_keys() => {
-                conn.gone = Some(standing::NOT_LEADING);
+            _ if authentication::is_for_credentials(&verdict) && self.place.may_lack_keys() => {
+                conn.gone = Some(leadership::NOT_LEADING);
             }
             Verdict::RefuseNegotiate { uuid, timestamp, code } => {
                 let answer = ToEgress::RefuseNegotiate { conn: id, uuid, timestamp, code };
@@ -435,7 +436,8 @@ impl<P: Ingress> Gateway<P> {
         #[cfg(feature = "mutate")]
         if gavel_types::planted!(self, DropsWhenTight)
             && command.client_seq.0 > 0
-            && self.links.commands.depth() - self.links.commands.free() >= crate::mutation::TIGHT
+            && self.links.commands.depth() - self.links.commands.free()
+                >= crate::planted_bugs::TIGHT
         {
             return;
         }

@@ -12,35 +12,35 @@ extern crate alloc;
 
 pub mod archive;
 mod assemble;
-mod audit;
 mod authenticator;
 mod batch;
 mod calendar;
-mod chunks;
-mod configuration;
-mod connection;
-mod counts;
-mod decided;
+mod chunk_files;
+mod committed_reader;
+mod config_compatibility;
+mod connection_events;
+mod counters;
+mod directory_replica;
 mod egress;
 mod executor;
 mod feed;
 mod gateway;
+mod peer_catch_up;
 #[cfg(feature = "mutate")]
-mod mutation;
-mod openings;
+mod planted_bugs;
 mod repair;
-mod replica;
 mod restart;
+mod rings;
 mod sequencer;
 mod shadow;
 pub mod snapshot;
-mod stored_pages;
-mod supplier;
+mod state_digests;
+mod stored_report_requests;
+mod term_start;
 #[cfg(test)]
 mod testing;
 mod throttle;
 pub mod trades;
-mod wires;
 
 pub use assemble::{
     Assembly, Handles, Member, MemberFound, MemberPorts, PortTypes, Ports, ReplicatorInputs,
@@ -49,9 +49,10 @@ pub use assemble::{
 pub use authenticator::{
     Authenticator, AuthenticatorLinks, CLAIMS_PER_CYCLE, LogonFault, RefusedLogon,
 };
-pub use configuration::{Difference, Given, configuration};
-pub use connection::{FromAuthenticator, FromEgress, ToAuthenticator, ToEgress};
-pub use counts::{GatewayCounts, Occupancy, ReportCounts};
+pub use config_compatibility::{Difference, Given, configuration};
+pub use connection_events::{FromAuthenticator, FromEgress, ToAuthenticator, ToEgress};
+pub use counters::{GatewayCounts, Occupancy, ReportCounts};
+pub use directory_replica::{NoOrders, Replica, ReplicaParts};
 pub use egress::{
     Egress, EgressLinks, EgressStart, FetchLinks, REPORTS_PER_CYCLE, REQUESTS_PER_CYCLE,
     SpeakerLinks,
@@ -62,21 +63,20 @@ pub use gateway::{
     AuthenticatorRings, BACKLOG_QUOTA, Gateway, GatewayLinks, HELD_BYTES, READ_BYTES_MAX, Waited,
 };
 pub use gavel_wire::server::decode_receive_time;
+pub use peer_catch_up::Supplier;
 #[cfg(feature = "mutate")]
-pub use mutation::Mutation;
-pub use replica::{NoOrders, Replica, ReplicaParts};
+pub use planted_bugs::Mutation;
 pub use restart::{Loaded, PassedOver, Restart, StartRefusal, StartTimes, Vouched, load};
 pub use sequencer::{
     COMMANDS_PER_CYCLE, MemberLinks, MemberTail, NextRecord, RestartCause, RestartRequest,
     Sequencer, SequencerLinks, StepGuard, TailLimits,
 };
 pub use shadow::history::HistoryState;
-pub use shadow::search::HistoryStage;
-pub use shadow::store::read::{ReportsFrom, StoredReports};
-pub use shadow::store::scan::scan_reports;
+pub use shadow::history_backfill::HistoryStage;
+pub use shadow::report_store::read::{ReportsFrom, StoredReports};
+pub use shadow::report_store::scan::scan_reports;
 pub use shadow::stores::{StoresFound, check_stores};
 pub use shadow::{
     BLOCKS_PER_CYCLE, FETCHES_PER_CYCLE, NEWS_MAX, NewMachine, Shadow, ShadowCounts, ShadowLinks,
     ShadowNews, ShadowPorts, TruncationLinks,
 };
-pub use supplier::Supplier;

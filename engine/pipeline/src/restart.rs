@@ -19,7 +19,7 @@ mod member;
 mod received;
 
 use crate::batch::Batch;
-use crate::configuration::{Difference, Given};
+use crate::config_compatibility::{Difference, Given};
 use crate::snapshot::{self, BadSnapshot};
 use alloc::vec::Vec;
 use gavel_contract::{
@@ -301,7 +301,7 @@ mod tests {
     use crate::testing::{negotiate, plan};
     use gavel_book::Book;
     use gavel_contract::{Discard, Machine, StepResult, SymbolSpec};
-    use gavel_session::register::Draft;
+    use gavel_session::reference_data::Draft;
     use gavel_types::*;
 
     #[test]

@@ -11,20 +11,21 @@
 //! *Log time* is UTC unless UTC is behind the log, because the clock was set back or ran ahead
 //! earlier. Log time then advances at half the speed of monotonic time until UTC has caught up. A
 //! timer takes at most twice as long, whatever the size of the clock step. A forward step is
-//! followed only once it has lasted (step_guard.rs).
+//! followed only once it has lasted (clock_step_guard.rs).
 //!
 //! A record's time is never before its command's *receive time*. A message may arrive after the
 //! sequencer's tile has read the clock, so a later receive time counts as a newer reading. One that
 //! is ahead by more than a small clock step is lowered to log time instead. Rules before version 6
 //! log no receive time, because older builds must be able to read their records.
 
+mod clock_step_guard;
 mod member;
-mod step_guard;
 
 use crate::calendar::Calendar;
-use crate::connection::spoken_for;
-use crate::counts::Occupancy;
+use crate::connection_events::spoken_for;
+use crate::counters::Occupancy;
 use alloc::boxed::Box;
+pub use clock_step_guard::StepGuard;
 use gavel_contract::{Agent, ClusterTiming, Now, TradingHours};
 use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Writer, counter};
 use gavel_replication::regime_of;
@@ -32,7 +33,6 @@ use gavel_session::NEVER;
 use gavel_types::{Command, CommandKind, Index, LogRecord, Nanos, RulesVersion, Stamp, Term};
 use member::Member;
 pub use member::{MemberLinks, MemberTail, RestartCause, RestartRequest, TailLimits};
-pub use step_guard::StepGuard;
 
 /// Most commands stamped in one duty cycle.
 pub const COMMANDS_PER_CYCLE: usize = 256;

@@ -1,7 +1,7 @@
 //! Applies records to the session layer: dispatch by kind, client sequence numbers, permissions.
 
-use super::numbering::Numbering;
-use super::timers::Pause;
+use super::sessions::report_numbering::Numbering;
+use super::sessions::timers::Pause;
 use super::{Sessioned, TERM_RUNS_MAX};
 use gavel_contract::{
     BadState, CopyRuleAt, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult,

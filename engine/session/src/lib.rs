@@ -49,23 +49,18 @@
 extern crate alloc;
 
 mod apply;
-mod connect;
 mod feed;
-mod ledger;
-pub mod moves;
-mod numbering;
-mod open_orders;
-mod places;
-pub mod register;
+pub mod reference_data;
 mod rollbacks;
-mod state;
+mod sessions;
+mod snapshot;
+pub mod symbol_move;
 #[cfg(test)]
 mod tests;
-mod timers;
 
 pub use feed::{FeedCheck, FeedStatus};
 pub use rollbacks::{Break, Rollback};
-pub use timers::TICK_NS;
+pub use sessions::timers::TICK_NS;
 
 use alloc::vec::Vec;
 use apply::Right;
@@ -74,8 +69,8 @@ use gavel_types::{
     Account, ConnId, FirmId, Index, KeyRole, Nanos, Participant, Regime, ReportNo, RulesVersion,
     SeqNo, SessionSlot, SessionUuid, Term, TermRun, VenueLimits,
 };
-use register::{Notices, OrderShares, Register, Turns};
-use timers::{Deadlines, Pause};
+use reference_data::{Notices, OrderShares, Register, Turns};
+use sessions::timers::{Deadlines, Pause};
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
 /// Most terms tracked in the log's history; beyond that the oldest are merged.
@@ -261,12 +256,12 @@ pub struct Sessioned<M> {
     idle_expiry_ns: u64,
     /// The cluster's acknowledgement rule, if the log has set one.
     ack: Option<CopyRuleAt>,
-    moves: moves::Moves,
+    moves: symbol_move::Moves,
     register: Register,
     turns: Turns,
     notices: Notices,
-    teller: ledger::Teller,
-    page: Option<open_orders::Page>,
+    teller: sessions::ledger_requests::Teller,
+    page: Option<sessions::open_orders::Page>,
     order_shares: OrderShares,
     feed: feed::Publisher,
     /// `None` without a venue, and while a record is applied.
@@ -298,11 +293,11 @@ impl<M: OrderMachine> Sessioned<M> {
             regime: Regime { limits: VenueLimits::default(), rules: RulesVersion::CURRENT },
             idle_expiry_ns: 0,
             ack: None,
-            moves: moves::Moves::new(places),
+            moves: symbol_move::Moves::new(places),
             register: Register::new(M::HAS_VENUE),
             turns: Turns::new(),
             notices: Notices::new(places),
-            teller: ledger::Teller::new(places),
+            teller: sessions::ledger_requests::Teller::new(places),
             page: None,
             order_shares: OrderShares::new(places),
             term_runs: Vec::with_capacity(TERM_RUNS_MAX),
@@ -387,8 +382,8 @@ impl<M: OrderMachine> Sessioned<M> {
     pub fn node_digest(&self) -> u64 {
         let mut hash = Xxh3Default::new();
         hash.update(&self.book_digest().to_le_bytes());
-        self.machine.show_past(&mut state::Digest(&mut hash));
-        self.save_sessions(&mut state::Digest(&mut hash));
+        self.machine.show_past(&mut snapshot::Digest(&mut hash));
+        self.save_sessions(&mut snapshot::Digest(&mut hash));
         hash.digest()
     }
 

@@ -2,8 +2,8 @@
 //! reports.
 
 mod echo;
+mod eviction;
 mod expiry;
-mod places;
 mod rules;
 mod state;
 

@@ -9,12 +9,12 @@
 #![cfg_attr(not(test), no_std)]
 #![allow(clippy::inline_always, reason = "a few instructions, or compiled for the caller's CPU")]
 
+mod byte_gather;
 mod isa;
-mod search;
-mod sift;
+mod tag_search;
 
+pub use byte_gather::{Sieve, Sifted};
 pub use isa::Isa;
-pub use sift::{Sieve, Sifted};
 
 /// The size of a cache line.
 const LINE_BYTES: usize = 64;

@@ -123,31 +123,31 @@ macro_rules! body {
 }
 
 mod adjustments;
+mod admin;
 mod application;
+mod common_prefix;
 mod feed;
 mod firm_orders;
 mod ledger;
-mod opening;
 mod operator;
 mod session;
-mod steering;
 mod symbol_move;
 mod venue;
 pub use adjustments::{Centre, HolderId, Reprice, ScopedLimits, SetPosition, Split};
+pub use admin::{DefineSymbol, Kill, SetBands, SetPhase, SetRisk};
 pub use application::{
     CancelOrder, MarketDataQuery, MassAction, Memo, NewOrder, OrderStatusQuery, ReduceOrder,
     ReplaceOrder,
 };
+pub use common_prefix::Opening;
 pub use feed::FeedCommand;
 pub use firm_orders::{OrderSelection, Participant};
 pub use ledger::{BalanceQuery, Transfer, TransferKind, TransferResult};
-pub use opening::Opening;
 pub use operator::{OperatorAction, OperatorCommand, RiskLimits};
 pub use session::{
     AdminStart, DisconnectSession, EstablishSession, FinishSending, NegotiateSession,
     RejectedMessage, SetAck, SkipSequence,
 };
-pub use steering::{DefineSymbol, Kill, SetBands, SetPhase, SetRisk};
 pub use symbol_move::{MoveCommand, MoveStep, routing};
 pub use venue::{InstrumentQuery, VenueCommand, VenueStep};
 

@@ -10,29 +10,30 @@
 #![no_std]
 #![forbid(unsafe_code)]
 
+mod book_event;
 mod command;
 mod decimal;
-mod event;
 mod feed;
-mod feed_zone;
+mod feed_time_zone;
+mod instrument_fingerprint;
 pub mod limits;
-mod mark;
+mod log_position;
 mod money;
 mod number;
 mod order;
-mod place;
-mod planted;
+mod planted_bugs;
+mod price_ranges;
 mod product;
+mod quota;
 mod random;
-mod ranges;
 mod reason;
 mod record;
-mod regime;
-mod register;
+mod reference_data;
 mod report;
+mod rules_and_limits;
 mod session;
-mod share;
 
+pub use book_event::{Event, EventKind};
 pub use command::{
     AdminStart, BadCommand, Body, CancelOrder, Command, CommandKind, DefineSymbol,
     DisconnectSession, EstablishSession, FinishSending, InstrumentQuery, Kill, MarketDataQuery,
@@ -44,13 +45,13 @@ pub use command::{
 pub use command::{BalanceQuery, Transfer, TransferKind, TransferResult};
 pub use command::{Centre, FeedCommand, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use decimal::Decimal;
-pub use event::{Event, EventKind};
 pub use feed::{
     CrossType, FEED_MESSAGE_BYTES_MAX, FeedChannel, FeedMessage, FeedSession, ITCH_NAME_BYTES,
     ITCH_PRICE_MAX, ITCH_PRICE_UNIT, ImbalanceSide, SystemEventCode, TradingState,
 };
-pub use feed_zone::FeedZone;
-pub use mark::SecurityMark;
+pub use feed_time_zone::FeedZone;
+pub use instrument_fingerprint::SecurityMark;
+pub use log_position::{LogId, LogPosition, TermRun};
 pub use money::{AccountRange, Asset, Fees, Funding, FundingFault, Money, TradeFunds};
 pub use number::{
     Account, AssetId, CalendarId, ClOrdId, ConnId, ExecId, FirmId, Index, MdReqId, Nanos, NodeId,
@@ -62,18 +63,17 @@ pub use order::{
     MassActionType, OrdStatus, OrdType, RiskScope, Side, SteeringResult, StpInstruction,
     TimeInForce, TradingPhase, exec_inst,
 };
-pub use place::{LogId, LogPosition, TermRun};
-pub use planted::never_planted;
+pub use planted_bugs::never_planted;
+pub use price_ranges::{Ranges, Width};
 pub use product::{Contract, Product, TICK_ROWS_MAX, TickRow, TickTable};
+pub use quota::Share;
 pub use random::{Random, Xorshift};
-pub use ranges::{Ranges, Width};
 pub use reason::{
     BusinessRejectReason, CancelReason, CancelRejectReason, DisconnectCause,
     EstablishmentRejectCode, NegotiationRejectCode, OrderRejectReason, TerminationCode,
 };
 pub use record::{LogRecord, Stamp};
-pub use regime::{NamedLimit, Regime, RulesVersion, StoredRegime, VenueLimits};
-pub use register::{
+pub use reference_data::{
     BustEntry, BustSide, FirmEntry, FixEntry, Imbalances, InstrumentEntry, KeyEntry, Listing, Name,
     ROW_BYTES, SessionControl, SettingsEntry, SharesEntry, Sharing, Table, Turn,
 };
@@ -86,10 +86,10 @@ pub use report::{
     OpenOrdersEnd, OrderState, ProductPart, Report, ReportBody, ReportKind, Settlement,
     SteeringReport, TransferReport,
 };
+pub use rules_and_limits::{NamedLimit, Regime, RulesVersion, StoredRegime, VenueLimits};
 pub use session::{
     AckRule, ExecType, FlowType, Identity, IntakeReason, IntakeState, KeyRole, RetransmitRejectCode,
 };
-pub use share::Share;
 
 // Names of earlier releases. Client programs import them, so they stay.
 pub use session::{AckRule as AckRuleCode, KeyRole as Role};

@@ -6,15 +6,15 @@
 //! occurs twice means its first occurrence. So the turns are always in time order.
 //! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
 
-mod logged;
+mod logged_transitions;
 mod night;
-mod past;
+mod past_transitions;
 mod special;
 
-pub(crate) use logged::LoggedTurns;
-pub(crate) use past::after_past;
+pub(crate) use logged_transitions::LoggedTurns;
+pub(crate) use past_transitions::after_past;
 
-use crate::zone::{resolve, zone};
+use crate::time_zone::{resolve, zone};
 use gavel_api::model::{Calendar, HalfDay, Scalar};
 use gavel_config::{Flaw, WEEKDAYS};
 use gavel_contract::TradingHours;

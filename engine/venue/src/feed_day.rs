@@ -1,6 +1,6 @@
 //! The day of the feed's session: a date in a time zone, and the instant that its times count from.
 
-use crate::zone::zone;
+use crate::time_zone::zone;
 use gavel_config::Flaw;
 use gavel_types::{FeedZone, Nanos};
 use jiff::Timestamp;

@@ -17,35 +17,35 @@
 mod accounts;
 mod amount;
 mod calendar;
-mod counting;
-mod ended_units;
 mod feed_day;
-pub mod file;
 pub mod fix;
 mod funding;
-mod owners;
 mod plan;
+mod price_ranges;
 mod product;
-mod ranges;
-mod scoped;
+mod retired_units;
+mod risk_recount;
+mod scoped_limits;
 mod show;
 mod state;
+mod symbol_move_owners;
 #[cfg(test)]
 mod tests;
+mod time_zone;
 mod units;
-mod zone;
+pub mod venue_file;
 
 pub use amount::Amount;
 pub use feed_day::{feed_day, feed_zone};
 pub use funding::{check_funding, shown_fees};
-pub use owners::{FIRM_SETTING, Owners};
 pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition, closed,
     first_bust_day, plan, plan_ahead, plan_stop, renewal, shared_connections, tzdata_difference,
 };
+pub use price_ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands, with_bands};
 pub use product::{is_signed, product_terms, shown_product};
-pub use ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands, with_bands};
 pub use show::{calendars, firms, keys, shares, show};
 pub use state::{ClientKey, FixInForce, InForce};
+pub use symbol_move_owners::{FIRM_SETTING, Owners};
+pub use time_zone::check_zone;
 pub use units::{instant, parse_quantity, quantity, snake_case};
-pub use zone::check_zone;

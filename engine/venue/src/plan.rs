@@ -6,6 +6,7 @@
 //! Not here: the machine's own check of a draft (gavel-session).
 
 mod adjustments;
+mod bootstrap;
 mod bust_hours;
 mod calendars;
 mod definitions;
@@ -16,24 +17,23 @@ mod instruments;
 mod keys;
 mod ledger;
 mod products;
+mod quotas;
 mod schedules;
-mod scoped;
-mod seed;
-mod shares;
+mod scoped_limits;
 mod side_effects;
 
+pub use bootstrap::{Seed, SeedPlan};
 pub use bust_hours::first_bust_day;
 pub use definitions::{check_definition, closed};
 pub use firms::COUNTING;
+pub use quotas::shared_connections;
 pub use schedules::{renewal, tzdata_difference};
-pub use seed::{Seed, SeedPlan};
-pub use shares::shared_connections;
 
 use crate::state::{ClientKey, InForce};
 use gavel_api::Problem;
 use gavel_api::model::{Instrument, VenueChange, VenueFile, VenueSettings};
 use gavel_config::Flaw;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_types::{CalendarId, KeyRole, Nanos, SymbolId};
 use serde_json::Value;
 
@@ -249,7 +249,7 @@ impl<'a> Planner<'a> {
         let (before, after) = (self.before, &self.after);
         let is_controlled = |firm| {
             before.firms.get(&firm).is_some_and(|it| it.controls != Default::default())
-                || !before.scoped_of(crate::scoped::of_firm(firm)).is_empty()
+                || !before.scoped_of(crate::scoped_limits::of_firm(firm)).is_empty()
         };
         let is_admin = |it: &ClientKey| it.key.identity.role == KeyRole::Admin;
         let is_gateway = |it: &ClientKey| it.is_gateway;

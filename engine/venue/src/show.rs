@@ -2,7 +2,7 @@
 
 use crate::calendar::{date_of, unless_empty};
 use crate::product::{shown_table, with_product};
-use crate::scoped::{of_account, of_firm};
+use crate::scoped_limits::{of_account, of_firm};
 use crate::state::{ClientKey, FirmInForce, InForce};
 use crate::units::{instant, price, quantity, snake_case};
 use gavel_api::model::{

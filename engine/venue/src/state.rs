@@ -6,8 +6,8 @@ use gavel_book::{Book, Controls, SymbolSettings};
 use gavel_config::parse_sessions;
 use gavel_contract::{OrderMachine, SessionKey, SymbolSpec};
 use gavel_session::Sessioned;
-use gavel_session::moves::MoveState;
-use gavel_session::register::Register;
+use gavel_session::reference_data::Register;
+use gavel_session::symbol_move::MoveState;
 use gavel_types::{
     Account, AccountRange, Asset, AssetId, CalendarId, Fees, FirmId, Identity, Nanos, RiskLimits,
     ScopedLimits, SessionUuid, SettingsEntry, SharesEntry, StpInstruction, SymbolId, Table,

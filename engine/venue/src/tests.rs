@@ -1,6 +1,6 @@
 //! Tests that plan the change for a venue file, commit it to the real machine, and read it back.
 
-use crate::{Context, InForce, Plan, Seed, SeedPlan, file, plan, renewal, show};
+use crate::{Context, InForce, Plan, Seed, SeedPlan, plan, renewal, show, venue_file};
 use gavel_api::Problem;
 use gavel_api::model::VenueChange;
 use gavel_book::Book;
@@ -85,7 +85,7 @@ impl Venue {
     /// changes nothing.
     fn apply(&mut self, text: &str) -> Result<Vec<String>, String> {
         let planned = |venue: &Self, text: &str| {
-            let read = file::parse("v.toml", text.into()).map_err(|why| why.to_string())?;
+            let read = venue_file::parse("v.toml", text.into()).map_err(|why| why.to_string())?;
             let located =
                 |it: Problem| format!("{}: {it}", read.place(it.pointer.as_deref().unwrap()));
             plan(&venue.in_force(), &VenueChange::Apply(read.document.clone()), venue.context())
@@ -105,7 +105,7 @@ impl Venue {
     }
 
     fn shown(&self) -> String {
-        file::print(&show(&self.in_force())).unwrap()
+        venue_file::print(&show(&self.in_force())).unwrap()
     }
 
     fn pass(&mut self, hours: u64) {
@@ -314,7 +314,7 @@ fn a_change_that_could_evade_a_control_needs_the_role_that_set_it() {
         ("[[key]]\nid = 1\nrole = 'admin'", (false, true)),
         ("[venue]\nrequires_keys = false", (false, true)),
     ] {
-        let change = VenueChange::Apply(file::parse("v.toml", text.into()).unwrap().document);
+        let change = VenueChange::Apply(venue_file::parse("v.toml", text.into()).unwrap().document);
         let planned = plan(&venue.in_force(), &change, venue.context()).unwrap();
         assert_eq!((planned.touches_risk, planned.grants_admin), needs, "{text}");
     }
@@ -326,13 +326,14 @@ fn a_new_end_of_day_holds_if_it_passes_before_the_commit_and_an_earlier_day_is_n
     let calendar = "[[calendar]]\nname = 'c'\n";
     let instrument = "[[instrument]]\nname = 'A'\ntick = 1\ncalendar = 'c'";
     venue.apply(&format!("{calendar}begins = '09:00'\nends = '17:00'\n{instrument}")).unwrap();
-    let soon = file::parse("v.toml", format!("{calendar}ends = '12:00:01'")).unwrap().document;
+    let soon =
+        venue_file::parse("v.toml", format!("{calendar}ends = '12:00:01'")).unwrap().document;
     let planned = plan(&venue.in_force(), &VenueChange::Apply(soon), venue.context()).unwrap();
     venue.now.0 += 2_000_000_000;
     venue.commit(&planned);
     assert_eq!(venue.phase("A"), TradingPhase::Closed);
     let later = format!("{calendar}begins = '13:00'\nends = '17:00'");
-    let mut later = file::parse("v.toml", later).unwrap().document;
+    let mut later = venue_file::parse("v.toml", later).unwrap().document;
     later.calendar[0].reopen = Some(true);
     let later = VenueChange::Apply(later);
     let changes = plan(&venue.in_force(), &later, venue.context()).unwrap().changes;

@@ -36,17 +36,17 @@
 //! authenticator); the server's heartbeat and retransmission (egress).
 //! Source: FIXP 1.1: session initiation, sequence, keep-alive, finalization.
 
-mod ask;
 mod fast_path;
 mod flow;
+mod logon;
 
 use crate::client::{ClientMessage, Credentials, RetransmitRequest};
 use crate::credentials::Signed;
-use ask::Ask;
 use gavel_types::{
     Command, ConnId, DisconnectCause, DisconnectSession, EstablishmentRejectCode, Nanos,
     NegotiationRejectCode, SeqNo, SessionSlot, SessionUuid, TerminationCode,
 };
+use logon::Ask;
 
 /// A client that is silent for more than this many keep-alive intervals is disconnected. FIXP asks
 /// for some leniency, because the two sides' timers differ.

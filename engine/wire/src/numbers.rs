@@ -8,7 +8,7 @@
 //! Invariants: within one enumeration and version two codes never share a number. The numbers in
 //! gavel-types, which logs and snapshots hold, are those of version 1 and never change.
 //! Limits: none.
-//! Not here: the position of a code in a message (`server/retell.rs`).
+//! Not here: the position of a code in a message (`server/schema_conversion.rs`).
 //! Source: FIXP 1.1, FIX 5.0 SP2 (Reserved100Plus).
 
 use gavel_types::{

@@ -10,7 +10,7 @@ mod cluster;
 use crate::load::Answer;
 use crate::outcome::Outcome;
 use crate::runner::{Ending, Preset, Runner};
-use crate::{digest, output, progress};
+use crate::{output, progress, state_digest};
 use anyhow::{Context, Result};
 use hdrhistogram::Histogram;
 use serde::Serialize;
@@ -236,7 +236,7 @@ fn demo(args: &DemoArgs) -> Result<(DemoReport, Vec<String>)> {
         duplicated: counts.duplicates,
         faults: counts.faults + findings.streams_bad + books_different.len() as u64,
         book_digest: book_digests.remove(0),
-        expected_digest: digest::show(findings.expected_digest),
+        expected_digest: state_digest::show(findings.expected_digest),
         reports_digest: findings.reports_digest,
     };
     Ok((report, [books_different, findings.faults].concat()))

@@ -18,4 +18,4 @@ pub mod up;
 
 use gavel_command::{outcome, pause, progress, session};
 use gavel_lab::{cluster, hosts, load};
-use gavel_node::digest;
+use gavel_node::state_digest;

@@ -8,10 +8,10 @@
 //! own, which shares no code with the engine.
 
 use crate::cluster::{ClusterSetup, PrivateCluster};
-use crate::digest;
 use crate::hosts::Hosts;
 use crate::load::{Access, Answer, Findings, Fleet, OpenLoop, REST, Schedule};
 use crate::pause::pause;
+use crate::state_digest;
 use anyhow::{Context, Result};
 use gavel_config::Settings;
 use gavel_lab::node::own_binary;
@@ -75,7 +75,7 @@ impl Runner {
     /// Starts the nodes and establishes the sessions.
     pub(crate) fn start(preset: Preset) -> Result<Self> {
         let Preset { setup, hosts, keys, sessions, seed, rate } = preset;
-        let settings = digest::settings(setup.config.as_deref())?;
+        let settings = state_digest::settings(setup.config.as_deref())?;
         let cluster = PrivateCluster::start_venue(&own_binary()?, &setup, hosts, &keys)?;
         let accepts_memory = setup.ack == "memory";
         let access = Access { addrs: cluster.addrs(), accepts_memory, ..Access::default() };
@@ -156,7 +156,7 @@ impl Runner {
         cluster.stop()?;
         let book_digest = |addr| {
             let data = cluster.data(addr).context("a node has a directory")?;
-            Ok(digest::digest(data, &settings, || ())?.book_digest)
+            Ok(state_digest::digest(data, &settings, || ())?.book_digest)
         };
         let book_digests = cluster.addrs().into_iter().map(book_digest).collect::<Result<_>>()?;
         Ok(Ending { cluster, findings, resent, books_compared, books_different, book_digests })

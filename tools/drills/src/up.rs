@@ -10,7 +10,7 @@ use anyhow::{Context, Result, anyhow};
 use gavel_api::client::Response;
 use gavel_api::model::Symbol;
 use gavel_contract::{BadCopyRule, CopyRule};
-use gavel_io::replace::{Care, replace};
+use gavel_io::atomic_file::{Care, replace};
 use gavel_lab::cluster::{ClusterSetup, NODES, PrivateCluster};
 use gavel_lab::gateways::PrivateGateways;
 use std::fmt::Write;

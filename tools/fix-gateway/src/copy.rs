@@ -2,7 +2,7 @@
 //! passes them in batches to the drop copy's connection.
 //!
 //! Limits: [`BATCHES_MAX`].
-//! Not here: what is read and copied, and when a request is repeated ([`gavel_fix::copy`]).
+//! Not here: what is read and copied, and when a request is repeated ([`gavel_fix::drop_copy`]).
 
 use crate::gateway::{Gateway, Trouble, event, spawn};
 use crate::register::Entry;
@@ -10,7 +10,7 @@ use crate::reports::decode;
 use gavel_api::Problem;
 use gavel_api::client::encode;
 use gavel_api::model::{FixFill, FixFills, PastUnits, ReportPage};
-use gavel_fix::copy::{
+use gavel_fix::drop_copy::{
     Batch, Days, DaysOf, Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Task,
     Units,
 };

@@ -11,7 +11,7 @@ use crate::sessions::Sessions;
 use crate::settings::{Loaded, Settings};
 use crate::status::Counts;
 use gavel_api::Refusals;
-use gavel_api::nodes::Nodes;
+use gavel_api::failover_client::Nodes;
 use gavel_api::tls::ServerTls;
 use gavel_client::{ClientConfig, Key};
 use gavel_fix::{Config, Now, Scratch};

@@ -3,12 +3,12 @@
 //! Invariants: no session waits for the name service. A name keeps its last addresses while its
 //! look-ups fail.
 //! Limits: names are looked up every [`LOOKUP_EVERY`], or every [`RETRY`] without a primary.
-//! Not here: which of the addresses that a node names are trusted ([`gavel_api::nodes`]).
+//! Not here: which of the addresses that a node names are trusted ([`gavel_api::failover_client`]).
 
 use crate::gateway::{Gateway, Trouble, event, spawn};
 use crate::passwords;
+use gavel_api::failover_client::SURVEY_EVERY;
 use gavel_api::lock;
-use gavel_api::nodes::SURVEY_EVERY;
 use gavel_client::Client;
 use std::fs::{self, File};
 use std::io::{self, Write};

@@ -4,7 +4,7 @@ use crate::gateway::Gateway;
 use anyhow::{Context, Result};
 use base64::Engine;
 use gavel_api::model::{FixSession, FixSessionState, ReportPage};
-use gavel_fix::copy::Stored;
+use gavel_fix::drop_copy::Stored;
 use gavel_fix::{Instruments, Now, Recall, Session};
 use gavel_types::{Nanos, ReportNo, SessionUuid};
 use std::time::{Duration, Instant};

@@ -8,8 +8,8 @@ use crate::reload::{Requests, reload};
 use crate::settings::{DEFAULT_TOML, Settings};
 use crate::{acceptor, follower, instruments, market, members, register, status, visitor};
 use anyhow::{Context, Result};
-use gavel_io::replace::{Care, replace};
-use gavel_io::unit_user;
+use gavel_io::atomic_file::{Care, replace};
+use gavel_io::service_user;
 use sd_notify::NotifyState;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use std::net::SocketAddr;
@@ -69,7 +69,8 @@ pub fn serve(args: &ServeArgs) -> Result<()> {
         print!("{DEFAULT_TOML}");
         return Ok(());
     }
-    if let Some(Err(why)) = args.config.as_deref().filter(|_| args.check).map(unit_user::assume) {
+    if let Some(Err(why)) = args.config.as_deref().filter(|_| args.check).map(service_user::assume)
+    {
         event(format_args!("The files are checked as root, not as the unit's user: {why}."));
     }
     let settings = Settings::read(args)?;

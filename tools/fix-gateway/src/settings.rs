@@ -256,7 +256,7 @@ impl Settings {
         if admin.is_empty() {
             return Err(self.refuse("admin", "is empty", fix));
         }
-        for url in admin.iter().filter(|place| !gavel_api::nodes::is_directory(place)) {
+        for url in admin.iter().filter(|place| !gavel_api::failover_client::is_directory(place)) {
             let refuse = |why| self.refuse("admin", &format!("has {url:?}: {why}"), fix);
             Client::new(url, &credentials).map_err(refuse)?;
         }

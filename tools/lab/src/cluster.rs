@@ -21,7 +21,7 @@ use gavel_api::client::{Client, Credentials};
 use gavel_client::feed::FeedConfig;
 use gavel_config::{FeedSettings, Settings};
 use gavel_contract::ClusterTiming;
-use gavel_io::ports::free_address;
+use gavel_io::free_ports::free_address;
 use gavel_node::control::{Answer, Request, Status, ask};
 use gavel_types::FeedChannel;
 use std::fs;

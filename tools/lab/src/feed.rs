@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use gavel_client::feed::{FeedConfig, Subscriber};
 use gavel_config::FeedSettings;
-use gavel_io::ports::free_address;
+use gavel_io::free_ports::free_address;
 use gavel_types::FeedChannel;
 use std::net::IpAddr;
 use std::path::Path;

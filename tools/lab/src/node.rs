@@ -184,7 +184,7 @@ impl PrivateNode {
         if ready.exists() {
             fs::remove_file(&ready).context("the old ready file cannot be removed")?;
         }
-        let listen = self.addr.map_or_else(gavel_io::ports::free_address, Ok)?.to_string();
+        let listen = self.addr.map_or_else(gavel_io::free_ports::free_address, Ok)?.to_string();
         let mut command = program::child_command(&self.line);
         command.arg("--listen").arg(listen);
         command.arg("--data").arg(&self.data).arg("--ready-file").arg(ready);

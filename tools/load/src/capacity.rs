@@ -12,7 +12,7 @@ use crate::schedule::check_count;
 use crate::venue::configuration;
 use anyhow::{Context, Result, ensure};
 use gavel_config::Settings;
-use gavel_io::confines::Confines;
+use gavel_io::resource_limits::Confines;
 use schemars::JsonSchema;
 use serde::Serialize;
 

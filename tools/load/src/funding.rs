@@ -1,8 +1,8 @@
 //! Funds a private venue: two assets, fees on every instrument, and deposits that no run uses up.
 
 use anyhow::{Result, anyhow, ensure};
+use gavel_api::failover_client::is_unavailable;
 use gavel_api::model::{TRANSFERS_MAX, TRANSFERS_ROUTE};
-use gavel_api::nodes::is_unavailable;
 use gavel_command::pause::Wait;
 use gavel_contract::SymbolSpec;
 use gavel_lab::cluster::PrivateCluster;

@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 use gavel_book::Book;
 use gavel_contract::{BookPlan, Machine, OrderMachine, SessionPlan};
 use gavel_session::Sessioned;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_types::{
     Account, Command, EstablishSession, FirmEntry, FirmId, KeyEntry, KeyRole, NegotiateSession,
     SeqNo, SessionSlot, SessionUuid, SettingsEntry,

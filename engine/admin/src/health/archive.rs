@@ -1,6 +1,6 @@
 //! Findings about the order archive. They are warnings, because trading goes on.
 
-use super::findings::Findings;
+use super::issue_list::Findings;
 use gavel_api::model::Archive;
 use gavel_api::model::Severity::Warning;
 

@@ -1,6 +1,6 @@
 //! Findings about kernel bypass. They are warnings, because the kernel serves what AF_XDP does not.
 
-use super::findings::Findings;
+use super::issue_list::Findings;
 use gavel_api::model::Bypass;
 use gavel_api::model::Severity::Warning;
 

@@ -1,6 +1,6 @@
 //! Findings about this node's place in its cluster, and about the other members.
 
-use super::findings::{Findings, name_nodes};
+use super::issue_list::{Findings, name_nodes};
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::{Link, Replication};
 

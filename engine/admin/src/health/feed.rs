@@ -1,6 +1,6 @@
 //! Findings about the market data feed. They are warnings, because trading goes on.
 
-use super::findings::Findings;
+use super::issue_list::Findings;
 use gavel_api::model::Feed;
 use gavel_api::model::Severity::Warning;
 

@@ -9,21 +9,21 @@
 
 mod archive;
 mod bypass;
+mod capacity;
 mod cluster;
-mod directories;
+mod data_directories;
 mod feed;
-mod findings;
+mod issue_list;
 mod network;
 mod process;
 mod storage;
-mod tables;
 #[cfg(test)]
 mod tests;
 mod venue;
 
-use findings::Findings;
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::{Finding, Replication, Status};
+use issue_list::Findings;
 
 /// A health probe.
 #[derive(Clone, Copy, Debug)]
@@ -45,9 +45,9 @@ pub fn assess(status: &mut Status, lag_max_seconds: f64) {
     cluster::check(&mut found, &status.replication, lag_max_seconds);
     network::check(&mut found, &status.replication);
     status.bypass.iter().for_each(|interface| bypass::check(&mut found, interface));
-    directories::check(&mut found, &status.replication);
+    data_directories::check(&mut found, &status.replication);
     venue::check(&mut found, status);
-    tables::check(&mut found, &status.venue);
+    capacity::check(&mut found, &status.venue);
     storage::check(&mut found, status);
     status.archive.iter().for_each(|it| archive::check(&mut found, it, status.time));
     status.feed.iter().for_each(|it| feed::check(&mut found, it, status.replication.primary));

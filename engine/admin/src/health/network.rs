@@ -1,6 +1,6 @@
 //! Findings about the network between this node and its peers.
 
-use super::findings::Findings;
+use super::issue_list::Findings;
 use gavel_api::model::Severity::Warning;
 use gavel_api::model::{LinkTrouble, Replication};
 

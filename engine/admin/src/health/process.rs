@@ -1,6 +1,6 @@
 //! Findings about the process and its host.
 
-use super::findings::Findings;
+use super::issue_list::Findings;
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::Status;
 

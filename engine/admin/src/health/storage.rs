@@ -1,6 +1,6 @@
 //! Findings about the data directory and its disk.
 
-use super::findings::Findings;
+use super::issue_list::Findings;
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::Status;
 

@@ -1,6 +1,6 @@
 //! Findings about the venue: blocks on order entry, halts, and auctions that do not trade.
 
-use super::findings::Findings;
+use super::issue_list::Findings;
 use gavel_api::model::Severity::Warning;
 use gavel_api::model::{LedgerSummary, Scope, Status};
 

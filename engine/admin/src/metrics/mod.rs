@@ -9,13 +9,13 @@ mod compat;
 mod feed;
 mod ledger;
 #[cfg(test)]
-mod manual;
+mod reference_doc;
 
 pub(crate) use compat::compat;
 
-use crate::api::Api;
-use crate::call::{Call, Reply};
+use crate::handler_state::Api;
 use crate::health::{self, ProbeKind};
+use crate::request::{Call, Reply};
 use gavel_api::model::{Peer, Replication, Scope, Status};
 use gavel_api::{Problem, Text};
 use std::collections::BTreeSet;

@@ -1,11 +1,11 @@
 //! Requests that change something, and their results.
 
+use super::digest_comparison::Verification;
 use super::limits::Limits;
 use super::symbol::{Bands, Definition, PhaseChange, SymbolSettings};
 use super::symbol_move::{MoveStatus, SymbolMove};
 use super::venue::{Scope, Target};
 use super::venue_file::VenueChange;
-use super::verification::Verification;
 use crate::problem::Problem;
 use std::collections::BTreeMap;
 

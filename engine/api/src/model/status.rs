@@ -1,6 +1,6 @@
 //! What a node reports about itself.
 
-use super::directories::{Directories, PendingLimit, SnapshotTransfer};
+use super::data_directories::{Directories, PendingLimit, SnapshotTransfer};
 use super::venue::{Scope, Session};
 use super::{Archive, Bypass, Feed, TableUse, Totals};
 use crate::histogram::Histogram;

@@ -8,7 +8,7 @@
 //! Invariants: any bytes are safe to apply; an entry that does not decode is skipped on all nodes.
 //! Not here: etcd's data model (store/).
 
-mod holds;
+mod cache_leases;
 mod sessions;
 mod state;
 
@@ -22,13 +22,13 @@ use crate::validate::validate;
 use crate::{Bytes, Error};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
+use cache_leases::Holds;
 use core::ops::Range;
 use gavel_contract::{
     AuditedOrder, BadState, Machine, Outbox, StateSink, StateSource, StepResult, WithoutOrders,
 };
 use gavel_types::{CommandKind, LogRecord, OrderId, Price, planted};
 use gavel_types::{SessionSlot, Stamp, SymbolId};
-use holds::Holds;
 use sessions::Sessions;
 use xxhash_rust::xxh3::Xxh3Default;
 

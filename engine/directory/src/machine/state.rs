@@ -1,7 +1,7 @@
 //! A snapshot of the directory: framed [`Item`]s up to an empty frame. Its size follows the live
 //! keys and the history that is not compacted.
 
-use super::holds::SavedHold;
+use super::cache_leases::SavedHold;
 use super::sessions::SavedSession;
 use super::{Directory, Entry};
 use crate::Bytes;

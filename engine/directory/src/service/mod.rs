@@ -5,8 +5,8 @@
 //! for a read index that was asked for after it came; a poll does a bounded amount of work.
 //! Not here: status, members, locks and elections (gavel-directory-server).
 
+mod catch_up;
 mod hot_keys;
-mod joining;
 mod lease_clock;
 mod proposer;
 mod reads;
@@ -22,9 +22,9 @@ use crate::validate::{may_write, puts_into_open_delete, require, validate};
 use crate::{Bytes, Directory, Error, Quota};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use catch_up::Joining;
 use core::net::SocketAddr;
 use gavel_contract::{Now, ReplicatedLog};
-use joining::Joining;
 use proposer::Proposer;
 use reads::Reads;
 use watches::Watches;

@@ -8,9 +8,9 @@
 //! does not read is disconnected. Every message that arrived before the socket closed is taken.
 //! Limits: [`INPUT_BYTES`], [`OUTPUT_BYTES`], [`STALL_NS_MAX`].
 
-use super::host::{Direction, Dismissal, Host};
-use super::link::{BinarySession, Link};
-use super::rate::Rate;
+use super::io_port::{Direction, Dismissal, Host};
+use super::primary_link::{BinarySession, Link};
+use super::rate_limit::Rate;
 use crate::codec::without_market_data;
 use crate::session::CLOSED_TEXT;
 use crate::{Close, Logon, Now};

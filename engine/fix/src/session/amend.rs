@@ -1,9 +1,9 @@
 //! Cancels, replaces and mass cancels.
 
-use super::entry::{Draft, Outcome, Refusal};
+use super::order_entry::{Draft, Outcome, Refusal};
 use crate::codec::{Put, SOH, Tag, tag};
-use crate::fold::reasons::order_rejected;
-use crate::fold::{Order, number_of};
+use crate::session_state::reasons::order_rejected;
+use crate::session_state::{Order, number_of};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MassAction, MassActionScope, MassActionType, OrdType, OrderId,
     OrderRejectReason, Price, ReplaceOrder, Side, SymbolId,

@@ -4,14 +4,14 @@
 //! logged messages.
 //! Invariants: a balance from the node takes no MsgSeqNum until the connection logs its message, so
 //! the fold knows nothing of inquiries. The node decides which accounts a session may see.
-//! Limits: [`INQUIRIES_MAX`], [`UNSENT_MAX`], and the rate of lists (queries.rs).
+//! Limits: [`INQUIRIES_MAX`], [`UNSENT_MAX`], and the rate of lists (order_status.rs).
 
-use super::peer::Turn;
+use super::connection::Turn;
 use super::securities::REQUEST_ID_BYTES_MAX;
 use super::{Connection, Session};
 use crate::codec::{Message, Put, Reason, msg_type, tag};
-use crate::fold::reasons;
-use crate::fold::record::{Entry, Outgoing};
+use crate::session_state::log_records::{Entry, Outgoing};
+use crate::session_state::reasons;
 use crate::{Now, Report};
 use gavel_types::{
     Account, AssetId, Balance, BalanceQuery, BalancesEnd, BusinessReject, BusinessRejectReason,

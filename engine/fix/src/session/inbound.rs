@@ -3,16 +3,16 @@
 //! Limits: [`EARLY_BYTES_MAX`], [`GARBLED_MAX`].
 
 use super::Close;
-use super::greeting::too_low;
-use super::peer::{Step, Turn};
+use super::connection::{Step, Turn};
+use super::logon::too_low;
 use super::rollback::CLOSED_TEXT;
 use crate::codec::{
     Field, Message, Put, Reason, SKIPPED_BYTES_MAX, Split, is_header, is_trailer, msg_type, split,
     stand_in, tag, timestamp, validate,
 };
-use crate::fold::number_of;
-use crate::fold::record::{Entry, Outgoing, POSS_RESEND};
 use crate::logon::{NUMBER_MAX, is_on_time};
+use crate::session_state::log_records::{Entry, Outgoing, POSS_RESEND};
+use crate::session_state::number_of;
 use crate::{Instruments, Logon, Service};
 use gavel_types::planted;
 

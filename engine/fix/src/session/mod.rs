@@ -12,36 +12,36 @@
 
 mod amend;
 mod balances;
-mod copies;
-mod description;
-mod entry;
-mod evidence;
-mod greeting;
+mod connection;
+mod delivery_tracking;
+mod drop_copy;
+mod duplicates;
 mod inbound;
-mod link;
-mod peer;
-mod prices;
-mod queries;
-mod receipt;
-mod received;
-mod repeats;
+mod instrument_fields;
+mod logon;
+mod market_data;
+mod order_entry;
+mod order_status;
+mod pending_requests;
+mod rejected_requests;
 mod rollback;
+mod rollback_detection;
 mod securities;
 mod status;
 mod transmit;
-mod unhonoured;
+mod unsupported_fields;
 
 pub(crate) use rollback::CLOSED_TEXT;
 pub use status::{Close, Status};
 
 use crate::codec::Field;
-use crate::fold::History;
-use crate::fold::record::{Entry, Record, is_checkpoint, is_last};
+use crate::session_state::History;
+use crate::session_state::log_records::{Entry, Record, is_checkpoint, is_last};
 use crate::{Config, Instruments, Logon, Now, Numbers, Report, Request, SECOND_NS};
-use evidence::Evidence;
+use connection::{Buffers, Peer, Turn};
 use gavel_types::{InstrumentNotice, Nanos, ReportNo, Stamp, planted};
-use link::{Author, Link};
-use peer::{Buffers, Peer, Turn};
+use pending_requests::{Author, Link};
+use rollback_detection::Evidence;
 
 /// The firm's connection is closed after this long without an awaited report from the node, so that
 /// the firm tries another gateway.

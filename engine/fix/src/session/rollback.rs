@@ -9,14 +9,14 @@
 //! Logon is ever asked for. The record that opens the session also gives the firm its News message.
 //! Each Logon repeats that message until the firm is known to have accepted the venue's numbers.
 
-use super::evidence::SETTLED_NS;
-use super::peer::Turn;
+use super::connection::Turn;
+use super::rollback_detection::SETTLED_NS;
 use super::{Connection, Session};
 use crate::codec::{Message, msg_type, tag, time_text};
 use crate::config::VOID_PERIODS_MAX;
-use crate::fold::record::{Asked, Closure, Entry, Restart, Stage};
-use crate::fold::{Class, Fold};
 use crate::logon::NUMBER_MAX;
+use crate::session_state::log_records::{Asked, Closure, Entry, Restart, Stage};
+use crate::session_state::{Class, Fold};
 use crate::{Logon, Rollback, Void};
 use gavel_types::{Nanos, planted};
 use xxhash_rust::xxh3::xxh3_64;

@@ -1,11 +1,11 @@
 //! Answers about instruments: definitions, lists and trading status, and news of their changes.
 
-use super::description::{put_definition, put_list_entry, put_name};
-use super::peer::Turn;
+use super::connection::Turn;
+use super::instrument_fields::{put_definition, put_list_entry, put_name};
 use crate::Instruments;
 use crate::codec::{Message, Put, Version, msg_type, tag};
-use crate::fold::record::Entry;
 use crate::instruments::Instrument;
+use crate::session_state::log_records::Entry;
 use gavel_types::{InstrumentNotice, Listing, Product, SymbolId, TradingPhase};
 use std::collections::HashMap;
 

@@ -4,11 +4,11 @@
 //! one. It is produced only as fast as the firm reads, so a large request takes no extra memory.
 //! Limits: [`RESENDS_MAX`].
 
-use super::peer::Turn;
+use super::connection::Turn;
 use super::{Close, Session};
 use crate::codec::{Put, msg_type, put_frame, tag};
-use crate::fold::record::Outgoing;
-use crate::fold::{Class, Store, Stored};
+use crate::session_state::log_records::Outgoing;
+use crate::session_state::{Class, Store, Stored};
 use crate::{Recall, SECOND_NS};
 use gavel_types::{ExecId, Nanos, planted};
 use std::collections::VecDeque;

@@ -2,7 +2,7 @@
 
 use super::{Rig, START_NS, frame, time_text};
 use crate::codec::{BadDecimal, Message, Put, Split, decimal, split, timestamp, validate};
-use crate::copy::Copier;
+use crate::drop_copy::Copier;
 use crate::{BadLogon, Close, Logon, MESSAGE_BYTES_MAX, Report, SECOND_NS, Version, for_log};
 use gavel_types::{Nanos, Price, Side, Stamp};
 

@@ -1,7 +1,7 @@
 //! What exports learn of an order from its session's stored reports.
 
 use super::recovery::{churn, small};
-use crate::copy::{ReportsFrom, Stored};
+use crate::drop_copy::{ReportsFrom, Stored};
 use crate::{Lookup, Report};
 use gavel_types::Side;
 

@@ -1,8 +1,8 @@
 //! Takeovers by a gateway that has followed the session's stored reports.
 
 use super::Rig;
-use crate::copy::Stored;
 use crate::driver::Kept;
+use crate::drop_copy::Stored;
 use crate::{Close, Version};
 use gavel_contract::BookPlan;
 use gavel_types::ReportNo;

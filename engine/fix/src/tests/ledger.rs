@@ -5,7 +5,7 @@ use super::products::VERSIONS;
 use super::{Received, Rig};
 use crate::Version;
 use gavel_contract::OrderMachine;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_types::*;
 
 fn assets() -> [Asset; 2] {

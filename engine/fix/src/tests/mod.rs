@@ -20,8 +20,8 @@ mod rollbacks;
 mod services;
 
 use crate::codec::time_text;
-use crate::copy::Stored;
-use crate::market::Market;
+use crate::drop_copy::Stored;
+use crate::market_data::Market;
 use crate::{
     Close, Config, Instruments, Logon, Now, Recall, Report, Request, SECOND_NS, Session, Version,
 };

@@ -6,7 +6,7 @@ use super::{Instruments, Recall, Report, Request, Stored};
 use gavel_book::Book;
 use gavel_contract::{BookPlan, Machine, SessionPlan, SymbolSpec};
 use gavel_session::Sessioned;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_types::{
     Account, AdminStart, CalendarId, ClOrdId, Command, ConnId, Index, InstrumentEntry,
     InstrumentNotice, KeyRole, Listing, LogRecord, Memo, Name, Nanos, NegotiateSession, NewOrder,

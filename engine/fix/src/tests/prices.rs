@@ -3,7 +3,7 @@
 use super::{Received, Rig};
 use crate::Version;
 use crate::codec::without_market_data;
-use crate::market::{Change, Level, Proof, Trade, Update};
+use crate::market_data::{Change, Level, Proof, Trade, Update};
 use gavel_types::FeedChannel::Wide;
 use gavel_types::{
     InstrumentNotice, Listing, Name, Price, Qty, Random, Side, SymbolId, TrdMatchId,

@@ -3,7 +3,7 @@
 use super::{Rig, START_NS};
 use crate::{SECOND_NS, Version};
 use gavel_contract::OrderMachine;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_types::*;
 
 const AMZN: SymbolId = SymbolId(1);

@@ -1,7 +1,7 @@
 //! Instruments, session messages and the drop copy.
 
 use super::Rig;
-use crate::copy::{Batch, Copier, DropCopy, Reading, Scope, Task};
+use crate::drop_copy::{Batch, Copier, DropCopy, Reading, Scope, Task};
 use crate::{Close, Config, Instruments, Report, Service, Version};
 use gavel_types::{InstrumentNotice, Listing, Name, Side, SymbolId, TradingPhase};
 

@@ -5,7 +5,8 @@
 //!
 //! Invariants: a compressed frame is shorter than the plain one; no call allocates.
 //! Limits: [`FRAME_BYTES_MIN`], [`AFTER_CONGESTION_BYTES`], [`SKIPPED_AFTER_FAILURE`].
-//! Not here: the frames' authentication tags, which are computed after compression (seal.rs).
+//! Not here: the frames' authentication tags, which are computed after compression
+//! (authentication.rs).
 
 use gavel_contract::PEER_FRAME_BYTES_MAX;
 

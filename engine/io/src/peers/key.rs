@@ -5,7 +5,7 @@
 //!
 //! Invariants: a key is wiped from memory when it is dropped, and is never shown.
 //! Limits: [`KEYS_MAX`].
-//! Not here: the handshake (seal.rs).
+//! Not here: the handshake (authentication.rs).
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;

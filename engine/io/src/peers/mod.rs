@@ -16,41 +16,41 @@
 //! [`gavel_contract::PEER_FRAME_BYTES_MAX`].
 //! Not here: what a frame says (replication).
 
+mod authentication;
 mod buffer;
 mod compression;
+mod connector;
+mod datagram_fast_path;
 mod datagrams;
-mod express;
-mod keeper;
+mod dns;
 mod key;
-mod label;
-mod lookup;
+mod node_label;
 mod refusal;
-mod seal;
 #[cfg(test)]
 mod tests;
 mod udp_check;
 
-pub use keeper::{
+pub use connector::{
     AddressBook, CallLink, DialResult, PeerFault, PeerTrouble, PeerWatch, ask_history,
 };
+pub use dns::{Lookup, listen_address};
 pub use key::{ClusterKey, KeyFault};
-pub use lookup::{Lookup, listen_address};
 pub use refusal::{PeerCounts, REHEARSAL_BITS, Refusal, Stranger};
 
 use crate::clock::lease_clocks;
 use crate::xdp::Device;
 use crate::xdp::packet::Route;
+use authentication::{DATAGRAM_HEAD_BYTES, DATAGRAM_LANE, DatagramHead, PROBE_LANE};
 use buffer::{Incoming, Outgoing};
+use connector::{Keeper, News};
+use datagram_fast_path::EXPRESS;
 use datagrams::Datagrams;
-use express::EXPRESS;
 use gavel_contract::{
     Address, DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers,
 };
 use gavel_types::NodeId;
-use keeper::{Keeper, News};
 use mio::unix::SourceFd;
 use mio::{Events, Interest, Poll, Token};
-use seal::{DATAGRAM_HEAD_BYTES, DATAGRAM_LANE, DatagramHead, PROBE_LANE};
 use std::io;
 use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, RawFd};

@@ -2,10 +2,10 @@
 //!
 //! Invariants: every refusal is counted; the same cause at the same host is logged once a minute.
 //! Limits: [`NAMED_MAX`] lines in [`NAMED_FOR`], however many hosts connect.
-//! Not here: the handshake (seal.rs).
+//! Not here: the handshake (authentication.rs).
 
 use super::NODES_MAX;
-use super::seal::VERSIONS;
+use super::authentication::VERSIONS;
 use gavel_types::NodeId;
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};

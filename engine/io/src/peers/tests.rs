@@ -8,7 +8,7 @@ use std::time::Instant;
 const LOCAL: &str = "127.0.0.1:0";
 
 fn free_address() -> SocketAddr {
-    crate::ports::free_address().unwrap()
+    crate::free_ports::free_address().unwrap()
 }
 
 fn options(id: u8, at: [SocketAddr; 2], key: u8) -> PeerOptions {
@@ -317,7 +317,7 @@ fn connections_that_say_nothing_do_not_keep_a_member_out() {
     let (at, mut into) = ([free_address(), free_address()], vec![0; PEER_FRAME_BYTES_MAX]);
     let mut one = PeerNet::new(&options(1, at, 7)).unwrap();
     let connect = |_| std::net::TcpStream::connect(at[0]).unwrap();
-    let silent: Vec<_> = (0..keeper::greeting::GREETINGS_MAX).map(connect).collect();
+    let silent: Vec<_> = (0..connector::handshake::GREETINGS_MAX).map(connect).collect();
     let mut two = PeerNet::new(&options(2, at, 7)).unwrap();
     until(&mut [&mut two, &mut one], &mut into, |event| *event == PeerEvent::Up(NodeId(1)));
     let newest = silent.last().unwrap();

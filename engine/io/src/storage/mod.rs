@@ -8,29 +8,29 @@
 //! Not here: what the bytes mean (gavel-journal).
 //! Source: open(2) O_DIRECT, pwritev2(2) RWF_DSYNC, io_uring_setup(2), io_uring_enter(2).
 
-mod access;
-mod ahead;
 mod buffers;
+mod device_checks;
+mod direct_io_check;
 mod directory;
 pub(crate) mod fault;
-mod freed;
 mod identity;
-mod inline;
-mod medium;
-mod prepare;
+mod overwrite_in_place;
 mod probe;
-mod room;
+mod read_ahead;
 mod segment;
+mod segment_preallocation;
+mod segment_recycling;
 mod store;
 mod tailing;
+mod thread_writer;
+mod tmpfs_writer;
 mod uring;
-mod writer;
 
-pub use access::is_in_memory;
-pub use ahead::AheadReader;
+pub use device_checks::{Keeps, Medium};
+pub use direct_io_check::is_in_memory;
 pub use directory::LogDirectory;
 pub use identity::Identity;
-pub use medium::{Keeps, Medium};
+pub use read_ahead::AheadReader;
 pub use segment::{SegmentReader, file_name as segment_file_name};
 pub use store::FileLogStore;
 pub use tailing::TailingReader;

@@ -4,15 +4,15 @@
 //! for the operator on what does not.
 //! Invariants: a full disk does not make the probe refuse a start.
 //! Limits: one file of one page, removed again; [`TIMEOUT`] for it to be written.
-//! Not here: the engines (uring.rs, writer.rs).
+//! Not here: the engines (uring.rs, thread_writer.rs).
 
 use super::buffers::{ALIGNMENT_BYTES, Buffers};
 use super::fault::fault;
-use super::inline::Inline;
 use super::store::{Engine, Job, TIMEOUT};
+use super::thread_writer::{Habits, Writer};
+use super::tmpfs_writer::Inline;
 use super::uring::Uring;
-use super::writer::{Habits, Writer};
-use super::{DurableMode, StoreOptions, access, room, segment};
+use super::{DurableMode, StoreOptions, direct_io_check, overwrite_in_place, segment};
 use crate::faults::{self, Step};
 use gavel_contract::{BufferId, StoreFault};
 use std::fs::{File, OpenOptions};
@@ -37,7 +37,7 @@ pub(super) fn direct(directory: &Path, notes: &mut Vec<String>) -> Result<bool, 
     };
     let obstacle = match open(libc::O_DIRECT) {
         Ok(file) => obstacle(&file, &path, there.is_none()),
-        Err(e) if access::is_misaligned(&e) => {
+        Err(e) if direct_io_check::is_misaligned(&e) => {
             open(0).map_err(|e| fault("opening", &path, &e))?;
             Some("the file system refuses O_DIRECT".to_owned())
         }
@@ -58,12 +58,12 @@ pub(super) fn direct(directory: &Path, notes: &mut Vec<String>) -> Result<bool, 
 /// The reason why direct writes do not work on a file opened with O_DIRECT, if any.
 fn obstacle(file: &File, path: &Path, is_new: bool) -> Option<String> {
     if is_new {
-        room::write_in_place(file);
+        overwrite_in_place::write_in_place(file);
     }
-    if let Some(why) = access::obstacle(file) {
+    if let Some(why) = direct_io_check::obstacle(file) {
         return Some(why);
     }
-    if room::is_copied_on_write(file) {
+    if overwrite_in_place::is_copied_on_write(file) {
         return Some("btrfs uses copy-on-write for it (chattr +C is refused)".to_owned());
     }
     // The system may not report its alignment, so try a 4 KiB transfer at offset 4 KiB.
@@ -73,7 +73,7 @@ fn obstacle(file: &File, path: &Path, is_new: bool) -> Option<String> {
         true => faults::call(Step::Write, path, || file.write_at(bytes, at)),
         false => faults::call(Step::Read, path, || file.read_at(bytes, at)),
     };
-    let is_refused = tried.is_err_and(|e| access::is_misaligned(&e));
+    let is_refused = tried.is_err_and(|e| direct_io_check::is_misaligned(&e));
     is_refused.then(|| format!("the disk's sectors are larger than {ALIGNMENT_BYTES} bytes"))
 }
 
@@ -93,7 +93,7 @@ pub(super) fn choose_engine(
         return Ok((Engine::Inline(Inline::new(buffers.count())), options.mode));
     }
     let options = &mut options.clone();
-    if !access::keeps_dsync(directory) {
+    if !direct_io_check::keeps_dsync(directory) {
         options.writer_syncs = true;
         if options.mode == DurableMode::UringDsync {
             options.mode = DurableMode::UringFdatasync;

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a directory's path in; numbers, bytes and open files out.
 //! Invariants: a file named `wal-<16 hex digits>.seg` was complete when it got that name.
 //! Limits: none but the filesystem's.
-//! Not here: making a segment (prepare.rs), writing one (uring.rs, writer.rs).
+//! Not here: making a segment (segment_preallocation.rs), writing one (uring.rs, thread_writer.rs).
 
 use super::fault::{attempt, fault};
 use super::identity::sync_directory;

@@ -4,18 +4,20 @@
 //! Invariants: a write completes once, and its buffer and file stay valid until then. A short write
 //! is a failure. After "no room" the buffer is unchanged, so the write can be retried.
 //! Limits: [`super::StoreOptions`].
-//! Not here: how bytes become durable (uring.rs, writer.rs, inline.rs), how segments come to be
-//! (prepare.rs).
+//! Not here: how bytes become durable (uring.rs, thread_writer.rs, tmpfs_writer.rs), how segments
+//! come to be (segment_preallocation.rs).
 
 use super::buffers::{ALIGNMENT_BYTES, Buffers};
 use super::fault::fault;
 use super::identity::sync_directory;
-use super::inline::Inline;
-use super::prepare::{self, Preparer, Site, Wanted};
 use super::probe;
+use super::segment_preallocation::{self, Preparer, Site, Wanted};
+use super::thread_writer::Writer;
+use super::tmpfs_writer::Inline;
 use super::uring::Uring;
-use super::writer::Writer;
-use super::{DurableMode, OPEN_SEGMENTS_MAX, StoreOptions, medium, room, segment};
+use super::{
+    DurableMode, OPEN_SEGMENTS_MAX, StoreOptions, device_checks, overwrite_in_place, segment,
+};
 use crate::faults::{self, Step};
 use gavel_contract::{
     BufferId, LogDone, LogStore, LogWrite, SegmentNo, StoreFault, StoreFaultKind,
@@ -169,14 +171,14 @@ impl FileLogStore {
             direct,
             freed_segments_max: options.freed_segments_max,
             remove_after_idle: options.remove_after_idle,
-            is_short_of_room: crate::gauges::is_short_of_room,
+            is_short_of_room: crate::host_readings::is_short_of_room,
             housekeeping_cpus: options.housekeeping_cpus.clone(),
         };
         let mut store = Self {
             preparer: Preparer::start(site.clone())?,
             site,
             mode,
-            is_serial: medium::needs_flushes(directory),
+            is_serial: device_checks::needs_flushes(directory),
             notes,
             preparing: None,
             open: [const { None }; OPEN_SEGMENTS_MAX],
@@ -194,7 +196,7 @@ impl FileLogStore {
     /// free for the next segment. Others are opened when written to.
     fn open_newest(&mut self) -> Result<(), StoreFault> {
         for segment in newest(&self.site.directory, self.site.segment_bytes)? {
-            let file = prepare::open(&self.site, &self.path(segment))?;
+            let file = segment_preallocation::open(&self.site, &self.path(segment))?;
             self.install(segment, file)?;
         }
         Ok(())
@@ -264,7 +266,7 @@ impl FileLogStore {
         }
         let path = self.path(segment);
         assert!(path.exists(), "a write goes to a prepared segment");
-        let file = prepare::open(&self.site, &path)?;
+        let file = segment_preallocation::open(&self.site, &path)?;
         self.install(segment, file)
     }
 
@@ -331,7 +333,7 @@ fn secure_newest(
 ) -> Result<(), StoreFault> {
     let mut is_renamed = false;
     for segment in newest(directory, segment_bytes)? {
-        match room::secure(&directory.join(segment::file_name(segment))) {
+        match overwrite_in_place::secure(&directory.join(segment::file_name(segment))) {
             Ok(renamed) => is_renamed |= renamed,
             Err(why) => notes.push(format!(
                 "{why}. On a full disk a write may find no room there, though the segment is whole: \

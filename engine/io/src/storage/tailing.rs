@@ -8,8 +8,8 @@
 //! Not here: how far the log is durable, what is in it (gavel-journal's tail).
 //! Source: open(2) O_DIRECT.
 
-use super::access;
 use super::buffers::{ALIGNMENT_BYTES, Buffers};
+use super::direct_io_check;
 use super::fault::fault;
 use super::segment::{file_name, list};
 use crate::faults::{self, Step};
@@ -75,11 +75,11 @@ impl Files {
             })
         };
         let file = match if self.direct { open(libc::O_DIRECT) } else { open(0) } {
-            Err(e) if self.direct && access::is_misaligned(&e) => {
+            Err(e) if self.direct && direct_io_check::is_misaligned(&e) => {
                 self.direct = false;
                 open(0)
             }
-            Ok(file) if self.direct && access::obstacle(&file).is_some() => {
+            Ok(file) if self.direct && direct_io_check::obstacle(&file).is_some() => {
                 self.direct = false;
                 open(0)
             }
@@ -99,7 +99,7 @@ impl Files {
                 Ok(bytes) => return Ok(bytes),
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
                 // The device has larger sectors, and statx did not report that.
-                Err(e) if self.direct && access::is_misaligned(&e) => {
+                Err(e) if self.direct && direct_io_check::is_misaligned(&e) => {
                     (self.direct, self.open) = (false, None);
                 }
                 Err(e) => {

@@ -6,7 +6,7 @@
 //! Not here: frames, sessions.
 
 mod slots;
-mod stack;
 pub mod tcp;
+mod user_tcp;
 
-pub use stack::stack_bytes;
+pub use user_tcp::stack_bytes;

@@ -1,11 +1,11 @@
 //! The sockets of one interface, shared by order entry (TCP) and the peer network (UDP).
 //!
-//! Invariants: both users run on one thread, and the thread that replaces sockets (keeper.rs) takes
-//! their lock only when sockets come or go. Unread UDP frames do not hold up TCP. Frames leave
-//! through queue 0, in order. Received frames of all queues are merged by their timestamps.
+//! Invariants: both users run on one thread, and the thread that replaces sockets (socket_setup.rs)
+//! takes their lock only when sockets come or go. Unread UDP frames do not hold up TCP. Frames
+//! leave through queue 0, in order. Received frames of all queues are merged by their timestamps.
 //! Limits: [`DEFERRED_MAX`] UDP frames wait for their reader; more are dropped.
 
-use super::meter::{Counts, Meter};
+use super::counters::{Counts, Meter};
 use super::packet::{Route, allow_fragments, is_udp};
 use super::socket::{FRAME_BYTES, Socket};
 use super::{MTU_MAX, QUEUES_MAX, State, checked};

@@ -7,7 +7,7 @@
 //! Limits: [`BUSY_TIMEOUT`].
 
 use super::driver::Ioctls;
-use super::handover::{LoaderLink, READY, Report, Request, SOCKETS, greeting};
+use super::loader_protocol::{LoaderLink, READY, Report, Request, SOCKETS, greeting};
 use super::netlink::{self, Interface, Tag};
 use super::plan::{Host, Plan};
 use super::program::Program;

@@ -13,25 +13,25 @@
 //! Not here: TCP (transport/stack), what peers send (peers/); ARP and ICMP (the kernel).
 //! Source: Linux, Documentation/networking/af_xdp.rst.
 
+mod counters;
 mod device;
 mod driver;
-mod handover;
-mod keeper;
 mod loader;
-mod meter;
+mod loader_protocol;
 mod netlink;
 pub(crate) mod packet;
 mod plan;
 mod program;
 mod socket;
+mod socket_setup;
 
+pub use counters::Counts;
 pub use device::Device;
 pub(crate) use device::{Link, frame_buffer};
 pub(crate) use driver::Ioctls;
-pub use keeper::{Keeper, State};
 pub use loader::Loader;
-pub use meter::Counts;
 pub(crate) use socket::{FRAME_BYTES, set_option};
+pub use socket_setup::{Keeper, State};
 
 use std::fmt;
 use std::io;

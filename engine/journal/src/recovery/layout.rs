@@ -6,7 +6,7 @@
 //! the last may have a wrong length, and only if it holds no block.
 //! Not here: blocks (recovery.rs, whose table lists the cases).
 
-use super::window::Window;
+use super::read_buffer::Window;
 use super::{LogPoint, Refusal};
 use crate::format::{Probe, SECTOR_BYTES, UNIT_BYTES, probe};
 use alloc::vec::Vec;

@@ -1,7 +1,7 @@
 //! Shows each audit record in the event log, and a failure to store it as a finding.
 
 use crate::events::event;
-use crate::observe::diagnosis::Diagnosis;
+use crate::observe::health_issues::Diagnosis;
 use gavel_admin::Changes;
 use gavel_api::model::AuditRecord;
 use std::path::Path;

@@ -3,16 +3,16 @@
 //!
 //! Invariants: leadership goes only to a node that is reachable and caught up; no request here can
 //! make a primary without a majority.
-//! Not here: when a change counts as in force (control/effect.rs).
+//! Not here: when a change counts as in force (control/await_completion.rs).
 
-use crate::cluster::handle::ReplicatorHandle;
 use crate::cluster::preconditions::objection;
+use crate::cluster::replicator_handle::ReplicatorHandle;
 use crate::control::members::{self, Role};
 use crate::control::{
     Answer, Effect, Request, Status, Unfinished, await_effect, refusals, usual_timeout,
 };
-use crate::observe::examiner::Examiner;
-use crate::observe::values::not_primary;
+use crate::observe::api_values::not_primary;
+use crate::observe::status_builder::Examiner;
 use crate::wait::OPERATION_TIMEOUT;
 use gavel_admin::Progress;
 use gavel_api::Problem;

@@ -8,7 +8,7 @@ use crate::exit::{self, Failure};
 use crate::start::Start;
 use gavel_api::URL_FILE;
 use gavel_config::AdminListen;
-use gavel_io::replace::{Care, replace};
+use gavel_io::atomic_file::{Care, replace};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
 use std::{fs, io};

@@ -7,29 +7,29 @@
 //!
 //! Not here: HTTP, access and audit (gavel-admin); the documents (gavel-api).
 
-mod api;
 mod audit;
-mod caches;
 mod changes;
 mod cluster;
+mod control_socket;
+mod dispatch;
+mod emergency_precedence;
+mod export_caches;
 mod listen;
-mod overtaking;
 mod reads;
 mod service;
-mod socket;
 
 pub(crate) use listen::{Listener, listen};
 pub(crate) use service::Service;
 
-use crate::cluster::member::Member;
+use crate::cluster::start_member::Member;
 use crate::keys::KeySender;
 use crate::observe::Examiner;
-use crate::venue::answering::Asker;
-use crate::venue::files::Found;
+use crate::venue::local_files::Found;
+use crate::venue::shadow_query_server::Asker;
 use cluster::Cluster;
+use control_socket::Control;
 use gavel_admin::Node;
 use gavel_pipeline::Handles;
-use socket::Control;
 use std::sync::Arc;
 
 /// Sets up the handling of operators' changes, which every kind of node has.

@@ -1,15 +1,15 @@
 //! The node as the admin API sees it: what its handlers share, and its status.
 //!
-//! Not here: the dispatch of calls (api.rs).
+//! Not here: the dispatch of calls (dispatch.rs).
 
-use super::caches::{EndedUnits, Lookups};
 use super::cluster::Cluster;
-use super::overtaking::Stops;
+use super::emergency_precedence::Stops;
+use super::export_caches::{EndedUnits, Lookups};
 use crate::history::volumes::Volumes;
-use crate::observe::export::Pages;
+use crate::observe::symbol_move_export::Pages;
 use crate::observe::{Examiner, host};
 use crate::start::Start;
-use crate::start::markers::REHEARSAL;
+use crate::start::override_files::REHEARSAL;
 use crate::venue::Registrar;
 use gavel_admin::health;
 use gavel_api::model::{Host, Status};
@@ -29,7 +29,7 @@ const TUNING_INTERVAL: Duration = Duration::from_secs(300);
 
 /// A listing of balances that is partly read: the name of its next page, the time of its latest,
 /// and its rows with the number of those that are read.
-type Listing = (String, Instant, (crate::balances::Sheet, usize));
+type Listing = (String, Instant, (crate::balance_rows::Sheet, usize));
 
 pub(crate) struct Service {
     pub(super) start: Start,
@@ -127,7 +127,7 @@ impl Service {
         figures.cpu_seconds = host::cpu_seconds();
         figures.resident_bytes = host::resident_bytes();
         figures.hugepage_bytes = self.hugepage_bytes;
-        let clock = gavel_io::gauges::clock_discipline();
+        let clock = gavel_io::host_readings::clock_discipline();
         figures.clock_synchronized = clock.is_synchronized;
         figures.clock_offset_seconds = clock.offset_ns.map(|ns| ns as f64 / 1e9);
     }

@@ -1,7 +1,7 @@
 //! Ends the process when the replicator meets a fault.
 
-use crate::disk::orphans::OrphanFiles;
-use crate::disk::votes::VoteFile;
+use crate::disk::truncated_records::OrphanFiles;
+use crate::disk::vote_file::VoteFile;
 use crate::events::{self, event};
 use crate::exit;
 use crate::start::ready_file::ReadyFile;

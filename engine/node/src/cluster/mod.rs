@@ -2,11 +2,11 @@
 //!
 //! Not here: what a cluster does (gavel-replication); a member's files (disk).
 
+pub(crate) mod events;
 pub(crate) mod fail_stop;
-pub(crate) mod handle;
-pub(crate) mod member;
 pub(crate) mod network;
 pub(crate) mod preconditions;
+pub(crate) mod replicator_handle;
 mod roster_updates;
-mod successor;
-pub(crate) mod transitions;
+mod split_brain_guard;
+pub(crate) mod start_member;

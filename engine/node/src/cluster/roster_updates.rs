@@ -5,7 +5,7 @@
 
 use super::network::OrderAddresses;
 use crate::control::members::Member;
-use crate::disk::roster::{NAME, write};
+use crate::disk::members_file::{NAME, write};
 use crate::events::event;
 use gavel_io::peers::{AddressBook, PeerNet};
 use gavel_replication::{Roster, RosterEnds, RosterUpdate};

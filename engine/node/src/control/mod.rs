@@ -7,16 +7,16 @@
 //!
 //! Inputs -> outputs: a data directory and a [`Request`] -> an [`Answer`].
 //! Invariants: tools and nodes of different releases understand each other's messages.
-//! Not here: the node's side (admin/socket.rs).
+//! Not here: the node's side (admin/control_socket.rs).
 
-mod effect;
+mod await_completion;
+pub mod digest_comparison;
 pub mod members;
 mod protocol;
 pub(crate) mod refusals;
 pub(crate) mod socket;
-pub mod verification;
 
-pub use effect::{Effect, Unfinished, await_effect, usual_timeout};
+pub use await_completion::{Effect, Unfinished, await_effect, usual_timeout};
 pub(crate) use protocol::describe_impairment;
 pub use protocol::{Answer, Envelope, Peer, Request, Status};
 pub use refusals::TRY_AGAIN;

@@ -1,7 +1,7 @@
 //! The requests and answers on the control socket.
 
+use super::digest_comparison::{self, Verification};
 use super::members::{Change, Member};
-use super::verification::{self, Verification};
 use gavel_api::model::Finding;
 use gavel_replication::{CopyRule, Impairment, MemberStatus, ROUNDS_OWED_MAX};
 use gavel_venue::snake_case;
@@ -198,7 +198,7 @@ impl Status {
             unsure: status.is_unsure,
             peers: peers.collect(),
             members: members.collect(),
-            verification: Box::new(verification::of(&status.verification)),
+            verification: Box::new(digest_comparison::of(&status.verification)),
             maintenance: status.in_maintenance,
             impaired: status.impairment.map(describe_impairment),
             matching_rules: status.matching_rules.0,

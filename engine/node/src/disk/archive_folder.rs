@@ -15,8 +15,8 @@
 //! Not here: what the files hold (gavel-pipeline).
 
 use gavel_contract::{StoreFault, StoreFaultKind};
+use gavel_io::atomic_file::{Care, replace};
 use gavel_io::files::read_at;
-use gavel_io::replace::{Care, replace};
 use gavel_io::write_back::WriteBack;
 use gavel_pipeline::archive::{ArchiveFiles, ArchiveFolder, ChainHash, Hash};
 use rustix::fs::{CWD, OFlags, RenameFlags, renameat_with};

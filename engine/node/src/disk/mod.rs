@@ -2,18 +2,18 @@
 //!
 //! Not here: the formats of the log and of snapshots (gavel-journal, gavel-pipeline).
 
-pub mod alone;
+pub(crate) mod agent_types;
 pub(crate) mod archive_folder;
 pub mod backup;
-pub mod digest;
+pub(crate) mod bootstrap_file;
 pub(crate) mod disk_full;
 pub(crate) mod fail_stop;
-pub(crate) mod kind;
+pub mod force_single_node;
+pub(crate) mod members_file;
+pub(crate) mod node_kind;
 pub(crate) mod open;
-pub(crate) mod orphans;
-pub(crate) mod ports;
-pub(crate) mod roster;
-pub(crate) mod seed_file;
+pub mod state_digest;
 pub mod stored;
 pub(crate) mod stored_config;
-pub(crate) mod votes;
+pub(crate) mod truncated_records;
+pub(crate) mod vote_file;

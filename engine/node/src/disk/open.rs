@@ -1,6 +1,6 @@
 //! Locks a data directory for a node, unless it holds something else.
 
-use super::{backup, kind};
+use super::{backup, node_kind};
 use crate::exit::Failure;
 use gavel_contract::LogReader;
 use gavel_io::storage::{LogDirectory, SegmentReader};
@@ -8,19 +8,20 @@ use std::path::Path;
 
 /// Opens the data directory of a matching node.
 pub(crate) fn for_matching(data: &Path) -> Result<LogDirectory, Failure> {
-    kind::refuse_hosted(data).map_err(Failure::directory)?;
+    node_kind::refuse_hosted(data).map_err(Failure::directory)?;
     lock(data)
 }
 
 /// Opens the data directory of a directory node, and marks a new one as such.
 pub(crate) fn for_hosted(data: &Path) -> Result<LogDirectory, Failure> {
     let (directory, name) = (lock(data)?, data.display());
-    if !kind::is_hosted(data) {
+    if !node_kind::is_hosted(data) {
         if SegmentReader::new(data).segments().is_ok_and(|found| !found.is_empty()) {
             let what = format!("{name} holds a matching engine's log: name another");
             return Err(Failure::directory(what));
         }
-        let made = std::fs::File::create(data.join(kind::MARKER)).and_then(|file| file.sync_all());
+        let made =
+            std::fs::File::create(data.join(node_kind::MARKER)).and_then(|file| file.sync_all());
         made.map_err(|error| Failure::directory(format!("{name}: {error}")))?;
     }
     Ok(directory)

@@ -10,7 +10,7 @@
 use crate::exit::{self, Failure};
 use gavel_config::{ClusterSettings, Settings, changes};
 use gavel_contract::BookPlan;
-use gavel_io::replace::{Care, replace};
+use gavel_io::atomic_file::{Care, replace};
 use std::path::Path;
 
 pub(crate) const NAME: &str = "configuration.toml";

@@ -4,7 +4,7 @@
 //! Invariants: the caller never waits for a terminal, a pipe or a disk; console and recorder each
 //! have a thread. An event is one line, whatever its message holds.
 //! Limits: those of a `Sink`; events lost to a full queue are counted by [`dropped`].
-//! Not here: the messages (run/messages.rs).
+//! Not here: the messages (run/log_messages.rs).
 
 mod console;
 mod entry;

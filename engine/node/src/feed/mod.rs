@@ -7,10 +7,11 @@
 //!
 //! Invariants: the servers answer only `feed.networks`, and no hot thread waits for them. They
 //! serve nothing of a history that a newer one has replaced.
-//! Not here: messages (gavel-session), sending (gavel-pipeline), starting sessions (venue/feed.rs).
+//! Not here: messages (gavel-session), sending (gavel-pipeline), starting sessions
+//! (venue/feed_sessions.rs).
 
 mod glimpse;
-mod outlets;
+mod output_status;
 mod rerequest;
 mod snapshot;
 
@@ -20,12 +21,12 @@ use crate::exit::{self, Failure};
 use gavel_api::model;
 use gavel_config::FeedSettings;
 use gavel_io::cpu;
-use gavel_io::lines::{UdpLines, tcp_server, udp_server};
+use gavel_io::feed_sockets::{UdpLines, tcp_server, udp_server};
 use gavel_pipeline::{Feed, FeedHistory, FeedLinks};
 use gavel_replication::ReadIndex;
 use gavel_session::FeedStatus;
 use gavel_types::{FeedChannel, FeedSession};
-use outlets::Outlet;
+use output_status::Outlet;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::sync::Arc;
@@ -174,7 +175,7 @@ impl Servers {
         }
         if !self.settings.interfaces.iter().all(Ipv4Addr::is_loopback) {
             let figures = Arc::clone(&self.figures);
-            spawn("gavel-lines", move || outlets::watch(&figures))?;
+            spawn("gavel-lines", move || output_status::watch(&figures))?;
         }
         Ok(())
     }

@@ -8,13 +8,13 @@
 //! trades.
 
 use super::cursors::NamedCursor;
-use super::namesakes::Namesakes;
-use super::request::{all_turns, select};
-use super::selection::Selection;
+use super::reused_names::Namesakes;
 use super::totals::{Page, Position, Summary};
-use super::{FixOrders, Rows, Sides, TRADE_COLUMNS, identified_trades, parse_date};
+use super::trade_filter::Selection;
+use super::trade_query::{all_turns, select};
+use super::{FixOrders, Rows, Sides, TRADE_COLUMNS, parse_date, trades_with_fix_ids};
 use crate::disk::stored::{History, Moment, Played, Player, Replayed, Span};
-use crate::venue::busts::{BustDays, CLOSE_BUST_NS};
+use crate::venue::bust_window::{BustDays, CLOSE_BUST_NS};
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::model::{Export, TradeQuery};
 use gavel_book::Book;
@@ -90,7 +90,7 @@ impl Player for Spooler<'_> {
 
     fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
         let (now, mut written) = (record.stamp.time, Ok(()));
-        identified_trades::apply(
+        trades_with_fix_ids::apply(
             (&mut self.collector, &mut self.fix),
             record,
             machine,
@@ -102,7 +102,7 @@ impl Player for Spooler<'_> {
                     written = self
                         .spool
                         .write_all(trade.as_bytes())
-                        .and_then(|()| identified_trades::write(&sides, &mut self.spool));
+                        .and_then(|()| trades_with_fix_ids::write(&sides, &mut self.spool));
                 }
             },
         );
@@ -197,7 +197,7 @@ impl Player for Finder<'_> {
     }
 
     fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
-        identified_trades::apply(
+        trades_with_fix_ids::apply(
             (&mut self.collector, &mut self.fix),
             record,
             machine,
@@ -344,7 +344,7 @@ impl ArchivedTrades {
             self.spool.read_exact(&mut bytes)?;
             let row =
                 Trade::try_read_from_bytes(&bytes).ok().context("a temporary file is damaged")?;
-            let sides = identified_trades::read(&mut self.spool)?;
+            let sides = trades_with_fix_ids::read(&mut self.spool)?;
             // A bust's entry lacks the aggressor and the names at the time, so take the original
             // trade.
             let busted =

@@ -8,21 +8,21 @@
 
 mod archived_postings;
 mod archived_trades;
+mod csv_and_json;
 pub(crate) mod cursors;
 mod fix_orders;
-mod identified_trades;
-pub(crate) mod namesakes;
 pub mod order_events;
 pub(crate) mod postings;
-pub(crate) mod request;
-mod rows;
-pub(crate) mod selection;
+pub(crate) mod reused_names;
 pub(crate) mod totals;
+pub(crate) mod trade_filter;
+pub(crate) mod trade_query;
+mod trades_with_fix_ids;
 pub(crate) mod volumes;
 
 pub use archived_postings::{Bookkeeper, replay_postings, replay_until};
 pub use archived_trades::ArchivedTrades;
+pub use csv_and_json::{Cell, Rows, Sides, TRADE_COLUMNS, csv_name, date, name_of_csv, parse_date};
 pub use fix_orders::{FixOrders, report_files};
 pub use gavel_api::model::RowFormat;
 pub use gavel_venue::Amount;
-pub use rows::{Cell, Rows, Sides, TRADE_COLUMNS, csv_name, date, name_of_csv, parse_date};

@@ -9,11 +9,11 @@
 //! Limits: memory holds the live orders, a bounded text cache, and [`BATCHES`] batches of events.
 //! Source: Commission Delegated Regulation (EU) 2017/580, Annex, table 2.
 
+mod columns;
+mod csv_writer;
 mod fix;
-mod line;
 mod priorities;
-mod spool;
-mod text;
+mod report_buffer;
 mod tracker;
 
 use crate::disk::stored::{History, Played, Span};
@@ -117,7 +117,7 @@ pub fn export(
 ) -> Result<(Played, u64)> {
     let ((full_in, full), (empty_in, empty)) = (mpsc::sync_channel(BATCHES), mpsc::channel());
     std::thread::scope(|scope| {
-        let write = move || text::write(&full, &empty_in, out);
+        let write = move || columns::write(&full, &empty_in, out);
         let writer = std::thread::Builder::new().spawn_scoped(scope, write)?;
         let mut tracker = Tracker::new(history, look_back_days, full_in, empty);
         let played = history.replay(span, &mut tracker);

@@ -5,7 +5,7 @@
 //! No sum mixes currencies: an instrument that has changed its currency has a row for each.
 
 use super::Cell::{self, Name, Plain};
-use super::rows::value;
+use super::csv_and_json::value;
 use super::{Amount, RowFormat, Rows, date};
 use gavel_pipeline::trades::{Cursor, Trade};
 use gavel_types::{Account, FirmId, Price, SymbolId, TradingDay};

@@ -2,9 +2,9 @@
 //!
 //! Limits: lag in seconds has the resolution of the samples, 20 ms.
 
-use super::directories::{directories, ids, pending_limits, transfer};
-use super::observers::ReplicatorSample;
-use crate::control::verification::{self, Verification};
+use super::agent_samples::ReplicatorSample;
+use super::data_directories::{directories, ids, pending_limits, transfer};
+use crate::control::digest_comparison::{self, Verification};
 use gavel_api::model::{ClusterMember, Link, Peer, Replication, StateHash};
 use gavel_config::ClusterSettings;
 use gavel_contract::{Copies, MemberRole};
@@ -135,7 +135,7 @@ fn member(entry: &gavel_replication::RosterEntry) -> ClusterMember {
 }
 
 fn state_hash(status: &gavel_replication::VerifyStatus) -> Option<StateHash> {
-    let Verification { index, digests, differing, .. } = verification::of(status);
+    let Verification { index, digests, differing, .. } = digest_comparison::of(status);
     let digests = digests.into_iter().map(|each| (each.node.to_string(), each.digest)).collect();
     (index > 0).then_some(StateHash { index, digests, differing })
 }

@@ -8,24 +8,24 @@
 //! this module, and drop samples when a ring is full. Nothing here writes to the log.
 //! Not here: the health rules (gavel-admin); the committed state (`venue`).
 
+mod agent_probe;
+pub(crate) mod agent_samples;
+pub(crate) mod api_values;
 pub(crate) mod bypass;
 mod cluster_view;
-pub mod diagnosis;
-mod directories;
-mod episodes;
-pub(crate) mod examiner;
-pub(crate) mod export;
+mod data_directories;
+pub(crate) mod executor_queries;
+mod health_events;
+pub mod health_issues;
 pub(crate) mod host;
 mod latency;
 pub(crate) mod monitor;
-pub(crate) mod observers;
-mod probe;
-pub(crate) mod queries;
 pub(crate) mod reload_result;
-pub(crate) mod tables;
-mod usage;
-pub(crate) mod values;
+pub(crate) mod state_tables;
+pub(crate) mod status_builder;
+pub(crate) mod symbol_move_export;
+mod table_usage;
 
-pub(crate) use examiner::Examiner;
+pub(crate) use agent_samples::probes;
 pub(crate) use monitor::Agents;
-pub(crate) use observers::probes;
+pub(crate) use status_builder::Examiner;

@@ -3,9 +3,9 @@
 //! Invariants: nothing here touches the data directory, so a slow disk cannot block the lock.
 //! Not here: the health rules (gavel-admin), figures from files (host.rs).
 
+use super::agent_samples::Readers;
 use super::cluster_view::ClusterView;
 use super::host;
-use super::observers::Readers;
 use crate::events::event;
 use crate::keys::{Admitted, log_refusal};
 use crate::start::Start;

@@ -16,7 +16,7 @@ use crate::events::{self, Kind, event};
 use crate::exit;
 use gavel_api::model::{Finding, Severity};
 use gavel_api::{Problem, lock};
-use gavel_io::replace::{Care, replace};
+use gavel_io::atomic_file::{Care, replace};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -5,19 +5,19 @@
 //! Limits: a stopping node waits at most [`DRAIN_TIME`] for its last records to be archived.
 
 use super::background::{self, AfterWork};
+use crate::disk::agent_types::Node;
 use crate::disk::archive_folder::{MEMO, OwnFolder};
-use crate::disk::ports::Node;
 use crate::disk::stored::head_text;
 use crate::events::event;
 use crate::exit::{Failure, no_thread};
-use crate::observe::diagnosis::Diagnosis;
+use crate::observe::health_issues::Diagnosis;
 use gavel_api::model::{Archive, ArchiveGap};
 use gavel_config::{ArchiveSettings, Settings};
 use gavel_contract::{Egress, Ingress, OrderMachine};
 use gavel_io::clock::SystemClock;
-use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::{LogDirectory, TailingReader};
+use gavel_io::zstd_codec::Zstd;
 use gavel_link::Watermark;
 use gavel_pipeline::archive::{
     ArchiveHandles, ArchivePlan, ArchivePorts, ArchiveStatus, Archiver, Author, FILE_RECORDS_MAX,

@@ -8,7 +8,7 @@
 //! Limits: an idle thread sleeps for [`REST_MAX`] at most.
 //! Not here: hot agents (tiles).
 
-use super::tile::AbortOnPanic;
+use super::agent_thread::AbortOnPanic;
 use gavel_contract::{Agent, Clock};
 use gavel_io::cpu;
 use std::sync::Arc;

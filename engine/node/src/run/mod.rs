@@ -1,27 +1,27 @@
 //! The life cycle of a node's process: open, recover, serve, stop; its threads and signals.
 //!
-//! boot.rs runs a matching node and hosted.rs a directory node. Both open and recover their log by
-//! recover.rs, and serve and stop by life.rs.
+//! matching_node.rs runs a matching node and directory_node.rs a directory node. Both open and
+//! recover their log by recover.rs, and serve and stop by main_loop.rs.
 
+mod agent_thread;
 mod archiving;
 mod authenticator;
 mod background;
 mod banner;
-pub mod boot;
 mod clock_regression;
 mod clock_step;
+pub mod directory_node;
+mod directory_registration;
+mod duty_cycle_trace;
 mod feed_thread;
-pub mod hosted;
+mod health_polling;
 mod idle;
-mod life;
-mod messages;
+mod log_messages;
+mod main_loop;
+pub mod matching_node;
 mod recover;
-mod registration;
 mod reload;
 mod signals;
-mod stalls;
-pub(crate) mod supervisor;
-mod tile;
-mod trace;
+mod stall_detector;
+pub(crate) mod systemd;
 pub(crate) mod transport;
-mod watch;

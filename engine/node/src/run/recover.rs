@@ -4,12 +4,12 @@
 //! Invariants: a member's log is never served without its cluster.
 
 use super::clock_step::ClockStep;
-use super::watch::Watch;
+use super::health_polling::Watch;
 use crate::cluster::fail_stop::FailStop;
-use crate::cluster::member::{self, Member};
+use crate::cluster::start_member::{self, Member};
+use crate::disk::agent_types::{Node, NodePorts};
 use crate::disk::disk_full::relay_disk_full;
-use crate::disk::ports::{Node, NodePorts};
-use crate::disk::{stored_config, votes};
+use crate::disk::{stored_config, vote_file};
 use crate::events;
 use crate::exit::{self, Failure};
 use crate::start::Start;
@@ -17,10 +17,10 @@ use crate::start::ready_file::ReadyFile;
 use gavel_config::DurableMode;
 use gavel_contract::{Clock, Egress, Ingress, LogReader, OrderMachine, Plan};
 use gavel_io::clock::SystemClock;
-use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::{self, FileLogStore, LogDirectory, StoreOptions};
 use gavel_io::xdp::Device;
+use gavel_io::zstd_codec::Zstd;
 use gavel_pipeline::{NewMachine, Ports, StartMode, assemble};
 use std::io::ErrorKind;
 use std::os::fd::RawFd;
@@ -83,8 +83,15 @@ impl Storage {
             None => (single((data, plan), make, &mut log, incarnation, clock, ports)?, None),
             Some(cluster) => {
                 let (logs, ports) = ((&mut log, tail()?), (ports, peers));
-                let (node, replicator, member) =
-                    member::assemble(cluster, (data, plan), make, logs, incarnation, clock, ports)?;
+                let (node, replicator, member) = start_member::assemble(
+                    cluster,
+                    (data, plan),
+                    make,
+                    logs,
+                    incarnation,
+                    clock,
+                    ports,
+                )?;
                 readiness.push(member.readiness);
                 (node, Some((FailStop(replicator, Arc::clone(&self.ready)), member)))
             }
@@ -123,7 +130,7 @@ fn single<M: OrderMachine, I: Ingress, E: Egress>(
     ports: NodePorts<I, E>,
 ) -> Result<Node<M, I, E>, Failure> {
     let name = data.display();
-    if votes::is_member(data) {
+    if vote_file::is_member(data) {
         let what = format!(
             "the log in {name} is a cluster member's and may hold uncommitted records. Start it \
              with its [cluster] section. To continue with this copy alone, stop all other nodes \
@@ -133,12 +140,12 @@ fn single<M: OrderMachine, I: Ingress, E: Egress>(
     }
     // Remove the vote file that a start with [cluster] leaves if it never founded a cluster. Such a
     // file binds the node to nothing.
-    if let Err(error) = std::fs::remove_file(data.join(votes::NAME))
+    if let Err(error) = std::fs::remove_file(data.join(vote_file::NAME))
         && error.kind() != ErrorKind::NotFound
     {
         return Err(Failure::directory(format!("{name}: {error}")));
     }
-    let vote = votes::vouched(data).map_err(Failure::directory)?;
+    let vote = vote_file::vouched(data).map_err(Failure::directory)?;
     let mode = vote.map_or(StartMode::Single, StartMode::FormerMember);
     assemble(plan, make, log, incarnation, clock, ports, mode)
         .map_err(|why| stored_config::refusal(data, &plan.book, &why))

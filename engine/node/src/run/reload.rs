@@ -3,7 +3,7 @@
 //!
 //! Invariants: an unusable file changes nothing. Once a reload has ended, the credentials that it
 //! withdrew grant no access.
-//! Not here: the admin API's own files (admin/changes/settings.rs); systemd
+//! Not here: the admin API's own files (admin/changes/configuration.rs); systemd
 //! (observe/reload_result.rs).
 
 use crate::admin::Service;

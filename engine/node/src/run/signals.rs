@@ -4,7 +4,7 @@
 //! Invariants: a catchable signal never ends a serving node abruptly. Before the node serves, a
 //! stop signal ends it at once: there are no clients yet, and recovery is crash-safe.
 //! Limits: SIGKILL and SIGSTOP cannot be caught.
-//! Not here: what is done about them (life.rs).
+//! Not here: what is done about them (main_loop.rs).
 //! Source: signal(7); tty_ioctl(4), TOSTOP.
 
 use crate::events::{self, event};

@@ -5,7 +5,7 @@
 
 use super::credentials::{check_dates, read_file, read_tls, read_tokens};
 use super::inputs::Start;
-use super::origin::Origin;
+use super::paths::Origin;
 use gavel_api::tls::{self, ServerTls};
 use gavel_config::{ConfigError, DirectoryServerSettings, Settings};
 use gavel_io::peers::ClusterKey;

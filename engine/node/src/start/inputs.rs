@@ -1,7 +1,7 @@
 //! Everything that a node is started with, read and checked.
 
 use super::admin_files::AdminFiles;
-use super::origin::Origin;
+use super::paths::Origin;
 use gavel_api::model::Finding;
 use gavel_config::{ConfigError, Settings, Topology};
 use gavel_contract::SessionKey;

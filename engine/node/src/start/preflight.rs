@@ -7,11 +7,11 @@
 //! Not here: reading the limits (gavel-io).
 
 use super::inputs::Start;
-use super::parse_budget;
+use super::parse_memory_limit;
 use gavel_book::Book;
 use gavel_config::{AdminListen, ClusterSettings, Idle, Settings};
 use gavel_contract::{BookPlan, Machine, Plan};
-use gavel_io::confines::{Bound, Confines, MemoryBound};
+use gavel_io::resource_limits::{Bound, Confines, MemoryBound};
 use gavel_pipeline::FeedHistory;
 
 /// Memory for rings, connections, the program itself and its kernel structures (bytes).
@@ -61,7 +61,7 @@ pub(crate) fn check(start: &Start) -> Verdict {
     let plan = &start.settings.plan;
     let needs = Needs {
         memory_bytes: memory_bytes(plan) + tcp_stack_bytes(&start.settings),
-        parse_bytes: parse_budget::set(&start.text, start.keys.len()),
+        parse_bytes: parse_memory_limit::set(&start.text, start.keys.len()),
         threads: (tiles.len() + usize::from(plan.feed.is_some())) as u64
             + other_threads(&start.settings),
         busy: tiles.iter().filter(|tile| tile.idle != Idle::Park).count() as u64,

@@ -9,42 +9,42 @@
 //! Invariants: nothing here needs the admin API. A node without one keeps its register too.
 //! Not here: what a change means (gavel-venue); requests and roles (`admin`).
 
-pub(crate) mod answering;
-pub(crate) mod ask;
-pub(crate) mod busts;
-mod closed;
-pub(crate) mod commit;
-mod copy;
-mod current;
-mod feed;
-mod fetcher;
-pub(crate) mod files;
-mod keeper;
-mod registrar;
-mod repeats;
-pub(crate) mod trail;
+pub(crate) mod audit_trail;
+pub(crate) mod bust_window;
+mod closed_fix_sessions;
+pub(crate) mod commit_change;
+mod feed_sessions;
+mod history_fetcher;
+mod idempotency;
+mod linearizable_reads;
+pub(crate) mod local_files;
+mod reference_data_cache;
+mod reference_data_handle;
+mod reference_data_sync;
+pub(crate) mod shadow_queries;
+pub(crate) mod shadow_query_server;
 mod transfers;
 
-pub(crate) use registrar::Registrar;
+pub(crate) use reference_data_handle::Registrar;
 
-use crate::cluster::handle::ReplicatorHandle;
+use crate::cluster::replicator_handle::ReplicatorHandle;
 use crate::keys::KeySender;
 use crate::observe::Examiner;
 use gavel_pipeline::Handles;
 use std::sync::Arc;
 
-/// Starts the threads of keeper.rs and fetcher.rs on the caller's CPUs. A primary logs
-/// `admin_url` for its peers.
+/// Starts the threads of reference_data_sync.rs and history_fetcher.rs on the caller's CPUs. A
+/// primary logs `admin_url` for its peers.
 pub(crate) fn start(
     node: (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
     handles: &mut Handles,
-    (asker, authenticator): (answering::Asker, KeySender),
-    found: files::Found,
+    (asker, authenticator): (shadow_query_server::Asker, KeySender),
+    found: local_files::Found,
     admin_url: Option<String>,
 ) -> std::io::Result<Arc<Registrar>> {
     let (keeper, requests) = std::sync::mpsc::channel();
     let registrar = Arc::new(Registrar::new(node, handles, (asker, keeper), found));
-    keeper::start(&registrar, authenticator, admin_url, requests)?;
-    fetcher::start(&registrar)?;
+    reference_data_sync::start(&registrar, authenticator, admin_url, requests)?;
+    history_fetcher::start(&registrar)?;
     Ok(registrar)
 }

@@ -4,8 +4,8 @@
 //! whatever the acknowledgement rule. The control ring is never held during a wait, so an emergency
 //! stop queues behind one ringful of transfers at most.
 
-use super::registrar::Registrar;
-use crate::observe::queries::Query;
+use super::reference_data_handle::Registrar;
+use crate::observe::executor_queries::Query;
 use crate::wait::{CHANGE_TIMEOUT, wait_closely};
 use gavel_api::model::{Consistency, TRANSFERS_MAX};
 use gavel_api::{Problem, lock};

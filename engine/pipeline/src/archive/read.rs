@@ -7,7 +7,7 @@
 
 use super::format::{HASH_BYTES, HEADER_BYTES, take_chunk};
 use super::{ArchiveFiles, ChainHash, FILE_RECORDS_MAX, FileKind, Founding, Hash, Head, Header};
-use crate::configuration::Given;
+use crate::config_compatibility::Given;
 use crate::shadow::NoTime;
 use crate::snapshot::{self, CHUNK_BYTES};
 use alloc::string::{String, ToString};

@@ -6,7 +6,7 @@
 //!
 //! Invariants: records are handed out in order, each once, and only if durable and committed.
 
-use crate::decided::DecidedTail;
+use crate::committed_reader::DecidedTail;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use gavel_contract::{LogReader, SegmentNo, StoreFault};

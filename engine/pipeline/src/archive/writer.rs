@@ -8,7 +8,7 @@ use super::format::{CHUNK_RECORDS, put_chunk, take_chunk};
 use super::{
     ArchiveFolder, Author, ChainHash, FileKind, Founding, Gap, Head, Header, Memo, Reader, Trouble,
 };
-use crate::configuration::Given;
+use crate::config_compatibility::Given;
 use crate::snapshot::{self, CHUNK_BYTES};
 use alloc::vec::Vec;
 use alloc::{format, vec};

@@ -8,13 +8,13 @@
 mod tests;
 
 use super::{Assembly, MemberFound, MemberPorts, PortTypes, Replay, Replayed, after};
-use crate::configuration::Given;
-use crate::openings::NodeOpenings;
+use crate::config_compatibility::Given;
+use crate::peer_catch_up::{Retention, SnapshotSource, Supplier};
 use crate::restart::{MemberLog, StartRefusal, Vouched};
+use crate::rings::{MemberWires, REPLICATOR_SLOTS, Wires};
 use crate::sequencer::{MemberTail, Sequencer, SequencerLinks, TailLimits};
 use crate::snapshot;
-use crate::supplier::{Retention, SnapshotSource, Supplier};
-use crate::wires::{MemberWires, REPLICATOR_SLOTS, Wires};
+use crate::term_start::NodeOpenings;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use gavel_contract::{
@@ -141,7 +141,7 @@ impl MemberHooks {
         node.journal.follow_truncations(self.truncations);
         node.journal.linger_while(self.linger.0, self.linger.1);
         let (target, source, resets) = crate::repair::links(self.verify.repairs_asked.clone());
-        let (audit, auditor) = crate::audit::connect(self.verify, self.applied);
+        let (audit, auditor) = crate::state_digests::connect(self.verify, self.applied);
         (node.executor.audit, node.executor.repair) = (Some(audit), Some(target));
         node.shadow.verify_with(auditor, source);
         node.shadow.spare(self.needed);

@@ -6,9 +6,9 @@
 //! Invariants: Terminate is the last message, and never begins inside another frame.
 //! Limits: a client has [`DRAIN_NS`] to read its output, and [`FAREWELL_NS`] more once abandoned.
 
-use super::link::{LinkState, Pumped};
+use super::connection::{LinkState, Pumped};
 use super::{DRAIN_NS, Egress, Left, NEVER};
-use crate::connection::FromEgress;
+use crate::connection_events::FromEgress;
 use gavel_contract::Egress as Port;
 use gavel_types::{Nanos, TerminationCode};
 use gavel_wire::server;

@@ -10,35 +10,35 @@
 //! Not here: reading from clients, session rules, the content of reports.
 //! Source: FIXP 1.1, recoverable server flow.
 
+mod ack_gate;
 mod closing;
-mod gate;
-mod link;
-mod pages;
+mod connection;
+mod leadership;
+mod partial_frame;
 mod reports;
 mod requests;
 mod resend;
-mod standing;
+mod resend_window;
+mod send_scheduler;
+mod stored_reports;
 #[cfg(test)]
 mod tests;
-mod turns;
-mod unfinished;
-mod window;
 
-use crate::connection::{FromEgress, ToEgress};
-use crate::counts::{CountingPort, ReportCounts};
+use crate::connection_events::{FromEgress, ToEgress};
+use crate::counters::{CountingPort, ReportCounts};
 use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
+use connection::{Link, LinkState, Pumped};
 use gavel_contract::{Agent, Deadline, Egress as Port, MemberAddress, Now, Plan, RetransmitPlan};
 use gavel_link::{Reader, Watermark, Writer};
 use gavel_types::limits::{MD_PARTS_MAX, OPERATORS_MAX};
 use gavel_types::{ConnId, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot, Term};
 use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, Stamps, TermRun};
-use link::{Link, LinkState, Pumped};
-pub use pages::FetchLinks;
-use pages::Pages;
-pub use standing::SpeakerLinks;
-use window::Windows;
+pub use leadership::SpeakerLinks;
+use resend_window::Windows;
+pub use stored_reports::FetchLinks;
+use stored_reports::Pages;
 
 /// Most reports encoded in one duty cycle: more than the executor makes in one, so that a backlog
 /// shrinks.
@@ -60,7 +60,7 @@ const SCRATCH_BYTES: usize = 64 << 10;
 /// Longest unsequenced message: EstablishmentAck with its term runs.
 const CONTROL_FRAME_BYTES_MAX: usize = 1_536;
 
-const _: () = assert!(CONTROL_FRAME_BYTES_MAX < link::CONTROL_BYTES);
+const _: () = assert!(CONTROL_FRAME_BYTES_MAX < connection::CONTROL_BYTES);
 const _: () = assert!(SCRATCH_BYTES >= MAX_SERVER_FRAME_BYTES);
 
 /// What egress starts with.
@@ -126,7 +126,8 @@ pub struct Egress<P> {
     transfers: Vec<Index>,
     /// The record of the newest TransferReport that waits for its commit.
     awaited: Option<Index>,
-    /// Connection slots with something to send at once, and those that take turns (turns.rs).
+    /// Connection slots with something to send at once, and those that take turns
+    /// (send_scheduler.rs).
     dirty: VecDeque<u32>,
     deferred: VecDeque<u32>,
     /// The record of the last report, and how many of its reports were taken.
@@ -162,7 +163,7 @@ impl<P: Port> Egress<P> {
     /// Allocates all the memory that egress will use.
     #[must_use]
     pub fn new(plan: &Plan, mut links: EgressLinks, port: P, mut start: EgressStart) -> Self {
-        start.term_runs.reserve(standing::RUNS_KEPT);
+        start.term_runs.reserve(leadership::RUNS_KEPT);
         let is_alone = links.speaker.is_none();
         assert!(plan.lease_ms == 0 || !is_alone, "a lease needs a cluster to grant it");
         let (connections, sessions) =
@@ -181,8 +182,8 @@ impl<P: Port> Egress<P> {
             resets: None,
             stand_in: Some(gavel_link::ring(1).1),
             start,
-            members: standing::addresses(&plan.members),
-            live_from: if is_alone { Index(0) } else { standing::NOTHING },
+            members: leadership::addresses(&plan.members),
+            live_from: if is_alone { Index(0) } else { leadership::NOTHING },
             lag_max_bytes: plan.retransmit.lag_max_bytes as u64,
             windows: Windows::new(&retransmit, sessions, MAX_SERVER_FRAME_BYTES),
             conns: (0..connections).map(|_| Link::FREE).collect(),

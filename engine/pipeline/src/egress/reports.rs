@@ -1,11 +1,11 @@
 //! What egress does with each kind of report.
 
-use super::link::LinkState;
-use super::turns::PROMPT_REPORTS;
-use super::window::Windows;
+use super::connection::LinkState;
+use super::resend_window::Windows;
+use super::send_scheduler::PROMPT_REPORTS;
 use super::{Egress, REPORTS_PER_CYCLE};
-use crate::connection::FromEgress;
-use crate::counts::ReportCounts;
+use crate::connection_events::FromEgress;
+use crate::counters::ReportCounts;
 use gavel_contract::Egress as Port;
 use gavel_types::{
     ConnId, EstablishmentAccepted, Index, Nanos, Report, ReportBody, ReportKind, ReportNo,

@@ -1,9 +1,9 @@
 //! What egress does with each request of the gateway.
 
-use super::gate::Gate;
-use super::link::LinkState;
+use super::ack_gate::Gate;
+use super::connection::LinkState;
 use super::{Egress, REQUESTS_PER_CYCLE};
-use crate::connection::ToEgress;
+use crate::connection_events::ToEgress;
 use gavel_contract::Egress as Port;
 use gavel_types::{
     EstablishmentRefused, Index, IntakeReason, IntakeState, Nanos, NegotiationRefused, ReportNo,

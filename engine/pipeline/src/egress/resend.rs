@@ -1,10 +1,10 @@
 //! Begins a retransmission, or refuses it.
 //!
-//! Not here: sending its frames (link.rs); fetching stored ones (pages.rs).
+//! Not here: sending its frames (connection.rs); fetching stored ones (stored_reports.rs).
 
 use super::Egress;
-use super::link::LinkState;
-use super::window::Cursor;
+use super::connection::LinkState;
+use super::resend_window::Cursor;
 use gavel_contract::Egress as Port;
 use gavel_types::{ConnId, Nanos, ReportNo, RetransmitRejectCode};
 use gavel_wire::client::RetransmitRequest;

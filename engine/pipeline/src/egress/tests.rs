@@ -6,9 +6,9 @@ mod order;
 mod receive_times;
 
 use super::*;
-use crate::shadow::store::{Found, ReportStore};
+use crate::shadow::report_store::{Found, ReportStore};
 use crate::snapshot::Plain;
-use crate::stored_pages::{Answer, Fetch, Fetched};
+use crate::stored_report_requests::{Answer, Fetch, Fetched};
 use crate::testing::{plan, report, sessions, uuid};
 use gavel_contract::{Deadline, Sent};
 use gavel_journal::memory::{MemoryDisk, MemoryFiles, Random};

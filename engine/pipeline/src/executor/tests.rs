@@ -1,6 +1,6 @@
 //! Tests of the executor behind a sequencer, with rings that the test drains.
 
-use super::ticks::STEPS_IN_RINGS;
+use super::timer_requests::STEPS_IN_RINGS;
 use super::*;
 use crate::sequencer::{NextRecord, Sequencer, SequencerLinks};
 use crate::testing::{Tally, negotiate, order, plan};

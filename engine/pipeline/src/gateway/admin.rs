@@ -1,7 +1,7 @@
 //! What the admin API reads from the gateway and asks of it.
 
 use super::{Gateway, Waited};
-use crate::counts::{GatewayCounts, Occupancy};
+use crate::counters::{GatewayCounts, Occupancy};
 use gavel_contract::Ingress;
 use gavel_types::{Command, ConnId, DisconnectCause, TerminationCode};
 use gavel_wire::acceptor::Close;

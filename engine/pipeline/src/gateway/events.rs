@@ -1,7 +1,7 @@
 //! Handles connection events from egress, and closes connections.
 
 use super::{Conn, Gateway, Next};
-use crate::connection::{FromEgress, ToEgress};
+use crate::connection_events::{FromEgress, ToEgress};
 use gavel_contract::{Ingress, Received};
 use gavel_types::{ConnId, DisconnectCause, TerminationCode};
 use gavel_wire::acceptor::Close;

@@ -4,7 +4,7 @@
 //! end in its last read, and have that read's arrival.
 //! Limits: [`READ_BYTES_MAX`]. At most [`LONG_READS_MAX`] connections keep a large buffer of
 //! unhandled input; while that many do, the others read at most [`HELD_BYTES`].
-//! Not here: whose turn it is (turns.rs); what a frame means.
+//! Not here: whose turn it is (arrival_order.rs); what a frame means.
 
 use super::queue::Arrival;
 use super::{Conn, Gateway, HELD_BYTES};

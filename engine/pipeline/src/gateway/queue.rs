@@ -2,7 +2,7 @@
 //!
 //! Invariants: a connection is queued at most once, by the arrival of its oldest message. A
 //! connection whose backlog never exceeds [`BACKLOG_QUOTA`] never loses its place.
-//! Not here: serving the queue (turns.rs); what a message weighs (share.rs).
+//! Not here: serving the queue (arrival_order.rs); what a message weighs (input_quota.rs).
 
 use alloc::collections::{BinaryHeap, VecDeque};
 use core::cmp::Reverse;

@@ -197,9 +197,9 @@ fn a_busy_client_alone_has_the_whole_quantum_and_loses_no_frame() {
     let mut bench = Bench::paced();
     let loud = bench.client(0);
     bench.now.0 += 2_000_000_000;
-    (0..20 * share::QUANTUM_MAX).for_each(|_| bench.ask(loud));
+    (0..20 * input_quota::QUANTUM_MAX).for_each(|_| bench.ask(loud));
     let taken: Vec<_> = (0..20).flat_map(|_| bench.round(2)).map(|it| it.client_seq.0).collect();
-    assert!(taken.into_iter().eq(1..=20 * share::QUANTUM_MAX as u64));
+    assert!(taken.into_iter().eq(1..=20 * input_quota::QUANTUM_MAX as u64));
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn little_is_taken_while_the_executor_applies_nothing() {
     let loud = bench.client(0);
     (0..5_000).for_each(|_| bench.ask(loud));
     (0..50).for_each(|_| bench.turn());
-    assert!((1..=3 * share::QUANTUM_MAX / 2).contains(&bench.commands.waiting()));
+    assert!((1..=3 * input_quota::QUANTUM_MAX / 2).contains(&bench.commands.waiting()));
 }
 
 #[test]
@@ -272,7 +272,7 @@ fn a_shadow_that_is_far_behind_slows_clients_down_and_never_stops_them() {
     let mut bench = Bench::braked(Brake::new(shadowed.1, is_following.1));
     let conn = bench.client(0);
     let ([taken, ..], _) = bench.progress.as_mut().unwrap();
-    taken.raise(brake::LAG_RECORDS_MAX - 300);
+    taken.raise(back_pressure::LAG_RECORDS_MAX - 300);
     bench.round(1);
     (0..9_000).for_each(|_| bench.ask(conn));
     let taken = |bench: &mut Bench| (0..10).map(|_| bench.round(1).len() as u64).sum::<u64>();
@@ -280,7 +280,7 @@ fn a_shadow_that_is_far_behind_slows_clients_down_and_never_stops_them() {
     shadowed.0.raise(LogPosition { generation: 0, index: Index(700) });
     assert_eq!(taken(&mut bench), 700, "as many as the shadow has applied");
     bench.now.0 += 2_000_000;
-    assert_eq!(taken(&mut bench), brake::FLOOR_PER_S / 500, "the shadow hangs");
+    assert_eq!(taken(&mut bench), back_pressure::FLOOR_PER_S / 500, "the shadow hangs");
     is_following.0.set(false);
     assert!(taken(&mut bench) > 1_000, "the shadow has stopped");
 }
@@ -291,7 +291,7 @@ fn a_new_primary_whose_shadow_is_far_behind_trades_at_the_shadows_pace() {
     is_following.0.set(true);
     let mut brake = Brake::new(shadowed.1, is_following.1);
     let mut allowance = |applied| brake.allowance(Index(applied), 0, Nanos(0)) as u64;
-    let applied = 5 * brake::LAG_RECORDS_MAX;
+    let applied = 5 * back_pressure::LAG_RECORDS_MAX;
     let applied = applied + allowance(applied);
     assert_eq!(allowance(applied), 0);
     shadowed.0.raise(LogPosition { generation: 0, index: Index(700) });

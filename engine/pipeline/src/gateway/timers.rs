@@ -3,7 +3,7 @@
 //! Not here: the keep-alive rules (the acceptor).
 
 use super::Gateway;
-use crate::connection::ToEgress;
+use crate::connection_events::ToEgress;
 use gavel_contract::Ingress;
 use gavel_types::{DisconnectCause, Nanos, TerminationCode};
 use gavel_wire::acceptor::Close;

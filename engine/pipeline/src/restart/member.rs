@@ -14,7 +14,7 @@
 
 use super::{Loaded, StartRefusal, admit, try_limits};
 use crate::batch::Batch;
-use crate::configuration::Given;
+use crate::config_compatibility::Given;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_contract::{Clock, LogReader, OrderMachine, Outbox, Plan};

@@ -29,7 +29,7 @@
 mod tests;
 
 use super::{COMMANDS_PER_CYCLE, NextRecord, Sequencer};
-use crate::connection::spoken_for;
+use crate::connection_events::spoken_for;
 use alloc::collections::VecDeque;
 use core::cmp::Ordering;
 use gavel_journal::LogTruncation;

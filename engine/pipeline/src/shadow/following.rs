@@ -1,14 +1,14 @@
 //! The running shadow: applies the log, stores reports, and writes and prunes snapshots.
 
-use super::desk::Desk;
-use super::kept::{Kept, KeptList};
+use super::log_reader::Source;
+use super::report_server::Desk;
+use super::report_store::ReportStore;
 use super::scrub::{Damage, Files, Scrubber};
-use super::source::Source;
+use super::snapshot_retention::{Kept, KeptList};
 use super::start::{Restored, clean_up, restore};
-use super::store::ReportStore;
 use super::stores::Stores;
 use super::{BLOCKS_PER_CYCLE, Context, ShadowNews, Sizes, TruncationLinks};
-use crate::configuration::Given;
+use crate::config_compatibility::Given;
 use crate::snapshot::{self, Header, Written};
 use crate::trades::{Collector, TradeStore};
 use alloc::format;

@@ -15,40 +15,38 @@
 //! Invariants: it applies only durable and committed records (SAFETY 2). `floor` never passes the
 //! oldest kept snapshot, and rises only once the Plan's number of snapshots exist with durable
 //! names. If the newest is damaged, an older one and its log therefore remain. A failed snapshot is
-//! abandoned and the node keeps running; only a long lag delays orders (gateway/brake.rs).
+//! abandoned and the node keeps running; only a long lag delays orders (gateway/back_pressure.rs).
 //! Limits: [`BLOCKS_PER_CYCLE`], [`FETCHES_PER_CYCLE`]; one machine of the Plan's size, the store's
 //! bounds.
 //! Not here: running on a hot tile (the shadow blocks and allocates); recovery (restart.rs).
 
-mod auditor;
-mod desk;
-mod floor;
 mod following;
 pub(crate) mod history;
-mod kept;
-mod news;
-mod pace;
+pub(crate) mod history_backfill;
+mod log_reader;
+mod log_retention;
+mod operator_events;
+mod read_pacing;
+mod report_server;
+pub(crate) mod report_store;
 mod scrub;
-pub(crate) mod search;
-mod source;
+mod snapshot_retention;
 mod start;
-pub(crate) mod store;
+mod state_comparison;
 pub(crate) mod stores;
 #[cfg(test)]
 mod tests;
 mod to_archive;
 
-pub(crate) use auditor::Auditor;
-pub use news::{NEWS_MAX, ShadowNews};
+pub use operator_events::{NEWS_MAX, ShadowNews};
+pub(crate) use state_comparison::Auditor;
 pub(crate) use to_archive::ArchiverEnds;
 
-use crate::configuration::Given;
+use crate::config_compatibility::Given;
 use crate::repair;
-use crate::stored_pages::{Fetch, Fetched};
+use crate::stored_report_requests::{Fetch, Fetched};
 use crate::trades::{StoredTrades, SymbolNames};
 use alloc::string::String;
-use desk::Desk;
-use floor::Floor;
 use following::{Following, Origin};
 use gavel_contract::{
     Agent, Clock, Codec, FileStore, LogReader, Now, OrderMachine, Plan, ReportStorePlan, SegmentNo,
@@ -62,8 +60,10 @@ use gavel_link::{
 use gavel_replication::Needed;
 use gavel_session::Sessioned;
 use gavel_types::{Index, SessionSlot, planted};
-use pace::{Backlog, Pace};
-use store::read::{ReportsFrom, StoredReports};
+use log_retention::Floor;
+use read_pacing::{Backlog, Pace};
+use report_server::Desk;
+use report_store::read::{ReportsFrom, StoredReports};
 use to_archive::ToArchive;
 
 /// Most blocks of the log applied in one duty cycle.

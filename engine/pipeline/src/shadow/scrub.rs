@@ -13,7 +13,7 @@
 //! rate-limited.
 //! Not here: writing the snapshot (following.rs); stored reports and trades (history.rs).
 
-use super::kept::Kept;
+use super::snapshot_retention::Kept;
 use super::{Context, ShadowNews};
 use crate::snapshot::{self, Progress};
 use alloc::format;

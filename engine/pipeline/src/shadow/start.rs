@@ -1,6 +1,6 @@
 //! The shadow's startup: restores its initial state, and selects the snapshots to keep.
 
-use super::kept::{Kept, KeptList};
+use super::snapshot_retention::{Kept, KeptList};
 use super::{Context, NoTime, ShadowNews, Sizes};
 use crate::snapshot::{self, Header};
 use alloc::format;

@@ -6,10 +6,10 @@
 //! ```
 //!
 //! Limits: [`ANSWER_BYTES`].
-//! Not here: whom to ask, and when (search.rs); sockets and authentication (gavel-io).
+//! Not here: whom to ask, and when (history_backfill.rs); sockets and authentication (gavel-io).
 
-use super::store::{ReportStore, Want};
-use crate::chunks::SEARCH_BYTES;
+use super::report_store::{ReportStore, Want};
+use crate::chunk_files::SEARCH_BYTES;
 use crate::snapshot::Header;
 use crate::trades::{Collector, Cursor, Hole, TradeStore};
 use alloc::string::String;

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::snapshot::{self, Plain};
-use crate::stored_pages::{Answer, Flow, PAGE_BYTES, Page};
+use crate::stored_report_requests::{Answer, Flow, PAGE_BYTES, Page};
 use crate::testing::{LogRig, Tally, negotiate, order, plan, uuid};
 use gavel_contract::{FileName, Machine as _, SegmentNo, StoreFaultKind};
 use gavel_journal::memory::Random;

@@ -4,7 +4,7 @@ use super::format::{
     CHUNK_BYTES, CHUNK_TAG, END_TAG, FORMAT_VERSION, HEADER_BYTES, Header, HeaderBytes,
     MACHINE_VERSION, MACHINE_VERSION_1, MARK_BYTES, Mark, PACKED_BYTES_MAX,
 };
-use crate::configuration::{Difference, Given};
+use crate::config_compatibility::{Difference, Given};
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::{

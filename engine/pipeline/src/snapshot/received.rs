@@ -14,8 +14,8 @@
 
 use super::format::{CHUNK_BYTES, HEADER_BYTES, Header, HeaderBytes, MACHINE_VERSION_1};
 use super::read::{BadSnapshot, check_file, header_of};
-use crate::chunks;
-use crate::configuration::{Difference, Given};
+use crate::chunk_files;
+use crate::config_compatibility::{Difference, Given};
 use alloc::vec;
 use gavel_contract::{Codec, FileName, FileStore, StoreFault};
 use gavel_journal::LogPoint;
@@ -63,7 +63,7 @@ pub(crate) fn adopt(
 fn copy(files: &mut impl FileStore, header: &Header) -> Result<(), StoreFault> {
     let index = header.index();
     let (part, half) = (FileName::SnapshotPart(index), FileName::SnapshotHalf(index));
-    chunks::set_reports_aside(files)?;
+    chunk_files::set_reports_aside(files)?;
     files.create(half)?;
     files.append(half, HeaderBytes::of(header).as_bytes())?;
     let (mut bytes, mut at) = (vec![0; CHUNK_BYTES], HEADER_BYTES as u64);

@@ -2,7 +2,7 @@
 
 use super::{Tally, uuid};
 use crate::snapshot::Plain;
-use crate::stored_pages::{Fetch, Fetched};
+use crate::stored_report_requests::{Fetch, Fetched};
 use crate::{Shadow, ShadowLinks, ShadowNews, ShadowPorts};
 use gavel_contract::{
     AckRule, Agent, BookPlan, Discard, JournalPlan, Machine, Now, Plan, ReportStorePlan,

@@ -1,14 +1,14 @@
 //! What the tests of several agents share: a small machine, reports, a log with a shadow.
 
+mod fake_machine;
 mod log;
 mod member;
 mod net;
-mod tally;
 
+pub(crate) use fake_machine::{Tally, report};
 pub(crate) use log::{LogRig, negotiate, order, plan};
 pub(crate) use member::{MemberRig, alone, orders, turns};
 pub(crate) use net::{Heard, Net};
-pub(crate) use tally::{Tally, report};
 
 use gavel_contract::{Discard, Machine, SessionPlan, StepResult};
 use gavel_types::{Index, LogRecord, Nanos, SessionUuid, Stamp, Term};

@@ -445,7 +445,7 @@ mod tests {
         let zero: Trade = zerocopy::try_transmute!([0_u8; size_of::<Trade>()]).unwrap();
         let (symbol, currency) = (SymbolId(1), Name::cut("EUR"));
         let entry = Trade { symbol, qty_scale: 3, multiplier: 25, currency, ..zero }.bust_entry();
-        let mut draft = gavel_session::register::Draft::default();
+        let mut draft = gavel_session::reference_data::Draft::default();
         let commands = draft.bust(TrdMatchId(1), &entry, &zero.sides, None).commands(1, None, b"");
         let mut busts = Vec::new();
         for (index, command) in (1..).map(Index).zip([start].into_iter().chain(commands)) {

@@ -13,7 +13,7 @@
 
 mod chunk;
 mod collector;
-mod money;
+mod ledger_transfers;
 mod open;
 mod read;
 mod store;
@@ -34,8 +34,8 @@ use gavel_types::{
 };
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
-/// A trade as it was when it happened, the bust of one, or a transfer of the ledger (money.rs).
-/// The layout is that of the store's files.
+/// A trade as it was when it happened, the bust of one, or a transfer of the ledger
+/// (ledger_transfers.rs). The layout is that of the store's files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
 pub struct Trade {

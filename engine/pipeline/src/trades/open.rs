@@ -9,7 +9,7 @@ use super::chunk::{HEAD_BYTES, Head, Mark};
 use super::read::{ChunkAt, Piece, StoredTrades};
 use super::store::{StoredFile, TradeStore, differ, mark_of};
 use super::{Collector, Cursor};
-use crate::chunks::{self, Inbox};
+use crate::chunk_files::{self, Inbox};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -109,7 +109,7 @@ impl TradeStore {
         files: &mut impl FileStore,
     ) -> Option<String> {
         let (name, is_fetched) = (FileName::Trades(number), number >= FileName::FETCHED);
-        let (all, flaw) = chunks::heads::<Head>(files, name, bytes);
+        let (all, flaw) = chunk_files::heads::<Head>(files, name, bytes);
         let mut used = all.iter().take_while(|(_, head)| head.to.index <= applied).count();
         self.owes_chunk |= used < all.len();
         self.inbox.pass(number);

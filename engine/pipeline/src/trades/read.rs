@@ -5,7 +5,7 @@
 
 use super::chunk::{Filter, HEAD_BYTES, Head, Mark};
 use super::{Cursor, Trade};
-use crate::chunks::unreadable;
+use crate::chunk_files::unreadable;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;

@@ -4,13 +4,13 @@
 //! Invariants: a chunk is taken only if it lies in a hole. Members cut chunks at different places,
 //! so the giver cuts its own to fit.
 //! Limits: [`HOLES_MAX`].
-//! Not here: whom to ask, and when (shadow/search.rs).
+//! Not here: whom to ask, and when (shadow/history_backfill.rs).
 
 use super::chunk::{CHUNK_ROWS, HEAD_BYTES, Head, Mark};
 use super::read::{ChunkAt, Hole};
 use super::store::TradeStore;
 use super::{Cursor, Trade};
-use crate::chunks::{self, Unread};
+use crate::chunk_files::{self, Unread};
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore};
 use gavel_types::{Index, planted};
@@ -93,7 +93,7 @@ impl TradeStore {
     ) -> Option<u64> {
         let mut taken = 0;
         while !given.is_empty() {
-            let (head, whole) = chunks::take::<Head>(&mut given)?;
+            let (head, whole) = chunk_files::take::<Head>(&mut given)?;
             let is_older = head.to.cursor() <= self.stored.gathered_from.cursor();
             if !is_older || self.stored.overlapping(&head).is_some() {
                 continue;

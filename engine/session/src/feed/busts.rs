@@ -11,7 +11,7 @@
 //! Limits: [`PRINTED_MAX`]. A bust gets only its B if the instrument's present channel and scale
 //! cannot express the auction.
 
-use super::crosses::Cross;
+use super::auction_crosses::Cross;
 use super::publisher::{Publisher, Sink};
 use crate::Sessioned;
 use gavel_contract::{OrderMachine, Outbox};

@@ -1,5 +1,6 @@
 //! Turns the book's events into numbered messages. An instrument's *place* (`at`) is its index in
-//! [`Publisher::instruments`]. A *walk* adds or deletes a whole book's orders in steps (walks.rs).
+//! [`Publisher::instruments`]. A *walk* adds or deletes a whole book's orders in steps
+//! (book_refresh.rs).
 //!
 //! Invariants: a message names no firm and no OrderID. An order's reference is the number of the
 //! message that added it, so an iceberg's refill looks like any new order. An all-or-none order has
@@ -7,10 +8,10 @@
 //! Limits: all memory is taken at the start, for the book's orders and symbols.
 
 use super::FeedStatus;
+use super::auction_crosses::Cross;
+use super::book_refresh::{Cursor, STEPS_PER_RECORD};
 use super::busts::{PRINTED_MAX, Printed};
-use super::crosses::Cross;
-use super::walks::{Cursor, STEPS_PER_RECORD};
-use crate::register::blocks::shown_phase;
+use crate::reference_data::trading_blocks::shown_phase;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;

@@ -5,7 +5,7 @@ use crate::endings::{delist, list};
 use crate::shares::sharing;
 use crate::venue::{FIRMS, SECOND, bust, days, entry, firm, order, with_firms};
 use gavel_contract::BookPlan;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_types::*;
 use gavel_wire::client::Application;
 use proptest::prelude::*;

@@ -3,7 +3,7 @@
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, Export};
 use gavel_contract::*;
-use gavel_session::moves::{MoveState, commands_of};
+use gavel_session::symbol_move::{MoveState, commands_of};
 use gavel_session::{FeedCheck, Sessioned};
 use gavel_types::*;
 use gavel_wire::client::Application;

@@ -3,7 +3,7 @@
 use crate::cluster::{ADMIN, SYMBOL, zeroed};
 use crate::venue::{SECOND, bust, firm, key, order, with_firms};
 use gavel_book::Holder;
-use gavel_session::register::ChangeRefusal;
+use gavel_session::reference_data::ChangeRefusal;
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::*;
 use gavel_wire::client::Application;

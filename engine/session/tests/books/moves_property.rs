@@ -3,7 +3,7 @@
 
 use crate::cluster::*;
 use gavel_contract::MoveRefusal as No;
-use gavel_session::moves::MoveState;
+use gavel_session::symbol_move::MoveState;
 use gavel_types::*;
 use gavel_wire::client::Application;
 use proptest::prelude::*;

@@ -4,7 +4,7 @@ use crate::cluster::{Cluster, SYMBOL, limit, plan, zeroed};
 use crate::venue::{SECOND, admit_firms};
 use gavel_contract::CopyRule;
 use gavel_session::Rollback;
-use gavel_session::register::AuditCause;
+use gavel_session::reference_data::AuditCause;
 use gavel_types::*;
 
 const BACKUP_US: u64 = 1_800_000_000_000_000;

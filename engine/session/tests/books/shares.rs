@@ -3,7 +3,7 @@
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, plan, zeroed};
 use crate::venue::{admit_firms, order, with_firms};
 use gavel_contract::BookPlan;
-use gavel_session::register::{AuditCause, Draft};
+use gavel_session::reference_data::{AuditCause, Draft};
 use gavel_types::limits::{AUDIT_BYTES_MAX, AUDIT_ENTRIES_KEPT, NOTE_BYTES_MAX};
 use gavel_types::*;
 use gavel_wire::client::Application;

@@ -2,7 +2,7 @@
 
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, limits, phase, zeroed};
 use crate::venue::{bust, entry, key, order, with_firms};
-use gavel_session::register::{ChangeRefusal, Draft};
+use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::OperatorAction::{Kill, Release, SetLimits};
 use gavel_types::limits::REGISTER_ROWS_MAX;
 use gavel_types::*;

@@ -2,7 +2,7 @@
 
 use crate::cluster::{Cluster, OTHER, SYMBOL, limit, plan, zeroed};
 use gavel_contract::OrderMachine;
-use gavel_session::register::{ChangeRefusal, Draft};
+use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::*;
 use gavel_wire::client::Application;
 

@@ -5,7 +5,7 @@
 
 use crate::limits::COMMAND_BODY_BYTES;
 use crate::order::code;
-use crate::register::ROW_BYTES;
+use crate::reference_data::ROW_BYTES;
 use crate::{MarketDataQuery, MdReqId, SymbolId};
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 

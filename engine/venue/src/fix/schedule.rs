@@ -5,7 +5,7 @@
 //! Limits: [`AHEAD_DAYS`], [`NEAR_DAYS`].
 
 use crate::calendar::{DAY_S, date_of, time_of_day, weekdays};
-use crate::zone::{Instants, LAST_DAYS, RENEW_DAYS, fixed, nanos, resolve, zone};
+use crate::time_zone::{Instants, LAST_DAYS, RENEW_DAYS, fixed, nanos, resolve, zone};
 use gavel_api::model::FixTerms;
 use gavel_config::Flaw;
 use gavel_types::{Nanos, TradingDay};

@@ -2,9 +2,9 @@
 //!
 //! Invariants: both are events, which no venue file holds. So applying a file never repeats one.
 
-use super::scoped::{defined, in_units};
+use super::scoped_limits::{defined, in_units};
 use super::{Place, Planner, differences, would_cancel};
-use crate::scoped::{of_account, of_firm};
+use crate::scoped_limits::{of_account, of_firm};
 use crate::{Amount, is_signed, show};
 use gavel_api::Problem;
 use gavel_api::model::{self, Listing, PositionChange};

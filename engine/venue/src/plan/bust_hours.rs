@@ -6,7 +6,7 @@
 use super::{Place, Planner};
 use gavel_api::Problem;
 use gavel_api::model::VenueSettings;
-use gavel_session::register::Register;
+use gavel_session::reference_data::Register;
 use gavel_types::{CalendarId, Nanos, SettingsEntry, TradingDay, TradingPhase};
 
 /// A week, which is well within the past turns that a schedule keeps.
@@ -16,7 +16,7 @@ const SECOND_NS: u64 = 1_000_000_000;
 /// The earliest trading day of a calendar whose trades can be busted at `now`.
 #[must_use]
 pub fn first_bust_day(register: &Register, calendar: CalendarId, now: Nanos) -> TradingDay {
-    let cutoff = crate::zone::nanos(cutoff_s(&register.settings().unwrap_or_default(), now));
+    let cutoff = crate::time_zone::nanos(cutoff_s(&register.settings().unwrap_or_default(), now));
     let unclosed = register.turn_at(calendar, cutoff).map_or(TradingDay::utc(cutoff), |turn| {
         TradingDay(turn.day.0.saturating_add((turn.phase == TradingPhase::Closed).into()))
     });

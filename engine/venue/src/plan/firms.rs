@@ -287,7 +287,7 @@ fn overlay(
         Some(name) => parse_stp(name)?,
     };
     firm.controls.limits = overlay_limits(firm.controls.limits, given.limits.as_ref())?;
-    firm.shares = super::shares::overlay(firm.shares, given.shares.as_ref());
+    firm.shares = super::quotas::overlay(firm.shares, given.shares.as_ref());
     firm.fees = funding::of_firm(firm.fees, given)?;
     if firm.has_left {
         (firm.shares, firm.range, firm.fees) = (SharesEntry::default(), None, None);

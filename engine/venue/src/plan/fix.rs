@@ -11,7 +11,7 @@ use crate::fix::{
     RESET_AT_LOGON, ResetSchedule, VERSIONS, comp_ids, fix_id, withdraws,
 };
 use crate::state::FixInForce;
-use crate::zone::check_zone;
+use crate::time_zone::check_zone;
 use gavel_api::Problem;
 use gavel_api::model::{FixNumbers, FixSession, FixTerms};
 use gavel_config::Flaw;

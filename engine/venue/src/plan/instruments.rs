@@ -14,7 +14,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Instrument, Listing, Scalar};
 use gavel_book::SymbolSettings;
 use gavel_config::Flaw;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_types::limits::REGISTER_ROWS_MAX;
 use gavel_types::{
     Asset, FeedChannel, InstrumentEntry, KillScope, Name, OperatorAction, RiskLimits, SymbolId,

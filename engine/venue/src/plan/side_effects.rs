@@ -9,7 +9,7 @@ use crate::accounts::overlapping;
 use gavel_api::Problem;
 use gavel_book::{Book, SymbolSettings};
 use gavel_config::Flaw;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_types::limits::SIFTED_MAX;
 use gavel_types::{
     Account, AccountRange, KillScope, OperatorAction, RiskLimits, SetBands, SymbolId, TradingPhase,

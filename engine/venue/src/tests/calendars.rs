@@ -153,5 +153,5 @@ fn a_venue_that_was_down_past_its_last_turn_opens_with_its_renewal() {
 fn a_second_holiday_on_a_line_is_refused() {
     let list = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&list, "2027-02-09,2027-02-10\n").unwrap();
-    assert!(file::dates(list.path()).unwrap_err().to_string().contains("one date on each"));
+    assert!(venue_file::dates(list.path()).unwrap_err().to_string().contains("one date on each"));
 }

@@ -30,7 +30,7 @@ fn a_firm_gains_no_account_or_row_beyond_its_share_and_can_still_be_shut_out() {
     venue.apply(&format!("{FIRMS}{}", session("A"))).unwrap();
     venue.apply("[[firm]]\nname = 'a'\nshares = { accounts = 1, rows = 1 }").unwrap();
     let planned = |venue: &Venue, text: &str| {
-        let change = VenueChange::Apply(file::parse("v.toml", text.into()).unwrap().document);
+        let change = VenueChange::Apply(venue_file::parse("v.toml", text.into()).unwrap().document);
         plan(&venue.in_force(), &change, venue.context())
     };
     for (text, why) in

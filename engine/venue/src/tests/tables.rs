@@ -1,6 +1,6 @@
 //! Tables as spreadsheets save them.
 
-use crate::file;
+use crate::venue_file;
 
 fn saved(bytes: &[u8]) -> tempfile::NamedTempFile {
     let file = tempfile::NamedTempFile::new().unwrap();
@@ -9,7 +9,7 @@ fn saved(bytes: &[u8]) -> tempfile::NamedTempFile {
 }
 
 fn first_name(bytes: &[u8]) -> Result<String, String> {
-    let read = file::read(saved(bytes).path()).map_err(|why| why.to_string())?;
+    let read = venue_file::read(saved(bytes).path()).map_err(|why| why.to_string())?;
     Ok(read.document.instrument[0].name.clone().unwrap().0)
 }
 
@@ -32,7 +32,7 @@ fn only_a_table_may_be_in_windows_1252() {
 
 #[test]
 fn a_table_of_holidays_has_dates_in_its_first_column() {
-    let read = |bytes: &[u8]| file::dates(saved(bytes).path()).map_err(|why| why.to_string());
+    let read = |bytes: &[u8]| venue_file::dates(saved(bytes).path()).map_err(|why| why.to_string());
     let dates = read(b"Date;Name\r\n2026-12-25;No\xEBl, 1\r\n2027-01-01\r\n").unwrap();
     assert_eq!(dates, ["2026-12-25", "2027-01-01"]);
     assert!(read(b"01/02/2026\n2026-12-25\n").unwrap_err().contains(":1: "));

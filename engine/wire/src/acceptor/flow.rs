@@ -1,6 +1,6 @@
 //! Handles client messages on an established session: numbering, retransmit requests, finishing.
 //!
-//! Not here: Negotiate and Establish (ask.rs).
+//! Not here: Negotiate and Establish (logon.rs).
 
 use super::{Acceptor, Established, INVALID_STATE, SEQ_MAX, State, Verdict};
 use crate::client::{ClientMessage, Establish};

@@ -4,7 +4,7 @@ use super::{
     Application, ClientMessage, Credentials, DecodeFault, Establish, LastReport, Negotiate,
     RetransmitRequest,
 };
-use super::{form, steering};
+use super::{admin, order_validation};
 use crate::acceptor::COD_TYPE_MAX;
 use crate::frame::{BlockFault, Frame, PRODUCTS_VERSION};
 use crate::numbers::{Numbered, Numbers};
@@ -134,7 +134,7 @@ fn application(frame: &Frame<'_>) -> Application {
             super::instruments::decode(frame).map(|query| Application::MarketData(query.logged()))
         }
         wire::OrderReduceRequest::ID => reduce(frame).map(Application::Reduce),
-        _ => steering::decode(frame),
+        _ => admin::decode(frame),
     };
     outcome.unwrap_or_else(|why| refused(frame, why))
 }
@@ -162,7 +162,7 @@ pub(crate) fn order_command<T>(
     Some(match frame.template {
         wire::NewOrderSingle::ID => {
             let order = new_order(frame).ok()?;
-            form::new_order(&order).ok()?;
+            order_validation::new_order(&order).ok()?;
             to(Command::new_order(session, seq, &order))
         }
         wire::OrderCancelRequest::ID => to(Command::cancel(session, seq, &cancel(frame).ok()?)),

@@ -1,7 +1,7 @@
 //! Encodes client messages. Every encoder returns the frame's length, and panics if `out` is too
 //! short; [`MAX_CLIENT_FRAME_BYTES`](crate::frame::MAX_CLIENT_FRAME_BYTES) always suffices.
 
-use super::steering::{
+use super::admin::{
     encode_define_symbol, encode_kill, encode_set_bands, encode_set_phase, encode_set_risk,
 };
 use super::{Application, Credentials, Establish, Negotiate, RetransmitRequest};

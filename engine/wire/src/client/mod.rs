@@ -11,16 +11,19 @@
 //! Source: FIXP 1.1; FIX 5.0 SP2 for the fields of orders.
 
 mod ack_rule;
+mod admin;
 mod decode;
 mod encode;
 mod firm_orders;
-mod form;
 mod instruments;
 mod ledger;
 mod memo;
-mod steering;
+mod order_validation;
 
 pub use ack_rule::{decode_ack_rule_request, encode_ack_rule_request, is_memory_request};
+pub use admin::{
+    encode_define_symbol, encode_kill, encode_set_bands, encode_set_phase, encode_set_risk,
+};
 pub use decode::decode;
 pub(crate) use decode::order_command;
 pub use encode::{
@@ -30,12 +33,9 @@ pub use encode::{
     encode_terminate, encode_unsequenced_heartbeat,
 };
 pub use firm_orders::{encode_firm_cancel, encode_open_orders};
-pub use form::check_form;
 pub use ledger::{encode_balances, encode_transfer};
 pub use memo::{encode_memo, refuse_memo};
-pub use steering::{
-    encode_define_symbol, encode_kill, encode_set_bands, encode_set_phase, encode_set_risk,
-};
+pub use order_validation::check_form;
 
 use crate::template::{self as wire, Template};
 use gavel_types::{

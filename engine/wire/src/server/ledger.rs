@@ -1,7 +1,7 @@
 //! The ledger's reports: funded fills and busts, balances, and the outcomes of transfers.
 //!
 //! Invariants: a funded fill or bust begins with the block of a plain one, which is all that a
-//! client of an older schema gets (retell.rs).
+//! client of an older schema gets (schema_conversion.rs).
 
 use super::NoticeBody;
 use super::decode::{known, view};

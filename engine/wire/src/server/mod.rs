@@ -14,7 +14,7 @@ mod encode;
 mod ledger;
 mod notice;
 mod receive_time;
-mod retell;
+mod schema_conversion;
 
 pub use decode::decode;
 pub use encode::{
@@ -25,7 +25,7 @@ pub use encode::{
 pub use ledger::decode_settlement;
 pub use notice::{NoticeBody, TRADE_CANCEL, decode_notice, decode_product, is_notice};
 pub use receive_time::{Copied, copy_without_receive_times, decode_receive_time};
-pub use retell::{RETOLD_GROWTH_MAX, retell, retell_with_receive_time};
+pub use schema_conversion::{RETOLD_GROWTH_MAX, retell, retell_with_receive_time};
 
 use crate::frame::PREAMBLE_BYTES;
 use crate::template::{self as wire, GroupSize, MdEntry, TermRunEntry};

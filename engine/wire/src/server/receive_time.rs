@@ -3,7 +3,8 @@
 //! Inputs -> outputs: whole frames -> the time, or the frames with or without the field.
 //! Invariants: of the frames that this build writes, exactly those with the field name version 6.
 //! Without the field, a frame has the bytes that version 5 gave it.
-//! Not here: which reports have a time (gavel-types); other differences of versions (retell.rs).
+//! Not here: which reports have a time (gavel-types); other differences of versions
+//! (schema_conversion.rs).
 
 use crate::client::DecodeFault;
 use crate::frame::{Frame, PREAMBLE_BYTES, Preamble, RECEIVE_TIME_VERSION, WRITTEN_VERSION};

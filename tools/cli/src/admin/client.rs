@@ -4,7 +4,7 @@ use super::args::{ChangeArgs, Connection, UserArgs};
 use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::client::{Client, Credentials, Response, SeenTerm, encode};
-use gavel_api::nodes::{Nodes, SURVEY_EVERY, is_directory};
+use gavel_api::failover_client::{Nodes, SURVEY_EVERY, is_directory};
 use gavel_api::{Problem, URL_FILE};
 use serde_json::Value;
 use std::path::Path;

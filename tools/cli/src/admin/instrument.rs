@@ -314,7 +314,8 @@ fn with_consent(body: Value, consent: &ConsentArgs) -> Value {
 
 fn calendar(values: &CalendarArgs) -> Result<Value> {
     let mut body = json!(values);
-    let of_file = values.holidays_file.as_deref().map(gavel_venue::file::dates).transpose()?;
+    let of_file =
+        values.holidays_file.as_deref().map(gavel_venue::venue_file::dates).transpose()?;
     let added = [values.add_holidays.clone(), of_file.unwrap_or_default()].concat();
     if !added.is_empty() {
         body["add_holidays"] = added.into();

@@ -10,7 +10,7 @@ use serde_json::Value;
 const SHOWN_MAX: usize = 6;
 
 pub(super) fn venue(answer: &Value) -> Lines {
-    Ok(vec![gavel_venue::file::print(&VenueFile::deserialize(answer)?)?.trim_end().into()])
+    Ok(vec![gavel_venue::venue_file::print(&VenueFile::deserialize(answer)?)?.trim_end().into()])
 }
 
 pub(super) fn calendars(answer: &Value) -> Lines {

@@ -6,7 +6,7 @@ use super::{call, print, print_register, read};
 use crate::outcome::Outcome;
 use anyhow::Result;
 use gavel_api::Problem;
-use gavel_venue::file;
+use gavel_venue::venue_file;
 use std::path::PathBuf;
 
 #[derive(Debug, clap::Subcommand)]
@@ -43,7 +43,7 @@ pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
             read(connection, &format!("venue/audit?stale={stale}{after}"), print_register::audit)
         }
         FileVerb::Apply { file, consent, reopen, change } => {
-            let mut read = file::read(file)?;
+            let mut read = venue_file::read(file)?;
             let [cancels, trades, reopens] =
                 [consent.cancel_orders, consent.uncross, *reopen].map(|it| it.then_some(true));
             for it in &mut read.document.instrument {
@@ -71,7 +71,7 @@ pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
 }
 
 /// If the node has refused an entry of the venue file, prefixes the error with its file and line.
-fn with_line(mut error: anyhow::Error, read: &file::Read) -> anyhow::Error {
+fn with_line(mut error: anyhow::Error, read: &venue_file::Read) -> anyhow::Error {
     if let Some(Problem { pointer: Some(pointer), detail, .. }) = error.downcast_mut() {
         *detail = format!("{}: {detail}", read.place(pointer));
     }

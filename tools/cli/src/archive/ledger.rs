@@ -5,7 +5,7 @@ use crate::outcome::Outcome;
 use anyhow::{Context, Result};
 use gavel_api::model::{BalanceFilter, RowFormat};
 use gavel_book::Book;
-use gavel_node::balances::render;
+use gavel_node::balance_rows::render;
 use gavel_node::history::{Bookkeeper, date, parse_date, replay_postings, replay_until};
 use gavel_node::stored::{History, Played, StoredArchive};
 use gavel_session::Sessioned;

@@ -10,7 +10,7 @@ use crate::outcome::Outcome;
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_contract::{Clock, Now};
 use gavel_io::clock::SystemClock;
-use gavel_node::alone::{self, Question, last_record, next_step, question};
+use gavel_node::force_single_node::{self, Question, last_record, next_step, question};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
@@ -40,12 +40,12 @@ pub(crate) struct SwitchSiteArgs {
 
 /// Runs `gavel cluster alone`.
 pub(super) fn run(member: &AloneArgs) -> Result<Outcome> {
-    leave(member, false, alone::decide)
+    leave(member, false, force_single_node::decide)
 }
 
 /// Runs `gavel cluster switch-site`.
 pub(super) fn switch_site(args: &SwitchSiteArgs) -> Result<Outcome> {
-    leave(&args.member, args.dry_run, alone::switch_site)
+    leave(&args.member, args.dry_run, force_single_node::switch_site)
 }
 
 /// Names the member's last record, asks for the cluster's name, and makes the member the venue.
@@ -70,7 +70,7 @@ fn leave(
         true => eprintln!("{has}"),
         false => println!("{has}"),
     }
-    if alone::is_superseded(&member.dir) {
+    if force_single_node::is_superseded(&member.dir) {
         eprintln!(
             "gavel: WARNING: a newer history has replaced this member's. Going on with this \
              member undoes all that happened in the newer one."

@@ -3,7 +3,7 @@
 use super::DigestArgs;
 use crate::outcome::Outcome;
 use anyhow::Result;
-use gavel_node::digest::digest;
+use gavel_node::state_digest::digest;
 use gavel_node::stored;
 
 pub(super) fn run(args: &DigestArgs) -> Result<Outcome> {

@@ -27,7 +27,7 @@ mod words;
 use crate::outcome::Outcome;
 use anyhow::{Context, Result};
 use gavel_config::Settings;
-pub(crate) use gavel_node::digest::show;
+pub(crate) use gavel_node::state_digest::show;
 use gavel_node::stored::{self, History, StoredLog};
 use std::path::{Path, PathBuf};
 pub(crate) use words::time;

@@ -9,13 +9,13 @@ use super::Which;
 use crate::progress;
 use anyhow::{Result, anyhow, ensure};
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo};
-use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::SegmentReader;
+use gavel_io::zstd_codec::Zstd;
 use gavel_journal::format::{BlockKind, DurableMark};
 use gavel_journal::inspect::{self, BlockSeen, RecordsSeen};
 use gavel_journal::recovery::{self, LogPoint, Recovered, Refusal};
-use gavel_node::alone;
+use gavel_node::force_single_node;
 use gavel_node::stored::{read_records, usual_bytes};
 use gavel_pipeline::snapshot;
 use gavel_types::Index;
@@ -85,7 +85,8 @@ impl Survey {
             SnapshotSeen { index, point }
         });
         let snapshots = snapshots.collect();
-        let vote = alone::vouched(&dir).map_err(|why| anyhow!(why))?.map(|vote| vote.mark);
+        let vote =
+            force_single_node::vouched(&dir).map_err(|why| anyhow!(why))?.map(|vote| vote.mark);
         let mut truncations = Vec::new();
         if vote.is_some() {
             inspect::blocks(&mut SegmentReader::new(&dir), &mut |seen, _| {

@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 pub(crate) fn etcd(dir: &Path) -> (Running, Directory, std::net::SocketAddr) {
-    let [clients, peers] = [(); 2].map(|()| gavel_io::ports::free_address().unwrap());
+    let [clients, peers] = [(); 2].map(|()| gavel_io::free_ports::free_address().unwrap());
     let mut command = Command::new("etcd");
     command.arg("--data-dir").arg(dir.join("etcd")).stderr(Stdio::null());
     command.args(["listen", "advertise"].map(|it| format!("--{it}-client-urls=http://{clients}")));

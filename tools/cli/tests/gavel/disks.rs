@@ -5,13 +5,13 @@ use crate::members::operate;
 use crate::rule::{WITHIN, cluster, leader, status, trade, wait};
 use crate::{gavel, place};
 use gavel_api::client::Credentials;
+use gavel_api::failover_client::Nodes;
 use gavel_api::model::Replication;
-use gavel_api::nodes::Nodes;
 use gavel_lab::Signal;
 use gavel_lab::cluster::PrivateCluster;
 use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Answer, Request, ask};
-use gavel_node::diagnosis::Finding;
+use gavel_node::health_issues::Finding;
 use std::net::SocketAddr;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -198,7 +198,9 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
     assert!(reader.primary_or_any().is_err());
 
     let old = data(&nodes, addrs[0]);
-    wait("the vote has it", &mut || gavel_node::alone::is_superseded(&old).then_some(()));
+    wait("the vote has it", &mut || {
+        gavel_node::force_single_node::is_superseded(&old).then_some(())
+    });
     nodes.kill(addrs[0]).unwrap();
     let (code, made) = crate::gavel_json(dir, &["data", "backup", "nodes/node-1", "backup"]);
     assert!(code == 1 && made["stale"].to_string().contains("newer history"), "{made}");

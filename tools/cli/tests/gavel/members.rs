@@ -20,7 +20,7 @@ use std::time::Duration;
 
 /// Starts a node that no other node's configuration lists. Returns it and its command-line options.
 fn newcomer(dir: &Path, id: u8) -> (PrivateNode, String) {
-    let [address, orders] = [(); 2].map(|()| gavel_io::ports::free_address().unwrap());
+    let [address, orders] = [(); 2].map(|()| gavel_io::free_ports::free_address().unwrap());
     let entry = format!("peers = [{{ id = {id}, address = '{address}', orders = '{orders}' }},");
     let text = std::fs::read_to_string(dir.join("nodes/node-1.toml")).unwrap();
     let text = text.replace("node = 1", &format!("node = {id}")).replace("peers = [", &entry);

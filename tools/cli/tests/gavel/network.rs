@@ -28,7 +28,7 @@ fn members_with_host_names_form_a_cluster_and_redirect_clients() {
     let dir = place.path();
     fs::create_dir(dir.join("nodes")).unwrap();
     assert!(gavel(dir, &["cluster", "key", "cluster.key"]).status.success());
-    let at = [(); 6].map(|()| gavel_io::ports::free_address().unwrap());
+    let at = [(); 6].map(|()| gavel_io::free_ports::free_address().unwrap());
     let entry = |id: usize| {
         let (address, orders) = (at[id + 2].port(), at[id - 1].port());
         format!("{{ id = {id}, address = 'localhost:{address}', orders = 'localhost:{orders}' }}")

@@ -6,7 +6,7 @@ use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;
 use gavel_client::feed::{Body, Books, Instrument};
 use gavel_contract::*;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_session::{FeedCheck, Sessioned};
 use gavel_types::*;
 use gavel_wire::feed::decode;

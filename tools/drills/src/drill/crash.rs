@@ -13,7 +13,7 @@ use crate::load::{REST, Sessions};
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use crate::runner::{Ending, Preset, Runner};
-use crate::{digest, output, progress};
+use crate::{output, progress, state_digest};
 use anyhow::{Context, Result};
 use gavel_types::Random;
 use serde::Serialize;
@@ -330,7 +330,7 @@ impl Crashes {
             books_different: books_different.len() as u64,
             streams_different: findings.streams_bad,
             book_digest: book_digests.remove(0),
-            expected_digest: digest::show(findings.expected_digest),
+            expected_digest: state_digest::show(findings.expected_digest),
             settled_ms_p50: self.settled_ms.get(self.settled_ms.len() / 2).copied().unwrap_or(0.0),
             settled_ms_max: self.settled_ms.last().copied().unwrap_or(0.0),
             elapsed_s: began.elapsed().as_secs_f64(),

@@ -7,7 +7,7 @@ use super::addresses::Found;
 use crate::gateway::{Gateway, Trouble, utc};
 use anyhow::{Result, ensure};
 use gavel_client::feed::{self, Body, Books, FeedConfig, FeedEvent, Message, Subscriber};
-use gavel_fix::market::{Change, Level, Market, Trade, Update};
+use gavel_fix::market_data::{Change, Level, Market, Trade, Update};
 use gavel_types::{FeedChannel, Nanos, TradingState};
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};

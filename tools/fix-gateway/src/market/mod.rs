@@ -19,7 +19,7 @@ use crate::gateway::{Gateway, Trouble};
 use addresses::Found;
 use gavel_api::lock;
 use gavel_api::model::FixFeed;
-use gavel_fix::market::{Market, Proof};
+use gavel_fix::market_data::{Market, Proof};
 use gavel_types::FeedChannel;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};

@@ -3,7 +3,7 @@
 use crate::gateway::Gateway;
 use gavel_api::lock;
 use gavel_client::Client;
-use gavel_fix::market::{Changed, FeedName};
+use gavel_fix::market_data::{Changed, FeedName};
 use gavel_fix::{Now, Session};
 use gavel_types::Random;
 use rustix::event::{EventfdFlags, eventfd};
@@ -136,7 +136,7 @@ impl Drop for Watch<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gavel_fix::market::Market;
+    use gavel_fix::market_data::Market;
 
     #[test]
     fn an_older_subscriber_is_not_always_woken_before_a_newer_one() {

@@ -2,7 +2,7 @@
 
 use crate::node::Setup;
 use anyhow::{Context, Result, bail};
-use gavel_io::ports::free_address;
+use gavel_io::free_ports::free_address;
 use std::fmt::Write;
 use std::fs;
 use std::net::SocketAddr;

@@ -24,7 +24,7 @@ mod world;
 pub(crate) use world::FAULTS;
 
 use crate::shared::outcome::{Outcome, Setup, violation_of};
-use gavel_fix::copy::Stored;
+use gavel_fix::drop_copy::Stored;
 use gavel_fix::{Instruments, Mutation, Now, Recall, Report, Request};
 use gavel_types::Nanos;
 

@@ -9,7 +9,7 @@
 use super::MS;
 use super::wire::Message;
 use crate::shared::check::{Verdict, Violation};
-use gavel_fix::market::{Change, Level, Market, Proof, Trade, Update};
+use gavel_fix::market_data::{Change, Level, Market, Proof, Trade, Update};
 use gavel_types::FeedChannel::Wide;
 use gavel_types::{Name, Nanos, Price, Qty, Random, Side, TrdMatchId};
 use std::collections::BTreeMap;

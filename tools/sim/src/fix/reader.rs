@@ -4,7 +4,7 @@
 use super::cluster::{Cluster, SharedCluster};
 use super::stores::{self, NODES, Shadow};
 use gavel_fix::Now;
-use gavel_fix::copy::{
+use gavel_fix::drop_copy::{
     Batch, Days, DaysOf, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Task,
 };
 use gavel_types::{Random, SessionUuid};

@@ -7,8 +7,8 @@ use super::SESSIONS;
 use super::node::Node;
 use super::wire::arriving;
 use gavel_fix::Report;
-use gavel_fix::copy::{Fill, Fills, ReportsFrom, Stored};
-use gavel_session::register::Draft;
+use gavel_fix::drop_copy::{Fill, Fills, ReportsFrom, Stored};
+use gavel_session::reference_data::Draft;
 use gavel_types::{
     Account, BustEntry, BustSide, FirmId, Nanos, Random, SessionUuid, Side, TradingDay,
 };

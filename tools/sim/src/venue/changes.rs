@@ -17,7 +17,7 @@ use gavel_book::Book;
 use gavel_client::Application;
 use gavel_contract::{Ledger, Machine, OrderMachine, Outbox, Plan};
 use gavel_session::Sessioned;
-use gavel_session::register::{AuditCause, Draft};
+use gavel_session::reference_data::{AuditCause, Draft};
 use gavel_types::{
     Account, BalanceQuery, BandAction, Body, BustEntry, BustSide, CalendarId, Command, ConnId,
     DefineSymbol, ExecTrade, FeedCommand, FeedSession, FeedZone, FirmEntry, FirmId,

@@ -10,7 +10,7 @@ use crate::shared::check::{Sights, Verdict, Violation};
 use gavel_book::Book;
 use gavel_contract::{Ledger, OrderMachine};
 use gavel_session::Sessioned;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_types::TransferKind::{Complete, Deposit, Move, Release, Reserve, Withdraw};
 use gavel_types::{
     Account, Asset, AssetId, Body, Command, Fees, FirmId, Funding, LogRecord, Random, Report,

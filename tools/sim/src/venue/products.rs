@@ -11,7 +11,7 @@ use gavel_book::Book;
 use gavel_client::Application;
 use gavel_contract::OrderMachine;
 use gavel_session::Sessioned;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_types::{
     Account, BandAction, Contract, DefineSymbol, FirmId, HolderId, Listing, Name, Nanos, Price,
     Product, Qty, Random, Ranges, ScopedLimits, SetBands, SetPosition, Split, SymbolId, TickRow,

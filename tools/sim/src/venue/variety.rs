@@ -5,7 +5,7 @@ use crate::shared::flow::SYMBOLS;
 use gavel_client::Application;
 use gavel_contract::OrderMachine;
 use gavel_session::Sessioned;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
 use gavel_types::{
     DefineSymbol, ITCH_PRICE_UNIT, Imbalances, KillScope, NewOrder, OperatorAction, OrdType, Price,
     Qty, Random, RiskLimits, SettingsEntry, SymbolId, TradingPhase, exec_inst,

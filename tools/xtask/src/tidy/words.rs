@@ -27,7 +27,10 @@ const NAMING: &[&str] = &["fn", "struct", "enum", "union", "trait", "mod", "type
 
 /// Files and folders that may put a thread to sleep, each with its reason.
 const SLEEPERS: &[(&str, &str)] = &[
-    ("engine/api/src/nodes.rs", "a node does not announce that it has become the primary"),
+    (
+        "engine/api/src/failover_client.rs",
+        "a node does not announce that it has become the primary",
+    ),
     ("tools/command/src/pause.rs", "the pause of a driver that polls; its head says where and why"),
     ("engine/io/src/files.rs", "a bound on speed, if the operator set one; nothing to wait on"),
     (
@@ -47,10 +50,13 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("engine/node/src/wait.rs", "hot threads wake no other thread, so their results are polled"),
     ("engine/node/src/observe/", "the period of the diagnosis, and polls of another process"),
     ("engine/node/src/cluster/", "the replicator wakes no other thread, so its results are polled"),
-    ("engine/node/src/feed/outlets.rs", "polls the links: a node may open no netlink socket"),
-    ("engine/node/src/venue/fetcher.rs", "a bound on speed, and polls of the shadow's state"),
-    ("engine/node/src/control/effect.rs", "polls the status of another process"),
-    ("engine/node/src/disk/backup/currency.rs", "polls the status of another process"),
+    ("engine/node/src/feed/output_status.rs", "polls the links: a node may open no netlink socket"),
+    (
+        "engine/node/src/venue/history_fetcher.rs",
+        "a bound on speed, and polls of the shadow's state",
+    ),
+    ("engine/node/src/control/await_completion.rs", "polls the status of another process"),
+    ("engine/node/src/disk/backup/freshness.rs", "polls the status of another process"),
     ("engine/node/src/run/", "idle strategies, and the period of a lease's renewal"),
     ("engine/node/tests/system/admin/mod.rs", "the pause between two polls of the admin API"),
     ("engine/node/tests/system/support/mod.rs", "the pause between two polls of a real node"),

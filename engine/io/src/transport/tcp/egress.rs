@@ -1,7 +1,7 @@
 //! The writing half of the TCP transport.
 
 use super::super::slots::SlotUser;
-use super::super::stack::SharedStack;
+use super::super::user_tcp::SharedStack;
 use crate::clock::SystemClock;
 use gavel_contract::{Deadline, Egress, Sent};
 use gavel_types::ConnId;

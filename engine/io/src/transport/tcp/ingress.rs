@@ -1,7 +1,7 @@
 //! The reading half of the TCP transport: accepts, reads, closes.
 
 use super::super::slots::{SlotOwner, slot_of};
-use super::super::stack::SharedStack;
+use super::super::user_tcp::SharedStack;
 use super::multishot::Multishot;
 use super::timestamps::{self, ArrivalClock, Read, Stream, receive};
 use crate::clock::monotonic;

@@ -16,7 +16,7 @@ pub use egress::TcpEgress;
 pub use ingress::{IngressCounters, TcpIngress};
 
 use super::slots;
-use super::stack::SharedStack;
+use super::user_tcp::SharedStack;
 use crate::clock::SystemClock;
 use crate::xdp::Device;
 use std::io;

@@ -9,7 +9,7 @@
 
 use super::super::slots::slot_of;
 use super::timestamps::{Read, Timestamps, message_header, receive};
-use crate::mapping::Mapping;
+use crate::shared_memory::Mapping;
 use gavel_types::ConnId;
 use io_uring::types::{BufRingEntry, CancelBuilder, Fd, RecvMsgOut};
 use io_uring::{IoUring, cqueue, opcode};

@@ -4,12 +4,12 @@
 //! bust a listed trade again. A bust therefore needs no check of the register's revision.
 //! The entries of earlier days are removed with the next bust, or when the register is half full.
 
-use super::reprice::Centres;
+use super::bust_reference_prices::Centres;
 use crate::admin::service::Service;
-use crate::history::request::lacks;
-use crate::history::selection::Missing;
+use crate::history::trade_filter::Missing;
+use crate::history::trade_query::lacks;
 use crate::history::{Amount, date};
-use crate::venue::busts::{BustDays, without_earlier_days};
+use crate::venue::bust_window::{BustDays, without_earlier_days};
 use gavel_admin::Caller;
 use gavel_api::model::{Applied, Consistency};
 use gavel_api::{Problem, lock};
@@ -17,7 +17,7 @@ use gavel_book::Book;
 use gavel_contract::Clock;
 use gavel_pipeline::trades::{Cursor, StoredTrades, Trade};
 use gavel_session::Sessioned;
-use gavel_session::register::{ChangeRefusal, Draft};
+use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::{Nanos, SteeringResult, TrdMatchId};
 
 impl Service {

@@ -4,14 +4,14 @@
 //! Not here: changes of the cluster, which a directory node takes too (cluster.rs).
 
 mod bust;
-mod controls;
-mod move_settings;
+mod bust_reference_prices;
+mod configuration;
+mod dry_run;
+mod ledger_transfers;
 mod old_rules;
-mod preview;
-mod register;
-mod reprice;
-mod settings;
-mod storage;
+mod reference_data;
+mod risk_controls;
+mod snapshot_and_backup;
 mod symbol_move;
+mod symbol_move_settings;
 mod symbols;
-mod transfers;

@@ -7,8 +7,8 @@
 //! pass to a client before the command is logged.
 
 use crate::admin::service::Service;
-use crate::observe::queries::Query;
-use crate::venue::commit::not_committed;
+use crate::observe::executor_queries::Query;
+use crate::venue::commit_change::not_committed;
 use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_api::model::Consistency;
 use gavel_api::{Problem, lock};

@@ -6,15 +6,15 @@
 //! Not here: the order of steps across two clusters (`gavel directory symbols move`).
 
 use crate::admin::service::Service;
-use crate::observe::export::Pages;
-use crate::observe::queries::Query;
+use crate::observe::executor_queries::Query;
+use crate::observe::symbol_move_export::Pages;
 use crate::wait::wait_briefly;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_admin::Caller;
 use gavel_api::model::{Applied, Consistency, MoveAction, MoveStatus, SymbolCopy, SymbolMove};
 use gavel_api::{Problem, lock};
 use gavel_contract::{Clock, MoveRefusal};
-use gavel_session::moves::{MoveReceipt, commands_of};
+use gavel_session::symbol_move::{MoveReceipt, commands_of};
 use gavel_types::{Command, MoveCommand, MoveStep, SymbolId};
 use gavel_venue::{Owners, snake_case};
 use std::collections::BTreeSet;

@@ -4,9 +4,9 @@
 //! only once the committed settings show the change.
 
 use crate::admin::service::Service;
-use crate::observe::queries::Query;
-use crate::observe::values::{definition, price};
-use crate::venue::commit::{UNFINISHED, not_listed, refusal};
+use crate::observe::api_values::{definition, price};
+use crate::observe::executor_queries::Query;
+use crate::venue::commit_change::{UNFINISHED, not_listed, refusal};
 use gavel_admin::Caller;
 use gavel_api::Problem;
 use gavel_api::model::{
@@ -15,8 +15,8 @@ use gavel_api::model::{
 };
 use gavel_book::SymbolSettings;
 use gavel_config::{Flaw, STP_NAMES, parse_decimal, parse_signed_decimal};
-use gavel_session::moves::MoveState;
-use gavel_session::register::Draft;
+use gavel_session::reference_data::Draft;
+use gavel_session::symbol_move::MoveState;
 use gavel_types::{
     Command, DefineSymbol, Price, Product, Qty, SeqNo, SessionSlot, SetPhase, SteeringResult,
     StpInstruction, SymbolId, TickTable, TradingPhase,

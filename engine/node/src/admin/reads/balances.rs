@@ -4,8 +4,8 @@
 //! Limits: [`SHEETS_MAX`] copies are kept, each for [`KEPT`] after its latest page.
 
 use crate::admin::service::Service;
-use crate::balances::Sheet;
-use crate::observe::queries::Query;
+use crate::balance_rows::Sheet;
+use crate::observe::executor_queries::Query;
 use gavel_api::model::{BalancePage, BalancePageQuery};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;

@@ -8,9 +8,9 @@
 
 use crate::admin::service::Service;
 use crate::feed::name_of;
-use crate::history::request::{lacks, named};
-use crate::history::selection::{Days, Selection, Store};
-use crate::observe::values::old_rules;
+use crate::history::trade_filter::{Days, Selection, Store};
+use crate::history::trade_query::{lacks, named};
+use crate::observe::api_values::old_rules;
 use crate::wait::{CHANGE_TIMEOUT, wait};
 use base64::Engine;
 use gavel_api::model::{

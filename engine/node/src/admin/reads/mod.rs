@@ -1,11 +1,11 @@
 //! The handlers of the routes that read. They answer at any node, and log nothing.
 
+mod audit_trail;
 mod balances;
+mod drop_copy_units;
 mod fix;
-mod identities;
+mod fix_order_ids;
 mod market;
 mod orders;
 mod postings;
 mod trades;
-mod trail;
-mod units;

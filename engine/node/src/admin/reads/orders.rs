@@ -1,8 +1,8 @@
 //! Reads of a book, an order or the sessions, on a primary or a standby.
 
 use crate::admin::service::Service;
-use crate::observe::queries::{Owner, Query};
-use crate::observe::values::price;
+use crate::observe::api_values::price;
+use crate::observe::executor_queries::{Owner, Query};
 use gavel_api::Problem;
 use gavel_api::model::{self, Consistency, Level, Sessions};
 use gavel_fix::number_of;

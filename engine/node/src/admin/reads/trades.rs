@@ -8,23 +8,23 @@
 //! Limits: [`PAGE_CHUNKS_MAX`]; but each page of positions or summaries reads all selected trades,
 //! and a first page may read its whole period in search of [`Namesakes`].
 
-use super::identities::Search;
+use super::fix_order_ids::Search;
 use crate::admin::service::Service;
 use crate::control::members::Role;
 use crate::history::cursors::{NamedCursor, basis, parse_basis};
-use crate::history::namesakes::Namesakes;
-use crate::history::request::{current_days, id_words, lacks, named, select};
-use crate::history::selection::{Days, Missing, Scanned, Selection, Store};
+use crate::history::reused_names::Namesakes;
 use crate::history::totals::{Page, Position, Summary};
+use crate::history::trade_filter::{Days, Missing, Scanned, Selection, Store};
+use crate::history::trade_query::{current_days, id_words, lacks, named, select};
 use crate::history::{Rows, TRADE_COLUMNS};
-use crate::venue::ask::SHADOW_WAIT;
+use crate::venue::shadow_queries::SHADOW_WAIT;
 use crate::wait::CHANGE_TIMEOUT;
 use gavel_api::Problem;
 use gavel_api::model::{Export, ExportPage, TradeQuery};
 use gavel_book::Book;
 use gavel_contract::Clock;
-use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
+use gavel_io::zstd_codec::Zstd;
 use gavel_pipeline::trades::{Cursor, StoredTrades, Trade};
 use gavel_session::{Rollback, Sessioned};
 use gavel_types::{Nanos, TradingDay};

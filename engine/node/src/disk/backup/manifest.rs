@@ -1,6 +1,6 @@
 //! The manifest that describes a backup. It is written last: without it a backup is incomplete.
 
-use crate::disk::{kind, stored_config};
+use crate::disk::{node_kind, stored_config};
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
@@ -97,7 +97,7 @@ impl Manifest {
 
 /// True if `name` is a file that a backup may hold. This also prevents path traversal in a restore.
 fn is_data_file(name: &str) -> bool {
-    let starts = ["meta", "wal-", "snap-", "rep-", "trd-", stored_config::NAME, kind::MARKER];
+    let starts = ["meta", "wal-", "snap-", "rep-", "trd-", stored_config::NAME, node_kind::MARKER];
     starts.iter().any(|start| name.starts_with(start))
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '.')
 }

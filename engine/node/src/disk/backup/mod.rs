@@ -7,17 +7,17 @@
 //! Limits: [`ATTEMPTS_MAX`]; the memory of one machine, and room for one unpacked copy.
 //! Not here: keys and certificates; a member's vote, which must never be restored (SAFETY 15).
 
-mod currency;
 mod files;
+mod freshness;
 mod manifest;
 mod restore;
 
 use super::stored::{self, StoredLog};
-use super::{kind, stored_config};
-use crate::start::markers::REHEARSAL;
+use super::{node_kind, stored_config};
+use crate::start::override_files::REHEARSAL;
 use anyhow::{Context, Result, anyhow, ensure};
-pub use currency::why_stale;
 use files::Target;
+pub use freshness::why_stale;
 use gavel_contract::{FileName, LogReader, SegmentNo};
 use gavel_io::files::{DataFiles, parse};
 use gavel_io::storage::{TailingReader, segment_file_name};
@@ -144,7 +144,7 @@ fn attempt(
     [manifest.digest, manifest.book_digest] = proved.context("the copy cannot be replayed")?;
     let found = StoredLog::open(&copy.path)?.check_stores(Some(data))?;
     drop(copy);
-    let incomplete = currency::why_incomplete(found, data, manifest.cluster.is_some());
+    let incomplete = freshness::why_incomplete(found, data, manifest.cluster.is_some());
     manifest.stale =
         manifest.stale.take().into_iter().chain(incomplete).reduce(|a, b| format!("{a} {b}"));
     target.sync()?;
@@ -178,7 +178,7 @@ fn other_files(
             number <= reports_file || (FileName::FETCHED..FileName::FORMER).contains(&number)
         }
         Some(FileName::Trades(_)) => true,
-        _ => name == "meta" || name == kind::MARKER || name.starts_with("meta.started-"),
+        _ => name == "meta" || name == node_kind::MARKER || name.starts_with("meta.started-"),
     };
     let entries = fs::read_dir(data)?.collect::<io::Result<Vec<_>>>()?;
     let names = entries.iter().filter_map(|entry| entry.file_name().into_string().ok());

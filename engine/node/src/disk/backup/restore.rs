@@ -4,12 +4,12 @@
 //! therefore begins a history of its own at its first start (SAFETY 16): a returning client is told
 //! of the rollback, and does not take the node for a deposed leader.
 
-use super::currency::LACKING;
 use super::files::Target;
+use super::freshness::LACKING;
 use super::manifest::{Damaged, Manifest};
 use crate::disk::stored::{self, StoredLog};
-use crate::disk::votes;
-use crate::start::markers::REHEARSAL;
+use crate::disk::vote_file;
+use crate::start::override_files::REHEARSAL;
 use anyhow::{Result, ensure};
 use gavel_io::storage::Identity;
 use gavel_journal::LogPoint;
@@ -84,8 +84,9 @@ pub(super) fn unpack(
     }
     let identity = Identity::of(&target.path).map_err(|fault| Damaged(fault.to_string()))?;
     ensure!(identity.is_some(), Damaged("it has no file `meta`".into()));
-    let vote = votes::vote_of_restored(Term(manifest.term), ClusterGeneration(manifest.history));
-    target.write(votes::FORMER, &vote)?;
+    let vote =
+        vote_file::vote_of_restored(Term(manifest.term), ClusterGeneration(manifest.history));
+    target.write(vote_file::FORMER, &vote)?;
     let log = StoredLog::open(&target.path)?;
     let (_, settings) = stored::configuration(&target.path, None)?;
     let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);

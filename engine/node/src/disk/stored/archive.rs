@@ -16,7 +16,7 @@ use anyhow::{Context, Result, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
 use gavel_contract::Plan;
-use gavel_io::codec::Zstd;
+use gavel_io::zstd_codec::Zstd;
 use gavel_pipeline::Given;
 use gavel_pipeline::archive::{ArchiveFiles, FileKind, Head, Header, Reader};
 use gavel_session::Sessioned;

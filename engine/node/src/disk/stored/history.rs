@@ -6,7 +6,7 @@
 
 use super::archive::StoredArchive;
 use super::replay::{Moment, Played, Player, Run, Span};
-use super::{Replayed, StoredLog, configuration, kind, read_records};
+use super::{Replayed, StoredLog, configuration, node_kind, read_records};
 use anyhow::{Result, anyhow, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
@@ -36,7 +36,7 @@ impl History {
             return StoredArchive::open(folder).map(Self::Archive);
         }
         let log = StoredLog::open(folder)?;
-        kind::refuse_hosted(folder).map_err(|why| anyhow!(why))?;
+        node_kind::refuse_hosted(folder).map_err(|why| anyhow!(why))?;
         Ok(Self::Log(log, Box::new(configuration(folder, config)?.1)))
     }
 

@@ -11,9 +11,9 @@ mod history;
 mod records;
 mod replay;
 
-pub use super::orphans::read as read_orphans;
-use super::{kind, stored_config, votes};
-use crate::start::origin::Origin;
+pub use super::truncated_records::read as read_orphans;
+use super::{node_kind, stored_config, vote_file};
+use crate::start::paths::Origin;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 pub use archive::{Expected, Pruned, StoredArchive, Verified, head_text};
 use gavel_book::Book;
@@ -21,9 +21,9 @@ use gavel_config::Settings;
 use gavel_contract::{Discard, LogReader, Machine, OrderMachine, Plan, SegmentInfo};
 use gavel_directory::Directory;
 use gavel_io::clock::SystemClock;
-use gavel_io::codec::Zstd;
 use gavel_io::files::DataFiles;
 use gavel_io::storage::TailingReader;
+use gavel_io::zstd_codec::Zstd;
 use gavel_journal::{LogPoint, Recovered};
 use gavel_pipeline::{Given, StoresFound, Vouched, check_stores, snapshot};
 use gavel_session::Sessioned;
@@ -89,7 +89,7 @@ impl StoredLog {
             segment_bytes > 0 && segment_bytes.is_multiple_of(4_096),
             "the segments in {name} are cut short: see `gavel data journal verify`"
         );
-        let vote = votes::vouched(directory).map_err(|why| anyhow!(why))?;
+        let vote = vote_file::vouched(directory).map_err(|why| anyhow!(why))?;
         Ok(Self { directory: directory.into(), segment_bytes, vote })
     }
 
@@ -142,7 +142,7 @@ impl StoredLog {
         settings: &Settings,
         range: (&LogPoint, Option<Index>),
     ) -> Result<Replayed> {
-        kind::refuse_hosted(&self.directory).map_err(|why| anyhow!(why))?;
+        node_kind::refuse_hosted(&self.directory).map_err(|why| anyhow!(why))?;
         self.replay_into(Book::new(&settings.plan.book), &settings.plan, range)
     }
 
@@ -156,10 +156,10 @@ impl StoredLog {
         fn of<M: OrderMachine>(Replayed { machine, last }: Replayed<M>) -> (Stamp, [u64; 2]) {
             (last, [machine.node_digest(), machine.book_digest()])
         }
-        if !kind::is_hosted(&self.directory) {
+        if !node_kind::is_hosted(&self.directory) {
             return self.replay(settings, (from, None)).map(of);
         }
-        let plan = kind::hosted_plan(settings);
+        let plan = node_kind::hosted_plan(settings);
         self.replay_into(Directory::default(), &plan, (from, None)).map(of)
     }
 
@@ -167,7 +167,7 @@ impl StoredLog {
     /// for a copy of a data directory. The `original` shows whether the stores are full.
     pub(crate) fn check_stores(&self, original: Option<&Path>) -> Result<StoresFound> {
         let index = self.starts()?.next().map_or(Index(0), |start| start.last.index);
-        if index == Index(0) || kind::is_hosted(&self.directory) {
+        if index == Index(0) || node_kind::is_hosted(&self.directory) {
             return Ok(StoresFound::Whole);
         }
         let (_, settings) = configuration(&self.directory, None)?;

@@ -1,6 +1,6 @@
 //! The columns of an order event that come from FIX messages.
 
-use super::line::Line;
+use super::csv_writer::Line;
 use crate::history::csv_name;
 use gavel_fix::{Identified, Identity, Refused};
 use gavel_types::exec_inst;

@@ -2,7 +2,7 @@
 //! kept for each live order.
 
 use super::priorities::{Priorities, Priority};
-use super::spool::Spool;
+use super::report_buffer::Spool;
 use super::{BATCH_EVENTS, Batch, Detail, Event, LABELS_MAX, Reason, moves_orders};
 use crate::disk::stored::{History, Player, Replayed};
 use crate::history::{FixOrders, csv_name};

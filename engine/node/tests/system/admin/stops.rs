@@ -83,7 +83,7 @@ fn cluster(config: &Config, mut started: impl FnMut(&Node)) -> [(Place, Node, Ap
     let key = places[0].path().join("cluster.key");
     std::fs::write(&key, "5a".repeat(32)).unwrap();
     std::fs::set_permissions(&key, Permissions::from_mode(0o600)).unwrap();
-    let free = || gavel_io::ports::free_address().unwrap();
+    let free = || gavel_io::free_ports::free_address().unwrap();
     let peer = |id| format!("{{ id = {id}, address = '{}', orders = '{}' }}", free(), free());
     let (peers, mut ids) = ([1, 2, 3].map(peer).join(","), 1..);
     let members = places.map(|place| {

@@ -86,7 +86,7 @@ fn a_transfer_waits_for_its_commit_under_any_rule_and_holds_up_nothing_else() {
 
 #[test]
 fn an_uncommitted_transfer_is_not_retransmitted_after_a_reconnect_or_a_failover() {
-    for live_from in [Index(0), standing::NOTHING] {
+    for live_from in [Index(0), leadership::NOTHING] {
         let mut bench = Bench::new(&small());
         let mut commit = bench.join_cluster();
         bench.egress.live_from = live_from;

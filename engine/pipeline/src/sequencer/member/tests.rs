@@ -1,7 +1,7 @@
 //! Tests of a member's sequencer as leader and as follower, through its rings.
 
 use super::*;
-use crate::connection::speak_for;
+use crate::connection_events::speak_for;
 use crate::sequencer::SequencerLinks;
 use gavel_contract::{Agent, Now};
 use gavel_link::{Reader, ring, watermark};

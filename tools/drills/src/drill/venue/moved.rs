@@ -3,7 +3,7 @@
 //! The replay alone cannot tell, because the log takes the arriving orders as they are given.
 //! Nobody trades at the other cluster, so an order can end there only by its ExpireTime.
 
-use gavel_session::moves::MoveState;
+use gavel_session::symbol_move::MoveState;
 use gavel_types::{Body, ClOrdId, Nanos, OrdStatus, OrderId, OrderState, SessionSlot, SymbolId};
 use std::collections::HashMap;
 

@@ -107,7 +107,7 @@ impl Site {
         fs::write(&config, [SMALL_NODE, FEED_AND_ARCHIVE, &folders, &home].concat())?;
         fs::write(&fix_config, format!("key = {key}\n"))?;
         fs::create_dir(dir.join("backups"))?;
-        let plan = crate::digest::settings(Some(&config))?.plan;
+        let plan = crate::state_digest::settings(Some(&config))?.plan;
         let (ack, config) = ("quorum".into(), Some(config));
         let setup = ClusterSetup { nodes: NODES, ack, dir: Some(dir.clone()), config };
         let keys = [CLUSTER_KEYS, if needs.old_rules { OLD_RULES } else { "" }].concat();

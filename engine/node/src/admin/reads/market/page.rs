@@ -4,8 +4,8 @@
 use super::interruptions::{self, Authors, Found, Kind};
 use super::{NO_LEVEL, depth, quote};
 use crate::admin::service::Service;
-use crate::history::request::{current_days, find_symbol};
-use crate::history::selection::Days;
+use crate::history::trade_filter::Days;
+use crate::history::trade_query::{current_days, find_symbol};
 use crate::history::volumes::{Print, Volume};
 use crate::history::{Amount, date};
 use gavel_api::model::{
@@ -16,7 +16,7 @@ use gavel_book::{Book, SymbolSettings, SymbolSummary};
 use gavel_contract::{Clock, OrderMachine};
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
-use gavel_session::register::Register;
+use gavel_session::reference_data::Register;
 use gavel_types::{
     CalendarId, Decimal, Imbalances, Listing, Name, Nanos, Price, Side, SymbolId, TradingPhase,
 };

@@ -8,7 +8,7 @@ use super::StoredArchive;
 use crate::disk::archive_folder::{FILES_PER_SUBFOLDER, Folder};
 use crate::disk::stored::Moment;
 use anyhow::{Context, Result, ensure};
-use gavel_io::replace::{Care, replace};
+use gavel_io::atomic_file::{Care, replace};
 use gavel_types::Stamp;
 use std::fs::{self, File, Permissions, TryLockError};
 use std::io::{self, ErrorKind};

@@ -1,0 +1,135 @@
+//! The requests that a session has made and the log has not confirmed.
+//!
+//! The node logs a session's requests in order, and *confirms* each with one report. After a
+//! failover, the missed reports show which requests were logged; the rest are submitted again. A
+//! reported memo that differs from the oldest unconfirmed request was written by another gateway.
+
+use crate::session_state::log_records::{self, Item, Record};
+use crate::{Report, Request};
+use gavel_types::{BalanceQuery, ClOrdId, Nanos};
+use gavel_wire::client::Application;
+use std::collections::VecDeque;
+
+/// With this many unconfirmed requests, a session takes no further message of the firm.
+const UNCONFIRMED_MAX: usize = 2_048;
+
+/// The gateway whose request a report answers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Author {
+    /// The report answers no request.
+    Nobody,
+    This,
+    Another,
+    /// The node has refused a memo of this gateway.
+    Refused,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Link {
+    queue: VecDeque<Request>,
+    /// How many requests of the queue were submitted on the current connection to the node.
+    submitted: usize,
+    pub(super) is_up: bool,
+    /// When the lists of orders or instruments sent so far stop counting against their rate limit.
+    pub(super) listed_until: Nanos,
+    /// The ClOrdIDs of the orders and replaces in the queue, in its order.
+    names: VecDeque<u64>,
+    /// A query for balances is in the queue. There is at most one.
+    pub(super) has_query: bool,
+    /// The reports show that the node tells this session of changed balances.
+    pub(super) hears_balances: bool,
+    bytes: Vec<u8>,
+}
+
+impl Link {
+    /// True if the log has confirmed every request.
+    pub(super) fn is_idle(&self) -> bool {
+        self.queue.is_empty()
+    }
+
+    pub(super) fn has_room(&self) -> bool {
+        self.queue.len() < UNCONFIRMED_MAX
+    }
+
+    pub(super) fn unconfirmed(&self) -> u64 {
+        self.queue.len() as u64
+    }
+
+    pub(super) fn push_query(&mut self, query: BalanceQuery) {
+        self.has_query = true;
+        self.queue.push_back(Request::Balances(query));
+    }
+
+    /// The oldest unconfirmed request, if that is a query for balances.
+    pub(super) fn due_query(&self) -> Option<BalanceQuery> {
+        if let Request::Balances(query) = self.queue.front()? { Some(*query) } else { None }
+    }
+
+    pub(super) fn push_record(&mut self, record: &Record<'_>) {
+        self.bytes.clear();
+        record.write(&mut self.bytes);
+        self.queue.extend(log_records::memos(&self.bytes, false).map(Request::Memo));
+        if let Some(Request::Memo(last)) = self.queue.back_mut() {
+            last[0] |= record.entry.flag();
+        }
+    }
+
+    pub(super) fn push_checkpoint(&mut self, bytes: &[u8]) {
+        self.queue.extend(log_records::memos(bytes, true).map(Request::Memo));
+    }
+
+    pub(super) fn push_application(&mut self, message: Application) {
+        self.names.extend(name_of(&message));
+        self.queue.push_back(Request::Application(message));
+    }
+
+    /// True if an unconfirmed request may give this ClOrdID to a live order.
+    pub(super) fn may_use(&self, name: ClOrdId) -> bool {
+        self.names.contains(&name.0)
+    }
+
+    pub(super) fn next_request(&mut self) -> Option<Request> {
+        let request = *self.queue.get(self.submitted)?;
+        self.submitted += 1;
+        Some(request)
+    }
+
+    /// Takes the request that this report answers from the queue, if it is this gateway's.
+    pub(super) fn confirm(&mut self, report: &Report) -> Author {
+        match (report, self.queue.front()) {
+            (Report::Memo(memo), Some(Request::Memo(own))) if memo == own => {}
+            (Report::Memo(_), _) => return Author::Another,
+            _ if !report.is_answer() => return Author::Nobody,
+            (_, Some(Request::Balances(_))) => self.has_query = false,
+            (_, Some(Request::Application(own))) => {
+                name_of(own).and_then(|_| self.names.pop_front());
+            }
+            (Report::BusinessReject(_), Some(Request::Memo(_))) if self.submitted > 0 => {
+                return Author::Refused;
+            }
+            _ => return Author::Another,
+        }
+        self.queue.pop_front();
+        self.submitted = self.submitted.saturating_sub(1);
+        Author::This
+    }
+
+    pub(super) fn set_up(&mut self, is_up: bool) {
+        (self.is_up, self.submitted) = (is_up, 0);
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.queue.clear();
+        self.names.clear();
+        (self.submitted, self.has_query) = (0, false);
+    }
+}
+
+/// The ClOrdID that a request gives to a live order.
+fn name_of(request: &Application) -> Option<u64> {
+    match request {
+        Application::NewOrder(order) => Some(order.cl_ord_id.0),
+        Application::Replace(replace) => Some(replace.cl_ord_id.0),
+        _ => None,
+    }
+}

@@ -1,0 +1,172 @@
+//! Folds the node's reports and the gateway's own answers into orders and numbered messages.
+
+use super::execution_report::{Event, Execution};
+use super::log_records::{Asked, Outgoing};
+use super::orders::Origin;
+use super::rejects_and_status::Answer;
+use super::{Class, Fate, Fold, Order, Stored, number_of, reasons};
+use crate::codec::msg_type;
+use crate::{Config, Instruments, Report};
+use gavel_types::{ClOrdId, ExecId, MassActionResponse, OrderId, Stamp, planted};
+use std::borrow::Cow;
+
+impl Fold {
+    /// The live or ended order with this OrderID.
+    pub(crate) fn order(&self, id: OrderId) -> Option<Cow<'_, Order>> {
+        self.orders.by_id(id).map(Cow::Borrowed).or_else(|| self.past.order(id).map(Cow::Owned))
+    }
+
+    /// The order with this OrderID or, if that is 0, the one that has or last had this ClOrdID.
+    pub(crate) fn order_named(&self, (name, id): (ClOrdId, OrderId)) -> Option<Cow<'_, Order>> {
+        if id.0 != 0 {
+            return self.order(id);
+        }
+        let former = || self.order(self.past.fates(name).find(|it| it.order.0 != 0)?.order);
+        self.orders.live_under(name).map(Cow::Borrowed).or_else(former)
+    }
+
+    /// Remembers a request that has given no order its ClOrdID, so that a repeat is recognised.
+    pub(super) fn note_fate(&mut self, config: &Config, asked: &Asked<'_>, reject: Option<u8>) {
+        if !msg_type::is_status_request(asked.kind) {
+            let fate = Fate { origin: Origin::of(asked), order: OrderId(0), reject };
+            self.past.note_fate(config, number_of(asked.cl_ord_id), fate);
+        }
+    }
+
+    pub(super) fn on_report(
+        &mut self,
+        config: &Config,
+        stamp: Stamp,
+        report: &Report,
+        request: Option<(u64, &Asked<'_>)>,
+        instruments: &Instruments,
+    ) {
+        if let Some((next_in, _)) = request.filter(|_| !planted!(*config, OrderNotCounted)) {
+            self.next_in = next_in;
+        }
+        let asked = request.map(|(_, asked)| asked);
+        let reject = match report {
+            Report::Rejected(exec) => Some(exec.order.detail),
+            Report::BusinessReject(reject) => Some(reasons::business_rejected(reject).0),
+            Report::CancelReject(_) => Some(reasons::OTHER),
+            Report::MassAction(it) if it.response == MassActionResponse::Rejected => {
+                Some(reasons::OTHER)
+            }
+            _ => None,
+        };
+        if let Some(asked) =
+            asked.filter(|_| reject.is_some() || matches!(report, Report::MassAction(_)))
+        {
+            self.note_fate(config, asked, reject);
+        }
+        if self.execute(config, stamp, report, asked, instruments) {
+            return;
+        }
+        if let Report::Instrument(symbol) = *report
+            && self.orders.note_departure(symbol, stamp.time)
+            && !self.moved.contains(&symbol)
+        {
+            self.moved.push(symbol);
+        }
+        let Some(asked) = asked else { return };
+        self.answer(config, stamp, asked, |answer, order| match report {
+            Report::CancelReject(reject) => answer.cancel_reject(reject, order),
+            Report::MassAction(report) => answer.mass_action(report),
+            Report::BusinessReject(reject) => {
+                let (code, text) = reasons::business_rejected(reject);
+                answer.refuse(code, text.as_bytes(), order)
+            }
+            _ => unreachable!("every other answer is an execution"),
+        });
+    }
+
+    /// Applies a report to its order, and stores the ExecutionReport. False if it makes none.
+    fn execute(
+        &mut self,
+        config: &Config,
+        stamp: Stamp,
+        report: &Report,
+        asked: Option<&Asked<'_>>,
+        instruments: &Instruments,
+    ) -> bool {
+        let mut unknown = None;
+        if let Report::Bust(bust, fee) = report
+            && self.orders.by_id(bust.order_id).is_none()
+        {
+            match self.past.order(bust.order_id) {
+                Some(order) => self.orders.supply(order, instruments),
+                None if planted!(*config, BustNotRecalled) => {}
+                None => {
+                    self.busts.add(*bust, *fee, stamp.time);
+                    unknown = Some(bust.exec_id);
+                }
+            }
+        }
+        let Some(execution) = self.orders.apply(stamp.time, report, asked, instruments) else {
+            return false;
+        };
+        self.body.clear();
+        execution.write_own(config.version, &mut self.body);
+        let route = asked.map_or(&execution.order.route[..], |asked| asked.route);
+        let is_status = matches!(execution.event, Event::Status);
+        let class = if is_status { Class::Answer } else { Class::Report };
+        let message = Outgoing { kind: msg_type::EXECUTION_REPORT, route, body: &self.body };
+        let mut stored = Stored::new(stamp.time, class, message);
+        stored.bust = unknown;
+        self.store.append(stored);
+        for (name, fate) in self.orders.retired.drain(..) {
+            self.past.note_fate(config, name, fate);
+        }
+        self.orders.ended.take().into_iter().for_each(|order| self.past.note_order(config, order));
+        true
+    }
+
+    /// Stores the answer that `write` makes under the next MsgSeqNum. `write` gets the order that
+    /// the request names.
+    pub(super) fn answer(
+        &mut self,
+        config: &Config,
+        stamp: Stamp,
+        asked: &Asked<'_>,
+        write: impl FnOnce(Answer<'_>, Option<&Order>) -> &'static [u8],
+    ) {
+        let name = match asked.kind {
+            msg_type::NEW_ORDER_SINGLE | msg_type::ORDER_STATUS_REQUEST => asked.cl_ord_id,
+            _ => asked.orig_cl_ord_id,
+        };
+        let (name, orders) = (number_of(name), &self.orders);
+        let order = match asked.particulars.order_id {
+            _ if asked.kind == msg_type::NEW_ORDER_SINGLE => orders.live_under(name),
+            OrderId(0) => orders.live_under(name).or(orders.away.get(&name)),
+            id => {
+                orders.by_id(id).or_else(|| orders.away.values().find(|it| it.state.order_id == id))
+            }
+        };
+        let id = asked.particulars.order_id;
+        let ended = (order.is_none() && id.0 != 0).then(|| self.past.order(id)).flatten();
+        self.body.clear();
+        let answer = Answer { version: config.version, stamp, asked, out: &mut self.body };
+        let kind = write(answer, order.or(ended.as_ref()));
+        let class =
+            if msg_type::is_status_request(asked.kind) { Class::Answer } else { Class::Report };
+        self.store.push(stamp.time, class, Outgoing { kind, route: asked.route, body: &self.body });
+    }
+
+    pub(super) fn status(&mut self, config: &Config, stamp: Stamp, asked: &Asked<'_>, id: OrderId) {
+        let Some(order) = self.order(id).map(Cow::into_owned) else {
+            // The order ended before the checkpoint from which this gateway began.
+            let nothing = Outgoing { kind: msg_type::HEARTBEAT, route: b"", body: b"" };
+            return self.store.push(stamp.time, Class::Session, nothing);
+        };
+        let (event, exec_id, time) = (Event::Status, ExecId(0), stamp.time);
+        let execution = Execution::new(&order, event, exec_id, time);
+        let name = if asked.cl_ord_id.is_empty() { &order.name } else { asked.cl_ord_id };
+        self.body.clear();
+        execution.write(config.version, name, &mut self.body);
+        self.body.extend_from_slice(&order.extra);
+        self.body.extend_from_slice(asked.extra);
+        let message =
+            Outgoing { kind: msg_type::EXECUTION_REPORT, route: asked.route, body: &self.body };
+        self.store.push(time, Class::Answer, message);
+    }
+}

@@ -1,0 +1,146 @@
+//! The connections of the stack, by client address and by id.
+//!
+//! smoltcp searches a socket set linearly, so each connection has a set of its own.
+//!
+//! Invariants: nothing is allocated after construction; an open connection is never evicted.
+//! Limits: [`SPARE`].
+
+use super::super::slots::slot_of;
+use super::device::Acknowledgement;
+use super::receive_times::Arrivals;
+use crate::xdp::packet::Route;
+use gavel_types::{ConnId, Nanos};
+use smoltcp::iface::{SocketHandle, SocketSet};
+use smoltcp::socket::tcp::{Socket, SocketBuffer};
+use smoltcp::wire::TcpSeqNumber;
+use std::collections::HashMap;
+use std::net::SocketAddrV4;
+
+/// Entries beyond the open connections, for handshakes and closes. When all are taken, a new SYN
+/// evicts them in turn.
+pub(super) const SPARE: usize = 256;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Phase {
+    Free,
+    Handshake { until: Nanos },
+    Open(ConnId),
+    Closing { until: Nanos },
+}
+
+pub(super) struct Connection {
+    pub(super) set: SocketSet<'static>,
+    handle: SocketHandle,
+    client: Option<SocketAddrV4>,
+    pub(super) route: Route,
+    pub(super) sent: Acknowledgement,
+    /// The approximate sequence number of the client's next byte.
+    pub(super) expected: TcpSeqNumber,
+    pub(super) phase: Phase,
+    pub(super) arrivals: Arrivals,
+    /// A Readable event was given, and no read has returned Empty since.
+    pub(super) is_announced: bool,
+}
+
+impl Connection {
+    fn new(buffer_bytes: usize) -> Self {
+        // A non-zero fill touches every page now, so the hot path takes no page faults.
+        let buffer = || SocketBuffer::new(vec![0xA5; buffer_bytes]);
+        let mut socket = Socket::new(buffer(), buffer());
+        socket.set_nagle_enabled(false);
+        let mut set = SocketSet::new(Vec::with_capacity(1));
+        let (handle, route) = (set.add(socket), Route::default());
+        Self {
+            set,
+            handle,
+            client: None,
+            route,
+            sent: Acknowledgement::default(),
+            expected: TcpSeqNumber(0),
+            phase: Phase::Free,
+            arrivals: Arrivals::new(),
+            is_announced: false,
+        }
+    }
+
+    pub(super) fn socket(&mut self) -> &mut Socket<'static> {
+        self.set.get_mut(self.handle)
+    }
+
+    /// True if a SYN with this sequence number may take the entry over: it holds the handshake of
+    /// another SYN, or a released connection whose bytes the client has all acknowledged.
+    pub(super) fn yields_to(&mut self, syn: TcpSeqNumber) -> bool {
+        match self.phase {
+            Phase::Handshake { .. } => syn != self.expected,
+            Phase::Closing { .. } => self.socket().send_queue() == 0,
+            Phase::Free | Phase::Open(_) => false,
+        }
+    }
+}
+
+pub(super) struct Table {
+    pub(super) entries: Box<[Connection]>,
+    by_client: HashMap<SocketAddrV4, usize>,
+    by_slot: Box<[usize]>,
+    free: Vec<usize>,
+    last_evicted: usize,
+}
+
+impl Table {
+    pub(super) fn new(connections_max: usize, buffer_bytes: usize) -> Self {
+        let count = connections_max + SPARE;
+        Self {
+            entries: (0..count).map(|_| Connection::new(buffer_bytes)).collect(),
+            // A map that is at most half full clears its tombstones in place.
+            by_client: HashMap::with_capacity(2 * count + 2),
+            by_slot: vec![0; connections_max].into(),
+            free: (0..count).rev().collect(),
+            last_evicted: 0,
+        }
+    }
+
+    pub(super) fn of_client(&self, client: SocketAddrV4) -> Option<usize> {
+        self.by_client.get(&client).copied()
+    }
+
+    pub(super) fn named(&self, conn: ConnId) -> Option<usize> {
+        let at = *self.by_slot.get(slot_of(conn))?;
+        (self.entries[at].phase == Phase::Open(conn)).then_some(at)
+    }
+
+    /// An entry with a closed socket, for a client's handshake.
+    pub(super) fn insert(&mut self, client: SocketAddrV4, route: Route, until: Nanos) -> usize {
+        while self.free.is_empty() {
+            self.last_evicted = (self.last_evicted + 1) % self.entries.len();
+            if !matches!(self.entries[self.last_evicted].phase, Phase::Open(_)) {
+                self.remove(self.last_evicted);
+            }
+        }
+        let at = self.free.pop().expect("an entry was evicted");
+        let entry = &mut self.entries[at];
+        (entry.client, entry.route, entry.is_announced) = (Some(client), route, false);
+        entry.phase = Phase::Handshake { until };
+        entry.arrivals.clear();
+        self.by_client.insert(client, at);
+        at
+    }
+
+    pub(super) fn open(&mut self, at: usize, conn: ConnId) {
+        self.entries[at].phase = Phase::Open(conn);
+        self.by_slot[slot_of(conn)] = at;
+    }
+
+    /// Unmaps the client's address, so that a new connection can use it.
+    pub(super) fn forget_client(&mut self, at: usize) {
+        if let Some(client) = self.entries[at].client.take() {
+            self.by_client.remove(&client);
+        }
+    }
+
+    pub(super) fn remove(&mut self, at: usize) {
+        self.forget_client(at);
+        self.entries[at].socket().abort();
+        self.entries[at].phase = Phase::Free;
+        self.free.push(at);
+    }
+}

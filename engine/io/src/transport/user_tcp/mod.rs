@@ -1,0 +1,361 @@
+//! TCP in this process (smoltcp), over the frames of an AF_XDP device.
+//!
+//! Inputs -> outputs: frames -> events and bytes of connections; bytes -> frames.
+//! Invariants: the cost of a segment does not depend on the number of connections. A connection
+//! gets an id only after its handshake. If the device loses its sockets, all connections are reset.
+//! Limits: [`FRAMES_PER_ROUND`], [`HANDSHAKE_NS`], [`LINGER_NS`]. No congestion control: at most
+//! one buffer of a connection is in flight.
+//! Not here: connections that the kernel accepts on the same port (tcp/).
+
+mod connections;
+mod device;
+mod receive_times;
+#[cfg(test)]
+mod tests;
+
+use crate::xdp::packet::{MERGED_BYTES_MAX, Packet, Route};
+use crate::xdp::{Device, Link, frame_buffer};
+use connections::{Phase, Table};
+use device::{Acknowledgement, Wire};
+use gavel_contract::{IngressEvent, Received, Sent};
+use gavel_types::{ConnId, Nanos};
+use smoltcp::iface::{Config, Interface, PollResult, SocketSet};
+use smoltcp::time::Instant;
+use smoltcp::wire::{HardwareAddress, IpCidr};
+use std::collections::VecDeque;
+use std::hash::{BuildHasher, RandomState};
+use std::net::SocketAddrV4;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+const FRAMES_PER_ROUND: usize = 64;
+const HANDSHAKE_NS: u64 = 10_000_000_000;
+/// How long a released connection may take to deliver its last bytes.
+const LINGER_NS: u64 = 10_000_000_000;
+/// Resolution of the timers.
+const TICK_NS: u64 = 1_000_000;
+/// smoltcp's least retransmission timeout is fixed at 1 s. Its clock runs five times as fast, which
+/// gives Linux's 200 ms, and delays an acknowledgement by 2 ms at most.
+const NS_PER_STACK_US: u64 = 200;
+/// Segments further from the window are dropped: smoltcp can panic on one that is 2^31 away.
+const DISTANCE_MAX: u32 = 1 << 30;
+/// The segment size that every host accepts (RFC 9293).
+const SEGMENT_BYTES_MIN: usize = 536;
+const NEVER: Nanos = Nanos(u64::MAX);
+
+/// Memory of a stack's buffers.
+#[must_use]
+pub fn stack_bytes(connections_max: u32, buffer_bytes: usize) -> u64 {
+    ((2 * buffer_bytes + receive_times::MEMORY_BYTES)
+        * (connections_max as usize + connections::SPARE)) as u64
+}
+
+/// Both halves of the transport run on one thread, so the lock is never contended.
+#[derive(Clone)]
+pub(super) struct SharedStack(Arc<Mutex<Stack>>);
+
+pub(super) struct Stack {
+    device: Device,
+    frame: Vec<u8>,
+    /// How often the device had lost its AF_XDP traffic to the kernel, as of the last poll.
+    withdrawals: u64,
+    tcp: Tcp,
+}
+
+struct Tcp {
+    interface: Interface,
+    /// The MTU that `interface` was made with.
+    mtu: usize,
+    address: SocketAddrV4,
+    table: Table,
+    /// The next timer of each table entry.
+    due: Box<[Nanos]>,
+    events: VecDeque<IngressEvent>,
+    now: Nanos,
+    ticked_at: Nanos,
+}
+
+impl SharedStack {
+    pub(super) fn new(
+        device: Device,
+        address: SocketAddrV4,
+        connections_max: u32,
+        buffer_bytes: usize,
+    ) -> Self {
+        let tcp = Tcp::new(&mut *device.lock(), address, connections_max, buffer_bytes);
+        let frame = frame_buffer(MERGED_BYTES_MAX);
+        Self(Arc::new(Mutex::new(Stack { device, frame, withdrawals: 0, tcp })))
+    }
+
+    pub(super) fn lock(&self) -> MutexGuard<'_, Stack> {
+        self.0.lock().expect("a panic ends the process")
+    }
+}
+
+impl Stack {
+    /// Processes frames and fires timers. `admit` returns an id for a new connection, or refuses
+    /// it. Returns the time of arrival up to which all frames have been taken.
+    pub(super) fn begin_round(
+        &mut self,
+        now: Nanos,
+        mut admit: impl FnMut() -> Option<ConnId>,
+    ) -> Nanos {
+        let (tcp, queues) = (&mut self.tcp, &mut *self.device.lock());
+        tcp.now = now.max(tcp.now);
+        let withdrawals = self.device.meter().withdrawals.get();
+        if std::mem::replace(&mut self.withdrawals, withdrawals) != withdrawals {
+            tcp.reset_all(queues);
+        }
+        if tcp.mtu != queues.mtu() {
+            (tcp.mtu, tcp.interface) = (queues.mtu(), interface(queues, tcp.address));
+        }
+        let mut taken_until = NEVER;
+        for _ in 0..FRAMES_PER_ROUND {
+            let Some(arrived) = queues.receive_tcp(&mut self.frame) else {
+                taken_until = NEVER;
+                break;
+            };
+            taken_until = arrived;
+            if let Some(at) = tcp.process(&self.frame, arrived, queues) {
+                tcp.announce(at, &mut admit);
+                tcp.dispatch(at, queues);
+            }
+        }
+        if tcp.now.since(tcp.ticked_at) >= TICK_NS {
+            tcp.ticked_at = tcp.now;
+            let mut from = 0;
+            while let Some(found) = tcp.due[from..].iter().position(|due| *due <= now) {
+                tcp.dispatch(from + found, queues);
+                from += found + 1;
+            }
+        }
+        queues.flush();
+        taken_until
+    }
+
+    pub(super) fn next_event(&mut self) -> Option<IngressEvent> {
+        let event = self.tcp.events.pop_front()?;
+        self.device.meter().connections.add(u64::from(matches!(event, IngressEvent::Opened(_))));
+        Some(event)
+    }
+
+    /// The number of connections from other hosts that the kernel serves, for the metrics.
+    pub(super) fn set_kernel_connections(&self, count: u64) {
+        self.device.meter().kernel_connections.set(count);
+    }
+
+    pub(super) fn has_sockets(&self) -> bool {
+        self.device.meter().sockets.get() > 0
+    }
+
+    /// This and the following methods return `None` if the connection does not belong to this
+    /// stack.
+    pub(super) fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Option<Received> {
+        let at = self.tcp.table.named(conn)?;
+        let entry = &mut self.tcp.table.entries[at];
+        let (most, arrived) = entry.arrivals.take(into.len()).unwrap_or_default();
+        Some(match entry.socket().recv_slice(&mut into[..most]) {
+            Ok(0) => {
+                entry.is_announced = false;
+                Received::Empty
+            }
+            Ok(bytes) => {
+                // Reading may have opened the TCP receive window, so send any window update.
+                self.dispatch(at);
+                self.device.meter().received_bytes.add(bytes as u64);
+                Received::Bytes(bytes, arrived)
+            }
+            Err(_) => Received::Closed,
+        })
+    }
+
+    pub(super) fn send(
+        &mut self,
+        conn: ConnId,
+        bytes: &[u8],
+        is_late: impl FnOnce() -> bool,
+    ) -> Option<Sent> {
+        let at = self.tcp.table.named(conn)?;
+        if is_late() {
+            return Some(Sent::TooLate);
+        }
+        Some(match self.tcp.table.entries[at].socket().send_slice(bytes) {
+            Ok(0) => Sent::Full,
+            Ok(bytes) => {
+                self.dispatch(at);
+                self.device.meter().sent_bytes.add(bytes as u64);
+                Sent::Bytes(bytes)
+            }
+            Err(_) => Sent::Closed,
+        })
+    }
+
+    pub(super) fn finish(&mut self, conn: ConnId) -> Option<()> {
+        let at = self.tcp.table.named(conn)?;
+        self.tcp.table.entries[at].socket().close();
+        self.dispatch(at);
+        Some(())
+    }
+
+    pub(super) fn release(&mut self, conn: ConnId) -> Option<()> {
+        let at = self.tcp.table.named(conn)?;
+        let connections = &self.device.meter().connections;
+        connections.set(connections.get() - 1);
+        self.tcp.close(at);
+        self.dispatch(at);
+        Some(())
+    }
+
+    fn dispatch(&mut self, at: usize) {
+        let mut queues = self.device.lock();
+        self.tcp.dispatch(at, &mut *queues);
+        queues.flush();
+    }
+}
+
+/// smoltcp's IP layer for the link's present MTU. It holds no state of any connection, and making
+/// one allocates nothing.
+fn interface(link: &mut impl Link, address: SocketAddrV4) -> Interface {
+    let mut config = Config::new(HardwareAddress::Ip);
+    config.random_seed = RandomState::new().hash_one(address);
+    let sent = &mut Acknowledgement::default();
+    let mut wire = Wire { link, route: Route::default(), received: None, sent };
+    let mut interface = Interface::new(config, &mut wire, Instant::ZERO);
+    interface.update_ip_addrs(|own| own.extend([IpCidr::new((*address.ip()).into(), 32)]));
+    interface
+}
+
+impl Tcp {
+    fn new(
+        link: &mut impl Link,
+        address: SocketAddrV4,
+        connections_max: u32,
+        buffer_bytes: usize,
+    ) -> Self {
+        let (mtu, interface) = (link.mtu(), interface(link, address));
+        let table = Table::new(connections_max as usize, buffer_bytes);
+        let due = vec![NEVER; table.entries.len()].into();
+        let events = VecDeque::with_capacity(2 * FRAMES_PER_ROUND + connections_max as usize);
+        Self { interface, mtu, address, table, due, events, now: Nanos(0), ticked_at: Nanos(0) }
+    }
+
+    /// Resets every connection, so that its client and the gateway learn of the end at once.
+    #[cold]
+    fn reset_all(&mut self, link: &mut impl Link) {
+        for at in 0..self.table.entries.len() {
+            if self.table.entries[at].phase != Phase::Free {
+                self.table.entries[at].socket().abort();
+                self.announce(at, || None);
+                self.dispatch(at, link);
+            }
+        }
+    }
+
+    fn clock(&self) -> Instant {
+        Instant::from_micros((self.now.0 / NS_PER_STACK_US) as i64)
+    }
+
+    /// Gives a segment to its connection. One without a connection is answered with a reset.
+    fn process(&mut self, frame: &[u8], arrived: Nanos, link: &mut impl Link) -> Option<usize> {
+        let packet = Packet::parse(frame)?;
+        let segment = packet.tcp()?;
+        let client = SocketAddrV4::new(packet.ip.src_addr(), segment.src_port());
+        let mut at = self.table.of_client(client);
+        let opens = segment.syn() && !segment.ack();
+        let yields = |at: &mut usize| self.table.entries[*at].yields_to(segment.seq_number());
+        if opens && let Some(old) = at.take_if(yields) {
+            self.table.remove(old);
+        }
+        if let Some(entry) = at.filter(|_| opens).map(|at| &self.table.entries[at]) {
+            // RFC 5961 4.2: acknowledge, which smoltcp omits. A client that has lost the connection
+            // answers with a reset, and its next SYN finds the port free.
+            if !matches!(entry.phase, Phase::Handshake { .. }) {
+                entry.sent.send(link, packet.route, (self.address, client));
+            }
+            return None;
+        }
+        if at.is_none() && opens {
+            let new = self.table.insert(client, packet.route, Nanos(self.now.0 + HANDSHAKE_NS));
+            let socket = self.table.entries[new].socket();
+            socket.listen(self.address.port()).expect("a free socket is closed");
+            self.table.entries[new].expected = segment.seq_number();
+            at = Some(new);
+        }
+        let (clock, route, received) = (self.clock(), packet.route, Some(packet.ip.into_inner()));
+        let Some(entry) = at.map(|at| &mut self.table.entries[at]) else {
+            let mut wire = Wire { link, route, received, sent: &mut Acknowledgement::default() };
+            self.interface.poll_ingress_single(clock, &mut wire, &mut SocketSet::new(Vec::new()));
+            return None;
+        };
+        if segment.seq_number().0.wrapping_sub(entry.expected.0).unsigned_abs() > DISTANCE_MAX {
+            return None;
+        }
+        let unread = entry.socket().recv_queue();
+        let mut wire = Wire { link, route, received, sent: &mut entry.sent };
+        self.interface.poll_ingress_single(clock, &mut wire, &mut entry.set);
+        if let Some(bytes @ 1..) = entry.socket().recv_queue().checked_sub(unread) {
+            entry.expected += bytes;
+            entry.arrivals.push(bytes, arrived);
+            // Take the return route from this packet, in case the router changed. Only in-sequence
+            // data may change it.
+            entry.route = route;
+        }
+        at
+    }
+
+    fn announce(&mut self, at: usize, admit: impl FnOnce() -> Option<ConnId>) {
+        let entry = &mut self.table.entries[at];
+        if matches!(entry.phase, Phase::Handshake { .. }) && entry.socket().may_send() {
+            let Some(conn) = admit() else { return self.close(at) };
+            self.table.open(at, conn);
+            self.events.push_back(IngressEvent::Opened(conn));
+        }
+        let entry = &mut self.table.entries[at];
+        if let Phase::Open(conn) = entry.phase
+            && (entry.socket().can_recv() || !entry.socket().may_recv())
+            && !std::mem::replace(&mut entry.is_announced, true)
+        {
+            self.events.push_back(IngressEvent::Readable(conn));
+        }
+    }
+
+    fn close(&mut self, at: usize) {
+        let entry = &mut self.table.entries[at];
+        entry.socket().close();
+        entry.phase = Phase::Closing { until: Nanos(self.now.0 + LINGER_NS) };
+    }
+
+    /// Sends what a connection has to send, sets its timer, and frees it at its end.
+    fn dispatch(&mut self, at: usize, link: &mut impl Link) {
+        let (clock, entry) = (self.clock(), &mut self.table.entries[at]);
+        let until = match entry.phase {
+            Phase::Free | Phase::Open(_) => NEVER,
+            Phase::Handshake { until } => until,
+            Phase::Closing { until } => {
+                while let Ok(1..) = entry.socket().recv(|unread| (unread.len(), unread.len())) {}
+                until
+            }
+        };
+        if until <= self.now {
+            entry.socket().abort();
+        }
+        // Bounded: smoltcp can repeat a window probe without end. The next tick sends what is left.
+        let segments_max = 2 + entry.socket().send_queue() / SEGMENT_BYTES_MIN;
+        let mut wire = Wire { link, route: entry.route, received: None, sent: &mut entry.sent };
+        for _ in 0..segments_max {
+            // Check for a free transmit frame first, or smoltcp would drop a fast retransmission.
+            if !wire.link.can_transmit()
+                || self.interface.poll_egress(clock, &mut wire, &mut entry.set) == PollResult::None
+            {
+                break;
+            }
+        }
+        if entry.socket().is_active() {
+            let timer = self.interface.poll_at(clock, &entry.set);
+            let timer = timer.map(|timer| Nanos(timer.total_micros() as u64 * NS_PER_STACK_US));
+            self.due[at] = until.min(timer.unwrap_or(NEVER));
+            return;
+        }
+        self.due[at] = NEVER;
+        if until == NEVER { self.table.forget_client(at) } else { self.table.remove(at) }
+    }
+}

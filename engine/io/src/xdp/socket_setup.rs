@@ -1,0 +1,262 @@
+//! The keeper, the node's side of AF_XDP setup. It gets the sockets from the loader (a privileged
+//! process), checks that they still receive frames, and gets new ones after the loader or an
+//! interface has gone and returned.
+//!
+//! Inputs -> outputs: the loader's answers -> the sockets and the [`State`] of each [`Device`].
+//! Invariants: a failure on one interface does not affect the others. Lost sockets are closed one
+//! interval later, so that the TCP stack can still send its resets through them.
+//! Limits: [`INTERVAL`], [`BACKOFF`], [`DROPS_LAST`].
+
+use super::driver::Ioctls;
+use super::loader_protocol::{LoaderLink, Message, READY, Report, Request, SOCKETS, greeting};
+use super::socket::Socket;
+use super::{Device, Redirect, failing};
+use rustix::net::sockopt::{socket_error, xdp_statistics};
+use std::io;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// The interval at which the loader is asked for the state of each interface.
+const INTERVAL: Duration = Duration::from_millis(250);
+/// The pause before asking again after the loader's sockets could not be set up. Each attempt maps
+/// and frees their memory, which interrupts the hot threads.
+const BACKOFF: Duration = Duration::from_secs(10);
+/// How long a dropped frame counts as recent.
+const DROPS_LAST: Duration = Duration::from_secs(60);
+
+const START_IT: &str = "Start it: `systemctl start gavel-xdp`, or `gaveld --xdp-loader`";
+
+/// Whether and how AF_XDP serves an interface. `obstacle` and `drawback` are messages for the
+/// operator: a sentence with the cause, then one with the remedy.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct State {
+    /// The XDP mode, whether frames are copied, and the queues; `None` without sockets.
+    pub mode: Option<String>,
+    /// Why no traffic goes through AF_XDP. If the sockets exist, the cause is that the link is down
+    /// or the IP address is missing.
+    pub obstacle: Option<String>,
+    /// Why the XDP program runs in the slower generic mode, although the network card's driver may
+    /// support native mode.
+    pub drawback: Option<String>,
+    /// True if frames for the node were dropped in the last minute.
+    pub has_recent_drops: bool,
+}
+
+/// Keeps the devices of a node supplied with sockets.
+pub struct Keeper {
+    path: PathBuf,
+    greeting: String,
+    link: Option<LoaderLink>,
+    /// True if the loader is of release 0.2, which answers only the initial request (the greeting).
+    is_loader_old: bool,
+    ports: Vec<Port>,
+}
+
+/// One network interface: the addresses whose traffic goes through AF_XDP, and its sockets.
+struct Port {
+    redirect: Redirect,
+    device: Device,
+    state: State,
+    /// The descriptors of the device's sockets, for reading statistics without the device's lock.
+    sockets: Vec<Arc<OwnedFd>>,
+    /// The frames that the kernel had dropped for these sockets at the last check.
+    drops: u64,
+    /// The device's count of dropped frames, and when it last rose.
+    last_drop: Option<(u64, Instant)>,
+    retry_at: Instant,
+}
+
+impl Keeper {
+    /// Asks the loader that listens at `path` for the sockets of each interface in `redirects`. A
+    /// device that gets none says why in its [`Device::state`].
+    ///
+    /// # Errors
+    /// If the process may open no more files.
+    pub fn start(path: &Path, redirects: &[Redirect]) -> io::Result<Self> {
+        let port = |redirect: &Redirect| {
+            Ok(Port {
+                redirect: redirect.clone(),
+                device: Device::new()?,
+                state: State::default(),
+                sockets: Vec::new(),
+                drops: 0,
+                last_drop: None,
+                retry_at: Instant::now(),
+            })
+        };
+        let ports = redirects.iter().map(port).collect::<io::Result<_>>()?;
+        let (path, greeting) = (path.to_owned(), greeting(redirects));
+        let mut keeper = Self { path, greeting, link: None, is_loader_old: false, ports };
+        keeper.connect();
+        keeper.ports.iter_mut().for_each(|port| _ = port.publish());
+        Ok(keeper)
+    }
+
+    /// The device of each interface, in the order given to [`Keeper::start`].
+    #[must_use]
+    pub fn devices(&self) -> Vec<Device> {
+        self.ports.iter().map(|port| port.device.clone()).collect()
+    }
+
+    /// Waits for the next interval or the loader's exit, and brings every device up to date.
+    /// `changed` is called for each interface whose [`State::mode`] or [`State::obstacle`] changed.
+    pub fn follow(&mut self, mut changed: impl FnMut(&Redirect, &State)) {
+        // poll(2) ignores a negative descriptor. The loader sends only replies, so its connection
+        // is readable here only when it has been closed.
+        let fd = self.link.as_ref().map_or(-1, LoaderLink::readiness);
+        let mut watched = libc::pollfd { fd, events: libc::POLLIN, revents: 0 };
+        // SAFETY: the kernel writes to one pollfd, which is ours.
+        let has_ended = unsafe { libc::poll(&raw mut watched, 1, INTERVAL.as_millis() as i32) } > 0;
+        self.ports.iter_mut().for_each(Port::close_if_lost);
+        if self.link.is_some() {
+            if has_ended || self.check().is_err() {
+                self.disconnect(&format!("the loader has ended. {START_IT}"));
+            }
+        } else if self.ports.iter().all(|port| port.retry_at <= Instant::now()) {
+            self.connect();
+        }
+        for port in &mut self.ports {
+            if port.publish() {
+                changed(&port.redirect, &port.state);
+            }
+        }
+    }
+
+    fn connect(&mut self) {
+        if let Err(error) = self.greet() {
+            self.disconnect(&error.to_string());
+        }
+    }
+
+    fn greet(&mut self) -> io::Result<()> {
+        let at = format!("connecting to the loader at {}", self.path.display());
+        let link =
+            LoaderLink::new(UnixStream::connect(&self.path).map_err(failing(at, START_IT))?)?;
+        self.is_loader_old = false;
+        let mut refusal = None;
+        for port in &mut self.ports {
+            // The loader hangs up after some refusals. Report the refusal then, not the I/O error.
+            let asked = port.ask(&link, &self.greeting);
+            self.is_loader_old |= asked.map_err(|error| refusal.take().unwrap_or(error))?;
+            if port.state.mode.is_none() {
+                refusal = port.state.obstacle.clone().map(io::Error::other);
+            }
+        }
+        if let Some(refusal) = refusal.filter(|_| self.is_loader_old) {
+            self.ports.iter_mut().for_each(|port| port.retry_at = Instant::now() + BACKOFF);
+            return Err(refusal);
+        }
+        link.wait_without_limit()?;
+        self.link = Some(link);
+        Ok(())
+    }
+
+    fn check(&mut self) -> io::Result<()> {
+        let Some(link) = self.link.as_ref().filter(|_| !self.is_loader_old) else {
+            self.ports.iter_mut().for_each(Port::check_sockets);
+            return Ok(());
+        };
+        for (nth, port) in self.ports.iter_mut().enumerate() {
+            if port.state.mode.is_some() {
+                port.ask(link, &Request::Check.about(nth))?;
+                port.check_sockets();
+            } else if port.retry_at <= Instant::now() {
+                port.ask(link, &Request::Attach.about(nth))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives up every socket, and records `obstacle` as the reason. A device that the loader has
+    /// just refused keeps the reason of that refusal.
+    fn disconnect(&mut self, obstacle: &str) {
+        let had_link = self.link.take().is_some();
+        for port in self.ports.iter_mut().filter(|port| !had_link || port.state.mode.is_some()) {
+            port.lose(obstacle.to_owned());
+        }
+    }
+}
+
+impl Port {
+    /// Sends a request and handles the answer. Returns true if the loader is of release 0.2.
+    fn ask(&mut self, link: &LoaderLink, request: &str) -> io::Result<bool> {
+        link.send(request, &[])?;
+        let (mut answer, mut sockets, mut is_old) = (link.receive()?, Vec::new(), false);
+        if answer.text.starts_with("sockets") {
+            is_old = answer.text != SOCKETS;
+            match set_up(answer) {
+                Ok(all) => {
+                    sockets = all;
+                    link.send(READY, &[])?;
+                }
+                Err(error) => link.refuse(error)?,
+            }
+            answer = link.receive()?;
+            if answer.refusal().is_some() {
+                self.retry_at = Instant::now() + BACKOFF;
+            }
+        }
+        if let Some(why) = answer.refusal() {
+            self.lose(format!("the loader refused: {why}"));
+            return Ok(is_old);
+        }
+        let Report { mode, mtu, obstacle, drawback } = Report::parse(&answer.text);
+        let own_mtu = || Ioctls::new()?.mtu(&self.redirect.interface);
+        self.device.set_mtu(mtu.map_or_else(own_mtu, Ok)?);
+        self.sockets.extend(sockets.iter().map(Socket::descriptor));
+        self.device.add(sockets)?;
+        self.state = State { mode: Some(mode), obstacle, drawback, has_recent_drops: false };
+        Ok(is_old)
+    }
+
+    /// Counts the frames that the kernel has dropped, and gives the sockets up if it has unbound
+    /// one. It does so when an interface leaves the namespace, even if the interface returns.
+    fn check_sockets(&mut self) {
+        let statistics = self.sockets.iter().flat_map(xdp_statistics);
+        let drops: u64 = statistics.map(|it| it.rx_dropped + it.rx_ring_full.unwrap_or(0)).sum();
+        self.device.meter().kernel_drops.add(drops.saturating_sub(self.drops));
+        self.drops = drops;
+        if self.sockets.iter().flat_map(socket_error).any(|pending| pending.is_err()) {
+            let name = &self.redirect.interface;
+            self.lose(format!("{name} was removed. Restart the loader if {name} is back"));
+        }
+    }
+
+    fn lose(&mut self, obstacle: String) {
+        if self.state.mode.is_some() {
+            self.device.withdraw();
+        }
+        (self.sockets, self.drops) = (Vec::new(), 0);
+        self.state = State { obstacle: Some(obstacle), ..State::default() };
+    }
+
+    fn close_if_lost(&mut self) {
+        if self.state.mode.is_none() {
+            self.device.close();
+        }
+    }
+
+    /// Copies the state to the device, for readers. Returns true if `mode` or `obstacle` changed.
+    fn publish(&mut self) -> bool {
+        let dropped = self.device.counts().dropped_frames;
+        if dropped > self.last_drop.map_or(0, |(count, _)| count) {
+            self.last_drop = Some((dropped, Instant::now()));
+        }
+        self.state.has_recent_drops =
+            self.last_drop.is_some_and(|(_, at)| at.elapsed() < DROPS_LAST);
+        let old = self.device.replace_state(self.state.clone());
+        (&old.mode, &old.obstacle) != (&self.state.mode, &self.state.obstacle)
+    }
+}
+
+/// Sets up the memory and the rings of the sockets that the loader has sent.
+fn set_up(offer: Message) -> io::Result<Vec<Socket>> {
+    if offer.lacks_sockets {
+        let what = "a socket did not reach the node. Raise its LimitNOFILE (ulimit -n)";
+        return Err(io::Error::other(what));
+    }
+    offer.sockets.into_iter().map(Socket::new).collect()
+}

@@ -1,0 +1,242 @@
+//! Changes instruments, calendars, firms and keys. To *plan* a change is to work out its steps from
+//! a copy of the venue's state, normally the shadow's. A *stop*, or *quick stop*, is an emergency
+//! stop such as revoking a key; see [`VenueChange::is_quick_stop`].
+//!
+//! Invariants: changes are planned one at a time, for the committed state; only a stop goes ahead
+//! while the shadow is behind. A change is planned again if something that it depends on has
+//! changed meanwhile. When it is answered, this node's copy of the names and keys includes it.
+//! Limits: [`ATTEMPTS_MAX`].
+//! Not here: what a request means (gavel-venue).
+
+use crate::admin::emergency_precedence::firms_of;
+use crate::admin::service::Service;
+use crate::observe::executor_queries::Query;
+use crate::venue::commit_change::{UNFINISHED, refusal};
+use crate::venue::local_files::context;
+use crate::venue::shadow_queries::STOP_WAIT;
+use gavel_admin::Caller;
+use gavel_admin::access::Role;
+use gavel_api::model::{Applied, Consistency, Note, VenueChange};
+use gavel_api::{Problem, lock};
+use gavel_contract::Clock;
+use gavel_session::reference_data::{ChangeRefusal, Register};
+use gavel_venue::{InForce, Plan};
+use std::sync::{Arc, MutexGuard};
+
+/// Most times that one change is planned.
+const ATTEMPTS_MAX: usize = 5;
+
+/// A change, the copy of the state that it was planned for, and the state after it.
+struct Planned<'a> {
+    venue: Arc<InForce>,
+    plan: Plan,
+    after: InForce,
+    /// For a stop planned without the shadow: the lock that makes such stops commit one at a time.
+    turn: Option<MutexGuard<'a, ()>>,
+}
+
+impl Service {
+    pub(in crate::admin) fn change_venue(
+        &self,
+        change: &VenueChange,
+        caller: &Caller,
+        dry_run: bool,
+    ) -> Result<Applied, Problem> {
+        self.registrar.require_register()?;
+        if self.registrar.in_force().settings.is_none() && !self.goes_ahead(change) {
+            self.registrar.keep(None)?;
+        }
+        let (mut attempts, mut planning, mut cleared) = (1.., None, Some(0));
+        loop {
+            let attempt = attempts.next();
+            let Planned { venue, plan, mut after, turn } = if self.goes_ahead(change) {
+                self.plan_unread(change)?
+            } else {
+                planning.get_or_insert_with(|| lock(&self.registrar.planning));
+                self.plan_change(change)?
+            };
+            if plan.touches_risk {
+                caller.require(Role::Risk)?;
+            }
+            if plan.grants_admin {
+                caller.require(Role::Admin)?;
+            }
+            if !change.is_quick_stop() {
+                lock(&self.stops).check(&plan.draft, &after, caller.received())?;
+            }
+            let (mut summary, is_read) = (summary(&plan, change, &venue), turn.is_none());
+            if let Some(count @ 1..) = cleared {
+                summary += &format!(" Orders that were cancelled ahead of it: {count}.");
+            }
+            let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
+            if !applied.changed || dry_run {
+                drop(turn);
+                if is_read {
+                    self.check_plan(&plan, &venue)?;
+                } else if let VenueChange::Instrument(word, _) = change {
+                    applied.summary += &self.resting_in(venue.symbol(word)?)?;
+                }
+                return Ok(Applied { changes: Some(plan.changes), ..applied });
+            }
+            if !plan.clearing.steps().is_empty() || !plan.sifts.is_empty() {
+                // Release the planning lock during the mass cancels, so that no stop waits for
+                // them. If a stop comes meanwhile, this change is planned again.
+                planning = None;
+                let more = self.clear_first(&plan, &venue, caller)?;
+                cleared = cleared.zip(more).map(|(earlier, more)| earlier + more);
+            }
+            let note = Note { changes: plan.changes.clone(), ..caller.note(summary) };
+            self.registrar.count_first(&plan.draft, venue.orders(), &note)?;
+            let receipt = self.registrar.commit(&plan.draft, Some(venue.revision), &note)?;
+            match receipt.outcome {
+                Err(ChangeRefusal::Outdated) if attempt < Some(ATTEMPTS_MAX) => continue,
+                Err(why) => return Err(refusal(why, &venue)),
+                Ok(()) => {}
+            }
+            (after.revision, after.revised_at) = (receipt.revision, receipt.stamp.time);
+            self.registrar.take_in_force(Arc::new(after));
+            drop((turn, planning));
+            applied.index = Some(receipt.stamp.index.0);
+            applied.cancelled =
+                self.registrar.finish(receipt).zip(cleared).map(|(own, more)| own + more);
+            applied.summary.extend(applied.cancelled.is_none().then_some(UNFINISHED));
+            self.follow(change, is_read);
+            self.disconnect_fix(&plan.withdrawn_fix)?;
+            return Ok(Applied { changes: Some(plan.changes), ..applied });
+        }
+    }
+
+    /// Waits until this node's copy of the names and keys includes a committed change. After a
+    /// timeout it is updated in the background. `is_read`: the change was planned with the shadow.
+    fn follow(&self, change: &VenueChange, is_read: bool) {
+        if is_read {
+            let _ = self.registrar.read_in_force(Consistency::Stale);
+        }
+        if is_read || matches!(change, VenueChange::Revoke(_)) {
+            let _ = self.registrar.keep(None);
+        }
+    }
+
+    /// True if the change is a quick stop, and the shadow is too far behind to copy the committed
+    /// state. Such a stop is planned without the shadow.
+    fn goes_ahead(&self, change: &VenueChange) -> bool {
+        change.is_quick_stop() && self.registrar.ask_within(STOP_WAIT, |_, _| ()).is_err()
+    }
+
+    fn context(&self) -> gavel_venue::Context {
+        let has_feed = self.start.settings.feed.is_some();
+        gavel_venue::Context { has_feed, ..context(self.clock.now().utc) }
+    }
+
+    /// Plans a change from a fresh copy of the committed state, for which it waits for the shadow.
+    fn plan_change(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
+        let venue = self.registrar.read_register(Consistency::Linearizable)?;
+        require_founded(&venue)?;
+        let (mut plan, after) = gavel_venue::plan_ahead(&venue, change, self.context())?;
+        if plan.has_side_effects() {
+            plan = self.registrar.ask(|machine| plan.weigh(machine.machine()))??;
+        }
+        Ok(Planned { venue, plan, after, turn: None })
+    }
+
+    /// Plans a quick stop without the shadow. The register, the matching rules and what the stop
+    /// overwrites are read from the executor, because another primary may have changed them.
+    fn plan_unread(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
+        self.registrar.catch_up(Consistency::Linearizable)?;
+        let turn = Some(lock(&self.stopping));
+        let mut venue = InForce::clone(&self.registrar.in_force());
+        venue.take_entries(&self.executors_register()?);
+        (venue.has_register, venue.has_shares) =
+            (self.registrar.has_register(), self.registrar.has_shares());
+        require_founded(&venue)?;
+        let ask = |query| self.registrar.query(query, Consistency::Linearizable);
+        if let VenueChange::Instrument(word, _) = change {
+            let symbol = venue.symbol(word)?;
+            if let Some((settings, _)) = ask(Query::Symbol(symbol))?.symbol {
+                venue.take_symbol(symbol, settings);
+            }
+        }
+        for name in firms_of(change) {
+            let firm = venue.firm(name)?;
+            venue.take_controls(firm, ask(Query::Firm(firm))?.firm.unwrap_or_default());
+        }
+        let (plan, after) = gavel_venue::plan_stop(&venue, change, self.context())?;
+        Ok(Planned { venue: Arc::new(venue), plan, after, turn })
+    }
+
+    /// Copies the register's entries from the executor. The caller must hold `self.stopping`.
+    fn executors_register(&self) -> Result<Register, Problem> {
+        let copy = Arc::clone(&lock(&self.registrar.queries).copy);
+        *lock(&copy) = Some(Register::for_copy());
+        let answer = self.registrar.query(Query::Register, Consistency::Linearizable);
+        let register = lock(&copy).take().expect("only the holder of `stopping` takes it");
+        answer.map(|_| register)
+    }
+
+    /// Fails if the shadow's machine would refuse the plan. Nothing is logged.
+    fn check_plan(&self, plan: &Plan, venue: &InForce) -> Result<(), Problem> {
+        if plan.changes.is_empty() {
+            return Ok(());
+        }
+        let steps = plan.draft.steps().to_vec();
+        self.registrar
+            .ask(move |machine| machine.check_change(&steps))?
+            .map_err(|why| refusal(why, venue))
+    }
+
+    /// Before a change is logged, cancels the orders that its new instrument definitions would not
+    /// allow. Returns how many were cancelled; `None` if the cancels may be unfinished.
+    fn clear_first(
+        &self,
+        plan: &Plan,
+        venue: &InForce,
+        caller: &Caller,
+    ) -> Result<Option<u64>, Problem> {
+        self.check_plan(plan, venue)?;
+        let note = caller.note("The orders that new definitions do not fit are cancelled.");
+        // Omit the request's Idempotency-Key, or a retry would take the whole change as done.
+        let note = Note { idempotency: None, ..note };
+        let mut sifted = 0;
+        for draft in &plan.sifts {
+            let receipt = self.registrar.sift(draft, &note)?;
+            receipt.outcome.map_err(|why| refusal(why, venue))?;
+            sifted += u64::from(receipt.cancelled);
+        }
+        if plan.clearing.steps().is_empty() {
+            return Ok(Some(sifted));
+        }
+        let receipt = self.registrar.commit(&plan.clearing, None, &note)?;
+        receipt.outcome.map_err(|why| refusal(why, venue))?;
+        Ok(self.registrar.finish(receipt).map(|more| sifted + more))
+    }
+}
+
+fn require_founded(venue: &InForce) -> Result<(), Problem> {
+    let detail = "The venue is not founded yet. See `gavel status`.";
+    venue.settings.map(drop).ok_or_else(|| Problem::conflict("busy", detail))
+}
+
+fn summary(plan: &Plan, change: &VenueChange, venue: &InForce) -> String {
+    let mut summary = match &plan.changes[..] {
+        [] => "The venue is as requested.".into(),
+        [only] => only.clone(),
+        [first, ..] if matches!(change, VenueChange::Split(..)) => first.clone(),
+        all => format!("{} changes.", all.len()),
+    };
+    let is_whole = match change {
+        VenueChange::Apply(file) => file.instrument.len() + file.firm.len() > 0,
+        _ => false,
+    };
+    if is_whole && plan.left_out > 0 {
+        summary += &format!(" Entries that are left out stay as they are: {}.", plan.left_out);
+    }
+    if let Some(last) = plan.expired.last() {
+        let count = plan.expired.len();
+        summary += &format!(" Expired contracts are passed over: {count}, the last being {last}.");
+    }
+    if matches!(change, VenueChange::Revoke(_)) && plan.changes.is_empty() && !venue.has_shares {
+        summary += " If a key file has withdrawn the key, that file can bring it back: revoke it \
+                    again after `gavel cluster upgrade`.";
+    }
+    summary
+}

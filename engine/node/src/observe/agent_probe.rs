@@ -1,0 +1,115 @@
+//! A wrapper around a hot agent that publishes its counters on a timer.
+//!
+//! Inputs -> outputs: duty cycles -> a [`Sample`] in a ring every [`INTERVAL_NS`].
+//! Invariants: no lock, allocation or system call; a sample that finds no room is skipped.
+//! Not here: what each agent's sample holds (agent_samples.rs).
+
+use gavel_contract::{Agent, Now};
+use gavel_link::{Reader, Writer, ring};
+use gavel_types::Nanos;
+
+const INTERVAL_NS: u64 = 20_000_000;
+/// The ring's capacity: more than the samples published between two polls by the main thread.
+const RING_SLOTS: usize = 8;
+
+/// Reads one kind of agent, on that agent's thread.
+pub(crate) trait Observer<A> {
+    type Counts;
+    /// If true, `after_cycle` runs even while the admin API is off.
+    const IS_NEEDED: bool = false;
+
+    /// Runs after every duty cycle, so it must cost a few instructions when nothing is due.
+    fn after_cycle(&mut self, agent: &A, now: Nanos);
+
+    /// True while the tile should not sleep because a request waits for this observer.
+    #[inline]
+    fn is_awaited(&self) -> bool {
+        false
+    }
+
+    fn sample(&mut self, agent: &mut A, now: Nanos) -> Self::Counts;
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Sample<T> {
+    pub(crate) at: Nanos,
+    /// Total length of the rounds in which the agent had work.
+    pub(super) busy_ns: u64,
+    pub(crate) counts: T,
+}
+
+/// An observer that is not attached to its agent yet.
+pub(crate) struct Probe<O, T> {
+    observer: O,
+    samples: Writer<Sample<T>>,
+    is_on: bool,
+}
+
+/// The reading end of a probe.
+pub(crate) struct Feed<T> {
+    samples: Reader<Sample<T>>,
+    pub(crate) last: Sample<T>,
+}
+
+pub(super) fn probe<O, T: Default>(observer: O, is_on: bool) -> (Probe<O, T>, Feed<T>) {
+    let (writer, samples) = ring(RING_SLOTS);
+    (Probe { observer, samples: writer, is_on }, Feed { samples, last: Sample::default() })
+}
+
+impl<T> Feed<T> {
+    pub(crate) fn drain(&mut self, mut each: impl FnMut(&Sample<T>)) {
+        while let Some(sample) = self.samples.pop() {
+            each(&sample);
+            self.last = sample;
+        }
+    }
+}
+
+impl<O, T> Probe<O, T> {
+    pub(crate) fn attach<A>(self, agent: A) -> Probed<A, O, T> {
+        Probed { agent, probe: self, due: Nanos(0), busy_since: None, busy_ns: 0 }
+    }
+}
+
+pub(crate) struct Probed<A, O, T> {
+    agent: A,
+    probe: Probe<O, T>,
+    due: Nanos,
+    busy_since: Option<Nanos>,
+    busy_ns: u64,
+}
+
+impl<A, O: Observer<A, Counts = T>, T> Probed<A, O, T> {
+    #[cold]
+    fn publish(&mut self, now: Nanos) {
+        self.due = Nanos(now.0 + INTERVAL_NS);
+        if self.probe.samples.has_room(1) {
+            let counts = self.probe.observer.sample(&mut self.agent, now);
+            self.probe.samples.push(Sample { at: now, busy_ns: self.busy_ns, counts });
+        }
+    }
+}
+
+impl<A: Agent, O: Observer<A, Counts = T>, T> Agent for Probed<A, O, T> {
+    fn name(&self) -> &'static str {
+        self.agent.name()
+    }
+
+    #[inline]
+    fn duty_cycle(&mut self, now: Now) -> usize {
+        let work = self.agent.duty_cycle(now);
+        if self.probe.is_on {
+            if let Some(since) = self.busy_since {
+                self.busy_ns += now.mono.since(since);
+            }
+            self.busy_since = if work > 0 { Some(now.mono) } else { None };
+        }
+        if self.probe.is_on || O::IS_NEEDED {
+            self.probe.observer.after_cycle(&self.agent, now.mono);
+        }
+        if now.mono.0 >= self.due.0 {
+            self.publish(now.mono);
+        }
+        work + usize::from(self.probe.observer.is_awaited())
+    }
+}

@@ -1,0 +1,320 @@
+//! What the probe of each hot agent reads. All of this runs on hot threads.
+
+use super::agent_probe::{Feed, Observer, Probe, probe};
+use super::executor_queries::{self, Queries, Responder};
+use super::latency::{self, Latency, Stamper};
+use super::state_tables::{self, Scanner, Tables};
+use crate::cluster::fail_stop::FailStop as Replicating;
+use crate::disk::fail_stop::FailStop as Journaling;
+use gavel_api::histogram::{BATCH, Histogram};
+use gavel_book::{Book, Receipt};
+use gavel_contract::LogStore;
+use gavel_io::clock::SystemClock;
+use gavel_io::tcp::{IngressCounters, TcpIngress};
+use gavel_journal::JournalCounts;
+use gavel_link::{Reader, Writer, ring};
+use gavel_pipeline::{
+    Egress, Executor, Gateway, GatewayCounts, Occupancy, ReportCounts, Sequencer,
+};
+use gavel_replication::traffic::Traffic;
+use gavel_replication::{MemberStatus, ReplicatorCounts};
+use gavel_session::reference_data::ChangeReceipt;
+use gavel_types::{ConnId, Index, MoveCommand, Nanos, Term};
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
+
+/// Most in-flight log writes that are timed at once.
+const WRITES_MAX: usize = 64;
+
+/// The gateway's counters, its ring to the sequencer, its connections, and its port's counters.
+type GatewaySample = (GatewayCounts, Occupancy, usize, IngressCounters);
+
+/// One probe for each hot agent.
+pub(crate) struct Probes {
+    pub(crate) gateway: Probe<GatewayObserver, GatewaySample>,
+    pub(crate) sequencer: Probe<SequencerObserver, (Index, [Occupancy; 2])>,
+    pub(crate) journal: Probe<JournalObserver, JournalSample>,
+    pub(crate) executor: Probe<ExecutorObserver, ExecutorSample>,
+    pub(crate) egress: Probe<EgressObserver, (ReportCounts, u64)>,
+    pub(crate) replicator: Probe<ReplicatorObserver, Option<ReplicatorSample>>,
+}
+
+/// The reading ends of the probes.
+pub(crate) struct Readers {
+    pub(super) gateway: Feed<GatewaySample>,
+    pub(super) sequencer: Feed<(Index, [Occupancy; 2])>,
+    pub(super) journal: Feed<JournalSample>,
+    pub(crate) executor: Feed<ExecutorSample>,
+    pub(super) egress: Feed<(ReportCounts, u64)>,
+    pub(crate) replicator: Feed<Option<ReplicatorSample>>,
+    pub(super) latency: Latency,
+    pub(crate) tables: Tables,
+    pub(crate) queries: Arc<Mutex<Queries>>,
+    pub(crate) disconnects: Writer<ConnId>,
+    /// Set to make the sequencer stop logging `[[hours]]`.
+    pub(crate) is_founded: Arc<AtomicBool>,
+    pub(crate) clock: SystemClock,
+}
+
+/// Creates all probes. Unless `is_on`, they still publish samples but do not time duty cycles or
+/// requests.
+pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
+    let ([read, sequenced, matched, submitted, written, replicated, sent], latency) =
+        latency::links(clock);
+    let (scanner, tables) = state_tables::links();
+    let (responder, queries) = executor_queries::links();
+    let (disconnects, requests) = ring(8);
+    let journal = JournalObserver {
+        submitted,
+        stamper: written,
+        clock: clock.clone(),
+        writes: VecDeque::with_capacity(WRITES_MAX),
+        sample: JournalSample { batch_records: Histogram::new(BATCH), ..JournalSample::default() },
+        block_seq: None,
+        completed: 0,
+    };
+    let gateway = probe(GatewayObserver { stamper: read, disconnects: requests }, is_on);
+    let is_founded = Arc::<AtomicBool>::default();
+    let sequencer = probe(SequencerObserver(sequenced, Arc::clone(&is_founded)), is_on);
+    let journal = probe(journal, is_on);
+    let executor = probe(ExecutorObserver { stamper: matched, scanner, responder }, is_on);
+    let egress = probe(EgressObserver(sent), is_on);
+    let replicator = probe(ReplicatorObserver(replicated), is_on);
+    let probes = Probes {
+        gateway: gateway.0,
+        sequencer: sequencer.0,
+        journal: journal.0,
+        executor: executor.0,
+        egress: egress.0,
+        replicator: replicator.0,
+    };
+    let readers = Readers {
+        gateway: gateway.1,
+        sequencer: sequencer.1,
+        journal: journal.1,
+        executor: executor.1,
+        egress: egress.1,
+        replicator: replicator.1,
+        latency,
+        tables,
+        queries: Arc::new(Mutex::new(queries)),
+        disconnects,
+        is_founded,
+        clock: clock.clone(),
+    };
+    (probes, readers)
+}
+
+pub(crate) struct GatewayObserver {
+    stamper: Stamper,
+    disconnects: Reader<ConnId>,
+}
+
+impl Observer<Gateway<TcpIngress>> for GatewayObserver {
+    type Counts = GatewaySample;
+
+    #[inline]
+    fn after_cycle(&mut self, gateway: &Gateway<TcpIngress>, now: Nanos) {
+        for run in gateway.waits() {
+            self.stamper.read(run.commands, Nanos(now.0.saturating_sub(run.waited_ns)));
+        }
+        self.stamper.read(gateway.counts().commands, now);
+    }
+
+    fn sample(&mut self, gateway: &mut Gateway<TcpIngress>, _: Nanos) -> Self::Counts {
+        self.stamper.refresh();
+        if let Some(conn) = self.disconnects.pop() {
+            gateway.disconnect(conn);
+        }
+        (gateway.counts(), gateway.occupancy(), gateway.connections(), gateway.port().counters())
+    }
+}
+
+pub(crate) struct SequencerObserver(Stamper, Arc<AtomicBool>);
+
+impl Observer<Sequencer> for SequencerObserver {
+    type Counts = (Index, [Occupancy; 2]);
+
+    #[inline]
+    fn after_cycle(&mut self, sequencer: &Sequencer, now: Nanos) {
+        let (last, taken) = sequencer.progress();
+        self.0.sequenced(last, taken, now);
+    }
+
+    fn sample(&mut self, sequencer: &mut Sequencer, _: Nanos) -> Self::Counts {
+        self.0.refresh();
+        if self.1.load(Relaxed) {
+            sequencer.end_hours();
+        }
+        (sequencer.progress().0, sequencer.occupancy())
+    }
+}
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct JournalSample {
+    pub(crate) counts: JournalCounts,
+    pub(crate) durable: Index,
+    pub(super) write_ns: Histogram,
+    pub(super) batch_records: Histogram,
+}
+
+pub(crate) struct JournalObserver {
+    submitted: Stamper,
+    stamper: Stamper,
+    clock: SystemClock,
+    /// For each write in flight: the total number of blocks issued up to it, and its start time.
+    writes: VecDeque<(u64, Nanos)>,
+    sample: JournalSample,
+    /// The sequence number of the last durable block. `completed` counts the blocks that have
+    /// become durable in this process.
+    block_seq: Option<u64>,
+    completed: u64,
+}
+
+impl<S: LogStore> Observer<Journaling<S>> for JournalObserver {
+    type Counts = JournalSample;
+
+    #[inline]
+    fn after_cycle(&mut self, journal: &Journaling<S>, now: Nanos) {
+        let (counts, durable) = (journal.0.counts(), journal.0.durable_mark());
+        let before = self.block_seq.replace(durable.block_seq).unwrap_or(durable.block_seq);
+        if before == durable.block_seq && counts.blocks == self.sample.counts.blocks {
+            return;
+        }
+        let time = self.clock.mono();
+        self.completed += durable.block_seq - before;
+        while let Some((_, issued)) = self.writes.pop_front_if(|write| write.0 <= self.completed) {
+            self.sample.write_ns.record(time.since(issued), 1);
+        }
+        let records = counts.records - self.sample.counts.records;
+        if records > 0 && self.writes.len() < WRITES_MAX {
+            self.writes.push_back((counts.blocks, time));
+            self.sample.batch_records.record(records, 1);
+        }
+        self.sample.counts = counts;
+        self.submitted.reached(journal.0.submitted(), now);
+        self.stamper.reached(durable.position.index, now);
+    }
+
+    fn sample(&mut self, journal: &mut Journaling<S>, _: Nanos) -> JournalSample {
+        self.stamper.refresh();
+        self.submitted.refresh();
+        let durable = journal.0.durable_mark().position.index;
+        JournalSample { durable, ..self.sample }
+    }
+}
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct ExecutorSample {
+    pub(crate) applied: Index,
+    pub(crate) term: Term,
+    pub(crate) receipt: Option<Receipt>,
+    pub(crate) change: Option<ChangeReceipt>,
+    pub(crate) has_register: bool,
+    pub(crate) has_shares: bool,
+    /// The revision at which the venue changed last.
+    pub(crate) changed_at: u64,
+    /// The revision at which an entry of the register changed last.
+    pub(crate) entry_changed_at: u64,
+    pub(crate) feed: gavel_session::FeedStatus,
+    pub(crate) next_thaw: Option<(Nanos, MoveCommand)>,
+    pub(crate) ring: Occupancy,
+}
+
+pub(crate) struct ExecutorObserver {
+    stamper: Stamper,
+    scanner: Scanner,
+    responder: Responder,
+}
+
+impl Observer<Executor<Book>> for ExecutorObserver {
+    type Counts = ExecutorSample;
+    /// Health findings about the venue need the session and symbol tables.
+    const IS_NEEDED: bool = true;
+
+    #[inline]
+    fn after_cycle(&mut self, executor: &Executor<Book>, now: Nanos) {
+        self.stamper.reached(executor.machine().applied(), now);
+        self.scanner.advance(executor.machine());
+        if self.responder.is_asked() && executor.is_between_records() {
+            self.responder.answer(executor.machine());
+        }
+        if self.responder.exporter.has_work() && executor.is_between_records() {
+            self.responder.exporter.advance(executor.machine());
+        }
+    }
+
+    #[inline]
+    fn is_awaited(&self) -> bool {
+        self.scanner.is_awaited() || self.responder.exporter.has_work()
+    }
+
+    fn sample(&mut self, executor: &mut Executor<Book>, now: Nanos) -> ExecutorSample {
+        self.stamper.refresh();
+        self.scanner.begin_if_due(now);
+        let machine = executor.machine();
+        ExecutorSample {
+            applied: machine.applied(),
+            term: machine.term_runs().last().map_or(Term(0), |run| run.term),
+            receipt: machine.machine().receipt(),
+            change: machine.change_receipt(),
+            // Until its first AdminStart record, a machine has the build's matching rules, not the
+            // log's.
+            has_register: machine.has_register() && machine.regime().has_limits(),
+            has_shares: machine.has_shares() && machine.regime().has_limits(),
+            changed_at: machine.changed_at().0,
+            entry_changed_at: machine.changed_at().1,
+            feed: machine.feed(),
+            next_thaw: machine.next_thaw(),
+            ring: executor.occupancy(),
+        }
+    }
+}
+
+pub(crate) struct EgressObserver(Stamper);
+
+impl<P: gavel_contract::Egress> Observer<Egress<P>> for EgressObserver {
+    type Counts = (ReportCounts, u64);
+
+    #[inline]
+    fn after_cycle(&mut self, egress: &Egress<P>, now: Nanos) {
+        if let Some(records) = egress.released() {
+            self.0.sent(records, now);
+        }
+    }
+
+    fn sample(&mut self, egress: &mut Egress<P>, _: Nanos) -> Self::Counts {
+        self.0.refresh();
+        let (reports, sent_bytes) = egress.counts();
+        (*reports, sent_bytes)
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct ReplicatorSample {
+    pub(crate) status: MemberStatus,
+    pub(crate) counts: ReplicatorCounts,
+    pub(super) traffic: Traffic,
+}
+
+pub(crate) struct ReplicatorObserver(Stamper);
+
+impl Observer<Replicating> for ReplicatorObserver {
+    type Counts = Option<ReplicatorSample>;
+
+    #[inline]
+    fn after_cycle(&mut self, agent: &Replicating, now: Nanos) {
+        self.0.reached(agent.0.release_index(), now);
+    }
+
+    fn sample(&mut self, agent: &mut Replicating, _: Nanos) -> Self::Counts {
+        self.0.refresh();
+        let replicator = &agent.0;
+        Some(ReplicatorSample {
+            status: replicator.status(),
+            counts: replicator.counts(),
+            traffic: *replicator.traffic(),
+        })
+    }
+}

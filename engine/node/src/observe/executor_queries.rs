@@ -1,0 +1,195 @@
+//! Queries of the executor's state, and the rings that carry them.
+//!
+//! Invariants: the executor answers one query a duty cycle, between two records, without
+//! allocating.
+
+use super::symbol_move_export::{self, Exported, Exporter};
+use gavel_api::model::{DEPTH_MAX, TRANSFERS_MAX};
+use gavel_book::{Book, Controls, SymbolSettings};
+use gavel_contract::TransferOutcome;
+use gavel_link::{Reader, Writer, ring};
+use gavel_session::reference_data::{ChangeReceipt, Register};
+use gavel_session::symbol_move::{MoveReceipt, MoveState};
+use gavel_session::{Session, Sessioned};
+use gavel_types::{
+    ClOrdId, DefineSymbol, FirmId, Index, MdLevel, OrderState, Price, Qty, SeqNo, SessionSlot,
+    SessionUuid, SetBands, Side, Stamp, SteeringResult, SymbolId,
+};
+use std::sync::{Arc, Mutex};
+
+#[derive(Clone, Copy)]
+pub(crate) enum Query {
+    Book(SymbolId, u8),
+    Order(Owner, ClOrdId),
+    Session(SessionUuid),
+    Symbol(SymbolId),
+    Firm(FirmId),
+    /// Has the executor copy its register into [`Queries::copy`].
+    Register,
+    /// Checks an instrument's definition without applying it.
+    Define(DefineSymbol),
+    /// Counts the orders that these bands would cancel.
+    Bands(SetBands),
+    Move(SymbolId),
+    /// Starts exporting the book of a symbol that leaves this cluster. The `u32` numbers the move.
+    Export(SymbolId, u32),
+    /// Asks for the receipt of the last change of the venue.
+    Change,
+    /// Asks for the outcomes of so many transfers from this tag on, in [`Queries::outcomes`].
+    Transfers(SeqNo, usize),
+    /// Asks only for the applied index.
+    Position,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Owner {
+    Slot(SessionSlot),
+    Uuid(SessionUuid),
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Answer {
+    pub(crate) number: u64,
+    pub(crate) index: Index,
+    /// Bids and asks, each with its number of levels.
+    pub(crate) sides: Option<[([MdLevel; DEPTH_MAX as usize], usize); 2]>,
+    pub(crate) order: Option<OrderState>,
+    pub(crate) session: Option<(SessionSlot, Session)>,
+    pub(crate) symbol: Option<(SymbolSettings, MoveState)>,
+    pub(crate) firm: Option<Controls>,
+    pub(crate) definition: SteeringResult,
+    pub(crate) beyond_bands: u32,
+    pub(crate) change: Option<ChangeReceipt>,
+    /// The newest transfer, if the outcomes that were asked for are all there.
+    pub(crate) transferred: Option<Stamp>,
+    /// `None` if the matching rules in force do not support symbol moves.
+    pub(crate) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
+}
+
+/// A buffer into which the executor copies the register. The querying thread allocates the buffer,
+/// and the executor never waits for its lock.
+type SharedCopy = Arc<Mutex<Option<Register>>>;
+/// The same for the outcomes of transfers.
+type SharedOutcomes = Arc<Mutex<Vec<TransferOutcome>>>;
+
+/// Answers queries on the executor's thread.
+pub(super) struct Responder {
+    queries: Reader<(u64, Query)>,
+    answers: Writer<Answer>,
+    copy: SharedCopy,
+    outcomes: SharedOutcomes,
+    pub(super) exporter: Exporter,
+}
+
+/// The admin API's ends of the query and answer rings.
+pub(crate) struct Queries {
+    pub(crate) queries: Writer<(u64, Query)>,
+    pub(crate) answers: Reader<Answer>,
+    pub(crate) exported: Reader<Exported>,
+    pub(crate) copy: SharedCopy,
+    pub(crate) outcomes: SharedOutcomes,
+    pub(crate) asked: u64,
+}
+
+pub(super) fn links() -> (Responder, Queries) {
+    let (queries, answers) = (ring(1), ring(1));
+    let (exporter, exported) = symbol_move_export::links();
+    let copy = SharedCopy::default();
+    let outcomes = SharedOutcomes::new(Mutex::new(Vec::with_capacity(TRANSFERS_MAX)));
+    let responder = Responder {
+        queries: queries.1,
+        answers: answers.0,
+        copy: Arc::clone(&copy),
+        outcomes: Arc::clone(&outcomes),
+        exporter,
+    };
+    (
+        responder,
+        Queries { queries: queries.0, answers: answers.1, exported, copy, outcomes, asked: 0 },
+    )
+}
+
+impl Responder {
+    #[inline]
+    pub(crate) fn is_asked(&self) -> bool {
+        self.queries.waiting() > 0 && self.answers.has_room(1)
+    }
+
+    #[cold]
+    pub(crate) fn answer(&mut self, machine: &Sessioned<Book>) {
+        let Some((number, query)) = self.queries.pop() else { return };
+        let mut answer = Answer {
+            number,
+            index: machine.applied(),
+            sides: None,
+            order: None,
+            session: None,
+            symbol: None,
+            firm: None,
+            definition: SteeringResult::Done,
+            beyond_bands: 0,
+            change: None,
+            transferred: None,
+            symbol_move: None,
+        };
+        match query {
+            Query::Book(symbol, depth) => {
+                let side = |side| {
+                    let mut levels = [MdLevel { price: Price(0), qty: Qty(0) }; DEPTH_MAX as usize];
+                    let count =
+                        machine.machine().depth(symbol, side, &mut levels[..depth.into()])?;
+                    Some((levels, count))
+                };
+                answer.sides = side(Side::Buy).zip(side(Side::Sell)).map(Into::into);
+            }
+            Query::Order(session, cl_ord_id) => {
+                let slot = match session {
+                    Owner::Slot(slot) => Some(slot),
+                    Owner::Uuid(uuid) => machine.slot(&uuid),
+                };
+                let slot = slot.filter(|slot| {
+                    machine.sessions().get(slot.0 as usize).is_some_and(|it| it.is_negotiated())
+                });
+                answer.order = slot.and_then(|slot| machine.machine().order_state(slot, cl_ord_id));
+            }
+            Query::Session(uuid) => {
+                let slot = machine.slot(&uuid);
+                answer.session = slot.map(|slot| (slot, machine.sessions()[slot.0 as usize]));
+            }
+            Query::Symbol(symbol) => {
+                let settings = machine.machine().symbol_settings(symbol);
+                answer.symbol = settings.map(|settings| (settings, machine.move_state(symbol).0));
+            }
+            Query::Firm(firm) => answer.firm = Some(machine.machine().firm_controls(firm).0),
+            Query::Register => {
+                if let Ok(Some(copy)) = self.copy.try_lock().as_deref_mut() {
+                    copy.copy_entries(machine.register());
+                }
+            }
+            Query::Define(new) => answer.definition = machine.machine().check_definition(&new),
+            Query::Bands(new) => answer.beyond_bands = machine.machine().orders_beyond(&new),
+            Query::Move(symbol) => {
+                // Until its first AdminStart record, a machine has the build's matching rules, not
+                // the log's.
+                let has_moves = machine.has_moves() && machine.regime().has_limits();
+                answer.symbol_move =
+                    has_moves.then(|| (machine.move_state(symbol), machine.move_receipt()));
+            }
+            Query::Export(symbol, of_move) => self.exporter.begin(number, symbol, of_move),
+            Query::Change => answer.change = machine.change_receipt(),
+            Query::Transfers(tag, count) => answer.transferred = self.outcomes(machine, tag, count),
+            Query::Position => {}
+        }
+        self.answers.push(answer);
+    }
+
+    fn outcomes(&self, machine: &Sessioned<Book>, first: SeqNo, count: usize) -> Option<Stamp> {
+        let receipts = machine.transfer_receipts();
+        let own = receipts.range(receipts.len().checked_sub(count)?..);
+        let are_own = own.clone().zip(first.0..).all(|((tag, _), wanted)| tag.0 == wanted);
+        let mut outcomes = self.outcomes.try_lock().ok().filter(|_| are_own)?;
+        outcomes.clear();
+        outcomes.extend(own.map(|(_, outcome)| *outcome));
+        Some(machine.last_transfer()?.0)
+    }
+}

@@ -1,0 +1,136 @@
+//! A node's list of findings, for every reader: admin API, control socket and event log.
+//!
+//! ```text
+//! main thread (watch.rs) --Facts--+
+//! probes of the hot agents -------+--> Examiner --> Status --> health rules --> findings
+//! ```
+//!
+//! A hosted service runs on a node in place of the matching engine, as the directory does.
+//!
+//! Invariants: every node has a [`Diagnosis`], with or without an admin API, and so has a directory
+//! node. Its events are logged from a separate thread, so a slow disk delays no signal.
+//! Limits: a finding that lasts less than [`EVERY`] may not be logged.
+//! Not here: the rules (gavel-admin, `health`); collecting the figures (status_builder.rs).
+
+pub use gavel_admin::health::{ProbeKind, failures};
+pub use gavel_api::model::{Finding, Severity, Status};
+
+use super::health_events::Episodes;
+use crate::cluster::events::Transitions;
+use crate::cluster::replicator_handle::ReplicatorHandle;
+use crate::events::{self, event};
+use gavel_api::lock;
+use std::sync::{Arc, Mutex, OnceLock};
+use std::thread::Thread;
+use std::time::{Duration, Instant};
+
+/// The interval at which findings are checked for the event log.
+const EVERY: Duration = Duration::from_millis(500);
+
+/// Returns the node's status with its findings. It blocks for a few milliseconds.
+type Examine = Box<dyn Fn() -> Status + Send + Sync>;
+
+/// Facts about the node that do not come from the samples of its hot agents.
+#[derive(Clone, Default)]
+pub(crate) struct Facts {
+    pub(crate) is_stopping: bool,
+    /// The OS error message, while the disk is full.
+    pub(crate) intake_error: Option<String>,
+    /// Why the last audit record could not be stored.
+    pub(crate) audit_error: Option<String>,
+    /// Why the node cannot found the register, log edits of its own files, or renew calendars.
+    pub(crate) venue_error: Option<String>,
+    /// The findings about local times to which this host gives other instants than the log does.
+    pub(crate) of_zones: Vec<Finding>,
+    /// The finding about FIX sessions that are closed after a rollback.
+    pub(crate) of_fix: Option<Finding>,
+    /// At the primary: the names of valid keys that came from another version of the key file, and
+    /// that this node's key file omits or gives other rights.
+    pub(crate) outlasting_keys: Vec<String>,
+    /// When and why the last snapshot failed, unless one has succeeded since.
+    pub(crate) snapshot_failure: Option<(Instant, String)>,
+    /// The damage that scrubbing found, until it is repaired. `damage_found` counts such finds.
+    pub(crate) damage: Option<String>,
+    pub(crate) damage_found: u64,
+    pub(crate) clock_behind: Option<Duration>,
+    pub(crate) clock_ahead: Option<Duration>,
+    pub(crate) archive: Option<gavel_api::model::Archive>,
+    /// The findings about stored reports and trades that the node lacks.
+    pub(crate) of_history: Vec<Finding>,
+    /// The findings of a hosted service.
+    pub(crate) of_service: Vec<Finding>,
+}
+
+/// Shared state between the threads that observe a node and those that show its findings.
+#[derive(Default)]
+pub struct Diagnosis {
+    facts: Mutex<Facts>,
+    examine: OnceLock<Examine>,
+    latest: Mutex<Option<Arc<Status>>>,
+    thread: OnceLock<Thread>,
+}
+
+impl Diagnosis {
+    /// The status at most about half a second ago; `None` just after the start. It does not block.
+    #[must_use]
+    pub fn latest(&self) -> Option<Arc<Status>> {
+        lock(&self.latest).clone()
+    }
+
+    /// Replaces the findings that a hosted service contributes to the node's list.
+    pub fn report(&self, findings: Vec<Finding>) {
+        lock(&self.facts).of_service = findings;
+    }
+
+    /// Examines the node and returns its current findings.
+    pub(crate) fn findings(&self) -> Vec<Finding> {
+        self.examine.get().map(|examine| examine().findings).unwrap_or_default()
+    }
+
+    pub(crate) fn facts(&self) -> Facts {
+        lock(&self.facts).clone()
+    }
+
+    /// Replaces the archive's figures. They change often, so this triggers no check of findings.
+    pub(crate) fn note_archive(&self, archive: gavel_api::model::Archive) {
+        lock(&self.facts).archive = Some(archive);
+    }
+
+    /// Changes the facts, and has the findings that follow from them logged at once.
+    pub(crate) fn note(&self, change: impl FnOnce(&mut Facts)) {
+        change(&mut lock(&self.facts));
+        self.thread.get().inspect(|thread| thread.unpark());
+    }
+
+    /// Examines the node and logs what changes, until the process ends.
+    pub(crate) fn start(
+        self: &Arc<Self>,
+        examine: impl Fn() -> Status + Send + Sync + 'static,
+        replicator: Option<Arc<ReplicatorHandle>>,
+    ) {
+        self.examine.get_or_init(|| Box::new(examine));
+        let own = Arc::clone(self);
+        let builder = std::thread::Builder::new().name("gavel-findings".into());
+        match builder.spawn(move || own.log_changes(replicator.as_deref())) {
+            Ok(spawned) => _ = self.thread.get_or_init(|| spawned.thread().clone()),
+            Err(error) => event!(HostLimit, "no thread to log findings: {error}"),
+        }
+    }
+
+    fn log_changes(&self, replicator: Option<&ReplicatorHandle>) {
+        let examine = self.examine.get().expect("it is set before the thread starts");
+        let (mut episodes, mut changes) = (Episodes::default(), Transitions::default());
+        loop {
+            let status = examine();
+            // Log nothing during shutdown: a missing leader and stalled agents are expected then.
+            if !self.facts().is_stopping {
+                replicator.inspect(|replicator| changes.log(replicator));
+                for (kind, code, message) in episodes.update(&status.findings, Instant::now()) {
+                    events::emit_finding(kind, &code, &message);
+                }
+            }
+            *lock(&self.latest) = Some(Arc::new(status));
+            std::thread::park_timeout(EVERY);
+        }
+    }
+}

@@ -1,0 +1,244 @@
+//! Builds the status of any node from the *samples* (figures) that its hot agents publish on a
+//! timer. The *monitor* receives those samples and keeps the newest.
+//!
+//! Invariants: the monitor is not locked while waiting, or while the disk is read.
+//! Not here: figures that only the admin API has (service.rs); the health rules (gavel-admin).
+
+use super::agent_samples::Readers;
+use super::api_values::old_rules;
+use super::health_issues::Diagnosis;
+use super::monitor::{Agents, Monitor, STALL};
+use super::{bypass, host, reload_result};
+use crate::cluster::network;
+use crate::cluster::start_member::Member;
+use crate::keys::Admitted;
+use crate::start::Start;
+use crate::start::admin_files::AdminFiles;
+use crate::wait::{CHANGE_TIMEOUT, wait, wait_eagerly};
+use gavel_admin::health;
+use gavel_api::model::{Feed, Finding, Link, Replication, Severity, Status, Venue};
+use gavel_api::{Problem, lock, unix_seconds};
+use gavel_io::clock::SystemClock;
+use gavel_io::peers::{AddressBook, DialResult};
+use gavel_link::Watermark;
+use gavel_pipeline::Handles;
+use gavel_types::{FeedSession, Nanos, NodeId};
+use gavel_venue::InForce;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::SystemTime;
+
+pub(crate) struct Examiner {
+    pub(crate) start: Start,
+    /// The `[admin]` section in force.
+    pub(crate) loaded: Mutex<Arc<AdminFiles>>,
+    /// The last copy of the committed register. `admitted` has the keys that this node accepts.
+    pub(crate) in_force: Mutex<Arc<InForce>>,
+    pub(crate) admitted: Mutex<Arc<Admitted>>,
+    pub(crate) is_in_maintenance: AtomicBool,
+    /// False on a directory node, which has no instruments, orders or trading sessions.
+    pub(crate) has_venue: bool,
+    clock: SystemClock,
+    monitor: Mutex<Monitor>,
+    /// The state of the connections to peers; `None` on a single node.
+    peers: Option<Arc<AddressBook>>,
+    commit: Watermark,
+    shadowed: Watermark,
+    pub(crate) diagnosis: Arc<Diagnosis>,
+    /// Set if this node publishes a feed.
+    pub(crate) feed: Option<Arc<crate::feed::Figures>>,
+}
+
+impl Examiner {
+    pub(crate) fn new(
+        start: &Start,
+        (readers, agents): (Readers, Agents),
+        handles: &Handles,
+        member: Option<&Member>,
+        diagnosis: &Arc<Diagnosis>,
+    ) -> Self {
+        let (peers, diagnosis) = (member.map(|it| Arc::clone(&it.peers)), Arc::clone(diagnosis));
+        let clock = readers.clock.clone();
+        let monitor = Mutex::new(Monitor::new(readers, agents, handles.applied.clone()));
+        let (commit, shadowed) = (handles.commit.clone(), handles.shadowed.clone());
+        Self {
+            start: start.clone(),
+            loaded: Mutex::new(Arc::new(start.admin.clone())),
+            in_force: Mutex::default(),
+            admitted: Mutex::default(),
+            is_in_maintenance: false.into(),
+            has_venue: !matches!(agents, Agents::Hosted),
+            clock,
+            monitor,
+            peers,
+            commit,
+            shadowed,
+            diagnosis,
+            feed: None,
+        }
+    }
+
+    /// The status of a directory node.
+    pub(crate) fn status(&self) -> Status {
+        let mut status = self.figures(self.await_samples(false));
+        health::assess(&mut status, f64::from(self.loaded().settings.lag_ms_max) / 1e3);
+        status
+    }
+
+    pub(crate) fn loaded(&self) -> Arc<AdminFiles> {
+        Arc::clone(&lock(&self.loaded))
+    }
+
+    /// Role, term and lag, from samples taken after this call began.
+    pub(crate) fn replication(&self) -> Replication {
+        self.await_samples(false);
+        self.monitor().replication(&self.start)
+    }
+
+    /// The figures of the venue's instruments and sessions, from a new scan by the executor.
+    pub(crate) fn venue(&self) -> Result<Arc<Venue>, Problem> {
+        let asked = self.clock.mono();
+        self.monitor().readers.tables.request_scan(asked);
+        let scanned = wait_eagerly(CHANGE_TIMEOUT, || {
+            let tables = &self.monitor().readers.tables;
+            (tables.began >= asked).then(|| Arc::clone(&tables.venue))
+        });
+        scanned.ok_or_else(|| Problem::new(503, "agent_stalled", "The executor does not answer."))
+    }
+
+    /// Locks the monitor and drains all pending samples into it.
+    pub(crate) fn monitor(&self) -> MutexGuard<'_, Monitor> {
+        let venue = Arc::clone(&lock(&self.in_force));
+        let admitted = Arc::clone(&lock(&self.admitted));
+        let mut monitor = lock(&self.monitor);
+        monitor.drain(&venue, &admitted);
+        monitor
+    }
+
+    /// Waits for the next samples, so that an answer reflects everything that happened before the
+    /// request. If `with_tables`, also waits for a new count of sessions and orders. Returns the
+    /// time at which the wait began.
+    pub(crate) fn await_samples(&self, with_tables: bool) -> Nanos {
+        let asked = self.clock.mono();
+        if with_tables {
+            self.monitor().readers.tables.request_scan(asked);
+        }
+        let is_sampled = || {
+            let monitor = self.monitor();
+            let has_tables = !with_tables || monitor.readers.tables.began >= asked;
+            (has_tables && monitor.is_current(asked)).then_some(())
+        };
+        let _ = if with_tables { wait_eagerly(STALL, is_sampled) } else { wait(STALL, is_sampled) };
+        asked
+    }
+
+    /// The status before the health rules are applied. An agent not sampled since `asked` counts as
+    /// stalled.
+    pub(crate) fn figures(&self, asked: Nanos) -> Status {
+        let mut status = self.monitor().status(&self.start, asked);
+        let facts = self.diagnosis.facts();
+        status.version = env!("CARGO_PKG_VERSION").into();
+        status.time = unix_seconds(SystemTime::now());
+        status.findings = facts.of_service;
+        status.findings.extend(facts.of_history);
+        status.findings.extend(facts.of_zones);
+        status.findings.extend(facts.of_fix);
+        status.findings.extend(self.feed_off().filter(|_| !status.replication.primary));
+        status.findings.extend(reload_result::finding());
+        status.findings.extend(facts.venue_error.map(|why| {
+            let summary = format!("The node cannot keep the venue's register up to date: {why}");
+            let action =
+                "Correct the cause. A calendar whose turns have run out opens no instrument.";
+            Finding::new(Severity::Warning, "register_not_kept", summary, action)
+        }));
+        if let [first, others @ ..] = &facts.outlasting_keys[..] {
+            let more = if others.is_empty() { "" } else { " So are others." };
+            let summary = format!(
+                "The key {first:?} is valid, but this node's key file lacks it or gives it other \
+                 rights.{more}"
+            );
+            let action = "`gavel node config reload` names each such key. If this node's file is \
+                          the right one, revoke them. Otherwise correct the file.";
+            status.findings.push(Finding::new(Severity::Warning, "keys_differ", summary, action));
+        }
+        status.bypass = bypass::figures();
+        status.archive = facts.archive;
+        status.feed = self.feed_figures(status.replication.primary);
+        status.stopping = facts.is_stopping;
+        status.maintenance = self.is_in_maintenance.load(Relaxed);
+        status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());
+        status.host.clock_ahead_seconds = facts.clock_ahead.map(|by| by.as_secs_f64());
+        let Status { storage, replication, venue, .. } = &mut status;
+        host::read_storage(storage, &self.start.settings, replication.last_index);
+        storage.intake_stopped = facts.intake_error.is_some();
+        (storage.intake_error, storage.audit_error) = (facts.intake_error, facts.audit_error);
+        storage.snapshot_error = facts.snapshot_failure.map(|(_, why)| why);
+        replication.link_troubles = network::troubles();
+        (storage.damage, storage.damage_found) = (facts.damage, facts.damage_found);
+        storage.snapshot_interval_entries = self.start.settings.plan.snapshot.every_records;
+        storage.shadow_lag_entries =
+            self.commit.read().index.0.saturating_sub(self.shadowed.read().index.0);
+        if let Some(limit) =
+            replication.pending_limits.iter().find(|it| it.key == "book.orders_max")
+        {
+            venue.orders_max = limit.in_force.into();
+        }
+        for member in &mut replication.members {
+            let dial = self.peers.as_ref().and_then(|peers| peers.last_dial(NodeId(member.node)));
+            member.link = dial.map_or(Link::Unknown, link);
+            member.admin_url = network::admin_url(NodeId(member.node));
+        }
+        status.findings.extend(self.start.rehearsal.clone());
+        status.findings.extend(self.order_address_finding(&status.replication));
+        status
+    }
+
+    /// A warning if the cluster lists an order address for this node that its configuration lacks.
+    fn order_address_finding(&self, view: &Replication) -> Option<Finding> {
+        let settings = &self.start.settings;
+        let own = settings.cluster.as_ref()?.own().orders;
+        let listed = view.member(view.node).filter(|it| it.state != "removed")?.orders.as_ref()?;
+        if [own.to_string(), settings.listen.to_string()].contains(listed) {
+            return None;
+        }
+        let summary = format!(
+            "When this node leads, the cluster sends clients to {listed}, but its order address \
+             in cluster.peers is {own}."
+        );
+        let action = "If the cluster's address is wrong, run `gavel cluster remove`, and add this \
+                      node again with the right --orders. Otherwise correct cluster.peers.";
+        Some(Finding::new(Severity::Warning, "order_address_differs", summary, action))
+    }
+
+    fn feed_figures(&self, is_primary: bool) -> Option<Feed> {
+        let (figures, settings) = (self.feed.as_ref()?, &self.start.settings);
+        let sample = self.monitor().readers.executor.last.counts;
+        let members = settings.cluster.iter().flat_map(|cluster| cluster.member_addresses());
+        let mut orders: Vec<_> = members.map(|member| member.orders.to_string()).collect();
+        orders.extend(settings.cluster.is_none().then(|| figures.orders.to_string()));
+        Some(Feed {
+            enabled: true,
+            orders,
+            obstacle: (!sample.has_register).then(|| old_rules().detail),
+            channels: figures.channels(&sample.feed, is_primary),
+        })
+    }
+
+    /// The finding that the venue has a feed, which this node would end if it led.
+    fn feed_off(&self) -> Option<Finding> {
+        let session = self.monitor().readers.executor.last.counts.feed.session;
+        let summary = "The venue has a feed, but this node has none. As primary it would end it.";
+        let action = "Give every node the same [feed], apart from its own addresses.";
+        (self.feed.is_none() && session != FeedSession::NONE)
+            .then(|| Finding::new(Severity::Warning, "feed_off", summary, action))
+    }
+}
+
+fn link(dial: DialResult) -> Link {
+    match dial {
+        DialResult::Connected => Link::Connected,
+        DialResult::PortClosed => Link::PortClosed,
+        DialResult::NoAnswer => Link::NoAnswer,
+        DialResult::NoHandshake => Link::NoHandshake,
+    }
+}

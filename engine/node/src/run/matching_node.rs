@@ -1,0 +1,305 @@
+//! The life cycle of a matching node.
+//!
+//! Inputs -> outputs: a checked [`Start`] -> a node that serves until it is asked to stop.
+//! Invariants: no client is served before recovery has succeeded and memory is allocated and
+//! locked; a failed write ends the process with its own status.
+//! Limits: [`STOP_GRACE`] for clients to be told that the node stops; [`STOP_WRITE_WAIT`].
+//! Not here: agents (gavel-pipeline), ports (gavel-io).
+
+use super::archiving::Archiving;
+use super::banner::{Banner, Times};
+use super::duty_cycle_trace::Trace;
+use super::feed_thread::{self, FEED, News, Waker};
+use super::health_polling::Watch;
+use super::idle::Idler;
+use super::main_loop::{Life, Serving};
+use super::recover::{Recovered, Storage};
+use super::signals::{Signal, Signals};
+use super::transport::{self, Transport};
+use super::{agent_thread, authenticator, directory_registration, log_messages, reload};
+use crate::admin::{self, Listener};
+use crate::cluster::start_member::Member;
+use crate::disk::agent_types::Node;
+use crate::disk::fail_stop::FailStop;
+use crate::disk::open;
+use crate::events::{self, Kind, event};
+pub use crate::exit::Failure;
+use crate::exit::no_thread;
+use crate::feed;
+use crate::keys::KeySender;
+use crate::observe::{Agents, Examiner};
+use crate::start::ready_file::ReadyFile;
+use crate::start::{Start, preflight, tuning};
+use crate::venue::local_files::Found;
+use gavel_book::Book;
+use gavel_config::{HotAlloc, Tile};
+use gavel_contract::{Agent, Clock};
+use gavel_io::credentials::Ed25519;
+use gavel_io::doorbell::Sleeper;
+use gavel_io::tcp::{TcpEgress, TcpIngress};
+use gavel_io::{cpu, hot_alloc, memory};
+use gavel_pipeline::{Assembly, Handles, NewMachine};
+use std::hash::{BuildHasher, RandomState};
+use std::net::SocketAddr;
+use std::sync::{Arc, mpsc};
+use std::time::{Duration, Instant};
+
+/// How long a stopping node waits for its clients to be notified.
+const STOP_GRACE: Duration = Duration::from_millis(500);
+/// How long a stopping member then waits for its disk.
+const STOP_WRITE_WAIT: Duration = Duration::from_secs(20);
+
+/// Starts a node and serves until it is asked to stop.
+///
+/// # Errors
+/// [`Failure`] with the exit status and what to tell the operator.
+pub fn serve(start: &Start) -> Result<(), Failure> {
+    let (life, began, settings) = (Life::begin(start)?, Instant::now(), &start.settings);
+    let mut banner = Banner::begin(start);
+    move_near_tiles(start)?;
+    let verdict = preflight::check(start);
+    verdict.warnings.iter().for_each(|warning| event!(HostLimit, "{warning}"));
+    let untuned = verdict.refusal.map_or_else(|| tuning::check(start), Err);
+    let untuned = untuned.map_err(Failure::usage)?;
+    let (mut storage, store) = Storage::open(start, open::for_matching(&settings.data_dir)?)?;
+    banner.storage(start, &storage.directory, &store);
+    let Transport { ingress, egress, peers, readiness, names } =
+        transport::open(start, &life.clock)?;
+    names.iter().for_each(|name| banner.add("transport", name));
+    let (address, listener) = (ingress.local_address(), admin::listen(start)?);
+    let feed = settings.feed.as_ref().map(feed::Sockets::open).transpose()?;
+    feed.iter().for_each(|feed| banner.add("feed", &feed.describe()));
+    let (opening, plan) = (began.elapsed(), settings.plan.book.clone());
+    let hash_key = RandomState::new().hash_one(());
+    let make: NewMachine<Book> = Box::new(move || Book::new(&plan).with_hash_key(hash_key));
+    let ports = (store, ingress, egress);
+    let mut recovered =
+        storage.recover((start, &life.clock), (&settings.plan, make), ports, peers)?;
+    recovered.readiness.extend(readiness);
+    if recovered.member.is_some() {
+        recovered.node.shadow.fetch_history();
+    }
+    let archive = Archiving::attach(&mut recovered.node, settings, &storage.directory)?;
+    let (handles, locking) = (&recovered.node.handles, Instant::now());
+    let locked = memory::lock_all();
+    let times = Times { whole: began.elapsed(), opening, locking: locking.elapsed() };
+    banner.add("recovery", &log_messages::recovered(handles));
+    banner.memory(handles, &locked);
+    banner.times(handles, &times);
+    untuned.inspect(|summary| banner.add("not tuned", summary));
+    banner.print(start, address, listener.as_ref().map(|it| it.describe(start)).as_deref());
+    hot_alloc::set_mode(match settings.hot_alloc {
+        HotAlloc::Count => hot_alloc::HotMode::Count,
+        HotAlloc::Abort => hot_alloc::HotMode::Abort,
+    });
+    run(life, recovered, archive, &storage.ready, (address, listener, feed))
+}
+
+/// Starts the threads of a recovered node, serves, and stops them.
+fn run(
+    mut life: Life<'_>,
+    Recovered { mut node, member, watch, readiness }: Recovered<Book, TcpIngress, TcpEgress>,
+    mut archive: Option<Archiving>,
+    ready: &Arc<ReadyFile>,
+    (address, listener, feed): (SocketAddr, Option<Listener>, Option<feed::Sockets>),
+) -> Result<(), Failure> {
+    let found = follow_register(&life, &mut node);
+    let Assembly { gateway, sequencer, journal, executor, egress, shadow, mut handles, .. } = node;
+    let (start, (replicator, mut member)) = (life.start, member.unzip());
+    let trace = start.trace.as_ref().map(|_| Trace::new(&life.clock));
+    let (probes, readers) = crate::observe::probes(&life.clock, listener.is_some());
+    let mut agents = vec![
+        boxed(probes.gateway.attach(gateway), trace.as_ref()),
+        boxed(probes.sequencer.attach(sequencer), trace.as_ref()),
+        boxed(probes.journal.attach(FailStop(journal, Arc::clone(ready))), trace.as_ref()),
+        boxed(probes.executor.attach(executor), trace.as_ref()),
+        boxed(probes.egress.attach(egress), trace.as_ref()),
+    ];
+    agents.extend(replicator.map(|it| boxed(probes.replicator.attach(it), trace.as_ref())));
+    let news = News::of(&handles);
+    let feed = feed.zip(handles.feed.take()).map(|(sockets, links)| sockets.attach(links, address));
+    let (feed, servers) = feed.unzip();
+    agents.extend(feed.map(|it| boxed(it, trace.as_ref())));
+    let (authenticator, keys) = authenticate(&life, &mut handles, &found)?;
+    // A sleeper lets a tile wait for I/O readiness. Without one, an idle tile polls for work at
+    // short intervals.
+    let sleeper = (start.topology.tiles.len() == 1).then(|| Sleeper::new(&readiness).ok());
+    move_to_housekeeping(start)?;
+    let tiles = start_tiles(&life, agents, sleeper.flatten(), news)?;
+    if !life.signals.begin_serving() {
+        // Another thread is ending the process.
+        return Ok(());
+    }
+    // Later allocations are not on the hot path, and must not count as locked memory.
+    let _ = memory::lock_no_more();
+    directory_registration::start(start, address, listener.as_ref(), &handles.durable)
+        .map_err(no_thread)?;
+    archive.iter_mut().for_each(|archive| archive.poll(&watch.diagnosis));
+    let probed = (readers, if member.is_some() { Agents::Member } else { Agents::Single });
+    let mut examiner = Examiner::new(start, probed, &handles, member.as_ref(), &watch.diagnosis);
+    examiner.feed = servers.as_ref().map(|it| Arc::clone(&it.figures));
+    let (shadow, asker) = crate::venue::shadow_query_server::answering(shadow.paced());
+    let control = admin::control(examiner, member.as_ref());
+    let service =
+        admin::start(&control, listener, &mut handles, (asker, keys), found).map_err(no_thread)?;
+    servers.map_or(Ok(()), |servers| serve_feed(servers, &service))?;
+    let (admin, handles) = (Some(&*service), &mut handles);
+    let reload = &|| reload::run(start, &service);
+    let serving = Serving {
+        address,
+        ready,
+        tiles: &tiles,
+        handles,
+        member: member.as_mut(),
+        admin,
+        watch,
+        archive: archive.as_mut(),
+        reload,
+    };
+    life.serve(shadow, serving)?;
+    events::announce(Kind::Stopping, "Stopping: telling clients.");
+    member.iter().for_each(|member| member.control.step_down());
+    handles.stop.set(true);
+    wait_for_clients(&life.signals);
+    member.iter().for_each(|member| wait_for_log(member, handles, &life.signals));
+    life.end(tiles);
+    archive.iter_mut().for_each(Archiving::drain);
+    authenticator.join();
+    trace.zip(start.trace.as_deref()).map_or(Ok(()), write_trace)?;
+    log_messages::stopped(handles, hot_alloc::counted());
+    Ok(())
+}
+
+fn write_trace((trace, path): (Trace, &std::path::Path)) -> Result<(), Failure> {
+    let failure = |error| Failure::usage(format!("{}: the trace: {error}", path.display()));
+    trace.write(path).map_err(failure)
+}
+
+/// Starts the feed's recovery servers, which take their snapshots from the shadow.
+fn serve_feed(servers: feed::Servers, service: &Arc<admin::Service>) -> Result<(), Failure> {
+    let service = Arc::clone(service);
+    let reads = service.registrar.replicator.as_ref().map(|it| it.reads.clone());
+    let snapshot = move |channel| service.registrar.feed_snapshot(channel);
+    servers.start(&reads.unwrap_or_default(), snapshot).map_err(no_thread)
+}
+
+/// Confines the calling thread to the topology's CPUs before it allocates the tiles' memory. Linux
+/// takes a page from the NUMA node of the thread that first touches it.
+fn move_near_tiles(Start { topology, .. }: &Start) -> Result<(), Failure> {
+    if topology.housekeeping.is_empty() || topology.pinned().next().is_none() {
+        return Ok(());
+    }
+    let cpus: Vec<usize> = topology.pinned().chain(topology.housekeeping.iter().copied()).collect();
+    cpu::confine_current(&cpus).map_err(Failure::usage)
+}
+
+/// Confines all threads that exist so far to the housekeeping CPUs, if the topology names any.
+fn move_to_housekeeping(start: &Start) -> Result<(), Failure> {
+    if start.topology.housekeeping.is_empty() {
+        return Ok(());
+    }
+    cpu::confine_process(&start.topology.housekeeping).map_err(Failure::usage)
+}
+
+/// Gives clients time to receive their last reports; a second signal cuts it short.
+fn wait_for_clients(signals: &Signals) {
+    let deadline = Instant::now() + STOP_GRACE;
+    while Instant::now() < deadline && signals.wait(Watch::EVERY) != Some(Signal::Stop) {}
+}
+
+/// Lets the journal write what a member has received: a weak rule has counted on those copies. A
+/// full disk or a second signal cuts it short.
+fn wait_for_log(member: &Member, handles: &Handles, signals: &Signals) {
+    let Some(last) = member.control.halt() else { return };
+    let (deadline, durable) = (Instant::now() + STOP_WRITE_WAIT, || handles.durable.read().index);
+    while durable() < last {
+        let gives_up = signals.wait(Watch::EVERY) == Some(Signal::Stop)
+            || handles.intake.is_set()
+            || Instant::now() >= deadline;
+        if gives_up && durable() < last {
+            return log_messages::unwritten(durable(), last);
+        }
+    }
+}
+
+/// Boxes an agent for a tile, with tracing of its duty cycles if requested.
+fn boxed(agent: impl Agent + Send + 'static, trace: Option<&Trace>) -> Box<dyn Agent + Send> {
+    match trace {
+        Some(trace) => Box::new(trace.of(agent)),
+        None => Box::new(agent),
+    }
+}
+
+/// Starts the authenticator thread on the housekeeping CPUs.
+fn authenticate(
+    Life { start, clock, stop, .. }: &Life<'_>,
+    handles: &mut Handles,
+    found: &Found,
+) -> Result<(authenticator::Running, KeySender), Failure> {
+    let verifier = Ed25519::new()
+        .map_err(|error| Failure::usage(format!("randomness for challenges: {error}")))?;
+    let links = handles.authenticator.take().expect("one authenticator is started");
+    let (cpus, admitted) = (start.topology.housekeeping.clone(), Arc::clone(&found.admitted));
+    authenticator::start((links, verifier), admitted, clock.clone(), cpus, Arc::clone(stop))
+        .map_err(no_thread)
+}
+
+/// Reads the recovered register, and sets up two agents before they run: the gateway learns whether
+/// clients need keys, and the sequencer drops `[[hours]]` if calendars have replaced them.
+fn follow_register(life: &Life<'_>, node: &mut Node<Book, TcpIngress, TcpEgress>) -> Found {
+    let (since, now) = (node.handles.recovered.last.time, life.clock.now().utc);
+    let found = Found::new(life.start, node.executor.machine(), since, now);
+    node.gateway.require_keys(found.admitted.is_required);
+    node.gateway.trust_keys_through(found.admitted.term);
+    if found.is_founded() {
+        node.sequencer.end_hours();
+    }
+    found
+}
+
+/// Starts the tiles with their agents, one at a time. Returns once every tile's thread is set up.
+fn start_tiles(
+    life: &Life<'_>,
+    mut agents: Vec<Box<dyn Agent + Send>>,
+    mut sleeper: Option<Sleeper>,
+    news: Option<News>,
+) -> Result<Vec<agent_thread::Running>, Failure> {
+    let (topology, mut tiles) = (&life.start.topology, Vec::new());
+    if let Some((news, (tile, idler))) = news.zip(feed_thread::tile(topology)) {
+        let feed = agents.extract_if(.., |agent| agent.name() == FEED).collect();
+        let running = start_tile(life, &tile, feed, idler)?;
+        agents.push(Box::new(Waker(news, running.thread())));
+        tiles.push(running);
+    }
+    for tile in &topology.tiles {
+        let mut mine = Vec::new();
+        for name in topology.agents_of(tile) {
+            // A node may have no replicator, and no feed.
+            mine.extend(agents.extract_if(.., |agent| agent.name() == name));
+        }
+        if !mine.is_empty() {
+            tiles.push(start_tile(life, tile, mine, Idler::new(tile.idle, sleeper.take()))?);
+        }
+    }
+    Ok(tiles)
+}
+
+fn start_tile(
+    Life { start, clock, stop, .. }: &Life<'_>,
+    tile: &Tile,
+    agents: Vec<Box<dyn Agent + Send>>,
+    idler: Idler,
+) -> Result<agent_thread::Running, Failure> {
+    let (placed_in, placed) = mpsc::sync_channel(1);
+    // A new thread inherits the housekeeping CPUs, if there are any.
+    let place = (tile, (!start.topology.housekeeping.is_empty()).then(|| start.cpus.clone()));
+    let running =
+        agent_thread::start(place, agents, clock.clone(), Arc::clone(stop), idler, move |how| {
+            // A failed send means that the main thread no longer waits, so the node is ending.
+            let _ = placed_in.send(how);
+        });
+    let running = running.map_err(no_thread)?;
+    let pinned = placed.recv().unwrap_or_else(|_| Err("the tile ended".into()));
+    pinned.map_err(|what| Failure::usage(format!("tile {:?}: {what}", tile.name)))?;
+    Ok(running)
+}

@@ -1,0 +1,143 @@
+//! Resolves the command line: expands paths, reads and validates the files that it names.
+//!
+//! Inputs -> outputs: the command line, the environment, files -> a checked [`Start`].
+//! Not here: what configurations mean (gavel-config), the data directory (disk).
+
+use super::args::Args;
+use super::inputs::Start;
+use super::paths::{COMMAND_LINE, Origin, absolute};
+use super::{admin_files, override_files, topology, xdp_checks};
+use gavel_config::{ConfigError, Settings, parse_keys};
+use gavel_io::{cpu, credentials, xdp::Redirect};
+use std::path::{Path, PathBuf};
+
+/// Reads what the command line names, and checks it.
+pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, ConfigError> {
+    let (file, text) = configuration(&args, &mut notes)?;
+    let mut settings = Settings::parse(&file, &text)?;
+    let key = |name: &'static str| Origin::key(name, (&file, &text));
+    settings.data_dir = absolute(&match &args.data {
+        Some(data) => Origin::flag("--data").path(data, &mut notes)?,
+        None => key("node.data_dir").path(&settings.data_dir, &mut notes)?,
+    });
+    let flags = apply_flags(&args, &mut settings)?;
+    override_files::follow_site_switch(&mut settings);
+    let rehearsal = override_files::confine_rehearsal(&mut settings);
+    let keys = match &settings.keys {
+        None => Vec::new(),
+        Some(written) => {
+            let origin = key("sessions.keys");
+            let path = origin.path(written, &mut notes)?;
+            let text = origin.text(&path)?;
+            let keys = parse_keys(&path.display().to_string(), &text, credentials::is_public_key)?;
+            // An empty key file is an error only at a single node's first start. In any other case
+            // the register may have keys.
+            let is_new =
+                std::fs::read_dir(&settings.data_dir).map_or(true, |mut it| it.next().is_none());
+            if keys.is_empty() && is_new && settings.cluster.is_none() {
+                let what = format!(
+                    "names {}, where there is no key, so no client could open a session",
+                    path.display()
+                );
+                let fix = "Add a [[key]], or leave sessions.keys empty to turn authentication off";
+                return Err(origin.refuse(&what, fix));
+            }
+            settings.keys = Some(path);
+            keys
+        }
+    };
+    if let Some(cluster) = &mut settings.cluster {
+        cluster.key = absolute(&key("cluster.key").path(&cluster.key, &mut notes)?);
+    }
+    if let Some(archive) = &mut settings.archive {
+        archive.dir = absolute(&key("archive.dir").path(&archive.dir, &mut notes)?);
+    }
+    check_zone(&settings, &key("feed.zone"))?;
+    let origin = match &args.topology {
+        Some(_) => Origin::flag("--topology"),
+        None => key("node.topology"),
+    };
+    let topology = topology::load(&origin, &settings, &mut notes)?;
+    let trace = args.trace.as_ref().map(|written| trace_path(written, &mut notes)).transpose()?;
+    settings.transport.loader = key("xdp.loader").path(&settings.transport.loader, &mut notes)?;
+    let cpus = cpu::allowed_cpus();
+    let Args { ready_file, quiet, require_tuning, skip_tuning, .. } = args;
+    Ok(Start {
+        admin: admin_files::load(&settings.admin, (&file, &text))?,
+        redirects: xdp_checks::redirects(&settings, Some(&topology), (&file, &text))?,
+        config_file: args.config.map(|_| absolute(Path::new(&file))),
+        flags,
+        rehearsal,
+        settings,
+        text,
+        keys,
+        topology,
+        cpus,
+        ready_file,
+        trace,
+        quiet,
+        require_tuning,
+        skip_tuning,
+        notes,
+    })
+}
+
+/// The XDP loader's socket path, and the addresses whose traffic goes through AF_XDP. The loader
+/// reads nothing else that the configuration names: it has neither the node's CPUs, nor its
+/// environment, nor its credentials.
+pub(crate) fn prepare_loader(args: &Args) -> Result<(PathBuf, Vec<Redirect>), ConfigError> {
+    let notes = &mut Vec::new();
+    let (file, text) = configuration(args, notes)?;
+    let mut settings = Settings::parse(&file, &text)?;
+    apply_flags(args, &mut settings)?;
+    let path = Origin::key("xdp.loader", (&file, &text)).path(&settings.transport.loader, notes)?;
+    Ok((path, xdp_checks::redirects(&settings, None, (&file, &text))?))
+}
+
+/// The name and the text of the configuration file.
+fn configuration(args: &Args, notes: &mut Vec<String>) -> Result<(String, String), ConfigError> {
+    let Some(written) = &args.config else { return Ok((COMMAND_LINE.to_owned(), String::new())) };
+    let origin = Origin::flag("--config");
+    let path = origin.path(written, notes)?;
+    Ok((path.display().to_string(), origin.text(&path)?))
+}
+
+fn check_zone(settings: &Settings, origin: &Origin<'_>) -> Result<(), ConfigError> {
+    let Some(feed) = &settings.feed else { return Ok(()) };
+    let day = gavel_venue::feed_day(&feed.zone, gavel_types::Nanos(0));
+    day.map(drop).map_err(|flaw| origin.refuse(&flaw.what, &flaw.fix))
+}
+
+fn trace_path(written: &Path, notes: &mut Vec<String>) -> Result<PathBuf, ConfigError> {
+    let path = Origin::flag("--trace").path(written, notes)?;
+    if !absolute(&path).parent().is_some_and(Path::is_dir) {
+        let what = format!("names {}, and there is no such folder", path.display());
+        return Err(Origin::flag("--trace").refuse(&what, "Make the folder first"));
+    }
+    Ok(path)
+}
+
+/// Lets flags override the configuration. Returns the overridden keys with their new values.
+fn apply_flags(
+    args: &Args,
+    settings: &mut Settings,
+) -> Result<Vec<(&'static str, String)>, ConfigError> {
+    let mut flags = Vec::new();
+    if args.data.is_some() {
+        flags.push(("node.data_dir", settings.data_dir.display().to_string()));
+    }
+    if let Some(listen) = args.listen {
+        settings.listen = listen;
+        flags.push(("orders.listen", listen.to_string()));
+    }
+    if let Some(text) = &args.admin {
+        let refuse = |fix| Origin::flag("--admin").refuse(&format!("is {text:?}"), fix);
+        settings.admin.listen = text.parse().map_err(refuse)?;
+        flags.push(("admin.listen", text.clone()));
+    }
+    if let Some(name) = &args.topology {
+        settings.topology.clone_from(name);
+        flags.push(("node.topology", name.clone()));
+    }
+    Ok(flags)
+}

@@ -1,0 +1,61 @@
+//! Decodes a frame according to its sender's schema version.
+//!
+//! Not here: session rules (the acceptor).
+
+use super::{Conn, Gateway};
+use crate::connection_events::ToEgress;
+use gavel_contract::Ingress;
+use gavel_types::BusinessRejectReason;
+use gavel_wire::client::{self, ClientMessage};
+use gavel_wire::frame::{Frame, MEMORY_VERSION};
+use gavel_wire::numbers::Numbers;
+
+impl<P: Ingress> Gateway<P> {
+    /// Decodes a frame; None if it is invalid.
+    pub(super) fn hear(&mut self, conn: &mut Conn, frame: &Frame<'_>) -> Option<ClientMessage> {
+        let message = client::decode(frame).ok()?;
+        let numbers = Numbers::read_by(frame.version);
+        let opens = matches!(message, ClientMessage::Negotiate(_) | ClientMessage::Establish(_));
+        let opens = opens && conn.acceptor.slot().is_none();
+        if opens {
+            conn.version = frame.version;
+            conn.acceptor.set_version(frame.version);
+        }
+        let takes_memory = frame.version >= MEMORY_VERSION && !conn.has_asked_for_disk;
+        if opens && (numbers, takes_memory) != conn.reads {
+            // This message takes a second ring slot.
+            conn.reads = (numbers, takes_memory);
+            let conn = conn.acceptor.conn();
+            self.links.requests.push(ToEgress::Reads { conn, numbers, takes_memory });
+        }
+        if matches!(message, ClientMessage::Memo(_)) && !conn.takes_memos {
+            return Some(client::refuse_memo(BusinessRejectReason::UnsupportedMessageType));
+        }
+        if !conn.takes_firm_orders
+            && let Some(refusal) = client::refuse_newer(frame.template, &message)
+        {
+            return Some(refusal);
+        }
+        Some(match numbers {
+            Numbers::Standard | Numbers::WithNotices | Numbers::WithOrders => {
+                client::check_form(message)
+            }
+            // Older clients expect the machine, not the gateway, to reject a malformed message.
+            Numbers::Early => message,
+        })
+    }
+
+    /// Takes an AckRuleRequest. False for any other frame, and once the session is established.
+    #[cold]
+    pub(super) fn hear_ack_rule(&mut self, conn: &mut Conn, frame: &Frame<'_>) -> bool {
+        if conn.acceptor.slot().is_some() {
+            return false;
+        }
+        let Some(rule) = client::decode_ack_rule_request(frame) else {
+            return client::is_memory_request(frame);
+        };
+        conn.has_asked_for_disk = true;
+        self.links.requests.push(ToEgress::Requires { conn: conn.acceptor.conn(), rule });
+        true
+    }
+}

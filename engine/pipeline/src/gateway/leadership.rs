@@ -1,0 +1,150 @@
+//! The gateway in a cluster: only the leader serves clients.
+//!
+//! | a connection that                 | while this node does not lead             |
+//! |-----------------------------------|-------------------------------------------|
+//! | opens while keys are required     | gets a Challenge (its version is unknown) |
+//! | sends its first message           | is dismissed                              |
+//! | was open when leadership was lost | is dismissed, even if it awaits an answer |
+//!
+//! A *dismissed* connection gets the leader's address, or Terminate, and is closed without a log
+//! record. Clients resend unanswered messages to the new leader under the same sequence numbers,
+//! and its session state drops duplicates.
+//!
+//! An election takes a few milliseconds. A client that understands redirects is dismissed once the
+//! new leader is known, or [`HEARSAY_NS`] after the old one was lost.
+//!
+//! Inputs -> outputs: [`Standing`] -> dismissals; to the sequencer, the term of later commands.
+//! Invariants: a command accepted in one term is never stamped in another.
+//! Limits: [`HEARSAY_NS`].
+//! Not here: elections; the final message (egress/leadership.rs).
+
+#[cfg(test)]
+mod tests;
+
+use super::{Conn, Gateway, Next};
+use crate::connection_events::{ToEgress, speak_for};
+use gavel_contract::Ingress;
+use gavel_link::Reader;
+use gavel_replication::Standing;
+use gavel_types::{DisconnectCause, Nanos, NodeId, Term, TerminationCode};
+use gavel_wire::acceptor::Close;
+use gavel_wire::numbers::Numbers;
+
+/// How long a client is kept waiting for a redirect after the leader became unknown (ns).
+const HEARSAY_NS: u64 = 20_000_000;
+
+/// The close reason when there is no leader to redirect to. Clients of every schema version know
+/// it, and react by reconnecting here or elsewhere.
+pub(super) const NOT_LEADING: Close =
+    Close::of(TerminationCode::ShuttingDown, DisconnectCause::ShuttingDown);
+
+/// The gateway's view of the cluster's leadership.
+#[derive(Debug)]
+pub(super) struct Place {
+    /// None on a single node.
+    standing: Option<Reader<Standing>>,
+    /// The term in which this node leads, if it does. Always set on a single node.
+    leads: Option<Term>,
+    /// The last term in which this node led and has since stepped down; 0 if none.
+    past: Term,
+    /// The leader and its term, if known.
+    leader: Option<(NodeId, Term)>,
+    /// While the leader is unknown, the time until which clients wait for a redirect (monotone).
+    hearsay_until: Nanos,
+    /// In later terms than this one, the node may lack keys that a former leader added.
+    keys_term: Term,
+}
+
+impl Place {
+    pub(super) fn new(standing: Option<Reader<Standing>>) -> Self {
+        let leads = standing.is_none().then_some(Term(0));
+        let keys_term = Term(u64::MAX);
+        Self { standing, leads, past: Term(0), leader: None, hearsay_until: Nanos(0), keys_term }
+    }
+
+    #[inline]
+    pub(super) fn is_leading(&self) -> bool {
+        self.leads.is_some()
+    }
+
+    pub(super) fn may_lack_keys(&self) -> bool {
+        self.leads > Some(self.keys_term)
+    }
+}
+
+impl<P: Ingress> Gateway<P> {
+    /// The ring to the sequencer, for a service that replaces the gateway.
+    pub(crate) fn into_commands(self) -> gavel_link::Writer<gavel_types::Command> {
+        self.links.commands
+    }
+
+    /// In terms after `term`, a logon with bad credentials is ended and not refused. Clients take a
+    /// refusal as final, and the key may be one that this node has yet to learn.
+    pub fn trust_keys_through(&mut self, term: Term) {
+        self.place.keys_term = term;
+    }
+
+    /// Takes leadership changes while the sequencer's ring has room for them.
+    pub(super) fn follow_standing(&mut self, now: Nanos) {
+        while self.links.commands.has_room(1) {
+            let Some(standing) = self.place.standing.as_mut().and_then(Reader::pop) else { break };
+            let leader = standing.leader.map(|leader| (leader, standing.term));
+            if leader.is_none() && self.place.leader.is_some() {
+                self.place.hearsay_until = Nanos(now.0 + HEARSAY_NS);
+            }
+            self.place.leader = leader;
+            let leads = standing.leads_from.map(|_| standing.term);
+            if leads == self.place.leads {
+                continue;
+            }
+            if let Some(past) = self.place.leads {
+                self.place.past = past;
+                self.dismiss_all();
+            }
+            if let Some(term) = leads {
+                self.submit(speak_for(term));
+                self.share.progress.iter_mut().for_each(|progress| progress.brake.reset());
+            }
+            self.place.leads = leads;
+        }
+    }
+
+    /// Marks every connection for dismissal, including those whose close was about to be logged.
+    fn dismiss_all(&mut self) {
+        for at in 0..self.conns.len() {
+            let Some(conn) = &mut self.conns[at] else { continue };
+            conn.is_dismissed = true;
+            let id = conn.acceptor.conn();
+            self.wake(id);
+        }
+    }
+
+    /// Marks the connection for dismissal. That holds even if this node leads a moment later,
+    /// because the client's request was not logged.
+    #[cold]
+    pub(super) fn turn_away(conn: &mut Conn) {
+        conn.gone.get_or_insert(NOT_LEADING);
+        conn.is_dismissed = true;
+    }
+
+    /// Tells egress to send a redirect or Terminate and release the connection. The caller has
+    /// checked that the ring has space.
+    #[cold]
+    pub(super) fn dismiss(&mut self, conn: &mut Conn, now: Nanos) -> Next {
+        let close = conn.gone.unwrap_or(NOT_LEADING);
+        // A connection that is closing for another reason gets that reason, not a redirect.
+        let is_sent_on = close == NOT_LEADING && conn.reads.0 != Numbers::Early;
+        let leader = self.place.leader.filter(|_| is_sent_on);
+        let may_hear = leader.is_none() && now < self.place.hearsay_until;
+        if is_sent_on && may_hear && !self.is_stopping {
+            return Next::Cycle;
+        }
+        let (id, uuid) = (conn.acceptor.conn(), conn.acceptor.uuid());
+        // Only the leader may write to the log, so drop the disconnect command.
+        let _ = conn.acceptor.on_gone(close);
+        let (code, past) = (conn.code_of(close), self.place.past);
+        self.links.requests.push(ToEgress::Dismiss { conn: id, uuid, code, leader, past });
+        (conn.is_dismissed, conn.is_told) = (false, true);
+        Next::Event
+    }
+}

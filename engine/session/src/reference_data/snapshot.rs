@@ -1,0 +1,104 @@
+//! The register's part of a snapshot, which is there from version 4 of the rules on.
+//!
+//! ```text
+//! | head | rows, sorted | staged steps | staged note | audit trail |
+//! | from version 5: revisions | the time span of the calendar turns that were applied last |
+//! | from version 5: the number of transfers | rollbacks |
+//! ```
+
+use super::change_validation::is_valid;
+use super::revisions::Revisions;
+use crate::Sessioned;
+use gavel_contract::{BadState, OrderMachine, StateSink, StateSource};
+use gavel_types::{Nanos, Stamp, Table, VenueCommand, VenueStep};
+use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
+
+#[derive(FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+struct Head {
+    /// The log time up to which the calendars' turns have been applied.
+    turned: Nanos,
+    rows: u64,
+    request_id: u64,
+    logged: u64,
+    steps: u64,
+    note_bytes: u64,
+}
+
+const BAD: BadState = BadState::new("the venue's register is invalid");
+
+impl<M: OrderMachine> Sessioned<M> {
+    pub(crate) fn save_register(&self, out: &mut impl StateSink) {
+        let (rows, staged) = (&self.register.rows, &self.register.staged);
+        let head = Head {
+            turned: self.turns.done,
+            rows: rows.len() as u64,
+            request_id: staged.request_id,
+            logged: staged.logged,
+            steps: staged.steps.len() as u64,
+            note_bytes: staged.note.len() as u64,
+        };
+        out.put(head.as_bytes());
+        rows.all().for_each(|row| out.put(row.as_bytes()));
+        out.put(staged.steps.as_bytes());
+        out.put(&staged.note);
+        self.register.trail.save(out);
+        if self.has_shares() {
+            self.register.revisions.save(out);
+            out.put(self.turns.last_pass.as_bytes());
+            out.put(self.teller.done.as_bytes());
+            self.rollbacks.save(out);
+        }
+    }
+
+    /// Derives what version 5 of the rules adds to the state of an older venue.
+    pub(crate) fn upgrade_register(&mut self, stamp: Stamp) {
+        self.give_back_all(stamp);
+        *self.register.revisions = Revisions::at(self.register.revision());
+        (0..self.sessions.len()).for_each(|slot| self.join_firm(slot));
+    }
+
+    pub(crate) fn restore_register(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        let (rows_max, has_shares) = (self.rows_max(), self.has_shares());
+        let (mut head, register) = (Head::new_zeroed(), &mut self.register);
+        from.take(head.as_mut_bytes())?;
+        let mut last = None;
+        for _ in 0..head.rows {
+            let row = take(from)?;
+            let place = Some((row.table, row.id, row.part));
+            let is_sound = row.step == VenueStep::Put && is_valid(&row) && last < place;
+            let table = Table::from_code(row.table).filter(|_| is_sound).ok_or(BAD)?;
+            register.rows.append(table, &row, rows_max).then_some(()).ok_or(BAD)?;
+            last = place;
+        }
+        let staged = &mut register.staged;
+        let fits =
+            head.steps <= staged.room.0 as u64 + 1 && head.note_bytes <= staged.room.1 as u64;
+        (fits && head.logged < u64::MAX / 2).then_some(()).ok_or(BAD)?;
+        (staged.request_id, staged.logged) = (head.request_id, head.logged);
+        for _ in 0..head.steps {
+            staged.steps.push(take(from)?);
+        }
+        staged.note.resize(head.note_bytes as usize, 0);
+        from.take(&mut staged.note)?;
+        register.trail.restore(from)?;
+        if has_shares {
+            register.revisions.restore(from)?;
+            from.take(self.turns.last_pass.as_mut_bytes())?;
+            from.take(self.teller.done.as_mut_bytes())?;
+            (self.teller.done < u64::MAX / 2).then_some(()).ok_or(BAD)?;
+            self.rollbacks.restore(from)?;
+        }
+        register.count_firms();
+        self.turns.go_on(&self.register, head.turned);
+        (0..self.sessions.len()).for_each(|slot| self.join_firm(slot));
+        self.notices.rebuild(&self.sessions);
+        Ok(())
+    }
+}
+
+fn take(from: &mut impl StateSource) -> Result<VenueCommand, BadState> {
+    let mut bytes = [0; size_of::<VenueCommand>()];
+    from.take(&mut bytes)?;
+    VenueCommand::try_read_from_bytes(&bytes).map_err(|_| BAD)
+}

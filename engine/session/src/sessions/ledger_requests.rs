@@ -1,0 +1,250 @@
+//! Who may move money and see it: transfers, pages of balances, and news of their changes.
+//!
+//! Inputs -> outputs: TransferRequest -> TransferReport; BalanceRequest -> a Balance each, then
+//! BalancesEnd; a record that changes balances -> a Balance each, for the sessions that listen.
+//! Invariants: a session sees only the accounts that it could trade for; a custodian sees all.
+//! Limits: [`PAGE_BALANCES_MAX`], [`PAGE_READS_MAX`], [`RECEIPTS_MAX`].
+//! Not here: the balances themselves (the inner machine); waiting for the commit (egress).
+
+use crate::apply::Right;
+use crate::reference_data::TAG_ACCOUNT;
+use crate::sessions::report_numbering::Numbering;
+use crate::sessions::timers::Pause;
+use crate::{Session, Sessioned};
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use gavel_contract::{OrderMachine, Outbox, StepResult, TransferOutcome};
+use gavel_types::limits::{BURST, PAGE_BALANCES_MAX, TRANSFER_WINDOW_MAX};
+use gavel_types::{
+    Account, AssetId, Balance, BalanceQuery, BalancesEnd, BusinessRejectReason, FirmId, LogRecord,
+    RejectedMessage, Report, SeqNo, SessionSlot, Stamp, Transfer, TransferReport, TransferResult,
+};
+use gavel_wire::client::refusal;
+
+/// The most balances, empty ones included, that are read for one page.
+const PAGE_READS_MAX: usize = 1_024;
+
+const RECEIPTS_MAX: usize = TRANSFER_WINDOW_MAX as usize;
+
+/// The *sight* of a session that sees every account. Any other's is its firm.
+const ALL: FirmId = FirmId(u32::MAX);
+
+/// What the session layer keeps for the ledger. Only `done` is saved.
+#[derive(Debug)]
+pub(crate) struct Teller {
+    /// The sight and the slot of each session that hears of changes, ascending.
+    pub(crate) listeners: Vec<(FirmId, SessionSlot)>,
+    /// The balance of which listeners are being told, and how many of them have been.
+    telling: Option<(Balance, usize)>,
+    last: Option<(Stamp, TransferOutcome)>,
+    /// How many transfers were carried out.
+    pub(crate) done: u64,
+    receipts: VecDeque<(SeqNo, TransferOutcome)>,
+}
+
+impl Teller {
+    pub(crate) fn new(places: usize) -> Self {
+        let receipts = VecDeque::with_capacity(RECEIPTS_MAX);
+        Self { listeners: Vec::with_capacity(places), telling: None, last: None, done: 0, receipts }
+    }
+
+    fn with_sight(&self, sight: FirmId) -> core::ops::Range<usize> {
+        let all = &self.listeners;
+        all.partition_point(|it| it.0 < sight)..all.partition_point(|it| it.0 <= sight)
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.listeners.capacity() * size_of::<(FirmId, SessionSlot)>()
+            + self.receipts.capacity() * size_of::<(SeqNo, TransferOutcome)>()
+    }
+}
+
+impl<M: OrderMachine> Sessioned<M> {
+    /// The record and the outcome of the last transfer that reached the ledger in this process.
+    #[must_use]
+    pub fn last_transfer(&self) -> Option<(Stamp, TransferOutcome)> {
+        self.teller.last
+    }
+
+    /// How many transfers the venue has ever carried out.
+    #[must_use]
+    pub fn transfers_done(&self) -> u64 {
+        self.teller.done
+    }
+
+    /// The outcomes of the newest transfers without a session, each under its `client_seq`.
+    #[must_use]
+    pub fn transfer_receipts(&self) -> &VecDeque<(SeqNo, TransferOutcome)> {
+        &self.teller.receipts
+    }
+
+    /// True if the session may move money. Without keys, that is any that may administer.
+    pub(crate) fn is_custodian(&self, session: &Session) -> bool {
+        let has_right = match self.register.key(session.key_id) {
+            Some(key) => key.is_custodian && !key.is_revoked,
+            None => session.key_id == 0 && session.may(Right::Steer),
+        };
+        has_right && !self.is_fix(&session.uuid)
+    }
+
+    fn sight(&self, session: &Session) -> FirmId {
+        let steers = session.firm == FirmId::NONE && session.may(Right::Steer);
+        if steers || self.is_custodian(session) { ALL } else { session.firm }
+    }
+
+    /// The least sight that sees an account.
+    fn sight_for(&self, account: Account) -> FirmId {
+        if account == Account::FEES { ALL } else { self.machine.firm_of(account) }
+    }
+
+    #[inline(never)]
+    pub(crate) fn transfer(
+        &mut self,
+        record: &LogRecord,
+        asked: &Transfer,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        let (slot, is_own) = (record.command.session, record.command.session == SessionSlot::NONE);
+        if !is_own && !self.take_seq(record, out) {
+            return StepResult::Done;
+        }
+        let may =
+            self.has_shares() && (is_own || self.is_custodian(&self.sessions[slot.0 as usize]));
+        let asked = Transfer { is_reentry: asked.is_reentry && is_own, ..*asked };
+        let outcome = self.machine.ledger_mut().filter(|_| may).map(|it| it.transfer(&asked));
+        self.teller.last = outcome.map(|it| (record.stamp, it)).or(self.teller.last);
+        self.teller.done += u64::from(
+            outcome == Some(TransferOutcome { result: TransferResult::Done, is_repeat: false }),
+        );
+        match outcome {
+            Some(outcome) if is_own => {
+                let receipts = &mut self.teller.receipts;
+                receipts.drain(..usize::from(receipts.len() == RECEIPTS_MAX));
+                receipts.push_back((record.command.client_seq, outcome));
+            }
+            Some(TransferOutcome { result, is_repeat }) => {
+                let report = TransferReport::of(&asked, result, is_repeat);
+                self.push(Report::transfer(record.stamp, slot, &report), out);
+            }
+            None if is_own => {}
+            None => {
+                let why = refusal(&record.command, BusinessRejectReason::NotAuthorized);
+                self.refuse(record, &why, out);
+            }
+        }
+        StepResult::Done
+    }
+
+    /// Answers BalanceRequest. Called again after each pause.
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn list_balances(
+        &mut self,
+        record: &LogRecord,
+        asked: &BalanceQuery,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        use BusinessRejectReason::ConditionallyRequiredFieldMissing;
+        // What has expired in this record is no news for a session that subscribes with it.
+        if self.tell_balances(record.stamp, out) == StepResult::Paused || out.free() < BURST {
+            self.pause = Some(Pause::Waiting(*record));
+            return StepResult::Paused;
+        }
+        if !self.take_seq(record, out) {
+            return StepResult::Done;
+        }
+        let at = record.command.session.0 as usize;
+        let session @ Session { uuid, key_id, role, firm, .. } = self.sessions[at];
+        let (sight, is_named) = (self.sight(&session), asked.account != Account(0));
+        let is_foreign = is_named && ![ALL, self.sight_for(asked.account)].contains(&sight);
+        if is_foreign || !self.has_shares() || self.role_of(&uuid, key_id, role).is_none() {
+            return self.refuse_account(record, out);
+        }
+        if !is_named && firm == FirmId::NONE && asked.subscribes == 0 {
+            let why = refusal(&record.command, ConditionallyRequiredFieldMissing);
+            self.refuse(record, &RejectedMessage { ref_tag: TAG_ACCOUNT, ..why }, out);
+            return StepResult::Done;
+        }
+        self.send_balances(record, asked, firm, out);
+        if asked.subscribes != 0 {
+            self.sessions[at].hears_balances = asked.subscribes == 1;
+            self.review_listener(at);
+        }
+        StepResult::Done
+    }
+
+    /// Sends a page. A cursor has the asset in its low 16 bits, and above them the account's place
+    /// among its firm's.
+    fn send_balances(
+        &mut self,
+        LogRecord { stamp, command }: &LogRecord,
+        &BalanceQuery { request_id, cursor, account, .. }: &BalanceQuery,
+        firm: FirmId,
+        out: &mut impl Outbox,
+    ) {
+        let Self { machine, register, sessions, .. } = self;
+        let mut out = Numbering::new(out, sessions);
+        let mut end = BalancesEnd { request_id, count: 0, cursor: 0 };
+        if let Some(ledger) = machine.ledger().filter(|it| it.status().assets > 0) {
+            let (named, assets) =
+                ((account != Account(0)).then_some(account), ledger.status().assets);
+            let firm = if named.is_some() { FirmId::NONE } else { firm };
+            let ranged = register.range(firm).map_or(0..0, |it| it.first.0..it.last.0 + 1);
+            let is_apart = |it: &Account| *it != Account::FEES && !ranged.contains(&it.0);
+            let listed = register.accounts(firm).filter(is_apart);
+            let accounts = named.into_iter().chain(listed).map(|it| it.0).chain(ranged.clone());
+            let all = accounts.skip((cursor >> 16) as usize).zip(cursor >> 16..).flat_map(|it| {
+                (1..=assets as u16).map(move |id| (it.1 << 16 | u64::from(id), Account(it.0)))
+            });
+            for (reads, (at, account)) in all.skip_while(|it| it.0 < cursor).enumerate() {
+                if reads == PAGE_READS_MAX || end.count == PAGE_BALANCES_MAX {
+                    end.cursor = at;
+                    break;
+                }
+                let balance = Balance { request_id, ..ledger.balance(account, AssetId(at as u16)) };
+                if !balance.is_zero() && (named.is_some() || machine.firm_of(account) == firm) {
+                    out.push(Report::balance(*stamp, command.session, &balance));
+                    end.count += 1;
+                }
+            }
+        }
+        out.push(Report::balances_end(*stamp, command.session, &end));
+    }
+
+    /// Updates the listeners after a session's subscription, firm or rights have changed.
+    pub(crate) fn review_listener(&mut self, at: usize) {
+        let (session, slot) = (&self.sessions[at], SessionSlot(at as u32));
+        let may = || self.role_of(&session.uuid, session.key_id, session.role).is_some();
+        let entry = (session.hears_balances && may()).then(|| (self.sight(session), slot));
+        let listeners = &mut self.teller.listeners;
+        listeners.retain(|(_, other)| *other != slot);
+        if let Some(entry) = entry {
+            self.notices.may_have_audience = true;
+            listeners.insert(listeners.partition_point(|it| *it < entry), entry);
+        }
+        self.machine.ledger_mut().into_iter().for_each(|it| it.watch(!listeners.is_empty()));
+    }
+
+    /// Tells listeners of each balance that has changed. On Paused, the caller sets `self.pause`.
+    #[inline(never)]
+    pub(crate) fn tell_balances(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
+        while let Some((balance, told)) = (self.teller.telling.take())
+            .or_else(|| Some((self.machine.ledger_mut()?.next_changed()?, 0)))
+        {
+            let sight = self.sight_for(balance.account);
+            let own = if sight == ALL { 0..0 } else { self.teller.with_sight(sight) };
+            for (nth, at) in own.chain(self.teller.with_sight(ALL)).enumerate().skip(told) {
+                if out.free() == 0 {
+                    self.teller.telling = Some((balance, nth));
+                    return StepResult::Paused;
+                }
+                let slot = self.teller.listeners[at].1;
+                let session = &self.sessions[slot.0 as usize];
+                if session.hears_balances && !session.is_finished {
+                    self.push(Report::balance(stamp, slot, &balance), out);
+                }
+            }
+        }
+        StepResult::Done
+    }
+}

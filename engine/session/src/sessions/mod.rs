@@ -1,0 +1,8 @@
+//! Clients' sessions: their connections, report numbers, timers and queries.
+
+pub(crate) mod connections;
+pub(crate) mod eviction;
+pub(crate) mod ledger_requests;
+pub(crate) mod open_orders;
+pub(crate) mod report_numbering;
+pub(crate) mod timers;

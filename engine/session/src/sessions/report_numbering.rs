@@ -1,0 +1,65 @@
+//! An outbox that gives every sequenced report the next number of its session, and an answer the
+//! receive time of its request.
+
+use crate::Session;
+use gavel_contract::Outbox;
+use gavel_types::{Account, Event, Nanos, Report, ReportNo};
+
+pub(crate) struct Numbering<'a, O> {
+    pub(crate) out: &'a mut O,
+    pub(crate) sessions: &'a mut [Session],
+    /// The receive time of the request that is being answered, or 0.
+    received: Nanos,
+}
+
+impl<O: Outbox> Outbox for Numbering<'_, O> {
+    const KEEPS_EVENTS: bool = O::KEEPS_EVENTS;
+
+    #[inline]
+    fn event(&mut self, event: &Event) {
+        self.out.event(event);
+    }
+
+    #[inline]
+    fn free(&self) -> usize {
+        self.out.free()
+    }
+
+    #[inline(always)]
+    fn push(&mut self, report: Report) {
+        let mut report = self.numbered(report);
+        report.set_received(self.received);
+        self.out.push(report);
+    }
+
+    #[inline(always)]
+    fn fill(&mut self, report: Report, account: Account) {
+        let report = self.numbered(report);
+        self.out.fill(report, account);
+    }
+}
+
+impl<'a, O> Numbering<'a, O> {
+    #[inline(always)]
+    pub(crate) fn new(out: &'a mut O, sessions: &'a mut [Session]) -> Self {
+        Self::answering(out, sessions, Nanos(0))
+    }
+
+    /// An outbox for the reports of a request with this receive time.
+    #[inline(always)]
+    pub(crate) fn answering(out: &'a mut O, sessions: &'a mut [Session], received: Nanos) -> Self {
+        Self { out, sessions, received }
+    }
+
+    #[inline(always)]
+    fn numbered(&mut self, mut report: Report) -> Report {
+        if report.is_sequenced() {
+            let session = &mut self.sessions[report.session.0 as usize];
+            report.number = session.next_number;
+            if report.is_last_part() {
+                session.next_number = ReportNo(session.next_number.0 + 1);
+            }
+        }
+        report
+    }
+}
