@@ -28,7 +28,7 @@ use crate::replicator::Replicator;
 use crate::state::ExposedTerms;
 use gavel_contract::{AckRule, CopyRule, CopyRuleAt, Peers, TailArchive, VoteStore};
 use gavel_raft::Role;
-use gavel_types::{Command, CommandKind, Index, LogRecord, RulesVersion, SetAck, Term, planted};
+use gavel_types::{Command, CommandKind, Feature, Index, LogRecord, SetAck, Term, planted};
 
 /// The rules that a member knows of.
 #[derive(Debug)]
@@ -127,8 +127,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[inline]
     pub(crate) fn promise_now(&self) -> AckRule {
         // A configuration file can name `memory` while older builds are still members.
-        let is_early =
-            self.rules.now.rule == CopyRule::MEMORY && self.versions.logged < RulesVersion::BOUNDED;
+        let is_early = self.rules.now.rule == CopyRule::MEMORY
+            && !self.versions.logged.has(Feature::MemoryAck);
         if self.rules.is_exposure_pending || is_early { AckRule::Quorum } else { self.promise() }
     }
 
@@ -188,7 +188,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if let Some(node) = self.builds.reading_less(config.members(), READS_RULES) {
             return Err(RuleRefusal::OldBuild(node));
         }
-        if rule == CopyRule::MEMORY && self.versions.logged < RulesVersion::BOUNDED {
+        if rule == CopyRule::MEMORY && !self.versions.logged.has(Feature::MemoryAck) {
             return Err(RuleRefusal::NotUpgraded);
         }
         let is_pending = self.rules.next.is_some() || self.rules.proposed == Some(term);

@@ -27,8 +27,8 @@ use alloc::sync::Arc;
 use gavel_contract::{MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::{NodeSet, Role};
 use gavel_types::{
-    AdminStart, Body, Command, CommandKind, Index, LogRecord, Regime, RulesVersion, VenueLimits,
-    planted,
+    AdminStart, Body, Command, CommandKind, Feature, Index, LogRecord, Regime, RulesVersion,
+    VenueLimits, planted,
 };
 
 /// Rounds of heartbeats after which every peer that answers has sent a summary in this term.
@@ -110,7 +110,7 @@ impl Versions {
     fn wanted_limits(&self) -> VenueLimits {
         let own = self.supported().limits;
         let is_default = (self.limits.symbols_max, own.symbols_max) == SYMBOLS_MAX_DEFAULTS;
-        let waits = is_default && self.next() < RulesVersion::REGISTER;
+        let waits = is_default && !self.next().has(Feature::ReferenceData);
         if waits { VenueLimits { symbols_max: self.limits.symbols_max, ..own } } else { own }
     }
 
@@ -177,7 +177,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         };
         (self.versions.logged, self.versions.limits) = (rules, limits);
         let opening = self.versions.openings.opening(&Regime { limits, rules });
-        if rules >= RulesVersion::BOUNDED
+        if rules.has(Feature::MemoryAck)
             && self.rules.stays_quorum()
             && let Ok(Body::AdminStart(start)) = opening.parse()
         {

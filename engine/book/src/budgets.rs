@@ -4,7 +4,7 @@
 //! Invariants: before version 5 almost nothing is bounded, so that old records replay as they did.
 //! Source: RULES.md, *Bounds*.
 
-use gavel_types::RulesVersion;
+use gavel_types::{Feature, RulesVersion};
 
 /// The value of a bound that does not apply. It is low enough that adding to it cannot overflow.
 pub(crate) const ANY: u64 = 1 << 56;
@@ -46,7 +46,7 @@ impl Bounds {
     /// The bounds under `rules`. `step_reports` is the configured value of [`Self::step`].
     pub(crate) fn of(rules: RulesVersion, step_reports: u32) -> Self {
         let step = u64::from(step_reports);
-        let since_5 = |bound| if rules >= RulesVersion::BOUNDED { bound } else { ANY };
+        let since_5 = |bound| if rules.has(Feature::BoundedWork) { bound } else { ANY };
         Self {
             step: since_5(step),
             bulk_step: since_5(step.div_ceil(4)),

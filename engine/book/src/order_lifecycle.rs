@@ -15,7 +15,9 @@ use crate::tables::levels::Parts;
 use crate::tables::orders::{DEFERRED, Extra, Node, Order, Slot, flag};
 use crate::tables::session_orders::about;
 use gavel_contract::Outbox;
-use gavel_types::{CancelReason, ClOrdId, Event, EventKind, Nanos, OrdStatus, Price, Qty, Side};
+use gavel_types::{
+    CancelReason, ClOrdId, Event, EventKind, Feature, Nanos, OrdStatus, Price, Qty, Side,
+};
 
 impl Book {
     /// Makes an order live, at no level yet. `vacancy` is where its ClOrdID goes.
@@ -338,7 +340,7 @@ impl Book {
     /// the orders of an auction that was frozen.
     pub(crate) fn may_be_crossed(&self, place: BookIndex) -> bool {
         self.books[place.index()].phase.is_collecting()
-            || self.is_bounded() && !self.is_continuous(place)
+            || self.has(Feature::SafePhaseChanges) && !self.is_continuous(place)
     }
 
     /// True if the book is crossed, ignoring all-or-none orders.

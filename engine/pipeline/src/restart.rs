@@ -321,7 +321,7 @@ mod tests {
         }];
         let given = Given::of(&plan);
         let limits = VenueLimits { orders_max: 8, ..given.limits() };
-        let regime = Regime { rules: RulesVersion::REGISTER, limits };
+        let regime = Regime { rules: RulesVersion(4), limits };
         let start = AdminStart {
             incarnation: 1,
             configuration: 0,

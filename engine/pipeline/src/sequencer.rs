@@ -30,7 +30,7 @@ use gavel_contract::{Agent, ClusterTiming, Now, TradingHours};
 use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Writer, counter};
 use gavel_replication::regime_of;
 use gavel_session::NEVER;
-use gavel_types::{Command, CommandKind, Index, LogRecord, Nanos, RulesVersion, Stamp, Term};
+use gavel_types::{Command, CommandKind, Feature, Index, LogRecord, Nanos, Stamp, Term};
 use member::Member;
 pub use member::{MemberLinks, MemberTail, RestartCause, RestartRequest, TailLimits};
 
@@ -327,7 +327,7 @@ impl Sequencer {
         let received = command.received.min(received_max);
         let record = LogRecord { stamp, command: Command { received, ..command } };
         if let Some(regime) = regime_of(&record) {
-            self.logs_receive_times = regime.rules >= RulesVersion::RECEIVE_TIMES;
+            self.logs_receive_times = regime.rules.has(Feature::ReceiveTimes);
         }
         record
     }

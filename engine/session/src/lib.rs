@@ -66,8 +66,8 @@ use alloc::vec::Vec;
 use apply::Right;
 use gavel_contract::{CopyRuleAt, OrderMachine, SessionPlan};
 use gavel_types::{
-    Account, ConnId, FirmId, Index, KeyRole, Nanos, Participant, Regime, ReportNo, RulesVersion,
-    SeqNo, SessionSlot, SessionUuid, Term, TermRun, VenueLimits,
+    Account, ConnId, Feature, FirmId, Index, KeyRole, Nanos, Participant, Regime, ReportNo,
+    RulesVersion, SeqNo, SessionSlot, SessionUuid, Term, TermRun, VenueLimits,
 };
 use reference_data::{Notices, OrderShares, Register, Turns};
 use sessions::timers::{Deadlines, Pause};
@@ -344,13 +344,13 @@ impl<M: OrderMachine> Sessioned<M> {
     /// has the newest rules.
     #[must_use]
     pub fn has_register(&self) -> bool {
-        self.regime.rules >= RulesVersion::REGISTER
+        self.has(Feature::ReferenceData)
     }
 
-    /// True if the rules in force have firms' shares of tables, and reserves for operators' stops.
+    /// True if the rules in force have this feature.
     #[must_use]
-    pub fn has_shares(&self) -> bool {
-        self.regime.rules >= RulesVersion::BOUNDED
+    pub fn has(&self, feature: Feature) -> bool {
+        self.regime.rules.has(feature)
     }
 
     /// The venue's register; empty under older rules.

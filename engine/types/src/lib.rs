@@ -13,6 +13,7 @@
 mod book_event;
 mod command;
 mod decimal;
+mod feature;
 mod feed;
 mod feed_time_zone;
 mod instrument_fingerprint;
@@ -45,6 +46,7 @@ pub use command::{
 pub use command::{BalanceQuery, Transfer, TransferKind, TransferResult};
 pub use command::{Centre, FeedCommand, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use decimal::Decimal;
+pub use feature::Feature;
 pub use feed::{
     CrossType, FEED_MESSAGE_BYTES_MAX, FeedChannel, FeedMessage, FeedSession, ITCH_NAME_BYTES,
     ITCH_PRICE_MAX, ITCH_PRICE_UNIT, ImbalanceSide, SystemEventCode, TradingState,

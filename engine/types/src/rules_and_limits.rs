@@ -4,6 +4,7 @@
 //! regime, so that replay produces the same reports as the original run.
 //! Not here: the rules themselves; the limits that a node was given (the Plan).
 
+use crate::Feature;
 use crate::limits::{OPERATORS_MAX, TRANSFER_WINDOW_MAX};
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
@@ -144,8 +145,8 @@ impl VenueLimits {
 }
 
 /// Version of the rules that turn records into reports. Any change to the reports needs a new
-/// version, which the changed code checks. An older log then replays unchanged, and the new rule
-/// applies from the first start of a build that has it.
+/// version, and a [`Feature`] that the changed code checks. An older log then replays unchanged,
+/// and the new rule applies from the first start of a build that has it.
 #[derive(
     Clone,
     Copy,
@@ -166,25 +167,6 @@ pub struct RulesVersion(pub u32);
 impl RulesVersion {
     /// The version of logs that do not record one.
     pub const FIRST: Self = Self(1);
-    /// Idle sessions are evicted for new ones, finished sessions first.
-    pub const SESSIONS_GIVE_WAY: Self = Self(2);
-    /// Operators get a reserved session slot when all others are taken.
-    pub const OPERATORS_FIND_ROOM: Self = Self(2);
-    /// A kill switch can target a new account even when `accounts_max` is reached.
-    pub const SWITCHES_FIND_ROOM: Self = Self(2);
-    /// A new reference price supersedes earlier trades, a trading day closes at its last trade's
-    /// price, and finished orders are remembered.
-    pub const TRADING_DAYS: Self = Self(2);
-    /// Symbols move between clusters.
-    pub const SYMBOLS_MOVE: Self = Self(3);
-    /// The log holds the venue's register: names, calendars, firms, keys, busts and the audit
-    /// trail. Kill switches come before price bands, and a session's controls outlast it.
-    pub const REGISTER: Self = Self(4);
-    /// No firm can stop the venue or pass its limits: long work goes in steps, shared tables have
-    /// shares, and risk limits bound what an order can trade.
-    pub const BOUNDED: Self = Self(5);
-    /// Records hold the time at which their request was received, and answers carry it.
-    pub const RECEIVE_TIMES: Self = Self(6);
     /// The newest version, used for new records.
     pub const CURRENT: Self = Self(6);
 }
@@ -226,8 +208,14 @@ impl Regime {
     /// The number of session slots, including those reserved for operators.
     #[must_use]
     pub fn places(&self) -> u32 {
-        let has_more = self.rules >= RulesVersion::OPERATORS_FIND_ROOM;
+        let has_more = self.rules.has(Feature::OperatorSlots);
         self.limits.sessions_max.saturating_add(if has_more { OPERATORS_MAX } else { 0 })
+    }
+
+    /// The rules, if a record has set this regime; otherwise 0, which has no feature.
+    #[must_use]
+    pub fn logged_rules(&self) -> RulesVersion {
+        if self.has_limits() { self.rules } else { RulesVersion(0) }
     }
 
     /// True if the regime includes limits.

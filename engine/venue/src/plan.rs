@@ -34,7 +34,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Instrument, VenueChange, VenueFile, VenueSettings};
 use gavel_config::Flaw;
 use gavel_session::reference_data::Draft;
-use gavel_types::{CalendarId, KeyRole, Nanos, SymbolId};
+use gavel_types::{CalendarId, Feature, KeyRole, Nanos, SymbolId};
 use serde_json::Value;
 
 /// Most bytes of a new name.
@@ -267,6 +267,15 @@ impl<'a> Planner<'a> {
         for (id, old) in before.firms.iter().filter(|(id, _)| is_controlled(**id)) {
             self.plan.touches_risk |= !old.without(after.firms.get(id)).is_empty();
         }
+    }
+
+    /// Refuses `key` unless the rules in force have the feature that it needs.
+    fn require(&self, feature: Feature, key: &'static str) -> Result<(), Flaw> {
+        if self.before.rules.has(feature) {
+            return Ok(());
+        }
+        let fix = "Once every member runs this build, run `gavel cluster upgrade`";
+        Err(Flaw::new(key, "needs newer matching rules", fix))
     }
 
     fn say(&mut self, change: String) {

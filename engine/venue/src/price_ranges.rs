@@ -8,7 +8,7 @@ use crate::{InForce, Plan, is_signed};
 use gavel_api::model::{self, Instrument, Scalar};
 use gavel_book::SymbolSettings;
 use gavel_config::Flaw;
-use gavel_types::{BandAction, Price, Ranges, Width};
+use gavel_types::{BandAction, Feature, Price, Ranges, Width};
 
 /// What a halt does to an instrument whose closing auction is extended.
 pub const CLOSE_IS_CUT: &str = " Its day ends without the auction, and its Day orders expire.";
@@ -101,7 +101,7 @@ pub fn seeding(venue: &InForce) -> Plan {
     for (symbol, (SymbolSettings { bands, ranges, .. }, _)) in &venue.symbols {
         let lacks_seed = bands.dynamic != Price(0) && ranges.seed == 0;
         let has_auctions = venue.follows_turns(*symbol) && venue.calendar_of(*symbol).is_some();
-        if venue.has_shares && lacks_seed && has_auctions {
+        if venue.rules.has(Feature::VolatilityAuctions) && lacks_seed && has_auctions {
             plan.draft.ranges(bands, &Ranges { seed: draw_seed(), ..*ranges });
             plan.changes.push(format!("Instrument {} gets a secret.", venue.label(*symbol)));
         }

@@ -7,8 +7,8 @@ use crate::InForce;
 use crate::scoped_limits::{of_account, of_firm};
 use gavel_session::reference_data::Draft;
 use gavel_types::{
-    Account, FirmId, HolderId, KillScope, OperatorAction, OperatorCommand, Qty, RiskLimits,
-    ScopedLimits, SetPosition, VenueCommand, VenueStep,
+    Account, Feature, FirmId, HolderId, KillScope, OperatorAction, OperatorCommand, Qty,
+    RiskLimits, ScopedLimits, SetPosition, VenueCommand, VenueStep,
 };
 
 /// In a venue with at most this many resting orders, one record may count them all.
@@ -26,8 +26,10 @@ impl InForce {
     #[must_use]
     pub fn counting(&self, draft: &Draft, orders: u64) -> Draft {
         let (mut counting, none) = (Draft::default(), RiskLimits::default());
-        let steps =
-            draft.steps().iter().filter(|_| self.has_shares && orders > COUNTED_AT_ONCE_MAX);
+        let steps = draft
+            .steps()
+            .iter()
+            .filter(|_| self.rules.has(Feature::BoundedWork) && orders > COUNTED_AT_ONCE_MAX);
         let mut holders: Vec<_> = steps.filter_map(counted_by).collect();
         holders.dedup();
         for HolderId { firm, account } in

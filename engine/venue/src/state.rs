@@ -10,8 +10,8 @@ use gavel_session::reference_data::Register;
 use gavel_session::symbol_move::MoveState;
 use gavel_types::{
     Account, AccountRange, Asset, AssetId, CalendarId, Fees, FirmId, Identity, Nanos, RiskLimits,
-    ScopedLimits, SessionUuid, SettingsEntry, SharesEntry, StpInstruction, SymbolId, Table,
-    TickTable, Turn,
+    RulesVersion, ScopedLimits, SessionUuid, SettingsEntry, SharesEntry, StpInstruction, SymbolId,
+    Table, TickTable, Turn,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,8 +24,8 @@ pub struct InForce {
     pub revised_at: Nanos,
     /// True if the matching rules in force support the register.
     pub has_register: bool,
-    /// True if the matching rules in force support firms' shares.
-    pub has_shares: bool,
+    /// The matching rules in force; 0 until the log names them.
+    pub rules: RulesVersion,
     /// The rows of the register that are in use.
     pub rows: usize,
     /// The settings of the whole venue; `None` until it is founded.
@@ -167,7 +167,7 @@ impl InForce {
                 .map_or(Nanos(0), |it| it.stamp.time),
             // A new machine assumes the newest rules, until a record sets its rules and limits.
             has_register: machine.has_register() && machine.regime().has_limits(),
-            has_shares: machine.has_shares() && machine.regime().has_limits(),
+            rules: machine.regime().logged_rules(),
             keys_in_use: sessions.map(|it| it.key_id).collect(),
             orders_max: machine.regime().limits.orders_max,
             symbols: symbols.collect(),

@@ -98,7 +98,7 @@ pub(crate) fn run(seed: u64, commands: u64, bug: Option<Mutation>, met: &mut Met
     let mut funds = is_funded(seed).then(|| Funds::new(seed, &mut plan));
     let mut flow = Flow::new(seed, &plan);
     let mut market = Market::new(seed, &mut plan);
-    let mut pair = Pair::new(seed, plan, RulesVersion::REGISTER, bug);
+    let mut pair = Pair::new(seed, plan, RulesVersion(4), bug);
     let tight = random.one_in(2);
     // Verify after every command, or less often to get through more commands.
     let every = if random.one_in(3) { 64 } else { 1 };

@@ -8,7 +8,7 @@ use crate::instrument::symbol_book::BookIndex;
 use crate::scheduler::mass_cancel::MassCancel;
 use crate::tables::orders::Slot;
 use gavel_contract::Additions;
-use gavel_types::{Centre, Price, Reprice, SetPosition, Split, SteeringResult as No};
+use gavel_types::{Centre, Feature, Price, Reprice, SetPosition, Split, SteeringResult as No};
 
 /// A rescaled position is cut to this, which a snapshot and a move still hold.
 const NET_MAX: i128 = 1 << 119;
@@ -37,7 +37,11 @@ impl Book {
 
     pub(crate) fn vet_split(&self, asked: &Split) -> Result<(), No> {
         let book = self.book_of(asked.symbol).ok_or(No::UnknownSymbol)?;
-        if asked.new == 0 || asked.old == 0 || !self.is_bounded() || self.is_funded(book) {
+        if asked.new == 0
+            || asked.old == 0
+            || !self.has(Feature::Adjustments)
+            || self.is_funded(book)
+        {
             return Err(No::ValueIncorrect);
         }
         self.backlog(book).changes().next().map_or(Ok(()), |_| Err(No::OrdersLive))

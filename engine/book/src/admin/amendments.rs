@@ -16,8 +16,8 @@ use crate::scheduler::mass_cancel::MassCancel;
 use gavel_contract::{Additions, Amendment, Outbox};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
 use gavel_types::{
-    Account, AccountRange, DefineSymbol, FirmId, KillScope, OperatorAction, OperatorCommand, Price,
-    ScopedLimits, SessionSlot, SteeringResult as No, SymbolId,
+    Account, AccountRange, DefineSymbol, Feature, FirmId, KillScope, OperatorAction,
+    OperatorCommand, Price, ScopedLimits, SessionSlot, SteeringResult as No, SymbolId,
 };
 
 fn need(holds: bool, why: No) -> Result<(), No> {
@@ -54,7 +54,9 @@ impl Book {
             Amendment::Split(asked) => self.vet_split(asked),
             Amendment::Asset(asset) => self.vet_asset(asset, additions),
             Amendment::Reverse(funds, sides) => self.vet_reversal(funds, *sides, additions),
-            Amendment::Fees(..) | Amendment::Range(..) if !self.is_bounded() => valid(false),
+            Amendment::Fees(..) | Amendment::Range(..) if !self.has(Feature::Ledger) => {
+                valid(false)
+            }
             Amendment::Fees(firm, fees) => {
                 valid(is_firm(*firm) && fees.is_none_or(|it| it.check().is_ok()))
             }
@@ -62,7 +64,7 @@ impl Book {
             Amendment::Sift(..)
             | Amendment::Expire(_)
             | Amendment::Reprice(_)
-            | Amendment::Reconcile => valid(self.is_bounded()),
+            | Amendment::Reconcile => valid(self.has(Feature::Ledger)),
             Amendment::Keep(symbol) => {
                 need(!is_spare(*symbol) || self.claim_place(additions), No::NoRoom)
             }

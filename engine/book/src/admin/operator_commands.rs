@@ -13,9 +13,9 @@ use crate::reports::Emit;
 use crate::risk::Party;
 use gavel_contract::Outbox;
 use gavel_types::{
-    Account, DefineSymbol, FirmId, Kill, KillAction, KillScope, OperatorAction, OperatorCommand,
-    Price, Product, Qty, Ranges, RiskLimits, RiskScope, SessionSlot, SetBands, SetPhase, SetRisk,
-    Side, Stamp, SteeringResult, SymbolId, TradingPhase,
+    Account, DefineSymbol, Feature, FirmId, Kill, KillAction, KillScope, OperatorAction,
+    OperatorCommand, Price, Product, Qty, Ranges, RiskLimits, RiskScope, SessionSlot, SetBands,
+    SetPhase, SetRisk, Side, Stamp, SteeringResult, SymbolId, TradingPhase,
 };
 
 /// The outcome of an operator's command.
@@ -125,7 +125,7 @@ impl Book {
     /// The number of session slots that a command can name. The reserved ones count, because any
     /// session may get such a slot once it is free again.
     pub(crate) fn session_slots(&self) -> u32 {
-        if !self.is_bounded() {
+        if !self.has(Feature::EmergencyControls) {
             return self.regime.limits.sessions_max;
         }
         self.regime.places().min(self.made_for.sessions_max)

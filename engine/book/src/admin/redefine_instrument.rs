@@ -16,7 +16,9 @@ use crate::tables::orders::{Slot, flag};
 use crate::tables::price_grid::{BOTTOM, Grid, TOP};
 use gavel_contract::{Additions, Outbox};
 use gavel_types::limits::SIFTED_MAX;
-use gavel_types::{CancelReason, DefineSymbol, Price, Product, SteeringResult as No, TradingPhase};
+use gavel_types::{
+    CancelReason, DefineSymbol, Feature, Price, Product, SteeringResult as No, TradingPhase,
+};
 
 /// The progress of a refit or a sift towards [`Book::coming_rules`].
 #[derive(Clone, Copy, Debug)]
@@ -33,7 +35,7 @@ pub(crate) struct Refit {
 impl Book {
     fn specified(&self, asked: &DefineSymbol, product: &Product) -> Option<Rules> {
         Rules::new(asked, product, self.regime.limits.orders_max)
-            .filter(|rules| self.is_bounded() && rules.takes_an_order())
+            .filter(|rules| self.has(Feature::Products) && rules.takes_an_order())
     }
 
     /// How many live orders this definition and product would cancel.
@@ -229,7 +231,7 @@ impl Book {
             bands.high = if bands.high < Price(0) { Bands::NONE.high } else { bands.high };
         }
         book.set_bands(bands, book.guards.ranges);
-        if scales[0] != scales[1] && self.is_bounded() {
+        if scales[0] != scales[1] && self.has(Feature::Adjustments) {
             self.rescale(place, scales);
         }
     }

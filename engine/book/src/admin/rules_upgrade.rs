@@ -10,7 +10,7 @@ use crate::book::Book;
 use crate::budgets::Bounds;
 use crate::instrument::symbol_book::BookIndex;
 use gavel_contract::BadState;
-use gavel_types::{Regime, RulesVersion};
+use gavel_types::{Feature, Regime};
 
 impl Book {
     /// Switches to new limits and rules, from the next record on.
@@ -29,12 +29,12 @@ impl Book {
         self.risk.govern(&limits);
         // Snapshots from before `TRADING_DAYS` hold no ended orders, so a replay of the whole log
         // must not keep them either. Both then have the same digest and give the same replies.
-        self.ended.keep(regime.rules >= RulesVersion::TRADING_DAYS, self.counters.exec > 0);
-        let was_bounded = self.is_bounded();
+        self.ended.keep(regime.rules.has(Feature::TradingDays), self.counters.exec > 0);
+        let had_strict_bands = self.has(Feature::StrictBands);
         self.bounds = Bounds::of(regime.rules, self.step_reports);
         self.regime = Regime { limits, rules: regime.rules };
         self.bound_fast_path();
-        if !was_bounded {
+        if !had_strict_bands {
             (0..self.books.len() as u32).for_each(|place| self.list_strays(BookIndex(place)));
             let symbol = |place: &BookIndex| self.books[place.index()].rules.symbol;
             self.work.listed.make_contiguous().sort_unstable_by_key(symbol);

@@ -18,8 +18,8 @@ use crate::scheduler::mass_cancel::MassCancel;
 use gavel_contract::{Outbox, SymbolSpec};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
-    Account, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Product, Qty, Ranges,
-    RiskScope, RulesVersion, SessionSlot, SetBands, SetRisk, Stamp, SteeringResult, SymbolId,
+    Account, CommandKind, DefineSymbol, Feature, Kill, KillAction, KillScope, Price, Product, Qty,
+    Ranges, RiskScope, SessionSlot, SetBands, SetRisk, Stamp, SteeringResult, SymbolId,
     TradingPhase,
 };
 
@@ -70,9 +70,9 @@ impl Book {
         let limits = self.regime.limits;
         let rules = Rules::new(asked, &self.kept_product(asked), limits.orders_max);
         let rules = rules.filter(|it| !it.is_signed() || self.is_signed(asked.symbol));
-        let rules = rules.filter(|it| it.takes_an_order() || !self.is_bounded());
+        let rules = rules.filter(|it| it.takes_an_order() || !self.has(Feature::Products));
         let rules = rules.ok_or(No::ValueIncorrect)?;
-        let may_widen = self.regime.rules >= RulesVersion::REGISTER;
+        let may_widen = self.has(Feature::ReferenceData);
         let keeps_orders = |old: &Rules| rules.is_alike(old) || may_widen && rules.widens(old);
         match self.book_of(asked.symbol).map(|place| &self.books[place.index()]) {
             None if !self.has_symbol_room() => Err(No::NoRoom),
@@ -134,7 +134,8 @@ impl Book {
             }
             Some(book) => {
                 let SetBands { low, high, dynamic, action, .. } = *asked;
-                let ranges = if self.is_bounded() { ranges } else { Ranges::default() };
+                let ranges =
+                    if self.has(Feature::VolatilityAuctions) { ranges } else { Ranges::default() };
                 let book = &mut self.books[book.index()];
                 book.set_bands(Bands { low, high, dynamic, action }, ranges);
                 let last = book.market().filter(|_| book.reference == Price::NULL);
@@ -213,7 +214,7 @@ impl Book {
                 throw(&mut self.risk.is_venue_killed, is_on, &mut self.onsets.kill, stamp);
             }
             KillScope::Account => {
-                let has_spare = self.regime.rules >= RulesVersion::SWITCHES_FIND_ROOM;
+                let has_spare = self.has(Feature::KillSwitchReserve);
                 let spare = if has_spare && is_on { ACCOUNT_SWITCHES_MAX } else { 0 };
                 let account = self.track_account(Account(asked.target), spare)?;
                 self.risk.accounts[account.index()].1.is_killed = is_on;

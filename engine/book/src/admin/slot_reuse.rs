@@ -16,7 +16,7 @@ use crate::risk::AccountIndex;
 use alloc::collections::VecDeque;
 use gavel_contract::{Additions, Outbox};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
-use gavel_types::{Account, Event, EventKind, FirmId, RulesVersion, SessionSlot, SymbolId};
+use gavel_types::{Account, Event, EventKind, Feature, FirmId, SessionSlot, SymbolId};
 
 #[derive(Debug)]
 pub(crate) struct Reusable {
@@ -137,13 +137,13 @@ impl Book {
 
     /// The number of accounts whose place in the table a new account could not take.
     pub(crate) fn accounts_held(&self) -> usize {
-        let gives_back = self.regime.rules >= RulesVersion::BOUNDED;
+        let gives_back = self.has(Feature::SlotReuse);
         self.risk.accounts.len() - if gives_back { self.reusable.released.len() } else { 0 }
     }
 
     /// True if the account is tracked, and no new account could take its place.
     pub(crate) fn holds_place(&self, account: Account) -> bool {
-        let gives_back = self.regime.rules >= RulesVersion::BOUNDED;
+        let gives_back = self.has(Feature::SlotReuse);
         self.risk
             .account(account)
             .is_some_and(|at| !gives_back || self.risk.party(at).has_controls())

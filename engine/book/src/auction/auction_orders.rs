@@ -17,7 +17,7 @@ use crate::tables::orders::{Order, Slot, flag};
 use crate::tables::price_grid::BOTTOM;
 use gavel_contract::Outbox;
 use gavel_types::{
-    CancelReason, NewOrder, OrdType, Price, Side, TimeInForce, TradingPhase, exec_inst,
+    CancelReason, Feature, NewOrder, OrdType, Price, Side, TimeInForce, TradingPhase, exec_inst,
 };
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
@@ -91,7 +91,7 @@ impl Book {
         let is_market = asked.ord_type == OrdType::Market
             && may_wait(asked.time_in_force)
             && asked.min_qty.0 == 0
-            && self.is_bounded();
+            && self.has(Feature::AuctionOrders);
         match asked.exec_inst {
             exec_inst::AT_OPEN => Call::Opening,
             exec_inst::AT_CLOSE if Call::Closing.suits(self.coming_phase(book)) => Call::Closing,
@@ -115,7 +115,9 @@ impl Book {
     pub(crate) fn is_sound_call(&self, order: &Order, call: Call, stop_px: Price) -> bool {
         let flags = order.flags & !(flag::SMP_ID | flag::RISK_TRACKED);
         call == Call::None
-            || self.is_bounded() && stop_px == Price::NULL && flags == call.flags(order.price)
+            || self.has(Feature::AuctionOrders)
+                && stop_px == Price::NULL
+                && flags == call.flags(order.price)
     }
 
     /// The queue of a side's market orders in the call.

@@ -21,8 +21,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;
 use gavel_types::{
-    CommandKind, Event, EventKind, Nanos, Price, RulesVersion, SessionSlot, SetPhase,
-    SteeringResult, SymbolId, TimeInForce, TradingPhase,
+    CommandKind, Event, EventKind, Feature, Nanos, Price, SessionSlot, SetPhase, SteeringResult,
+    SymbolId, TimeInForce, TradingPhase,
 };
 use market_order_funding::Search;
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
@@ -313,7 +313,7 @@ impl Book {
             book.reference = change.reference;
             book.guards.anchor_at(None);
             // The new reference price supersedes the last trade price.
-            let turns = self.regime.rules >= RulesVersion::TRADING_DAYS;
+            let turns = self.regime.rules.has(Feature::TradingDays);
             book.last = if turns { Price::NULL } else { book.last };
             self.note_given_reference(place);
         }
@@ -331,7 +331,7 @@ impl Book {
             from = TradingPhase::OpeningAuction;
             self.move_to(place, from, emit);
         }
-        let freezes = self.is_bounded() && change.freezes();
+        let freezes = self.has(Feature::SafePhaseChanges) && change.freezes();
         let uncrosses = from.is_collecting() && !change.phase.is_collecting() && !freezes;
         let stage = if uncrosses { Stage::Price } else { Stage::Move };
         // Trading hours would pass over the symbol, now that it has left Closed.

@@ -19,7 +19,7 @@ use crate::tables::orders::{Slot, flag};
 use crate::tables::price_grid::TOP;
 use core::cmp::Ordering;
 use gavel_contract::Outbox;
-use gavel_types::{Event, EventKind, OrderId, Price, Qty, Side};
+use gavel_types::{Event, EventKind, Feature, OrderId, Price, Qty, Side};
 
 /// Demand and supply at one candidate auction price.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -114,7 +114,11 @@ impl Book {
     /// The price that breaks ties. Older rules prefer the reference to a later trade.
     fn auction_reference(&self, place: BookIndex) -> Option<Price> {
         let book = &self.books[place.index()];
-        book.price_or_market(if self.is_bounded() { book.last } else { book.reference })
+        book.price_or_market(if self.has(Feature::VolatilityAuctions) {
+            book.last
+        } else {
+            book.reference
+        })
     }
 
     /// The open quantity of a side's market orders in the call.

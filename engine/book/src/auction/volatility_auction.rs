@@ -16,7 +16,7 @@ use crate::reports::Emit;
 use gavel_contract::Outbox;
 use gavel_types::limits::AUCTION_DELAY_NS_MAX;
 use gavel_types::{
-    BandAction, Event, Nanos, Price, Ranges, SymbolId, TradingPhase, TrdMatchId, Width,
+    BandAction, Event, Feature, Nanos, Price, Ranges, SymbolId, TradingPhase, TrdMatchId, Width,
 };
 use xxhash_rust::xxh3::xxh3_64;
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
@@ -173,7 +173,7 @@ impl Book {
     }
 
     pub(crate) fn note_given_reference(&mut self, place: BookIndex) {
-        if self.is_bounded() {
+        if self.has(Feature::Adjustments) {
             let SymbolBook { guards: Guards { notes, .. }, reference, .. } =
                 &mut self.books[place.index()];
             (notes.given, notes.given_after, notes.has_given) =

@@ -40,8 +40,8 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, ExecId, LogRecord, Nanos, OrderId, Participant, Price, Regime, RulesVersion, SessionSlot,
-    Stamp, SymbolId, VenueLimits,
+    Body, ExecId, Feature, LogRecord, Nanos, OrderId, Participant, Price, Regime, RulesVersion,
+    SessionSlot, Stamp, SymbolId, VenueLimits,
 };
 
 /// The fast implementation of the matching state machine.
@@ -182,10 +182,10 @@ impl Book {
         self
     }
 
-    /// True from version 5 of the rules on.
+    /// True if the rules in force have this feature.
     #[inline(always)]
-    pub(crate) fn is_bounded(&self) -> bool {
-        self.regime.rules >= RulesVersion::BOUNDED
+    pub(crate) fn has(&self, feature: Feature) -> bool {
+        self.regime.rules.has(feature)
     }
 
     /// Counts orders or levels that were read without a report.

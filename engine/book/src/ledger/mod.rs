@@ -29,7 +29,8 @@ use fast_path::Pledge;
 use gavel_contract::{Additions, AssetTotals};
 use gavel_types::limits::{AMOUNT_MAX, ASSETS_MAX, FIRMS_MAX};
 use gavel_types::{
-    Account, Asset, AssetId, Fees, FirmId, Funding, Name, Price, SteeringResult as No, VenueLimits,
+    Account, Asset, AssetId, Feature, Fees, FirmId, Funding, Name, Price, SteeringResult as No,
+    VenueLimits,
 };
 use transfer_ids::Ids;
 use transfers::Reservation;
@@ -138,7 +139,7 @@ impl Book {
         (more.assets, more.balances) = (more.assets + 1, more.balances + 1);
         let id = self.funds.assets.len() as u32 + more.assets;
         let is_next = u32::from(asset.id.0) == id && self.funds.named(&asset.name).is_none();
-        if !is_next || !asset.is_valid() || !self.is_bounded() {
+        if !is_next || !asset.is_valid() || !self.has(Feature::Ledger) {
             return Err(No::ValueIncorrect);
         }
         (id <= ASSETS_MAX && self.has_balance_room(more.balances)).then_some(()).ok_or(No::NoRoom)

@@ -13,8 +13,8 @@ use crate::tables::ended_orders::Sought;
 use crate::tables::orders::{Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{
-    CancelOrder, CancelReason, CancelRejectReason, ClOrdId, EventKind, OrdStatus, OrderId, Qty,
-    ReduceOrder, RulesVersion, SessionSlot, Side, SymbolId,
+    CancelOrder, CancelReason, CancelRejectReason, ClOrdId, EventKind, Feature, OrdStatus, OrderId,
+    Qty, ReduceOrder, SessionSlot, Side, SymbolId,
 };
 
 /// The fields by which a cancel, reduce or replace identifies its order.
@@ -145,7 +145,7 @@ impl Book {
         use CancelRejectReason::{TooLateToCancel, UnknownOrder};
         let Target { orig_cl_ord_id, order_id, symbol, side, .. } = *target;
         let sought = Sought { order_id, cl_ord_id: orig_cl_ord_id, symbol, side };
-        let past = match emit.rules >= RulesVersion::TRADING_DAYS {
+        let past = match emit.rules.has(Feature::TradingDays) {
             true => self.past(session, &sought),
             false => Past::Never,
         };

@@ -16,8 +16,8 @@ use crate::tables::cl_ord_ids::Vacancy;
 use crate::tables::orders::{Extra, Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{
-    BandAction, Nanos, NewOrder, OrdType, OrderRejectReason, Price, Qty, SessionSlot, Side,
-    TimeInForce, TradingPhase, exec_inst,
+    BandAction, Feature, Nanos, NewOrder, OrdType, OrderRejectReason, Price, Qty, SessionSlot,
+    Side, TimeInForce, TradingPhase, exec_inst,
 };
 
 /// A reject reason and the price to report, which a post-only slide may have changed.
@@ -127,7 +127,7 @@ impl Book {
                 return Err(refusal(No::Killed));
             }
             let halts = self.halts_by_band(order.book)
-                && (!self.is_bounded() || self.admit_terms(&mut order, asked).is_ok());
+                && (!self.has(Feature::StrictBands) || self.admit_terms(&mut order, asked).is_ok());
             return Err(Refusal {
                 halts: halts.then_some(order.book),
                 ..refusal(No::PriceExceedsBand)
@@ -149,7 +149,7 @@ impl Book {
         let place = self.book_of(asked.symbol).ok_or(No::UnknownSymbol)?;
         let book = &self.books[place.index()];
         let rules = &book.rules;
-        if !is_supported(asked, self.is_bounded()) {
+        if !is_supported(asked, self.has(Feature::AuctionOrders)) {
             return Err(No::UnsupportedOrderCharacteristic);
         }
         let is_legal = asked.qty != Qty(0) && rules.is_legal_qty(asked.qty);
@@ -177,7 +177,7 @@ impl Book {
     /// True if an iceberg would refill more often than it may.
     pub(crate) fn has_too_many_slices(&self, open: Qty, display: Qty) -> bool {
         display != Qty(0)
-            && self.is_bounded()
+            && self.has(Feature::BoundedWork)
             && open.0.div_ceil(display.0) > self.bounds.slices_max
     }
 
@@ -217,7 +217,7 @@ impl Book {
             return Err(OrderRejectReason::RiskNotional);
         }
         let book = &self.books[order.book.index()];
-        if self.is_bounded() && !book.is_within_band(order.price) {
+        if self.has(Feature::StrictBands) && !book.is_within_band(order.price) {
             return Err(OrderRejectReason::PriceExceedsBand);
         }
         if self.limits_of(order).is_far(order.price, book.market()) {
@@ -257,7 +257,7 @@ impl Book {
     /// Makes an order that finds no level fill-or-kill. True if it then fills, and so needs none.
     #[cold]
     fn fills_at_once(&self, order: &mut Order, asked: &NewOrder) -> bool {
-        let may_trade = self.is_bounded()
+        let may_trade = self.has(Feature::Quotas)
             && !order.is(flag::WAITS | flag::ALL_OR_NONE | flag::ICEBERG)
             && order.time_in_force != TimeInForce::Gtd
             && self.is_continuous(order.book);

@@ -11,12 +11,12 @@ use crate::admin::symbol_move::Custody;
 use crate::book::Book;
 use crate::instrument::symbol_book::{ASKS, BIDS, BookIndex};
 use crate::tables::orders::{Order, Slot};
-use gavel_types::{Price, Side};
+use gavel_types::{Feature, Price, Side};
 
 impl Book {
     /// True if the static band bounds every trade, and not only the prices of new orders.
     pub(crate) fn band_guards_trades(&self) -> bool {
-        self.is_bounded() && !self.conventions.band_on_entry_only
+        self.has(Feature::StrictBands) && !self.conventions.band_on_entry_only
     }
 
     pub(crate) fn is_stray(&self, order: &Order) -> bool {

@@ -18,7 +18,7 @@ use crate::tables::ended_orders::EndedOrder;
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{
-    CancelReason, CancelRejectReason, EventKind, Price, Qty, ReplaceOrder, SessionSlot,
+    CancelReason, CancelRejectReason, EventKind, Feature, Price, Qty, ReplaceOrder, SessionSlot,
     TimeInForce, TradingPhase, exec_inst,
 };
 
@@ -242,7 +242,8 @@ impl Book {
                 return Err(No::Killed);
             }
             let halts = self.halts_by_band(new.book)
-                && (!self.is_bounded() || self.may_take_terms(slot, new, asked).is_ok());
+                && (!self.has(Feature::StrictBands)
+                    || self.may_take_terms(slot, new, asked).is_ok());
             return if halts { Ok(Effect::Halts) } else { Err(No::PriceExceedsBand) };
         }
         self.may_take_terms(slot, new, asked)?;

@@ -13,8 +13,8 @@ use crate::reports::Emit;
 use gavel_contract::Outbox;
 use gavel_types::limits::{MD_DEPTH_MAX, MD_LEVELS_PER_PART};
 use gavel_types::{
-    BusinessReject, BusinessRejectReason, Command, MarketDataPart, MarketDataQuery, MdLevel, Price,
-    Qty, Report, Side, SymbolId,
+    BusinessReject, BusinessRejectReason, Command, Feature, MarketDataPart, MarketDataQuery,
+    MdLevel, Price, Qty, Report, Side, SymbolId,
 };
 
 /// Tag of the instrument (SecurityID).
@@ -84,7 +84,11 @@ impl Book {
         let mut count = 0;
         let levels = book.side(side).levels(&self.pages).map(|id| {
             let level = self.levels.level(id);
-            let qty = if self.is_bounded() { self.public_qty(place, id) } else { level.qty };
+            let qty = if self.has(Feature::CompleteMarketData) {
+                self.public_qty(place, id)
+            } else {
+                level.qty
+            };
             MdLevel { price: book.rules.price(level.ticks), qty }
         });
         for level in levels.filter(|it| it.qty > Qty(0)).take(into.len()) {

@@ -12,8 +12,8 @@ use crate::tables::ended_orders::{EndedOrder, Sought};
 use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::{
-    BusinessReject, BusinessRejectReason, ClOrdId, Command, OrderId, OrderState, OrderStatusQuery,
-    Report, RulesVersion, SessionSlot, Side,
+    BusinessReject, BusinessRejectReason, ClOrdId, Command, Feature, OrderId, OrderState,
+    OrderStatusQuery, Report, SessionSlot, Side,
 };
 
 /// The FIX tag of ClOrdID.
@@ -65,7 +65,7 @@ impl Book {
         if let Some(shown) = meant {
             return emit.status(shown, shown.order.cl_ord_id);
         }
-        if emit.rules < RulesVersion::TRADING_DAYS {
+        if !emit.rules.has(Feature::TradingDays) {
             return emit.unknown_status(session, asked);
         }
         let OrderStatusQuery { order_id, cl_ord_id, symbol, side, .. } = *asked;

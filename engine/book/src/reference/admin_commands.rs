@@ -11,9 +11,8 @@ use super::{ReferenceBook, ensure};
 use crate::risk::duplicate_orders::Sender;
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
-    Account, CancelReason, CommandKind, DefineSymbol, Kill, KillAction, KillScope, Price, Qty,
-    Ranges, RiskScope, RulesVersion, SessionSlot, SetBands, SetRisk, SteeringResult as Outcome,
-    SymbolId,
+    Account, CancelReason, CommandKind, DefineSymbol, Feature, Kill, KillAction, KillScope, Price,
+    Qty, Ranges, RiskScope, SessionSlot, SetBands, SetRisk, SteeringResult as Outcome, SymbolId,
 };
 
 impl ReferenceBook {
@@ -45,19 +44,21 @@ impl ReferenceBook {
     pub(super) fn may_define(&self, terms: &Terms) -> bool {
         let has_price = || terms.round_down(terms.price_max.0.into()) >= terms.price_min.0.into();
         terms.are_correct(self.plan.orders_max)
-            && (!self.is_bounded() || has_price() && terms.lot <= terms.qty_max)
+            && (!self.has(Feature::Products) || has_price() && terms.lot <= terms.qty_max)
     }
 
     /// True if the symbol's live orders, if it has any, may stay under new terms.
     pub(super) fn keeps_orders(&self, symbol: SymbolId, terms: &Terms) -> bool {
-        let may_widen = self.rules >= RulesVersion::REGISTER;
+        let may_widen = self.has(Feature::ReferenceData);
         let suit = |old: &Terms| terms.suit_the_orders_of(old) || may_widen && terms.widen(old);
         self.live.iter().all(|o| o.symbol != symbol) || suit(&self.symbol(symbol).terms)
     }
 
     pub(super) fn set_bands(&mut self, session: SessionSlot, asked: &SetBands, ranges: Ranges) {
-        let result =
-            self.try_bands(asked, if self.is_bounded() { ranges } else { Ranges::default() });
+        let result = self.try_bands(
+            asked,
+            if self.has(Feature::VolatilityAuctions) { ranges } else { Ranges::default() },
+        );
         self.steered_or_not(session, asked.request_id, CommandKind::SetBands, result);
         if self.first_stray(asked.symbol).is_some() {
             self.work_on(asked.symbol);
@@ -110,7 +111,7 @@ impl ReferenceBook {
         ensure(account != Account(0), Outcome::ValueIncorrect)?;
         let is_known = self.accounts.contains_key(&account);
         ensure(is_known || self.make_account_room(spare), Outcome::NoRoom)?;
-        let since = if self.rules >= RulesVersion::REGISTER { self.matches } else { 0 };
+        let since = if self.has(Feature::ReferenceData) { self.matches } else { 0 };
         Ok(self.accounts.entry(account).or_insert(Party { since, ..Party::new(self.now) }))
     }
 
@@ -123,7 +124,7 @@ impl ReferenceBook {
 
     pub(super) fn try_kill(&mut self, asked: &Kill) -> Result<(), Outcome> {
         let now = self.now;
-        let has_spare = self.rules >= RulesVersion::SWITCHES_FIND_ROOM;
+        let has_spare = self.has(Feature::KillSwitchReserve);
         let is_on = asked.action != KillAction::Reinstate;
         let spare = if has_spare && is_on { ACCOUNT_SWITCHES_MAX } else { 0 };
         let switch = match asked.scope {

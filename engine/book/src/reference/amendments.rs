@@ -12,9 +12,9 @@ use crate::risk::duplicate_orders::Sender;
 use gavel_contract::{Additions, Amendment, BustedFill};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX, firm_accounts_max};
 use gavel_types::{
-    Account, AccountRange, CancelReason, DefineSymbol, FirmId, Kill, KillAction, KillScope,
-    OperatorAction as Action, OperatorCommand, Price, Qty, RiskScope, SessionSlot, SetRisk, Side,
-    SteeringResult as No, StpInstruction, SymbolId, TradingPhase,
+    Account, AccountRange, CancelReason, DefineSymbol, Feature, FirmId, Kill, KillAction,
+    KillScope, OperatorAction as Action, OperatorCommand, Price, Qty, RiskScope, SessionSlot,
+    SetRisk, Side, SteeringResult as No, StpInstruction, SymbolId, TradingPhase,
 };
 
 impl ReferenceBook {
@@ -82,7 +82,7 @@ impl ReferenceBook {
             | Amendment::Delist(_)
             | Amendment::Unwind(_)
             | Amendment::End => Ok(()),
-            _ if !self.is_bounded() => Err(No::ValueIncorrect),
+            _ if !self.has(Feature::Products) => Err(No::ValueIncorrect),
             Amendment::Specify { definition, product, cancels } => {
                 let terms = Terms::asked(&definition, &product);
                 ensure(self.may_define(&terms), No::ValueIncorrect)?;

@@ -9,7 +9,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 use gavel_contract::Indicative;
-use gavel_types::{Price, Qty, Side, SymbolId};
+use gavel_types::{Feature, Price, Qty, Side, SymbolId};
 
 impl ReferenceBook {
     /// Makes the next trade at the auction's price; false if none is left.
@@ -29,7 +29,7 @@ impl ReferenceBook {
     /// The same, without this quantity of a side's orders that have no price.
     pub(super) fn price_without(&self, symbol: SymbolId, less: (Side, u64)) -> Option<Price> {
         let known = self.symbol(symbol);
-        let anchor = if self.is_bounded() {
+        let anchor = if self.has(Feature::VolatilityAuctions) {
             known.last_or_reference()
         } else {
             known.reference.or(known.last)

@@ -6,8 +6,8 @@ use super::ReferenceBook;
 use super::ended_orders::{Meant, Past};
 use super::order::Order;
 use gavel_types::{
-    CancelOrder, CancelReason, CancelReject, CancelRejectReason as No, ClOrdId, OrdStatus, OrderId,
-    ReduceOrder, RulesVersion, SessionSlot, Side, SymbolId,
+    CancelOrder, CancelReason, CancelReject, CancelRejectReason as No, ClOrdId, Feature, OrdStatus,
+    OrderId, ReduceOrder, SessionSlot, Side, SymbolId,
 };
 
 /// The fields by which a cancel, reduce or replace identifies its order.
@@ -91,9 +91,7 @@ impl ReferenceBook {
         let Request { order_id: id, orig_cl_ord_id: name, symbol, side, .. } = *request;
         let past = self.past_of(session, &Meant { id, name, symbol, side });
         let (order, reason) = match past {
-            _ if self.rules < RulesVersion::TRADING_DAYS => {
-                ((id, OrdStatus::Rejected), No::UnknownOrder)
-            }
+            _ if !self.has(Feature::TradingDays) => ((id, OrdStatus::Rejected), No::UnknownOrder),
             Past::Renamed(at) => ((self.live[at].id, self.live[at].status()), No::UnknownOrder),
             Past::Ended(row) => ((row.id, row.end.expect("it ended")), No::TooLateToCancel),
             Past::Forgotten => ((id, OrdStatus::Rejected), No::TooLateToCancel),

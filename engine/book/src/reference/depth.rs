@@ -8,8 +8,8 @@ use crate::MARKET_DATA_REQUEST_TEMPLATE;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_types::{
-    BusinessReject, BusinessRejectReason, MarketDataPart, MarketDataQuery, MdLevel, Price, Qty,
-    Report, SeqNo, SessionSlot, Side,
+    BusinessReject, BusinessRejectReason, Feature, MarketDataPart, MarketDataQuery, MdLevel, Price,
+    Qty, Report, SeqNo, SessionSlot, Side,
 };
 
 impl ReferenceBook {
@@ -38,7 +38,8 @@ impl ReferenceBook {
         }
         let mut sums = [BTreeMap::new(), BTreeMap::new()];
         let is_shown = |order: &&Order| order.symbol == asked.symbol && order.rests();
-        let is_public = |order: &&Order| !(order.is_all_or_none() && self.is_bounded());
+        let is_public =
+            |order: &&Order| !(order.is_all_or_none() && self.has(Feature::CompleteMarketData));
         for order in self.live.iter().filter(is_shown).filter(is_public) {
             let side = usize::from(order.side == Side::Sell);
             *sums[side].entry(order.price).or_insert(0) += order.displayed;

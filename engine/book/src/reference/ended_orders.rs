@@ -8,7 +8,8 @@ use crate::tables::ended_orders::{ENDED_MAX, EndedOrder, EndedRow};
 use alloc::collections::VecDeque;
 use gavel_contract::StateSink;
 use gavel_types::{
-    ClOrdId, OrdStatus, OrderId, OrderState, Price, Qty, RulesVersion, SessionSlot, Side, SymbolId,
+    ClOrdId, Feature, OrdStatus, OrderId, OrderState, Price, Qty, RulesVersion, SessionSlot, Side,
+    SymbolId,
 };
 use zerocopy::IntoBytes;
 
@@ -73,7 +74,7 @@ impl Remembered {
 impl ReferenceBook {
     /// Adds a history entry. From rules version 2 on, each session keeps its newest [`ENDED_MAX`].
     pub(super) fn remember(&mut self, order: &Order, end: Option<OrdStatus>) {
-        if self.rules < RulesVersion::TRADING_DAYS {
+        if !self.has(Feature::TradingDays) {
             return;
         }
         let row = Remembered {
@@ -100,14 +101,14 @@ impl ReferenceBook {
 
     /// Switches the rules version. Orders that ended before `TRADING_DAYS` count as forgotten.
     pub(super) fn take_rules(&mut self, rules: RulesVersion) {
-        let days = RulesVersion::TRADING_DAYS;
+        let days = Feature::TradingDays.since();
         if self.rules < days && rules >= days {
             let has_forgotten = self.execs > 0;
             let forgotten = || Memory { rows: VecDeque::new(), has_forgotten };
             let sessions = (0..self.plan.sessions_max).map(SessionSlot);
             self.past = sessions.map(|session| (session, forgotten())).collect();
         }
-        if core::mem::replace(&mut self.rules, rules) < RulesVersion::BOUNDED {
+        if !core::mem::replace(&mut self.rules, rules).has(Feature::StrictBands) {
             self.symbols.clone().into_keys().for_each(|symbol| self.list_strays(symbol));
         }
     }

@@ -3,7 +3,7 @@
 use super::ReferenceBook;
 use super::order::Order;
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
-use gavel_types::{OrdType, Side, SymbolId, exec_inst};
+use gavel_types::{Feature, OrdType, Side, SymbolId, exec_inst};
 
 impl ReferenceBook {
     /// Checks the invariants that hold between any two records.
@@ -40,7 +40,7 @@ impl ReferenceBook {
         assert!(order.displayed > 0, "what is live displays something, or waits");
         assert!(self.symbols.contains_key(&order.symbol), "the symbol of an order is known");
         let is_due = self.expiry(order).is_some_and(|time| time <= self.now);
-        assert!(self.is_bounded() || !is_due, "what is due has ended");
+        assert!(self.has(Feature::BoundedWork) || !is_due, "what is due has ended");
         if order.is_stop() {
             assert!(order.stop_px.is_some() && order.cum == 0 && order.hidden == 0);
             assert_eq!(order.price.is_some(), order.ord_type == OrdType::StopLimit);

@@ -13,10 +13,10 @@ use alloc::collections::BTreeSet;
 use gavel_types::limits::firm_accounts_max;
 use gavel_types::{
     Account, BusinessReject, BusinessRejectReason, CancelReason, ClOrdId, CommandKind, ExecStatus,
-    FirmId, MassAction, MassActionRejectReason, MassActionReport, MassActionResponse,
+    Feature, FirmId, MassAction, MassActionRejectReason, MassActionReport, MassActionResponse,
     MassActionScope, MassActionType, OrdStatus, OrderId, OrderRejectReason, OrderSelection,
-    OrderState, OrderStatusQuery, Participant, Price, Qty, Report, RulesVersion, SeqNo,
-    SessionSlot, SteeringResult, SymbolId,
+    OrderState, OrderStatusQuery, Participant, Price, Qty, Report, SeqNo, SessionSlot,
+    SteeringResult, SymbolId,
 };
 
 /// A session, and the entry number of its order that was looked at last.
@@ -263,7 +263,7 @@ impl ReferenceBook {
         } else {
             let past = self.past_of(session, &Meant { id, name, symbol, side });
             match past {
-                _ if self.rules < RulesVersion::TRADING_DAYS => unknown(asked),
+                _ if !self.has(Feature::TradingDays) => unknown(asked),
                 Past::Renamed(at) => {
                     let order = &self.live[at];
                     OrderState { cl_ord_id: name, ..state(order, order.status(), 0) }

@@ -57,9 +57,9 @@ use alloc::vec::Vec;
 use ended_orders::Memory;
 use gavel_contract::{BadState, BookPlan, Machine, Outbox, StateSink, StateSource, StepResult};
 use gavel_types::{
-    Account, AccountRange, Body, Command, CommandKind, Event, EventKind, ExecId, FirmId, Index,
-    LogRecord, Nanos, Participant, Price, Qty, Report, ReportKind, RulesVersion, ScopedLimits,
-    SessionSlot, Side, Stamp, StpInstruction, SymbolId, Term, VenueLimits, exec_inst,
+    Account, AccountRange, Body, Command, CommandKind, Event, EventKind, ExecId, Feature, FirmId,
+    Index, LogRecord, Nanos, Participant, Price, Qty, Report, ReportKind, RulesVersion,
+    ScopedLimits, SessionSlot, Side, Stamp, StpInstruction, SymbolId, Term, VenueLimits, exec_inst,
 };
 use order::Order;
 use risk::{Likeness, Party};
@@ -252,14 +252,14 @@ impl ReferenceBook {
         }
     }
 
-    /// True from version 5 of the rules on.
-    fn is_bounded(&self) -> bool {
-        self.rules >= RulesVersion::BOUNDED
+    /// True if the rules in force have this feature.
+    fn has(&self, feature: Feature) -> bool {
+        self.rules.has(feature)
     }
 
     /// A bound of RULES.md, *Bounds*: it holds from version 5 on.
     fn bound(&self, most: u32) -> usize {
-        if self.is_bounded() { most as usize } else { usize::MAX }
+        if self.has(Feature::BoundedWork) { most as usize } else { usize::MAX }
     }
 
     /// Runs a record's command. Due orders have already expired.
@@ -286,7 +286,11 @@ impl ReferenceBook {
     }
 
     fn session_slots(&self) -> u32 {
-        let reserved = if self.is_bounded() { gavel_types::limits::OPERATORS_MAX } else { 0 };
+        let reserved = if self.has(Feature::EmergencyControls) {
+            gavel_types::limits::OPERATORS_MAX
+        } else {
+            0
+        };
         self.made_for.sessions_max.min(self.plan.sessions_max + reserved)
     }
 

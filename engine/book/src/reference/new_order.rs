@@ -12,8 +12,8 @@ use super::symbols::Symbol;
 use super::{ReferenceBook, ensure};
 use crate::auction::auction_orders::Call;
 use gavel_types::{
-    NewOrder, OrdType, OrderId, OrderRejectReason as No, Price, SessionSlot, Side, TimeInForce,
-    exec_inst,
+    Feature, NewOrder, OrdType, OrderId, OrderRejectReason as No, Price, SessionSlot, Side,
+    TimeInForce, exec_inst,
 };
 
 impl ReferenceBook {
@@ -52,7 +52,7 @@ impl ReferenceBook {
     /// Runs the checks in the order of RULES.md. May reprice a sliding post-only order.
     fn check_new(&mut self, order: &mut Order) -> Result<(), No> {
         let symbol = *self.symbols.get(&order.symbol).ok_or(No::UnknownSymbol)?;
-        let is_known = self.is_bounded() || order.exec_inst < exec_inst::AT_OPEN;
+        let is_known = self.has(Feature::AuctionOrders) || order.exec_inst < exec_inst::AT_OPEN;
         ensure(is_known && fields_go_together(order), No::UnsupportedOrderCharacteristic)?;
         ensure(quantities_are_correct(order, &symbol), No::IncorrectQuantity)?;
         ensure(self.has_few_slices(order), No::IncorrectQuantity)?;
@@ -62,13 +62,14 @@ impl ReferenceBook {
         ensure(!self.is_name_taken(order), No::DuplicateOrder)?;
         let may_be_collected = (order.may_rest() || order.is_stop()) && order.exec_inst == 0;
         let coming = self.coming_phase(order.symbol);
-        order.call = if self.is_bounded() { order.call_in(coming) } else { Call::None };
+        order.call =
+            if self.has(Feature::AuctionOrders) { order.call_in(coming) } else { Call::None };
         ensure(order.has_phase(coming, may_be_collected), No::ExchangeClosed)?;
         if !symbol.is_within_static_band(order.price) {
             ensure(!self.is_blocked_before_band(order), No::Killed)?;
             let would_pass =
                 |book: &mut Self| book.check_terms(&mut order.clone(), &symbol).is_ok();
-            if symbol.would_halt() && (!self.is_bounded() || would_pass(self)) {
+            if symbol.would_halt() && (!self.has(Feature::StrictBands) || would_pass(self)) {
                 self.band_was_left(order.symbol);
             }
             return Err(No::PriceExceedsBand);
@@ -105,7 +106,7 @@ impl ReferenceBook {
                 && order.display_qty == 0
                 && order.expire_time.is_none();
             let whole = Order { time_in_force: TimeInForce::Fok, ..order.clone() };
-            let may_trade = self.is_bounded() && is_plain && symbol.is_continuous();
+            let may_trade = self.has(Feature::Quotas) && is_plain && symbol.is_continuous();
             ensure(may_trade && self.check_reach(&whole).is_ok(), No::BookFull)?;
             *order = whole;
         }
@@ -133,7 +134,8 @@ impl ReferenceBook {
         let slid = i64::try_from(less_good).ok().map(Price).filter(|&price| symbol.is_legal(price));
         order.price = Some(slid.ok_or(No::PostOnly)?);
         ensure(!self.exceeds_value(order, order.open(), order.resting_price()), No::RiskNotional)?;
-        let is_in_band = !self.is_bounded() || symbol.is_within_static_band(order.price);
+        let is_in_band =
+            !self.has(Feature::StrictBands) || symbol.is_within_static_band(order.price);
         ensure(is_in_band, No::PriceExceedsBand)?;
         let limits = self.limits_of(order);
         ensure(limits.iter().all(|it| is_within_collar(order, symbol, it.collar)), No::RiskCollar)

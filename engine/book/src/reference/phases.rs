@@ -8,8 +8,8 @@ use super::order::{Order, some_price};
 use super::scheduler::REPORT;
 use alloc::collections::{BTreeSet, VecDeque};
 use gavel_types::{
-    CommandKind, OrderId, Price, RulesVersion, SessionSlot, SetPhase, Side, SteeringResult,
-    SymbolId, TimeInForce, TradingPhase,
+    CommandKind, Feature, OrderId, Price, SessionSlot, SetPhase, Side, SteeringResult, SymbolId,
+    TimeInForce, TradingPhase,
 };
 
 /// A phase change that was asked for.
@@ -213,7 +213,7 @@ impl ReferenceBook {
         {
             symbol.guards.anchor_at(None);
             symbol.reference = Some(reference);
-            if rules >= RulesVersion::TRADING_DAYS {
+            if rules.has(Feature::TradingDays) {
                 symbol.last = None;
             }
         }
@@ -225,8 +225,10 @@ impl ReferenceBook {
         }
         let trades = match change.phase {
             TradingPhase::Continuous => true,
-            TradingPhase::Halt => !self.is_bounded(),
-            TradingPhase::Closed => !self.is_bounded() || !change.spares_halt && !change.is_expiry,
+            TradingPhase::Halt => !self.has(Feature::SafePhaseChanges),
+            TradingPhase::Closed => {
+                !self.has(Feature::SafePhaseChanges) || !change.spares_halt && !change.is_expiry
+            }
             _ => false,
         };
         let stage = if from.is_collecting() && trades { Stage::Price } else { Stage::Move };
@@ -332,7 +334,7 @@ impl ReferenceBook {
         self.look_at_levels(symbol);
         let Some(price) = self.uncross_price(symbol) else { return Stage::Move };
         leaving.price = price;
-        if !self.is_bounded() {
+        if !self.has(Feature::VolatilityAuctions) {
             return Stage::Trade;
         }
         if self.is_funded(symbol) && leaving.tries_left > 0 && self.list_payers(symbol, leaving) {
@@ -363,7 +365,7 @@ impl ReferenceBook {
                 symbol.phase == TradingPhase::ClosingAuction && self.first_dormant(id).is_some();
             return if wakes { Stage::Wake } else { Stage::Answer };
         }
-        if rules >= RulesVersion::TRADING_DAYS {
+        if rules.has(Feature::TradingDays) {
             symbol.end_day();
         }
         leaving.orders = self.orders_of(id).iter().map(|order| order.id).collect();

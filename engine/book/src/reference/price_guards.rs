@@ -6,11 +6,11 @@ use super::ReferenceBook;
 use super::fillable_quantity::Bounds;
 use super::order::Order;
 use crate::admin::symbol_move::Custody;
-use gavel_types::{CancelReason, Price, Side, SymbolId};
+use gavel_types::{CancelReason, Feature, Price, Side, SymbolId};
 
 impl ReferenceBook {
     pub(super) fn band_guards_trades(&self) -> bool {
-        self.is_bounded() && !self.plan.conventions.band_on_entry_only
+        self.has(Feature::StrictBands) && !self.plan.conventions.band_on_entry_only
     }
 
     /// "An aggressor treats a price outside the static band as one outside its dynamic band."

@@ -7,7 +7,9 @@ use super::symbols::{Symbol, Terms};
 use super::{ReferenceBook, ensure};
 use alloc::vec::Vec;
 use gavel_contract::Additions;
-use gavel_types::{CancelReason, DefineSymbol, Price, Product, SteeringResult as No, SymbolId};
+use gavel_types::{
+    CancelReason, DefineSymbol, Feature, Price, Product, SteeringResult as No, SymbolId,
+};
 
 impl Terms {
     pub(super) fn is_signed(&self) -> bool {
@@ -152,7 +154,10 @@ impl ReferenceBook {
 
     pub(super) fn specify(&mut self, id: SymbolId, terms: &Terms) {
         let has_place = self.symbols.contains_key(&id) || self.has_places(1);
-        if !(self.is_bounded() && self.may_define(terms) && has_place && self.has_assets(terms, 0))
+        if !(self.has(Feature::Products)
+            && self.may_define(terms)
+            && has_place
+            && self.has_assets(terms, 0))
         {
             return;
         }
@@ -200,7 +205,7 @@ impl ReferenceBook {
                 symbol.bands.high = Price::NULL;
             }
         }
-        if old.qty_scale != terms.qty_scale && self.is_bounded() {
+        if old.qty_scale != terms.qty_scale && self.has(Feature::Adjustments) {
             let [new, old] = [terms.qty_scale, old.qty_scale].map(|it| 10_i128.pow(it.into()));
             self.convert(id, new / new.min(old), old / new.min(old));
         }

@@ -14,7 +14,7 @@ use crate::admin::symbol_move::Custody;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use gavel_types::{
-    Account, CancelReason, FirmId, OrderId, Price, RulesVersion, SessionSlot, Share, SharesEntry,
+    Account, CancelReason, Feature, FirmId, OrderId, Price, SessionSlot, Share, SharesEntry,
     SymbolId,
 };
 
@@ -185,7 +185,7 @@ impl ReferenceBook {
 
     /// The accounts without limits or kill switch, which a new one may evict; ascending.
     pub(super) fn spare_accounts(&self) -> Vec<Account> {
-        let tracked = self.accounts.iter().filter(|_| self.rules >= RulesVersion::BOUNDED);
+        let tracked = self.accounts.iter().filter(|_| self.has(Feature::SlotReuse));
         let spare = tracked.filter(|(_, it)| !it.killed && it.limits == Default::default());
         let is_unscoped = |id: &Account| self.scoped.iter().all(|it| it.holder.account != *id);
         spare.map(|(account, _)| *account).filter(is_unscoped).collect()

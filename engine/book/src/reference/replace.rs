@@ -10,8 +10,8 @@ use super::order::{Order, some_price};
 use super::{ReferenceBook, ensure};
 use crate::auction::auction_orders::Call;
 use gavel_types::{
-    CancelReason, CancelRejectReason as No, OrderRejectReason, Price, ReplaceOrder, SessionSlot,
-    TimeInForce, TradingPhase, exec_inst,
+    CancelReason, CancelRejectReason as No, Feature, OrderRejectReason, Price, ReplaceOrder,
+    SessionSlot, TimeInForce, TradingPhase, exec_inst,
 };
 
 /// The effect of a replace. It is decided first, because some checks depend on it.
@@ -126,7 +126,8 @@ impl ReferenceBook {
         ensure(new.has_phase(coming, new.may_rest() || new.is_stop()), No::ExchangeClosed)?;
         if !symbol.is_within_static_band(new.price) {
             ensure(!self.is_blocked_before_band(new), No::Killed)?;
-            if symbol.would_halt() && (!self.is_bounded() || self.check_new_terms(old, new).is_ok())
+            if symbol.would_halt()
+                && (!self.has(Feature::StrictBands) || self.check_new_terms(old, new).is_ok())
             {
                 self.band_was_left(old.symbol);
             }

@@ -10,7 +10,7 @@ use crate::Holder;
 use crate::risk::duplicate_orders::{Sender, recent_max};
 use alloc::vec::Vec;
 use gavel_types::{
-    Account, Nanos, OrderRejectReason as No, Price, RulesVersion, SetRisk, Side, SymbolId,
+    Account, Feature, Nanos, OrderRejectReason as No, Price, SetRisk, Side, SymbolId,
 };
 
 /// The size of one token in bucket units; each order takes one token.
@@ -123,7 +123,7 @@ impl Party {
 impl ReferenceBook {
     /// Check 9: runs the risk checks and takes tokens. For a replace, `order` has the new terms.
     pub(super) fn pass_risk(&mut self, order: &Order, is_new: bool) -> Result<(), No> {
-        if !self.is_bounded() {
+        if !self.has(Feature::ExposureLimits) {
             self.begin_position(order.account, order.symbol, self.matches);
         }
         ensure(!self.is_blocked(order), No::Killed)?;
@@ -134,7 +134,7 @@ impl ReferenceBook {
         let session = self.sessions.get(&order.session);
         self.check_risk(order, is_new, (session, Holder::Account(order.account)))?;
         let now = self.now;
-        let likeness = (is_new && !self.is_bounded()).then(|| likeness_of(order));
+        let likeness = (is_new && !self.has(Feature::ExposureLimits)).then(|| likeness_of(order));
         let session = self.sessions.get_mut(&order.session);
         let account = self.accounts.get_mut(&order.account);
         for party in session.into_iter().chain(account).chain(self.firms.get_mut(&firm)) {
@@ -146,7 +146,7 @@ impl ReferenceBook {
     /// "Only an accepted order or replace begins a position, and only an accepted order is
     /// remembered."
     pub(super) fn note_accepted(&mut self, order: &Order, is_new: bool) {
-        if !self.is_bounded() {
+        if !self.has(Feature::ExposureLimits) {
             return;
         }
         self.begin_position(order.account, order.symbol, self.matches);
@@ -184,7 +184,7 @@ impl ReferenceBook {
 
     /// The limits that bound a live order's trades: none before version 5.
     pub(super) fn limits_of(&self, order: &Order) -> Vec<Limits> {
-        let senders = self.senders(order).into_iter().filter(|_| self.is_bounded());
+        let senders = self.senders(order).into_iter().filter(|_| self.has(Feature::ExposureLimits));
         let scoped =
             self.holders(order.account).into_iter().flat_map(|it| self.scoped_limits(it, order));
         senders.map(|(_, party)| party.limits).chain(scoped).collect()
@@ -221,7 +221,8 @@ impl ReferenceBook {
         };
         self.limits_of(order).iter().any(is_beyond)
             || self.valued_at(order).is_some_and(|it| self.exceeds_value(order, order.open(), it))
-            || self.is_bounded() && self.holders(order.account).into_iter().any(is_too_long)
+            || self.has(Feature::ExposureLimits)
+                && self.holders(order.account).into_iter().any(is_too_long)
     }
 
     pub(super) fn party(&self, holder: Holder) -> Option<&Party> {
@@ -248,7 +249,7 @@ impl ReferenceBook {
 
     /// "An order under a kill switch or a stop halts nothing."
     pub(super) fn is_blocked_before_band(&self, order: &Order) -> bool {
-        self.rules >= RulesVersion::REGISTER && self.is_blocked(order)
+        self.has(Feature::EarlyKillSwitch) && self.is_blocked(order)
     }
 
     /// Checks 2 to 8 for a session, if given, and an account or a firm.
@@ -304,16 +305,19 @@ impl ReferenceBook {
     fn valued_at(&self, order: &Order) -> Option<Price> {
         let symbol = self.symbol(order.symbol);
         let others = self.resting(order.symbol, order.side.opposite()).into_iter();
-        let is_passed_over =
-            |it: &&Order| self.is_bounded() && it.is_all_or_none() && it.open() > order.open();
+        let is_passed_over = |it: &&Order| {
+            self.has(Feature::ExposureLimits) && it.is_all_or_none() && it.open() > order.open()
+        };
         let best = others.map(|at| &self.live[at]).find(|it| !is_passed_over(it));
         let best = best.map(Order::resting_price);
         let Some(own) = order.price.or(order.stop_px) else {
             return best.or(symbol.last_or_reference());
         };
         let expected = if symbol.is_continuous() { best } else { symbol.last_or_reference() };
-        let expected =
-            order.stop_px.or(expected).filter(|_| self.is_bounded() && order.side == Side::Sell);
+        let expected = order
+            .stop_px
+            .or(expected)
+            .filter(|_| self.has(Feature::ExposureLimits) && order.side == Side::Sell);
         expected.max(Some(Price(own.0.abs())))
     }
 
@@ -357,9 +361,10 @@ impl ReferenceBook {
                 self.party(holder).is_some() && !self.positions.contains_key(&(holder, symbol));
             if is_new && self.has_position_room(holder, 0) {
                 self.positions.insert((holder, symbol), 0);
-                self.shares
-                    .since
-                    .insert((holder, symbol), if self.is_bounded() { since } else { 0 });
+                self.shares.since.insert(
+                    (holder, symbol),
+                    if self.has(Feature::Adjustments) { since } else { 0 },
+                );
             }
         }
     }

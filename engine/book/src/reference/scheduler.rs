@@ -12,7 +12,8 @@ use super::phases::{Change, Leaving};
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use gavel_types::{
-    Account, CancelReason, FirmId, Index, OrderId, SessionSlot, SymbolId, TimeInForce, TradingPhase,
+    Account, CancelReason, Feature, FirmId, Index, OrderId, SessionSlot, SymbolId, TimeInForce,
+    TradingPhase,
 };
 
 /// "Eight looks cost as much as one execution report."
@@ -82,7 +83,8 @@ impl ReferenceBook {
     /// Sets the remaining budget to one step divided by `part`.
     pub(super) fn grant(&mut self, part: u32) {
         let reports = u128::from(self.plan.step_reports.div_ceil(part));
-        self.work.stop = self.is_bounded().then(|| self.spent() + reports * u128::from(REPORT));
+        self.work.stop =
+            self.has(Feature::BoundedWork).then(|| self.spent() + reports * u128::from(REPORT));
     }
 
     fn spent(&self) -> u128 {
@@ -95,7 +97,7 @@ impl ReferenceBook {
 
     pub(super) fn next_serial(&mut self) -> u64 {
         let serial = self.work.serial + 1;
-        if self.is_bounded() {
+        if self.has(Feature::BoundedWork) {
             self.work.serial = serial;
         }
         serial

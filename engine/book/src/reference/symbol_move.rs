@@ -19,7 +19,8 @@ use crate::tables::orders::flag;
 use alloc::vec::Vec;
 use gavel_contract::{MoveRefusal as No, MoveRow};
 use gavel_types::{
-    CancelReason, MoveStep, Nanos, OrdType, OrderId, Side, SymbolId, TradingPhase, exec_inst,
+    CancelReason, Feature, MoveStep, Nanos, OrdType, OrderId, Side, SymbolId, TradingPhase,
+    exec_inst,
 };
 
 impl ReferenceBook {
@@ -34,7 +35,7 @@ impl ReferenceBook {
         ensure(!self.is_funded(id), No::Funded)?;
         if row.step == MoveStep::Definition {
             let terms = self.defined_terms(&read::<DefinitionRow>(row)?.command(id));
-            ensure(self.is_bounded() || !terms.is_signed(), No::Damaged)?;
+            ensure(self.has(Feature::Products) || !terms.is_signed(), No::Damaged)?;
             let has_room = self.has_places(1);
             ensure(
                 terms.are_correct(self.plan.orders_max),
@@ -126,7 +127,7 @@ impl ReferenceBook {
             MoveStep::Market => {
                 let market @ MarketRow { low, high, dynamic, action, .. } = read(row)?;
                 ensure(self.orders_of(row.symbol).is_empty(), No::Damaged)?;
-                let guards = market.guards(self.is_bounded())?;
+                let guards = market.guards(self.has(Feature::VolatilityAuctions))?;
                 let symbol = self.symbol_mut(row.symbol);
                 symbol.guards = guards;
                 (symbol.reference, symbol.last) =

@@ -14,7 +14,7 @@ use crate::risk::positions::{Key, Position};
 use crate::risk::{AccountIndex, Limits, Memory, Wish};
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_types::{
-    CancelRejectReason, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder, RulesVersion, Side,
+    CancelRejectReason, Feature, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder, Side,
     TradingPhase,
 };
 
@@ -65,7 +65,7 @@ impl Book {
     /// Notes a request that has passed the risk checks and all that follow them. `new_stop_px` is
     /// the StopPx of a new order, and `None` for a replace.
     pub(crate) fn note_accepted(&mut self, order: &Order, new_stop_px: Option<Price>) {
-        if !self.risk.is_armed || !self.is_bounded() {
+        if !self.risk.is_armed || !self.has(Feature::ExposureLimits) {
             return;
         }
         self.count_position(order.account, order.book, Slot::NIL);
@@ -109,7 +109,7 @@ impl Book {
     ) -> Result<bool, OrderRejectReason> {
         let wish = self.wish(order, Request { stop_px, replaced, is_new, then: Then::CheckMore });
         let parties @ [account, firm] = self.risk.parties_of(order.account);
-        if !self.is_bounded() {
+        if !self.has(Feature::ExposureLimits) {
             self.count_position(order.account, order.book, Slot::NIL);
         }
         if self.is_blocked(order) {
@@ -142,7 +142,7 @@ impl Book {
 
     /// True if the live orders on this live order's side could pass a limit on position.
     pub(crate) fn exceeds_position(&mut self, order: &Order) -> bool {
-        if !self.risk.is_armed || !self.is_bounded() {
+        if !self.risk.is_armed || !self.has(Feature::ExposureLimits) {
             return false;
         }
         let parties = self.risk.parties_of(order.account);
@@ -180,14 +180,14 @@ impl Book {
     /// True if an order outside the static band is rejected as Killed, and so halts nothing.
     #[cold]
     pub(crate) fn is_blocked_before_band(&self, order: &Order) -> bool {
-        self.regime.rules >= RulesVersion::REGISTER && self.is_blocked(order)
+        self.has(Feature::EarlyKillSwitch) && self.is_blocked(order)
     }
 
     /// The tightest limits on quantity, value and price of a live order. They bound its trades from
     /// version 5 of the rules on; before that there are none.
     #[inline]
     pub(crate) fn limits_of(&self, order: &Order) -> Limits {
-        if !self.risk.is_armed || !self.is_bounded() {
+        if !self.risk.is_armed || !self.has(Feature::ExposureLimits) {
             return Limits::default();
         }
         let others = self.risk.parties_of(order.account).into_iter().flatten();
@@ -216,7 +216,7 @@ impl Book {
         let book: &SymbolBook = &self.books[order.book.index()];
         let known = |price: Price| (price != Price::NULL).then_some(price);
         let best = || {
-            if book.all_or_none != 0 && self.is_bounded() {
+            if book.all_or_none != 0 && self.has(Feature::ExposureLimits) {
                 return self.best_for(order);
             }
             let other = book.other(order.side).first();
@@ -230,7 +230,7 @@ impl Book {
                 && stop_px == Price::NULL
                 && !book.other(order.side).reaches(book.rules.ticks(own))
         };
-        if order.side == Side::Buy || is_passive() || !self.is_bounded() {
+        if order.side == Side::Buy || is_passive() || !self.has(Feature::ExposureLimits) {
             return Some(own);
         }
         let trades_now = book.phase == TradingPhase::Continuous;
@@ -267,7 +267,7 @@ impl Book {
             now: self.now,
             order: *order,
             fields: self.fields(order, stop_px),
-            memory: match (is_new, self.is_bounded(), then) {
+            memory: match (is_new, self.has(Feature::ExposureLimits), then) {
                 (false, ..) => Memory::None,
                 (true, false, _) => Memory::Last,
                 (true, true, Then::CheckMore) => Memory::Read,

@@ -18,7 +18,7 @@ use crate::risk::positions::{Key, Position};
 use crate::risk::{AccountIndex, Party};
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::BustedFill;
-use gavel_types::{Account, FirmId, Qty, RulesVersion, Side, SteeringResult};
+use gavel_types::{Account, Feature, FirmId, Qty, Side, SteeringResult};
 
 /// How many order slots a sequential scan reads in the time of one random access to an order.
 const SLOTS_PER_READ: u64 = 8;
@@ -43,7 +43,7 @@ impl Book {
         let at = self.risk.account(account).expect("it was named");
         // Older rules have no busts, so their snapshots do not store the trade at which tracking
         // began.
-        if self.regime.rules >= RulesVersion::REGISTER {
+        if self.has(Feature::ReferenceData) {
             self.risk.party_mut(at).since = self.counters.trd_match;
         }
         self.recount_for(account, at);
@@ -200,7 +200,7 @@ impl Book {
         let key = self.risk.key(of, book);
         let open = self.uncounted_open(of, book, aggressor);
         self.count_holding(of, 1);
-        let since = if self.is_bounded() { self.counters.trd_match } else { 0 };
+        let since = if self.has(Feature::Adjustments) { self.counters.trd_match } else { 0 };
         self.risk.positions.begin(Position { key, account: of, book, net: 0, open, since });
     }
 

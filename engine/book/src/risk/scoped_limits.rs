@@ -11,8 +11,8 @@ use crate::risk::{AccountIndex, Limits, Wish};
 use crate::tables::orders::Order;
 use gavel_contract::Additions;
 use gavel_types::{
-    Account, FirmId, HolderId, OrderRejectReason, Price, ScopedLimits, SteeringResult as No,
-    SymbolId, Width,
+    Account, Feature, FirmId, HolderId, OrderRejectReason, Price, ScopedLimits,
+    SteeringResult as No, SymbolId, Width,
 };
 
 impl Book {
@@ -49,7 +49,7 @@ impl Book {
     /// Checks that a holder is one account or one firm, and can be tracked.
     pub(crate) fn vet_holder(&self, holder: HolderId, more: &mut Additions) -> Result<(), No> {
         match holder {
-            _ if !self.is_bounded() => Err(No::ValueIncorrect),
+            _ if !self.has(Feature::ScopedLimits) => Err(No::ValueIncorrect),
             HolderId { firm, account: Account(0) } if is_firm(firm) => Ok(()),
             HolderId { firm: FirmId::NONE, account: account @ Account(1..) } => {
                 let is_counted = more.holder.replace(holder) == Some(holder);

@@ -5,8 +5,9 @@
 //! within one record, which RULES.md lists under *Steps*.
 //! Limits: it counts only with the feature `verify`, and costs nothing without.
 
-#[cfg(feature = "verify")]
 use crate::book::Book;
+#[cfg(feature = "verify")]
+use gavel_types::Feature;
 
 /// The accesses to orders and levels that each execution report allows. Matching accesses an order
 /// several times when it trades.
@@ -45,7 +46,7 @@ impl Book {
 
     /// Begins to count the reads of a call.
     pub(crate) fn begin_metering(&mut self) {
-        self.metered = self.is_bounded().then(|| (self.reads(), self.counters.exec));
+        self.metered = self.has(Feature::BoundedWork).then(|| (self.reads(), self.counters.exec));
     }
 
     /// # Panics

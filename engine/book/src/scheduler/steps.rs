@@ -22,7 +22,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;
 use gavel_types::limits::firm_accounts_max;
-use gavel_types::{Account, FirmId, Index, Nanos, SessionSlot, VenueLimits};
+use gavel_types::{Account, Feature, FirmId, Index, Nanos, SessionSlot, VenueLimits};
 
 /// The looks that cost as much of a budget as one execution report.
 pub(crate) const LOOKS_PER_REPORT: u64 = 8;
@@ -239,7 +239,7 @@ impl Book {
     /// the counter does not advance, because each finishes within its record.
     pub(crate) fn next_serial(&mut self) -> u64 {
         let serial = self.work.serial + 1;
-        self.work.serial += u64::from(self.is_bounded());
+        self.work.serial += u64::from(self.has(Feature::BoundedWork));
         serial
     }
 

@@ -184,7 +184,7 @@ fn kill(scope: KillScope, target: u32, action: KillAction) -> Command {
 fn sound() -> Book {
     let mut desk = Desk::of(Book::new(&plan()));
     // Under these rules a party's last order is part of its row.
-    let rules = gavel_types::RulesVersion::REGISTER;
+    let rules = gavel_types::RulesVersion(4);
     desk.book.take_regime(&gavel_types::Regime { rules, ..Default::default() }).unwrap();
     desk.book.orders.age(Slot(9), u32::MAX - 1);
     let (buy, sell) =

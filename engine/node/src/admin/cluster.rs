@@ -19,7 +19,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Applied, Change, Join, Peer, Replication};
 use gavel_contract::CopyRule;
 use gavel_replication::RuleRefusal;
-use gavel_types::{NodeId, RulesVersion, SetAck};
+use gavel_types::{Feature, NodeId, RulesVersion, SetAck};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -209,7 +209,8 @@ impl Cluster {
         let voters =
             before.members.iter().filter(|it| it.role == Role::Voter && it.state != "removed");
         let why = rule.check(voters.count()).err().map(RuleRefusal::Bad);
-        let is_early = rule == CopyRule::MEMORY && before.matching_rules < RulesVersion::BOUNDED.0;
+        let is_early = rule == CopyRule::MEMORY
+            && !RulesVersion(before.matching_rules).has(Feature::MemoryAck);
         let why = why.or(is_early.then_some(RuleRefusal::NotUpgraded));
         dry(expected, why.or(before.old_build.map(|node| RuleRefusal::OldBuild(NodeId(node)))))
     }

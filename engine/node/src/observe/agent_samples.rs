@@ -19,7 +19,7 @@ use gavel_pipeline::{
 use gavel_replication::traffic::Traffic;
 use gavel_replication::{MemberStatus, ReplicatorCounts};
 use gavel_session::reference_data::ChangeReceipt;
-use gavel_types::{ConnId, Index, MoveCommand, Nanos, Term};
+use gavel_types::{ConnId, Index, MoveCommand, Nanos, RulesVersion, Term};
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
@@ -212,7 +212,8 @@ pub(crate) struct ExecutorSample {
     pub(crate) receipt: Option<Receipt>,
     pub(crate) change: Option<ChangeReceipt>,
     pub(crate) has_register: bool,
-    pub(crate) has_shares: bool,
+    /// The matching rules in force; 0 until the log names them.
+    pub(crate) rules: RulesVersion,
     /// The revision at which the venue changed last.
     pub(crate) changed_at: u64,
     /// The revision at which an entry of the register changed last.
@@ -262,7 +263,7 @@ impl Observer<Executor<Book>> for ExecutorObserver {
             // Until its first AdminStart record, a machine has the build's matching rules, not the
             // log's.
             has_register: machine.has_register() && machine.regime().has_limits(),
-            has_shares: machine.has_shares() && machine.regime().has_limits(),
+            rules: machine.regime().logged_rules(),
             changed_at: machine.changed_at().0,
             entry_changed_at: machine.changed_at().1,
             feed: machine.feed(),

@@ -10,8 +10,8 @@ use gavel_types::limits::{
     ASSETS_MAX, AUDIT_BYTES_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, firm_accounts_max,
 };
 use gavel_types::{
-    Account, Balance, FirmEntry, FirmId, Money, Nanos, SharesEntry, Sharing, SymbolId, TradingDay,
-    VenueLimits,
+    Account, Balance, Feature, FirmEntry, FirmId, Money, Nanos, SharesEntry, Sharing, SymbolId,
+    TradingDay, VenueLimits,
 };
 use gavel_venue::InForce;
 use gavel_venue::fix::FIX_SESSIONS_MAX;
@@ -58,7 +58,7 @@ impl Counts {
             rows: register.rows(),
             scoped: machine.machine().scoped_limits().len(),
             audit: register.audit_bytes(),
-            is_undecided: is_undecided && machine.has_shares(),
+            is_undecided: is_undecided && machine.has(Feature::Quotas),
         }
     }
 }

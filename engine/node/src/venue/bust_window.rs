@@ -10,7 +10,7 @@ use gavel_contract::{Clock, OrderMachine};
 use gavel_session::Sessioned;
 use gavel_session::reference_data::Draft;
 use gavel_types::limits::{AUCTION_DELAY_NS_MAX, REGISTER_ROWS_MAX};
-use gavel_types::{BustEntry, CalendarId, Nanos, SymbolId, Table, TradingDay, TrdMatchId};
+use gavel_types::{BustEntry, CalendarId, Feature, Nanos, SymbolId, Table, TradingDay, TrdMatchId};
 use std::collections::BTreeMap;
 
 /// For how long the trades of a day's close can be busted at least, although the next day begins.
@@ -47,7 +47,7 @@ impl<'a> BustDays<'a> {
         let register = self.machine.register();
         let turns = register.schedule(register.calendar_of(trade.symbol));
         let close = || turns.filter(|turn| turn.day == trade.day).last().map(|turn| turn.at().0);
-        self.machine.has_shares()
+        self.machine.has(Feature::BustWindow)
             && self.now.0 < trade.time.0 + CLOSE_BUST_NS
             && close().is_some_and(|at| (at..=at + AUCTION_DELAY_NS_MAX).contains(&trade.time.0))
     }

@@ -16,7 +16,7 @@ use gavel_contract::Clock;
 use gavel_link::Writer;
 use gavel_session::reference_data::{ChangeReceipt, ChangeRefusal, Draft};
 use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX};
-use gavel_types::{Command, Stamp, SteeringResult, SymbolId, VenueStep};
+use gavel_types::{Command, Feature, RulesVersion, Stamp, SteeringResult, SymbolId, VenueStep};
 use gavel_venue::InForce;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
@@ -38,9 +38,14 @@ impl Registrar {
         self.monitor().readers.executor.last.counts.has_register
     }
 
-    /// True if the rules in force have firms' shares, and limits and kill switches by session id.
-    pub(crate) fn has_shares(&self) -> bool {
-        self.monitor().readers.executor.last.counts.has_shares
+    /// The matching rules in force; 0 until the log names them.
+    pub(crate) fn rules(&self) -> RulesVersion {
+        self.monitor().readers.executor.last.counts.rules
+    }
+
+    /// True if the rules in force have this feature.
+    pub(crate) fn has(&self, feature: Feature) -> bool {
+        self.rules().has(feature)
     }
 
     /// Refuses unless this node is the primary, under matching rules that have the register.

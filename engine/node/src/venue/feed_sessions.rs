@@ -13,7 +13,7 @@ use gavel_api::model::{Applied, Consistency, Finding, Severity};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::FeedStatus;
-use gavel_types::{Command, FeedChannel, FeedCommand, FeedSession, FeedZone, Nanos};
+use gavel_types::{Command, Feature, FeedChannel, FeedCommand, FeedSession, FeedZone, Nanos};
 
 /// How far this node's clock may lag without ending a feed session that is dated the next day (ns).
 const CLOCK_LAG_NS: u64 = 60_000_000_000;
@@ -33,7 +33,7 @@ impl Registrar {
 
     /// The zone to log at `at`; `None` if the feed is off, or the rules in force take no zone.
     fn feed_zone(&self, at: Nanos) -> Option<FeedZone> {
-        let takes_zone = self.monitor().readers.executor.last.counts.has_shares;
+        let takes_zone = self.has(Feature::CompleteMarketData);
         let feed = self.start.settings.feed.as_ref().filter(|_| takes_zone)?;
         gavel_venue::feed_zone(&feed.zone, at).ok()
     }

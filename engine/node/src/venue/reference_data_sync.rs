@@ -28,7 +28,7 @@ use gavel_book::Book;
 use gavel_contract::Clock;
 use gavel_session::Sessioned;
 use gavel_session::reference_data::{ChangeReceipt, Draft};
-use gavel_types::{Nanos, Term};
+use gavel_types::{Feature, Nanos, Term};
 use gavel_venue::{InForce, Plan, Seed, SeedPlan};
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
@@ -168,7 +168,7 @@ impl Keeper {
         let (registrar, venue, after) = (&self.registrar, self.registrar.in_force(), self.scanned);
         let sample = registrar.monitor().readers.executor.last.counts;
         if sample.changed_at <= after
-            && (sample.has_register, sample.has_shares) == (venue.has_register, venue.has_shares)
+            && (sample.has_register, sample.rules) == (venue.has_register, venue.rules)
         {
             return true;
         }
@@ -251,9 +251,9 @@ impl Keeper {
         let registrar = &self.registrar;
         let (start, mut venue, files) =
             (&registrar.start, registrar.in_force(), lock(&registrar.files).clone());
-        if venue.settings.is_none() && registrar.has_shares() {
+        if venue.settings.is_none() && registrar.has(Feature::Quotas) {
             // At a first start, the cached register predates the record that enabled shares.
-            Arc::make_mut(&mut venue).has_shares = true;
+            Arc::make_mut(&mut venue).rules = registrar.rules();
         }
         let planned = files.plan(start, &venue, is_fresh, registrar.clock.now().utc);
         let admitted =

@@ -11,7 +11,7 @@ use gavel_api::model::{Consistency, TRANSFERS_MAX};
 use gavel_api::{Problem, lock};
 use gavel_contract::{Clock, TransferOutcome};
 use gavel_types::limits::TRANSFER_WINDOW_MAX;
-use gavel_types::{Command, Index, SeqNo, SessionSlot, Transfer};
+use gavel_types::{Command, Feature, Index, SeqNo, SessionSlot, Transfer};
 use std::sync::Arc;
 
 const _: () = assert!(TRANSFERS_MAX <= TRANSFER_WINDOW_MAX as usize, "all receipts are kept");
@@ -20,11 +20,13 @@ impl Registrar {
     /// Refuses unless this node is the primary, under matching rules that have the ledger.
     pub(crate) fn require_ledger(&self) -> Result<(), Problem> {
         // Trusting the last sample is safe if it says primary: a deposed primary commits nothing.
-        if !self.is_primary() || !self.has_shares() {
+        if !self.is_primary() || !self.has(Feature::Ledger) {
             self.require_primary()?;
         }
         let detail = "The ledger needs newer matching rules. Run `gavel cluster upgrade`.";
-        self.has_shares().then_some(()).ok_or_else(|| Problem::conflict("old_rules", detail))
+        self.has(Feature::Ledger)
+            .then_some(())
+            .ok_or_else(|| Problem::conflict("old_rules", detail))
     }
 
     /// Returns a committed record that is not before the last transfer's, and each outcome.

@@ -2,7 +2,7 @@
 
 use super::*;
 use gavel_link::ring;
-use gavel_types::{AdminStart, CommandKind, SeqNo, SessionSlot};
+use gavel_types::{AdminStart, CommandKind, RulesVersion, SeqNo, SessionSlot};
 
 fn admin(incarnation: u64) -> Command {
     Command::admin_start(
@@ -197,8 +197,8 @@ fn logged_times(rules: RulesVersion, received: u64) -> (u64, u64) {
 
 #[test]
 fn receive_times_are_logged_from_version_6_of_the_rules() {
-    assert_eq!(logged_times(RulesVersion::BOUNDED, 140), (150, 0));
-    assert_eq!(logged_times(RulesVersion::RECEIVE_TIMES, 140), (150, 140));
+    assert_eq!(logged_times(RulesVersion(5), 140), (150, 0));
+    assert_eq!(logged_times(RulesVersion(6), 140), (150, 140));
 }
 
 #[test]

@@ -22,7 +22,9 @@ use gavel_journal::recovery::LogPoint;
 use gavel_link::{LogPosition, Watermark};
 use gavel_replication::marker_slice;
 use gavel_session::Sessioned;
-use gavel_types::{Index, Nanos, Regime, Report, ReportBody, RulesVersion, SessionSlot, planted};
+use gavel_types::{
+    Feature, Index, Nanos, Regime, Report, ReportBody, RulesVersion, SessionSlot, planted,
+};
 
 /// Longest time between two attempts at a snapshot (ns).
 const RETRY_NS_MAX: u64 = 300_000_000_000;
@@ -251,7 +253,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         }
         out.flush();
         // Under older rules a node can go back to a build that cannot read differences.
-        store.packs_deltas = machine.regime().rules >= RulesVersion::BOUNDED;
+        store.packs_deltas = machine.regime().rules.has(Feature::PackedStorage);
         trades.iter_mut().for_each(|trades| trades.packs_deltas = store.packs_deltas);
     }
 

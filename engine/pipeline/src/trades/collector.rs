@@ -14,7 +14,7 @@ use gavel_session::Sessioned;
 use gavel_types::limits::BURST;
 use gavel_types::{
     Account, Asset, Body, BustEntry, BustSide, CalendarId, CommandKind, Contract, DefineSymbol,
-    ExecTrade, LogRecord, Name, Nanos, Qty, Report, ReportBody, ReportKind, SessionSlot,
+    ExecTrade, Feature, LogRecord, Name, Nanos, Qty, Report, ReportBody, ReportKind, SessionSlot,
     Settlement, Side, Stamp, SymbolId, Table, TradeFunds, TradingDay, Transfer, TrdMatchId,
     VenueStep,
 };
@@ -253,7 +253,7 @@ impl Collector {
         }
         for &id in &self.busts {
             let Some((mut entry, sides)) = machine.register().bust(id) else { continue };
-            if !machine.has_shares()
+            if !machine.has(Feature::Adjustments)
                 && let Some((scale, _)) = units(machine.machine(), entry.symbol)
             {
                 entry.qty_scale = scale;
@@ -458,8 +458,7 @@ mod tests {
 
     #[test]
     fn an_old_record_with_very_many_trades_is_collected_in_bounded_memory() {
-        let ((mut machine, start), mut collector) =
-            (venue(RulesVersion::REGISTER), Collector::default());
+        let ((mut machine, start), mut collector) = (venue(RulesVersion(4)), Collector::default());
         let first = order(0, 1, LOTS);
         let Ok(Body::NewOrder(buy)) = first.parse() else { panic!("{first:?}") };
         let iceberg = NewOrder { side: Side::Sell, display_qty: Qty(1), ..*buy };

@@ -73,7 +73,7 @@ impl Publisher {
         let told = self.place_of(symbol).ok().map(|at| &self.instruments[at]);
         let called = told.filter(|it| it.phase.is_collecting()).map(|it| it.cross);
         let kept = self.rank_of_cross(symbol).ok().map(|rank| self.crosses[rank].kind);
-        kept.or(called).filter(|_| self.is_bounded)
+        kept.or(called).filter(|_| self.works_in_steps)
     }
 
     /// Saves each running auction's type in its cross, before a new session clears `instruments`.
@@ -94,7 +94,7 @@ impl Publisher {
             let number = TrdMatchId(CROSS_NUMBERS + cross.first.0);
             self.send_trade(at, cross.message(cross.qty, number), sink);
             self.keep_printed(cross, number);
-        } else if ends_auction && self.is_bounded && !planted!(self, FeedOmitsEmptyCross) {
+        } else if ends_auction && self.works_in_steps && !planted!(self, FeedOmitsEmptyCross) {
             // The sum of the channels' message numbers is unique within the session.
             let trade = TrdMatchId(CROSS_NUMBERS - self.status.next.iter().sum::<u64>());
             let cross = cross.map_or(told.cross, |it| it.kind);

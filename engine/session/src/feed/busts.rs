@@ -56,7 +56,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
 impl Publisher {
     pub(super) fn keep_printed(&mut self, cross: Cross, number: TrdMatchId) {
-        if !self.is_bounded || planted!(self, FeedForgetsCrosses) {
+        if !self.works_in_steps || planted!(self, FeedForgetsCrosses) {
             return;
         }
         if self.printed.len() == PRINTED_MAX {

@@ -34,8 +34,8 @@ use alloc::vec::Vec;
 use gavel_contract::{EVENTS_PER_REPORT, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::{BURST, FEED_BURST};
 use gavel_types::{
-    Account, CommandKind, Event, EventKind, FeedCommand, FeedSession, FeedZone, Index, LogRecord,
-    Nanos, Report, RulesVersion, Stamp, SymbolId,
+    Account, CommandKind, Event, EventKind, Feature, FeedCommand, FeedSession, FeedZone, Index,
+    LogRecord, Nanos, Report, Stamp, SymbolId,
 };
 use publisher::{Sink, Write};
 
@@ -155,7 +155,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// True if the rules in force let the feed spread long work over later Tick records.
     pub(crate) fn feed_works_in_steps(&self) -> bool {
-        self.regime.rules >= RulesVersion::BOUNDED
+        self.has(Feature::BoundedWork)
     }
 
     /// Begins to apply a Feed record: notes the requested change of session, and pauses. The change
@@ -183,7 +183,7 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut O,
     ) -> StepResult {
         if let Some(LogRecord { stamp, command }) = record {
-            self.feed.is_bounded = self.feed_works_in_steps();
+            self.feed.works_in_steps = self.feed_works_in_steps();
             self.feed.on_record(*stamp, command.kind == CommandKind::Tick.code());
             if self.feed.is_session_over() {
                 let mut keep = |write: Write<'_>| out.write_message(write);

@@ -110,8 +110,8 @@ impl Instrument {
 pub(crate) struct Publisher {
     /// True while there is a session, or one is about to begin.
     pub(crate) is_on: bool,
-    /// True if the current record began under version 5 of the rules, or a later one.
-    pub(super) is_bounded: bool,
+    /// True if the current record began under rules that have `Feature::BoundedWork`.
+    pub(super) works_in_steps: bool,
     pub(super) status: FeedStatus,
     /// The stamp of the current record, or of the last one.
     pub(super) stamp: Stamp,
@@ -162,7 +162,7 @@ impl Publisher {
         let symbols = limits.symbols_max as usize;
         Self {
             is_on: false,
-            is_bounded: false,
+            works_in_steps: false,
             status: FeedStatus::default(),
             stamp: Stamp { index: Index(0), term: Term(0), time: Nanos(0) },
             instruments: Vec::with_capacity(symbols),
@@ -340,7 +340,7 @@ impl Publisher {
             },
             // An auction trade of an order that is not shown counts only in the cross message.
             (EventKind::Execute, None)
-                if is_auction && (stage != Stage::Shown || self.is_bounded) =>
+                if is_auction && (stage != Stage::Shown || self.works_in_steps) =>
             {
                 return;
             }

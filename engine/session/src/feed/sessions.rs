@@ -21,7 +21,7 @@ impl Publisher {
     pub(super) fn is_session_over(&self) -> bool {
         let is_day_over =
             self.stamp.time >= self.status.ends_at && !planted!(self, FeedMissesMidnight);
-        (is_day_over || self.is_abandoned) && self.is_bounded
+        (is_day_over || self.is_abandoned) && self.works_in_steps
     }
 
     /// Begins the next session before the current record is applied.
@@ -64,7 +64,7 @@ impl Publisher {
     pub(super) fn change_session(
         &mut self,
         command: &FeedCommand,
-        is_bounded: bool,
+        works_in_steps: bool,
         sink: &mut Sink<'_>,
     ) {
         let ended = self.status.session;
@@ -77,7 +77,7 @@ impl Publisher {
             }
         }
         self.is_on = command.day != 0;
-        if self.is_on && is_bounded {
+        if self.is_on && works_in_steps {
             // Order references up to the base are void, so this drops them all without a loop.
             self.reference_base += self.status.next[0].max(self.status.next[1]);
             self.keep_kinds_of_crosses();

@@ -89,11 +89,11 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Does one step of the most urgent pending task. False if the current record may do no more.
     #[inline(never)]
     fn run_task(&mut self, sink: &mut Sink<'_>) -> bool {
-        let is_bounded = self.feed_works_in_steps();
+        let works_in_steps = self.feed_works_in_steps();
         let feed = &mut self.feed;
-        let may_step = !is_bounded || feed.steps_left > 0;
+        let may_step = !works_in_steps || feed.steps_left > 0;
         let steps = if let Some(command) = feed.asked.take() {
-            feed.change_session(&command, is_bounded, sink);
+            feed.change_session(&command, works_in_steps, sink);
             0
         } else if let Some(nth) = feed.announcing.filter(|_| may_step) {
             self.announce_nth(nth, sink);
@@ -292,7 +292,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Publishes the imbalance of the instrument that has waited longest, unless it is unchanged.
     fn tell_imbalance(&mut self, sink: &mut Sink<'_>) {
         let extent = self.register.settings().unwrap_or_default().imbalances;
-        let (is_bounded, feed) = (self.feed_works_in_steps(), &mut self.feed);
+        let (works_in_steps, feed) = (self.feed_works_in_steps(), &mut self.feed);
         let at = feed.stale.pop_front().expect("an imbalance is due") as usize;
         let symbol = feed.instruments[at].address.symbol;
         let is_ending = feed.is_uncrossing(symbol)
@@ -316,7 +316,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let Indicative { price, paired, side, surplus, levels } =
             self.machine.indicative(symbol, extent == Imbalances::Full).unwrap_or(none);
         let used_ns =
-            IMBALANCE_NS + if is_bounded { u64::from(levels) * IMBALANCE_LEVEL_NS } else { 0 };
+            IMBALANCE_NS + if works_in_steps { u64::from(levels) * IMBALANCE_LEVEL_NS } else { 0 };
         feed.imbalances_until = Nanos(feed.imbalances_until.max(feed.stamp.time).0 + used_ns);
         let side = match side {
             _ if paired == Qty(0) => ImbalanceSide::NoCross,

@@ -14,9 +14,9 @@ use alloc::vec::Vec;
 use gavel_contract::{Amendment, Discard, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::BURST;
 use gavel_types::{
-    AccountRange, CancelReason, FirmEntry, FirmId, LogRecord, OperatorAction, OperatorCommand,
-    SessionSlot, Stamp, StpInstruction, SymbolId, Table, TrdMatchId, VenueCommand, VenueStep,
-    planted,
+    AccountRange, CancelReason, Feature, FirmEntry, FirmId, LogRecord, OperatorAction,
+    OperatorCommand, SessionSlot, Stamp, StpInstruction, SymbolId, Table, TrdMatchId, VenueCommand,
+    VenueStep, planted,
 };
 
 const STEPS_PER_CALL: usize = 16;
@@ -189,7 +189,7 @@ impl<M: OrderMachine> Sessioned<M> {
     fn is_outdated(&self, revision: u64) -> bool {
         let (register, last) = (&self.register, self.register.revision());
         let is_spared = || {
-            self.has_shares()
+            self.has(Feature::Revisions)
                 && revision < last
                 && !register.revisions.outdate(revision, &register.staged.steps)
         };
@@ -198,8 +198,10 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Adds the staged change to the audit trail.
     fn note_change(&mut self, stamp: Stamp, commit: &VenueCommand) {
-        let author =
-            commit.read::<[u64; 3]>().map(|[.., author]| author).filter(|_| self.has_shares());
+        let author = commit
+            .read::<[u64; 3]>()
+            .map(|[.., author]| author)
+            .filter(|_| self.has(Feature::Revisions));
         let Register { trail, staged, revisions, .. } = &mut self.register;
         if staged.steps.last().is_some_and(|it| (it.step, it.part) == (VenueStep::Sift, 0)) {
             return;
@@ -306,7 +308,10 @@ impl<M: OrderMachine> Sessioned<M> {
                 return control
                     .map_or(StepResult::Done, |it| self.control_session(stamp, &it, out));
             }
-            (_, None) if step.table == Table::Settings.code() && self.has_shares() => {
+            (_, None)
+                if step.table == Table::Settings.code()
+                    && self.has(Feature::CompleteMarketData) =>
+            {
                 // The settings say how much the feed tells of running auctions.
                 feed::tell_of_all(out);
                 self.store(stamp, &step);
@@ -349,7 +354,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Applies a Put or a Remove.
     fn store(&mut self, stamp: Stamp, row: &VenueCommand) {
         let Some(table) = Table::from_code(row.table) else { return };
-        let (rows_max, has_shares) = (self.rows_max(), self.has_shares());
+        let (rows_max, reuses_slots) = (self.rows_max(), self.has(Feature::SlotReuse));
         let (firm, Self { machine, register, .. }) = (FirmId(row.id as u32), self);
         let mut amend = |amendment| {
             let progress = machine.amend(stamp, &amendment, &mut Discard);
@@ -357,7 +362,7 @@ impl<M: OrderMachine> Sessioned<M> {
         };
         if row.part == 0 {
             let former = register.rows.entry(table, row.id).filter(|_| table == Table::Accounts);
-            let has_left = has_shares && register.firm(firm).is_some_and(|it| it.has_left);
+            let has_left = reuses_slots && register.firm(firm).is_some_and(|it| it.has_left);
             for account in former.flat_map(accounts_in) {
                 amend(Amendment::Disown(account, firm));
                 has_left.then(|| amend(Amendment::Close(AccountRange::only(account))));

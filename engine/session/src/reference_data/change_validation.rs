@@ -12,9 +12,9 @@ use gavel_types::limits::{
     CALENDARS_MAX, CHANGE_STEPS_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, STOP_ROWS_MAX,
 };
 use gavel_types::{
-    Account, AccountRange, Asset, BustEntry, BustSide, DefineSymbol, FirmEntry, FirmId, FixEntry,
-    InstrumentEntry, KeyEntry, Listing, Product, Ranges, SetBands, SettingsEntry, SteeringResult,
-    SymbolId, Table, TradeFunds, TradingPhase, TrdMatchId, VenueCommand, VenueStep,
+    Account, AccountRange, Asset, BustEntry, BustSide, DefineSymbol, Feature, FirmEntry, FirmId,
+    FixEntry, InstrumentEntry, KeyEntry, Listing, Product, Ranges, SetBands, SettingsEntry,
+    SteeringResult, SymbolId, Table, TradeFunds, TradingPhase, TrdMatchId, VenueCommand, VenueStep,
 };
 use zerocopy::{FromBytes, IntoBytes, TryFromBytes};
 
@@ -71,18 +71,22 @@ impl<M: OrderMachine> Sessioned<M> {
                 VenueStep::Put | VenueStep::Remove => self.check_row(step, &mut tally)?,
                 VenueStep::Bust => self.check_bust(step, &steps[..at], &mut tally)?,
                 VenueStep::Revise => {
-                    let is_fix =
-                        self.has_shares() && (step.table, step.part) == (Table::Fix.code(), 0);
+                    let is_fix = self.has(Feature::Revocation)
+                        && (step.table, step.part) == (Table::Fix.code(), 0);
                     let is_known = self.register.rows.first(Table::Fix, step.id).is_some();
                     (is_fix && is_known && is_valid(step)).then_some(()).ok_or(invalid(step))?;
                 }
-                VenueStep::SessionControl if self.has_shares() && steps.len() == 1 => {
+                VenueStep::SessionControl
+                    if self.has(Feature::EmergencyControls) && steps.len() == 1 =>
+                {
                     self.check_session_control(step)?;
                 }
-                VenueStep::CountAccount | VenueStep::CountFirm if !self.has_shares() => {
+                VenueStep::CountAccount | VenueStep::CountFirm
+                    if !self.has(Feature::BoundedWork) =>
+                {
                     return Err(invalid(step));
                 }
-                VenueStep::Data if self.has_shares() => {}
+                VenueStep::Data if self.has(Feature::Products) => {}
                 _ => self.check_command(step, &steps[..at], &mut tally)?,
             }
             tally.previous = Some(step);
@@ -125,7 +129,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Most rows of the register, including any that the rules reserve for emergency stops.
     pub(super) fn rows_max(&self) -> usize {
-        let reserve = if self.has_shares() { STOP_ROWS_MAX } else { 0 };
+        let reserve = if self.has(Feature::EmergencyControls) { STOP_ROWS_MAX } else { 0 };
         if M::HAS_VENUE { REGISTER_ROWS_MAX + reserve } else { 0 }
     }
 
@@ -141,8 +145,8 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     fn check_row(&self, row: &VenueCommand, tally: &mut Tally<'_>) -> Result<(), ChangeRefusal> {
-        let table =
-            Table::from_code(row.table).filter(|it| *it < Table::Shares || self.has_shares());
+        let table = Table::from_code(row.table)
+            .filter(|it| *it < Table::Shares || self.has(Feature::Quotas));
         let table = table.ok_or(invalid(row))?;
         let (rows, is_put) = (&self.register.rows, row.step == VenueStep::Put);
         let follows = tally.previous.is_some_and(|it| {

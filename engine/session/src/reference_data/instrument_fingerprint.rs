@@ -6,8 +6,8 @@
 use crate::Sessioned;
 use gavel_contract::OrderMachine;
 use gavel_types::{
-    Body, BusinessRejectReason, Command, Name, RejectedMessage, RulesVersion, SecurityMark,
-    SymbolId, planted,
+    Body, BusinessRejectReason, Command, Feature, Name, RejectedMessage, SecurityMark, SymbolId,
+    planted,
 };
 use gavel_wire::client::refusal;
 
@@ -34,7 +34,7 @@ impl<M: OrderMachine> Sessioned<M> {
         symbol: SymbolId,
         mark: SecurityMark,
     ) -> Option<RejectedMessage> {
-        if self.regime.rules < RulesVersion::BOUNDED || planted!(self, MarkIgnored) {
+        if !self.has(Feature::Fingerprints) || planted!(self, MarkIgnored) {
             return None;
         }
         let qty_scale = self.machine.symbol_state(symbol)?.definition.qty_scale;

@@ -12,8 +12,8 @@ use crate::{Session, Sessioned, feed};
 use gavel_contract::{OrderMachine, Outbox, StepResult};
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
-    Account, Body, BusinessRejectReason, Command, FirmId, InstrumentQuery, KeyRole, Listing,
-    LogRecord, NewOrder, RejectedMessage, ReplaceOrder, Report, SessionSlot, SessionUuid,
+    Account, Body, BusinessRejectReason, Command, Feature, FirmId, InstrumentQuery, KeyRole,
+    Listing, LogRecord, NewOrder, RejectedMessage, ReplaceOrder, Report, SessionSlot, SessionUuid,
     SteeringReport, SteeringResult, Table, VenueCommand, planted,
 };
 use gavel_wire::client::refusal;
@@ -105,7 +105,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let firm = entry.map_or_else(|| self.firm_of_key(key_id), |entry| entry.firm);
         self.order_shares.join(SessionSlot(slot as u32), firm);
         let own = self.register.firm(firm);
-        let has_left = self.has_shares() && own.is_some_and(|it| it.has_left);
+        let has_left = self.has(Feature::Revocation) && own.is_some_and(|it| it.has_left);
         let session = &mut self.sessions[slot];
         (session.firm, session.is_kept) = (firm, entry.is_some() && !has_left);
         session.default_account = own.map_or(Account(0), |it| it.default_account);
@@ -128,7 +128,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Updates the firm and the role of each session that the change being committed may affect.
     /// Marks the sessions that may now have orders for another firm's accounts.
     pub(super) fn review_sessions(&mut self) {
-        let concerned = Concerned::by(&self.register.staged.steps, !self.has_shares());
+        let concerned = Concerned::by(&self.register.staged.steps, !self.has(Feature::Revocation));
         let mut regrouped = [false; FIRMS_MAX as usize + 1];
         let tables = [Table::Accounts, Table::Range].map(Table::code);
         for step in self.register.staged.steps.iter().filter(|it| tables.contains(&it.table)) {
@@ -212,7 +212,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Adds an administrative request to the audit trail.
     fn note_request(&mut self, LogRecord { stamp, command }: &LogRecord, body: &Body<'_>) {
         let (key_id, is_shared) =
-            (self.sessions[command.session.0 as usize].key_id, self.has_shares());
+            (self.sessions[command.session.0 as usize].key_id, self.has(Feature::Revisions));
         self.register.trail.add_request(*stamp, key_id, command, is_shared);
         if is_shared {
             self.register.revisions.note_request(self.register.trail.last, body);
@@ -223,7 +223,7 @@ impl<M: OrderMachine> Sessioned<M> {
     #[cold]
     pub(crate) fn refuse_role(&mut self, record: &LogRecord, right: Right, out: &mut impl Outbox) {
         let LogRecord { stamp, command } = record;
-        if right == Right::Steer && self.has_shares() {
+        if right == Right::Steer && self.has(Feature::Revisions) {
             let key_id = self.sessions[command.session.0 as usize].key_id;
             self.register.trail.add_refused(*stamp, key_id, command);
         }
@@ -236,7 +236,7 @@ impl<M: OrderMachine> Sessioned<M> {
     pub fn changed_at(&self) -> (u64, u64) {
         let (Revisions { any, entries, .. }, last) =
             (&*self.register.revisions, self.register.revision());
-        if self.has_shares() { (*any, *entries) } else { (last, last) }
+        if self.has(Feature::Revisions) { (*any, *entries) } else { (last, last) }
     }
 
     /// Handles the part of a query or an administrative request that concerns the register.

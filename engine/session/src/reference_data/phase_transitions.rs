@@ -16,8 +16,8 @@ use alloc::vec::Vec;
 use gavel_contract::{Amendment, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::{AUCTION_DELAY_NS_MAX, BURST, CALENDARS_MAX};
 use gavel_types::{
-    CalendarId, Command, Listing, LogRecord, Nanos, Price, SeqNo, SessionSlot, SetPhase, Stamp,
-    SymbolId, Table, TradingDay, TradingPhase, planted,
+    CalendarId, Command, Feature, Listing, LogRecord, Nanos, Price, SeqNo, SessionSlot, SetPhase,
+    Stamp, SymbolId, Table, TradingDay, TradingPhase, planted,
 };
 
 const SYMBOLS_PER_CALL: usize = 64;
@@ -155,7 +155,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let Some(step) = self.turns.pass else {
             self.turns.sum_up(&self.register, stamp.time);
             self.turns.pass = Some(0);
-            if self.has_shares() {
+            if self.has(Feature::SafePhaseChanges) {
                 self.turns.last_pass = [self.turns.done, stamp.time];
             }
             return self.machine.advance(stamp, &mut Numbering::new(out, &mut self.sessions));
@@ -208,7 +208,9 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         self.notices.changed = Some(symbol);
         let is_late = self.turns.pass.is_some() && self.turns.of_symbol.is_late;
-        if phase != TradingPhase::Closed || is_late && before.is_collecting() && self.has_shares() {
+        if phase != TradingPhase::Closed
+            || is_late && before.is_collecting() && self.has(Feature::SafePhaseChanges)
+        {
             let ends_halt = planted!(self, CalendarEndsHalt);
             return self.amend(stamp, &Amendment::Turn { symbol, phase, ends_halt }, out);
         }
@@ -237,7 +239,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let pass = if self.turns.due <= now { [before, now] } else { self.turns.last_pass };
         let is_over =
             turn.phase == TradingPhase::Closed || closes_late(&self.register, calendar, pass);
-        (!is_over || !self.has_shares()).then_some(turn.day)
+        (!is_over || !self.has(Feature::SafePhaseChanges)).then_some(turn.day)
     }
 
     /// The phase that a symbol's calendar has at this time; without a calendar, Continuous.

@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use gavel_contract::{OrderMachine, Outbox, StepResult};
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
-    Command, ExecRejected, FirmId, LogRecord, NewOrder, OrdStatus, OrdType, OrderId,
+    Command, ExecRejected, Feature, FirmId, LogRecord, NewOrder, OrdStatus, OrdType, OrderId,
     OrderRejectReason, OrderState, Qty, Report, SessionSlot, Share, SharesEntry, Table,
     TimeInForce,
 };
@@ -80,7 +80,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Derives the shares from the register and the limits in force.
     pub(crate) fn take_shares(&mut self) {
         let (has_default, orders_max) =
-            (self.has_shares() && self.register.has_default_shares(), self.orders_max());
+            (self.has(Feature::Quotas) && self.register.has_default_shares(), self.orders_max());
         let own = &mut self.order_shares;
         own.firms.iter_mut().for_each(|(share, _)| *share = 0);
         own.has_default = has_default;

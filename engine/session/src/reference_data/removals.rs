@@ -8,14 +8,14 @@
 use crate::Sessioned;
 use gavel_contract::{Amendment, Discard, OrderMachine, StepResult};
 use gavel_types::{
-    FirmEntry, FirmId, InstrumentEntry, Listing, OperatorAction, RiskLimits, SessionControl,
-    SessionUuid, Stamp, SymbolId, Table, VenueCommand, VenueStep,
+    Feature, FirmEntry, FirmId, InstrumentEntry, Listing, OperatorAction, RiskLimits,
+    SessionControl, SessionUuid, Stamp, SymbolId, Table, VenueCommand, VenueStep,
 };
 
 impl<M: OrderMachine> Sessioned<M> {
     /// Before a change applies, protects the places of the symbols that it needs from reuse.
     pub(super) fn keep_places(&mut self, stamp: Stamp) {
-        if self.has_shares() {
+        if self.has(Feature::SlotReuse) {
             for symbol in self.register.staged.steps.iter().filter_map(kept_by) {
                 tell(&mut self.machine, stamp, &Amendment::Keep(symbol));
             }
@@ -24,7 +24,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// After a change, frees the places of the instruments and firms that it delisted or removed.
     pub(super) fn give_back(&mut self, stamp: Stamp) {
-        if !self.has_shares() {
+        if !self.has(Feature::SlotReuse) {
             return;
         }
         for step in &self.register.staged.steps {
@@ -44,7 +44,11 @@ impl<M: OrderMachine> Sessioned<M> {
     /// because a session with any of those never frees its slot.
     pub(super) fn release_removed_sessions(&mut self, stamp: Stamp) {
         use OperatorAction::{Release, SetLimits, Start};
-        for nth in 0..if self.has_shares() { self.register.staged.steps.len() } else { 0 } {
+        for nth in 0..if self.has(Feature::EmergencyControls) {
+            self.register.staged.steps.len()
+        } else {
+            0
+        } {
             let step = self.register.staged.steps[nth];
             let (session, limits) = (SessionUuid::of_fix(step.id), RiskLimits::default());
             if step.table != Table::Fix.code() || self.register.fix_session(&session).is_some() {

@@ -10,7 +10,7 @@ use super::change_validation::is_valid;
 use super::revisions::Revisions;
 use crate::Sessioned;
 use gavel_contract::{BadState, OrderMachine, StateSink, StateSource};
-use gavel_types::{Nanos, Stamp, Table, VenueCommand, VenueStep};
+use gavel_types::{Feature, Nanos, Stamp, Table, VenueCommand, VenueStep};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
 
 #[derive(FromBytes, IntoBytes, Immutable)]
@@ -43,7 +43,7 @@ impl<M: OrderMachine> Sessioned<M> {
         out.put(staged.steps.as_bytes());
         out.put(&staged.note);
         self.register.trail.save(out);
-        if self.has_shares() {
+        if self.has(Feature::Revisions) {
             self.register.revisions.save(out);
             out.put(self.turns.last_pass.as_bytes());
             out.put(self.teller.done.as_bytes());
@@ -59,7 +59,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     pub(crate) fn restore_register(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
-        let (rows_max, has_shares) = (self.rows_max(), self.has_shares());
+        let (rows_max, has_revisions) = (self.rows_max(), self.has(Feature::Revisions));
         let (mut head, register) = (Head::new_zeroed(), &mut self.register);
         from.take(head.as_mut_bytes())?;
         let mut last = None;
@@ -82,7 +82,7 @@ impl<M: OrderMachine> Sessioned<M> {
         staged.note.resize(head.note_bytes as usize, 0);
         from.take(&mut staged.note)?;
         register.trail.restore(from)?;
-        if has_shares {
+        if has_revisions {
             register.revisions.restore(from)?;
             from.take(self.turns.last_pass.as_mut_bytes())?;
             from.take(self.teller.done.as_mut_bytes())?;

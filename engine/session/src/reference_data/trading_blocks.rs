@@ -8,7 +8,7 @@
 use crate::symbol_move::MoveState;
 use crate::{Sessioned, feed};
 use gavel_contract::{OrderMachine, Outbox, SymbolState};
-use gavel_types::{KillScope, OperatorAction, OperatorCommand, SymbolId, TradingPhase};
+use gavel_types::{Feature, KillScope, OperatorAction, OperatorCommand, SymbolId, TradingPhase};
 
 /// A pass over all symbols, which tells subscribers of those that a block may have changed.
 #[derive(Clone, Copy, Debug)]
@@ -26,7 +26,7 @@ pub(crate) fn shown_phase(phase: TradingPhase, is_blocked: bool) -> TradingPhase
 impl<M: OrderMachine> Sessioned<M> {
     pub(crate) fn shows_block(&self, state: &SymbolState) -> bool {
         let is_moving = self.move_state(state.definition.symbol).0 != MoveState::Open;
-        self.has_shares() && (state.is_blocked || is_moving)
+        self.has(Feature::CompleteMarketData) && (state.is_blocked || is_moving)
     }
 
     /// Notes an operator's command that the machine is about to apply.
@@ -40,7 +40,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Notes a stop or a kill switch that the machine is about to set or lift.
     pub(super) fn note_switch(&mut self, (scope, target): (KillScope, u32), out: &mut impl Outbox) {
         match scope {
-            _ if !self.has_shares() => {}
+            _ if !self.has(Feature::CompleteMarketData) => {}
             KillScope::Venue => {
                 self.notices.pass = Some(Pass { next: 0, only_blocked: false });
                 feed::tell_of_all(out);

@@ -21,8 +21,8 @@ use alloc::vec::Vec;
 use closed_fix_sessions::Closed;
 use gavel_contract::{BadState, CopyRule, OrderMachine, StateSink, StateSource};
 use gavel_types::{
-    AdminStart, Body, EstablishSession, EstablishmentRejectCode, FirmId, Index, KeyRole, LogRecord,
-    Memo, Nanos, RulesVersion, SessionSlot, Stamp, Term,
+    AdminStart, Body, EstablishSession, EstablishmentRejectCode, Feature, FirmId, Index, KeyRole,
+    LogRecord, Memo, Nanos, RulesVersion, SessionSlot, Stamp, Term,
 };
 use outages::Breaks;
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
@@ -96,7 +96,7 @@ impl Rollbacks {
         (self.started, self.witness) = (stamp, NO_WITNESS);
         let is_quorum = start.incarnation & AdminStart::UNDER_QUORUM != 0;
         self.quorum_since = if is_quorum { self.quorum_since.min(stamp.term) } else { NO_TERM };
-        if rules < RulesVersion::BOUNDED {
+        if !rules.has(Feature::Rollbacks) {
             (self.started, self.quorum_since) = (Stamp::default(), NO_TERM);
             self.list.clear();
             self.breaks.clear();
@@ -169,7 +169,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let flags = memo.bytes[0] & (Memo::FIX_CLOSED | Memo::FIX_OPEN);
         if flags != 0
             && M::HAS_VENUE
-            && self.has_shares()
+            && self.has(Feature::Rollbacks)
             && let Some(id) = self.sessions[record.command.session.0 as usize].uuid.fix_id()
         {
             self.rollbacks.closed.set(id, flags == Memo::FIX_CLOSED, record.stamp.time);
@@ -194,8 +194,8 @@ impl<M: OrderMachine> Sessioned<M> {
             && (is_start || is_first)
             && self.applied != Index(0)
             // A snapshot under older rules may lack the time of its last record.
-            && self.regime.rules >= RulesVersion::REGISTER
-            && self.rules_at(next) >= RulesVersion::BOUNDED
+            && self.has(Feature::ReferenceData)
+            && self.rules_at(next).has(Feature::Rollbacks)
         {
             self.rollbacks.breaks.add(self.machine.reached(), next.stamp, is_start);
         }
@@ -204,7 +204,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Notes that `first` begins a new history after the term `last`. Call it before that record
     /// fires any timer.
     pub(crate) fn note_new_history(&mut self, last: Term, first: &LogRecord) {
-        if self.rules_at(first) < RulesVersion::BOUNDED {
+        if !self.rules_at(first).has(Feature::Rollbacks) {
             return;
         }
         if first.stamp.term.follows_rollback(last) {

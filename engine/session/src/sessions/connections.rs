@@ -7,7 +7,7 @@ use gavel_contract::{OrderMachine, Outbox, StepResult};
 use gavel_types::limits::GAP_MAX;
 use gavel_types::{
     AdminStart, ConnId, ConnectionClosed, DisconnectCause, DisconnectSession, EstablishSession,
-    EstablishmentAccepted, EstablishmentRefused, EstablishmentRejectCode, FinishSending,
+    EstablishmentAccepted, EstablishmentRefused, EstablishmentRejectCode, Feature, FinishSending,
     FlowFinished, Nanos, NegotiateSession, NegotiationAccepted, NegotiationRefused,
     NegotiationRejectCode, NotAppliedRange, Regime, Report, ReportNo, RulesVersion, SeqNo,
     SessionSlot, SessionUuid, Stamp, planted,
@@ -27,10 +27,10 @@ impl<M: OrderMachine> Sessioned<M> {
         start: &AdminStart,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let had_shares = self.has_shares();
+        let had_revisions = self.has(Feature::Revisions);
         self.note_who_is_away(stamp, start);
         self.rollbacks.note_start(stamp, start, self.regime.rules);
-        if self.has_shares() && !had_shares {
+        if self.has(Feature::Revisions) && !had_revisions {
             self.upgrade_register(stamp);
             self.show_older_blocks(out);
         }
@@ -229,8 +229,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let cod_at = self.sessions[slot.0 as usize].cod_at;
         let reads_notices = self.has_register() && ask.reads_notices == 1;
         // A finished session with live orders takes requests again, so that they can be cancelled.
-        let reopens =
-            self.regime.rules >= RulesVersion::BOUNDED && self.machine.live_orders(slot) > 0;
+        let reopens = self.has(Feature::Revocation) && self.machine.live_orders(slot) > 0;
         let at = self.by_conn.partition_point(|other| *other < (ask.conn, slot));
         self.by_conn.insert(at, (ask.conn, slot));
         self.change(slot, |session| {
@@ -252,7 +251,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let session = self.sessions[slot.0 as usize];
         self.machine.set_participant(slot, session.participant());
         self.review_listener(slot.0 as usize);
-        let has_firm_orders = self.regime.rules >= RulesVersion::BOUNDED;
+        let has_firm_orders = self.has(Feature::FirmOrders);
         out.push(Report::establishment_accepted(
             stamp,
             slot,
@@ -290,7 +289,7 @@ impl<M: OrderMachine> Sessioned<M> {
             let entry = self.register.fix_session(&self.sessions[slot.0 as usize].uuid);
             let covers = match gone.cause {
                 // An operator who disables a FIX session has not asked to cancel its orders.
-                _ if self.has_shares() && entry.is_some_and(|it| it.is_disabled) => 0,
+                _ if self.has(Feature::Revocation) && entry.is_some_and(|it| it.is_disabled) => 0,
                 DisconnectCause::Terminated => COD_ON_TERMINATE,
                 _ => COD_ON_DISCONNECT,
             };

@@ -11,14 +11,14 @@
 use crate::{AWAITED_NS, Session, Sessioned};
 use gavel_contract::{BadState, OrderMachine};
 use gavel_types::{
-    Identity, KeyRole, Nanos, NegotiateSession, Regime, RulesVersion, SessionSlot, SessionUuid,
-    Share, VenueLimits,
+    Feature, Identity, KeyRole, Nanos, NegotiateSession, Regime, SessionSlot, SessionUuid, Share,
+    VenueLimits,
 };
 
 impl<M: OrderMachine> Sessioned<M> {
     /// True if the rules in force allow eviction.
     pub(crate) fn gives_way(&self) -> bool {
-        self.regime.rules >= RulesVersion::SESSIONS_GIVE_WAY
+        self.has(Feature::SessionEviction)
     }
 
     /// Switches to new limits and rules, from the next record on.
@@ -92,7 +92,9 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         let has_key = self.register.key(ask.key_id).map_or(ask.key_id == 0, |it| it.is_gateway);
         let is_gateway = has_key && ask.uuid.0.starts_with(&SessionUuid::GATEWAY);
-        self.has_shares() && is_gateway && nth <= reserved / 2 + cancelling.min(reserved / 4)
+        self.has(Feature::Quotas)
+            && is_gateway
+            && nth <= reserved / 2 + cancelling.min(reserved / 4)
     }
 
     /// The cancel-only sessions that are in use.
@@ -104,7 +106,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     #[inline(always)]
     pub(crate) fn is_cancel_only(&self, session: &SessionUuid) -> bool {
-        session.0.first_chunk() == Some(&SessionUuid::CANCEL_ONLY) && self.has_shares()
+        session.0.first_chunk() == Some(&SessionUuid::CANCEL_ONLY) && self.has(Feature::FirmOrders)
     }
 
     /// True if the key's firm may have another session, after evicting an idle one of its own if
@@ -112,7 +114,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// FIX sessions, which only an operator adds. Beside its share, a firm has one cancel-only
     /// session of each role at a time.
     pub(crate) fn fits_share(&mut self, now: Nanos, ask: &NegotiateSession) -> bool {
-        if !self.has_shares() || ask.role.may_steer() || self.is_fix(&ask.uuid) {
+        if !self.has(Feature::Quotas) || ask.role.may_steer() || self.is_fix(&ask.uuid) {
             return true;
         }
         let (firm, known) = (self.firm_of_key(ask.key_id), self.by_uuid.len() as u32);
@@ -152,7 +154,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// True if the session's firm may have another connection. The exemptions are those of
     /// [`Self::fits_share`].
     pub(crate) fn fits_connections(&self, session: &Session, role: KeyRole) -> bool {
-        if !self.has_shares() || role.may_steer() || self.is_fix(&session.uuid) {
+        if !self.has(Feature::Quotas) || role.may_steer() || self.is_fix(&session.uuid) {
             return true;
         }
         let mut connected = self.by_conn.iter().map(|(_, slot)| &self.sessions[slot.0 as usize]);

@@ -16,8 +16,9 @@ use alloc::vec::Vec;
 use gavel_contract::{OrderMachine, Outbox, StepResult, TransferOutcome};
 use gavel_types::limits::{BURST, PAGE_BALANCES_MAX, TRANSFER_WINDOW_MAX};
 use gavel_types::{
-    Account, AssetId, Balance, BalanceQuery, BalancesEnd, BusinessRejectReason, FirmId, LogRecord,
-    RejectedMessage, Report, SeqNo, SessionSlot, Stamp, Transfer, TransferReport, TransferResult,
+    Account, AssetId, Balance, BalanceQuery, BalancesEnd, BusinessRejectReason, Feature, FirmId,
+    LogRecord, RejectedMessage, Report, SeqNo, SessionSlot, Stamp, Transfer, TransferReport,
+    TransferResult,
 };
 use gavel_wire::client::refusal;
 
@@ -108,8 +109,8 @@ impl<M: OrderMachine> Sessioned<M> {
         if !is_own && !self.take_seq(record, out) {
             return StepResult::Done;
         }
-        let may =
-            self.has_shares() && (is_own || self.is_custodian(&self.sessions[slot.0 as usize]));
+        let may = self.has(Feature::Ledger)
+            && (is_own || self.is_custodian(&self.sessions[slot.0 as usize]));
         let asked = Transfer { is_reentry: asked.is_reentry && is_own, ..*asked };
         let outcome = self.machine.ledger_mut().filter(|_| may).map(|it| it.transfer(&asked));
         self.teller.last = outcome.map(|it| (record.stamp, it)).or(self.teller.last);
@@ -157,7 +158,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let session @ Session { uuid, key_id, role, firm, .. } = self.sessions[at];
         let (sight, is_named) = (self.sight(&session), asked.account != Account(0));
         let is_foreign = is_named && ![ALL, self.sight_for(asked.account)].contains(&sight);
-        if is_foreign || !self.has_shares() || self.role_of(&uuid, key_id, role).is_none() {
+        if is_foreign || !self.has(Feature::Ledger) || self.role_of(&uuid, key_id, role).is_none() {
             return self.refuse_account(record, out);
         }
         if !is_named && firm == FirmId::NONE && asked.subscribes == 0 {

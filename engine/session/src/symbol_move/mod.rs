@@ -23,8 +23,8 @@ use super::sessions::report_numbering::Numbering;
 use super::sessions::timers::Pause;
 use gavel_contract::{MoveRefusal, MoveRow, OrderMachine, Outbox, StepResult};
 use gavel_types::{
-    Body, BusinessRejectReason, Command, Index, LogRecord, MassActionScope, MoveCommand, MoveStep,
-    Nanos, Price, RejectedMessage, RulesVersion, SeqNo, SessionSlot, SetPhase, Stamp, SymbolId,
+    Body, BusinessRejectReason, Command, Feature, Index, LogRecord, MassActionScope, MoveCommand,
+    MoveStep, Nanos, Price, RejectedMessage, SeqNo, SessionSlot, SetPhase, Stamp, SymbolId,
     TradingPhase, routing,
 };
 use gavel_wire::client::refusal;
@@ -34,7 +34,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// True if the matching rules in force support moves.
     #[must_use]
     pub fn has_moves(&self) -> bool {
-        self.regime.rules >= RulesVersion::SYMBOLS_MOVE
+        self.has(Feature::SymbolMoves)
     }
 
     /// A symbol's state, and the number of its last move here; Open and 0 if there was none.
@@ -99,13 +99,13 @@ impl<M: OrderMachine> Sessioned<M> {
         } else {
             let has_left = command.step == MoveStep::Release
                 && self.move_state(command.symbol).0 == MoveState::Released
-                && self.regime.rules >= RulesVersion::BOUNDED;
+                && self.has(Feature::CompleteMarketData);
             if has_left && self.tell_departure(stamp, command.symbol, out) == StepResult::Paused {
                 self.pause = Some(Pause::Waiting(*record));
                 return StepResult::Paused;
             }
             let ends = [MoveStep::Open, MoveStep::Thaw, MoveStep::Release].contains(&command.step);
-            let blocks = command.step == MoveStep::Freeze && self.has_shares();
+            let blocks = command.step == MoveStep::Freeze && self.has(Feature::CompleteMarketData);
             self.notices.changed = (ends || blocks).then_some(command.symbol);
             crate::feed::tell(out, command.symbol);
             self.await_expiry(command.symbol);

@@ -88,7 +88,7 @@ fn a_change_beyond_a_limit_is_refused() {
 #[test]
 fn the_audit_trail_has_notes_and_requests_and_under_rules_4_drops_the_oldest() {
     let mut venue = with_firms();
-    venue.start(RulesVersion::REGISTER);
+    venue.start(RulesVersion(4));
     venue.send(ADMIN, Application::SetPhase(phase(TradingPhase::Halt)));
     venue.restart();
     let causes: Vec<_> = venue.fast.register().audit(0).map(|it| it.cause).collect();

@@ -76,7 +76,7 @@ fn an_instrument_that_a_change_lists_again_keeps_its_place_and_so_does_a_planned
 #[test]
 fn rules_4_give_nothing_back_and_the_upgrade_gives_back_all() {
     let mut venue = small();
-    venue.start(RulesVersion::REGISTER);
+    venue.start(RulesVersion(4));
     let like = venue.definition(SYMBOL);
     for id in [3, 4] {
         venue.must(|draft| list(draft, &like, id));
@@ -85,7 +85,7 @@ fn rules_4_give_nothing_back_and_the_upgrade_gives_back_all() {
     }
     assert!(is_no_room(venue.change(|draft| list(draft, &like, 5))));
     assert_eq!(venue.try_order(1, order(1, Side::Buy, 5, 0)), ["1: RiskPosition"]);
-    venue.start(RulesVersion::BOUNDED);
+    venue.start(RulesVersion(5));
     venue.connect(1, 1, 0);
     venue.must(|draft| list(draft, &like, 5));
     assert_eq!(venue.try_order(1, order(1, Side::Buy, 5, 0)), ["1: new"]);

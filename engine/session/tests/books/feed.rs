@@ -275,11 +275,11 @@ fn an_instrument_is_shown_as_halted_until_its_last_block_is_lifted() {
 #[test]
 fn a_stop_under_older_rules_is_shown_from_the_upgrade_on() {
     let mut venue = Cluster::new(on_itch(&[SYMBOL]));
-    venue.start(RulesVersion::REGISTER);
+    venue.start(RulesVersion(4));
     venue.change_session(270_104);
     venue.told();
     assert_eq!(venue.switch(KillScope::Venue, OperatorAction::Stop), "");
-    venue.start(RulesVersion::BOUNDED);
+    venue.start(RulesVersion(5));
     assert_eq!(venue.told(), "H1 Halted");
 }
 

@@ -245,7 +245,7 @@ fn a_new_session_shows_a_large_book_in_short_steps() {
 fn a_session_of_the_former_rules_still_begins_within_one_record() {
     let mut run = Run::new(0);
     run.venue.change_session(0);
-    let regime = Regime { rules: RulesVersion::REGISTER, limits: VenueLimits::default() };
+    let regime = Regime { rules: RulesVersion(4), limits: VenueLimits::default() };
     let mut old =
         Cluster::new(BookPlan { symbols: on_itch(&TRADED).symbols, ..BookPlan::for_orders(8_192) });
     old.naive = None;

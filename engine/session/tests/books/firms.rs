@@ -228,7 +228,7 @@ fn a_bust_passes_over_a_revoked_keys_session_and_waits_for_a_move() {
 
 #[test]
 fn a_finished_session_can_come_back_to_cancel_its_orders() {
-    for (rules, reopens) in [(RulesVersion::REGISTER, false), (RulesVersion::BOUNDED, true)] {
+    for (rules, reopens) in [(RulesVersion(4), false), (RulesVersion(5), true)] {
         let mut venue = with_firms();
         venue.start(rules);
         assert!(venue.reconnect(1, 1, false));

@@ -76,7 +76,7 @@ fn an_id_with_another_name_takes_no_new_order_but_its_live_ones_can_be_changed()
 #[test]
 fn older_rules_ignore_marks_as_older_members_do() {
     let mut venue = with_firms();
-    venue.start(RulesVersion::REGISTER);
+    venue.start(RulesVersion(4));
     assert!(venue.reconnect(1, 1, true));
     let meant = InstrumentNotice { qty_scale: 3, ..rename(&mut venue, OTHER, "OTHER") };
     assert_eq!(refused_tags(&mut venue, &meant), [0; 4]);

@@ -56,7 +56,7 @@ fn noted(venue: &Cluster) -> [usize; 2] {
 #[test]
 fn a_restore_is_in_the_audit_trail_unless_the_rules_are_older() {
     assert_eq!(noted(&restored(RulesVersion::CURRENT, 1)), [1, 1]);
-    assert_eq!(noted(&restored(RulesVersion::REGISTER, 1)), [0, 0]);
+    assert_eq!(noted(&restored(RulesVersion(4), 1)), [0, 0]);
 }
 
 #[test]

@@ -66,11 +66,11 @@ fn a_change_is_outdated_by_what_it_would_overwrite_and_under_rules_4_by_everythi
     };
     assert_eq!(after_bands(&mut venue, OTHER), Ok(()));
     assert_eq!(after_bands(&mut venue, SYMBOL), Err(ChangeRefusal::Outdated));
-    venue.start(RulesVersion::REGISTER);
+    venue.start(RulesVersion(4));
     assert_eq!(after_bands(&mut venue, OTHER), Err(ChangeRefusal::Outdated));
     let revision = Some(venue.fast.register().revision());
     venue.must(|draft| draft.key(3, &key(1), ""));
-    venue.start(RulesVersion::BOUNDED);
+    venue.start(RulesVersion(5));
     let late = stops()[0].commands(1, revision, b"");
     assert_eq!(venue.commit(&late), Err(ChangeRefusal::Outdated), "the upgrade forgets no change");
 }
@@ -116,7 +116,7 @@ fn limits_and_switches_from_before_the_first_logon_check_the_first_order() {
 #[test]
 fn rules_4_refuse_the_steps_that_they_do_not_have() {
     let mut venue = with_fix_session();
-    venue.start(RulesVersion::REGISTER);
+    venue.start(RulesVersion(4));
     let refusals = [
         venue.change(|draft| draft.fix_rights(FIX, &zeroed())),
         venue.change(|draft| draft.count_firm(FirmId(1))),

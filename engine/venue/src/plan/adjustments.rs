@@ -10,13 +10,13 @@ use gavel_api::Problem;
 use gavel_api::model::{self, Listing, PositionChange};
 use gavel_book::SymbolSettings;
 use gavel_text::{Marks, plain};
-use gavel_types::{Account, Price, SetPosition, Split};
+use gavel_types::{Account, Feature, Price, SetPosition, Split};
 
 impl Planner<'_> {
     pub(super) fn split(&mut self, word: &str, asked: &model::Split) -> Result<(), Problem> {
         let (was, &model::Split { new, old, cancel_orders }) = (defined(self.before, word)?, asked);
         let (symbol, place) = (was.definition.symbol, Place::new("instrument", 0, Some(word)));
-        self.require_shares("split").map_err(|flaw| place.refuse(flaw))?;
+        self.require(Feature::Adjustments, "split").map_err(|flaw| place.refuse(flaw))?;
         if was.product.contract.funding.is_funded() {
             let what = "would leave the balances of a funded instrument in the old units";
             let fix =
@@ -61,7 +61,7 @@ format!("Its counted positions and its own limits on quantity are taken times {n
     pub(super) fn position(&mut self, word: &str, asked: &PositionChange) -> Result<(), Problem> {
         let (venue, place) = (self.before, Place::new("instrument", 0, Some(word)));
         let symbol = defined(venue, word)?.definition.symbol;
-        self.require_shares("position").map_err(|flaw| place.refuse(flaw))?;
+        self.require(Feature::Adjustments, "position").map_err(|flaw| place.refuse(flaw))?;
         let holder = match (asked.account, &asked.firm) {
             (Some(account @ 1..), None) => of_account(Account(account)),
             (None, Some(name)) => of_firm(venue.firm(name)?),

@@ -18,7 +18,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Calendar, Key, Listing};
 use gavel_config::Settings;
 use gavel_contract::{SessionKey, SymbolSpec, TradingHours};
-use gavel_types::{FirmId, Name, Nanos, SettingsEntry, Sharing, SymbolId, TradingPhase};
+use gavel_types::{Feature, FirmId, Name, Nanos, SettingsEntry, Sharing, SymbolId, TradingPhase};
 use key_file::unclaimed;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -157,7 +157,8 @@ impl Seed {
             (Planner::new(venue, context, Expects::Either), Self::default());
         let last = if venue.settings.is_some() { last } else { &nothing };
         if venue.settings.is_none() {
-            let sharing = if venue.has_shares { Sharing::On } else { Sharing::Undecided };
+            let sharing =
+                if venue.rules.has(Feature::Quotas) { Sharing::On } else { Sharing::Undecided };
             let settings = SettingsEntry { sharing, ..SettingsEntry::default() };
             planner.plan.draft.settings(planner.after.settings.insert(settings));
             planner.say("The venue is founded.".into());

@@ -7,7 +7,7 @@ use super::{Place, Planner};
 use gavel_api::Problem;
 use gavel_api::model::VenueSettings;
 use gavel_session::reference_data::Register;
-use gavel_types::{CalendarId, Nanos, SettingsEntry, TradingDay, TradingPhase};
+use gavel_types::{CalendarId, Feature, Nanos, SettingsEntry, TradingDay, TradingPhase};
 
 /// A week, which is well within the past turns that a schedule keeps.
 const BUST_HOURS_MAX: u32 = 168;
@@ -38,7 +38,7 @@ impl Planner<'_> {
             let fix = format!("The most is {BUST_HOURS_MAX}");
             return Err(place.flaw("bust_hours", format!("is {hours}"), &fix));
         }
-        self.require_shares("bust_hours").map_err(|flaw| place.refuse(flaw))?;
+        self.require(Feature::BustWindow, "bust_hours").map_err(|flaw| place.refuse(flaw))?;
         let settings = self.after.settings.get_or_insert_default();
         settings.bust_from_s = cutoff_s(settings, self.context.now);
         settings.bust_hours = hours as u8;

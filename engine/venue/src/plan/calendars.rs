@@ -10,7 +10,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Calendar, Listing};
 use gavel_config::Flaw;
 use gavel_types::limits::CALENDARS_MAX;
-use gavel_types::{CalendarId, Nanos, SymbolId, Table, TradingPhase, Turn};
+use gavel_types::{CalendarId, Feature, Nanos, SymbolId, Table, TradingPhase, Turn};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The calendars whose present phase changes, each with what its request allows. A renewal has no
@@ -56,12 +56,12 @@ impl Planner<'_> {
         if is_same && !reopens {
             return Ok((id, false));
         }
-        if rules.document.special_days.is_some() && !self.before.has_shares {
+        if rules.document.special_days.is_some() && !self.before.rules.has(Feature::SpecialHours) {
             let what = "needs version 5 of the matching rules";
             return Err(Flaw::new("special_days", what, "Run `gavel cluster upgrade` first"));
         }
         if rules.document.night.is_some() {
-            self.require_shares("night")?;
+            self.require(Feature::SpecialHours, "night")?;
         }
         let logged = match old.filter(|(old, _)| old.zone == rules.document.zone) {
             Some((old, turns)) => LoggedTurns::of(&Rules::parse(old)?, turns, now)?,
@@ -73,9 +73,9 @@ impl Planner<'_> {
         let (was, new) = (old.map_or(&[][..], |(_, turns)| turns), logged.schedule(&rules, now)?);
         let is_used = self.before.symbols.keys().any(|it| self.before.calendar_id(*it) == id);
         // Under older rules, an older build may lead next, and it would reopen the day then.
-        let may_reopen = reopens || !is_used || !self.before.has_shares;
+        let may_reopen = reopens || !is_used || !self.before.rules.has(Feature::SafePhaseChanges);
         let (turns, mut remark) = succeed(was, new, now, may_reopen)?;
-        if self.before.has_shares && cuts_extensions(&turns, now) {
+        if self.before.rules.has(Feature::VolatilityAuctions) && cuts_extensions(&turns, now) {
             remark += " A day begins as a closing auction ends, so that cannot be extended: if its \
                        price is out of range, it makes no trades.";
         }
@@ -159,7 +159,7 @@ impl Planner<'_> {
             [self.before, &self.after].map(|it| (it.calendar_id(symbol), it.listing(symbol)));
         if old == new
             && new.0 == calendar
-            && self.before.has_shares
+            && self.before.rules.has(Feature::SafePhaseChanges)
             && !self.before.moved.contains(&symbol)
         {
             self.plan.draft.phase(symbol, TradingPhase::Closed, None);

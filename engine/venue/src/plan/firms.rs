@@ -15,8 +15,8 @@ use gavel_book::Controls;
 use gavel_config::{Flaw, parse_stp};
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
-    Account, AccountRange, FirmEntry, FirmId, KillScope, Name, OperatorAction, Qty, RiskLimits,
-    SharesEntry, StpInstruction,
+    Account, AccountRange, Feature, FirmEntry, FirmId, KillScope, Name, OperatorAction, Qty,
+    RiskLimits, SharesEntry, StpInstruction,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,7 +58,7 @@ impl Planner<'_> {
                 let accounts = if has_left { lost.clone() } else { new.spans() };
                 self.note(Effect::Cancel(accounts), name.clone(), &granted);
             }
-            if !lost.is_empty() && !has_left && self.before.has_shares {
+            if !lost.is_empty() && !has_left && self.before.rules.has(Feature::Revocation) {
                 let consent = Consent { cancel_orders: one.cancel_orders, ..granted };
                 self.note(Effect::Disown(lost), name, &consent);
             }
@@ -108,11 +108,11 @@ impl Planner<'_> {
         let (range, fees) =
             self.before.firms.get(&id).map(|it| (it.range, it.fees)).unwrap_or_default();
         if new.range != range {
-            self.require_shares("account_range")?;
+            self.require(Feature::Ledger, "account_range")?;
             self.plan.draft.range(id, new.range.as_ref());
         }
         if new.fees != fees {
-            self.require_shares("maker_fee")?;
+            self.require(Feature::Ledger, "maker_fee")?;
             self.plan.draft.fees(id, new.fees.as_ref());
         }
         Ok(())

@@ -5,7 +5,7 @@ use crate::show;
 use gavel_api::Problem;
 use gavel_api::model::VenueSettings;
 use gavel_config::Flaw;
-use gavel_types::Imbalances;
+use gavel_types::{Feature, Imbalances};
 
 impl Planner<'_> {
     pub(super) fn imbalances(&mut self, given: &VenueSettings) -> Result<(), Problem> {
@@ -18,7 +18,8 @@ impl Planner<'_> {
         if self.after.settings.unwrap_or_default().imbalances == extent {
             return Ok(());
         }
-        self.require_shares("imbalances").map_err(|flaw| place.refuse(flaw))?;
+        self.require(Feature::CompleteMarketData, "imbalances")
+            .map_err(|flaw| place.refuse(flaw))?;
         let settings = self.after.settings.get_or_insert_default();
         settings.imbalances = extent;
         self.plan.draft.settings(settings);

@@ -17,8 +17,8 @@ use gavel_config::Flaw;
 use gavel_session::reference_data::Draft;
 use gavel_types::limits::REGISTER_ROWS_MAX;
 use gavel_types::{
-    Asset, FeedChannel, InstrumentEntry, KillScope, Name, OperatorAction, RiskLimits, SymbolId,
-    Table, TradingPhase,
+    Asset, Feature, FeedChannel, InstrumentEntry, KillScope, Name, OperatorAction, RiskLimits,
+    SymbolId, Table, TradingPhase,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -182,7 +182,8 @@ impl Planner<'_> {
         }
         let is_delisted =
             entry.listing == Listing::Delisted && old_entry.listing != Listing::Delisted;
-        let keeps = if self.before.has_shares { keeps_quantities } else { keeps_orders };
+        let keeps =
+            if self.before.rules.has(Feature::Products) { keeps_quantities } else { keeps_orders };
         let is_redefined = (new.definition, new.product) != (base.definition, base.product);
         let reasons = [
             (is_delisted, "delisting ends"),
@@ -195,7 +196,7 @@ impl Planner<'_> {
         if let Some(why) = why.filter(|_| orders > 0 && !may_cancel) {
             return Err(would_cancel(&format!("{why} its resting orders ({orders})")));
         }
-        let is_many = orders > CANCELS_AT_ONCE_MAX && self.before.has_shares;
+        let is_many = orders > CANCELS_AT_ONCE_MAX && self.before.rules.has(Feature::BoundedWork);
         if is_relabelled && orders > 0 || cancels && is_many && is_redefined {
             cancel_all(&mut self.plan.clearing, symbol);
         }
@@ -211,7 +212,7 @@ impl Planner<'_> {
         if entry != old_entry || old.is_none() || lacks_entry {
             self.put_entry(symbol, entry.clone());
         }
-        if is_redefined && orders > 0 && !cancels && self.before.has_shares {
+        if is_redefined && orders > 0 && !cancels && self.before.rules.has(Feature::Products) {
             self.note(Effect::Misfits(new.into()), self.after.label(symbol), consent);
         }
         if (new.bands, new.ranges) != (base.bands, base.ranges) {
@@ -227,7 +228,7 @@ impl Planner<'_> {
         let mut change =
             self.describe(old.as_ref().map(|it| (it, &old_entry)), (&new, &entry), phase);
         change.extend(old.map(|it| self.fate_of_orders(&it, phase, (orders, cancels))));
-        if is_delisted && self.before.has_shares {
+        if is_delisted && self.before.rules.has(Feature::SlotReuse) {
             change += " Its counted positions end.";
         }
         self.say(change);
@@ -236,7 +237,7 @@ impl Planner<'_> {
 
     fn put_definition(&mut self, old: &SymbolSettings, new: &SymbolSettings, may_cancel: bool) {
         let (symbol, currency) = (new.definition.symbol, old.product.contract.currency);
-        match self.before.has_shares {
+        match self.before.rules.has(Feature::Products) {
             true => self.plan.draft.specify(&new.definition, &new.product, may_cancel),
             false => self.plan.draft.define(&new.definition, may_cancel),
         };
@@ -266,7 +267,9 @@ impl Planner<'_> {
         let (auction, fate) =
             match old.phase.phase.is_collecting() && phase == Some(TradingPhase::Halt) {
                 false => ("", "stay"),
-                true if !self.before.has_shares => (" Its auction is uncrossed.", "trade or stay"),
+                true if !self.before.rules.has(Feature::SafePhaseChanges) => {
+                    (" Its auction is uncrossed.", "trade or stay")
+                }
                 true if old.after_call == Some(TradingPhase::Closed) => {
                     (crate::CLOSE_IS_CUT, "expire or stay")
                 }
@@ -297,7 +300,7 @@ impl Planner<'_> {
         let mut change = format!("Instrument {label} {verb}: {fields}.");
         change.extend(phase.map(|phase| format!(" Its phase is {}.", snake_case(&phase))));
         change.extend(has_new_rates.then_some(crate::funding::RATES_STAY));
-        if rescales && self.before.has_shares {
+        if rescales && self.before.rules.has(Feature::Adjustments) {
             change += " Its counted positions and its own limits are rounded to the new scale.";
         }
         if self.context.has_feed && was_on != Some(FeedChannel::of(&new.definition, &entry.name)) {

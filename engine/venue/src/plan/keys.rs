@@ -13,7 +13,7 @@ use gavel_api::model::Key;
 use gavel_config::{Flaw, parse_public_key, parse_role, parse_sessions};
 use gavel_contract::SessionKey;
 use gavel_types::limits::REGISTER_ROWS_MAX;
-use gavel_types::{FirmId, Identity, KeyEntry, KeyRole};
+use gavel_types::{Feature, FirmId, Identity, KeyEntry, KeyRole};
 use std::collections::{BTreeMap, BTreeSet};
 
 const NEW_KEY: &str = "Make a new key with gaveld --make-key, add it, and revoke the old one";
@@ -125,7 +125,7 @@ impl Planner<'_> {
 
     /// Revokes a key for good, even if a key file has withdrawn it before.
     pub(super) fn revoke(&mut self, id: u64) {
-        let is_final = self.before.has_shares;
+        let is_final = self.before.rules.has(Feature::Revocation);
         self.put_key(ClientKey { is_revoked: true, is_final, ..self.before.keys[&id].clone() });
     }
 
@@ -197,7 +197,7 @@ impl Planner<'_> {
         if let Some(name) = &given.role {
             new.is_custodian = name == "custodian";
             (new.key.identity.role, new.is_gateway) = match new.is_custodian {
-                true => self.require_shares("role").map(|()| (KeyRole::Read, false))?,
+                true => self.require(Feature::Ledger, "role").map(|()| (KeyRole::Read, false))?,
                 false => parse_role(name)?,
             };
         }

@@ -7,7 +7,7 @@ use crate::units::means_none;
 use gavel_api::{Problem, model};
 use gavel_config::Flaw;
 use gavel_types::limits::ASSETS_MAX;
-use gavel_types::{Asset, AssetId};
+use gavel_types::{Asset, AssetId, Feature};
 
 impl Planner<'_> {
     pub(super) fn assets(&mut self, given: &[model::Asset]) -> Result<(), Problem> {
@@ -17,7 +17,7 @@ impl Planner<'_> {
     }
 
     fn asset(&mut self, given: &model::Asset) -> Result<(), Flaw> {
-        self.require_shares("name")?;
+        self.require(Feature::Ledger, "name")?;
         let (name, all) = (given.name.as_deref().unwrap_or_default(), &self.after.assets);
         let decimals = given.decimals.filter(|it| *it <= Asset::DECIMALS_MAX).ok_or_else(|| {
             Flaw::new("decimals", "is missing or too large", "Write a number from 0 to 18")

@@ -15,7 +15,7 @@ use gavel_api::Problem;
 use gavel_api::model::{self, Instrument, Listing};
 use gavel_book::SymbolSettings;
 use gavel_config::Flaw;
-use gavel_types::{Nanos, Price, Product, SymbolId, Table, TickRow, TickTable};
+use gavel_types::{Feature, Nanos, Price, Product, SymbolId, Table, TickRow, TickTable};
 use std::collections::BTreeSet;
 
 const TICK_TABLES_MAX: u64 = 256;
@@ -36,7 +36,7 @@ impl Planner<'_> {
 
     fn tick_table(&mut self, given: &model::TickTable) -> Result<(), Flaw> {
         let name = given.name.as_deref().unwrap_or_default();
-        self.require_shares("rows")?;
+        self.require(Feature::Products, "rows")?;
         check_name("name", name)?;
         if TickTable::built_in(name).is_some() {
             return Err(Flaw::new("name", "is that of a built-in table", "Choose another name"));
@@ -149,7 +149,7 @@ impl Planner<'_> {
             product,
             ..old.copied().unwrap_or_else(|| closed(definition))
         };
-        newer_key(&new).map_or(Ok(()), |key| self.require_shares(key))?;
+        newer_key(&new).map_or(Ok(()), |key| self.require(Feature::Products, key))?;
         let expires = product.contract.expires;
         let is_asked =
             expires != was.contract.expires || self.before.listing(symbol) == Listing::Delisted;
@@ -161,7 +161,7 @@ impl Planner<'_> {
             new.bands.low = new.bands.low.max(Price(0));
             new.bands.high = if new.bands.high > Price(0) { new.bands.high } else { Price::NULL };
         }
-        with_bands(new, given, self.before.has_shares)
+        with_bands(new, given, self.before.rules.has(Feature::VolatilityAuctions))
     }
 
     fn ticks(

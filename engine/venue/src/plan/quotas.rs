@@ -10,7 +10,7 @@ use crate::state::{FirmInForce, InForce};
 use gavel_api::Problem;
 use gavel_api::model::{FixSession, FixTerms, Shares, VenueSettings};
 use gavel_config::Flaw;
-use gavel_types::{Account, FirmId, ROW_BYTES, SharesEntry, Sharing};
+use gavel_types::{Account, Feature, FirmId, ROW_BYTES, SharesEntry, Sharing};
 
 /// Counts what a firm holds of one table.
 type Count = fn(&InForce, FirmId) -> usize;
@@ -20,7 +20,7 @@ type Count = fn(&InForce, FirmId) -> usize;
 #[must_use]
 pub fn shared_connections(venue: &InForce, connections_max: u32) -> Plan {
     let mut plan = Plan::default();
-    let applies = venue.has_shares && venue.firms.len() > 1;
+    let applies = venue.rules.has(Feature::Quotas) && venue.firms.len() > 1;
     if let Some(mut settings) =
         venue.settings.filter(|it| applies && it.connections_max != connections_max)
     {
@@ -38,7 +38,7 @@ impl Planner<'_> {
     pub(super) fn default_shares(&mut self, given: &VenueSettings) -> Result<(), Problem> {
         let Some(is_on) = given.default_shares else { return Ok(()) };
         let place = Place::new("venue", 0, None::<&str>);
-        self.require_shares("default_shares").map_err(|flaw| place.refuse(flaw))?;
+        self.require(Feature::Quotas, "default_shares").map_err(|flaw| place.refuse(flaw))?;
         let sharing = if is_on { Sharing::On } else { Sharing::Off };
         let settings = self.after.settings.get_or_insert_default();
         if std::mem::replace(&mut settings.sharing, sharing) != sharing {
@@ -55,19 +55,13 @@ impl Planner<'_> {
     pub(super) fn put_shares(&mut self, id: FirmId, new: &FirmInForce) -> Result<(), Flaw> {
         let old = self.before.firms.get(&id).map(|it| it.shares).unwrap_or_default();
         if old != new.shares {
-            self.require_shares("shares")?;
+            self.require(Feature::Quotas, "shares")?;
             let fields = differences(Some(&show::shares(&old)), &show::shares(&new.shares));
             self.say(format!("The shares of firm {} change: {fields}.", new.name));
             self.plan.draft.shares(id, &new.shares);
             self.plan.touches_risk |= !new.has_left;
         }
         Ok(())
-    }
-
-    pub(super) fn require_shares(&self, key: &'static str) -> Result<(), Flaw> {
-        let fix = "Once every member runs this build, run `gavel cluster upgrade`";
-        let flaw = || Flaw::new(key, "needs newer matching rules", fix);
-        self.before.has_shares.then_some(()).ok_or_else(flaw)
     }
 
     /// Refuses a change by which a firm gains accounts or rows beyond its share.

@@ -11,7 +11,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Scalar, ScopedLimit, VenueFile};
 use gavel_book::SymbolSettings;
 use gavel_config::Flaw;
-use gavel_types::{Account, HolderId, Qty, ScopedLimits, SymbolId, Width};
+use gavel_types::{Account, Feature, HolderId, Qty, ScopedLimits, SymbolId, Width};
 use std::collections::BTreeMap;
 
 impl Planner<'_> {
@@ -55,7 +55,7 @@ impl Planner<'_> {
 
     /// A holder's present limits in the scope of `given`; `None` if its instrument has ended.
     fn scope(&self, holder: HolderId, given: &ScopedLimit) -> Result<Option<ScopedLimits>, Flaw> {
-        self.require_shares("scoped_limits")?;
+        self.require(Feature::ScopedLimits, "scoped_limits")?;
         let currency = parse_currency(given.currency.as_deref().unwrap_or_default())?;
         let mut none =
             ScopedLimits { holder, symbol: ScopedLimits::ALL, currency, ..Default::default() };

@@ -12,7 +12,8 @@ use gavel_config::Flaw;
 use gavel_session::reference_data::Draft;
 use gavel_types::limits::SIFTED_MAX;
 use gavel_types::{
-    Account, AccountRange, KillScope, OperatorAction, RiskLimits, SetBands, SymbolId, TradingPhase,
+    Account, AccountRange, Feature, KillScope, OperatorAction, RiskLimits, SetBands, SymbolId,
+    TradingPhase,
 };
 
 #[derive(Clone, Debug)]
@@ -65,7 +66,9 @@ impl Planner<'_> {
             return;
         }
         let closes = to == TradingPhase::Closed;
-        if to == TradingPhase::Continuous || closes && !self.before.has_shares {
+        if to == TradingPhase::Continuous
+            || closes && !self.before.rules.has(Feature::SafePhaseChanges)
+        {
             self.note(Effect::Uncross(symbol), self.after.label(symbol), consent);
         }
         if to == TradingPhase::Continuous {

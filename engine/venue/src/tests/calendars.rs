@@ -85,7 +85,7 @@ fn a_special_day_may_be_a_saturday_but_overlaps_no_other() {
 
 #[test]
 fn under_rules_4_longer_hours_reopen_the_day_and_newer_keys_are_refused() {
-    let mut venue = Venue::founded_under(RulesVersion::REGISTER, "", "");
+    let mut venue = Venue::founded_under(RulesVersion(4), "", "");
     let hours = "begins = '09:00'\nends = '11:00'";
     venue.edit(&format!("{hours}\n[[instrument]]\nname = 'GVL1'\ncalendar = 'day'")).unwrap();
     assert_eq!(venue.phase("GVL1"), Closed);

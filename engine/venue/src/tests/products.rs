@@ -149,7 +149,7 @@ fn wrong_terms_are_refused_with_their_cure() {
         assert!(error.contains(part), "{error}");
     }
     let mut old = venue.in_force();
-    old.has_shares = false;
+    old.rules = gavel_types::RulesVersion(4);
     let keys =
         ["ticks = 'rts11-1'", "price_min = 0", "currency = 'EUR'"].map(|it| format!("{A}{it}"));
     for text in keys.into_iter().chain([HK.into(), limit("collar = '5%'")]) {

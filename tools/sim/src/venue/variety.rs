@@ -7,8 +7,8 @@ use gavel_contract::OrderMachine;
 use gavel_session::Sessioned;
 use gavel_session::reference_data::Draft;
 use gavel_types::{
-    DefineSymbol, ITCH_PRICE_UNIT, Imbalances, KillScope, NewOrder, OperatorAction, OrdType, Price,
-    Qty, Random, RiskLimits, SettingsEntry, SymbolId, TradingPhase, exec_inst,
+    DefineSymbol, Feature, ITCH_PRICE_UNIT, Imbalances, KillScope, NewOrder, OperatorAction,
+    OrdType, Price, Qty, Random, RiskLimits, SettingsEntry, SymbolId, TradingPhase, exec_inst,
 };
 
 /// The only instrument whose prices fit ITCH. It receives the orders for instruments 1 and 2.
@@ -44,7 +44,7 @@ pub(super) fn steer(
         _ if state.is_blocked => draft.control(all, Start, none).control(one, Release, none),
         0 => draft.control(all, Stop, none),
         1 => draft.control(one, Kill, none),
-        2 if venue.has_shares() => {
+        2 if venue.has(Feature::Quotas) => {
             let imbalances = random.pick(Imbalances::ALL);
             draft.settings(&SettingsEntry { imbalances, ..SettingsEntry::default() })
         }

@@ -123,7 +123,7 @@ pub(crate) fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan 
         retain_bytes,
         rules_max: match profile.has(Class::Upgrade) {
             // The feed came with the register.
-            true if profile.has(Class::Feed) => RulesVersion::REGISTER,
+            true if profile.has(Class::Feed) => RulesVersion(4),
             true => RulesVersion::FIRST,
             false => RulesVersion::CURRENT,
         },

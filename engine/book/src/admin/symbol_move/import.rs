@@ -11,7 +11,7 @@ use crate::instrument::symbol_book::{Bands, BookIndex, resting, waiting};
 use crate::tables::orders::{Extra, Order, Slot, flag};
 use crate::tables::session_orders::about;
 use gavel_contract::{MoveRefusal as No, MoveRow};
-use gavel_types::{ClOrdId, MoveStep, Price, SessionSlot, Side, TradingPhase};
+use gavel_types::{ClOrdId, Feature, MoveStep, Price, SessionSlot, Side, TradingPhase};
 
 /// Larger counters and positions could outgrow what a snapshot may hold.
 const COUNTER_MAX: u64 = 1 << 59;
@@ -21,7 +21,8 @@ impl Book {
     pub(super) fn import_definition(&mut self, row: &MoveRow) -> Result<(), No> {
         let (asked, limits) = (read::<DefinitionRow>(row)?.command(row.symbol), self.regime.limits);
         let rules = Rules::new(&asked, &self.kept_product(&asked), 1);
-        let rules = rules.filter(|it| self.is_bounded() || !it.is_signed()).ok_or(No::Damaged)?;
+        let rules =
+            rules.filter(|it| self.has(Feature::Products) || !it.is_signed()).ok_or(No::Damaged)?;
         require(rules.goes_with(limits.orders_max), No::NoRoom("qty_max times book.orders_max"))?;
         if let Some(place) = self.book_of(row.symbol) {
             require(self.is_idle(place), No::OrdersLive)?;
@@ -75,7 +76,7 @@ impl Book {
 
     fn import_market(&mut self, place: BookIndex, row: &MarketRow) -> Result<(), No> {
         let MarketRow { reference, last, low, high, dynamic, action, .. } = *row;
-        let guards = row.guards(self.is_bounded())?;
+        let guards = row.guards(self.has(Feature::VolatilityAuctions))?;
         let book = &mut self.books[place.index()];
         let bands = Bands { low, high, dynamic, action };
         let are_prices = book.rules.takes_reference(reference.min(last))

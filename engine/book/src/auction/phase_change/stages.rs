@@ -10,7 +10,7 @@ use crate::reports::{Emit, Steered};
 use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::{
-    CancelReason, CommandKind, Event, OrderId, Price, RulesVersion, SteeringResult, TimeInForce,
+    CancelReason, CommandKind, Event, Feature, OrderId, Price, SteeringResult, TimeInForce,
     TradingPhase,
 };
 
@@ -69,7 +69,7 @@ impl Book {
         self.look_at_levels(book);
         let Some(auction) = self.auction(book) else { return Stage::Move };
         (leaving.ticks, self.uncross_at) = (auction.ticks, [OrderId(0); 2]);
-        if !self.is_bounded() {
+        if !self.has(Feature::VolatilityAuctions) {
             return Stage::Trade;
         }
         let price = self.books[book.index()].rules.price(auction.ticks);
@@ -157,10 +157,10 @@ impl Book {
         if !leaving.ends_day() {
             return Stage::Answer;
         }
-        if self.regime.rules >= RulesVersion::TRADING_DAYS {
+        if self.has(Feature::TradingDays) {
             self.books[book.index()].turn_prices();
         }
-        if self.is_bounded() {
+        if self.has(Feature::Adjustments) {
             self.books[book.index()].guards.notes.closed_after = self.counters.trd_match;
         }
         leaving.at = self.first_from(book, Some(BIDS));

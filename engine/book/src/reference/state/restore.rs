@@ -18,8 +18,8 @@ use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX};
 use gavel_types::{
-    Account, BandAction, ClOrdId, FirmId, Nanos, OrdStatus, OrdType, OrderId, Price, SessionSlot,
-    Side, StpInstruction, SymbolId, TimeInForce, TradingPhase,
+    Account, BandAction, ClOrdId, Feature, FirmId, Nanos, OrdStatus, OrdType, OrderId, Price,
+    SessionSlot, Side, StpInstruction, SymbolId, TimeInForce, TradingPhase,
 };
 use zerocopy::TryFromBytes;
 
@@ -297,7 +297,7 @@ impl ReferenceBook {
             "an order's time of entry is later than the state",
         )?;
         let is_due = self.expiry(&order).is_some_and(|time| time <= self.now);
-        check(self.is_bounded() || !is_due, "an order is overdue")?;
+        check(self.has(Feature::BoundedWork) || !is_due, "an order is overdue")?;
         let is_same = |other: &Order| {
             other.entered == order.entered
                 || (other.session == order.session && other.cl_ord_id == order.cl_ord_id)

@@ -20,7 +20,7 @@ fn a_sale_at_a_low_price_is_valued_at_the_best_bid<M: Subject>() {
     assert_eq!(desk.replace(A, lower), ["A refused 8 RiskNotional"]);
     assert_eq!(desk.enter(A, sliding(sell(2, 10, 1))), ["A rejected 2 RiskNotional"], "at 101");
     assert_eq!(desk.enter(A, sell(3, 10, 1)).len(), 3);
-    under(&mut desk, RulesVersion::REGISTER);
+    under(&mut desk, RulesVersion(4));
     assert_eq!(desk.enter(A, sell(4, 500, 1))[1], "A trade 4 500@100 left 0 Y", "as it was");
 }
 
@@ -182,7 +182,7 @@ fn an_iceberg_has_at_most_10_000_slices<M: Subject>() {
     assert_eq!(desk.enter(A, iceberg(buy(1, 20_001, 100), 2)), ["A rejected 1 IncorrectQuantity"]);
     desk.rest(&[(A, iceberg(buy(1, 20_000, 100), 2))]);
     assert_eq!(desk.replace(A, replace_of(2, 1, 20_001, 100)), ["A refused 2 IncorrectQuantity"]);
-    under(&mut desk, RulesVersion::REGISTER);
+    under(&mut desk, RulesVersion(4));
     desk.rest(&[(A, iceberg(buy(3, 20_001, 100), 2))]);
 }
 

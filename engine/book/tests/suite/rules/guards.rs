@@ -35,10 +35,10 @@ fn a_stop_order_beyond_a_newer_band_ends_when_it_is_triggered<M: Subject>() {
 
 fn an_order_that_older_rules_left_beyond_the_band_does_not_trade<M: Subject>() {
     let mut desk = Desk::<M>::new();
-    under(&mut desk, RulesVersion::REGISTER);
+    under(&mut desk, RulesVersion(4));
     desk.rest(&[(A, buy(1, 5, 390))]);
     assert_eq!(desk.bands(bands_of(36, Some(44), 0, BandAction::Reject)), [DONE]);
-    under(&mut desk, RulesVersion::BOUNDED);
+    under(&mut desk, RulesVersion(5));
     assert_eq!(desk.enter(B, sell(1, 5, 40)), ["A canceled 1 PriceBand", "B new 1 5@40"]);
 }
 
@@ -57,7 +57,7 @@ fn a_halt_freezes_an_auction_until_trading_begins<M: Subject>() {
 
 fn under_older_rules_a_halt_uncrosses<M: Subject>() {
     let mut desk = Desk::<M>::new();
-    under(&mut desk, RulesVersion::REGISTER);
+    under(&mut desk, RulesVersion(4));
     desk.phase(OpeningAuction, None);
     desk.rest(&[(A, buy(1, 5, 100)), (B, sell(1, 5, 100))]);
     assert_eq!(desk.phase(Halt, None)[0], "A trade 1 5@100 left 0 N");

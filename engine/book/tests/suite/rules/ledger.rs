@@ -294,7 +294,7 @@ fn a_sale_by_amount_stays_within_it_beside_an_all_or_none_bid<M: Subject>() {
 
 fn older_rules_take_no_rates_and_no_ranges<M: Subject>() {
     let mut desk = Desk::<M>::new();
-    under(&mut desk, RulesVersion::REGISTER);
+    under(&mut desk, RulesVersion(4));
     for amendment in [Amendment::Fees(FirmId(1), None), Amendment::Range(FirmId(1), None)] {
         assert_eq!(desk.amend(amendment), ["ValueIncorrect"]);
     }

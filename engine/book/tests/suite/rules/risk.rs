@@ -182,7 +182,7 @@ fn a_collar_is_around_the_last_trade<M: Subject>() {
 fn the_same_order_again_is_refused_for_a_while<M: Subject>() {
     for limits in [session(A), account(7)] {
         let mut desk = Desk::<M>::new();
-        under(&mut desk, RulesVersion::REGISTER);
+        under(&mut desk, RulesVersion(4));
         desk.risk(SetRisk { duplicate_ms: 10, ..limits });
         let order = |name, price| of_account(buy(name, 5, price), 7);
         desk.rest(&[(A, order(1, 100))]);
@@ -257,7 +257,7 @@ fn a_position_is_counted_from_the_first_order_that_is_checked<M: Subject>() {
     let other = |order: NewOrder| NewOrder { symbol: SymbolId(2), ..order };
     for refusal in [SetRisk { qty_max: Qty(10), ..account(7) }, account(7)] {
         let mut desk = Desk::<M>::of(BookPlan { positions_max: 1, ..plan() });
-        under(&mut desk, RulesVersion::REGISTER);
+        under(&mut desk, RulesVersion(4));
         desk.risk(refusal);
         desk.risk(SetRisk { position_max: Qty(500), ..account(8) });
         let order = |name, qty| of_account(buy(name, qty, 100), 7);

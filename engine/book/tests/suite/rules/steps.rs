@@ -163,7 +163,7 @@ fn a_new_session_gets_no_answer_of_the_old_one<M: Subject>() {
 
 fn under_old_rules_every_record_finishes_its_work<M: Subject>() {
     let mut desk = offered::<M>(30, |order| order);
-    under(&mut desk, RulesVersion::REGISTER);
+    under(&mut desk, RulesVersion(4));
     assert_eq!(count(&desk.enter(A, buy(1, 10, 100)), "A trade"), 10);
     assert_eq!(cancel_all(&mut desk, B).last().unwrap(), "B mass Completed 20");
 }

@@ -18,7 +18,7 @@ use gavel_contract::Clock;
 use gavel_pipeline::trades::{Cursor, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_session::reference_data::{ChangeRefusal, Draft};
-use gavel_types::{Nanos, SteeringResult, TrdMatchId};
+use gavel_types::{Feature, Nanos, SteeringResult, TrdMatchId};
 
 impl Service {
     pub(in crate::admin) fn bust(
@@ -34,8 +34,9 @@ impl Service {
         let now = self.clock.now().utc;
         let (draft, centres, stored, applied) =
             self.registrar.ask_at_once(move |machine, stored| {
-                let centres =
-                    machine.has_shares().then(|| Centres::of(machine.machine(), trade.symbol));
+                let centres = machine
+                    .has(Feature::Adjustments)
+                    .then(|| Centres::of(machine.machine(), trade.symbol));
                 (draft(machine, &trade, now), centres, stored.cloned(), machine.applied())
             })?;
         recent.retain(|(_, index)| *index > applied);

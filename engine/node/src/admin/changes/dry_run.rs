@@ -7,7 +7,7 @@ use gavel_api::Problem;
 use gavel_api::model::Scope;
 use gavel_book::SymbolSettings;
 use gavel_contract::OrderMachine;
-use gavel_types::{Account, SymbolId, TradingPhase};
+use gavel_types::{Account, Feature, SymbolId, TradingPhase};
 use std::time::Duration;
 
 const PREVIEW_WAIT: Duration = Duration::from_secs(2);
@@ -46,7 +46,8 @@ impl Service {
     ) -> Result<String, Problem> {
         use TradingPhase::{Closed, Continuous, Halt};
         let (symbol, from) = (now.definition.symbol, now.phase.phase);
-        let ends_call = to == Closed || to == Halt && !self.registrar.has_shares();
+        let ends_call =
+            to == Closed || to == Halt && !self.registrar.has(Feature::SafePhaseChanges);
         let trades = to == Continuous && from != to || from.is_collecting() && ends_call;
         let ends_day = to == Closed || to == Halt && now.after_call == Some(Closed);
         let counted = self.registrar.ask_within(PREVIEW_WAIT, move |machine, _| {

@@ -20,6 +20,7 @@ use gavel_api::model::{Applied, Consistency, Note, VenueChange};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::reference_data::{ChangeRefusal, Register};
+use gavel_types::Feature;
 use gavel_venue::{InForce, Plan};
 use std::sync::{Arc, MutexGuard};
 
@@ -146,8 +147,8 @@ impl Service {
         let turn = Some(lock(&self.stopping));
         let mut venue = InForce::clone(&self.registrar.in_force());
         venue.take_entries(&self.executors_register()?);
-        (venue.has_register, venue.has_shares) =
-            (self.registrar.has_register(), self.registrar.has_shares());
+        venue.has_register = self.registrar.has_register();
+        venue.rules = self.registrar.rules();
         require_founded(&venue)?;
         let ask = |query| self.registrar.query(query, Consistency::Linearizable);
         if let VenueChange::Instrument(word, _) = change {
@@ -234,7 +235,10 @@ fn summary(plan: &Plan, change: &VenueChange, venue: &InForce) -> String {
         let count = plan.expired.len();
         summary += &format!(" Expired contracts are passed over: {count}, the last being {last}.");
     }
-    if matches!(change, VenueChange::Revoke(_)) && plan.changes.is_empty() && !venue.has_shares {
+    if matches!(change, VenueChange::Revoke(_))
+        && plan.changes.is_empty()
+        && !venue.rules.has(Feature::Revocation)
+    {
         summary += " If a key file has withdrawn the key, that file can bring it back: revoke it \
                     again after `gavel cluster upgrade`.";
     }

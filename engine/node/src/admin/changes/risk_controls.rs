@@ -14,8 +14,8 @@ use gavel_api::Problem;
 use gavel_api::model::{Applied, Limits, Note, Scope, Session, Target, Venue};
 use gavel_session::reference_data::Draft;
 use gavel_types::{
-    ConnId, FirmId, KillScope, OperatorAction, Price, Qty, RiskLimits, SessionSlot, SessionUuid,
-    SymbolId,
+    ConnId, Feature, FirmId, KillScope, OperatorAction, Price, Qty, RiskLimits, SessionSlot,
+    SessionUuid, SymbolId,
 };
 use gavel_venue::{COUNTING, InForce};
 use std::sync::Arc;
@@ -158,7 +158,7 @@ impl Service {
             .registrar
             .in_force()
             .expected_session(word)
-            .filter(|_| self.registrar.has_shares());
+            .filter(|_| self.registrar.has(Feature::EmergencyControls));
         if let Some(id) = expected.map(|uuid| uuid.to_string())
             && venue.sessions.iter().all(|it| it.id != id)
         {
@@ -226,7 +226,9 @@ impl Service {
             Scope::Session { target } => {
                 let found = venue.session(target)?;
                 let uuid = gavel_config::parse_sessions(std::slice::from_ref(&found.id)).ok();
-                session = uuid.and_then(|mut it| it.pop()).filter(|_| self.registrar.has_shares());
+                session = uuid
+                    .and_then(|mut it| it.pop())
+                    .filter(|_| self.registrar.has(Feature::EmergencyControls));
                 (
                     KillScope::Session,
                     found.slot,

@@ -14,7 +14,7 @@ use gavel_api::model::{Calendar, Consistency, Instrument, Note, SymbolCopy, Symb
 use gavel_api::{Problem, lock};
 use gavel_book::{Holder, SymbolSettings, moves_guards};
 use gavel_contract::Clock;
-use gavel_types::{FirmId, MoveCommand, SymbolId};
+use gavel_types::{Feature, FirmId, MoveCommand, SymbolId};
 use gavel_venue::{FIRM_SETTING, Owners, Seed, is_signed, product_terms, snake_case};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -130,7 +130,7 @@ impl Service {
         symbol: SymbolId,
         copy: &SymbolCopy,
     ) -> Result<(), Problem> {
-        if copy.settings.contains_key(RULES) && !self.registrar.has_shares() {
+        if copy.settings.contains_key(RULES) && !self.registrar.has(Feature::Products) {
             let detail =
                 format!("The instrument needs {RULES}. Run `gavel cluster upgrade` at the target.");
             return Err(Problem::conflict("old_rules", detail));

@@ -18,8 +18,8 @@ use gavel_config::{Flaw, STP_NAMES, parse_decimal, parse_signed_decimal};
 use gavel_session::reference_data::Draft;
 use gavel_session::symbol_move::MoveState;
 use gavel_types::{
-    Command, DefineSymbol, Price, Product, Qty, SeqNo, SessionSlot, SetPhase, SteeringResult,
-    StpInstruction, SymbolId, TickTable, TradingPhase,
+    Command, DefineSymbol, Feature, Price, Product, Qty, SeqNo, SessionSlot, SetPhase,
+    SteeringResult, StpInstruction, SymbolId, TickTable, TradingPhase,
 };
 use gavel_venue::{InForce, closed, is_signed, quantity, shown_product, snake_case};
 
@@ -90,7 +90,7 @@ impl Service {
         let result =
             self.registrar.query(Query::Define(definition), Consistency::Stale)?.definition;
         let mut draft = Draft::default();
-        if !self.registrar.has_shares() {
+        if !self.registrar.has(Feature::Products) {
             draft.define(&definition, false);
             return check(result).map(|()| draft);
         }
@@ -164,7 +164,11 @@ impl Service {
     ) -> Result<Applied, Problem> {
         let before = self.settings_to_change(self.registrar.symbol_id(name)?)?;
         let before = before.ok_or_else(|| InForce::unknown_symbol(name))?;
-        let after = gavel_venue::with_bands(before, &as_entry(new), self.registrar.has_shares());
+        let after = gavel_venue::with_bands(
+            before,
+            &as_entry(new),
+            self.registrar.has(Feature::VolatilityAuctions),
+        );
         let after = after.map_err(|Flaw { key, what, fix }| {
             Problem::invalid(format!("{key} {what}. {fix}.").replace("band_", ""))
         })?;

@@ -24,7 +24,7 @@ use gavel_contract::{Clock, OrderMachine};
 use gavel_pipeline::trades::{Cursor, Filter, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_types::{
-    CalendarId, ConnId, FeedChannel, FeedSession, FirmId, Index, Nanos, ReportNo, RulesVersion,
+    CalendarId, ConnId, Feature, FeedChannel, FeedSession, FirmId, Index, Nanos, ReportNo,
     SessionUuid, Side, SymbolId, Table, Term, TradingDay,
 };
 use gavel_venue::InForce;
@@ -105,7 +105,7 @@ impl Service {
                 FeedChannel::BOTH.into_iter().filter(|_| feed.session != FeedSession::NONE);
             let position = |(it, next)| FeedPosition { session: name_of(feed.session, it), next };
             FixFeed {
-                is_upgraded: machine.regime().rules >= RulesVersion::BOUNDED,
+                is_upgraded: machine.regime().rules.has(Feature::CompleteMarketData),
                 is_whole: !machine.feed_is_catching_up(),
                 positions: channels.zip(feed.next).map(position).collect(),
             }

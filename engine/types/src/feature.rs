@@ -1,0 +1,114 @@
+//! What each version of the matching rules adds. Code asks `rules.has(Feature::Ledger)`, so that an
+//! older record replays with its old outcome.
+
+use crate::RulesVersion;
+
+/// Declares [`Feature`] from rows of a description, a name, and the first version that has it.
+macro_rules! features {
+    ($(#[doc = $about:literal] $name:ident since $version:literal,)+) => {
+        /// A behaviour that begins with some version of the matching rules.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Feature {
+            $(#[doc = $about] $name,)+
+        }
+
+        impl Feature {
+            /// The first version of the rules that has this feature.
+            #[inline]
+            #[must_use]
+            pub const fn since(self) -> RulesVersion {
+                match self {
+                    $(Self::$name => RulesVersion($version),)+
+                }
+            }
+        }
+
+        #[cfg(test)]
+        const MANUAL_ROWS: &str = concat!($("| ", $version, " |", $about, " |\n",)+);
+    };
+}
+
+features! {
+    /// Idle sessions are evicted for new ones.
+    SessionEviction since 2,
+    /// Session slots are reserved for operators.
+    OperatorSlots since 2,
+    /// A kill switch works when the table of accounts is full.
+    KillSwitchReserve since 2,
+    /// A day closes at its last price, and ended orders are remembered.
+    TradingDays since 2,
+    /// Instruments move between clusters.
+    SymbolMoves since 3,
+    /// The log holds instruments, calendars, firms, keys and busts.
+    ReferenceData since 4,
+    /// Kill switches are checked before price bands.
+    EarlyKillSwitch since 4,
+    /// Long work is spread over several records.
+    BoundedWork since 5,
+    /// Each firm has a quota of the tables that all firms use.
+    Quotas since 5,
+    /// Table slots of delisted instruments and former firms are reused.
+    SlotReuse since 5,
+    /// Risk limits bound what an order can really trade.
+    ExposureLimits since 5,
+    /// Risk limits can apply to one instrument or currency.
+    ScopedLimits since 5,
+    /// Emergency controls get through a full or busy venue.
+    EmergencyControls since 5,
+    /// Rights that a firm, key or FIX session loses end at once and for good.
+    Revocation since 5,
+    /// Instruments have tick tables, negative prices and expiries.
+    Products since 5,
+    /// Splits, busts and operators adjust prices and positions.
+    Adjustments since 5,
+    /// The static band bounds every trade, and only a valid order halts.
+    StrictBands since 5,
+    /// Price ranges begin volatility auctions.
+    VolatilityAuctions since 5,
+    /// Auctions take market, at-open and at-close orders.
+    AuctionOrders since 5,
+    /// A halt does not uncross, and a closed day stays closed.
+    SafePhaseChanges since 5,
+    /// Calendars have special days and night sessions.
+    SpecialHours since 5,
+    /// A trade can be busted after its day has closed.
+    BustWindow since 5,
+    /// Accounts have balances, holds and fees.
+    Ledger since 5,
+    /// A firm can list and cancel the orders of all its sessions.
+    FirmOrders since 5,
+    /// An order can name the instrument and units that it means.
+    Fingerprints since 5,
+    /// Changes of the venue are tracked by part and by author.
+    Revisions since 5,
+    /// The state remembers rollbacks, so that every client is told.
+    Rollbacks since 5,
+    /// Market data follows days, auctions, blocks and moves.
+    CompleteMarketData since 5,
+    /// A cluster can use the acknowledgement rule `memory`.
+    MemoryAck since 5,
+    /// Log blocks and stored reports are packed.
+    PackedStorage since 5,
+    /// Records and answers carry the receive time of their request.
+    ReceiveTimes since 6,
+}
+
+impl RulesVersion {
+    /// True if records under these rules behave as `feature` says.
+    #[inline]
+    #[must_use]
+    pub const fn has(self, feature: Feature) -> bool {
+        self.0 >= feature.since().0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_lists_every_feature() {
+        let page = include_str!("../../../docs/reference/rules-versions.md");
+        assert!(page.ends_with(MANUAL_ROWS), "its table should be:\n{MANUAL_ROWS}");
+    }
+}
