@@ -5,7 +5,7 @@ use gavel_contract::{Clock, Deadline, Egress, Ingress, IngressEvent, Received, S
 use gavel_io::clock::SystemClock;
 use gavel_io::doorbell::Sleeper;
 use gavel_io::tcp;
-use gavel_io::xdp::{Keeper, Loader, Redirect};
+use gavel_io::xdp::{Loader, Redirect, SocketSetup};
 use std::ffi::OsString;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -39,7 +39,7 @@ pub fn serve(transport: &str, address: SocketAddr, socket: &Path) -> Result<()> 
             let wanted = [Redirect { interface: "orders".into(), tcp: Some(address), udp: None }];
             let mut loader = Loader::start(socket, &wanted)?;
             std::thread::spawn(move || loader.serve_one(|_| ()));
-            let device = keeper.insert(Keeper::start(socket, &wanted)?).devices().remove(0);
+            let device = keeper.insert(SocketSetup::start(socket, &wanted)?).devices().remove(0);
             ensure!(device.state().mode.is_some(), "no AF_XDP: {:?}", device.state().obstacle);
             readiness.push(device.readiness());
             tcp::bypass(&mut ingress, &mut egress, device, 32 << 10);

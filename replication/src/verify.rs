@@ -169,7 +169,7 @@ pub(crate) struct Verify {
     plan: VerifyPlan,
     logging: Option<Logging>,
     is_asked: bool,
-    /// The last marker that was executed here, and when; at first, when the process started.
+    /// The last marker that was executed here, and when; default: when the process started.
     marked: Index,
     marked_at: Option<Nanos>,
     rounds: Rounds,

@@ -70,7 +70,7 @@ pub struct LimitsStatus {
     pub lacking: NodeSet,
 }
 
-/// The default of `symbols_max` in builds without the register, and in those with it.
+/// The default of `symbols_max` in builds without the reference data, and in those with it.
 const SYMBOLS_MAX_DEFAULTS: (u32, u32) = (1_024, 16_384);
 
 /// Picks one of two values for each limit.
@@ -105,8 +105,9 @@ impl Versions {
         self.openings.supported()
     }
 
-    /// The limits that this node asks for. The default of `symbols_max` rose with the register, and
-    /// waits for its rules: a build before them would refuse the log, so none could be rolled back.
+    /// The limits that this node asks for. The default of `symbols_max` rose with the reference
+    /// data, and waits for its rules: a build before them would refuse the log, so none could be
+    /// rolled back.
     fn wanted_limits(&self) -> VenueLimits {
         let own = self.supported().limits;
         let is_default = (self.limits.symbols_max, own.symbols_max) == SYMBOLS_MAX_DEFAULTS;

@@ -49,8 +49,8 @@ pub(crate) fn judge(
     let (state, remark) = if is_in_order {
         (State::InOrder, String::new())
     } else if let Some(earlier) = parameter.earlier_word() {
-        let cure = format!("remove it where it is set, and give the kernel `{word}`");
-        (State::Drift, format!("by hand: the kernel obeys an earlier `{name}={earlier}`; {cure}"))
+        let remedy = format!("remove it where it is set, and give the kernel `{word}`");
+        (State::Drift, format!("by hand: the kernel obeys an earlier `{name}={earlier}`; {remedy}"))
     } else if parameter.booted().last() == Some(&want) {
         (State::Drift, format!("by hand: the kernel did not take `{word}`; see `dmesg`"))
     } else if line.next.get(name).is_some_and(|next| next == want) {

@@ -209,16 +209,16 @@ fn too_few_isolated_cores_are_refused_with_a_cure_that_works() {
         (8, Smt::Adjacent, 1, "14-15", "(14,15) make 1", "8,9,10,11,12,13,14,15"),
         (16, Smt::Off, 2, "12-15", "(12,13,14,15) make 0", "4,5,6,7"),
     ];
-    for (cores, smt, numa_nodes, isolated, found, cure) in hosts {
+    for (cores, smt, numa_nodes, isolated, found, remedy) in hosts {
         let host = MockHost::new(cores, smt, numa_nodes);
         host.net("eth0/device/numa_node", "0");
         host.cpu("isolated", isolated);
         let refusal = host.topology().unwrap_err();
-        let cure_word = format!("isolcpus=managed_irq,domain,{cure} ");
-        for part in ["2 isolated cores on the network card's NUMA node 0", found, &cure_word] {
+        let remedy_word = format!("isolcpus=managed_irq,domain,{remedy} ");
+        for part in ["2 isolated cores on the network card's NUMA node 0", found, &remedy_word] {
             assert!(refusal.contains(part), "{part:?} is not in: {refusal}");
         }
-        assert_eq!(Some(host.placement().unwrap().isolated), CpuSet::from_list(cure));
+        assert_eq!(Some(host.placement().unwrap().isolated), CpuSet::from_list(remedy));
         host.tune_and_reboot();
         assert!(host.topology().is_ok());
     }

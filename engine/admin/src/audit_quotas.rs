@@ -14,9 +14,9 @@ const RECORD_EVERY: Duration = Duration::from_secs(600);
 /// A rate limit for each user on audit records of forbidden changes. An entry holds the time at
 /// which the user's allowance is full again, and the number of attempts since the last record.
 #[derive(Default)]
-pub(crate) struct Shares(HashMap<String, (Instant, u64)>);
+pub(crate) struct Quotas(HashMap<String, (Instant, u64)>);
 
-impl Shares {
+impl Quotas {
     /// Counts a forbidden change by `user`. Returns `None` if it is to get no audit record;
     /// otherwise the number of the user's attempts that went unrecorded since the last record.
     pub(crate) fn take(&mut self, user: &str, now: Instant) -> Option<u64> {
@@ -37,9 +37,9 @@ mod tests {
 
     #[test]
     fn a_user_who_has_used_up_a_share_takes_nothing_from_another() {
-        let (mut shares, now) = (Shares::default(), Instant::now());
-        assert_eq!((0..1_000).filter_map(|_| shares.take("eve", now)).count(), 100);
-        assert_eq!(shares.take("ann", now), Some(0));
-        assert_eq!([(); 2].map(|()| shares.take("eve", now + RECORD_EVERY)), [Some(900), None]);
+        let (mut quotas, now) = (Quotas::default(), Instant::now());
+        assert_eq!((0..1_000).filter_map(|_| quotas.take("eve", now)).count(), 100);
+        assert_eq!(quotas.take("ann", now), Some(0));
+        assert_eq!([(); 2].map(|()| quotas.take("eve", now + RECORD_EVERY)), [Some(900), None]);
     }
 }

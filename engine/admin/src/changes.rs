@@ -11,7 +11,7 @@
 
 use crate::access::Role;
 use crate::audit::AuditTrail;
-use crate::audit_quotas::Shares;
+use crate::audit_quotas::Quotas;
 use crate::node_trait::{Caller, Progress};
 use crate::redact;
 use crate::request::Call;
@@ -65,7 +65,7 @@ pub struct Changes {
     pub(crate) audit: AuditTrail,
     pub(crate) transfers: AuditTrail,
     report: Report,
-    shares: Mutex<Shares>,
+    shares: Mutex<Quotas>,
     operations: Mutex<Vec<Operation>>,
     /// Each thread that awaits an accepted change holds a clone.
     followers: Arc<()>,

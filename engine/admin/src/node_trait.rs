@@ -112,7 +112,8 @@ pub trait Node: Send + Sync {
     /// If the executor does not answer.
     fn venue(&self) -> Result<Arc<Venue>, Problem>;
 
-    /// The risk limits of `member`: an account, or a session that exists or is in the register.
+    /// The risk limits of `member`: an account, or a session that exists or is in the reference
+    /// data.
     ///
     /// # Errors
     /// If `member` is neither, or the executor does not answer.
@@ -196,8 +197,8 @@ pub trait Node: Send + Sync {
     /// If the consistency cannot be had in time.
     fn fix_sessions(&self, how: Consistency) -> Result<FixSessions, Problem>;
 
-    /// The FIX sessions with their secrets. `known` is the revision of the register that the caller
-    /// already has; if it is still current, the answer omits the sessions.
+    /// The FIX sessions with their secrets. `known` is the revision of the reference data that the
+    /// caller already has; if it is still current, the answer omits the sessions.
     ///
     /// # Errors
     /// If the consistency cannot be had in time, or the venue is not founded yet.

@@ -179,8 +179,8 @@ async fn handle(
         (true, true) => &api.urgent,
         (true, false) if route.request == TRANSFERS_ROUTE => &api.transfers,
         (true, false) => match route.small_change(&call) {
-            Some(change) if change.is_quick_stop() => &api.stops,
-            Some(change) if change.is_slow_stop() => &api.slow_stops,
+            Some(change) if change.is_quick_emergency() => &api.stops,
+            Some(change) if change.is_slow_emergency() => &api.slow_emergencies,
             Some(Change::SetLimits(..) | Change::SetBands(..)) => &api.limits,
             _ => &api.writer,
         },

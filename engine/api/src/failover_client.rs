@@ -12,7 +12,7 @@ mod members;
 use crate::client::{Client, Credentials, OLDER_HISTORY, SeenTerm};
 use crate::model::Probe;
 use crate::{Problem, URL_FILE, lock};
-use members::{Members, Place};
+use members::{Members, Membership};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::path::Path;
@@ -299,7 +299,7 @@ impl Nodes {
     }
 
     fn open(&self, place: usize) -> Result<Arc<Client>, crate::client::Error> {
-        let Place { name, is_withdrawn, .. } = lock(&self.known).members.places[place].clone();
+        let Membership { name, is_withdrawn, .. } = lock(&self.known).members.places[place].clone();
         if is_withdrawn {
             return Err("that address is no longer in use".into());
         }

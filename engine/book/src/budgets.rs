@@ -1,5 +1,5 @@
 //! How much one order or one record may do, under each version of the rules. A *budget*, or *step*,
-//! is the work allowed at one time, counted in execution reports; later Ticks do the rest.
+//! is the work allowed at one time, counted in execution reports; later timer records do the rest.
 //!
 //! Invariants: before version 5 almost nothing is bounded, so that old records replay as they did.
 //! Source: RULES.md, *Bounds*.
@@ -11,14 +11,15 @@ pub(crate) const ANY: u64 = 1 << 56;
 
 /// The bounds in force.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Bounds {
+pub(crate) struct Budgets {
     /// The budget, in execution reports, of a request for one order.
     pub(crate) step: u64,
     /// The budget of any other record, such as a mass cancel. Its orders lie far apart in memory,
     /// so each takes longer.
     pub(crate) bulk_step: u64,
-    /// The budget of each of a Tick's three steps: expiries, mass cancels and symbols' backlogs.
-    pub(crate) tick_step: u64,
+    /// The budget of each of a timer record's three steps: expiries, mass cancels and symbols'
+    /// backlogs.
+    pub(crate) timer_step: u64,
     /// The budget that a request first spends on work that earlier records left in its symbol.
     pub(crate) aid_step: u64,
     /// The most trades and prevented self-trades of one incoming order.
@@ -42,7 +43,7 @@ pub(crate) struct Bounds {
     pub(crate) pass_max: u64,
 }
 
-impl Bounds {
+impl Budgets {
     /// The bounds under `rules`. `step_reports` is the configured value of [`Self::step`].
     pub(crate) fn of(rules: RulesVersion, step_reports: u32) -> Self {
         let step = u64::from(step_reports);
@@ -50,7 +51,7 @@ impl Bounds {
         Self {
             step: since_5(step),
             bulk_step: since_5(step.div_ceil(4)),
-            tick_step: since_5(step.div_ceil(16)),
+            timer_step: since_5(step.div_ceil(16)),
             aid_step: since_5(step.div_ceil(32)),
             sweep_max: since_5(100 * step),
             recount_step: since_5(4 * step),

@@ -50,7 +50,7 @@ impl Book {
         assert_eq!(self.timers.verify(), expiring.count(), "only live orders expire");
         self.verify_owners();
         self.verify_accounts();
-        self.verify_shares();
+        self.verify_quotas();
         self.verify_free(levels);
     }
 

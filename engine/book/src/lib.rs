@@ -60,8 +60,8 @@ pub use book::Book;
 pub use digest::LiveOrder;
 #[cfg(feature = "mutate")]
 pub use planted_bugs::Mutation;
-pub use queries::interruptions::{Cause, Onset, Onsets};
-pub use queries::order_terms::{OrderPlace, OrderTerms};
+pub use queries::interruptions::{Cause, InterruptionStart, Interruptions};
+pub use queries::order_terms::{OrderTerms, QueuePosition};
 pub use queries::table_usage::Usage;
 pub use tables::ended_orders::ENDED_MAX;
 

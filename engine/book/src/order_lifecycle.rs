@@ -34,7 +34,7 @@ impl Book {
     pub(crate) fn index_live(&mut self, slot: Slot, order: &Order) {
         self.session_orders.append((order.session, order.book), slot, about(self.now));
         self.books[order.book.index()].live += 1;
-        self.orders.carried.add(slot, order.account);
+        self.orders.account_tags.add(slot, order.account);
         if order.is(flag::RISK_TRACKED) {
             let open = self.orders.open(slot);
             self.count_live(slot, 1, (Qty(0), open));
@@ -63,7 +63,7 @@ impl Book {
     /// Removes an order that is at no level from all lists, and frees its slot.
     #[inline(always)]
     pub(crate) fn remove_live(&mut self, slot: Slot) {
-        if !self.is_calm {
+        if !self.is_idle {
             self.step_walks_back(slot);
         }
         let order = self.orders.order(slot);
@@ -164,7 +164,7 @@ impl Book {
     /// leaves the backlog.
     #[inline]
     pub(crate) fn remove_from_level(&mut self, slot: Slot) -> Order {
-        if !self.is_calm {
+        if !self.is_idle {
             let node = self.orders.node(slot);
             if node.is_deferred() {
                 self.undefer(slot);

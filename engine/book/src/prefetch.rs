@@ -177,7 +177,7 @@ impl Book {
     /// Prefetches what changes when an order ends and another takes its slot.
     #[inline(always)]
     fn prefetch_leaving(&self, slot: Slot, last: Slot) {
-        self.orders.carried.prefetch(slot);
+        self.orders.account_tags.prefetch(slot);
         let node = self.orders.node(slot);
         self.orders.prefetch(node.prev.min(last));
         self.orders.prefetch(node.next.min(last));

@@ -1,7 +1,7 @@
 //! The topology `appliance`: tiles that are derived from a host's cores and its network card.
 //!
 //! Inputs -> outputs: a node's settings and the host's [`Hardware`] -> a [`Topology`], or a refusal
-//! with its cure.
+//! with its remedy.
 //! Invariants: agents that share an AF_XDP device share a tile. If a host without isolated CPUs is
 //! rebooted with the chosen CPUs isolated, the same CPUs are chosen again.
 //! Limits: [`TILES_MIN`] to six tiles, all on one NUMA node.

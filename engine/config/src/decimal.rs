@@ -1,6 +1,6 @@
 //! Decimal text to units of 10^-9, without floating point.
 
-use gavel_text::{Marks, plain};
+use gavel_text::{Separators, plain};
 use gavel_types::Price;
 
 const DECIMALS_MAX: usize = 9;
@@ -22,7 +22,7 @@ pub fn parse_signed_decimal(text: &str) -> Result<Price, String> {
 }
 
 fn parse(text: &str, is_signed: bool) -> Result<Price, String> {
-    let plain = plain(text, Marks::Typed).map_err(|error| format!("{error:#}"))?;
+    let plain = plain(text, Separators::Typed).map_err(|error| format!("{error:#}"))?;
     let (whole, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
     if whole.starts_with('-') && !is_signed {
         return Err(format!("{text:?} is negative"));

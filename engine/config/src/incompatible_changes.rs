@@ -21,8 +21,8 @@ pub fn changes(log: &BookPlan, given: &BookPlan) -> Vec<String> {
         }
     }
     if log.symbols.is_empty() && !given.symbols.is_empty() {
-        let cure = "set book.sample_instruments = false, and name no [[symbol]]";
-        return vec![format!("the log began without instruments ({cure})")];
+        let remedy = "set book.sample_instruments = false, and name no [[symbol]]";
+        return vec![format!("the log began without instruments ({remedy})")];
     }
     if given.symbols.is_empty() && !log.symbols.is_empty() {
         found.push("book.sample_instruments = false is only for a new venue".into());

@@ -1,7 +1,7 @@
 //! The file of keys that may open sessions.
 
 use crate::error::{from_toml, line_of};
-use crate::{ConfigError, Flaw};
+use crate::{ConfigError, InvalidField};
 use gavel_contract::SessionKey;
 use gavel_types::{Identity, KeyRole, SessionUuid};
 use serde::Deserialize;
@@ -52,7 +52,8 @@ pub fn parse_keys(
             what: format!("key.{key} {what}"),
             fix: fix.into(),
         };
-        let key = one(entry, &is_key).map_err(|Flaw { key, what, fix }| refuse(key, what, &fix))?;
+        let key = one(entry, &is_key)
+            .map_err(|InvalidField { key, what, fix }| refuse(key, what, &fix))?;
         let is = |same: fn(&SessionKey, &SessionKey) -> bool| {
             keys.iter().find(|other| same(other, &key)).map(|other| other.name.clone())
         };
@@ -84,13 +85,13 @@ pub fn key_entry(name: &str, public_key: &[u8; 32]) -> String {
     )
 }
 
-fn one(entry: &RawKey, is_key: impl Fn(&[u8; 32]) -> bool) -> Result<SessionKey, Flaw> {
+fn one(entry: &RawKey, is_key: impl Fn(&[u8; 32]) -> bool) -> Result<SessionKey, InvalidField> {
     if entry.id == 0 {
         let fix = "Ids begin at 1: 0 is reserved for clients without a key";
-        return Err(Flaw::new("id", "is 0", fix));
+        return Err(InvalidField::new("id", "is 0", fix));
     }
     if entry.name.trim().is_empty() {
-        return Err(Flaw::new("name", "is empty", "Name it after its client"));
+        return Err(InvalidField::new("name", "is empty", "Name it after its client"));
     }
     let (role, is_gateway) = parse_role(&entry.role)?;
     let identity = Identity { key_id: entry.id, role };
@@ -104,14 +105,14 @@ fn one(entry: &RawKey, is_key: impl Fn(&[u8; 32]) -> bool) -> Result<SessionKey,
 ///
 /// # Errors
 /// If there is none.
-pub fn parse_role(name: &str) -> Result<(KeyRole, bool), Flaw> {
+pub fn parse_role(name: &str) -> Result<(KeyRole, bool), InvalidField> {
     match name {
         "trade" => Ok((KeyRole::Trade, false)),
         "read" | "gateway" => Ok((KeyRole::Read, name == "gateway")),
         "admin" => Ok((KeyRole::Admin, false)),
         other => {
             let fix = "Choose trade, read, admin or gateway; outside a key file, also custodian";
-            Err(Flaw::new("role", format!("is {other:?}"), fix))
+            Err(InvalidField::new("role", format!("is {other:?}"), fix))
         }
     }
 }
@@ -120,10 +121,13 @@ pub fn parse_role(name: &str) -> Result<(KeyRole, bool), Flaw> {
 ///
 /// # Errors
 /// If the text is no such key.
-pub fn parse_public_key(text: &str, is_key: impl Fn(&[u8; 32]) -> bool) -> Result<[u8; 32], Flaw> {
+pub fn parse_public_key(
+    text: &str,
+    is_key: impl Fn(&[u8; 32]) -> bool,
+) -> Result<[u8; 32], InvalidField> {
     hex::<32>(text).filter(is_key).ok_or_else(|| {
         let fix = "Write the 64 hex digits that gaveld --make-key showed";
-        Flaw::new("public_key", "is not an Ed25519 public key", fix)
+        InvalidField::new("public_key", "is not an Ed25519 public key", fix)
     })
 }
 
@@ -131,12 +135,12 @@ pub fn parse_public_key(text: &str, is_key: impl Fn(&[u8; 32]) -> bool) -> Resul
 ///
 /// # Errors
 /// If one of them is no session id.
-pub fn parse_sessions(names: &[String]) -> Result<Vec<SessionUuid>, Flaw> {
+pub fn parse_sessions(names: &[String]) -> Result<Vec<SessionUuid>, InvalidField> {
     let parse = |name: &String| {
         let uuid = name.parse::<SessionUuid>().ok();
         uuid.filter(|uuid| *uuid != SessionUuid::default()).ok_or_else(|| {
             let fix = "Write 32 hex digits, with or without dashes, not all of them 0";
-            Flaw::new("sessions", format!("has {name:?}, which is not a session id"), fix)
+            InvalidField::new("sessions", format!("has {name:?}, which is not a session id"), fix)
         })
     };
     names.iter().map(parse).collect()

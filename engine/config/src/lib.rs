@@ -46,7 +46,9 @@ pub use keys::{
 };
 pub use path::{NoPath, expand};
 pub use settings::{DurableMode, HotAlloc, Settings};
-pub use symbol::{Flaw, QTY_SCALE_MAX, STP_NAMES, check_symbol, parse_stp, qty_most, stp_name};
+pub use symbol::{
+    InvalidField, QTY_SCALE_MAX, STP_NAMES, check_symbol, parse_stp, qty_most, stp_name,
+};
 pub use topology::{AGENTS, Host, Idle, Tile, TileCpu, Topology};
 pub use trading_hours::WEEKDAYS;
 pub use transport::TransportSettings;

@@ -3,7 +3,7 @@
 use crate::cluster::ClusterSettings;
 use crate::error::{MANUAL, from_toml, line_of};
 use crate::file::{Conventions as RawConventions, File, Symbol};
-use crate::symbol::{Flaw, check_symbol, parse_stp};
+use crate::symbol::{InvalidField, check_symbol, parse_stp};
 use crate::{ConfigError, DEFAULT_TOML, parse_decimal, trading_hours};
 use gavel_contract::{
     AckRule, BookPlan, Conventions, JournalPlan, Plan, ReportStorePlan, RetransmitPlan, RingPlan,
@@ -350,7 +350,8 @@ impl Check<'_> {
     fn book(&self, raw: &File, sessions_max: u32) -> Result<BookPlan, ConfigError> {
         let mut symbols = Vec::with_capacity(raw.symbol.len());
         for (nth, one) in raw.symbol.iter().enumerate() {
-            let refuse = |Flaw { key, what, fix }| self.refuse("symbol", nth, key, what, &fix);
+            let refuse =
+                |InvalidField { key, what, fix }| self.refuse("symbol", nth, key, what, &fix);
             symbols.push(symbol(one, raw.book.orders_max).map_err(refuse)?);
         }
         symbols.sort_by_key(|spec| spec.symbol);
@@ -382,14 +383,16 @@ impl Check<'_> {
     }
 
     fn hours(&self, raw: &File) -> Result<trading_hours::Checked, ConfigError> {
-        trading_hours::check(&raw.hours, &raw.symbol)
-            .map_err(|(nth, Flaw { key, what, fix })| self.refuse("hours", nth, key, what, &fix))
+        trading_hours::check(&raw.hours, &raw.symbol).map_err(
+            |(nth, InvalidField { key, what, fix })| self.refuse("hours", nth, key, what, &fix),
+        )
     }
 }
 
-fn symbol(raw: &Symbol, orders_max: u32) -> Result<SymbolSpec, Flaw> {
+fn symbol(raw: &Symbol, orders_max: u32) -> Result<SymbolSpec, InvalidField> {
     let decimal = |key, text: &str, fix: &str| {
-        parse_decimal(text).map_err(|why| Flaw::new(key, format!("cannot be used: {why}"), fix))
+        parse_decimal(text)
+            .map_err(|why| InvalidField::new(key, format!("cannot be used: {why}"), fix))
     };
     let price = |key, text: &str| decimal(key, text, "Write a positive decimal number, in quotes");
     let any = "Write a decimal number, in quotes; 0 for none";

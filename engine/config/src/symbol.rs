@@ -16,14 +16,14 @@ pub const STP_NAMES: [(&str, StpInstruction); 5] = [
 
 /// An invalid value in the configuration or the venue file: its key, the fault and the fix.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Flaw {
+pub struct InvalidField {
     pub key: &'static str,
     /// The fault, worded to follow the key's name in a sentence.
     pub what: String,
     pub fix: String,
 }
 
-impl Flaw {
+impl InvalidField {
     #[must_use]
     pub fn new(key: &'static str, what: impl Into<String>, fix: impl Into<String>) -> Self {
         Self { key, what: what.into(), fix: fix.into() }
@@ -34,11 +34,11 @@ impl Flaw {
 ///
 /// # Errors
 /// If there is none.
-pub fn parse_stp(name: &str) -> Result<StpInstruction, Flaw> {
+pub fn parse_stp(name: &str) -> Result<StpInstruction, InvalidField> {
     let found = STP_NAMES.iter().find(|(known, _)| *known == name).map(|(_, stp)| *stp);
     found.ok_or_else(|| {
         let names = STP_NAMES.map(|(name, _)| name).join(", ");
-        Flaw::new("stp", format!("is {name:?}"), format!("Choose {names}"))
+        InvalidField::new("stp", format!("is {name:?}"), format!("Choose {names}"))
     })
 }
 
@@ -62,22 +62,26 @@ pub fn check_symbol(
     symbol: &DefineSymbol,
     orders_max: u32,
     quantity: impl Fn(u64) -> String,
-) -> Result<(), Flaw> {
+) -> Result<(), InvalidField> {
     let DefineSymbol { tick, price_min, price_max, lot, qty_max, qty_scale, .. } = *symbol;
     for (key, price) in [("tick", tick), ("price_min", price_min), ("price_max", price_max)] {
         if price <= Price(0) || price == Price::NULL {
             let fix = "Write a positive decimal number below 9223372036, in quotes";
-            return Err(Flaw::new(key, format!("is {}", price.decimal()), fix));
+            return Err(InvalidField::new(key, format!("is {}", price.decimal()), fix));
         }
     }
     if qty_scale > QTY_SCALE_MAX {
         let fix = format!("It must lie between 0 and {QTY_SCALE_MAX}");
-        return Err(Flaw::new("qty_scale", format!("is {qty_scale}"), fix));
+        return Err(InvalidField::new("qty_scale", format!("is {qty_scale}"), fix));
     }
     if price_min.0 % tick.0 != 0 || price_max.0 % tick.0 != 0 || price_min > price_max {
         let [min, max, tick]: [Decimal; 3] = [price_min, price_max, tick].map(Price::decimal);
         let fix = "Make both bounds multiples of the tick, the lower one first";
-        return Err(Flaw::new("price_max", format!("{min} to {max} in steps of {tick}"), fix));
+        return Err(InvalidField::new(
+            "price_max",
+            format!("{min} to {max} in steps of {tick}"),
+            fix,
+        ));
     }
     let most = qty_most(orders_max);
     if lot.0 == 0 || qty_max < lot || qty_max.0 > most {
@@ -88,7 +92,7 @@ pub fn check_symbol(
             quantity(1),
             quantity(most)
         );
-        return Err(Flaw::new("qty_max", what, fix));
+        return Err(InvalidField::new("qty_max", what, fix));
     }
     Ok(())
 }

@@ -5,7 +5,7 @@
 //! Not here: when they are due (the sequencer's calendar).
 
 use crate::file::{Hours, Symbol};
-use crate::symbol::Flaw;
+use crate::symbol::InvalidField;
 use gavel_contract::TradingHours;
 use gavel_types::SymbolId;
 use std::collections::BTreeMap;
@@ -25,12 +25,12 @@ pub(crate) struct Checked {
 }
 
 /// Validates the sections. An error has the position of the section that is wrong.
-pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Checked, (usize, Flaw)> {
+pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Checked, (usize, InvalidField)> {
     let mut hours: BTreeMap<SymbolId, TradingHours> = BTreeMap::new();
     let mut others = None;
     for (nth, one) in raw.iter().enumerate() {
-        let refuse = |key, what: String, fix: &str| (nth, Flaw::new(key, what, fix));
-        let of_all = parse(one).map_err(|flaw| (nth, flaw))?;
+        let refuse = |key, what: String, fix: &str| (nth, InvalidField::new(key, what, fix));
+        let of_all = parse(one).map_err(|invalid| (nth, invalid))?;
         if one.symbols.is_empty() && others.replace(of_all).is_some() {
             let what = "names no symbol, and neither does another [[hours]] section".into();
             return Err(refuse("ends", what, "Only one section may leave out symbols = [...]"));
@@ -52,8 +52,8 @@ pub(crate) fn check(raw: &[Hours], symbols: &[Symbol]) -> Result<Checked, (usize
 }
 
 /// Parses one [[hours]] section. The result's symbol is a placeholder.
-fn parse(raw: &Hours) -> Result<TradingHours, Flaw> {
-    let bad = |key, text: &str, fix: &str| Flaw::new(key, format!("is {text:?}"), fix);
+fn parse(raw: &Hours) -> Result<TradingHours, InvalidField> {
+    let bad = |key, text: &str, fix: &str| InvalidField::new(key, format!("is {text:?}"), fix);
     let time = |key, text: &str| {
         let fix = "Write a time of day as HH:MM, from 00:00 to 23:59";
         time_of_day(text).ok_or_else(|| bad(key, text, fix))

@@ -126,7 +126,7 @@ pub trait Machine {
 
     /// The log time of the next expiry: a record with this timestamp or a later one triggers it
     /// (see [`Machine::advance`]). The maximum time if nothing is scheduled, and 0 while earlier
-    /// records have left work, of which each Tick does one step.
+    /// records have left work, of which each timer record does one step.
     fn due(&self) -> Nanos {
         Nanos(u64::MAX)
     }

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{
     Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
-    Participant, Price, Product, Qty, Regime, ReplaceOrder, SessionSlot, SharesEntry, Side, Stamp,
+    Participant, Price, Product, Qty, QuotaEntry, Regime, ReplaceOrder, SessionSlot, Side, Stamp,
     SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 
@@ -29,7 +29,8 @@ pub struct Indicative {
 
 /// A machine that keeps the orders of client sessions.
 pub trait OrderMachine: Machine {
-    /// False for a machine that has no use for a venue's register, which then takes no memory.
+    /// False for a machine that has no use for a venue's reference data, which then takes no
+    /// memory.
     const HAS_VENUE: bool = false;
 
     /// A new session takes this slot: forget the previous session's state. The slot has no live
@@ -128,9 +129,9 @@ pub trait OrderMachine: Machine {
         StepResult::Done
     }
 
-    /// Replaces all firms' shares of levels and positions. They follow from the register, so the
-    /// machine does not save them.
-    fn set_shares(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, SharesEntry)>) {
+    /// Replaces all firms' quotas of levels and positions. They follow from the reference data, so
+    /// the machine does not save them.
+    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
         let _ = (has_default, set);
     }
 

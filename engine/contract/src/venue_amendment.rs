@@ -22,7 +22,7 @@ pub enum Amendment {
         cancels: bool,
     },
     /// Cancels some of the orders that such a `Specify` would.
-    Sift(DefineSymbol, Product),
+    PreCancel(DefineSymbol, Product),
     /// Closes a contract that has expired, and ends all its orders.
     Expire(SymbolId),
     Limit(ScopedLimits),
@@ -33,7 +33,7 @@ pub enum Amendment {
     Phase(SetPhase),
     /// A calendar's change of phase. A symbol that is halted when the change is applied stays
     /// halted, unless `ends_halt` is set.
-    Turn {
+    Transition {
         symbol: SymbolId,
         phase: TradingPhase,
         ends_halt: bool,

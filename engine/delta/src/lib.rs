@@ -25,7 +25,7 @@ mod tests;
 
 use alloc::vec::Vec;
 use core::ops::Range;
-use gavel_simd::{Isa, Sieve, Sifted};
+use gavel_simd::{BytePicker, Isa, PickedBytes};
 
 /// Kinds are told apart modulo this.
 pub const KINDS: usize = 128;
@@ -36,7 +36,7 @@ pub const GROWTH_BYTES_MAX: usize = 3;
 
 const MORE: u8 = 0x80;
 /// The space that packing an item may write to.
-const ROOM_BYTES: usize = 2 + ITEM_BYTES_MAX + size_of::<Sifted>();
+const ROOM_BYTES: usize = 2 + ITEM_BYTES_MAX + size_of::<PickedBytes>();
 
 /// A value for each kind that has occurred. It is cheap to create and to clear.
 #[derive(Debug)]
@@ -78,7 +78,7 @@ impl<T> ByKind<T> {
 pub struct Packer {
     isa: Isa,
     /// Each template with its offsets; `None` if it is too short for a sieve.
-    kinds: ByKind<Option<Sieve>>,
+    kinds: ByKind<Option<BytePicker>>,
     /// The first `used` bytes are the packed items.
     bytes: Vec<u8>,
     used: usize,
@@ -113,10 +113,10 @@ impl Packer {
     /// Packs an item if its kind has all the offsets that it needs, and there is room.
     #[inline]
     fn put_usual(&mut self, kind: u8, item: &[u8]) -> bool {
-        if let Some(Some(sieve)) = self.kinds.get(kind)
+        if let Some(Some(picker)) = self.kinds.get(kind)
             && let [first, rest @ ..] = &mut self.bytes[self.used..]
             && let Some(into) = rest.first_chunk_mut()
-            && let Some(count) = sieve.sift(self.isa, item, into)
+            && let Some(count) = picker.pick_bytes(self.isa, item, into)
         {
             (*first, self.used) = (kind, self.used + 1 + usize::from(count));
             return true;
@@ -130,7 +130,7 @@ impl Packer {
             let kind = (kind % KINDS) as u8;
             self.bytes.resize(self.bytes.len().max(self.used + 2 * ROOM_BYTES), 0);
             if !self.put_usual(kind, part) && !self.put_widening(kind, part) {
-                self.kinds.set(kind, Sieve::new(part));
+                self.kinds.set(kind, BytePicker::new(part));
                 for piece in [&[kind | MORE, 0, part.len() as u8], part] {
                     self.bytes[self.used..][..piece.len()].copy_from_slice(piece);
                     self.used += piece.len();
@@ -141,11 +141,12 @@ impl Packer {
 
     /// Packs an item with more offsets. False if it must become the template instead.
     fn put_widening(&mut self, kind: u8, item: &[u8]) -> bool {
-        let Some(Some(sieve)) = self.kinds.get(kind) else { return false };
+        let Some(Some(picker)) = self.kinds.get(kind) else { return false };
         let ((head, rest), mut more) = (self.bytes[self.used..].split_at_mut(2), 0);
-        sieve.widen(item, |offset| (rest[more], more) = (offset, more + 1));
+        picker.widen(item, |offset| (rest[more], more) = (offset, more + 1));
         head.copy_from_slice(&[kind | MORE, more as u8]);
-        let count = rest[more..].first_chunk_mut().and_then(|it| sieve.sift(self.isa, item, it));
+        let count =
+            rest[more..].first_chunk_mut().and_then(|it| picker.pick_bytes(self.isa, item, it));
         let bytes = count.map(|count| more + usize::from(count)).filter(|it| *it <= item.len());
         self.used += bytes.map_or(0, |bytes| head.len() + bytes);
         bytes.is_some()

@@ -152,7 +152,7 @@ async fn send(hub: &Hub, (leader, term): (SocketAddr, u64)) -> Failure {
         let action = match refusal {
             Error::AuthFailed => "Give all nodes the same cluster key, and reload them.",
             Error::TlsRequired => "Give this node TLS too, in [directory_server].",
-            _ => "See the findings of the leader.",
+            _ => "See the health issues of the leader.",
         };
         (format!("the leader at {leader} refuses them: {refusal}"), action)
     })

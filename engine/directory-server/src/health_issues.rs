@@ -1,11 +1,12 @@
-//! Findings (problems that need an operator's attention) that only a directory node can have.
+//! Health issues (problems that need an operator's attention) that only a directory node can have.
 //!
-//! Invariants: /health, /readyz, the call Status, metrics and events all show the same findings.
-//! Not here: the findings about the cluster and the disk, and the events (gavel-node).
+//! Invariants: /health, /readyz, the call Status, metrics and events all show the same health
+//! issues.
+//! Not here: the health issues about the cluster and the disk, and the events (gavel-node).
 
 use crate::shared_state::Hub;
 use gavel_api::model::Severity::{Critical, Warning};
-use gavel_api::model::{Finding, Severity};
+use gavel_api::model::{HealthIssue, Severity};
 use gavel_contract::ReplicatedLog;
 use gavel_node::control::{Answer, Request};
 use gavel_node::members::Role;
@@ -29,33 +30,33 @@ const PERIOD: Duration = Duration::from_millis(100);
 /// How long before its expiry a certificate is reported (s).
 const CERTIFICATE_NOTICE_S: f64 = 14.0 * 86_400.0;
 
-/// The node's findings. The directory's own are current; those about the cluster and the disk may
-/// be half a second old.
-pub(crate) fn all(hub: &Hub) -> Vec<Finding> {
-    let mut all = hub.diagnosis.latest().map(|status| status.findings.clone()).unwrap_or_default();
-    all.retain(|finding| !OWN.contains(&finding.code.as_str()));
+/// The node's health issues. The directory's own are current; those about the cluster and the disk
+/// may be half a second old.
+pub(crate) fn all(hub: &Hub) -> Vec<HealthIssue> {
+    let mut all = hub.diagnosis.latest().map(|status| status.issues.clone()).unwrap_or_default();
+    all.retain(|issue| !OWN.contains(&issue.code.as_str()));
     all.extend(own(hub));
-    all.sort_by_key(|finding| finding.severity);
+    all.sort_by_key(|issue| issue.severity);
     all
 }
 
-/// The text for a failed health probe: `code`, with its finding's summary and advice if any.
+/// The text for a failed health probe: `code`, with its health issue's summary and advice if any.
 pub(crate) fn explain(hub: &Hub, code: &str) -> String {
-    let finding = all(hub).into_iter().find(|finding| finding.code == code);
-    finding.map_or(code.into(), |it| format!("{code}: {} {}", it.summary, it.action))
+    let issue = all(hub).into_iter().find(|issue| issue.code == code);
+    issue.map_or(code.into(), |it| format!("{code}: {} {}", it.summary, it.action))
 }
 
-/// The code of a finding that says that this node's state cannot be trusted.
+/// The code of a health issue that says that this node's state cannot be trusted.
 pub(crate) fn corruption(hub: &Hub) -> Option<&'static str> {
-    let findings = all(hub);
-    let has = |code: &&str| findings.iter().any(|it| it.code == *code && it.severity == Critical);
+    let issues = all(hub);
+    let has = |code: &&str| issues.iter().any(|it| it.code == *code && it.severity == Critical);
     ["state_mismatch", "log_repair"].into_iter().find(has)
 }
 
-fn own(hub: &Hub) -> Vec<Finding> {
+fn own(hub: &Hub) -> Vec<HealthIssue> {
     let mut found = Vec::new();
     let mut add = |severity: Severity, code: &str, summary: String, action: &str| {
-        found.push(Finding::new(severity, code, summary, action));
+        found.push(HealthIssue::new(severity, code, summary, action));
     };
     let (service, access) = (&mut *hub.service.borrow_mut(), hub.access.borrow());
     let member = hub.member.borrow();

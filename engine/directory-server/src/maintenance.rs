@@ -84,10 +84,10 @@ fn status(hub: &Hub) -> StatusResponse {
     // etcd's own texts come first: its clients look for them.
     let known = [(!hub.has_leader(), Error::NoLeader), (lacks_space(hub), Error::NoSpace)];
     let mut errors: Vec<_> = known.iter().filter(|it| it.0).map(|it| it.1.to_string()).collect();
-    let findings = health_issues::all(hub).into_iter();
-    let findings = findings
+    let issues = health_issues::all(hub).into_iter();
+    let issues = issues
         .filter(|it| it.severity == Severity::Critical || it.code == health_issues::NOT_JOINED);
-    errors.extend(findings.map(|it| format!("{}: {} {}", it.code, it.summary, it.action)));
+    errors.extend(issues.map(|it| format!("{}: {} {}", it.code, it.summary, it.action)));
     let mut service = hub.service.borrow_mut();
     let (header, log) = (service.header(), service.log());
     let (usage, leader, (_, applied)) =

@@ -103,10 +103,10 @@ fn store(hub: &Hub, page: &mut Text) {
 }
 
 fn node(hub: &Hub, page: &mut Text) {
-    let findings = crate::health_issues::all(hub).into_iter();
-    let findings = findings.map(|it| (it.code, format!("{:?}", it.severity).to_lowercase()));
-    page.gauge("problem", "1 for each finding of this node.");
-    for (code, severity) in BTreeSet::from_iter(findings) {
+    let issues = crate::health_issues::all(hub).into_iter();
+    let issues = issues.map(|it| (it.code, format!("{:?}", it.severity).to_lowercase()));
+    page.gauge("problem", "1 for each health issue of this node.");
+    for (code, severity) in BTreeSet::from_iter(issues) {
         page.labelled(&[("code", &code), ("severity", &severity)], 1);
     }
     let expiry = hub.access.borrow().files.tls.as_ref().and_then(|tls| tls.expiry_time);

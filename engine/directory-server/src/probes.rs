@@ -1,7 +1,7 @@
 //! Health probes in etcd's forms: /health, /livez, /readyz and gRPC's health service.
 //!
-//! Invariants: a probe that fails names the finding (the diagnosed problem) behind it; /livez fails
-//! only for problems that a restart would cure.
+//! Invariants: a probe that fails names the health issue (the diagnosed problem) behind it; /livez
+//! fails only for problems that a restart would cure.
 
 use crate::health_issues::{self, REMOVED, STORE_FULL};
 use crate::service_channel::Port;
@@ -37,8 +37,8 @@ fn copy_refusal(hub: &Hub) -> Option<&'static str> {
     }
 }
 
-/// Tries a serializable or linearizable read. If it fails, returns the code of the finding that
-/// explains why.
+/// Tries a serializable or linearizable read. If it fails, returns the code of the health issue
+/// that explains why.
 async fn read_refusal(hub: &Rc<Hub>, serializable: bool) -> Option<&'static str> {
     if let Some(code) = copy_refusal(hub) {
         return Some(code);
@@ -52,11 +52,11 @@ async fn read_refusal(hub: &Rc<Hub>, serializable: bool) -> Option<&'static str>
     }
 }
 
-/// `/health`: etcd's two fields, plus the node's findings if the caller is authenticated.
+/// `/health`: etcd's two fields, plus the node's health issues if the caller is authenticated.
 pub(crate) async fn health(hub: &Rc<Hub>, query: &str, is_user: bool) -> (StatusCode, Value) {
     let refusal = read_refusal(hub, query.contains("serializable=true")).await;
-    let findings = health_issues::all(hub);
-    let is_full = findings.iter().any(|it| [STORE_FULL, "disk_full"].contains(&&*it.code));
+    let issues = health_issues::all(hub);
+    let is_full = issues.iter().any(|it| [STORE_FULL, "disk_full"].contains(&&*it.code));
     let reason = match refusal {
         Some("no_leader") => "RAFT NO LEADER".into(),
         Some(code) => code.replace('_', " ").to_uppercase(),
@@ -67,7 +67,7 @@ pub(crate) async fn health(hub: &Rc<Hub>, query: &str, is_user: bool) -> (Status
     let health = reason.is_empty().to_string();
     let mut body = json!({"health": health, "reason": reason});
     if is_user {
-        body["findings"] = json!(findings);
+        body["findings"] = json!(issues);
     }
     (status, body)
 }

@@ -73,9 +73,9 @@ impl Row {
 impl Sheet {
     /// Copies the rows in no order, so that the machine's thread need not sort them.
     pub(crate) fn of(machine: &Sessioned<Book>, filter: &BalanceFilter) -> Result<Self, Problem> {
-        let (register, book) = (machine.register(), machine.machine());
-        let assets = Vec::from_iter((1..).map_while(|id| register.asset(AssetId(id))));
-        let firms = Vec::from_iter((1..).map_while(|id| register.firm(FirmId(id))));
+        let (reference_data, book) = (machine.reference_data(), machine.machine());
+        let assets = Vec::from_iter((1..).map_while(|id| reference_data.asset(AssetId(id))));
+        let firms = Vec::from_iter((1..).map_while(|id| reference_data.firm(FirmId(id))));
         let of_asset =
             find(&filter.asset, assets.iter().map(|it| it.name.as_str()), "ledger asset list")?;
         let of_firm =

@@ -5,7 +5,7 @@ use gavel_api::Refusals;
 use gavel_contract::SessionKey;
 use gavel_pipeline::{LogonFault, RefusedLogon};
 use gavel_types::Term;
-use gavel_venue::InForce;
+use gavel_venue::VenueState;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
@@ -31,7 +31,7 @@ pub(crate) struct Admitted {
 }
 
 impl Admitted {
-    pub(crate) fn of(venue: &InForce) -> Self {
+    pub(crate) fn of(venue: &VenueState) -> Self {
         let mut admitted = Self { is_required: venue.requires_keys(), ..Self::default() };
         venue.keys.values().for_each(|key| admitted.add(&key.key, !key.is_revoked));
         admitted

@@ -269,7 +269,7 @@ fn day_orders(
 ) -> Vec<(SymbolId, u64)> {
     const DAY_NS: u64 = 86_400_000_000_000;
     let mut counts = machine.machine().day_orders(Nanos(now.0 - now.0 % DAY_NS));
-    counts.retain(|(symbol, _)| machine.register().calendar_of(*symbol) == CalendarId::NONE);
+    counts.retain(|(symbol, _)| machine.reference_data().calendar_of(*symbol) == CalendarId::NONE);
     counts.retain(|(symbol, _)| plan.hours.iter().all(|hours| hours.symbol != *symbol));
     counts
 }

@@ -58,7 +58,7 @@ fn due(hours: &TradingHours, after: Nanos, at: Nanos) -> [bool; 2] {
 
 /// The progress of one pass over all symbols' hours.
 #[derive(Clone, Copy, Debug)]
-struct Turn {
+struct Transition {
     at: Nanos,
     /// The index of the next symbol to check.
     next: usize,
@@ -72,14 +72,14 @@ pub(crate) struct Calendar {
     hours: Vec<TradingHours>,
     /// All phase changes due up to this time are logged.
     done: Nanos,
-    turn: Option<Turn>,
+    transition: Option<Transition>,
 }
 
 impl Calendar {
     /// Makes a calendar whose phase changes up to `done` are already logged. Also returns the time
     /// of its first check.
     pub(crate) fn new(hours: &[TradingHours], done: Nanos) -> (Self, Nanos) {
-        let calendar = Self { hours: hours.to_vec(), done, turn: None };
+        let calendar = Self { hours: hours.to_vec(), done, transition: None };
         // Check at once, to log the changes that fell due while the node was down.
         let next = if hours.is_empty() { NEVER } else { done };
         (calendar, next)
@@ -88,7 +88,7 @@ impl Calendar {
     /// Continues after records from another leader, which cover the phase changes up to `done`.
     /// Returns the time of the next check.
     pub(crate) fn go_on(&mut self, done: Nanos) -> Nanos {
-        (self.done, self.turn) = (self.done.max(done), None);
+        (self.done, self.transition) = (self.done.max(done), None);
         if self.hours.is_empty() { NEVER } else { self.done }
     }
 
@@ -99,20 +99,21 @@ impl Calendar {
 
     /// Returns the next due command, or `Err` with the time at which the next one is due.
     pub(crate) fn take(&mut self, now: Nanos) -> Result<Command, Nanos> {
-        let mut turn = self.turn.unwrap_or(Turn { at: now, next: 0, ended: false });
-        while let Some(hours) = self.hours.get(turn.next) {
-            let [ended, begun] = due(hours, self.done, turn.at);
-            if ended && !turn.ended {
-                self.turn = Some(Turn { ended: true, ..turn });
+        let mut transition =
+            self.transition.unwrap_or(Transition { at: now, next: 0, ended: false });
+        while let Some(hours) = self.hours.get(transition.next) {
+            let [ended, begun] = due(hours, self.done, transition.at);
+            if ended && !transition.ended {
+                self.transition = Some(Transition { ended: true, ..transition });
                 return Ok(phase(hours, TradingPhase::Closed));
             }
-            turn = Turn { next: turn.next + 1, ended: false, ..turn };
+            transition = Transition { next: transition.next + 1, ended: false, ..transition };
             if begun {
-                self.turn = Some(turn);
+                self.transition = Some(transition);
                 return Ok(phase(hours, TradingPhase::Continuous));
             }
         }
-        (self.turn, self.done) = (None, turn.at);
+        (self.transition, self.done) = (None, transition.at);
         Err(self.next())
     }
 

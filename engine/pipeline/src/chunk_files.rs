@@ -71,7 +71,7 @@ pub(crate) fn heads<H: ChunkHead>(
     name: FileName,
     file_bytes: u64,
 ) -> (Vec<(u64, H)>, Option<String>) {
-    let (mut found, mut flaw, mut at, mut bytes) = (Vec::new(), None, 0, vec![0; H::BYTES]);
+    let (mut found, mut invalid, mut at, mut bytes) = (Vec::new(), None, 0, vec![0; H::BYTES]);
     while at < file_bytes {
         let is_read = files.read(name, at, &mut bytes).is_ok_and(|there| there == H::BYTES);
         let end = |head: &H| at + (H::BYTES + head.body_bytes()) as u64;
@@ -81,7 +81,7 @@ pub(crate) fn heads<H: ChunkHead>(
             at = next;
             continue;
         }
-        flaw = Some(damage(name, at));
+        invalid = Some(damage(name, at));
         let mut rest = vec![0; SEARCH_BYTES.min(file_bytes - at) as usize];
         let there = files.read(name, at + 1, &mut rest).unwrap_or(0);
         match rest[..there].windows(H::BYTES).position(|bytes| H::parse(bytes).is_some()) {
@@ -89,7 +89,7 @@ pub(crate) fn heads<H: ChunkHead>(
             None => break,
         }
     }
-    (found, flaw)
+    (found, invalid)
 }
 
 /// Takes the first chunk off `bytes`, if it is intact. Returns its head and all of its bytes.

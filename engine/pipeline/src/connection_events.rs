@@ -18,7 +18,7 @@ pub(crate) fn speak_for(term: Term) -> Command {
     Command { client_seq: SeqNo(term.0), ..Command::tick() }
 }
 
-/// The term, if `command` is a [`speak_for`] marker. The gateway never sends real Ticks.
+/// The term, if `command` is a [`speak_for`] marker. The gateway never sends real timer records.
 #[inline]
 pub(crate) fn spoken_for(command: &Command) -> Option<Term> {
     (command.kind == CommandKind::Tick.code()).then_some(Term(command.client_seq.0))

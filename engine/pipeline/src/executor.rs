@@ -1,7 +1,7 @@
 //! The executor: records in, reports out.
 //!
 //! Inputs -> outputs: `sequencer_to_executor` -> `executor_to_egress`, `executor_to_feed`, and to
-//! the sequencer the time at which it wants a Tick; raises `applied`.
+//! the sequencer the time at which it wants a timer record; raises `applied`.
 //! Invariants: takes no record unless the reports of one step fit; a record that pauses is finished
 //! before the next enters.
 //! Limits: [`WORK_PER_CYCLE`] a duty cycle; the machine prefetches for [`RECORDS_PREFETCHED`]
@@ -26,7 +26,7 @@ use gavel_replication::marker_slice;
 use gavel_session::Sessioned;
 use gavel_types::limits::{BURST, FEED_BURST};
 use gavel_types::{CommandKind, FeedMessage, LogRecord, Nanos, Report};
-use timer_requests::{Outputs, TickRequests};
+use timer_requests::{Outputs, TimerRequests};
 
 /// The work after which a duty cycle ends, so that the tile's other agents get their turn. A
 /// record, a report and a message of the feed count 1 each, so an order counts 2 to 4.
@@ -53,16 +53,16 @@ pub struct Executor<M> {
     records: Reader<LogRecord>,
     reports: OutRings,
     applied: WatermarkWriter,
-    ticks: TickRequests,
+    ticks: TimerRequests,
     answers: Option<Answers>,
     worked: (CounterWriter, Counter),
     paused: bool,
-    /// The current record is a Tick.
+    /// The current record is a timer record.
     is_tick: bool,
     /// Links for verification; None on a single node.
     pub(crate) audit: Option<AuditLinks>,
     pub(crate) repair: Option<crate::repair::Target<M>>,
-    /// If the last Tick is a verification marker, its slice.
+    /// If the last timer record is a verification marker, its slice.
     marker: Option<u32>,
 }
 
@@ -140,7 +140,7 @@ impl<M: OrderMachine> Executor<M> {
             records,
             reports,
             applied,
-            ticks: TickRequests::new(ticks),
+            ticks: TimerRequests::new(ticks),
             answers: None,
             worked: counter(),
             paused: false,
@@ -163,9 +163,9 @@ impl<M: OrderMachine> Executor<M> {
         reader
     }
 
-    /// Applies the next record if it is a Tick, and otherwise a run of records, in place in the
-    /// ring. The run ends before a Tick, at a pause, or once it has caused `budget` of work.
-    /// Returns the number of records.
+    /// Applies the next record if it is a timer record, and otherwise a run of records, in place in
+    /// the ring. The run ends before a timer record, at a pause, or once it has caused `budget` of
+    /// work. Returns the number of records.
     fn apply_run(&mut self, budget: u64) -> usize {
         let Self { machine, reports, answers, .. } = self;
         let is_tick = |record: &LogRecord| record.command.kind == CommandKind::Tick.code();
@@ -228,7 +228,7 @@ impl<M: OrderMachine> Executor<M> {
         calls
     }
 
-    /// The work that all records but Ticks have cost, in the units of [`WORK_PER_CYCLE`].
+    /// The work that all records but timer records have cost, in the units of [`WORK_PER_CYCLE`].
     pub(crate) fn worked(&self) -> Counter {
         self.worked.1.clone()
     }

@@ -51,8 +51,8 @@ use gavel_wire::client;
 use gavel_wire::frame::{self, MAX_CLIENT_FRAME_BYTES};
 use gavel_wire::numbers::Numbers;
 use input::{Input, LONG_READS_MAX, LastRead};
-use input_quota::{QUANTUM_MAX, SESSION_WEIGHT, Share, extra_weight};
-use leadership::Place;
+use input_quota::{InputBudget, QUANTUM_MAX, SESSION_WEIGHT, extra_weight};
+use leadership::LeaderState;
 use paused_input::Holds;
 use queue::{Arrival, Backlog, Queue};
 
@@ -144,7 +144,7 @@ impl Conn {
 #[derive(Debug)]
 pub struct Gateway<P> {
     links: GatewayLinks,
-    place: Place,
+    leader_state: LeaderState,
     port: P,
     limits: Limits,
     conns: Vec<Option<Conn>>,
@@ -160,7 +160,7 @@ pub struct Gateway<P> {
     sequenced_until: Nanos,
     /// How long the commands of the last duty cycle have waited.
     waits: Vec<Waited>,
-    share: Share,
+    budget: InputBudget,
     holds: Option<Holds>,
     /// The limit on ordinary connections, and how many are open.
     ordinary_max: u32,
@@ -191,7 +191,7 @@ impl<P: Ingress> Gateway<P> {
         let is_guarded = links.authenticator.is_some();
         assert!(is_guarded || !plan.needs_credentials, "a plan with keys has a verifier");
         Self {
-            place: Place::new(links.standing.take()),
+            leader_state: LeaderState::new(links.standing.take()),
             links,
             port,
             limits: Limits {
@@ -208,7 +208,7 @@ impl<P: Ingress> Gateway<P> {
             reads: 0,
             sequenced_until: Nanos(0),
             waits: Vec::with_capacity(2 * QUANTUM_MAX),
-            share: Share::new(),
+            budget: InputBudget::new(),
             holds: None,
             ordinary_max: plan.connections_max,
             ordinary: 0,
@@ -228,7 +228,7 @@ impl<P: Ingress> Gateway<P> {
 
     /// From now on the gateway takes no more than the executor can apply soon.
     pub(crate) fn pace_by(&mut self, progress: Progress) {
-        self.share.progress = Some(progress);
+        self.budget.progress = Some(progress);
     }
 
     /// Plants a bug, to test the simulator's checkers.
@@ -246,7 +246,7 @@ impl<P: Ingress> Gateway<P> {
             + self.queue.memory_bytes()
             + self.waits.capacity() * size_of::<Waited>()
             + (LONG_READS_MAX + 1) * READ_BYTES_MAX
-            + self.share.memory_bytes()
+            + self.budget.memory_bytes()
             + self.throttle.memory_bytes()
     }
 
@@ -342,12 +342,12 @@ impl<P: Ingress> Gateway<P> {
     fn frames(&mut self, conn: &mut Conn, now: Nanos, bytes: &[u8], moved: &mut usize) -> usize {
         let received = conn.received;
         let mut used = 0;
-        while conn.gone.is_none() && !conn.is_waiting() && !self.share.is_turn_over() {
+        while conn.gone.is_none() && !conn.is_waiting() && !self.budget.is_turn_over() {
             let message = match frame::split(&bytes[used..]) {
                 Ok(None) => break,
                 Ok(Some(frame)) => {
                     used += frame.whole_bytes;
-                    self.share.spend(1);
+                    self.budget.spend(1);
                     if self.serves(conn)
                         && conn.acceptor.on_order(
                             now,
@@ -393,7 +393,7 @@ impl<P: Ingress> Gateway<P> {
             Self::turn_away(conn);
             return;
         }
-        self.share.spend(match &verdict {
+        self.budget.spend(match &verdict {
             Verdict::Log(command) => extra_weight(command),
             Verdict::Nothing | Verdict::Close(_) => 0,
             _ => SESSION_WEIGHT,
@@ -410,7 +410,9 @@ impl<P: Ingress> Gateway<P> {
             Verdict::Retransmit(request) => {
                 self.links.requests.push(ToEgress::Retransmit { conn: id, request });
             }
-            _ if authentication::is_for_credentials(&verdict) && self.place.may_lack_keys() => {
+            _ if authentication::is_for_credentials(&verdict)
+                && self.leader_state.may_lack_keys() =>
+            {
                 conn.gone = Some(leadership::NOT_LEADING);
             }
             Verdict::RefuseNegotiate { uuid, timestamp, code } => {
@@ -427,7 +429,7 @@ impl<P: Ingress> Gateway<P> {
     }
 
     fn serves(&self, conn: &Conn) -> bool {
-        self.place.is_leading() && !conn.is_dismissed
+        self.leader_state.is_leading() && !conn.is_dismissed
     }
 
     /// Submits a client's command to the log, or a rejection if the throttle refuses it.

@@ -37,7 +37,7 @@ pub(crate) struct Wires {
     pub(crate) journal: JournalLinks,
     pub(crate) gateway: GatewayLinks,
     pub(crate) shadow: ShadowLinks,
-    /// Records in; reports and Tick requests out.
+    /// Records in; reports and timer record requests out.
     pub(crate) executor: (Reader<LogRecord>, Writer<Report>, Writer<Nanos>),
     pub(crate) outside: Outside,
     /// The rings' total memory.
@@ -294,8 +294,8 @@ struct Rings {
     ticks: (Writer<Nanos>, Reader<Nanos>),
 }
 
-/// Ring slots for Tick requests. Only the last counts, and the executor retries if the ring is
-/// full.
+/// Ring slots for timer record requests. Only the last counts, and the executor retries if the ring
+/// is full.
 const TICKS_DEPTH: usize = 16;
 
 impl Rings {

@@ -1,10 +1,11 @@
 //! The sequencer: the one writer of the log. Gives every command its index, term and time.
 //!
 //! Inputs -> outputs: `control`, the calendar's due phase changes, `gateway_to_sequencer`, in that
-//! order, and a Tick when the executor's machine wants one -> the same `LogRecord` to journal and
-//! executor. For the sequencer in a cluster see member.rs.
+//! order, and a timer record when the executor's machine wants one -> the same `LogRecord` to
+//! journal and executor. For the sequencer in a cluster see member.rs.
 //! Invariants: indexes are consecutive; times never fall; a record goes to all readers or to none;
-//! a Tick is logged only once its requested time has come, so a log without timers has none.
+//! a timer record is logged only once its requested time has come, so a log without timers has
+//! none.
 //! Limits: [`COMMANDS_PER_CYCLE`] a duty cycle; [`LogPosition::INDEX_MAX`] records.
 //! Not here: interpreting commands.
 //!
@@ -61,8 +62,8 @@ pub struct SequencerLinks {
     pub journal: Writer<LogRecord>,
     /// To the executor.
     pub executor: Writer<LogRecord>,
-    /// From the executor: when a Tick is wanted (log time). Each message overrides the previous
-    /// one.
+    /// From the executor: when a timer record is wanted (log time). Each message overrides the
+    /// previous one.
     pub ticks: Reader<Nanos>,
 }
 
@@ -80,9 +81,9 @@ pub struct Sequencer {
     logs_receive_times: bool,
     /// The monotone time of the previous duty cycle; None before the first.
     mono: Option<Nanos>,
-    /// When the next Tick is due, or `NEVER`.
+    /// When the next timer record is due, or `NEVER`.
     tick_at: Nanos,
-    /// A Tick was logged since the executor last named that time.
+    /// A timer record was logged since the executor last named that time.
     has_ticked: bool,
     calendar: Calendar,
     /// When the calendar is next checked (log time).
@@ -298,7 +299,8 @@ impl Sequencer {
         self.time_max = Nanos(utc.0.saturating_add(self.steps.step_max_ns()));
     }
 
-    /// Returns a Tick if one is due. No further Tick is due until the executor requests one.
+    /// Returns a timer record if one is due. No further timer record is due until the executor
+    /// requests one.
     fn take_tick(&mut self) -> Option<Command> {
         self.look_at_ticks();
         if self.time < self.tick_at || self.has_ticked {
@@ -308,7 +310,7 @@ impl Sequencer {
         Some(Command::tick())
     }
 
-    /// Takes the executor's latest Tick request.
+    /// Takes the executor's latest timer record request.
     fn look_at_ticks(&mut self) {
         while let Some(tick_at) = self.links.ticks.pop() {
             (self.tick_at, self.has_ticked) = (tick_at, false);

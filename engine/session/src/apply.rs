@@ -41,7 +41,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
     }
 
     fn due(&self) -> Nanos {
-        self.deadlines.due().min(self.machine.due()).min(self.turns.next).min(self.feed.due())
+        self.deadlines.due().min(self.machine.due()).min(self.transitions.next).min(self.feed.due())
     }
 
     fn save(&self, out: &mut impl StateSink) {
@@ -60,7 +60,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
         if self.has_feed() {
             self.feed.restore(self.feed_works_in_steps(), from)?;
         }
-        self.take_shares();
+        self.set_firm_quotas();
         self.check_machine()
     }
 
@@ -76,10 +76,10 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
             + self.free.capacity() * size_of::<SessionSlot>()
             + self.deadlines.memory_bytes()
             + self.moves.memory_bytes()
-            + self.register.memory_bytes()
-            + self.order_shares.memory_bytes()
+            + self.reference_data.memory_bytes()
+            + self.order_quotas.memory_bytes()
             + self.feed.memory_bytes()
-            + self.teller.memory_bytes()
+            + self.balance_notifier.memory_bytes()
             + self.rollbacks.memory_bytes()
             + self.term_runs.capacity() * size_of::<TermRun>()
     }
@@ -152,10 +152,10 @@ impl<M: OrderMachine> Sessioned<M> {
         if self.term_runs.last().is_none_or(|run| run.term != record.stamp.term) {
             self.begin_term(record);
         }
-        let progress = if record.stamp.time < self.turns.next {
+        let progress = if record.stamp.time < self.transitions.next {
             self.dispatch(record, out)
         } else {
-            self.turn_then(record, out)
+            self.transition_then(record, out)
         };
         self.finish(record.stamp, progress, out)
     }
@@ -183,13 +183,13 @@ impl<M: OrderMachine> Sessioned<M> {
             Pause::Ending(record) | Pause::Waiting(record) => {
                 (record.stamp, self.handle_with_room(&record, &parse(&record.command), out))
             }
-            Pause::Turning { record, .. } => (record.stamp, self.turn_then(&record, out)),
+            Pause::Turning { record, .. } => (record.stamp, self.transition_then(&record, out)),
             Pause::Publishing => unreachable!("only the feed pauses so, and it resumes itself"),
         };
         self.finish(stamp, progress, out)
     }
 
-    /// Applies a record once no calendar has a turn due.
+    /// Applies a record once no calendar has a transition due.
     #[inline(always)]
     pub(super) fn dispatch(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         const NEW: u8 = CommandKind::NewOrder.code();
@@ -315,7 +315,7 @@ impl<M: OrderMachine> Sessioned<M> {
             Body::Venue(step) => self.venue_step(record, step, out),
             Body::Feed(command) => self.ask_feed(stamp, command),
             Body::SetPhase(hours) if slot == SessionSlot::NONE => {
-                if self.register.settings().is_some() || self.moves.defer(hours) {
+                if self.reference_data.settings().is_some() || self.moves.defer(hours) {
                     return StepResult::Done;
                 }
                 self.notices.changed = Some(hours.symbol);
@@ -462,7 +462,7 @@ impl<M: OrderMachine> Sessioned<M> {
             return StepResult::Done;
         }
         if right != Right::Trade
-            && self.has_register()
+            && self.has_reference_data()
             && let Some(progress) = self.consult(record, body, out)
         {
             return progress;
@@ -477,10 +477,10 @@ impl<M: OrderMachine> Sessioned<M> {
             self.refuse(record, &why, out);
             return StepResult::Done;
         }
-        if self.register.has_firms {
+        if self.reference_data.has_firms {
             match body {
-                Body::NewOrder(order) if self.exceeds_share(record, order) => {
-                    return self.reject_for_share(record, order, out);
+                Body::NewOrder(order) if self.exceeds_quota(record, order) => {
+                    return self.reject_for_quota(record, order, out);
                 }
                 Body::NewOrder(order) if !self.is_for_own_account(record, order) => {
                     return self.enter_for_other(record, order, out);

@@ -9,8 +9,8 @@
 //! | negotiated     | Negotiate                    | expiry                                       |
 //! | connected      | Establish                    | Disconnect or AdminStart                     |
 //! | finished       | FinishedSending              | expiry, or Establish while orders are live   |
-//! | cancel pending | a disconnect its type covers | Establish, or the Tick that cancels          |
-//! | expiry pending | having no connection         | Establish, or a due Tick with no live orders |
+//! | cancel pending | a disconnect its type covers | Establish, or the timer that cancels         |
+//! | expiry pending | having no connection         | Establish, or its timer with no live orders  |
 //!
 //! **Cancel-on-disconnect** (the types of the B3 exchange): 0 never, 1 when the connection is lost,
 //! 2 when the client sends Terminate, 3 both. It cancels all orders, Day and Gtc alike.
@@ -27,9 +27,9 @@
 //!
 //! A session with risk limits or a kill switch is not evicted, and expires into a *dormant* one:
 //! it keeps its slot and those controls, and a Negotiate with its id begins it anew.
-//! A FIX session of the register is neither evicted nor expires, unless its firm has left.
+//! A FIX session of the reference data is neither evicted nor expires, unless its firm has left.
 //!
-//! These timers run on log time and fire on Tick records only. A new leader restarts them, because
+//! These timers run on log time and fire on timer records only. A new leader restarts them, because
 //! clients could not reconnect during the outage (SAFETY 21). The inner machine's time advances on
 //! every record, including those that are not passed to it.
 //!
@@ -69,7 +69,7 @@ use gavel_types::{
     Account, ConnId, Feature, FirmId, Index, KeyRole, Nanos, Participant, Regime, ReportNo,
     RulesVersion, SeqNo, SessionSlot, SessionUuid, Term, TermRun, VenueLimits,
 };
-use reference_data::{Notices, OrderShares, Register, Turns};
+use reference_data::{Notices, OrderQuotas, ReferenceData, Transitions};
 use sessions::timers::{Deadlines, Pause};
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
@@ -172,8 +172,9 @@ pub struct Session {
     /// The session has expired, and only its limits or its kill switch are kept.
     pub is_dormant: bool,
     /// False only if all its live orders are for accounts that it may trade for now.
-    pub may_have_strays: bool,
-    /// Its reports hold the sequence numbers of a FIX session of the register, so it must not end.
+    pub may_have_foreign_orders: bool,
+    /// Its reports hold the sequence numbers of a FIX session of the reference data, so it must not
+    /// end.
     pub is_kept: bool,
 }
 
@@ -200,7 +201,7 @@ impl Session {
         is_subscribed: false,
         hears_balances: false,
         is_dormant: false,
-        may_have_strays: false,
+        may_have_foreign_orders: false,
         is_kept: false,
     };
 
@@ -257,12 +258,12 @@ pub struct Sessioned<M> {
     /// The cluster's acknowledgement rule, if the log has set one.
     ack: Option<CopyRuleAt>,
     moves: symbol_move::Moves,
-    register: Register,
-    turns: Turns,
+    reference_data: ReferenceData,
+    transitions: Transitions,
     notices: Notices,
-    teller: sessions::ledger_requests::Teller,
+    balance_notifier: sessions::ledger_requests::BalanceNotifier,
     page: Option<sessions::open_orders::Page>,
-    order_shares: OrderShares,
+    order_quotas: OrderQuotas,
     feed: feed::Publisher,
     /// `None` without a venue, and while a record is applied.
     staged: Option<alloc::boxed::Box<feed::Staged>>,
@@ -294,12 +295,12 @@ impl<M: OrderMachine> Sessioned<M> {
             idle_expiry_ns: 0,
             ack: None,
             moves: symbol_move::Moves::new(places),
-            register: Register::new(M::HAS_VENUE),
-            turns: Turns::new(),
+            reference_data: ReferenceData::new(M::HAS_VENUE),
+            transitions: Transitions::new(),
             notices: Notices::new(places),
-            teller: sessions::ledger_requests::Teller::new(places),
+            balance_notifier: sessions::ledger_requests::BalanceNotifier::new(places),
             page: None,
-            order_shares: OrderShares::new(places),
+            order_quotas: OrderQuotas::new(places),
             term_runs: Vec::with_capacity(TERM_RUNS_MAX),
             rollbacks: rollbacks::Rollbacks::new(),
             applied: Index(0),
@@ -340,10 +341,10 @@ impl<M: OrderMachine> Sessioned<M> {
         self.ack
     }
 
-    /// True if the rules in force have the venue's register. Until its first AdminStart a machine
-    /// has the newest rules.
+    /// True if the rules in force have the venue's reference data. Until its first AdminStart a
+    /// machine has the newest rules.
     #[must_use]
-    pub fn has_register(&self) -> bool {
+    pub fn has_reference_data(&self) -> bool {
         self.has(Feature::ReferenceData)
     }
 
@@ -353,10 +354,10 @@ impl<M: OrderMachine> Sessioned<M> {
         self.regime.rules.has(feature)
     }
 
-    /// The venue's register; empty under older rules.
+    /// The venue's reference data; empty under older rules.
     #[must_use]
-    pub fn register(&self) -> &Register {
-        &self.register
+    pub fn reference_data(&self) -> &ReferenceData {
+        &self.reference_data
     }
 
     /// The machine inside.

@@ -7,7 +7,7 @@
 //! All little endian. Version 1, the first release's format and digest, has no regime (limits and
 //! matching rules) and no times. Version 2 adds those. The acknowledgement rule is saved only if
 //! the log has set one. From version 3 of the rules on, the state of symbols' moves between
-//! clusters comes before it, and from version 4 on the venue's register after that.
+//! clusters comes before it, and from version 4 on the venue's reference data after that.
 //!
 //! Inputs -> outputs: state -> bytes -> the same state.
 //! Invariants: all state that affects later reports is saved or derived (the index by id, the free
@@ -63,7 +63,7 @@ struct SavedSession {
     reads_notices: u8,
     is_subscribed: u8,
     is_dormant: u8,
-    may_have_strays: u8,
+    may_have_foreign_orders: u8,
     /// 0 before version 5 of the rules.
     hears_balances: u8,
 }
@@ -137,7 +137,7 @@ impl SavedSession {
             reads_notices: session.reads_notices.into(),
             is_subscribed: session.is_subscribed.into(),
             is_dormant: session.is_dormant.into(),
-            may_have_strays: session.may_have_strays.into(),
+            may_have_foreign_orders: session.may_have_foreign_orders.into(),
             hears_balances: session.hears_balances.into(),
         }
     }
@@ -148,7 +148,10 @@ impl SavedSession {
         need(self.cod_type <= COD_TYPE_MAX, "a cancel-on-disconnect type is unknown")?;
 
         let are_flags = self.is_subscribed <= self.reads_notices
-            && self.reads_notices | self.is_dormant | self.hears_balances | self.may_have_strays
+            && self.reads_notices
+                | self.is_dormant
+                | self.hears_balances
+                | self.may_have_foreign_orders
                 <= 1;
         need(are_flags, "a session's flags of notices or dormancy are invalid")?;
         need(self.expected_seq > 0 && self.next_number > 0, "a session's sequence number is 0")?;
@@ -169,7 +172,7 @@ impl SavedSession {
             is_subscribed: self.is_subscribed == 1,
             is_dormant: self.is_dormant == 1,
             hears_balances: self.hears_balances == 1,
-            may_have_strays: self.may_have_strays == 1,
+            may_have_foreign_orders: self.may_have_foreign_orders == 1,
             ..Session::FREE
         };
         let is_free = !session.is_negotiated();
@@ -218,8 +221,8 @@ impl<M: OrderMachine> Sessioned<M> {
         if self.has_moves() {
             self.moves.save(self.sessions.len(), out);
         }
-        if self.has_register() {
-            self.save_register(out);
+        if self.has_reference_data() {
+            self.save_reference_data(out);
         }
     }
 
@@ -300,8 +303,8 @@ impl<M: OrderMachine> Sessioned<M> {
         if self.has_moves() {
             self.moves.restore(self.sessions.len(), from)?;
         }
-        if self.has_register() {
-            self.restore_register(from)?;
+        if self.has_reference_data() {
+            self.restore_reference_data(from)?;
         }
         Ok(())
     }

@@ -163,7 +163,7 @@ impl Bench {
         self.apply(disconnect(conn, DisconnectCause::PeerClosed))
     }
 
-    /// Advances time by `ms` milliseconds and applies a Tick.
+    /// Advances time by `ms` milliseconds and applies a timer record.
     fn tick_after(&mut self, ms: u64) -> Vec<Report> {
         self.now += ms * MS;
         self.apply(Command::tick())

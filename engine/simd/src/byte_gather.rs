@@ -14,7 +14,7 @@ const LANES: usize = 16;
 const BLOCKS_MAX: usize = 16;
 
 /// Room for the bytes that are picked from an item.
-pub type Sifted = [u8; (BLOCKS_MAX + 1) * LANES];
+pub type PickedBytes = [u8; (BLOCKS_MAX + 1) * LANES];
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Block {
@@ -35,7 +35,7 @@ impl Block {
 
 /// What to pick and what to expect in items of one length.
 #[derive(Debug)]
-pub struct Sieve {
+pub struct BytePicker {
     bytes: usize,
     blocks: [Block; BLOCKS_MAX],
 }
@@ -47,7 +47,7 @@ fn block_of(item: &[u8], nth: usize) -> (usize, u8x16) {
     (start, u8x16::new(item[start..][..LANES].try_into().expect("a block long")))
 }
 
-impl Sieve {
+impl BytePicker {
     /// A sieve that picks nothing, and expects the template. `None` if its length is out of range.
     #[must_use]
     pub fn new(template: &[u8]) -> Option<Self> {
@@ -83,31 +83,31 @@ impl Sieve {
     /// Writes the picked bytes to `into`, and returns how many they are. `None` if the length or
     /// another byte is not as expected. The rest of `into` may change.
     #[inline]
-    pub fn sift(&self, isa: Isa, item: &[u8], into: &mut Sifted) -> Option<u8> {
+    pub fn pick_bytes(&self, isa: Isa, item: &[u8], into: &mut PickedBytes) -> Option<u8> {
         match isa.0 {
-            Kind::Baseline => self.sift_by(item, into, |lanes, picked| {
+            Kind::Baseline => self.pick_bytes_by(item, into, |lanes, picked| {
                 picked.map(|lane| lanes[usize::from(lane) % LANES])
             }),
             #[cfg(target_arch = "x86_64")]
             // SAFETY: only `supported` creates this variant, after it has detected AVX2.
-            Kind::Avx2 => unsafe { self.sift_avx2(item, into) },
+            Kind::Avx2 => unsafe { self.pick_bytes_avx2(item, into) },
         }
     }
 
     #[cfg(target_arch = "x86_64")]
     #[target_feature(enable = "avx2")]
-    fn sift_avx2(&self, item: &[u8], into: &mut Sifted) -> Option<u8> {
+    fn pick_bytes_avx2(&self, item: &[u8], into: &mut PickedBytes) -> Option<u8> {
         use wide::bytemuck::cast;
-        self.sift_by(item, into, |lanes, picked| {
+        self.pick_bytes_by(item, into, |lanes, picked| {
             cast(core::arch::x86_64::_mm_shuffle_epi8(cast(lanes), cast(picked)))
         })
     }
 
     #[inline(always)]
-    fn sift_by(
+    fn pick_bytes_by(
         &self,
         item: &[u8],
-        into: &mut Sifted,
+        into: &mut PickedBytes,
         shuffle: impl Fn([u8; LANES], [u8; LANES]) -> [u8; LANES],
     ) -> Option<u8> {
         let last = item.last_chunk().filter(|_| item.len() == self.bytes)?;

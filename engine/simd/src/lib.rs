@@ -13,7 +13,7 @@ mod byte_gather;
 mod isa;
 mod tag_search;
 
-pub use byte_gather::{Sieve, Sifted};
+pub use byte_gather::{BytePicker, PickedBytes};
 pub use isa::Isa;
 
 /// The size of a cache line.

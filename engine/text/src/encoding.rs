@@ -21,7 +21,7 @@ const SAVE_AS_UTF_8: &str = "Save the file as UTF-8: editors offer it as \"encod
 /// What is wrong with a text, where, and what to do.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {what}. {fix}")]
-pub struct Flaw {
+pub struct EncodingError {
     /// The line number, from 1.
     pub line: usize,
     pub what: String,
@@ -34,10 +34,10 @@ pub enum Error {
     #[error("{file} cannot be read: {error}")]
     Io { file: String, error: io::Error },
     #[error("{file}:{}: {}. {}", .why.line, .why.what, .why.fix)]
-    Text { file: String, why: Flaw },
+    Text { file: String, why: EncodingError },
 }
 
-impl Flaw {
+impl EncodingError {
     pub(crate) fn new(line: usize, what: impl Into<String>, fix: &'static str) -> Self {
         Self { line, what: what.into(), fix }
     }
@@ -105,7 +105,7 @@ fn western(bytes: &[u8]) -> Option<Zeroizing<String>> {
 ///
 /// # Errors
 /// If they are neither UTF-8 nor UTF-16, or damaged: with the line where that shows.
-pub fn decode(bytes: &[u8]) -> Result<String, Flaw> {
+pub fn decode(bytes: &[u8]) -> Result<String, EncodingError> {
     let text = match encoding(bytes)? {
         Some(utf_16) => {
             // Drop a one-byte line end that another program may have appended to the UTF-16 text.
@@ -114,24 +114,28 @@ pub fn decode(bytes: &[u8]) -> Result<String, Flaw> {
             let (text, is_damaged) = utf_16.decode_without_bom_handling(whole);
             if let Some(at) = text.find(char::REPLACEMENT_CHARACTER).filter(|_| is_damaged) {
                 let what = "the file is UTF-16 up to here, and invalid from here on";
-                return Err(Flaw::new(line_after(&text.as_bytes()[..at]), what, SAVE_AS_UTF_8));
+                return Err(EncodingError::new(
+                    line_after(&text.as_bytes()[..at]),
+                    what,
+                    SAVE_AS_UTF_8,
+                ));
             }
             text
         }
         None => std::str::from_utf8(bytes).map(Into::into).map_err(|error| {
             let (before, rest) = bytes.split_at(error.valid_up_to());
             if rest.contains(&0) {
-                return Flaw::zeros(line_after(before));
+                return EncodingError::zeros(line_after(before));
             }
             let what = format!(
                 "this is not UTF-8: byte 0x{:02X} looks like a letter of a code page (\"ANSI\")",
                 rest[0]
             );
-            Flaw::new(line_after(before), what, SAVE_AS_UTF_8)
+            EncodingError::new(line_after(before), what, SAVE_AS_UTF_8)
         })?,
     };
     if let Some(at) = text.find('\0') {
-        return Err(Flaw::zeros(line_after(&text.as_bytes()[..at])));
+        return Err(EncodingError::zeros(line_after(&text.as_bytes()[..at])));
     }
     Ok(plain_lines(&text))
 }
@@ -156,7 +160,7 @@ fn line_after(before: &[u8]) -> usize {
 }
 
 /// Detects UTF-16 from a file's first bytes; `None` for other text. Refuses archives and the like.
-fn encoding(head: &[u8]) -> Result<Option<&'static Encoding>, Flaw> {
+fn encoding(head: &[u8]) -> Result<Option<&'static Encoding>, EncodingError> {
     const UNPACK: &str = "Unpack it first";
     let (what, fix) = match head {
         [0xFF, 0xFE, 0, 0, ..] | [0, 0, 0xFE, 0xFF, ..] => ("this is UTF-32", SAVE_AS_UTF_8),
@@ -175,7 +179,7 @@ fn encoding(head: &[u8]) -> Result<Option<&'static Encoding>, Flaw> {
         [b'B', b'Z', b'h', b'1'..=b'9', b'1', b'A', ..] => ("it is packed with bzip2", UNPACK),
         _ => return Ok(None),
     };
-    Err(Flaw::new(1, what, fix))
+    Err(EncodingError::new(1, what, fix))
 }
 
 /// Returns the first bytes, and a reader of the whole stream. Stops at a line end, so that a short
@@ -251,8 +255,8 @@ mod tests {
             (&cut, 2, "UTF-16 up to here"),
         ];
         for (bytes, line, part) in cases {
-            let flaw = decode(bytes).unwrap_err();
-            assert!(flaw.line == line && flaw.what.contains(part), "{flaw}");
+            let invalid = decode(bytes).unwrap_err();
+            assert!(invalid.line == line && invalid.what.contains(part), "{invalid}");
         }
     }
 }

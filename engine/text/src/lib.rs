@@ -23,10 +23,12 @@ mod table;
 #[cfg(feature = "times")]
 mod time;
 
-pub use encoding::{Error, FILE_BYTES_MAX, Flaw, decode, read, read_at_most, read_table_or_text};
+pub use encoding::{
+    EncodingError, Error, FILE_BYTES_MAX, decode, read, read_at_most, read_table_or_text,
+};
 pub use lines::Lines;
 pub use mask::{MASK, names_secret, parser_message, shown_path, without_secrets};
-pub use number::{Marks, Whole, is_like_number, plain, typed, whole};
+pub use number::{Separators, Whole, is_like_number, plain, typed, whole};
 pub use secret::secrets;
 #[cfg(feature = "tables")]
 pub use source::Source;

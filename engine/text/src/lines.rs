@@ -5,7 +5,7 @@
 //! Limits: [`LINE_BYTES_MAX`], [`TEXT_BYTES_MAX`].
 
 use super::encoding::decoded;
-use super::{Flaw, LINE_BYTES_MAX, TEXT_BYTES_MAX};
+use super::{EncodingError, LINE_BYTES_MAX, TEXT_BYTES_MAX};
 use anyhow::{Context, Result, ensure};
 use encoding_rs::WINDOWS_1252;
 use std::borrow::Cow;
@@ -51,7 +51,7 @@ impl Lines {
     pub fn next_line(&mut self) -> Result<Option<Cow<'_, str>>> {
         while self.take()? {
             if memchr::memchr(0, &self.line).is_some() {
-                return Err(Flaw::zeros(self.number)).context(self.name.clone());
+                return Err(EncodingError::zeros(self.number)).context(self.name.clone());
             }
             let bare = self.line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&self.line);
             let is_empty = bare.iter().all(|byte| byte.is_ascii_whitespace() || *byte == 0x1A);

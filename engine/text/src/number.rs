@@ -17,7 +17,7 @@ const ROUNDED_DECIMALS: usize = 5;
 
 /// What points and commas mean between digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Marks {
+pub enum Separators {
     /// A comma groups digits and a point starts the decimals. Used where commas separate fields.
     English,
     /// A point starts the decimals; a comma may do either. Used on command lines.
@@ -45,7 +45,7 @@ wholes!(u8, u16, u32, u64, usize, i32, i64);
 ///
 /// # Errors
 /// If the text is not a whole number, or is out of the type's range.
-pub fn whole<N: Whole>(text: &str, marks: Marks) -> Result<N> {
+pub fn whole<N: Whole>(text: &str, marks: Separators) -> Result<N> {
     let plain = read(text, marks, true)?;
     ensure!(!plain.contains('.'), "{text:?} is not a whole number");
     let (least, most) = N::BOUNDS;
@@ -59,14 +59,14 @@ pub fn whole<N: Whole>(text: &str, marks: Marks) -> Result<N> {
 /// # Errors
 /// As for [`whole`], as a message.
 pub fn typed<N: Whole>(text: &str) -> Result<N, String> {
-    whole(text, Marks::Typed).map_err(|error| format!("{error:#}"))
+    whole(text, Separators::Typed).map_err(|error| format!("{error:#}"))
 }
 
 /// Normalises a number to plain digits, with a decimal point only if the fraction is not zero.
 ///
 /// # Errors
 /// If the text is not a number, or is ambiguous.
-pub fn plain(text: &str, marks: Marks) -> Result<Cow<'_, str>> {
+pub fn plain(text: &str, marks: Separators) -> Result<Cow<'_, str>> {
     read(text, marks, false)
 }
 
@@ -80,7 +80,7 @@ pub fn is_like_number(text: &str) -> bool {
         && exponent.trim_start_matches(['+', '-']).bytes().all(|byte| byte.is_ascii_digit())
 }
 
-fn read(text: &str, marks: Marks, is_whole: bool) -> Result<Cow<'_, str>> {
+fn read(text: &str, marks: Separators, is_whole: bool) -> Result<Cow<'_, str>> {
     let text = text.trim();
     if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
         return Ok(Cow::Borrowed(text));
@@ -115,7 +115,7 @@ fn read(text: &str, marks: Marks, is_whole: bool) -> Result<Cow<'_, str>> {
 }
 
 /// Splits a number at its decimal mark.
-fn divide(text: &str, marks: Marks, is_whole: bool) -> Result<(&str, &str)> {
+fn divide(text: &str, marks: Separators, is_whole: bool) -> Result<(&str, &str)> {
     let Some(at) = text.rfind(['.', ',']) else { return Ok((text, "")) };
     let (before, mark, behind) = (&text[..at], &text[at..=at], &text[at + 1..]);
     if before.contains(mark) {
@@ -128,9 +128,9 @@ fn divide(text: &str, marks: Marks, is_whole: bool) -> Result<(&str, &str)> {
     }
     // The mark could be either. If a whole number is expected, only zeros can be decimals.
     let (groups, has_point) = match marks {
-        Marks::English => (mark == ",", mark == "."),
-        Marks::Typed => (is_whole && mark == ",", !is_whole && mark == "."),
-        Marks::Any => (is_whole && behind != "000", false),
+        Separators::English => (mark == ",", mark == "."),
+        Separators::Typed => (is_whole && mark == ",", !is_whole && mark == "."),
+        Separators::Any => (is_whole && behind != "000", false),
     };
     match (groups, has_point) {
         (true, _) => Ok((text, "")),
@@ -184,33 +184,33 @@ mod tests {
     #[test]
     fn every_spelling_of_a_number_is_that_number() {
         for (text, marks, number) in [
-            ("1000100", Marks::Any, "1000100"),
-            ("1000100.0", Marks::Any, "1000100"),
-            ("1000100,00", Marks::Any, "1000100"),
-            ("1,000,100", Marks::Any, "1000100"),
-            ("1.000.100", Marks::Any, "1000100"),
-            ("10,00,100", Marks::English, "1000100"),
-            ("1\u{a0}000\u{202f}100", Marks::Any, "1000100"),
-            ("1'000'100", Marks::Typed, "1000100"),
-            ("1.000.100,50", Marks::Any, "1000100.5"),
-            ("1,000.25", Marks::Any, "1000.25"),
-            ("1E+05", Marks::Any, "100000"),
-            ("1.0001e6", Marks::English, "1000100"),
-            ("1,0001E+06", Marks::Any, "1000100"),
-            ("1,234E+05", Marks::Any, "123400"),
-            ("1.000100000000000000e+06", Marks::English, "1000100"),
-            ("25e-2", Marks::Typed, "0.25"),
-            ("1e3", Marks::Typed, "1000"),
-            ("100.50 ", Marks::Typed, "100.5"),
-            ("100.500", Marks::Typed, "100.5"),
-            ("100.000", Marks::English, "100"),
-            ("1,000", Marks::English, "1000"),
-            ("100,5", Marks::Typed, "100.5"),
-            ("+7", Marks::Any, "7"),
-            ("-9999999999.0", Marks::Any, "-9999999999"),
-            ("\u{2212}5", Marks::Any, "-5"),
-            (".5", Marks::Typed, "0.5"),
-            ("0,005", Marks::Any, "0.005"),
+            ("1000100", Separators::Any, "1000100"),
+            ("1000100.0", Separators::Any, "1000100"),
+            ("1000100,00", Separators::Any, "1000100"),
+            ("1,000,100", Separators::Any, "1000100"),
+            ("1.000.100", Separators::Any, "1000100"),
+            ("10,00,100", Separators::English, "1000100"),
+            ("1\u{a0}000\u{202f}100", Separators::Any, "1000100"),
+            ("1'000'100", Separators::Typed, "1000100"),
+            ("1.000.100,50", Separators::Any, "1000100.5"),
+            ("1,000.25", Separators::Any, "1000.25"),
+            ("1E+05", Separators::Any, "100000"),
+            ("1.0001e6", Separators::English, "1000100"),
+            ("1,0001E+06", Separators::Any, "1000100"),
+            ("1,234E+05", Separators::Any, "123400"),
+            ("1.000100000000000000e+06", Separators::English, "1000100"),
+            ("25e-2", Separators::Typed, "0.25"),
+            ("1e3", Separators::Typed, "1000"),
+            ("100.50 ", Separators::Typed, "100.5"),
+            ("100.500", Separators::Typed, "100.5"),
+            ("100.000", Separators::English, "100"),
+            ("1,000", Separators::English, "1000"),
+            ("100,5", Separators::Typed, "100.5"),
+            ("+7", Separators::Any, "7"),
+            ("-9999999999.0", Separators::Any, "-9999999999"),
+            ("\u{2212}5", Separators::Any, "-5"),
+            (".5", Separators::Typed, "0.5"),
+            ("0,005", Separators::Any, "0.005"),
         ] {
             assert_eq!(plain(text, marks).unwrap(), number, "{text:?} {marks:?}");
         }
@@ -229,37 +229,37 @@ mod tests {
     #[test]
     fn invalid_and_ambiguous_numbers_are_refused() {
         for (text, marks, said) in [
-            ("", Marks::Any, "is no number"),
-            ("-", Marks::Any, "is no number"),
-            (".", Marks::Any, "is no number"),
-            ("x", Marks::Any, "is no number"),
-            ("1,00,0", Marks::English, "is no number"),
-            ("12 34", Marks::Any, "is no number"),
-            ("1-2", Marks::Any, "is no number"),
-            ("1e", Marks::Any, "is no number"),
-            ("1.5.5", Marks::Any, "is no number"),
-            ("1e99", Marks::Any, "out of range"),
-            ("1e-2147483648", Marks::Any, "out of range"),
-            ("1,000", Marks::Typed, "may mean 1000 or 1.000"),
-            ("1,000", Marks::Any, "may mean 1000 or 1.000"),
-            ("1.000", Marks::Any, "may mean 1000 or 1.000"),
-            ("1.23457E+11", Marks::English, "rounded by a spreadsheet"),
+            ("", Separators::Any, "is no number"),
+            ("-", Separators::Any, "is no number"),
+            (".", Separators::Any, "is no number"),
+            ("x", Separators::Any, "is no number"),
+            ("1,00,0", Separators::English, "is no number"),
+            ("12 34", Separators::Any, "is no number"),
+            ("1-2", Separators::Any, "is no number"),
+            ("1e", Separators::Any, "is no number"),
+            ("1.5.5", Separators::Any, "is no number"),
+            ("1e99", Separators::Any, "out of range"),
+            ("1e-2147483648", Separators::Any, "out of range"),
+            ("1,000", Separators::Typed, "may mean 1000 or 1.000"),
+            ("1,000", Separators::Any, "may mean 1000 or 1.000"),
+            ("1.000", Separators::Any, "may mean 1000 or 1.000"),
+            ("1.23457E+11", Separators::English, "rounded by a spreadsheet"),
         ] {
             let error = format!("{:#}", plain(text, marks).unwrap_err());
             assert!(error.contains(said), "{text:?}: {error}");
         }
         for (text, marks, number) in [
-            ("999.900", Marks::Any, Some(999_900)),
-            ("1,500", Marks::Any, Some(1_500)),
-            ("1.000", Marks::Any, None),
-            ("1,000", Marks::Typed, Some(1_000)),
-            ("1.000", Marks::Typed, None),
-            ("1.000", Marks::English, Some(1)),
+            ("999.900", Separators::Any, Some(999_900)),
+            ("1,500", Separators::Any, Some(1_500)),
+            ("1.000", Separators::Any, None),
+            ("1,000", Separators::Typed, Some(1_000)),
+            ("1.000", Separators::Typed, None),
+            ("1.000", Separators::English, Some(1)),
         ] {
             assert_eq!(whole::<u64>(text, marks).ok(), number, "{text} {marks:?}");
         }
-        assert!(whole::<u64>("1.5", Marks::Typed).unwrap_err().to_string().contains("whole"));
-        assert!(whole::<u8>("256", Marks::Typed).unwrap_err().to_string().contains("range"));
-        assert!(whole::<u64>("-1", Marks::Typed).unwrap_err().to_string().contains("range"));
+        assert!(whole::<u64>("1.5", Separators::Typed).unwrap_err().to_string().contains("whole"));
+        assert!(whole::<u8>("256", Separators::Typed).unwrap_err().to_string().contains("range"));
+        assert!(whole::<u64>("-1", Separators::Typed).unwrap_err().to_string().contains("range"));
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Invariants: no message repeats a part of a key.
 
-use crate::Flaw;
+use crate::EncodingError;
 use crate::encoding::plain_lines;
 use zeroize::Zeroizing;
 
@@ -12,12 +12,12 @@ const DIGITS: usize = 64;
 ///
 /// # Errors
 /// If a line is neither a key nor a comment, or there is no key.
-pub fn secrets(text: &str) -> Result<Vec<Zeroizing<[u8; 32]>>, Flaw> {
+pub fn secrets(text: &str) -> Result<Vec<Zeroizing<[u8; 32]>>, EncodingError> {
     const FIX: &str = "Copy the key's file again, whole";
     let text = Zeroizing::new(plain_lines(text));
     let lines = text.lines().map(str::trim).zip(1..);
     let key = |(line, number): (&str, usize)| {
-        let refuse = |what: String| Flaw::new(number, what, FIX);
+        let refuse = |what: String| EncodingError::new(number, what, FIX);
         let mut key = Zeroizing::new([0; 32]);
         for (at, letter) in line.chars().enumerate() {
             let digit = letter
@@ -33,7 +33,11 @@ pub fn secrets(text: &str) -> Result<Vec<Zeroizing<[u8; 32]>>, Flaw> {
     let keys = lines.filter(|(line, _)| !line.is_empty() && !line.starts_with('#')).map(key);
     let keys = keys.collect::<Result<Vec<_>, _>>()?;
     if keys.is_empty() {
-        return Err(Flaw::new(1, format!("there is no key of {DIGITS} hexadecimal digits"), FIX));
+        return Err(EncodingError::new(
+            1,
+            format!("there is no key of {DIGITS} hexadecimal digits"),
+            FIX,
+        ));
     }
     Ok(keys)
 }
@@ -54,8 +58,8 @@ mod tests {
             (digits.replacen('0', "+", 1), "character 1 is no"),
             ("é".repeat(32), "character 1 is no"),
         ] {
-            let flaw = secrets(&text).unwrap_err().to_string();
-            assert!(flaw.contains(said), "{flaw}");
+            let invalid = secrets(&text).unwrap_err().to_string();
+            assert!(invalid.contains(said), "{invalid}");
         }
     }
 }

@@ -6,7 +6,7 @@
 //! Limits: [`FIELDS_MAX`].
 //! Not here: recognising title rows (the caller).
 
-use super::{LINE_BYTES_MAX, Lines, Marks, is_like_number, shown};
+use super::{LINE_BYTES_MAX, Lines, Separators, is_like_number, shown};
 use anyhow::{Result, bail};
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 
@@ -143,8 +143,8 @@ impl<'a> Row<'a> {
     }
 
     /// The number format that this row's separator implies.
-    pub fn marks(&self) -> Marks {
-        if self.separator == b',' { Marks::English } else { Marks::Any }
+    pub fn marks(&self) -> Separators {
+        if self.separator == b',' { Separators::English } else { Separators::Any }
     }
 
     /// True if no field is a number, as in a title row.

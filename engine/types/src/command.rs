@@ -125,9 +125,9 @@ macro_rules! body {
 mod adjustments;
 mod admin;
 mod application;
-mod common_prefix;
 mod feed;
 mod firm_orders;
+mod leading_fields;
 mod ledger;
 mod operator;
 mod session;
@@ -139,9 +139,9 @@ pub use application::{
     CancelOrder, MarketDataQuery, MassAction, Memo, NewOrder, OrderStatusQuery, ReduceOrder,
     ReplaceOrder,
 };
-pub use common_prefix::Opening;
 pub use feed::FeedCommand;
 pub use firm_orders::{OrderSelection, Participant};
+pub use leading_fields::Opening;
 pub use ledger::{BalanceQuery, Transfer, TransferKind, TransferResult};
 pub use operator::{OperatorAction, OperatorCommand, RiskLimits};
 pub use session::{

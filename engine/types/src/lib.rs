@@ -68,7 +68,7 @@ pub use order::{
 pub use planted_bugs::never_planted;
 pub use price_ranges::{Ranges, Width};
 pub use product::{Contract, Product, TICK_ROWS_MAX, TickRow, TickTable};
-pub use quota::Share;
+pub use quota::Quota;
 pub use random::{Random, Xorshift};
 pub use reason::{
     BusinessRejectReason, CancelReason, CancelRejectReason, DisconnectCause,
@@ -77,7 +77,7 @@ pub use reason::{
 pub use record::{LogRecord, Stamp};
 pub use reference_data::{
     BustEntry, BustSide, FirmEntry, FixEntry, Imbalances, InstrumentEntry, KeyEntry, Listing, Name,
-    ROW_BYTES, SessionControl, SettingsEntry, SharesEntry, Sharing, Table, Turn,
+    QuotaEntry, ROW_BYTES, SessionControl, SettingsEntry, Sharing, Table, Transition,
 };
 pub use report::{
     BadReport, Balance, BalancesEnd, BusinessReject, CancelReject, ConnectionClosed,

@@ -54,7 +54,7 @@ pub fn firm_accounts_max(accounts_max: u32) -> u32 {
 }
 
 /// The most orders that one [`crate::VenueStep::Sift`] cancels.
-pub const SIFTED_MAX: u32 = 256;
+pub const PRE_CANCELS_MAX: u32 = 256;
 
 /// Most assets.
 pub const ASSETS_MAX: u32 = 4_096;
@@ -71,11 +71,11 @@ pub const PAGE_BALANCES_MAX: u64 = BURST as u64 - 4;
 /// Most calendars.
 pub const CALENDARS_MAX: u32 = 128;
 
-/// Most rows of the venue's register. An instrument takes one, a key two, 18 accounts one.
-pub const REGISTER_ROWS_MAX: usize = 98_304;
+/// Most rows of the venue's reference data. An instrument takes one, a key two, 18 accounts one.
+pub const REFERENCE_DATA_ROWS_MAX: usize = 98_304;
 
-/// Rows beyond [`REGISTER_ROWS_MAX`], reserved for stops: 16,384 busts of three rows each.
-pub const STOP_ROWS_MAX: usize = 49_152;
+/// Rows beyond [`REFERENCE_DATA_ROWS_MAX`], reserved for stops: 16,384 busts of three rows each.
+pub const EMERGENCY_ROWS_MAX: usize = 49_152;
 
 /// Most steps of one change of the venue. Listing an instrument takes up to four.
 pub const CHANGE_STEPS_MAX: usize = 98_304;

@@ -188,7 +188,7 @@ impl SessionUuid {
     pub const GATEWAY: [u8; 8] = *b"GAVELGWY";
 
     /// The first half of the id of a *cancel-only* session, which can enter no order. A firm gets
-    /// one beyond its share of sessions and in a full venue, to list and cancel its orders.
+    /// one beyond its quota of sessions and in a full venue, to list and cancel its orders.
     pub const CANCEL_ONLY: [u8; 8] = *b"GAVELCXL";
 
     /// This id with [`Self::CANCEL_ONLY`] as its first half.

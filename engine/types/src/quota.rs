@@ -1,16 +1,16 @@
 //! Limits on one firm's part of a table that all firms use, such as that of live orders.
 //!
-//! The default share follows the table's free room, so it leaves some however many firms are
+//! The default quota follows the table's free room, so it leaves some however many firms are
 //! greedy: one firm alone gets three quarters, and two get three sevenths each. A fixed fraction
 //! would let two firms fill the table.
 //! Source: Choudhury and Hahne, Dynamic Queue Length Thresholds for Shared-Memory Packet Switches.
 
-/// Under the default share a firm holds at most this many places for each that is free.
+/// Under the default quota a firm holds at most this many places for each that is free.
 const HELD_PER_FREE: u64 = 3;
 
-/// A firm's share of one table.
+/// A firm's quota of one table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Share {
+pub enum Quota {
     /// The firm may fill the table.
     Unlimited,
     /// The firm may hold up to three times as many places of the table as are still free.
@@ -19,8 +19,8 @@ pub enum Share {
     Fixed(u32),
 }
 
-impl Share {
-    /// The share for a field of [`crate::SharesEntry`], where 0 means that none is set.
+impl Quota {
+    /// The quota for a field of [`crate::QuotaEntry`], where 0 means that none is set.
     #[must_use]
     #[inline]
     pub const fn of(set: u32, has_default: bool) -> Self {
@@ -43,7 +43,7 @@ impl Share {
     }
 
     /// The number of used places from which a table counts as *crowded*: three quarters of its
-    /// size. Below that number, the default share refuses nothing.
+    /// size. Below that number, the default quota refuses nothing.
     #[must_use]
     #[inline]
     pub const fn crowded_from(capacity: u32) -> u32 {
@@ -58,8 +58,8 @@ mod tests {
     #[test]
     fn the_default_share_refuses_a_lone_firm_exactly_when_the_table_is_crowded() {
         for capacity in 1..200 {
-            let refused = (0..=capacity).find(|it| !Share::Default.admits(*it, capacity - it));
-            assert_eq!(refused, Some(Share::crowded_from(capacity)));
+            let refused = (0..=capacity).find(|it| !Quota::Default.admits(*it, capacity - it));
+            assert_eq!(refused, Some(Quota::crowded_from(capacity)));
         }
     }
 }

@@ -1,8 +1,10 @@
-//! The entries of the venue's register: instruments, calendars, firms, keys, FIX sessions, busts.
+//! The entries of the venue's reference data: instruments, calendars, firms, keys, FIX sessions,
+//! busts.
 //!
 //! An entry has a table and an id, and is one or more rows of [`ROW_BYTES`]. The layouts here are
 //! the rows that the rules read; they are part of the log's and the snapshots' formats.
-//! Not here: the register itself (gavel-session), the text of calendars and keys (gavel-venue).
+//! Not here: the reference data itself (gavel-session), the text of calendars and keys
+//! (gavel-venue).
 
 use crate::order::code;
 use crate::{
@@ -16,7 +18,7 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 pub const ROW_BYTES: usize = 72;
 
 code! {
-    /// A table of the register.
+    /// A table of the reference data.
     #[derive(PartialOrd, Ord)]
     Table {
         /// Id 0: a [`SettingsEntry`]. The venue is founded once it has one.
@@ -25,7 +27,7 @@ code! {
         Instrument = 2,
         /// By calendar: its definition as text, which the machine does not read.
         Calendar = 3,
-        /// By calendar: its [`Turn`]s, ascending.
+        /// By calendar: its [`Transition`]s, ascending.
         Schedule = 4,
         /// By firm: a [`FirmEntry`].
         Firm = 5,
@@ -38,7 +40,7 @@ code! {
         Bust = 8,
         /// By [`SessionUuid::fix_id`]: a [`FixEntry`], then text that the machine does not read.
         Fix = 9,
-        /// By firm: a [`SharesEntry`].
+        /// By firm: a [`QuotaEntry`].
         Shares = 10,
         /// By any id: a [`crate::TickTable`] that instruments may name. Each has its own copy.
         Ticks = 11,
@@ -52,13 +54,13 @@ code! {
 }
 
 code! {
-    /// Whether firms have [`crate::Share::Default`] where no share is set for them.
+    /// Whether firms have [`crate::Quota::Default`] where no quota is set for them.
     #[derive(Default)]
     Sharing {
-        /// Firms have no default share: the venue is older than shares, and no operator has chosen.
+        /// Firms have no default quota: the venue is older than quotas, and no operator has chosen.
         #[default]
         Undecided = 0,
-        /// Firms have the default share, while the venue has several firms.
+        /// Firms have the default quota, while the venue has several firms.
         On = 1,
         Off = 2,
     }
@@ -143,7 +145,8 @@ row! {
     SettingsEntry {
         /// The calendar of every symbol that has no entry.
         calendar: CalendarId,
-        /// If true, a session can be opened only with a key of the register that is not revoked.
+        /// If true, a session can be opened only with a key of the reference data that is not
+        /// revoked.
         requires_keys: bool,
         sharing: Sharing,
         imbalances: Imbalances,
@@ -156,7 +159,7 @@ row! {
     }
 }
 row! {
-    /// What the register adds to a symbol's definition.
+    /// What the reference data adds to a symbol's definition.
     InstrumentEntry {
         calendar: CalendarId,
         listing: Listing,
@@ -182,9 +185,9 @@ row! {
     }
 }
 row! {
-    /// The shares that an operator has set for a firm; 0 where none is set.
+    /// The quotas that an operator has set for a firm; 0 where none is set.
     #[derive(Default)]
-    SharesEntry {
+    QuotaEntry {
         /// Most sessions, connected or not.
         sessions: u32,
         /// Most sessions with a connection.
@@ -198,7 +201,8 @@ row! {
         positions: u32,
         /// Most accounts that the firm may own.
         accounts: u32,
-        /// Most rows of the register that the firm's accounts, keys and FIX sessions may take.
+        /// Most rows of the reference data that the firm's accounts, keys and FIX sessions may
+        /// take.
         rows: u32,
     }
 }
@@ -278,21 +282,21 @@ row! {
     }
 }
 row! {
-    /// An instant at which a calendar changes the phase of its instruments. A calendar's last turn
-    /// begins the phase Closed.
-    Turn {
+    /// An instant at which a calendar changes the phase of its instruments. A calendar's last
+    /// transition begins the phase Closed.
+    Transition {
         /// Seconds since 1970 (UTC); 0 in the padding of the last row.
         at_s: u32,
-        /// The trading day that the turn belongs to.
+        /// The trading day that the transition belongs to.
         day: TradingDay,
         /// The phase that begins, which is never Halt.
         phase: TradingPhase,
-        /// This is the day's first turn: only that one opens a Closed symbol.
+        /// This is the day's first transition: only that one opens a Closed symbol.
         begins_day: bool,
     }
 }
 
-const _: () = assert!(ROW_BYTES.is_multiple_of(size_of::<Turn>()));
+const _: () = assert!(ROW_BYTES.is_multiple_of(size_of::<Transition>()));
 
 impl SessionControl {
     /// This control as an operator's command for the session in `slot`.
@@ -303,7 +307,7 @@ impl SessionControl {
     }
 }
 
-impl Turn {
+impl Transition {
     /// The instant, in log time.
     #[must_use]
     pub const fn at(&self) -> Nanos {

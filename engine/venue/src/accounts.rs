@@ -2,12 +2,12 @@
 //!
 //! A set of accounts is given as *spans*: ranges that ascend and do not overlap.
 
-use crate::state::{FirmInForce, InForce};
+use crate::state::{FirmInForce, VenueState};
 use crate::units::means_none;
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::{Account, AccountRange};
 
-impl InForce {
+impl VenueState {
     /// A warning for an account that is probably mistyped, or is blocked with its firm.
     #[must_use]
     pub fn remark_on(&self, account: Account) -> Option<String> {
@@ -67,7 +67,7 @@ pub(crate) fn overlapping(
     rest.iter().take_while(move |it| it.overlaps(&with))
 }
 
-pub(crate) fn parse_range(text: &str) -> Result<Option<AccountRange>, Flaw> {
+pub(crate) fn parse_range(text: &str) -> Result<Option<AccountRange>, InvalidField> {
     if text.is_empty() || means_none(text) {
         return Ok(None);
     }
@@ -75,8 +75,9 @@ pub(crate) fn parse_range(text: &str) -> Result<Option<AccountRange>, Flaw> {
     let [first, last] = [first, last].map(|it| gavel_text::typed(it).ok().map(Account));
     let range = first.zip(last).map(|(first, last)| AccountRange { first, last });
     let fix = "Write FIRST-LAST, ascending and between 1 and 4294967294, or none";
-    let flaw = || Flaw::new("account_range", format!("is {}", gavel_text::shown(text)), fix);
-    range.filter(AccountRange::is_valid).map(Some).ok_or_else(flaw)
+    let invalid =
+        || InvalidField::new("account_range", format!("is {}", gavel_text::shown(text)), fix);
+    range.filter(AccountRange::is_valid).map(Some).ok_or_else(invalid)
 }
 
 pub(crate) fn shown_range(AccountRange { first, last }: &AccountRange) -> String {

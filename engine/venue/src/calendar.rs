@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a calendar's document and the host's tz database -> its turns.
 //! Invariants: a trading day has the date on which it begins or ends, and lasts at most 24 hours of
 //! local time without its night. A time that daylight saving skips means the clock change; one that
-//! occurs twice means its first occurrence. So the turns are always in time order.
+//! occurs twice means its first occurrence. So the transitions are always in time order.
 //! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
 
 mod logged_transitions;
@@ -11,19 +11,19 @@ mod night;
 mod past_transitions;
 mod special;
 
-pub(crate) use logged_transitions::LoggedTurns;
+pub(crate) use logged_transitions::LoggedTransitions;
 pub(crate) use past_transitions::after_past;
 
 use crate::time_zone::{resolve, zone};
 use gavel_api::model::{Calendar, HalfDay, Scalar};
-use gavel_config::{Flaw, WEEKDAYS};
+use gavel_config::{InvalidField, WEEKDAYS};
 use gavel_contract::TradingHours;
-use gavel_types::{Nanos, TradingDay, TradingPhase, Turn};
+use gavel_types::{Nanos, TradingDay, TradingPhase, Transition};
 use jiff::SignedDuration;
 use jiff::civil::{Date, DateTime, date};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A newly computed schedule (a calendar's list of turns) reaches this many days ahead.
+/// A newly computed schedule (a calendar's list of transitions) reaches this many days ahead.
 const SCHEDULE_DAYS: u32 = 100;
 /// A new schedule reaches this many days back, so that it includes the latest trading day.
 const PAST_DAYS: u32 = 14;
@@ -54,7 +54,7 @@ pub(crate) struct Rules {
 
 impl Rules {
     /// Validates a calendar's document, except for its time zone, which depends on the host.
-    pub(crate) fn parse(given: &Calendar) -> Result<Self, Flaw> {
+    pub(crate) fn parse(given: &Calendar) -> Result<Self, InvalidField> {
         let (weekdays, day) = (weekdays(given.weekdays.as_deref())?, day(given)?);
         let (mut holidays, mut half_days, mut halves) =
             (BTreeSet::new(), BTreeMap::new(), Vec::new());
@@ -64,7 +64,7 @@ impl Rules {
         for half in bounded("half_days", &given.half_days, DATES_MAX)? {
             let on = parse_date("half_days", &half.date.clone().unwrap_or_default())?;
             if holidays.contains(&on) || half_days.insert(on, shorten(&day, half)?).is_some() {
-                return Err(Flaw::new(
+                return Err(InvalidField::new(
                     "half_days",
                     format!("has {on}, which is named twice"),
                     "Name a date once",
@@ -100,21 +100,21 @@ impl Rules {
         is_weekday && !self.holidays.contains(&date) || self.special_days.contains_key(&date)
     }
 
-    /// The turns from [`PAST_DAYS`] before `now` to [`SCHEDULE_DAYS`] after it.
-    pub(crate) fn turns(&self, now: Nanos) -> Result<Vec<Turn>, Flaw> {
+    /// The transitions from [`PAST_DAYS`] before `now` to [`SCHEDULE_DAYS`] after it.
+    pub(crate) fn transitions(&self, now: Nanos) -> Result<Vec<Transition>, InvalidField> {
         let zone = zone(self.document.zone.as_deref().unwrap_or_default())?;
-        let (today, mut turns) = (u32::from(TradingDay::utc(now).0), Vec::new());
+        let (today, mut transitions) = (u32::from(TradingDay::utc(now).0), Vec::new());
         for number in today.saturating_sub(PAST_DAYS)..=today + SCHEDULE_DAYS {
             if !self.trades_on(date_of(number)) {
                 continue;
             }
             let Ok(day) = u16::try_from(number).map(TradingDay) else { break };
             let of_day = self.phases(day).enumerate().map(|(nth, (local, phase))| {
-                Some(Turn { at_s: resolve(&zone, local)?, day, phase, begins_day: nth == 0 })
+                Some(Transition { at_s: resolve(&zone, local)?, day, phase, begins_day: nth == 0 })
             });
-            turns.extend(of_day.collect::<Option<Vec<_>>>().into_iter().flatten());
+            transitions.extend(of_day.collect::<Option<Vec<_>>>().into_iter().flatten());
         }
-        Ok(turns)
+        Ok(transitions)
     }
 
     /// The phases of a trading day, each with the local time at which it begins.
@@ -161,16 +161,17 @@ pub(crate) fn date_of(number: u32) -> Date {
     EPOCH.saturating_add(SignedDuration::from_hours(24 * i64::from(number)))
 }
 
-pub(crate) fn weekdays(names: Option<&[String]>) -> Result<u8, Flaw> {
+pub(crate) fn weekdays(names: Option<&[String]>) -> Result<u8, InvalidField> {
     let Some(names) = names else { return Ok(WORKDAYS) };
-    let flaw =
-        |what| Flaw::new("weekdays", what, "Choose from mon, tue, wed, thu, fri, sat and sun");
+    let invalid = |what| {
+        InvalidField::new("weekdays", what, "Choose from mon, tue, wed, thu, fri, sat and sun")
+    };
     let mut bits = 0;
     for name in names {
         let nth = WEEKDAYS.iter().position(|known| known.eq_ignore_ascii_case(name.trim()));
-        bits |= 1 << nth.ok_or_else(|| flaw(format!("has {name:?}")))?;
+        bits |= 1 << nth.ok_or_else(|| invalid(format!("has {name:?}")))?;
     }
-    if bits == 0 { Err(flaw("is empty".into())) } else { Ok(bits) }
+    if bits == 0 { Err(invalid("is empty".into())) } else { Ok(bits) }
 }
 
 pub(crate) fn weekday_names(bits: u8) -> Vec<String> {
@@ -180,11 +181,12 @@ pub(crate) fn weekday_names(bits: u8) -> Vec<String> {
 
 /// The phases of a full trading day. Each time of day means its next occurrence after the previous
 /// phase begins, so a day may pass midnight.
-fn day(given: &Calendar) -> Result<Day, Flaw> {
+fn day(given: &Calendar) -> Result<Day, InvalidField> {
     use TradingPhase::{Closed, ClosingAuction, Continuous, OpeningAuction, PreOpen};
     let ends = time("ends", &given.ends)?;
-    let ends =
-        ends.ok_or_else(|| Flaw::new("ends", "is missing", "Say when the day ends, as HH:MM"))?;
+    let ends = ends.ok_or_else(|| {
+        InvalidField::new("ends", "is missing", "Say when the day ends, as HH:MM")
+    })?;
     let mut times = vec![
         ("pre_open", time("pre_open", &given.pre_open)?, PreOpen),
         ("opening_auction", time("opening_auction", &given.opening_auction)?, OpeningAuction),
@@ -192,7 +194,7 @@ fn day(given: &Calendar) -> Result<Day, Flaw> {
     ];
     for text in bounded("breaks", &given.breaks, BREAKS_MAX)? {
         let (from, to) = period(text).ok_or_else(|| {
-            Flaw::new("breaks", format!("has {text:?}"), "Write a break as HH:MM-HH:MM")
+            InvalidField::new("breaks", format!("has {text:?}"), "Write a break as HH:MM-HH:MM")
         })?;
         times.extend([("breaks", Some(from), PreOpen), ("breaks", Some(to), Continuous)]);
     }
@@ -210,7 +212,7 @@ fn day(given: &Calendar) -> Result<Day, Flaw> {
             let what = format!("has {}, which makes the day longer than 24 hours", clock(time));
             let fix =
                 "Keep the order pre_open, opening_auction, begins, breaks, closing_auction, ends";
-            return Err(Flaw::new(key, what, fix));
+            return Err(InvalidField::new(key, what, fix));
         }
         day.push((at, phase));
     }
@@ -235,28 +237,28 @@ fn next_after(before: u32, time: u32) -> u32 {
 }
 
 /// The phases of a half day: those of the ordinary `day`, cut off at the earlier end.
-fn shorten(day: &Day, half: &HalfDay) -> Result<Day, Flaw> {
+fn shorten(day: &Day, half: &HalfDay) -> Result<Day, InvalidField> {
     let start_of = |phase| day.iter().find(|(_, it)| *it == phase).map(|(at, _)| *at);
     let (begins, usual_end) =
         (start_of(TradingPhase::Continuous).unwrap_or(0), day[day.len() - 1].0);
-    let flaw = || {
+    let invalid = || {
         let what = format!(
             "has {}, whose times are missing or outside the usual day",
             half.date.clone().unwrap_or_default()
         );
-        Flaw::new(
+        InvalidField::new(
             "half_days",
             what,
             "Give it an end, and a closing auction only between the beginning and that end",
         )
     };
-    let ends = next_after(begins, time("half_days", &half.ends)?.ok_or_else(flaw)?);
+    let ends = next_after(begins, time("half_days", &half.ends)?.ok_or_else(invalid)?);
     let usual =
         start_of(TradingPhase::ClosingAuction).map(|at| ends.saturating_sub(usual_end - at));
     let auction =
         time("half_days", &half.closing_auction)?.map(|it| next_after(begins, it)).or(usual);
     if ends > usual_end || auction.is_some_and(|at| at <= begins || at >= ends) {
-        return Err(flaw());
+        return Err(invalid());
     }
     let is_kept = |(at, phase): &(u32, TradingPhase)| {
         *at < auction.unwrap_or(ends) && *phase != TradingPhase::ClosingAuction
@@ -271,9 +273,9 @@ fn bounded<'a, T>(
     key: &'static str,
     list: &'a Option<Vec<T>>,
     most: usize,
-) -> Result<&'a [T], Flaw> {
+) -> Result<&'a [T], InvalidField> {
     match list.as_deref().unwrap_or_default() {
-        list if list.len() > most => Err(Flaw::new(
+        list if list.len() > most => Err(InvalidField::new(
             key,
             format!("has {} entries", list.len()),
             format!("The most is {most}"),
@@ -282,17 +284,23 @@ fn bounded<'a, T>(
     }
 }
 
-pub(crate) fn parse_date(key: &'static str, text: &Scalar) -> Result<Date, Flaw> {
+pub(crate) fn parse_date(key: &'static str, text: &Scalar) -> Result<Date, InvalidField> {
     let date = text.0.trim().parse().ok().filter(|_| text.0.trim().len() == "YYYY-MM-DD".len());
-    date.ok_or_else(|| Flaw::new(key, format!("has {:?}", text.0), "Write a date as YYYY-MM-DD"))
+    date.ok_or_else(|| {
+        InvalidField::new(key, format!("has {:?}", text.0), "Write a date as YYYY-MM-DD")
+    })
 }
 
-fn time(key: &'static str, text: &Option<Scalar>) -> Result<Option<u32>, Flaw> {
-    let flaw = |text: &Scalar| {
-        Flaw::new(key, format!("has {:?}", text.0), "Write a time of day as HH:MM or HH:MM:SS")
+fn time(key: &'static str, text: &Option<Scalar>) -> Result<Option<u32>, InvalidField> {
+    let invalid = |text: &Scalar| {
+        InvalidField::new(
+            key,
+            format!("has {:?}", text.0),
+            "Write a time of day as HH:MM or HH:MM:SS",
+        )
     };
     let given = text.as_ref().filter(|text| !text.0.is_empty());
-    given.map(|text| time_of_day(&text.0).ok_or_else(|| flaw(text))).transpose()
+    given.map(|text| time_of_day(&text.0).ok_or_else(|| invalid(text))).transpose()
 }
 
 /// Parses `HH:MM` or `HH:MM:SS` into seconds after midnight. `24:00` gives 0.
@@ -328,16 +336,18 @@ mod tests {
     use crate::instant;
     use jiff::Timestamp;
 
-    /// The turns of the trading day with this date, as `MM-DDTHH:MM Phase` in UTC.
-    fn turns(calendar: &str, on: &str) -> String {
+    /// The transitions of the trading day with this date, as `MM-DDTHH:MM Phase` in UTC.
+    fn transitions(calendar: &str, on: &str) -> String {
         let rules = Rules::parse(&toml::from_str(calendar).unwrap()).unwrap();
         assert_eq!(Rules::parse(&rules.document).unwrap().document, rules.document);
         let noon: Timestamp = format!("{on}T12:00:00Z").parse().unwrap();
         let now = Nanos(noon.as_nanosecond() as u64);
-        let all = rules.turns(now).unwrap();
-        assert!(all.is_sorted_by_key(|turn| turn.at_s));
-        let of_day = all.iter().filter(|turn| turn.day == TradingDay::utc(now));
-        let words = of_day.map(|turn| format!("{} {:?}", &instant(turn.at())[5..16], turn.phase));
+        let all = rules.transitions(now).unwrap();
+        assert!(all.is_sorted_by_key(|transition| transition.at_s));
+        let of_day = all.iter().filter(|transition| transition.day == TradingDay::utc(now));
+        let words = of_day.map(|transition| {
+            format!("{} {:?}", &instant(transition.at())[5..16], transition.phase)
+        });
         words.collect::<Vec<_>>().join(", ")
     }
 
@@ -348,15 +358,15 @@ mod tests {
     #[test]
     fn a_day_follows_daylight_saving_holidays_and_half_days() {
         assert_eq!(
-            turns(BERLIN, "2026-10-23"),
+            transitions(BERLIN, "2026-10-23"),
             "10-23T06:50 OpeningAuction, 10-23T07:00 Continuous, 10-23T11:00 PreOpen, \
              10-23T11:30 Continuous, 10-23T15:30 ClosingAuction, 10-23T15:35 Closed"
         );
-        assert!(turns(BERLIN, "2026-10-26").starts_with("10-26T07:50 OpeningAuction"));
-        assert_eq!(turns(BERLIN, "2026-10-24"), "", "a Saturday");
-        assert_eq!(turns(BERLIN, "2026-12-25"), "");
+        assert!(transitions(BERLIN, "2026-10-26").starts_with("10-26T07:50 OpeningAuction"));
+        assert_eq!(transitions(BERLIN, "2026-10-24"), "", "a Saturday");
+        assert_eq!(transitions(BERLIN, "2026-12-25"), "");
         assert_eq!(
-            turns(BERLIN, "2026-12-24"),
+            transitions(BERLIN, "2026-12-24"),
             "12-24T07:50 OpeningAuction, 12-24T08:00 Continuous, 12-24T10:55 ClosingAuction, \
              12-24T11:00 Closed"
         );
@@ -365,13 +375,13 @@ mod tests {
     #[test]
     fn a_day_may_pass_midnight_and_a_change_of_the_clocks() {
         let night = "zone = 'America/New_York'\nweekdays = ['sat']\nends = '17:00'";
-        assert_eq!(turns(night, "2026-03-07"), "03-07T22:00 Continuous, 03-08T21:00 Closed");
+        assert_eq!(transitions(night, "2026-03-07"), "03-07T22:00 Continuous, 03-08T21:00 Closed");
         let early = "zone = 'Europe/Berlin'\nweekdays = ['sun']\npre_open = '02:30'\nbegins = '03:10'\nends = '04:00'";
         let skipped = "03-29T01:00 PreOpen, 03-29T01:10 Continuous, 03-29T02:00 Closed";
-        assert_eq!(turns(early, "2026-03-29"), skipped);
-        assert!(turns(early, "2026-10-25").starts_with("10-25T00:30 PreOpen, 10-25T02:10"));
+        assert_eq!(transitions(early, "2026-03-29"), skipped);
+        assert!(transitions(early, "2026-10-25").starts_with("10-25T00:30 PreOpen, 10-25T02:10"));
         assert_eq!(
-            turns("zone = '-05:30'\nbegins = '18:00'\nends = '24:00'", "2026-01-05"),
+            transitions("zone = '-05:30'\nbegins = '18:00'\nends = '24:00'", "2026-01-05"),
             "01-05T23:30 Continuous, 01-06T05:30 Closed"
         );
     }
@@ -380,10 +390,16 @@ mod tests {
     fn a_day_may_have_the_date_of_its_end() {
         let futures =
             "dated_by_end = true\nbegins = '17:00'\nends = '16:00'\nholidays = [2026-01-19]";
-        assert_eq!(turns(futures, "2026-01-12"), "01-11T17:00 Continuous, 01-12T16:00 Closed");
-        assert_eq!([turns(futures, "2026-01-19"), turns(futures, "2026-01-17")], ["", ""]);
+        assert_eq!(
+            transitions(futures, "2026-01-12"),
+            "01-11T17:00 Continuous, 01-12T16:00 Closed"
+        );
+        assert_eq!(
+            [transitions(futures, "2026-01-19"), transitions(futures, "2026-01-17")],
+            ["", ""]
+        );
         let whole = "dated_by_end = true\nends = '00:00'";
-        assert_eq!(turns(whole, "2026-01-12"), "01-12T00:00 Continuous, 01-13T00:00 Closed");
+        assert_eq!(transitions(whole, "2026-01-12"), "01-12T00:00 Continuous, 01-13T00:00 Closed");
     }
 
     #[test]
@@ -396,7 +412,7 @@ mod tests {
                  01-{}T02:30 PreOpen, 01-{day}T09:00 Continuous, 01-{day}T15:00 Closed",
                 eve + 1
             );
-            assert_eq!(turns(futures, &format!("2026-01-{day}")), expected);
+            assert_eq!(transitions(futures, &format!("2026-01-{day}")), expected);
         }
     }
 
@@ -419,9 +435,9 @@ mod tests {
                 "half_days",
             ),
         ] {
-            let turns = Rules::parse(&toml::from_str(text).unwrap())
-                .and_then(|it| it.turns(Nanos(1 << 60)));
-            assert_eq!(turns.unwrap_err().key, key, "{text}");
+            let transitions = Rules::parse(&toml::from_str(text).unwrap())
+                .and_then(|it| it.transitions(Nanos(1 << 60)));
+            assert_eq!(transitions.unwrap_err().key, key, "{text}");
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The day of the feed's session: a date in a time zone, and the instant that its times count from.
 
 use crate::time_zone::zone;
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::{FeedZone, Nanos};
 use jiff::Timestamp;
 
@@ -11,7 +11,7 @@ const HALF_DAY_NS: i128 = 12 * 3_600_000_000_000;
 ///
 /// # Errors
 /// If the host does not know the zone.
-pub fn feed_zone(zone_name: &str, now: Nanos) -> Result<FeedZone, Flaw> {
+pub fn feed_zone(zone_name: &str, now: Nanos) -> Result<FeedZone, InvalidField> {
     let zone = zone(zone_name)?;
     let now = Timestamp::from_nanosecond(now.0.into()).expect("64 bits end in 2554");
     let (offset_s, next) = (zone.to_offset(now).seconds(), zone.following(now).next());
@@ -26,7 +26,7 @@ pub fn feed_zone(zone_name: &str, now: Nanos) -> Result<FeedZone, Flaw> {
 ///
 /// # Errors
 /// If the host does not know the zone.
-pub fn feed_day(zone_name: &str, now: Nanos) -> Result<(u32, Nanos), Flaw> {
+pub fn feed_day(zone_name: &str, now: Nanos) -> Result<(u32, Nanos), InvalidField> {
     let zone = zone(zone_name)?;
     let now = Timestamp::from_nanosecond(now.0.into()).expect("64 bits end in 2554");
     let date = zone.to_datetime(now).date();

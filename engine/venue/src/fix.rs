@@ -17,7 +17,7 @@ use ring::{digest, pbkdf2};
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
 
-/// Most FIX sessions in the register.
+/// Most FIX sessions in the reference data.
 pub const FIX_SESSIONS_MAX: usize = 8_192;
 /// Most accounts to which one session gives names.
 pub const ACCOUNT_NAMES_MAX: usize = 10_000;
@@ -40,7 +40,7 @@ const ITERATIONS_ALLOWED: RangeInclusive<u32> = 1_000..=1_000_000;
 /// BeginString, and SenderCompID and TargetCompID of the firm's messages.
 pub type CompIds<'a> = [&'a str; 3];
 
-/// The names under which a session of the register logs on.
+/// The names under which a session of the reference data logs on.
 #[must_use]
 pub fn comp_ids(session: &FixSession) -> CompIds<'_> {
     [&session.version, &session.sender_comp_id, &session.target_comp_id]
@@ -54,7 +54,7 @@ pub fn withdraws(old: &FixSession, new: &FixSession) -> bool {
     is_new(&old.password_hash, &new.password_hash) || is_new(&old.certificate, &new.certificate)
 }
 
-/// The id of a session's entry in the register, and the second half of its UUID.
+/// The id of a session's entry in the reference data, and the second half of its UUID.
 #[must_use]
 pub fn fix_id(names: CompIds<'_>, firm: FirmId, is_drop_copy: bool) -> u64 {
     let text = format!("{}\x01{}\x01{is_drop_copy}", names.join("\x01"), firm.0);

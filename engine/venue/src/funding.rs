@@ -4,7 +4,7 @@ use crate::Amount;
 use crate::product::parse_currency;
 use crate::units::{means_none, price, quantity};
 use gavel_api::model::{Firm, Instrument, Scalar};
-use gavel_config::{Flaw, parse_signed_decimal};
+use gavel_config::{InvalidField, parse_signed_decimal};
 use gavel_text::shown;
 use gavel_types::{Asset, Contract, DefineSymbol, Fees, Funding, FundingFault, Price};
 
@@ -21,13 +21,13 @@ pub(crate) fn overlay(
     old: Contract,
     given: &Instrument,
     assets: &[Asset],
-) -> Result<Contract, Flaw> {
+) -> Result<Contract, InvalidField> {
     let find = |key, name: &Option<String>, old| match name.as_deref() {
         None => Ok(old),
         Some(name) if name.is_empty() || means_none(name) => Ok(Asset::default()),
         Some(name) => assets.iter().find(|it| it.name.as_str() == name).copied().ok_or_else(|| {
             let fix = "Add it with `gavel ledger asset add`, or see `gavel ledger asset list`";
-            Flaw::new(key, format!("is {}, which is no asset", shown(name)), fix)
+            InvalidField::new(key, format!("is {}, which is no asset", shown(name)), fix)
         }),
     };
     let was = old.funding;
@@ -43,7 +43,7 @@ pub(crate) fn overlay(
 }
 
 /// A firm's own rates after `given`.
-pub(crate) fn of_firm(old: Option<Fees>, given: &Firm) -> Result<Option<Fees>, Flaw> {
+pub(crate) fn of_firm(old: Option<Fees>, given: &Firm) -> Result<Option<Fees>, InvalidField> {
     let rates = [&given.maker_fee, &given.taker_fee, &given.auction_fee];
     let keeps_own = old.is_some() && rates[..2].iter().all(|it| it.is_none());
     if !keeps_own && rates.iter().copied().flatten().all(|it| means_none(&it.0)) {
@@ -54,12 +54,12 @@ pub(crate) fn of_firm(old: Option<Fees>, given: &Firm) -> Result<Option<Fees>, F
         None => fees.map(Some),
         Some(at) => {
             let fix = "Give maker_fee and taker_fee: a firm's rates replace all of an instrument's";
-            Err(Flaw::new(RATE_KEYS[at], "is missing", fix))
+            Err(InvalidField::new(RATE_KEYS[at], "is missing", fix))
         }
     }
 }
 
-fn overlay_fees(old: Fees, given: [&Option<Scalar>; 3]) -> Result<Fees, Flaw> {
+fn overlay_fees(old: Fees, given: [&Option<Scalar>; 3]) -> Result<Fees, InvalidField> {
     let rate =
         |at: usize, old| given[at].as_ref().map_or(Ok(old), |it| parse_rate(RATE_KEYS[at], &it.0));
     let (maker, taker) = (rate(0, old.maker)?, rate(1, old.taker)?);
@@ -69,24 +69,28 @@ fn overlay_fees(old: Fees, given: [&Option<Scalar>; 3]) -> Result<Fees, Flaw> {
     fees.check().map(|()| fees).map_err(|why| wrong_rates(&fees, why))
 }
 
-fn wrong_rates(fees: &Fees, why: &str) -> Flaw {
+fn wrong_rates(fees: &Fees, why: &str) -> InvalidField {
     let (key, least) = match *fees {
         Fees { maker, taker, .. } if maker.saturating_add(taker) >= 0 => ("auction_fee", 0),
         Fees { maker, taker, .. } if maker < taker => ("maker_fee", taker.saturating_neg()),
         Fees { maker, .. } => ("taker_fee", maker.saturating_neg()),
     };
-    Flaw::new(key, format!("is too low: {why}"), format!("Write at least {}", percent(least)))
+    InvalidField::new(
+        key,
+        format!("is too low: {why}"),
+        format!("Write at least {}", percent(least)),
+    )
 }
 
 /// Reads a percentage. Only 0 may lack the sign `%`, because 0.1 could mean two rates.
-fn parse_rate(key: &'static str, text: &str) -> Result<i32, Flaw> {
+fn parse_rate(key: &'static str, text: &str) -> Result<i32, InvalidField> {
     let number = text.trim().strip_suffix('%');
     let nanos = parse_signed_decimal(number.unwrap_or(text).trim()).ok().map(|it| it.0);
     let nanos = nanos.filter(|it| it % 100 == 0 && (number.is_some() || *it == 0));
     let rate = nanos.and_then(|it| i32::try_from(it / 100).ok());
     rate.filter(|it| (-Fees::WHOLE..=Fees::WHOLE).contains(it)).ok_or_else(|| {
         let fix = "Write a percentage between -100% and 100% with up to 7 decimals, such as 0.1%";
-        Flaw::new(key, format!("is {}", shown(text)), fix)
+        InvalidField::new(key, format!("is {}", shown(text)), fix)
     })
 }
 
@@ -105,26 +109,26 @@ pub fn shown_fees(fees: Option<Fees>) -> [Option<Scalar>; 3] {
 ///
 /// # Errors
 /// The value that is wrong, and one that would do.
-pub fn check_funding(new: &DefineSymbol, contract: &Contract) -> Result<(), Flaw> {
+pub fn check_funding(new: &DefineSymbol, contract: &Contract) -> Result<(), InvalidField> {
     let Funding { base, quote, fees, .. } = &contract.funding;
     let codes = [contract.currency, parse_currency(quote.name.as_str()).unwrap_or_default()];
     let [currency, code] = codes.each_ref().map(|it| it.as_str());
     Err(match contract.check_funding(new) {
         Ok(()) if !currency.is_empty() && !code.is_empty() && currency != code => {
             let what = format!("is {currency}, but prices are in the quote asset {code}");
-            Flaw::new("currency", what, format!("Write {code}, or none"))
+            InvalidField::new("currency", what, format!("Write {code}, or none"))
         }
         Ok(()) if contract.funding.is_funded() && new.price_min == Price(0) => {
             let fix = format!("Write {} or more, or a price below 0", price(new.tick));
-            Flaw::new("price_min", "is 0, at which a funded trade would pay nothing", fix)
+            InvalidField::new("price_min", "is 0, at which a funded trade would pay nothing", fix)
         }
         Ok(()) => return Ok(()),
         Err(FundingFault::Assets) => {
             let fix = "Name two different assets; or none for both, and no fees";
-            Flaw::new("base", "and quote are not two assets", fix)
+            InvalidField::new("base", "and quote are not two assets", fix)
         }
         Err(FundingFault::Fees(why)) => wrong_rates(fees, why),
-        Err(FundingFault::Multiplier) => Flaw::new(
+        Err(FundingFault::Multiplier) => InvalidField::new(
             "multiplier",
             "is set for a funded instrument",
             "Write 1, and choose a larger lot",
@@ -132,13 +136,17 @@ pub fn check_funding(new: &DefineSymbol, contract: &Contract) -> Result<(), Flaw
         Err(FundingFault::Lot) => {
             let (lot, name) = (quantity(new.lot.0, new.qty_scale), base.name.as_str());
             let what = format!("is {lot}, and {name} has {} decimals", base.decimals);
-            Flaw::new("lot", what, format!("Write a multiple of {}", quantity(1, base.decimals)))
+            InvalidField::new(
+                "lot",
+                what,
+                format!("Write a multiple of {}", quantity(1, base.decimals)),
+            )
         }
         Err(FundingFault::Value) => fraction_of_unit(new, quote),
     })
 }
 
-fn fraction_of_unit(new: &DefineSymbol, quote: &Asset) -> Flaw {
+fn fraction_of_unit(new: &DefineSymbol, quote: &Asset) -> InvalidField {
     let value = Amount::value(new.tick, new.lot, new.qty_scale).to_string();
     let needed = value.split_once('.').map_or(0, |(_, fraction)| fraction.len() as u8);
     let factor = 10_i128.pow(needed.saturating_sub(quote.decimals).into());
@@ -149,5 +157,9 @@ fn fraction_of_unit(new: &DefineSymbol, quote: &Asset) -> Flaw {
         fix += &format!(", or a quote asset with {needed} decimals");
     }
     let (name, decimals) = (quote.name.as_str(), quote.decimals);
-    Flaw::new("tick", format!("times lot is {value}, and {name} has {decimals} decimals"), fix)
+    InvalidField::new(
+        "tick",
+        format!("times lot is {value}, and {name} has {decimals} decimals"),
+        fix,
+    )
 }

@@ -1,7 +1,7 @@
 //! The operator's side of the venue: the venue file, calendars, and the drafting of changes.
 //!
 //! ```text
-//! the machine --> InForce --show--> VenueFile <--> TOML, CSV
+//! the machine --> VenueState --show--> VenueFile <--> TOML, CSV
 //!                    |                  |
 //!                    +------ plan <-----+--> Draft, and its changes in words
 //! ```
@@ -10,7 +10,7 @@
 //! that points at the entry.
 //! Invariants: what a request omits is unchanged. No change ends a kill switch or a stop, and none
 //! cancels an order without `cancel_orders`. Applying the output of [`show`] changes nothing.
-//! Limits: [`NAME_BYTES_MAX`]; those of the register (gavel-types).
+//! Limits: [`NAME_BYTES_MAX`]; those of the reference data (gavel-types).
 //! Not here: logging a change (gavel-node), applying it (gavel-session).
 #![forbid(unsafe_code)]
 
@@ -40,12 +40,13 @@ pub use feed_day::{feed_day, feed_zone};
 pub use funding::{check_funding, shown_fees};
 pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition, closed,
-    first_bust_day, plan, plan_ahead, plan_stop, renewal, shared_connections, tzdata_difference,
+    first_bust_day, plan, plan_ahead, plan_emergency, renewal, shared_connections,
+    tzdata_difference,
 };
 pub use price_ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands, with_bands};
 pub use product::{is_signed, product_terms, shown_product};
-pub use show::{calendars, firms, keys, shares, show};
-pub use state::{ClientKey, FixInForce, InForce};
+pub use show::{calendars, firms, keys, quotas, show};
+pub use state::{ClientKey, FixInForce, VenueState};
 pub use symbol_move_owners::{FIRM_SETTING, Owners};
 pub use time_zone::check_zone;
 pub use units::{instant, parse_quantity, quantity, snake_case};

@@ -29,10 +29,10 @@ pub use firms::COUNTING;
 pub use quotas::shared_connections;
 pub use schedules::{renewal, tzdata_difference};
 
-use crate::state::{ClientKey, InForce};
+use crate::state::{ClientKey, VenueState};
 use gavel_api::Problem;
 use gavel_api::model::{Instrument, VenueChange, VenueFile, VenueSettings};
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_session::reference_data::Draft;
 use gavel_types::{CalendarId, Feature, KeyRole, Nanos, SymbolId};
 use serde_json::Value;
@@ -59,9 +59,9 @@ pub struct Context {
 pub struct Plan {
     pub draft: Draft,
     /// Mass cancels to commit before `draft`, which would otherwise end many orders in one record.
-    pub clearing: Draft,
+    pub cancel_first: Draft,
     /// Changes to commit one by one before `draft`. Each cancels some orders that will not fit.
-    pub sifts: Vec<Draft>,
+    pub pre_cancels: Vec<Draft>,
     /// The contracts of a venue file that are passed over, because they have expired.
     pub expired: Vec<String>,
     /// Each difference in a sentence; empty if the venue is as requested.
@@ -88,9 +88,9 @@ enum Expects {
 }
 
 struct Planner<'a> {
-    before: &'a InForce,
+    before: &'a VenueState,
     /// The state after the steps that are drafted so far.
-    after: InForce,
+    after: VenueState,
     context: Context,
     expects: Expects,
     plan: Plan,
@@ -98,7 +98,7 @@ struct Planner<'a> {
 
 /// Where an entry stands in a request, for error messages.
 #[derive(Clone, Debug)]
-struct Place {
+struct EntryLocation {
     section: &'static str,
     nth: usize,
     /// The entry's name or id; empty if it has neither.
@@ -109,7 +109,7 @@ struct Place {
 ///
 /// # Errors
 /// The first thing that is wrong, with a pointer to its entry.
-pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<Plan, Problem> {
+pub fn plan(venue: &VenueState, change: &VenueChange, context: Context) -> Result<Plan, Problem> {
     planned(venue, change, context).map(|planner| planner.plan)
 }
 
@@ -119,26 +119,27 @@ pub fn plan(venue: &InForce, change: &VenueChange, context: Context) -> Result<P
 /// # Errors
 /// As [`plan`].
 pub fn plan_ahead(
-    venue: &InForce,
+    venue: &VenueState,
     change: &VenueChange,
     context: Context,
-) -> Result<(Plan, InForce), Problem> {
+) -> Result<(Plan, VenueState), Problem> {
     let Planner { plan, mut after, .. } = planned(venue, change, context)?;
     after.index_names();
     Ok((plan, after))
 }
 
-/// Plans a [quick stop](VenueChange::is_quick_stop), and returns the state after it too. `venue`
-/// may be out of date, except for the register's entries and the settings that the stop overwrites.
+/// Plans a [quick stop](VenueChange::is_quick_emergency), and returns the state after it too.
+/// `venue` may be out of date, except for the reference data's entries and the settings that the
+/// stop overwrites.
 ///
 /// # Errors
 /// As [`plan`].
-pub fn plan_stop(
-    venue: &InForce,
+pub fn plan_emergency(
+    venue: &VenueState,
     change: &VenueChange,
     context: Context,
-) -> Result<(Plan, InForce), Problem> {
-    assert!(change.is_quick_stop(), "any other change needs the whole state");
+) -> Result<(Plan, VenueState), Problem> {
+    assert!(change.is_quick_emergency(), "any other change needs the whole state");
     let (mut plan, after) = plan_ahead(venue, change, context)?;
     // Remove the counts of resting orders from the descriptions, since they may be out of date.
     for change in &mut plan.changes {
@@ -148,7 +149,7 @@ pub fn plan_stop(
 }
 
 fn planned<'a>(
-    venue: &'a InForce,
+    venue: &'a VenueState,
     change: &VenueChange,
     context: Context,
 ) -> Result<Planner<'a>, Problem> {
@@ -205,10 +206,10 @@ fn planned<'a>(
     planner.fix_sessions(&file.fix_session)?;
     let has_first_key = venue.keys.is_empty() && !planner.after.keys.is_empty();
     planner.require_keys(settings.requires_keys.unwrap_or(venue.requires_keys() || has_first_key));
-    planner.default_shares(&settings)?;
+    planner.default_quotas(&settings)?;
     planner.imbalances(&settings)?;
     planner.bust_hours(&settings)?;
-    planner.check_shares()?;
+    planner.check_quotas()?;
     planner.note_rights();
     Ok(planner)
 }
@@ -219,15 +220,16 @@ fn planned<'a>(
 /// # Errors
 /// If another instrument has the name, or the venue lacks the calendar.
 pub fn arrival(
-    venue: &InForce,
+    venue: &VenueState,
     symbol: SymbolId,
     given: &Instrument,
     context: Context,
 ) -> Result<Plan, Problem> {
     let mut planner = Planner::new(venue, context, Expects::Either);
-    let place = Place::new("instrument", 0, Some(symbol));
-    let entry =
-        planner.overlay_entry(&venue.entry(symbol), given).map_err(|flaw| place.refuse(flaw))?;
+    let place = EntryLocation::new("instrument", 0, Some(symbol));
+    let entry = planner
+        .overlay_entry(&venue.entry(symbol), given)
+        .map_err(|invalid| place.refuse(invalid))?;
     if entry != venue.entry(symbol) {
         planner.put_entry(symbol, entry);
         planner.check_names(&[(symbol, place)])?;
@@ -240,7 +242,7 @@ pub fn arrival(
 }
 
 impl<'a> Planner<'a> {
-    fn new(before: &'a InForce, context: Context, expects: Expects) -> Self {
+    fn new(before: &'a VenueState, context: Context, expects: Expects) -> Self {
         Self { before, after: before.clone(), context, expects, plan: Plan::default() }
     }
 
@@ -270,12 +272,12 @@ impl<'a> Planner<'a> {
     }
 
     /// Refuses `key` unless the rules in force have the feature that it needs.
-    fn require(&self, feature: Feature, key: &'static str) -> Result<(), Flaw> {
+    fn require(&self, feature: Feature, key: &'static str) -> Result<(), InvalidField> {
         if self.before.rules.has(feature) {
             return Ok(());
         }
         let fix = "Once every member runs this build, run `gavel cluster upgrade`";
-        Err(Flaw::new(key, "needs newer matching rules", fix))
+        Err(InvalidField::new(key, "needs newer matching rules", fix))
     }
 
     fn say(&mut self, change: String) {
@@ -283,8 +285,8 @@ impl<'a> Planner<'a> {
     }
 
     /// Checks that an entry is new, or exists, as the request expects.
-    fn expect(&mut self, place: &Place, exists: bool) -> Result<(), Problem> {
-        let Place { section, label, .. } = place;
+    fn expect(&mut self, place: &EntryLocation, exists: bool) -> Result<(), Problem> {
+        let EntryLocation { section, label, .. } = place;
         self.plan.left_out = self.plan.left_out.saturating_sub(exists.into());
         match (self.expects, exists) {
             (Expects::New, true) => {
@@ -302,8 +304,8 @@ impl<'a> Planner<'a> {
 
     fn default_calendar(&mut self, given: &VenueSettings) -> Result<(), Problem> {
         let Some(name) = &given.calendar else { return Ok(()) };
-        let place = Place::new("venue", 0, None::<&str>);
-        let calendar = self.calendar_id(name).map_err(|flaw| place.refuse(flaw))?;
+        let place = EntryLocation::new("venue", 0, None::<&str>);
+        let calendar = self.calendar_id(name).map_err(|invalid| place.refuse(invalid))?;
         if calendar != self.after.settings.unwrap_or_default().calendar {
             // Give an entry to each symbol without one, or it would follow the new default
             // calendar.
@@ -346,13 +348,13 @@ impl<'a> Planner<'a> {
     }
 }
 
-impl Place {
+impl EntryLocation {
     fn new(section: &'static str, nth: usize, label: Option<impl ToString>) -> Self {
         let label = label.map(|it| it.to_string().chars().take(VALUE_CHARS_MAX).collect());
         Self { section, nth, label: label.unwrap_or_default() }
     }
 
-    fn refuse(&self, Flaw { key, what, fix }: Flaw) -> Problem {
+    fn refuse(&self, InvalidField { key, what, fix }: InvalidField) -> Problem {
         let Self { section, nth, label } = self;
         let detail = format!("{}: {key} {what}. {fix}.", format!("{section} {label}").trim_end());
         let problem = match key {
@@ -363,22 +365,22 @@ impl Place {
         Problem { pointer: Some(format!("{entry}/{key}").into()), ..problem }
     }
 
-    fn flaw(&self, key: &'static str, what: impl Into<String>, fix: &str) -> Problem {
-        self.refuse(Flaw::new(key, what, fix))
+    fn invalid(&self, key: &'static str, what: impl Into<String>, fix: &str) -> Problem {
+        self.refuse(InvalidField::new(key, what, fix))
     }
 
     fn twice(&self, key: &'static str) -> Problem {
-        self.flaw(key, "is given twice", &format!("Name each {} once", self.section))
+        self.invalid(key, "is given twice", &format!("Name each {} once", self.section))
     }
 }
 
 /// The refusal of a change that would cancel resting orders.
-fn would_cancel(why: &str) -> Flaw {
+fn would_cancel(why: &str) -> InvalidField {
     let fix = "Add --cancel-orders to cancel them; their owners are told";
-    Flaw::new("cancel_orders", format!("is not set, and {why}"), fix)
+    InvalidField::new("cancel_orders", format!("is not set, and {why}"), fix)
 }
 
-fn check_name(key: &'static str, name: &str) -> Result<(), Flaw> {
+fn check_name(key: &'static str, name: &str) -> Result<(), InvalidField> {
     let is_hidden = |letter: char| {
         letter.is_control()
             || letter.is_whitespace() && letter != ' '
@@ -394,7 +396,7 @@ fn check_name(key: &'static str, name: &str) -> Result<(), Flaw> {
     } else {
         return Ok(());
     };
-    Err(Flaw { key, what, fix })
+    Err(InvalidField { key, what, fix })
 }
 
 /// Lists the fields that differ, as `key old -> new`. Without `old`, lists the fields of `new`.

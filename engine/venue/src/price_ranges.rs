@@ -4,10 +4,10 @@
 //! Limits: [`CALL_S_MAX`]; a percentage has at most four decimals.
 
 use crate::units::{means_none, parse_price, parse_signed, price};
-use crate::{InForce, Plan, is_signed};
+use crate::{Plan, VenueState, is_signed};
 use gavel_api::model::{self, Instrument, Scalar};
 use gavel_book::SymbolSettings;
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::{BandAction, Feature, Price, Ranges, Width};
 
 /// What a halt does to an instrument whose closing auction is extended.
@@ -20,7 +20,10 @@ const MILLIONTH: i64 = 100_000;
 ///
 /// # Errors
 /// If it is anything else.
-pub fn parse_width(key: &'static str, text: &Option<Scalar>) -> Result<Option<Width>, Flaw> {
+pub fn parse_width(
+    key: &'static str,
+    text: &Option<Scalar>,
+) -> Result<Option<Width>, InvalidField> {
     if text.as_ref().is_some_and(|it| means_none(&it.0)) {
         return Ok(Some(Width::ANY));
     }
@@ -29,10 +32,14 @@ pub fn parse_width(key: &'static str, text: &Option<Scalar>) -> Result<Option<Wi
     };
     let units = parse_price(key, &Some(Scalar(percent.trim().into())))?.map_or(0, |it| it.0);
     let millionths = u32::try_from(units / MILLIONTH).ok().filter(|_| units % MILLIONTH == 0);
-    let flaw = || {
-        Flaw::new(key, format!("is {percent}%"), "Write up to 400000%, with four decimals at most")
+    let invalid = || {
+        InvalidField::new(
+            key,
+            format!("is {percent}%"),
+            "Write up to 400000%, with four decimals at most",
+        )
     };
-    millionths.map(|it| Some(Width::of_millionths(it))).ok_or_else(flaw)
+    millionths.map(|it| Some(Width::of_millionths(it))).ok_or_else(invalid)
 }
 
 /// The settings with the bands and ranges that `given` names. `has_ranges` says whether the
@@ -44,15 +51,17 @@ pub fn with_bands(
     old: SymbolSettings,
     given: &Instrument,
     has_ranges: bool,
-) -> Result<SymbolSettings, Flaw> {
+) -> Result<SymbolSettings, InvalidField> {
     let SymbolSettings { mut bands, mut ranges, .. } = old;
     let edge = |key, text: &Option<Scalar>, kept| match parse_signed(key, text) {
         _ if text.as_ref().is_some_and(|it| means_none(&it.0)) => Ok(None),
         Ok(None) => Ok(kept),
         Ok(Some(Price(0))) if !is_signed(&old.definition) => Ok(None),
-        Ok(Some(Price(..0))) if !is_signed(&old.definition) => {
-            Err(Flaw::new(key, "is negative", "Give the instrument a price_min of 0 or less first"))
-        }
+        Ok(Some(Price(..0))) if !is_signed(&old.definition) => Err(InvalidField::new(
+            key,
+            "is negative",
+            "Give the instrument a price_min of 0 or less first",
+        )),
         other => other,
     };
     bands.high = edge("band_high", &given.band_high, Some(bands.high))?.unwrap_or(Price::NULL);
@@ -60,7 +69,7 @@ pub fn with_bands(
     bands.low = low.map_or(Price(0), Price::explicit);
     if let Some(low) = low.filter(|low| bands.high < *low) {
         let what = format!("({}) would be below band_low ({})", price(bands.high), price(low));
-        return Err(Flaw::new("band_high", what, "Raise it, or write none"));
+        return Err(InvalidField::new("band_high", what, "Raise it, or write none"));
     }
     if let Some(Width(width)) = parse_width("band_dynamic", &given.band_dynamic)? {
         (bands.dynamic, ranges.dynamic_millionths) = (Price(width.max(0)), (-width).max(0) as u32);
@@ -70,7 +79,7 @@ pub fn with_bands(
         parse_width("band_extension", &given.band_extension)?.unwrap_or(ranges.extension);
     if let Some(seconds) = given.call_seconds.filter(|it| !(1..=CALL_S_MAX).contains(it)) {
         let fix = format!("It must lie between 1 and {CALL_S_MAX}");
-        return Err(Flaw::new("call_seconds", format!("is {seconds}"), fix));
+        return Err(InvalidField::new("call_seconds", format!("is {seconds}"), fix));
     }
     ranges.call_s = given.call_seconds.unwrap_or(ranges.call_s);
     if let Some(action) = given.band_action {
@@ -80,7 +89,7 @@ pub fn with_bands(
     }
     if !has_ranges && ranges != Ranges::default() {
         let what = "in percent, further ranges and auctions need version 5 of the matching rules";
-        return Err(Flaw::new("band_dynamic", what, "Run `gavel cluster upgrade` first"));
+        return Err(InvalidField::new("band_dynamic", what, "Run `gavel cluster upgrade` first"));
     }
     let may_call = ranges != Ranges::default() || bands.dynamic != Price(0);
     if has_ranges && may_call && (bands, ranges) != (old.bands, old.ranges) {
@@ -96,11 +105,12 @@ fn draw_seed() -> u64 {
 
 /// Plans a seed for each dynamic band that older rules or the order port have set without one.
 #[must_use]
-pub fn seeding(venue: &InForce) -> Plan {
+pub fn seeding(venue: &VenueState) -> Plan {
     let mut plan = Plan::default();
     for (symbol, (SymbolSettings { bands, ranges, .. }, _)) in &venue.symbols {
         let lacks_seed = bands.dynamic != Price(0) && ranges.seed == 0;
-        let has_auctions = venue.follows_turns(*symbol) && venue.calendar_of(*symbol).is_some();
+        let has_auctions =
+            venue.follows_transitions(*symbol) && venue.calendar_of(*symbol).is_some();
         if venue.rules.has(Feature::VolatilityAuctions) && lacks_seed && has_auctions {
             plan.draft.ranges(bands, &Ranges { seed: draw_seed(), ..*ranges });
             plan.changes.push(format!("Instrument {} gets a secret.", venue.label(*symbol)));

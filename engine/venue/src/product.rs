@@ -5,7 +5,7 @@
 use crate::units::{instant, means_none, parse_price, price, quantity};
 use gavel_api::model::{self, Instrument, Scalar};
 use gavel_book::SymbolSettings;
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::{Contract, Decimal, DefineSymbol, Name, Nanos, Price, Product, TickTable};
 
 const CURRENCY_BYTES_MAX: usize = 8;
@@ -20,10 +20,10 @@ pub fn is_signed(definition: &DefineSymbol) -> bool {
 }
 
 /// The contract with the terms that `given` names, apart from `qty_min`, which needs the scale.
-pub(crate) fn overlay(old: Contract, given: &Instrument) -> Result<Contract, Flaw> {
+pub(crate) fn overlay(old: Contract, given: &Instrument) -> Result<Contract, InvalidField> {
     let multiplier = match parse_price("multiplier", &given.multiplier)? {
         None => old.multiplier,
-        Some(Price(0)) => return Err(Flaw::new("multiplier", "is 0", "Write 1 for none")),
+        Some(Price(0)) => return Err(InvalidField::new("multiplier", "is 0", "Write 1 for none")),
         Some(ONE) => 0,
         Some(other) => other.0.unsigned_abs(),
     };
@@ -37,24 +37,24 @@ pub(crate) fn overlay(old: Contract, given: &Instrument) -> Result<Contract, Fla
     })
 }
 
-pub(crate) fn parse_expiry(Scalar(text): &Scalar) -> Result<Nanos, Flaw> {
+pub(crate) fn parse_expiry(Scalar(text): &Scalar) -> Result<Nanos, InvalidField> {
     if text.is_empty() || means_none(text) {
         return Ok(Nanos(0));
     }
     let time = text.trim().parse::<jiff::Timestamp>().ok();
     let nanos = time.and_then(|it| i64::try_from(it.as_nanosecond()).ok()).filter(|it| *it > 0);
     let fix = "Write a time before 2262 with its offset, as in 2030-03-15T13:00:00+01:00, or none";
-    let flaw = || Flaw::new("expires", format!("is {}", gavel_text::shown(text)), fix);
-    nanos.map(|it| Nanos(it.unsigned_abs())).ok_or_else(flaw)
+    let invalid = || InvalidField::new("expires", format!("is {}", gavel_text::shown(text)), fix);
+    nanos.map(|it| Nanos(it.unsigned_abs())).ok_or_else(invalid)
 }
 
-pub(crate) fn parse_currency(text: &str) -> Result<Name<CURRENCY_BYTES_MAX>, Flaw> {
+pub(crate) fn parse_currency(text: &str) -> Result<Name<CURRENCY_BYTES_MAX>, InvalidField> {
     // Small letters are refused: `eur` would escape the limits in EUR, and `GBp` is not GBP.
     let text = if means_none(text) { "" } else { text };
     let is_code = text.bytes().all(|it| it.is_ascii_uppercase() || it.is_ascii_digit());
     if text.len() > CURRENCY_BYTES_MAX || !is_code {
         let fix = format!("Write up to {CURRENCY_BYTES_MAX} capital letters or digits, like EUR");
-        return Err(Flaw::new("currency", format!("is {}", gavel_text::shown(text)), fix));
+        return Err(InvalidField::new("currency", format!("is {}", gavel_text::shown(text)), fix));
     }
     Ok(Name::cut(text))
 }

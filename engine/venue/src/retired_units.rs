@@ -1,11 +1,11 @@
 //! Finds the names and scales of quantities that a change of the venue ends.
 
-use crate::InForce;
+use crate::VenueState;
 use gavel_session::reference_data::Draft;
 use gavel_types::{DefineSymbol, InstrumentEntry, SymbolId, Table, VenueStep};
 use std::collections::BTreeMap;
 
-impl InForce {
+impl VenueState {
     /// The id, present name and present scale of each instrument that `draft` renames or rescales.
     #[must_use]
     pub fn units_ended_by(&self, draft: &Draft) -> Vec<(u32, String, u8)> {

@@ -3,7 +3,7 @@
 //! The book counts an account's or a firm's orders over several records once it gets a limit. A new
 //! order that needs the count would force all that work into one record, so counting goes first.
 
-use crate::InForce;
+use crate::VenueState;
 use crate::scoped_limits::{of_account, of_firm};
 use gavel_session::reference_data::Draft;
 use gavel_types::{
@@ -14,7 +14,7 @@ use gavel_types::{
 /// In a venue with at most this many resting orders, one record may count them all.
 const COUNTED_AT_ONCE_MAX: u64 = 8_192;
 
-impl InForce {
+impl VenueState {
     /// The number of resting orders in all instruments.
     #[must_use]
     pub fn orders(&self) -> u64 {

@@ -1,7 +1,7 @@
 //! Shows *scoped limits*: those of an account or a firm in one instrument or currency, or in all.
 
 use crate::product::amount;
-use crate::{InForce, Owners, quantity};
+use crate::{Owners, VenueState, quantity};
 use gavel_api::model::ScopedLimit;
 use gavel_types::{Account, FirmId, HolderId, Qty, ScopedLimits, SymbolId, Width};
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ pub(crate) fn of_account(account: Account) -> HolderId {
     HolderId { firm: FirmId::NONE, account }
 }
 
-impl InForce {
+impl VenueState {
     pub(crate) fn scoped_of(&self, holder: HolderId) -> &[ScopedLimits] {
         let rest = &self.scoped[self.scoped.partition_point(|it| it.holder < holder)..];
         &rest[..rest.partition_point(|it| it.holder == holder)]

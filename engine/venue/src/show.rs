@@ -3,21 +3,21 @@
 use crate::calendar::{date_of, unless_empty};
 use crate::product::{shown_table, with_product};
 use crate::scoped_limits::{of_account, of_firm};
-use crate::state::{ClientKey, FirmInForce, InForce};
+use crate::state::{ClientKey, FirmInForce, VenueState};
 use crate::units::{instant, price, quantity, snake_case};
 use gavel_api::model::{
     self, AccountLimits, CalendarState, Calendars, Firm, FirmState, Firms, Instrument, Key, Keys,
-    LimitChange, Listing, Shares, VenueFile, VenueSettings,
+    LimitChange, Listing, Quotas, VenueFile, VenueSettings,
 };
 use gavel_book::SymbolSettings;
 use gavel_config::stp_name;
 use gavel_types::{
-    Decimal, FirmId, Imbalances, Nanos, Price, RiskLimits, SharesEntry, Sharing, StpInstruction,
+    Decimal, FirmId, Imbalances, Nanos, Price, QuotaEntry, RiskLimits, Sharing, StpInstruction,
 };
 use std::collections::BTreeMap;
 
-/// Most upcoming turns that are shown for one calendar.
-const NEXT_TURNS_MAX: usize = 10;
+/// Most upcoming transitions that are shown for one calendar.
+const NEXT_TRANSITIONS_MAX: usize = 10;
 
 pub(crate) fn imbalances(extent: Imbalances) -> &'static str {
     match extent {
@@ -29,7 +29,7 @@ pub(crate) fn imbalances(extent: Imbalances) -> &'static str {
 
 /// The venue as a document. Values that a new entry would have anyway are left out.
 #[must_use]
-pub fn show(venue: &InForce) -> VenueFile {
+pub fn show(venue: &VenueState) -> VenueFile {
     let default = venue.calendar_name(venue.settings.unwrap_or_default().calendar);
     // A first key turns authentication on, unless the document that adds it says otherwise.
     let is_implied = venue.requires_keys() != venue.keys.is_empty();
@@ -37,7 +37,7 @@ pub fn show(venue: &InForce) -> VenueFile {
     let settings = VenueSettings {
         calendar: text(default),
         requires_keys: (!is_implied).then_some(venue.requires_keys()),
-        default_shares: venue
+        default_quotas: venue
             .settings
             .is_some_and(|it| it.sharing == Sharing::Off)
             .then_some(false),
@@ -81,29 +81,32 @@ pub fn show(venue: &InForce) -> VenueFile {
 
 /// The calendars, with their turns after `now`.
 #[must_use]
-pub fn calendars(venue: &InForce, now: Nanos) -> Calendars {
+pub fn calendars(venue: &VenueState, now: Nanos) -> Calendars {
     let mut counts = BTreeMap::new();
     for symbol in venue.symbols.keys().filter(|it| venue.listing(**it) != Listing::Delisted) {
         *counts.entry(venue.calendar_id(*symbol)).or_insert(0) += 1;
     }
-    let calendars = venue.calendars.iter().map(|(id, (calendar, turns))| {
-        let next = turns.iter().filter(|turn| turn.at() > now).map(|turn| model::Turn {
-            time: instant(turn.at()),
-            phase: snake_case(&turn.phase),
-            day: date_of(turn.day.0.into()).to_string(),
-        });
+    let calendars = venue.calendars.iter().map(|(id, (calendar, transitions))| {
+        let next =
+            transitions.iter().filter(|transition| transition.at() > now).map(|transition| {
+                model::Transition {
+                    time: instant(transition.at()),
+                    phase: snake_case(&transition.phase),
+                    day: date_of(transition.day.0.into()).to_string(),
+                }
+            });
         CalendarState {
             calendar: calendar.clone(),
             instruments: counts.get(id).copied().unwrap_or(0),
-            next: next.take(NEXT_TURNS_MAX).collect(),
-            scheduled_until: turns.last().map(|turn| instant(turn.at())),
+            next: next.take(NEXT_TRANSITIONS_MAX).collect(),
+            scheduled_until: transitions.last().map(|transition| instant(transition.at())),
         }
     });
     Calendars { calendars: calendars.collect() }
 }
 
 #[must_use]
-pub fn firms(venue: &InForce) -> Firms {
+pub fn firms(venue: &VenueState) -> Firms {
     let mut counts = BTreeMap::new();
     venue.valid_keys().for_each(|key| *counts.entry(key.firm).or_insert(0) += 1);
     let firms = venue.firms.iter().map(|(id, own)| FirmState {
@@ -116,7 +119,7 @@ pub fn firms(venue: &InForce) -> Firms {
 }
 
 #[must_use]
-pub fn keys(venue: &InForce) -> Keys {
+pub fn keys(venue: &VenueState) -> Keys {
     let keys = venue.keys.values().map(|own| key(own, venue.firm_name(own.firm)));
     Keys { requires_keys: venue.requires_keys(), keys: keys.collect() }
 }
@@ -140,7 +143,7 @@ pub(crate) fn instrument(settings: &SymbolSettings) -> Instrument {
     }
 }
 
-fn whole_firm(venue: &InForce, id: FirmId) -> Firm {
+fn whole_firm(venue: &VenueState, id: FirmId) -> Firm {
     Firm { scoped_limits: venue.shown_scopes(of_firm(id)), ..firm(&venue.firms[&id]) }
 }
 
@@ -160,15 +163,15 @@ pub(crate) fn firm(own: &FirmInForce) -> Firm {
         removed: own.has_left.then_some(true),
         limits: (own.controls.limits != RiskLimits::default())
             .then(|| limits(&own.controls.limits)),
-        shares: (own.shares != SharesEntry::default()).then(|| shares(&own.shares)),
+        quotas: (own.quotas != QuotaEntry::default()).then(|| quotas(&own.quotas)),
         ..Firm::default()
     }
 }
 
 /// The shares that are set for a firm.
 #[must_use]
-pub fn shares(entry: &SharesEntry) -> Shares {
-    Shares {
+pub fn quotas(entry: &QuotaEntry) -> Quotas {
+    Quotas {
         sessions: if_set(entry.sessions),
         connections: if_set(entry.connections),
         orders: if_set(entry.orders),

@@ -1,4 +1,5 @@
-//! A copy of the venue's register and settings, which other threads read while the machine goes on.
+//! A copy of the venue's reference data and settings, which other threads read while the machine
+//! goes on.
 
 use gavel_api::Problem;
 use gavel_api::model::{Calendar, FixSession, FixTerms, Listing};
@@ -6,27 +7,27 @@ use gavel_book::{Book, Controls, SymbolSettings};
 use gavel_config::parse_sessions;
 use gavel_contract::{OrderMachine, SessionKey, SymbolSpec};
 use gavel_session::Sessioned;
-use gavel_session::reference_data::Register;
+use gavel_session::reference_data::ReferenceData;
 use gavel_session::symbol_move::MoveState;
 use gavel_types::{
-    Account, AccountRange, Asset, AssetId, CalendarId, Fees, FirmId, Identity, Nanos, RiskLimits,
-    RulesVersion, ScopedLimits, SessionUuid, SettingsEntry, SharesEntry, StpInstruction, SymbolId,
-    Table, TickTable, Turn,
+    Account, AccountRange, Asset, AssetId, CalendarId, Fees, FirmId, Identity, Nanos, QuotaEntry,
+    RiskLimits, RulesVersion, ScopedLimits, SessionUuid, SettingsEntry, StpInstruction, SymbolId,
+    Table, TickTable, Transition,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Instruments, calendars, firms, keys and limits after one record of the log.
 #[derive(Clone, Debug, Default)]
-pub struct InForce {
-    /// The register's revision.
+pub struct VenueState {
+    /// The reference data's revision.
     pub revision: u64,
     /// The log time of that revision.
     pub revised_at: Nanos,
-    /// True if the matching rules in force support the register.
-    pub has_register: bool,
+    /// True if the matching rules in force support the reference data.
+    pub has_reference_data: bool,
     /// The matching rules in force; 0 until the log names them.
     pub rules: RulesVersion,
-    /// The rows of the register that are in use.
+    /// The rows of the reference data that are in use.
     pub rows: usize,
     /// The settings of the whole venue; `None` until it is founded.
     pub settings: Option<SettingsEntry>,
@@ -41,10 +42,10 @@ pub struct InForce {
     pub(crate) is_unreconciled: bool,
     /// Each defined symbol, with the number of its live orders.
     pub(crate) symbols: BTreeMap<SymbolId, (SymbolSettings, u32)>,
-    /// The register's entry of each symbol. An entry can exist before its symbol is defined, and
-    /// after a delisted symbol has left the book.
+    /// The reference data's entry of each symbol. An entry can exist before its symbol is defined,
+    /// and after a delisted symbol has left the book.
     pub(crate) entries: BTreeMap<SymbolId, Entry>,
-    pub(crate) calendars: BTreeMap<CalendarId, (Calendar, Vec<Turn>)>,
+    pub(crate) calendars: BTreeMap<CalendarId, (Calendar, Vec<Transition>)>,
     pub(crate) firms: BTreeMap<FirmId, FirmInForce>,
     pub(crate) account_limits: BTreeMap<Account, RiskLimits>,
     /// Ascending by their keys.
@@ -57,7 +58,7 @@ pub struct InForce {
     pub(crate) moved: BTreeSet<SymbolId>,
 }
 
-/// What the register adds to a symbol's definition.
+/// What the reference data adds to a symbol's definition.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Entry {
     pub(crate) name: String,
@@ -76,12 +77,12 @@ pub(crate) struct FirmInForce {
     pub(crate) range: Option<AccountRange>,
     pub(crate) fees: Option<Fees>,
     pub(crate) controls: Controls,
-    pub(crate) shares: SharesEntry,
+    pub(crate) quotas: QuotaEntry,
     /// The number of the firm's live orders, if they are counted.
     pub(crate) orders: Option<u32>,
 }
 
-/// A key of the register.
+/// A key of the reference data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClientKey {
     pub key: SessionKey,
@@ -99,17 +100,17 @@ pub struct ClientKey {
 /// When and how a key last changed, apart from revocation. Zero if an older build stored the key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct KeyOrigin {
-    /// A stamp that reveals a change of the key: the register's revision before that change, plus
-    /// 1.
+    /// A stamp that reveals a change of the key: the reference data's revision before that change,
+    /// plus 1.
     pub(crate) revision: u64,
     /// True if the change came from a node's key file.
     pub(crate) is_file: bool,
 }
 
-/// A FIX session of the register.
+/// A FIX session of the reference data.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FixInForce {
-    /// The session's settings. The register stores them as JSON, without the firm's name.
+    /// The session's settings. The reference data stores them as JSON, without the firm's name.
     pub terms: FixTerms,
     pub firm: FirmId,
     pub(crate) is_connected: bool,
@@ -118,7 +119,7 @@ pub struct FixInForce {
     pub(crate) is_controlled: bool,
 }
 
-/// The text that the register keeps with a key, as JSON.
+/// The text that the reference data keeps with a key, as JSON.
 #[derive(Default, serde::Serialize, serde::Deserialize)]
 #[serde(default)]
 struct KeyText {
@@ -134,7 +135,7 @@ struct KeyText {
 }
 
 impl ClientKey {
-    /// The text that the register keeps with the key.
+    /// The text that the reference data keeps with the key.
     pub(crate) fn text(&self) -> String {
         let sessions = self.key.sessions.iter().map(ToString::to_string).collect();
         let (at, file) = (Some(self.origin.revision).filter(|it| *it != 0), self.origin.is_file);
@@ -145,28 +146,28 @@ impl ClientKey {
 }
 
 impl FixInForce {
-    /// The text that the register keeps with the session.
+    /// The text that the reference data keeps with the session.
     pub(crate) fn text(&self) -> String {
         serde_json::to_string(&self.terms).expect("it is only text and numbers")
     }
 }
 
-impl InForce {
+impl VenueState {
     /// Copies the state. Until the venue is founded, symbols have the names of `configured`.
     #[must_use]
     pub fn of(machine: &Sessioned<Book>, configured: &[SymbolSpec]) -> Self {
-        let (register, book) = (machine.register(), machine.machine());
+        let (reference_data, book) = (machine.reference_data(), machine.machine());
         let summaries = (0..).map_while(|nth| book.symbol_summary(nth));
         let symbols = summaries
             .filter_map(|it| Some((it.symbol, (book.symbol_settings(it.symbol)?, it.orders))));
         let accounts = (0..).map_while(|nth| book.account_controls(nth));
-        let configured = configured.iter().filter(|_| register.settings().is_none());
+        let configured = configured.iter().filter(|_| reference_data.settings().is_none());
         let sessions = machine.sessions().iter().filter(|it| it.is_negotiated());
         let mut venue = Self {
-            revised_at: (register.audit(register.revision().saturating_sub(1)).last())
+            revised_at: (reference_data.audit(reference_data.revision().saturating_sub(1)).last())
                 .map_or(Nanos(0), |it| it.stamp.time),
             // A new machine assumes the newest rules, until a record sets its rules and limits.
-            has_register: machine.has_register() && machine.regime().has_limits(),
+            has_reference_data: machine.has_reference_data() && machine.regime().has_limits(),
             rules: machine.regime().logged_rules(),
             keys_in_use: sessions.map(|it| it.key_id).collect(),
             orders_max: machine.regime().limits.orders_max,
@@ -179,7 +180,7 @@ impl InForce {
         };
         let has_moved = |id: &SymbolId| machine.move_state(*id).0 != MoveState::Open;
         venue.moved = venue.symbols.keys().copied().filter(has_moved).collect();
-        venue.take_entries(register);
+        venue.take_entries(reference_data);
         for (id, firm) in &mut venue.firms {
             (firm.controls, firm.orders) = book.firm_controls(*id);
         }
@@ -194,20 +195,20 @@ impl InForce {
         venue
     }
 
-    /// Refreshes this copy's register entries from `register`. What was copied from the book and
-    /// the sessions, such as limits and order counts, is not refreshed.
-    pub fn take_entries(&mut self, register: &Register) {
-        let ids = |table| register.ids(table);
-        (self.revision, self.rows) = (register.revision(), register.rows());
-        self.settings = register.settings();
-        self.assets = (1..).map_while(|id| register.asset(AssetId(id))).collect();
-        self.keys = ids(Table::Key).filter_map(|id| Some((id, key(register, id)?))).collect();
-        self.fix = ids(Table::Fix).filter_map(|id| fix_session(register, id, self)).collect();
-        self.entries = ids(Table::Instrument).filter_map(|id| entry(register, id)).collect();
+    /// Refreshes this copy's reference data entries from `register`. What was copied from the book
+    /// and the sessions, such as limits and order counts, is not refreshed.
+    pub fn take_entries(&mut self, reference_data: &ReferenceData) {
+        let ids = |table| reference_data.ids(table);
+        (self.revision, self.rows) = (reference_data.revision(), reference_data.rows());
+        self.settings = reference_data.settings();
+        self.assets = (1..).map_while(|id| reference_data.asset(AssetId(id))).collect();
+        self.keys = ids(Table::Key).filter_map(|id| Some((id, key(reference_data, id)?))).collect();
+        self.fix = ids(Table::Fix).filter_map(|id| fix_session(reference_data, id, self)).collect();
+        self.entries = ids(Table::Instrument).filter_map(|id| entry(reference_data, id)).collect();
         self.tick_tables =
-            ids(Table::Ticks).filter_map(|id| Some((id, register.tick_table(id)?))).collect();
-        self.calendars = ids(Table::Calendar).map(|id| calendar(register, id)).collect();
-        self.firms = ids(Table::Firm).filter_map(|id| firm(register, id, self)).collect();
+            ids(Table::Ticks).filter_map(|id| Some((id, reference_data.tick_table(id)?))).collect();
+        self.calendars = ids(Table::Calendar).map(|id| calendar(reference_data, id)).collect();
+        self.firms = ids(Table::Firm).filter_map(|id| firm(reference_data, id, self)).collect();
         self.index_names();
     }
 
@@ -299,14 +300,14 @@ impl InForce {
     }
 
     /// True for a delisted instrument that has given its place in the book to a new one. The
-    /// register keeps only its name.
+    /// reference data keeps only its name.
     #[must_use]
     pub fn is_former(&self, symbol: SymbolId) -> bool {
         self.listing(symbol) == Listing::Delisted && !self.symbols.contains_key(&symbol)
     }
 
-    /// Parses `word` as a session's UUID. `None` unless that is a FIX session of the register, or a
-    /// session to which a valid key is tied.
+    /// Parses `word` as a session's UUID. `None` unless that is a FIX session of the reference
+    /// data, or a session to which a valid key is tied.
     #[must_use]
     pub fn expected_session(&self, word: &str) -> Option<SessionUuid> {
         let uuid = *parse_sessions(&[word.into()]).ok()?.first()?;
@@ -315,7 +316,7 @@ impl InForce {
     }
 
     /// True if a symbol is listed, and trades in this cluster.
-    pub(crate) fn follows_turns(&self, symbol: SymbolId) -> bool {
+    pub(crate) fn follows_transitions(&self, symbol: SymbolId) -> bool {
         self.listing(symbol) == Listing::Listed && !self.moved.contains(&symbol)
     }
 
@@ -336,7 +337,8 @@ impl InForce {
         own.unwrap_or(self.settings.unwrap_or_default().calendar)
     }
 
-    /// A symbol's register entry; if it has none, one with its current name, calendar and listing.
+    /// A symbol's reference data entry; if it has none, one with its current name, calendar and
+    /// listing.
     pub(crate) fn entry(&self, symbol: SymbolId) -> Entry {
         let name = self.name(symbol).unwrap_or_default().into();
         Entry { name, calendar: self.calendar_id(symbol), listing: self.listing(symbol) }
@@ -410,9 +412,9 @@ pub(crate) fn unknown(kind: &str, name: &str, verb: &str) -> Problem {
     Problem::not_found(format!("There is no {kind} {name:?}. `gavel {verb}` lists them."))
 }
 
-fn entry(register: &Register, id: u64) -> Option<(SymbolId, Entry)> {
+fn entry(reference_data: &ReferenceData, id: u64) -> Option<(SymbolId, Entry)> {
     let symbol = SymbolId(id as u32);
-    let stored = register.instrument(symbol)?;
+    let stored = reference_data.instrument(symbol)?;
     let listing = match stored.listing {
         gavel_types::Listing::Listed => Listing::Listed,
         gavel_types::Listing::Suspended => Listing::Suspended,
@@ -421,19 +423,24 @@ fn entry(register: &Register, id: u64) -> Option<(SymbolId, Entry)> {
     Some((symbol, Entry { name: stored.name.as_str().into(), calendar: stored.calendar, listing }))
 }
 
-fn calendar(register: &Register, id: u64) -> (CalendarId, (Calendar, Vec<Turn>)) {
+fn calendar(reference_data: &ReferenceData, id: u64) -> (CalendarId, (Calendar, Vec<Transition>)) {
     let id = CalendarId(id as u32);
-    // If this build cannot parse the calendar, its renewal fails later, and a finding reports that.
-    let calendar = serde_json::from_str(&register.calendar_text(id)).unwrap_or_default();
-    (id, (calendar, register.schedule(id).collect()))
+    // If this build cannot parse the calendar, its renewal fails later, and a health issue reports
+    // that.
+    let calendar = serde_json::from_str(&reference_data.calendar_text(id)).unwrap_or_default();
+    (id, (calendar, reference_data.schedule(id).collect()))
 }
 
-/// Reads a firm from the register. Its controls and its order count are copied from `older`.
-fn firm(register: &Register, id: u64, older: &InForce) -> Option<(FirmId, FirmInForce)> {
+/// Reads a firm from the reference data. Its controls and its order count are copied from `older`.
+fn firm(
+    reference_data: &ReferenceData,
+    id: u64,
+    older: &VenueState,
+) -> Option<(FirmId, FirmInForce)> {
     let id = FirmId(id as u32);
-    let (stored, older) = (register.firm(id)?, older.firms.get(&id));
+    let (stored, older) = (reference_data.firm(id)?, older.firms.get(&id));
     let (controls, orders) = older.map(|it| (it.controls, it.orders)).unwrap_or_default();
-    let mut accounts: Vec<_> = register.accounts(id).collect();
+    let mut accounts: Vec<_> = reference_data.accounts(id).collect();
     accounts.sort_unstable();
     let firm = FirmInForce {
         name: stored.name.as_str().into(),
@@ -442,17 +449,17 @@ fn firm(register: &Register, id: u64, older: &InForce) -> Option<(FirmId, FirmIn
         has_left: stored.has_left,
         accounts,
         controls,
-        shares: register.shares(id),
-        range: register.range(id),
-        fees: register.fees(id),
+        quotas: reference_data.quotas(id),
+        range: reference_data.range(id),
+        fees: reference_data.fees(id),
         orders,
     };
     Some((id, firm))
 }
 
-fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
-    let stored = register.key(key_id)?;
-    let text: KeyText = serde_json::from_str(&register.key_text(key_id)).unwrap_or_default();
+fn key(reference_data: &ReferenceData, key_id: u64) -> Option<ClientKey> {
+    let stored = reference_data.key(key_id)?;
+    let text: KeyText = serde_json::from_str(&reference_data.key_text(key_id)).unwrap_or_default();
     let key = SessionKey {
         name: text.name,
         identity: Identity { key_id, role: stored.role },
@@ -471,11 +478,16 @@ fn key(register: &Register, key_id: u64) -> Option<ClientKey> {
     })
 }
 
-/// Reads a FIX session from the register. Its connection, orders and controls are as in `older`.
-fn fix_session(register: &Register, id: u64, older: &InForce) -> Option<(u64, FixInForce)> {
+/// Reads a FIX session from the reference data. Its connection, orders and controls are as in
+/// `older`.
+fn fix_session(
+    reference_data: &ReferenceData,
+    id: u64,
+    older: &VenueState,
+) -> Option<(u64, FixInForce)> {
     let (uuid, older) = (SessionUuid::of_fix(id), older.fix.get(&id));
-    let mut terms: FixTerms = serde_json::from_str(&register.fix_text(id)).ok()?;
-    let entry = register.fix_session(&uuid)?;
+    let mut terms: FixTerms = serde_json::from_str(&reference_data.fix_text(id)).ok()?;
+    let entry = reference_data.fix_session(&uuid)?;
     // The stored JSON is not rewritten when a session is disabled, so take that from the entry.
     terms.definition.disabled = entry.is_disabled.then_some(true);
     let session = FixInForce {

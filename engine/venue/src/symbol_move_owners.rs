@@ -7,7 +7,7 @@
 //! session to which its firm can log on.
 
 use crate::scoped_limits::{of_account, of_firm};
-use crate::state::InForce;
+use crate::state::VenueState;
 use gavel_api::Problem;
 use gavel_book::moving_account;
 use gavel_types::{Account, FirmId, HolderId, MoveCommand, SessionUuid};
@@ -29,13 +29,13 @@ impl Owners {
     }
 
     /// The owners' accounts, and the firms of those.
-    pub(crate) fn holders(&self, venue: &InForce) -> BTreeSet<HolderId> {
+    pub(crate) fn holders(&self, venue: &VenueState) -> BTreeSet<HolderId> {
         self.0.iter().flat_map(|&(it, _)| [of_account(it), of_firm(firm_of(venue, it))]).collect()
     }
 
     /// The names of the settings that the source sends for these owners.
     #[must_use]
-    pub fn settings(&self, source: &InForce) -> BTreeSet<String> {
+    pub fn settings(&self, source: &VenueState) -> BTreeSet<String> {
         let mut names = BTreeSet::new();
         for &(account, id) in &self.0 {
             let firm = source.firm_name(firm_of(source, account));
@@ -49,7 +49,11 @@ impl Owners {
     ///
     /// # Errors
     /// If an order would pass to another firm, or its firm could not reach it.
-    pub fn check(&self, target: &InForce, is_sent: impl Fn(&str) -> bool) -> Result<(), Problem> {
+    pub fn check(
+        &self,
+        target: &VenueState,
+        is_sent: impl Fn(&str) -> bool,
+    ) -> Result<(), Problem> {
         for &(account, id) in &self.0 {
             let firm = firm_of(target, account);
             if let Some(name) = target.firm_name(firm)
@@ -63,7 +67,7 @@ impl Owners {
                 return Err(Problem::conflict("settings_differ", detail));
             }
             let Some(id) = id else { continue };
-            let flaw = match target.fix.get(&id) {
+            let invalid = match target.fix.get(&id) {
                 None if target.requires_keys() || is_sent(&session_setting(id)) => {
                     "does not exist at the target. Its id depends on its version, its comp ids and \
                      the order in which the firms were added"
@@ -76,7 +80,7 @@ impl Owners {
             };
             let session = SessionUuid::of_fix(id);
             let detail = format!(
-                "FIX session {session} has live orders, and {flaw}. Compare `gavel fix sessions` \
+                "FIX session {session} has live orders, and {invalid}. Compare `gavel fix sessions` \
                  in both clusters, or cancel the orders."
             );
             return Err(Problem::conflict("no_session", detail));
@@ -85,13 +89,13 @@ impl Owners {
     }
 }
 
-/// The name of the setting that says that the source's register has this FIX session. Only its
-/// presence counts: its value is that of any unknown setting, so that older builds accept it.
+/// The name of the setting that says that the source's reference data has this FIX session. Only
+/// its presence counts: its value is that of any unknown setting, so that older builds accept it.
 fn session_setting(id: u64) -> String {
     format!("FIX session {}", SessionUuid::of_fix(id))
 }
 
-fn firm_of(venue: &InForce, account: Account) -> FirmId {
+fn firm_of(venue: &VenueState, account: Account) -> FirmId {
     let owner = venue.firms.iter().find(|(_, firm)| firm.owns(account));
     owner.map_or(FirmId::NONE, |(id, _)| *id)
 }

@@ -1,6 +1,6 @@
 //! Tests that plan the change for a venue file, commit it to the real machine, and read it back.
 
-use crate::{Context, InForce, Plan, Seed, SeedPlan, plan, renewal, show, venue_file};
+use crate::{Context, Plan, Seed, SeedPlan, VenueState, plan, renewal, show, venue_file};
 use gavel_api::Problem;
 use gavel_api::model::VenueChange;
 use gavel_book::Book;
@@ -59,15 +59,15 @@ impl Venue {
 
     fn commit(&mut self, plan: &Plan) {
         plan.draft.commands(1, None, b"").into_iter().for_each(|command| self.log(command));
-        self.machine.register().receipt().unwrap().outcome.unwrap();
+        self.machine.reference_data().receipt().unwrap().outcome.unwrap();
     }
 
     fn context(&self) -> Context {
         Context { now: self.now, is_key: |_| true, has_feed: false }
     }
 
-    fn in_force(&self) -> InForce {
-        InForce::of(&self.machine, &self.settings.plan.book.symbols)
+    fn in_force(&self) -> VenueState {
+        VenueState::of(&self.machine, &self.settings.plan.book.symbols)
     }
 
     fn reload(&mut self, keys: &str, is_fresh: bool) -> SeedPlan {
@@ -263,7 +263,8 @@ fn hours_become_calendars_that_are_renewed_and_changed_by_the_file() {
         phases(&venue),
         [TradingPhase::Closed, TradingPhase::Closed, TradingPhase::Continuous]
     );
-    // Advance to noon of a Tuesday 30 weeks later, past the last calendar turn that is in the log.
+    // Advance to noon of a Tuesday 30 weeks later, past the last calendar transition that is in the
+    // log.
     venue.pass(16 + 24 * 7 * 30);
     assert_eq!(phases(&venue), [TradingPhase::Closed; 3]);
     let (renewed, failure) = renewal(&venue.in_force(), venue.context());
@@ -482,8 +483,8 @@ mod calendars;
 mod ledger;
 mod owners;
 mod products;
+mod quotas;
 mod replaced_keys;
-mod shares;
 mod stops;
 mod tables;
 mod zones;

@@ -7,7 +7,7 @@
 use crate::calendar::time_of_day;
 use crate::units::instant;
 use gavel_api::lock;
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::Nanos;
 use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
@@ -31,13 +31,13 @@ const HOST_SETTINGS: [&str; 3] = ["localtime", "posixrules", "Factory"];
 /// The host's database, and when it was opened.
 static DATABASE: Mutex<Option<(TimeZoneDatabase, Instant)>> = Mutex::new(None);
 
-pub(crate) fn zone(name: &str) -> Result<TimeZone, Flaw> {
+pub(crate) fn zone(name: &str) -> Result<TimeZone, InvalidField> {
     let look_up = |age_max| database(age_max).get(name).ok().filter(|zone| !zone.is_unknown());
     fixed(name).or_else(|| look_up(KEEP)).or_else(|| look_up(KEEP_LACKING)).ok_or_else(|| {
         let what = format!("is {name:?}, which the node's tz database does not have");
         let fix = "Write a name such as Europe/Berlin, or an offset such as +01:00; the node's \
                    host needs the package tzdata, or tzdata-legacy for a name such as US/Eastern";
-        Flaw::new("zone", what, fix)
+        InvalidField::new("zone", what, fix)
     })
 }
 
@@ -45,10 +45,10 @@ pub(crate) fn zone(name: &str) -> Result<TimeZone, Flaw> {
 ///
 /// # Errors
 /// If the name may mean another zone on each host, or this host does not know it.
-pub fn check_zone(name: &str) -> Result<(), Flaw> {
+pub fn check_zone(name: &str) -> Result<(), InvalidField> {
     if HOST_SETTINGS.iter().any(|it| it.eq_ignore_ascii_case(name)) {
         let what = format!("is {name:?}, which may mean another zone on each host");
-        return Err(Flaw::new("zone", what, "Write a name such as Europe/Berlin"));
+        return Err(InvalidField::new("zone", what, "Write a name such as Europe/Berlin"));
     }
     zone(name).map(drop)
 }

@@ -1,8 +1,8 @@
 //! Quantities in an instrument's own units, prices, instants and variants of enums, as text.
 
 use gavel_api::model::Scalar;
-use gavel_config::{Flaw, parse_decimal, parse_signed_decimal};
-use gavel_text::{Marks, plain};
+use gavel_config::{InvalidField, parse_decimal, parse_signed_decimal};
+use gavel_text::{Separators, plain};
 use gavel_types::{Nanos, Price};
 
 /// Formats `units * 10^-scale` as a decimal number, without trailing zeros.
@@ -31,12 +31,12 @@ pub fn snake_case(variant: &dyn std::fmt::Debug) -> String {
 }
 
 /// The digits before and after a quantity's decimal point.
-pub(crate) fn digits(key: &'static str, text: &str) -> Result<(String, String), Flaw> {
+pub(crate) fn digits(key: &'static str, text: &str) -> Result<(String, String), InvalidField> {
     let fix = "Write a positive decimal number";
-    let plain = plain(text, Marks::Typed)
-        .map_err(|why| Flaw::new(key, format!("cannot be used: {why:#}"), fix))?;
+    let plain = plain(text, Separators::Typed)
+        .map_err(|why| InvalidField::new(key, format!("cannot be used: {why:#}"), fix))?;
     if plain.starts_with('-') {
-        return Err(Flaw::new(key, format!("is {text:?}"), fix));
+        return Err(InvalidField::new(key, format!("is {text:?}"), fix));
     }
     let (whole, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
     Ok((whole.into(), fraction.into()))
@@ -46,20 +46,23 @@ pub(crate) fn digits(key: &'static str, text: &str) -> Result<(String, String), 
 ///
 /// # Errors
 /// If the result is not a whole number that fits a `u64`. The error names the setting `key`.
-pub fn parse_quantity(key: &'static str, text: &str, scale: u8) -> Result<u64, Flaw> {
+pub fn parse_quantity(key: &'static str, text: &str, scale: u8) -> Result<u64, InvalidField> {
     let ((whole, fraction), width) = (digits(key, text)?, usize::from(scale));
     if fraction.len() > width {
         let what = format!("is {text}, and quantities have {scale} decimals");
-        return Err(Flaw::new(key, what, format!("Set qty_scale to {}", fraction.len())));
+        return Err(InvalidField::new(key, what, format!("Set qty_scale to {}", fraction.len())));
     }
     format!("{whole}{fraction:0<width$}").parse().map_err(|_| {
         let what = format!("is {text}, which is too large with {scale} decimals");
-        Flaw::new(key, what, "Lower it, or lower qty_scale")
+        InvalidField::new(key, what, "Lower it, or lower qty_scale")
     })
 }
 
 /// Reads a price or an amount, if it is given.
-pub(crate) fn parse_price(key: &'static str, text: &Option<Scalar>) -> Result<Option<Price>, Flaw> {
+pub(crate) fn parse_price(
+    key: &'static str,
+    text: &Option<Scalar>,
+) -> Result<Option<Price>, InvalidField> {
     parse_with(parse_decimal, key, text)
 }
 
@@ -67,7 +70,7 @@ pub(crate) fn parse_price(key: &'static str, text: &Option<Scalar>) -> Result<Op
 pub(crate) fn parse_signed(
     key: &'static str,
     text: &Option<Scalar>,
-) -> Result<Option<Price>, Flaw> {
+) -> Result<Option<Price>, InvalidField> {
     parse_with(parse_signed_decimal, key, text)
 }
 
@@ -80,11 +83,12 @@ fn parse_with(
     parse: fn(&str) -> Result<Price, String>,
     key: &'static str,
     text: &Option<Scalar>,
-) -> Result<Option<Price>, Flaw> {
-    let flaw = |why| Flaw::new(key, format!("cannot be used: {why}"), "Write a decimal number");
-    match text.as_ref().map(|text| parse(&text.0)).transpose().map_err(flaw)? {
+) -> Result<Option<Price>, InvalidField> {
+    let invalid =
+        |why| InvalidField::new(key, format!("cannot be used: {why}"), "Write a decimal number");
+    match text.as_ref().map(|text| parse(&text.0)).transpose().map_err(invalid)? {
         // This value stands for "no price".
-        Some(Price::NULL) => Err(flaw("it is too large".into())),
+        Some(Price::NULL) => Err(invalid("it is too large".into())),
         price => Ok(price),
     }
 }

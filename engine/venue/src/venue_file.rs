@@ -8,7 +8,7 @@ use crate::calendar::parse_date;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_api::model::{Instrument, VenueFile};
 use gavel_config::{from_toml, line_of};
-use gavel_text::{Lines, Marks, Row, Source, Table, plain, shown, whole};
+use gavel_text::{Lines, Row, Separators, Source, Table, plain, shown, whole};
 use serde_json::{Map, Value};
 use std::path::Path;
 
@@ -163,7 +163,9 @@ pub fn dates(path: &Path) -> Result<Vec<String>> {
             }
             Ok(_) => dates.push(text),
             Err(_) if dates.is_empty() && !text.contains(|it: char| it.is_ascii_digit()) => {}
-            Err(flaw) => bail!("{}: {} is no date. {}.", table.place(), shown(&text), flaw.fix),
+            Err(invalid) => {
+                bail!("{}: {} is no date. {}.", table.place(), shown(&text), invalid.fix)
+            }
         }
     }
     ensure!(!dates.is_empty(), "{} has no date in its first column.", source.name());
@@ -237,7 +239,7 @@ fn instrument(columns: &[Option<&'static str>], row: &Row<'_>) -> Result<Instrum
     Ok(serde_json::from_value(fields.into())?)
 }
 
-fn value(key: &str, text: &str, marks: Marks) -> Result<Value> {
+fn value(key: &str, text: &str, marks: Separators) -> Result<Value> {
     Ok(if let Some(percent) = text.strip_suffix('%').filter(|_| WIDTHS.contains(&key)) {
         format!("{}%", plain(percent.trim_end(), marks)?).into()
     } else if key.starts_with("band_") && crate::units::means_none(text) {

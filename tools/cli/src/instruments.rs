@@ -6,7 +6,7 @@ use crate::outcome;
 use anyhow::{Result, anyhow, ensure};
 use gavel_client::{Client, Event, Instruments, Notice, NoticeBody, Sequenced, SequencedBody};
 use gavel_types::{Contract, Decimal, InstrumentNotice, Name, SymbolId};
-use gavel_venue::{Amount, InForce};
+use gavel_venue::{Amount, VenueState};
 use std::time::Duration;
 
 /// The SecurityReqID of requests for instruments, so that their reject is not taken for an order's.
@@ -108,7 +108,7 @@ impl Listed {
                 " This node names no instruments to clients: write the id, or run `gavel cluster upgrade`."
             }
         };
-        InForce::resolve(word, named, |id| self.find(id).is_some())
+        VenueState::resolve(word, named, |id| self.find(id).is_some())
             .map_err(|why| anyhow!("{}{hint}", why.detail))
     }
 }

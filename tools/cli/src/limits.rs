@@ -74,6 +74,6 @@ impl LimitArgs {
 }
 
 fn smallest_units(text: Option<&str>) -> Result<Qty> {
-    let cure = "A quantity has decimals only in `gavel venue limits --instrument`";
-    typed::<u64>(text.unwrap_or("0")).map(Qty).map_err(|why| anyhow!("{why:#}. {cure}"))
+    let remedy = "A quantity has decimals only in `gavel venue limits --instrument`";
+    typed::<u64>(text.unwrap_or("0")).map(Qty).map_err(|why| anyhow!("{why:#}. {remedy}"))
 }

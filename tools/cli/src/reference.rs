@@ -14,7 +14,7 @@ These verbs work, and the lists in `--help` leave them out. Each has its own `--
 
 | verb | differs from | in that it |
 |---|---|---|
-| `gavel venue define` | `gavel venue instrument add` and `change` | takes raw quantities, and works before the cluster has a register |
+| `gavel venue define` | `gavel venue instrument add` and `change` | takes raw quantities, and works before the cluster has reference data |
 | `gavel venue steer` | the other verbs of `gavel venue` | goes through the order port, with a client's key |
 | `gavel cluster join`, `leave` | `gavel cluster add`, `remove` | go through the admin API, so they work from another host |
 ";

@@ -5,7 +5,7 @@
 //! Not here: what is signed (gavel-wire's `credentials`).
 
 use ed25519_dalek::SigningKey;
-use gavel_text::Flaw;
+use gavel_text::EncodingError;
 use gavel_types::{Nanos, SessionUuid};
 use gavel_wire::client::Credentials;
 use gavel_wire::credentials::{Signed, signed_bytes};
@@ -47,12 +47,16 @@ impl Key {
         Self::parse(text).ok()
     }
 
-    fn parse(text: &str) -> Result<Self, Flaw> {
+    fn parse(text: &str) -> Result<Self, EncodingError> {
         match &gavel_text::secrets(text)?[..] {
             [seed] => Ok(Self::from_seed(seed)),
             seeds => {
                 let what = format!("the file holds {} keys", seeds.len());
-                Err(Flaw { line: text.lines().count(), what, fix: "Keep one key in a file" })
+                Err(EncodingError {
+                    line: text.lines().count(),
+                    what,
+                    fix: "Keep one key in a file",
+                })
             }
         }
     }

@@ -138,7 +138,8 @@ fn instruments(cluster: &PrivateCluster) -> Result<Vec<Symbol>> {
     cluster.with_admin(cluster.addrs()[0], |client| {
         let ask = |request| client.send(request, &[], "").map_err(|why| anyhow!(why));
         let began = Instant::now();
-        // Instruments have names only once the register is founded, which is the first audit entry.
+        // Instruments have names only once the reference data is founded, which is the first audit
+        // entry.
         let is_early = |it: Response| it.status == 503 || it.json().is_ok_and(|it| it["last"] == 0);
         while is_early(ask("GET /admin/venue/audit")?) && began.elapsed() < PRIMARY_WITHIN {
             pause(Duration::from_millis(10));

@@ -2,13 +2,13 @@
 //!
 //! Invariants: nothing enters the log for a connection before its password and its certificate are
 //! checked. A firm is not told which of comp ids, password and certificate is wrong; the operator
-//! is. Credentials are checked against a copy of the register that a node has just confirmed.
+//! is. Credentials are checked against a copy of the reference data that a node has just confirmed.
 //! Limits: [`READY_WAIT`].
 
 use crate::acceptor::Place;
 use crate::connection;
 use crate::gateway::{Gateway, event};
-use crate::register::{CONFIRM_WAIT, Entry};
+use crate::reference_data::{CONFIRM_WAIT, Entry};
 use crate::settings::Keys;
 use crate::stream::Stream;
 use gavel_api::lock;
@@ -164,14 +164,14 @@ fn identify(
         }
         std::thread::sleep(Duration::from_millis(10));
     }
-    if !gateway.register.confirm(CONFIRM_WAIT) {
+    if !gateway.reference_data.confirm(CONFIRM_WAIT) {
         return Err((
             Refusal::NotReady,
             "no node confirms that its credentials are current".into(),
         ));
     }
-    let Some(entry) = gateway.register.find(names(logon)) else {
-        let unknown = || (Refusal::Unknown, "the register has no such session".into());
+    let Some(entry) = gateway.reference_data.find(names(logon)) else {
+        let unknown = || (Refusal::Unknown, "the reference data has no such session".into());
         return open_entry(&gateway.settings.keys, names(logon)).map(Arc::new).ok_or_else(unknown);
     };
     let definition @ FixSession { password_hash, disabled, .. } = &entry.terms.definition;
@@ -205,7 +205,7 @@ pub(crate) fn check_certificate(
     }
 }
 
-/// Defines a session for comp ids that the register lacks, if the setting `open` admits them.
+/// Defines a session for comp ids that the reference data lacks, if the setting `open` admits them.
 fn open_entry(keys: &Keys, names: CompIds<'_>) -> Option<Entry> {
     let [version, sender, target] = names.map(String::from);
     let is_named = keys.open_senders.is_empty() || keys.open_senders.contains(&sender);

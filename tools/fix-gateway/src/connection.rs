@@ -1,8 +1,8 @@
-//! The thread of one firm's connection. It gives gavel-fix the socket, the register and the
+//! The thread of one firm's connection. It gives gavel-fix the socket, the reference data and the
 //! metrics, and runs its driver in a loop. Each pass of that loop is a *turn*.
 //!
 //! Invariants: the thread blocks only to wait for the firm's and the node's sockets, and to confirm
-//! that its copy of the register is current when it has connected to a node.
+//! that its copy of the reference data is current when it has connected to a node.
 //! Not here: what a turn does ([`gavel_fix::driver`]).
 
 use crate::admission::{Admitted, Refusal, check_certificate, refuse};
@@ -10,7 +10,7 @@ use crate::copy::ReaderThread;
 use crate::gateway::{Gateway, event};
 use crate::link::{self, Binary};
 use crate::market::Watch;
-use crate::register::{CONFIRM_WAIT, Entry};
+use crate::reference_data::{CONFIRM_WAIT, Entry};
 use crate::reports::run_recall;
 use crate::sessions::{Held, Shown};
 use crate::stream::Stream;
@@ -37,12 +37,13 @@ const WAIT_IN_A_CROWD: Duration = Duration::from_millis(250);
 const WAIT_BRIEFLY: Duration = Duration::from_millis(10);
 /// The wait of a session that has found the market locked.
 const WAIT_FOR_MARKET: Duration = Duration::from_millis(1);
-/// After a failover, the longest wait for a node to confirm that the register's copy is current.
+/// After a failover, the longest wait for a node to confirm that the reference data's copy is
+/// current.
 const FAILOVER_WAIT: Duration = Duration::from_millis(500);
 /// The longest interval between two computations of when a session's sequence numbers are reset.
 const SCHEDULE_NS: u64 = 3_600_000_000_000;
 
-/// The socket, the register's entry and the counters of one firm's connection.
+/// The socket, the reference data's entry and the counters of one firm's connection.
 struct Firm<'a> {
     gateway: &'a Arc<Gateway>,
     held: Held<'a>,
@@ -56,7 +57,7 @@ struct Firm<'a> {
     recall: Option<JoinHandle<Recall>>,
     /// How often the gateway had reloaded its TLS files at the last check of the certificate.
     reloads: u64,
-    register_version: u64,
+    reference_data_version: u64,
     instrument_changes: usize,
     /// When to compute the times of the session's sequence number resets again (UTC).
     schedule_due: Nanos,
@@ -90,7 +91,7 @@ pub(crate) fn serve<'a>(gateway: &'a Arc<Gateway>, admitted: Admitted, mut held:
         watch: Watch::new(gateway),
         recall: None,
         reloads,
-        register_version: 0,
+        reference_data_version: 0,
         instrument_changes: usize::MAX,
         schedule_due: Nanos(0),
         counted: link.session.status(),
@@ -124,7 +125,7 @@ fn run(connection: &mut Connection<Binary<'_>, Firm<'_>>) -> io::Result<End> {
                 connection.host.watch.is_registered = false;
             }
             Next::Wait => {
-                connection.host.watch.register(&connection.link.binary.client)?;
+                connection.host.watch.reference_data(&connection.link.binary.client)?;
                 let Firm { copy, recall, watch, .. } = &connection.host;
                 let longest = if watch.was_locked_out {
                     WAIT_FOR_MARKET
@@ -169,18 +170,19 @@ impl Host for Firm<'_> {
             && check_certificate(self.gateway, &self.stream, &self.entry.terms.definition).is_err()
     }
 
-    fn confirm_register(&mut self, is_brief: bool) -> Option<(bool, Now)> {
+    fn confirm_reference_data(&mut self, is_brief: bool) -> Option<(bool, Now)> {
         let wait = if is_brief { FAILOVER_WAIT } else { CONFIRM_WAIT };
-        (!self.entry.is_open).then(|| (self.gateway.register.confirm(wait), self.gateway.now()))
+        (!self.entry.is_open)
+            .then(|| (self.gateway.reference_data.confirm(wait), self.gateway.now()))
     }
 
-    fn follow_register(&mut self, session: &mut Session) -> Option<Dismissal> {
-        let (register, old) = (&self.gateway.register, Arc::clone(&self.entry));
-        let version = register.version();
-        if std::mem::replace(&mut self.register_version, version) == version {
+    fn follow_reference_data(&mut self, session: &mut Session) -> Option<Dismissal> {
+        let (reference_data, old) = (&self.gateway.reference_data, Arc::clone(&self.entry));
+        let version = reference_data.version();
+        if std::mem::replace(&mut self.reference_data_version, version) == version {
             return None;
         }
-        let new = match register.find(comp_ids(&old.terms.definition)) {
+        let new = match reference_data.find(comp_ids(&old.terms.definition)) {
             None if old.is_open => return None,
             Some(new) if new == old => return None,
             Some(new) if new.id == old.id && !old.is_open => new,
@@ -203,7 +205,7 @@ impl Host for Firm<'_> {
     }
 
     fn rollback(&self) -> Rollback {
-        self.gateway.register.rollback(self.entry.id)
+        self.gateway.reference_data.rollback(self.entry.id)
     }
 
     fn follow_schedule(&mut self, session: &mut Session, now: Now) {

@@ -5,7 +5,7 @@
 //! Not here: what is read and copied, and when a request is repeated ([`gavel_fix::drop_copy`]).
 
 use crate::gateway::{Gateway, Trouble, event, spawn};
-use crate::register::Entry;
+use crate::reference_data::Entry;
 use crate::reports::decode;
 use gavel_api::Problem;
 use gavel_api::client::encode;

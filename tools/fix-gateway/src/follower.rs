@@ -24,7 +24,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// After a page with this many reports, the next one is read at once.
 const BACKLOG_REPORTS: usize = 1_024;
 /// The sessions are listed again after this many times the duration of the last request, within the
-/// two bounds, because a large register makes that request costly for the node.
+/// two bounds, because a large reference data makes that request costly for the node.
 const LIST_FACTOR: u32 = 50;
 const LIST_EVERY_MIN: Duration = Duration::from_millis(500);
 const LIST_EVERY_MAX: Duration = Duration::from_secs(5);
@@ -70,8 +70,8 @@ fn largest(gateway: &Gateway) -> Option<Vec<FixSessionState>> {
 fn follow(gateway: &Gateway, state: &FixSessionState, is_listed_now: bool) -> Option<usize> {
     let id = state.session.parse::<SessionUuid>().ok()?.fix_id()?;
     let hold = || gateway.sessions.take_within(id, Duration::ZERO);
-    // The version of a session outside the register is not known. If its Logon has another one,
-    // the state is discarded.
+    // The version of a session outside the reference data is not known. If its Logon has another
+    // one, the state is discarded.
     let guess = || Config::new(Version::Fix44, "", "");
     let config = || state.definition.as_ref().map_or_else(guess, link::config);
     let new = || Box::new(Kept::new(gateway.session_config(config())));

@@ -6,7 +6,7 @@ use crate::market::SharedMarket;
 use crate::members::OrderPorts;
 use crate::message_log::MessageLog;
 use crate::passwords::Passwords;
-use crate::register::Register;
+use crate::reference_data::ReferenceData;
 use crate::sessions::Sessions;
 use crate::settings::{Loaded, Settings};
 use crate::status::Counts;
@@ -42,7 +42,7 @@ pub(crate) struct Gateway {
     pub(crate) passwords: Passwords,
     pub(crate) refusals: Mutex<Refusals>,
     pub(crate) nodes: Nodes,
-    pub(crate) register: Register,
+    pub(crate) reference_data: ReferenceData,
     pub(crate) listing: Listing,
     pub(crate) market: SharedMarket,
     pub(crate) sessions: Sessions,
@@ -66,7 +66,7 @@ impl Gateway {
             passwords: loaded.passwords,
             refusals: Mutex::default(),
             nodes: Nodes::new(settings.keys.admin.clone(), loaded.credentials, ADMIN_TIMEOUT),
-            register: Register::default(),
+            reference_data: ReferenceData::default(),
             listing: Listing::default(),
             market: SharedMarket::default(),
             sessions: Sessions::default(),
@@ -93,12 +93,12 @@ impl Gateway {
 
     /// True once the gateway has the sessions' definitions and the instruments.
     pub(crate) fn is_ready(&self) -> bool {
-        self.register.version() > 0 && self.listing.is_complete() && !self.is_stopping()
+        self.reference_data.version() > 0 && self.listing.is_complete() && !self.is_stopping()
     }
 
     /// True if the gateway has a key but the venue's authentication is off, so no node accepts it.
     pub(crate) fn has_unwanted_key(&self) -> bool {
-        self.key.is_some() && !self.register.requires_keys.load(Relaxed)
+        self.key.is_some() && !self.reference_data.requires_keys.load(Relaxed)
     }
 
     /// Adds what all sessions of this gateway have in common to a session's own settings.

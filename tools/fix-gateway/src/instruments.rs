@@ -64,9 +64,9 @@ impl Listing {
 
 /// Follows the instruments for as long as the process runs.
 pub(crate) fn follow(gateway: &Arc<Gateway>) {
-    // Wait for the first copy of the register, because instruments have no names before the venue
-    // is founded. A client also needs an address to begin with.
-    while gateway.register.version() == 0 || gateway.order_ports.addresses().is_empty() {
+    // Wait for the first copy of the reference data, because instruments have no names before the
+    // venue is founded. A client also needs an address to begin with.
+    while gateway.reference_data.version() == 0 || gateway.order_ports.addresses().is_empty() {
         std::thread::sleep(RETRY);
     }
     let (mut known, mut trouble, mut nth) = (HashMap::new(), Trouble::default(), 0);
@@ -91,8 +91,8 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
 /// Warns the operator and waits, while the gateway has a key but the venue's authentication is off.
 fn await_keys(gateway: &Gateway, trouble: &mut Trouble) {
     if gateway.has_unwanted_key() {
-        // The first copy of the register may be a stale one.
-        gateway.register.confirm(crate::register::CONFIRM_WAIT);
+        // The first copy of the reference data may be a stale one.
+        gateway.reference_data.confirm(crate::reference_data::CONFIRM_WAIT);
     }
     while gateway.has_unwanted_key() {
         let what = "The venue has no keys, so it takes no credentials. Remove `key`, or add it \

@@ -28,7 +28,7 @@ mod market;
 mod members;
 mod message_log;
 mod passwords;
-mod register;
+mod reference_data;
 mod reload;
 mod reports;
 mod scratch;

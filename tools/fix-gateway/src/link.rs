@@ -1,10 +1,10 @@
 //! Connects a FIX session to the primary: the SDK's client as gavel-fix's [`BinarySession`].
 //!
-//! Inputs -> outputs: a session's entry in the register -> its settings and its [`Link`].
+//! Inputs -> outputs: a session's entry in the reference data -> its settings and its [`Link`].
 //! Invariants: reports leave the node only when a quorum has their record.
 
 use crate::gateway::Gateway;
-use crate::register::Entry;
+use crate::reference_data::Entry;
 use gavel_api::model::FixSession;
 use gavel_client::{
     Balances, Checkpoint, Client, ClientConfig, ClientError, DisconnectReason, Event, Follow,
@@ -53,7 +53,7 @@ pub(crate) fn open<'a>(
         |last| Ok(Binary { gateway, client: connect(&config, last)?, config, ports_seen: 0 });
     let mut link = Link::new(config_of(gateway, entry), kept, binary)?;
     configure(&mut link.session, gateway, entry);
-    link.session.set_rollback(gateway.register.rollback(entry.id));
+    link.session.set_rollback(gateway.reference_data.rollback(entry.id));
     Ok(link)
 }
 
@@ -64,7 +64,8 @@ pub(crate) fn finish(mut link: Link<Binary<'_>>, is_logout: bool) -> Option<Box<
     link.close(gateway.now(), is_logout)
 }
 
-/// Applies the register's entry to the session: its settings, and any sequence numbers set there.
+/// Applies the reference data's entry to the session: its settings, and any sequence numbers set
+/// there.
 pub(crate) fn configure(session: &mut Session, gateway: &Gateway, entry: &Entry) {
     session.configure(config_of(gateway, entry));
     if let Some((numbers, at_ns)) = entry.terms.numbers {
@@ -74,7 +75,7 @@ pub(crate) fn configure(session: &mut Session, gateway: &Gateway, entry: &Entry)
     }
 }
 
-/// Converts the register's definition of a FIX session to gavel-fix's settings.
+/// Converts the reference data's definition of a FIX session to gavel-fix's settings.
 pub(crate) fn config(definition: &FixSession) -> Config {
     let [version, sender, target] = comp_ids(definition);
     let version = Version::of(version.as_bytes()).unwrap_or(Version::Fix44);
@@ -113,7 +114,7 @@ pub(crate) fn explain(error: ClientError) -> String {
         NegotiationRejected(NegotiationRejectCode::Credentials)
         | EstablishmentRejected(EstablishmentRejectCode::Credentials) => {
             "the primary refuses the gateway's credentials. A venue with keys needs `key` with \
-             the role gateway, and takes only the sessions of its register"
+             the role gateway, and takes only the sessions of its reference data"
         }
         EstablishmentRejected(EstablishmentRejectCode::CodTimeoutWindow) => {
             "cancel_after_ms exceeds the nodes' sessions.cod_window_max_ms"

@@ -14,7 +14,7 @@
 //! Limits: [`WRONG_PAUSE`] after a wrong password, [`EVERY`] between exchanges of tickets.
 
 use crate::gateway::Gateway;
-use crate::register::CONFIRM_WAIT;
+use crate::reference_data::CONFIRM_WAIT;
 use crate::turns::{Claimant, Turns};
 use gavel_api::lock;
 use gavel_api::model::FixTickets;
@@ -162,13 +162,13 @@ impl Passwords {
 }
 
 /// Exchanges tickets for ever with one node, whose index in `gateway.nodes` is `place`.
-/// A node that does not answer is reported by the thread that reads the register.
+/// A node that does not answer is reported by the thread that reads the reference data.
 pub(crate) fn share(gateway: &Gateway, place: usize) {
-    let (own, register) = (&gateway.passwords, &gateway.register);
+    let (own, reference_data) = (&gateway.passwords, &gateway.reference_data);
     let (mut last, mut given) = (FixTickets::default(), 0);
     loop {
         let mut known = lock(&own.known);
-        let hashes = register.hashes();
+        let hashes = reference_data.hashes();
         known.tickets.retain(|id, _| hashes.contains_key(id));
         let (news, new) = (known.news, known.tickets.values().filter(|(at, _)| *at > given));
         let request = FixTickets { tickets: new.map(|(_, it)| it.text()).collect(), ..last };
@@ -176,9 +176,9 @@ pub(crate) fn share(gateway: &Gateway, place: usize) {
         let answer =
             (!hashes.is_empty()).then(|| gateway.nodes.post(place, "fix/tickets", &request));
         if let Some(Ok(FixTickets { run, count, tickets })) = answer {
-            // A ticket may be newer than this gateway's copy of the register.
-            let learn = || tickets.is_empty() || own.learn(&tickets, &register.hashes());
-            if learn() || register.confirm(CONFIRM_WAIT).then(learn).is_some() {
+            // A ticket may be newer than this gateway's copy of the reference data.
+            let learn = || tickets.is_empty() || own.learn(&tickets, &reference_data.hashes());
+            if learn() || reference_data.confirm(CONFIRM_WAIT).then(learn).is_some() {
                 // A new `run` means that the node restarted and lost its tickets: send all again.
                 given = if run == last.run || given == 0 { news } else { 0 };
                 last = FixTickets { run, count, tickets: Vec::new() };

@@ -6,7 +6,7 @@
 use crate::gateway::{Gateway, event, spawn};
 use crate::reload::{Requests, reload};
 use crate::settings::{DEFAULT_TOML, Settings};
-use crate::{acceptor, follower, instruments, market, members, register, status, visitor};
+use crate::{acceptor, follower, instruments, market, members, reference_data, status, visitor};
 use anyhow::{Context, Result};
 use gavel_io::atomic_file::{Care, replace};
 use gavel_io::service_user;
@@ -52,7 +52,7 @@ pub struct ServeArgs {
     /// The nodes' admin URLs or data directories, that of this host first.
     #[arg(long, value_name = "URL,...", value_delimiter = ',')]
     pub admin: Option<Vec<String>>,
-    /// Also take sessions that the register lacks, without a password; on loopback only.
+    /// Also take sessions that the reference data lacks, without a password; on loopback only.
     #[arg(long)]
     pub open: bool,
     /// Once Logons are taken, write the gateway's addresses to this file.
@@ -149,7 +149,7 @@ fn start(
         addresses += &format!(" fix_metrics={}", listener.local_addr()?);
         spawn(gateway, "fix-metrics", move |it| runtime.block_on(status::serve(it, listener)))?;
     }
-    spawn(gateway, "fix-register", register::follow)?;
+    spawn(gateway, "fix-register", reference_data::follow)?;
     spawn(gateway, "fix-members", members::follow)?;
     spawn(gateway, "fix-names", members::look_up)?;
     spawn(gateway, "fix-instruments", instruments::follow)?;

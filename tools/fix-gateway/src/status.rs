@@ -98,7 +98,7 @@ fn metrics(gateway: &Gateway) -> String {
 }
 
 fn reaches_nodes(gateway: &Gateway) -> bool {
-    gateway.register.is_reachable.load(Relaxed) && gateway.listing.has_primary.load(Relaxed)
+    gateway.reference_data.is_reachable.load(Relaxed) && gateway.listing.has_primary.load(Relaxed)
 }
 
 fn answer<B>(gateway: &Gateway, request: &Request<B>, peer: SocketAddr) -> Response<String> {

@@ -8,7 +8,7 @@
 
 use crate::gateway::Gateway;
 use crate::link;
-use crate::register::CONFIRM_WAIT;
+use crate::reference_data::CONFIRM_WAIT;
 use gavel_api::model::FixSessions;
 use gavel_venue::fix::comp_ids;
 use std::hash::{BuildHasher, RandomState};
@@ -33,8 +33,8 @@ pub(crate) fn run(gateway: &Arc<Gateway>) {
 fn round(gateway: &Gateway) -> bool {
     let Ok(FixSessions { mut sessions }) = gateway.nodes.read("fix/sessions") else { return false };
     sessions.retain(|it| it.away_s.is_some_and(|away_s| away_s >= AWAY_S));
-    // Only a confirmed copy of the register tells of a rollback.
-    if sessions.is_empty() || !gateway.register.confirm(CONFIRM_WAIT) {
+    // Only a confirmed copy of the reference data tells of a rollback.
+    if sessions.is_empty() || !gateway.reference_data.confirm(CONFIRM_WAIT) {
         return false;
     }
     sessions.sort_by_key(|it| std::cmp::Reverse(it.away_s));
@@ -43,7 +43,7 @@ fn round(gateway: &Gateway) -> bool {
         if began.elapsed() > ROUND {
             return has_visited;
         }
-        let entry = gateway.register.find(comp_ids(definition));
+        let entry = gateway.reference_data.find(comp_ids(definition));
         let Some(entry) = entry.filter(|it| it.terms.definition.disabled.is_none()) else {
             continue;
         };

@@ -269,8 +269,8 @@ fn drop_incoming(nft: &mut Command, matching: &[String]) -> Result<()> {
             .to_owned();
     rules.extend(matching.iter().map(|it| format!("; add rule faults in {it} drop")));
     let status = nft.arg(&rules).status();
-    let cure = "this user may not make packet filters here: install nftables";
-    ensure!(status.is_ok_and(|status| status.success()), cure);
+    let remedy = "this user may not make packet filters here: install nftables";
+    ensure!(status.is_ok_and(|status| status.success()), remedy);
     Ok(())
 }
 

@@ -60,7 +60,7 @@ pub fn run_in_session(
         for command in firms(prepared.uid_max().into()).commands(1, None, b"") {
             running.machine.apply_whole(&running.maker.stamped(command), &mut running.sink);
         }
-        let receipt = running.machine.register().receipt();
+        let receipt = running.machine.reference_data().receipt();
         ensure!(receipt.is_some_and(|it| it.outcome.is_ok()), "the firms are refused: {receipt:?}");
     }
     running.whole(&prepared.steps);

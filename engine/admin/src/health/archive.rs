@@ -1,14 +1,14 @@
-//! Findings about the order archive. They are warnings, because trading goes on.
+//! Health issues about the order archive. They are warnings, because trading goes on.
 
-use super::issue_list::Findings;
+use super::issue_list::HealthIssues;
 use gavel_api::model::Archive;
 use gavel_api::model::Severity::Warning;
 
-/// How long a gap in the archive is reported as a finding (seconds). The status and the metrics go
-/// on counting the gap after that.
+/// How long a gap in the archive is reported as a health issue (seconds). The status and the
+/// metrics go on counting the gap after that.
 const GAP_SECONDS: f64 = 86_400.0;
 
-pub(super) fn check(found: &mut Findings, archive: &Archive, now: f64) {
+pub(super) fn check(found: &mut HealthIssues, archive: &Archive, now: f64) {
     let Archive { dir, index, .. } = archive;
     let risk =
         "The log is kept for it up to archive.hold_mib; beyond that, records are lost to it.";
@@ -35,9 +35,9 @@ mod tests {
     #[test]
     fn a_failure_explains_a_stall_and_a_gap_is_a_finding_for_a_day() {
         let codes = |archive: &Archive, now| {
-            let mut found = Findings::new(Vec::new());
+            let mut found = HealthIssues::new(Vec::new());
             check(&mut found, archive, now);
-            found.finish().into_iter().map(|finding| finding.code).collect::<Vec<_>>()
+            found.finish().into_iter().map(|issue| issue.code).collect::<Vec<_>>()
         };
         let last_gap = Some(ArchiveGap { first: 5, last: 9, recorded: 100.0 });
         let mut archive = Archive { stalled: true, last_gap, ..Archive::default() };

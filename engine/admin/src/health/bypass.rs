@@ -1,21 +1,22 @@
-//! Findings about kernel bypass. They are warnings, because the kernel serves what AF_XDP does not.
+//! Health issues about kernel bypass. They are warnings, because the kernel serves what AF_XDP does
+//! not.
 
-use super::issue_list::Findings;
+use super::issue_list::HealthIssues;
 use gavel_api::model::Bypass;
 use gavel_api::model::Severity::Warning;
 
-pub(super) fn check(found: &mut Findings, bypass: &Bypass) {
+pub(super) fn check(found: &mut HealthIssues, bypass: &Bypass) {
     let name = &bypass.interface;
     if let Some(obstacle) = &bypass.obstacle {
-        let (cause, cure) = split(obstacle);
+        let (cause, remedy) = split(obstacle);
         let summary = format!("AF_XDP is configured on {name} and not in use: {cause}.");
-        found.add(Warning, "bypass_off", summary, &cure);
+        found.add(Warning, "bypass_off", summary, &remedy);
         return;
     }
     if let Some(drawback) = &bypass.drawback {
-        let (cause, cure) = split(drawback);
+        let (cause, remedy) = split(drawback);
         let summary = format!("AF_XDP runs in the slower generic mode: {cause}.");
-        found.add(Warning, "bypass_generic", summary, &cure);
+        found.add(Warning, "bypass_generic", summary, &remedy);
     }
     if let Some(count @ 1..) = bypass.orders.as_ref().map(|orders| orders.kernel_connections) {
         let summary =
@@ -46,6 +47,6 @@ pub(super) fn check(found: &mut Findings, bypass: &Bypass) {
 
 /// Splits a problem's message into its first sentence, the cause, and the rest, the remedy.
 fn split(trouble: &str) -> (&str, String) {
-    let (cause, cure) = trouble.split_once(". ").unwrap_or((trouble, "See the loader's log"));
-    (cause, format!("{cure}."))
+    let (cause, remedy) = trouble.split_once(". ").unwrap_or((trouble, "See the loader's log"));
+    (cause, format!("{remedy}."))
 }

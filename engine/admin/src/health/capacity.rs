@@ -1,44 +1,44 @@
-//! Findings about nearly full tables that all firms use, and about firms' nearly used shares.
+//! Health issues about nearly full tables that all firms use, and about firms' nearly used quotas.
 
-use super::issue_list::Findings;
+use super::issue_list::HealthIssues;
 use gavel_api::model::Severity::Warning;
 use gavel_api::model::{SharedTable, TableUse, VenueSummary};
 
-/// Most shares that a finding names.
+/// Most quotas that a health issue names.
 const NAMED_MAX: usize = 3;
 
-pub(super) fn check(found: &mut Findings, venue: &VenueSummary) {
+pub(super) fn check(found: &mut HealthIssues, venue: &VenueSummary) {
     let (orders, others) = crowded(&venue.tables).partition(|it| it.table == SharedTable::Orders);
     for (code, tables) in [("book_nearly_full", orders), ("table_nearly_full", others)] {
         let tables: Vec<&TableUse> = tables;
         if !tables.is_empty() {
             let named: Vec<_> = tables.iter().map(|it| words(it)).collect();
-            let cures: Vec<_> = tables.iter().map(|it| cure(it.table)).collect();
+            let remedies: Vec<_> = tables.iter().map(|it| remedy(it.table)).collect();
             found.add(
                 Warning,
                 code,
                 format!("Nearly full: {}.", named.join(", ")),
-                &cures.join(" "),
+                &remedies.join(" "),
             );
         }
     }
-    let mut shares: Vec<_> = crowded(&venue.shares).map(words).collect();
-    if let rest @ 1.. = shares.len().saturating_sub(NAMED_MAX) {
-        shares.splice(NAMED_MAX.., [format!("and {rest} more")]);
+    let mut quotas: Vec<_> = crowded(&venue.quotas).map(words).collect();
+    if let rest @ 1.. = quotas.len().saturating_sub(NAMED_MAX) {
+        quotas.splice(NAMED_MAX.., [format!("and {rest} more")]);
     }
-    if !shares.is_empty() {
-        let summary = format!("Shares that are nearly used: {}.", shares.join(", "));
-        let action = "Tell the firm, or raise its share with `gavel venue firm change`.";
+    if !quotas.is_empty() {
+        let summary = format!("Quotas that are nearly used: {}.", quotas.join(", "));
+        let action = "Tell the firm, or raise its quota with `gavel venue firm change`.";
         found.add(Warning, "share_nearly_used", summary, action);
     }
-    if venue.shares_undecided {
-        let summary = "Firms have unlimited shares, so one of them can fill a table that all need.";
+    if venue.quotas_undecided {
+        let summary = "Firms have unlimited quotas, so one of them can fill a table that all need.";
         let action = "Run `gavel venue firm default-shares on`, or `off` to keep it so.";
         found.add(Warning, "shares_unlimited", summary, action);
     }
 }
 
-/// The tables that are at least three quarters full, which is when default shares can begin to
+/// The tables that are at least three quarters full, which is when default quotas can begin to
 /// refuse a firm's requests.
 fn crowded(tables: &[TableUse]) -> impl Iterator<Item = &TableUse> {
     tables.iter().filter(|it| it.capacity > 0 && it.used * 4 >= it.capacity * 3)
@@ -49,7 +49,7 @@ fn words(TableUse { table, used, capacity, of }: &TableUse) -> String {
     format!("{}{of} ({used} of {capacity})", table.name().replace('_', " "))
 }
 
-fn cure(table: SharedTable) -> &'static str {
+fn remedy(table: SharedTable) -> &'static str {
     match table {
         SharedTable::Sessions => {
             "See `gavel venue sessions`, or raise sessions.sessions_max and restart."

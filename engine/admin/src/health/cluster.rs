@@ -1,13 +1,13 @@
-//! Findings about this node's place in its cluster, and about the other members.
+//! Health issues about this node's place in its cluster, and about the other members.
 
-use super::issue_list::{Findings, name_nodes};
+use super::issue_list::{HealthIssues, name_nodes};
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::{Link, Replication};
 
 /// A standby that lacks more records than this is not ready, however recent those records are.
 const LAG_ENTRIES_MAX: u64 = 100_000;
 
-pub(super) fn check(found: &mut Findings, view: &Replication, lag_max_seconds: f64) {
+pub(super) fn check(found: &mut HealthIssues, view: &Replication, lag_max_seconds: f64) {
     membership(found, view, lag_max_seconds);
     leadership(found, view);
     fitness(found, view);
@@ -15,7 +15,7 @@ pub(super) fn check(found: &mut Findings, view: &Replication, lag_max_seconds: f
     quorum(found, view);
 }
 
-fn membership(found: &mut Findings, view: &Replication, lag_max_seconds: f64) {
+fn membership(found: &mut HealthIssues, view: &Replication, lag_max_seconds: f64) {
     let is_behind = view.lag_seconds > lag_max_seconds || view.queue_entries > LAG_ENTRIES_MAX;
     match view.member(view.node).map(|own| own.state.as_str()) {
         Some("removed") => {
@@ -53,7 +53,7 @@ fn membership(found: &mut Findings, view: &Replication, lag_max_seconds: f64) {
     }
 }
 
-fn leadership(found: &mut Findings, view: &Replication) {
+fn leadership(found: &mut HealthIssues, view: &Replication) {
     if !view.has_leader() {
         let action = link_advice(&links(view)).unwrap_or_else(|| {
             "Every member is connected. An election takes a moment; if this lasts, run `gavel \
@@ -70,7 +70,7 @@ fn leadership(found: &mut Findings, view: &Replication) {
     }
 }
 
-fn fitness(found: &mut Findings, view: &Replication) {
+fn fitness(found: &mut HealthIssues, view: &Replication) {
     if view.repairing {
         let summary = "Part of this node's log was damaged and is being fetched again.";
         found.add(Critical, "log_repair", summary, "Keep the other nodes up; check this disk.");
@@ -87,7 +87,7 @@ fn fitness(found: &mut Findings, view: &Replication) {
     }
 }
 
-fn peers(found: &mut Findings, view: &Replication, lag_max_seconds: f64) {
+fn peers(found: &mut HealthIssues, view: &Replication, lag_max_seconds: f64) {
     for peer in view.peers.iter().filter(|it| !view.directories.is_uncounted(it.node)) {
         let node = peer.node;
         if !peer.reachable {
@@ -107,7 +107,7 @@ fn peers(found: &mut Findings, view: &Replication, lag_max_seconds: f64) {
     }
 }
 
-fn quorum(found: &mut Findings, view: &Replication) {
+fn quorum(found: &mut HealthIssues, view: &Replication) {
     let (Some(up), voters) = (view.voters_up(), view.voters) else { return };
     if up < view.ack_copies {
         let summary = format!(

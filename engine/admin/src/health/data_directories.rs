@@ -1,11 +1,11 @@
-//! Findings about the members' data directories: those that are out of date, hold another history,
-//! or prevent an election although the nodes reach each other.
+//! Health issues about the members' data directories: those that are out of date, hold another
+//! history, or prevent an election although the nodes reach each other.
 
-use super::issue_list::{Findings, name_nodes};
+use super::issue_list::{HealthIssues, name_nodes};
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::{Directories, Replication, Severity};
 
-pub(super) fn check(found: &mut Findings, view: &Replication) {
+pub(super) fn check(found: &mut HealthIssues, view: &Replication) {
     let seen = &view.directories;
     if !seen.superseded.is_empty() {
         return two_histories(found, view);
@@ -24,7 +24,7 @@ fn severity(view: &Replication, nodes: &[u8]) -> Severity {
     if nodes.contains(&view.node) || !view.has_leader() { Critical } else { Warning }
 }
 
-fn two_histories(found: &mut Findings, view: &Replication) {
+fn two_histories(found: &mut HealthIssues, view: &Replication) {
     let Directories { superseded, newest, .. } = &view.directories;
     let older = name_nodes(superseded);
     let newer = match newest.is_empty() {
@@ -46,7 +46,7 @@ fn two_histories(found: &mut Findings, view: &Replication) {
     found.add(severity(view, superseded), "two_histories", summary, &action).explains("no_leader");
 }
 
-fn other_logs(found: &mut Findings, view: &Replication) {
+fn other_logs(found: &mut HealthIssues, view: &Replication) {
     let Directories { members, outside, foreign, .. } = &view.directories;
     if members.is_empty() && outside.len() > 1 {
         let summary = format!(
@@ -90,7 +90,7 @@ fn other_logs(found: &mut Findings, view: &Replication) {
     }
 }
 
-fn old_copies(found: &mut Findings, view: &Replication) {
+fn old_copies(found: &mut HealthIssues, view: &Replication) {
     const CAUSE: &str = "it was put back from an older image, or its disk lost confirmed writes";
     let seen = &view.directories;
     for node in &seen.stale {
@@ -117,7 +117,7 @@ fn old_copies(found: &mut Findings, view: &Replication) {
     }
 }
 
-fn no_primary(found: &mut Findings, view: &Replication) {
+fn no_primary(found: &mut HealthIssues, view: &Replication) {
     let seen = &view.directories;
     let voting = view.voters.saturating_sub(seen.without_vote.len());
     if !seen.other_peers.is_empty() {
@@ -147,7 +147,7 @@ fn no_primary(found: &mut Findings, view: &Replication) {
     }
 }
 
-fn transfer(found: &mut Findings, view: &Replication) {
+fn transfer(found: &mut HealthIssues, view: &Replication) {
     let Some(transfer) = view.fetching.as_ref().filter(|it| it.failures > 0) else { return };
     let summary = format!(
         "The snapshot from node {} has failed {} times: it arrived damaged, or could not be \
@@ -159,7 +159,7 @@ fn transfer(found: &mut Findings, view: &Replication) {
     found.add(Warning, "snapshot_transfer_failed", summary, action);
 }
 
-fn limits(found: &mut Findings, view: &Replication) {
+fn limits(found: &mut HealthIssues, view: &Replication) {
     if view.pending_limits.is_empty() {
         return;
     }
@@ -202,7 +202,7 @@ mod tests {
     }
 
     fn text(status: &Status) -> String {
-        status.findings.iter().map(|it| format!("{}: {it}\n", it.code)).collect()
+        status.issues.iter().map(|it| format!("{}: {it}\n", it.code)).collect()
     }
 
     #[test]
@@ -210,7 +210,7 @@ mod tests {
         for (superseded, newest) in [(vec![1, 2], vec![3]), (vec![2, 3], vec![1])] {
             let moved = format!("Stop {}, and move", name_nodes(&superseded));
             let status = assessed(None, Directories { superseded, newest, ..Default::default() });
-            assert_eq!(status.findings[0].code, "two_histories");
+            assert_eq!(status.issues[0].code, "two_histories");
             assert!(text(&status).contains(&moved), "{}", text(&status));
             assert!(text(&status).contains("`gavel cluster add` before you start the next"));
         }
@@ -243,10 +243,10 @@ mod tests {
         ];
         for (code, directories) in causes {
             let status = assessed(None, directories);
-            let advice = status.findings.iter().find(|it| it.code == "no_leader").unwrap();
+            let advice = status.issues.iter().find(|it| it.code == "no_leader").unwrap();
             assert_eq!(advice.action, format!("See its cause, `{code}`."), "{}", text(&status));
         }
         let founding = Directories { empty: all(), without_vote: all(), ..none() };
-        assert_eq!(assessed(None, founding).findings.len(), 1, "a new cluster has lost no vote");
+        assert_eq!(assessed(None, founding).issues.len(), 1, "a new cluster has lost no vote");
     }
 }

@@ -1,10 +1,10 @@
-//! Findings about the market data feed. They are warnings, because trading goes on.
+//! Health issues about the market data feed. They are warnings, because trading goes on.
 
-use super::issue_list::Findings;
+use super::issue_list::HealthIssues;
 use gavel_api::model::Feed;
 use gavel_api::model::Severity::Warning;
 
-pub(super) fn check(found: &mut Findings, feed: &Feed, is_primary: bool) {
+pub(super) fn check(found: &mut HealthIssues, feed: &Feed, is_primary: bool) {
     if is_primary && let Some(obstacle) = &feed.obstacle {
         found.add(Warning, "feed_no_session", "The feed has no session.".to_owned(), obstacle);
     }
@@ -32,7 +32,7 @@ mod tests {
         let channels = vec![FeedChannel { outlets, ..FeedChannel::default() }];
         let feed = Feed { obstacle: Some("Upgrade.".into()), channels, ..Feed::default() };
         let [found, at_standby] = [true, false].map(|is_primary| {
-            let mut found = Findings::new(Vec::new());
+            let mut found = HealthIssues::new(Vec::new());
             check(&mut found, &feed, is_primary);
             found.finish()
         });

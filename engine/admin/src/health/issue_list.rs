@@ -1,6 +1,6 @@
-//! The list to which the health rules add their findings.
+//! The list to which the health rules add their health issues.
 
-use gavel_api::model::{Finding, Severity};
+use gavel_api::model::{HealthIssue, Severity};
 
 /// Formats node ids as "node 2" or "nodes 2, 3".
 pub(super) fn name_nodes(nodes: &[u8]) -> String {
@@ -8,15 +8,15 @@ pub(super) fn name_nodes(nodes: &[u8]) -> String {
     format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, ids.join(", "))
 }
 
-pub(super) struct Findings {
-    all: Vec<Finding>,
-    /// For each finding that explains a more general one: its index in `all`, and the general
-    /// finding's code.
+pub(super) struct HealthIssues {
+    all: Vec<HealthIssue>,
+    /// For each health issue that explains a more general one: its index in `all`, and the general
+    /// health issue's code.
     causes: Vec<(usize, &'static str)>,
 }
 
-impl Findings {
-    pub(super) fn new(all: Vec<Finding>) -> Self {
+impl HealthIssues {
+    pub(super) fn new(all: Vec<HealthIssue>) -> Self {
         Self { all, causes: Vec::new() }
     }
 
@@ -27,17 +27,17 @@ impl Findings {
         summary: impl Into<String>,
         action: &str,
     ) -> &mut Self {
-        self.all.push(Finding::new(severity, code, summary, action));
+        self.all.push(HealthIssue::new(severity, code, summary, action));
         self
     }
 
-    /// Marks the last added finding as concerning this member.
+    /// Marks the last added health issue as concerning this member.
     pub(super) fn about(&mut self, node: u8) -> &mut Self {
-        self.all.last_mut().expect("a finding was added").node = Some(node);
+        self.all.last_mut().expect("a health issue was added").node = Some(node);
         self
     }
 
-    /// Marks the last added finding as the cause of a general one, such as `no_leader`, or
+    /// Marks the last added health issue as the cause of a general one, such as `no_leader`, or
     /// `peer_down` of the same member. The general one keeps its code, for alerts, and points to
     /// the cause in place of its own advice.
     pub(super) fn explains(&mut self, general: &'static str) -> &mut Self {
@@ -45,13 +45,13 @@ impl Findings {
         self
     }
 
-    /// The findings, most severe first, and a cause before its equally severe effect.
-    pub(super) fn finish(self) -> Vec<Finding> {
+    /// The health issues, most severe first, and a cause before its equally severe effect.
+    pub(super) fn finish(self) -> Vec<HealthIssue> {
         let Self { mut all, causes } = self;
         let mut effects = Vec::new();
         for (at, general) in causes.into_iter().rev() {
             let (advice, node) = (format!("See its cause, `{}`.", all[at].code), all[at].node);
-            let is_effect = |it: &&mut Finding| {
+            let is_effect = |it: &&mut HealthIssue| {
                 it.code == general && it.node.is_none_or(|own| Some(own) == node)
             };
             for effect in all.iter_mut().filter(is_effect) {
@@ -59,7 +59,7 @@ impl Findings {
                 effects.push(general);
             }
         }
-        all.sort_by_key(|finding| (finding.severity, effects.contains(&finding.code.as_str())));
+        all.sort_by_key(|issue| (issue.severity, effects.contains(&issue.code.as_str())));
         all
     }
 }

@@ -1,11 +1,12 @@
 //! Health rules: from a node's figures to what is wrong, why, and what to do about it.
 //!
 //! Invariants: `gavel status`, `gavel cluster status`, the page, the probes, the events and the
-//! metric `gavel_node_problem` all show these findings. A finding's code never changes.
-//! Not here: collecting the figures, and logging a finding's begin and end (gavel-node).
+//! metric `gavel_node_problem` all show these health issues. A health issue's code never changes.
+//! Not here: collecting the figures, and logging a health issue's begin and end (gavel-node).
 //!
-//! A new finding is a rule in the module of its subject and a row in docs/reference/events.md. A
-//! critical finding fails `/healthz` and `/readyz`; [`failures`] lists the other effects on probes.
+//! A new health issue is a rule in the module of its subject and a row in docs/reference/events.md.
+//! A critical health issue fails `/healthz` and `/readyz`; [`failures`] lists the other effects on
+//! probes.
 
 mod archive;
 mod bypass;
@@ -22,8 +23,8 @@ mod tests;
 mod venue;
 
 use gavel_api::model::Severity::{Critical, Warning};
-use gavel_api::model::{Finding, Replication, Status};
-use issue_list::Findings;
+use gavel_api::model::{HealthIssue, Replication, Status};
+use issue_list::HealthIssues;
 
 /// A health probe.
 #[derive(Clone, Copy, Debug)]
@@ -38,9 +39,9 @@ pub enum ProbeKind {
     Primary,
 }
 
-/// Adds the findings of all rules to those that `status` already has, and fills in `healthy`.
+/// Adds the health issues of all rules to those that `status` already has, and fills in `healthy`.
 pub fn assess(status: &mut Status, lag_max_seconds: f64) {
-    let mut found = Findings::new(std::mem::take(&mut status.findings));
+    let mut found = HealthIssues::new(std::mem::take(&mut status.issues));
     process::check(&mut found, status);
     cluster::check(&mut found, &status.replication, lag_max_seconds);
     network::check(&mut found, &status.replication);
@@ -51,26 +52,31 @@ pub fn assess(status: &mut Status, lag_max_seconds: f64) {
     storage::check(&mut found, status);
     status.archive.iter().for_each(|it| archive::check(&mut found, it, status.time));
     status.feed.iter().for_each(|it| feed::check(&mut found, it, status.replication.primary));
-    status.findings = found.finish();
-    status.healthy = status.findings.iter().all(|finding| finding.severity != Critical);
+    status.issues = found.finish();
+    status.healthy = status.issues.iter().all(|issue| issue.severity != Critical);
 }
 
 /// The reasons why a probe fails; empty if it passes.
 #[must_use]
-pub fn failures(status: &Status, kind: ProbeKind) -> Vec<Finding> {
-    let fails = |finding: &&Finding| match (kind, finding.code.as_str()) {
+pub fn failures(status: &Status, kind: ProbeKind) -> Vec<HealthIssue> {
+    let fails = |issue: &&HealthIssue| match (kind, issue.code.as_str()) {
         (_, "agent_stalled")
         | (ProbeKind::Primary, "stopping" | "disk_full" | "rule_unmet" | "removed")
         | (ProbeKind::Ready, "stopping" | "maintenance" | "taking_over")
         | (ProbeKind::Ready, "joining" | "leaving" | "catching_up") => true,
         (ProbeKind::Ready, "history_fetching") => !status.replication.primary,
-        (ProbeKind::Ready | ProbeKind::Healthy, _) => finding.severity == Critical,
+        (ProbeKind::Ready | ProbeKind::Healthy, _) => issue.severity == Critical,
         (ProbeKind::Live | ProbeKind::Primary, _) => false,
     };
-    let mut reasons: Vec<_> = status.findings.iter().filter(fails).cloned().collect();
+    let mut reasons: Vec<_> = status.issues.iter().filter(fails).cloned().collect();
     if matches!(kind, ProbeKind::Primary) && !status.replication.primary {
         let summary = not_primary(&status.replication);
-        reasons.push(Finding::new(Warning, "not_primary", summary, "Send orders to the primary."));
+        reasons.push(HealthIssue::new(
+            Warning,
+            "not_primary",
+            summary,
+            "Send orders to the primary.",
+        ));
     }
     reasons
 }

@@ -1,16 +1,16 @@
-//! Findings about the network between this node and its peers.
+//! Health issues about the network between this node and its peers.
 
-use super::issue_list::Findings;
+use super::issue_list::HealthIssues;
 use gavel_api::model::Severity::Warning;
 use gavel_api::model::{LinkTrouble, Replication};
 
-pub(super) fn check(found: &mut Findings, view: &Replication) {
+pub(super) fn check(found: &mut HealthIssues, view: &Replication) {
     for trouble in &view.link_troubles {
         match trouble {
-            LinkTrouble::Refused { node, address, cause, cure } => {
+            LinkTrouble::Refused { node, address, cause, remedy } => {
                 let summary =
                     format!("This node and node {node} at {address} refuse each other: {cause}.");
-                found.add(Warning, "peer_refused", summary, &format!("{cure}.")).about(*node);
+                found.add(Warning, "peer_refused", summary, &format!("{remedy}.")).about(*node);
                 found.explains("peer_down").explains("no_leader");
             }
             LinkTrouble::Unresolved { node, address, error } => {

@@ -1,13 +1,13 @@
-//! Findings about the process and its host.
+//! Health issues about the process and its host.
 
-use super::issue_list::Findings;
+use super::issue_list::HealthIssues;
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::Status;
 
 /// A certificate is reported this long before it expires (s).
 const CERTIFICATE_NOTICE_S: f64 = 14.0 * 86_400.0;
 
-pub(super) fn check(found: &mut Findings, status: &Status) {
+pub(super) fn check(found: &mut HealthIssues, status: &Status) {
     if let Some(agent) = status.agents.iter().find(|agent| agent.stalled) {
         let summary = format!("The thread of the {} has stopped running.", agent.agent);
         let action = "Check the host's CPU and disk; restart the node if it does not recover.";

@@ -1,17 +1,17 @@
-//! Findings about the data directory and its disk.
+//! Health issues about the data directory and its disk.
 
-use super::issue_list::Findings;
+use super::issue_list::HealthIssues;
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::Status;
 
 /// A disk with less room than this (bytes), or than a twentieth of its size, is reported.
 const DISK_FREE_BYTES_MIN: u64 = 1 << 30;
-/// Most records that the shadow may lag without a finding: five default snapshot intervals.
+/// Most records that the shadow may lag without a health issue: five default snapshot intervals.
 const SHADOW_LAG_ENTRIES_MAX: u64 = 5_000_000;
 /// The same at a primary: just below the lag at which it slows its clients down.
 const PRIMARY_LAG_ENTRIES_MAX: u64 = 1_900_000;
 
-pub(super) fn check(found: &mut Findings, status: &Status) {
+pub(super) fn check(found: &mut HealthIssues, status: &Status) {
     let storage = &status.storage;
     let least = DISK_FREE_BYTES_MIN.max(storage.disk_size_bytes / 20);
     if storage.intake_stopped {

@@ -41,7 +41,7 @@ fn a_primary_says_that_it_slows_clients_down_and_what_a_full_disk_risks() {
         let mut status = Status { replication, ..Status::default() };
         (status.storage.shadow_lag_entries, status.storage.intake_stopped) = (1_990_000, true);
         assess(&mut status, 1.0);
-        let has = |words| status.findings.iter().any(|it| it.summary.contains(words));
+        let has = |words| status.issues.iter().any(|it| it.summary.contains(words));
         [has("slowed down"), has("nothing acknowledged is at risk")]
     };
     assert_eq!(said(true, "memory"), [true, false]);
@@ -51,10 +51,9 @@ fn a_primary_says_that_it_slows_clients_down_and_what_a_full_disk_risks() {
 #[test]
 fn only_a_standby_that_gets_history_is_not_ready_for_it() {
     let is_ready = |code: &str, primary: bool| {
-        let findings = vec![Finding::new(Warning, code, "", "")];
+        let issues = vec![HealthIssue::new(Warning, code, "", "")];
         let replication = Replication { primary, ..Replication::default() };
-        failures(&Status { findings, replication, ..Status::default() }, ProbeKind::Ready)
-            .is_empty()
+        failures(&Status { issues, replication, ..Status::default() }, ProbeKind::Ready).is_empty()
     };
     assert!(!is_ready("history_fetching", false) && is_ready("history_fetching", true));
     assert!(is_ready("history_missing", false) && is_ready("trades_evicted", false));
@@ -94,7 +93,7 @@ fn primary(link: Link) -> Replication {
 fn action(replication: Replication, code: &str) -> String {
     let mut status = Status { replication, ..Status::default() };
     assess(&mut status, 1.0);
-    status.findings.into_iter().find(|it| it.code == code).expect(code).action
+    status.issues.into_iter().find(|it| it.code == code).expect(code).action
 }
 
 #[test]
@@ -140,8 +139,8 @@ fn a_primary_that_cannot_meet_its_rule_is_not_offered_to_clients() {
 
 #[test]
 fn a_peer_that_is_refused_is_named_with_the_cause_in_place_of_the_network() {
-    let (address, cause, cure) = ("10.0.0.3".into(), "another key".into(), "Copy it".into());
-    let refused = gavel_api::model::LinkTrouble::Refused { node: 3, address, cause, cure };
+    let (address, cause, remedy) = ("10.0.0.3".into(), "another key".into(), "Copy it".into());
+    let refused = gavel_api::model::LinkTrouble::Refused { node: 3, address, cause, remedy };
     let with = |view| Replication { link_troubles: vec![refused.clone()], ..view };
     assert_eq!(action(with(primary(Link::NoHandshake)), "peer_refused"), "Copy it.");
     assert!(action(with(primary(Link::NoHandshake)), "peer_down").contains("`peer_refused`"));
@@ -156,7 +155,7 @@ fn bypass_that_is_off_slow_partial_or_losing_frames_is_a_warning_with_its_cure()
         let mut status = Status { bypass: vec![bypass], ..Status::default() };
         assess(&mut status, 1.0);
         assert!(status.healthy);
-        status.findings.into_iter().map(|it| (it.code, it.action)).unzip::<_, _, Vec<_>, Vec<_>>()
+        status.issues.into_iter().map(|it| (it.code, it.action)).unzip::<_, _, Vec<_>, Vec<_>>()
     };
     let orders =
         |kernel_connections| Some(BypassedOrders { kernel_connections, ..Default::default() });
@@ -182,9 +181,9 @@ fn a_table_or_a_share_is_a_finding_from_three_quarters_on() {
             of(SharedTable::Levels, Some("ABC")),
             of(SharedTable::AuditTrail, None),
         ];
-        status.venue.shares = vec![of(SharedTable::Sessions, Some("alpha"))];
+        status.venue.quotas = vec![of(SharedTable::Sessions, Some("alpha"))];
         assess(&mut status, 1.0);
-        status.findings.iter().map(|it| format!("{}: {}", it.code, it.summary)).collect::<Vec<_>>()
+        status.issues.iter().map(|it| format!("{}: {}", it.code, it.summary)).collect::<Vec<_>>()
     };
     assert!(summaries(5).is_empty());
     assert_eq!(

@@ -1,13 +1,13 @@
-//! Findings about the venue: blocks on order entry, halts, and auctions that do not trade.
+//! Health issues about the venue: blocks on order entry, halts, and auctions that do not trade.
 
-use super::issue_list::Findings;
+use super::issue_list::HealthIssues;
 use gavel_api::model::Severity::Warning;
 use gavel_api::model::{LedgerSummary, Scope, Status};
 
-/// Most kill switches or symbols named in a finding.
+/// Most kill switches or symbols named in a health issue.
 const NAMED_MAX: usize = 3;
 
-pub(super) fn check(found: &mut Findings, status: &Status) {
+pub(super) fn check(found: &mut HealthIssues, status: &Status) {
     let venue = &status.venue;
     check_ledger(found, &venue.ledger);
     if venue.stopped {
@@ -65,7 +65,7 @@ pub(super) fn check(found: &mut Findings, status: &Status) {
     }
 }
 
-fn check_ledger(found: &mut Findings, ledger: &LedgerSummary) {
+fn check_ledger(found: &mut HealthIssues, ledger: &LedgerSummary) {
     if ledger.unreconciled && !ledger.assets.is_empty() {
         let summary = "Withdrawals are refused, because the venue was restored or rolled back.";
         let action = "Enter the custodian's lost transfers again with --reenter, and then run \

@@ -51,9 +51,9 @@ fn node(page: &mut Text, status: &Status) {
     page.gauge("gavel_node_healthy", "1 if nothing critical is wrong.").flag(status.healthy);
     let is_ready = health::failures(status, ProbeKind::Ready).is_empty();
     page.gauge("gavel_node_ready", "1 if /readyz answers 200.").flag(is_ready);
-    page.gauge("gavel_node_problem", "1 for each current finding.");
-    let findings = status.findings.iter().map(|finding| (&finding.code, finding.severity));
-    for (code, severity) in findings.collect::<BTreeSet<_>>() {
+    page.gauge("gavel_node_problem", "1 for each current health issue.");
+    let issues = status.issues.iter().map(|issue| (&issue.code, issue.severity));
+    for (code, severity) in issues.collect::<BTreeSet<_>>() {
         page.labelled(&[("code", code), ("severity", severity.name())], 1);
     }
     page.gauge("gavel_maintenance", "1 in maintenance.").flag(status.maintenance);

@@ -10,12 +10,12 @@ const HEAD: &str = "| metric and labels | type | is |\n|---|---|---|\n";
 /// A status with one entry in each list, so that every family with labels has a sample.
 fn full_status() -> Status {
     let one = || BTreeMap::from([(String::new(), 0)]);
-    let finding = json!([{"code": "", "severity": "warning", "summary": "", "action": ""}]);
+    let issue = json!([{"code": "", "severity": "warning", "summary": "", "action": ""}]);
     let ring = json!([{"name": "", "used_slots": 0, "depth_slots": 1, "full_samples": 0}]);
     let agent = json!([{"agent": "", "thread": "", "busy_ratio": 0, "stalled": false}]);
     let channel = FeedChannel { requests: one(), snapshots: one(), ..FeedChannel::default() };
     let mut status = Status {
-        findings: from_value(finding).unwrap(),
+        issues: from_value(issue).unwrap(),
         rings: from_value(ring).unwrap(),
         agents: from_value(agent).unwrap(),
         latency: vec![Default::default()],

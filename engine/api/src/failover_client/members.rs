@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// Where one node's admin API is.
 #[derive(Clone, Default)]
-pub(super) struct Place {
+pub(super) struct Membership {
     /// An admin URL or a data directory.
     pub(super) name: String,
     pub(super) client: Option<Arc<Client>>,
@@ -45,7 +45,7 @@ struct Answer {
 #[derive(Default)]
 pub(super) struct Members {
     /// The given places, and then the added ones.
-    pub(super) places: Vec<Place>,
+    pub(super) places: Vec<Membership>,
     given_count: usize,
     /// The members that hold the log, by node id.
     named: BTreeMap<u8, Addresses>,
@@ -110,7 +110,7 @@ impl Nodes {
 impl Members {
     pub(super) fn new(given: Vec<String>) -> Self {
         let places: Vec<_> =
-            given.into_iter().map(|name| Place { name, ..Place::default() }).collect();
+            given.into_iter().map(|name| Membership { name, ..Membership::default() }).collect();
         Self { given_count: places.len(), places, ..Self::default() }
     }
 
@@ -199,7 +199,7 @@ impl Members {
             let (name, node) = (url.to_owned(), Some(*node));
             match added.iter_mut().find(|it| it.node == node) {
                 Some(place) => (place.name, place.is_withdrawn) = (name, false),
-                None => added.push(Place { name, node, ..Place::default() }),
+                None => added.push(Membership { name, node, ..Membership::default() }),
             }
         }
         self.places.extend(added);

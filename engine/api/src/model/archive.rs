@@ -12,7 +12,7 @@ documents! {
         pub lag_entries: u64,
         /// The newest file's number and hash, for `gavel data archive verify --head`.
         pub head: Option<String>,
-        /// Why the archive does not grow, and the cure; null while it works.
+        /// Why the archive does not grow, and the remedy; null while it works.
         pub error: Option<String>,
         /// Records have waited much longer than `archive.delay_s`.
         pub stalled: bool,

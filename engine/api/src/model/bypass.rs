@@ -10,9 +10,10 @@ documents! {
         pub mode: Option<String>,
         /// The XDP program runs in the card's driver.
         pub native: bool,
-        /// Why no traffic is bypassed, and the cure; null while AF_XDP is in use.
+        /// Why no traffic is bypassed, and the remedy; null while AF_XDP is in use.
         pub obstacle: Option<String>,
-        /// Why the driver refused the XDP program, and the cure; null if there is nothing to cure.
+        /// Why the driver refused the XDP program, and the remedy; null if there is nothing to
+        /// cure.
         pub drawback: Option<String>,
         /// Frames of clients and peers received through AF_XDP.
         pub received_frames: u64,

@@ -7,21 +7,21 @@ use super::{Change, Firm, FixSession, Instrument, Listing, Phase, VenueChange, V
 impl Change {
     /// True for any stop, whether or not it waits for the shadow; false for lifting a stop.
     #[must_use]
-    pub fn is_stop(&self) -> bool {
+    pub fn is_emergency(&self) -> bool {
         match self {
             Self::StartOrders(_) | Self::Release(_) => false,
             Self::SetPhase(_, new) => matches!(new.phase, Phase::Halt | Phase::Closed),
-            _ => self.is_quick_stop() || self.is_slow_stop(),
+            _ => self.is_quick_emergency() || self.is_slow_emergency(),
         }
     }
 
     /// True for a stop that must wait for the shadow: a bust, the removal of a firm or FIX session,
     /// a stop within a venue file, or a delisting without `cancel_orders`.
     #[must_use]
-    pub fn is_slow_stop(&self) -> bool {
+    pub fn is_slow_emergency(&self) -> bool {
         match self {
             Self::Bust(_) => true,
-            Self::Venue(change) if !change.is_quick_stop() => match &**change {
+            Self::Venue(change) if !change.is_quick_emergency() => match &**change {
                 VenueChange::Instrument(_, instrument) => stops_trading(instrument),
                 VenueChange::Apply(file) | VenueChange::Amend(file) => has_stop(file),
                 _ => false,
@@ -32,11 +32,11 @@ impl Change {
 
     /// True for a stop that does not wait for the shadow, and for a command that lifts one.
     #[must_use]
-    pub fn is_quick_stop(&self) -> bool {
+    pub fn is_quick_emergency(&self) -> bool {
         match self {
             Self::StopOrders(_) | Self::Kill(_) | Self::MassCancel(_) | Self::Disconnect(_) => true,
             Self::SetPhase(..) | Self::StartOrders(_) | Self::Release(_) => true,
-            Self::Venue(change) => change.is_quick_stop(),
+            Self::Venue(change) => change.is_quick_emergency(),
             _ => false,
         }
     }
@@ -46,7 +46,7 @@ impl VenueChange {
     /// True if the change only revokes a key, suspends an instrument, delists one with its orders,
     /// disables FIX sessions or sets firms' limits.
     #[must_use]
-    pub fn is_quick_stop(&self) -> bool {
+    pub fn is_quick_emergency(&self) -> bool {
         let disables = |it: &&FixSession| {
             let (name, disabled) = (it.name.clone(), Some(true));
             **it == FixSession { name, disabled, ..FixSession::default() }

@@ -32,7 +32,8 @@ documents! {
         pub numbers: Option<(FixNumbers, u64)>,
     }
 
-    /// A FIX session of the register, or of an *open* gateway, which accepts unregistered ones.
+    /// A FIX session of the reference data, or of an *open* gateway, which accepts unregistered
+    /// ones.
     pub struct FixSessionState {
         /// The session's definition, without the password hash; none at an open gateway.
         pub definition: Option<FixSession>,
@@ -63,9 +64,9 @@ documents! {
         pub closed: Vec<String>,
     }
 
-    /// What a FIX gateway needs of the register.
+    /// What a FIX gateway needs of the reference data.
     pub struct FixTable {
-        /// A number that rises with each change of the register, and that no restore repeats.
+        /// A number that rises with each change of the reference data, and that no restore repeats.
         pub revision: u64,
         /// Clients must sign with a key; otherwise they must not.
         pub requires_keys: bool,

@@ -1,9 +1,9 @@
-//! How findings are made and worded.
+//! How health issues are made and worded.
 
-use super::{Finding, Severity};
+use super::{HealthIssue, Severity};
 
-impl Finding {
-    /// A finding that concerns no particular member.
+impl HealthIssue {
+    /// A health issue that concerns no particular member.
     pub fn new(severity: Severity, code: &str, summary: impl Into<String>, action: &str) -> Self {
         Self {
             code: code.into(),
@@ -15,7 +15,7 @@ impl Finding {
     }
 }
 
-impl std::fmt::Display for Finding {
+impl std::fmt::Display for HealthIssue {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{} {}", self.summary, self.action)
     }

@@ -83,7 +83,7 @@ documents! {
         /// The id had this result before, and nothing was done now.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub repeat: bool,
-        /// Only for a refusal: its cause and its cure.
+        /// Only for a refusal: its cause and its remedy.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub error: Option<String>,
     }

@@ -14,10 +14,11 @@ documents! {
         pub version: String,
         /// When this was sampled (Unix seconds).
         pub time: f64,
-        /// No finding is critical.
+        /// No health issue is critical.
         pub healthy: bool,
         /// What needs attention, most severe first.
-        pub findings: Vec<Finding>,
+        #[serde(rename = "findings")]
+        pub issues: Vec<HealthIssue>,
         /// The node is in maintenance.
         pub maintenance: bool,
         /// The node is shutting down.
@@ -49,7 +50,7 @@ documents! {
         pub feed: Option<Feed>,
     }
 
-    /// How urgent a finding is.
+    /// How urgent a health issue is.
     #[derive(Copy, Eq, PartialOrd, Ord)]
     #[serde(rename_all = "snake_case")]
     pub enum Severity {
@@ -61,7 +62,8 @@ documents! {
 
     /// Something that needs attention.
     #[derive(Eq)]
-    pub struct Finding {
+    #[serde(rename = "Finding")]
+    pub struct HealthIssue {
         /// A stable name.
         pub code: String,
         /// How urgent it is.
@@ -80,7 +82,7 @@ documents! {
         /// True with status 200, false with 503.
         pub ok: bool,
         /// Why the probe fails. Empty for a caller without credentials.
-        pub reasons: Vec<Finding>,
+        pub reasons: Vec<HealthIssue>,
     }
 
     /// A node's view of its cluster.
@@ -167,7 +169,8 @@ documents! {
             /// Why the handshakes fail.
             cause: String,
             /// What to do.
-            cure: String,
+            #[serde(rename = "cure")]
+            remedy: String,
         },
         /// The node does not answer, and its host name cannot be looked up.
         Unresolved {
@@ -294,11 +297,13 @@ documents! {
         pub tables: Vec<TableUse>,
         /// The use of the shares of sessions, connections and orders that are set for firms.
         #[serde(default)]
-        pub shares: Vec<TableUse>,
+        #[serde(rename = "shares")]
+        pub quotas: Vec<TableUse>,
         /// The venue is older than shares and has several firms, and no operator has chosen
-        /// whether they have default shares.
+        /// whether they have default quotas.
         #[serde(default)]
-        pub shares_undecided: bool,
+        #[serde(rename = "shares_undecided")]
+        pub quotas_undecided: bool,
         /// The assets' totals, and what needs an operator.
         #[serde(default)]
         pub ledger: super::LedgerSummary,

@@ -20,21 +20,21 @@ documents! {
         /// Smallest price step.
         #[schemars(pattern(DECIMAL))]
         pub tick: Option<String>,
-        /// Lowest price accepted; at first one tick.
+        /// Lowest price accepted; default: one tick.
         #[schemars(pattern(PRICE))]
         pub price_min: Option<String>,
         /// Highest price accepted.
         #[schemars(pattern(PRICE))]
         pub price_max: Option<String>,
-        /// Smallest quantity step; at first 1.
+        /// Smallest quantity step; default: 1.
         #[schemars(range(max = u64::MAX))]
         pub lot: Option<u64>,
-        /// Largest quantity of one order; at first 1,000,000,000.
+        /// Largest quantity of one order; default: 1,000,000,000.
         #[schemars(range(max = u64::MAX))]
         pub qty_max: Option<u64>,
-        /// A quantity of 1 is 10^-qty_scale units of the instrument; at first 0.
+        /// A quantity of 1 is 10^-qty_scale units of the instrument; default: 0.
         pub qty_scale: Option<u8>,
-        /// Self-trade prevention for orders that name none: allow (at first), cancel-aggressor,
+        /// Self-trade prevention for orders that name none: allow (the default), cancel-aggressor,
         /// cancel-resting, cancel-both or decrement.
         pub stp: Option<String>,
         /// How far from the other side's best price a market order trades; 0 for any distance.
@@ -91,7 +91,7 @@ documents! {
         #[schemars(pattern(WIDTH))]
         #[serde(skip_serializing_if = "Option::is_none")]
         pub extension: Option<String>,
-        /// The least length of a volatility auction or an extension; at first 120.
+        /// The least length of a volatility auction or an extension; default: 120.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub call_seconds: Option<u16>,
         /// What happens when an order breaches a band.

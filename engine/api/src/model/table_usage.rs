@@ -27,9 +27,9 @@ documents! {
         Instruments,
         /// Firms, including those that have left the venue.
         Firms,
-        /// FIX sessions of the register.
+        /// FIX sessions of the reference data.
         FixSessions,
-        /// Rows of the register.
+        /// Rows of the reference data.
         Rows,
         /// Bytes of today's (UTC) entries of the audit trail.
         AuditTrail,
@@ -45,7 +45,7 @@ documents! {
         Reservations,
     }
 
-    /// How much of a table, or of a firm's share of it, is in use.
+    /// How much of a table, or of a firm's quota of it, is in use.
     pub struct TableUse {
         /// The table.
         pub table: SharedTable,
@@ -53,7 +53,7 @@ documents! {
         pub used: u64,
         /// All places.
         pub capacity: u64,
-        /// For a share, its firm. For levels, the instrument of the fullest ladder.
+        /// For a quota, its firm. For levels, the instrument of the fullest ladder.
         pub of: Option<String>,
     }
 }

@@ -165,9 +165,9 @@ pub struct Venue {
     /// The use of the tables that the executor keeps.
     pub tables: Vec<super::TableUse>,
     /// The use of the shares that are set for firms.
-    pub shares: Vec<super::TableUse>,
-    /// The venue has several firms, and no operator has chosen whether they have default shares.
-    pub shares_undecided: bool,
+    pub quotas: Vec<super::TableUse>,
+    /// The venue has several firms, and no operator has chosen whether they have default quotas.
+    pub quotas_undecided: bool,
     /// The assets' totals, and what needs an operator.
     pub ledger: super::LedgerSummary,
 }

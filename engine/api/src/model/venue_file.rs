@@ -76,11 +76,12 @@ entries! {
         calendar: String,
         /// Clients must sign with a key. The venue's first key turns this on.
         requires_keys: bool,
-        /// With several firms, a share that is not set is three times the table's free entries.
-        default_shares: bool,
-        /// What the feed tells of a running auction: full (at first), displayed or off.
+        /// With several firms, a quota that is not set is three times the table's free entries.
+        #[serde(rename = "default_shares")]
+        default_quotas: bool,
+        /// What the feed tells of a running auction: full (the default), displayed or off.
         imbalances: String,
-        /// For how many hours after its day's close a trade can be busted, up to 168; at first 0.
+        /// For how many hours after its day's close a trade can be busted, up to 168; default: 0.
         bust_hours: u32,
     }
 
@@ -102,21 +103,21 @@ entries! {
         tick: Scalar,
         /// The name of its tick table, in place of `tick`: rts11-1 to rts11-6, or the venue's own.
         ticks: String,
-        /// Smallest quantity step; at first 1.
+        /// Smallest quantity step; default: 1.
         lot: Scalar,
-        /// Decimals of a quantity; at first those of the lot.
+        /// Decimals of a quantity; default: those of the lot.
         qty_scale: u8,
-        /// Lowest price accepted, which may be 0 or less; at first one tick.
+        /// Lowest price accepted, which may be 0 or less; default: one tick.
         price_min: Scalar,
-        /// Highest price accepted; at first 1,000,000,000.
+        /// Highest price accepted; default: 1,000,000,000.
         price_max: Scalar,
-        /// Largest quantity of one order; at first 1,000,000,000, or the most that the book holds.
+        /// Largest quantity of one order; default: 1,000,000,000, or the most that the book holds.
         qty_max: Scalar,
         /// Least quantity of one order; 0 for any.
         qty_min: Scalar,
         /// Least value of one order; 0 for any.
         value_min: Scalar,
-        /// An order's value is its price times its quantity times this; at first 1.
+        /// An order's value is its price times its quantity times this; default: 1.
         multiplier: Scalar,
         /// The currency of its prices, of at most 8 capital letters or digits; or none.
         currency: String,
@@ -124,22 +125,22 @@ entries! {
         base: String,
         /// The asset of its prices and fees, or none.
         quote: String,
-        /// The resting side's fee, such as 0.1%; below 0 for a rebate; at first 0.
+        /// The resting side's fee, such as 0.1%; below 0 for a rebate; default: 0.
         maker_fee: Scalar,
-        /// The aggressor's fee; at first 0.
+        /// The aggressor's fee; default: 0.
         taker_fee: Scalar,
         /// Both sides' fee in an auction; by default the taker's, and at least 0.
         auction_fee: Scalar,
         /// When it closes and is delisted (RFC 3339); or none.
         expires: Scalar,
-        /// Self-trade prevention for orders that name none: allow (at first), cancel-aggressor,
+        /// Self-trade prevention for orders that name none: allow (the default), cancel-aggressor,
         /// cancel-resting, cancel-both or decrement.
         stp: String,
         /// How far from the other side's best price a market order trades; 0 for any distance.
         protection: Scalar,
         /// The name of its calendar; empty for none.
         calendar: String,
-        /// Whether it may trade; at first listed.
+        /// Whether it may trade; default: listed.
         state: Listing,
         /// Lowest limit price accepted, or none. 0 means none unless `price_min` is 0 or less.
         band_low: Scalar,
@@ -151,7 +152,7 @@ entries! {
         band_static: Scalar,
         /// An auction whose price is further than this from the last trade's is extended again.
         band_extension: Scalar,
-        /// The least length of a volatility auction or an extension; at first 120.
+        /// The least length of a volatility auction or an extension; default: 120.
         call_seconds: u16,
         /// What happens when an order breaches a band.
         band_action: BandAction,
@@ -203,11 +204,11 @@ entries! {
     Calendar {
         /// At most 32 bytes, and unique.
         name: String,
-        /// A zone of the tz database, or an offset such as +01:00; at first UTC.
+        /// A zone of the tz database, or an offset such as +01:00; default: UTC.
         zone: String,
         /// Whether a trading day has the date on which it ends, not the one on which it begins.
         dated_by_end: bool,
-        /// The weekdays of the trading days' dates, mon to sun; at first mon to fri.
+        /// The weekdays of the trading days' dates, mon to sun; default: mon to fri.
         weekdays: Vec<String>,
         /// When orders are first collected.
         pre_open: Scalar,
@@ -285,7 +286,7 @@ entries! {
         add_accounts: Vec<u32>,
         /// Accounts that it loses.
         remove_accounts: Vec<u32>,
-        /// The account of orders that name none; at first its first account. 0 refuses them.
+        /// The account of orders that name none; default: its first account. 0 refuses them.
         default_account: u32,
         /// Self-trade prevention between all its accounts; empty to leave it to each instrument.
         stp: String,
@@ -303,12 +304,14 @@ entries! {
         limits: LimitChange,
         /// Its limits by instrument or currency. Those of a scope that is left out stay.
         scoped_limits: Vec<ScopedLimit>,
-        /// The firm's shares of the tables that all firms use.
-        shares: Shares,
+        /// The firm's quotas of the tables that all firms use.
+        #[serde(rename = "shares")]
+        quotas: Quotas,
     }
 
-    /// The most that a firm may hold of the tables that all firms use; 0 removes a share.
-    Shares {
+    /// The most that a firm may hold of the tables that all firms use; 0 removes a quota.
+    #[serde(rename = "Shares")]
+    Quotas {
         /// Sessions, connected or not. FIX sessions count, and are never refused.
         sessions: u32,
         /// Sessions with a connection.
@@ -321,7 +324,7 @@ entries! {
         positions: u32,
         /// Accounts that it owns.
         accounts: u32,
-        /// Rows of the register that its accounts, keys and FIX sessions take.
+        /// Rows of the reference data that its accounts, keys and FIX sessions take.
         rows: u32,
     }
 
@@ -344,7 +347,7 @@ entries! {
         name: String,
         /// The name of its firm; empty for none.
         firm: String,
-        /// trade (at first), read, admin, gateway for a FIX gateway, or custodian to move money.
+        /// trade (the default), read, admin, gateway for a FIX gateway, or custodian to move money.
         role: String,
         /// 64 hex digits, as `gaveld --make-key` prints them.
         public_key: String,
@@ -399,14 +402,15 @@ documents! {
         pub calendar: Calendar,
         /// The instruments that follow it and are not delisted.
         pub instruments: usize,
-        /// The calendar's next turns, at most 10.
-        pub next: Vec<Turn>,
-        /// The last turn that the log has (RFC 3339, UTC).
+        /// The calendar's next transitions, at most 10.
+        pub next: Vec<Transition>,
+        /// The last transition that the log has (RFC 3339, UTC).
         pub scheduled_until: Option<String>,
     }
 
     /// An instant at which a calendar changes the phase of its instruments.
-    pub struct Turn {
+    #[serde(rename = "Turn")]
+    pub struct Transition {
         /// RFC 3339, in UTC.
         pub time: String,
         /// The phase from then on.
@@ -467,7 +471,7 @@ pub enum VenueChange {
     Revoke(String),
     /// Set the sequence numbers of the FIX session with this name.
     FixNumbers(String, super::FixNumbers),
-    /// Compute the coming turns and FIX resets again, from the primary's tz database.
+    /// Compute the coming transitions and FIX resets again, from the primary's tz database.
     AdoptTzdata,
     /// Let withdrawals pass again after a restore or a rollback.
     Reconcile,

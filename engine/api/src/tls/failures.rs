@@ -3,7 +3,7 @@
 use std::io;
 use tokio_rustls::rustls::{AlertDescription as Alert, Error, InvalidMessage, PeerIncompatible};
 
-/// The cause of a failed handshake, and its cure. `tls12_key` is the key of the server's
+/// The cause of a failed handshake, and its remedy. `tls12_key` is the key of the server's
 /// configuration that allows TLS 1.2, if it has one.
 #[must_use]
 pub fn explain(error: &Error, tls12_key: Option<&str>) -> String {

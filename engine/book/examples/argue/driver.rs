@@ -142,7 +142,7 @@ pub(crate) fn run(seed: u64, commands: u64, bug: Option<Mutation>, met: &mut Met
         if n % every == 0 {
             pair.check(&record);
         }
-        if pair.was_calm && random.one_in(300) {
+        if pair.was_idle && random.one_in(300) {
             pair.copy(stamp, flow.ticks[0].0, met);
             pair.compare_ledgers(&"a move", met);
         }
@@ -206,16 +206,16 @@ pub(crate) struct Pair {
     shadow: Shadow,
     rules: RulesVersion,
     /// True if the last record has left no work.
-    was_calm: bool,
+    was_idle: bool,
 }
 
 impl Pair {
     fn new(seed: u64, plan: BookPlan, rules: RulesVersion, bug: Option<Mutation>) -> Self {
         let (fast, naive) = (fast_book(&plan, seed), ReferenceBook::new(&plan));
         let limits = VenueLimits { balances_max: 16, transfer_ids_max: 16, ..plan.limits() };
-        let (shadow, is_watched, was_calm) = (Shadow::default(), false, true);
+        let (shadow, is_watched, was_idle) = (Shadow::default(), false, true);
         let mut pair =
-            Self { seed, bug, fast, naive, plan, limits, is_watched, shadow, rules, was_calm };
+            Self { seed, bug, fast, naive, plan, limits, is_watched, shadow, rules, was_idle };
         pair.govern();
         pair
     }
@@ -291,7 +291,7 @@ impl Pair {
     fn give(&mut self, input: Input<'_>, room: usize, met: &mut Met) -> Vec<Report> {
         let first_room =
             if matches!(input, Input::SessionEnd(..)) { room } else { BURST.max(room) };
-        let guards = Guards::of(&self.fast, &self.naive, self.was_calm);
+        let guards = Guards::of(&self.fast, &self.naive, self.was_idle);
         let (mut fast, mut naive) = (Room::with(first_room), Room::with(usize::MAX));
         let mut progress = input.begin(&mut self.fast, &mut fast);
         let mut turns = 0;
@@ -333,14 +333,14 @@ impl Pair {
             );
         }
         // A request is judged by the phase that was asked for, which the events may not have yet.
-        if self.was_calm {
+        if self.was_idle {
             let is_at_open =
                 |body| matches!(body, Body::NewOrder(it) if it.exec_inst == exec_inst::AT_OPEN);
             let is_at_open =
                 matches!(input, Input::Record(it) if it.command.parse().is_ok_and(is_at_open));
             fast.reports.iter().for_each(|report| self.shadow.check_phase(report, is_at_open));
         }
-        self.was_calm = self.naive.due() != Nanos(0);
+        self.was_idle = self.naive.due() != Nanos(0);
         fast.events.iter().for_each(|event| self.shadow.take(event));
         self.shadow.keep_symbols(|it| self.naive.product(it).is_some());
         assert_eq!(matches_told(&fast.events), matches_reported(&fast.reports), "{input:?}");
@@ -392,7 +392,7 @@ impl Pair {
             let state = naive.symbol_state(symbol);
             assert_eq!(fast.symbol_state(symbol), state, "{record:?}");
             assert_eq!(fast.product(symbol), naive.product(symbol), "{record:?}");
-            if self.was_calm && state.is_some_and(|it| it.phase.is_collecting()) {
+            if self.was_idle && state.is_some_and(|it| it.phase.is_collecting()) {
                 let hidden = record.stamp.index.0.is_multiple_of(2);
                 let told = |it: Indicative| {
                     (it.price, it.paired, (it.surplus > Qty(0)).then_some((it.side, it.surplus)))

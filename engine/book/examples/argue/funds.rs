@@ -43,7 +43,7 @@ fn all_in(order: &NewOrder, book: &Book) -> Option<Qty> {
 }
 
 impl Funds {
-    /// Draws the parameters. Ticks grow, so that assets with few decimals can pay for them.
+    /// Draws the parameters. Timer records grow, so that assets with few decimals can pay for them.
     pub(crate) fn new(seed: u64, plan: &mut BookPlan) -> Self {
         let mut random = Random::new(seed ^ 0xF0D5);
         let least = random.pick(&[0, 2, 10, 10]);

@@ -10,7 +10,7 @@ use gavel_types::{ExecTrade, OrderId, Price, Report, ReportBody, SetBands, Width
 pub(crate) struct Guards {
     symbols: Vec<Guarded>,
     /// False if a sweep or an uncross may have begun under earlier guards.
-    is_calm: bool,
+    is_idle: bool,
 }
 
 struct Guarded {
@@ -20,12 +20,12 @@ struct Guarded {
 }
 
 impl Guards {
-    pub(crate) fn of(fast: &Book, naive: &ReferenceBook, is_calm: bool) -> Self {
+    pub(crate) fn of(fast: &Book, naive: &ReferenceBook, is_idle: bool) -> Self {
         let guarded = |nth| {
             let id = fast.nth_symbol(nth)?;
             Some(Guarded { settings: fast.symbol_settings(id)?, middles: naive.range_middles(id) })
         };
-        Self { symbols: (0..).map_while(guarded).collect(), is_calm }
+        Self { symbols: (0..).map_while(guarded).collect(), is_idle }
     }
 
     /// Checks the trades of the input, which `book` has applied.
@@ -39,13 +39,13 @@ impl Guards {
             let SymbolSettings { definition, bands, ranges, .. } = settings;
             let Some(after) = book.symbol_settings(definition.symbol) else { continue };
             // A change of phase may set new middles.
-            let has_middles = self.is_calm
+            let has_middles = self.is_idle
                 && settings.phase.phase == after.phase.phase
                 && reports.iter().all(|it| !matches!(it.parse(), Ok(ReportBody::Steering(_))));
             let ([mut dynamic, mut fixed], mut last) = (*middles, (OrderId(0), middles[0]));
             for trade in trades.iter().filter(|it| it.order.symbol == definition.symbol) {
                 let (price, is_continuous) = (trade.last_px, trade.order.detail == b'Y');
-                if !plan.conventions.band_on_entry_only && (is_continuous || self.is_calm) {
+                if !plan.conventions.band_on_entry_only && (is_continuous || self.is_idle) {
                     let allows =
                         |it: &SetBands| it.low.optional() <= Some(price) && price <= it.high;
                     assert!(allows(bands) || allows(&after.bands), "{trade:?} leaves {bands:?}");

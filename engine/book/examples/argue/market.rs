@@ -119,7 +119,7 @@ impl Market {
             10..20 => {
                 let any = random.pick(TradingPhase::ALL);
                 let phase = random.pick(&[any, any, TradingPhase::Continuous]);
-                Amendment::Turn { symbol, phase, ends_halt: random.one_in(2) }
+                Amendment::Transition { symbol, phase, ends_halt: random.one_in(2) }
             }
             20..24 => Amendment::Bands(self.bands((symbol, tick), near), self.ranges()),
             24..30 => Amendment::Limit(self.limits(holder, symbol, near)),
@@ -240,7 +240,7 @@ impl Market {
         }
         let (product, cancels) = (Product { contract, ticks }, !random.one_in(4));
         match random.below(10) {
-            0 => Amendment::Sift(definition, product),
+            0 => Amendment::PreCancel(definition, product),
             1 => Amendment::Define { definition, cancels },
             _ => Amendment::Specify { definition, product, cancels },
         }

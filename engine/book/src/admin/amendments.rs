@@ -61,7 +61,7 @@ impl Book {
                 valid(is_firm(*firm) && fees.is_none_or(|it| it.check().is_ok()))
             }
             Amendment::Range(firm, range) => valid(self.risk.firms.takes_range(*firm, *range)),
-            Amendment::Sift(..)
+            Amendment::PreCancel(..)
             | Amendment::Expire(_)
             | Amendment::Reprice(_)
             | Amendment::Reconcile => valid(self.has(Feature::Ledger)),
@@ -76,7 +76,7 @@ impl Book {
                 let book = self.book_of(asked.symbol);
                 need(book.is_none_or(|book| self.takes_change(book, asked.phase)), No::NoRoom)
             }
-            Amendment::Turn { symbol, .. } => known(*symbol),
+            Amendment::Transition { symbol, .. } => known(*symbol),
             Amendment::Control(command) if command.scope == KillScope::Symbol => {
                 use OperatorAction::{Kill, MassCancel, Release};
                 known(SymbolId(command.target))?;
@@ -208,11 +208,11 @@ impl Book {
             }
             Amendment::Define { .. }
             | Amendment::Specify { .. }
-            | Amendment::Sift(..)
+            | Amendment::PreCancel(..)
             | Amendment::Expire(_)
             | Amendment::Bands(..)
             | Amendment::Phase(_)
-            | Amendment::Turn { .. } => return self.amend_symbol(amendment, emit),
+            | Amendment::Transition { .. } => return self.amend_symbol(amendment, emit),
             _ => {}
         }
         Step::Done
@@ -228,15 +228,17 @@ impl Book {
             Amendment::Specify { definition, product, .. } => {
                 self.specify(definition, product, emit)
             }
-            Amendment::Sift(definition, product) => self.sift(definition, product),
+            Amendment::PreCancel(definition, product) => self.pre_cancel(definition, product),
             Amendment::Expire(symbol) => {
                 // The record that finds a contract expired has work of its own to do.
-                self.cut_budget(self.bounds.tick_step);
+                self.cut_budget(self.bounds.timer_step);
                 self.book_of(*symbol).map_or(Step::Done, |it| self.queue_change(it, Change::EXPIRY))
             }
             Amendment::Bands(asked, ranges) => self.set_bands(none, asked, *ranges, emit),
             Amendment::Phase(asked) => self.set_phase((none, false), asked, emit),
-            Amendment::Turn { symbol, phase, ends_halt } => self.turn(*symbol, *phase, *ends_halt),
+            Amendment::Transition { symbol, phase, ends_halt } => {
+                self.transition(*symbol, *phase, *ends_halt)
+            }
             _ => Step::Done,
         }
     }
@@ -274,7 +276,7 @@ impl Book {
         }
         let both = [former, self.risk.firms.of(account)];
         if let Some(at) = self.risk.account(account) {
-            self.shares.reown(at, both);
+            self.quotas.reown(at, both);
         }
         for firm in both {
             if self.risk.firms.firm(firm).is_tracked {
@@ -289,7 +291,7 @@ impl Book {
             let former = firms.of(account);
             if firms.listing(account) == FirmId::NONE && [FirmId::NONE, firm].contains(&former) {
                 let owner = range.filter(|it| it.contains(account)).map_or(FirmId::NONE, |_| firm);
-                self.shares.reown(AccountIndex(at), [former, owner]);
+                self.quotas.reown(AccountIndex(at), [former, owner]);
             }
         }
         firms.set_range(firm, range);

@@ -90,7 +90,7 @@ impl Book {
     #[must_use]
     pub fn orders_of_accounts(&self, accounts: &[Account]) -> (u32, Vec<Account>) {
         let mut used = accounts.to_vec();
-        used.retain(|account| self.orders.carried.may_have_orders(*account));
+        used.retain(|account| self.orders.account_tags.may_have_orders(*account));
         let slots = self.orders.live_slots().take_while(|_| !used.is_empty());
         let own = slots.filter(|it| used.binary_search(&self.orders.order(*it).account).is_ok());
         (own.count() as u32, used)

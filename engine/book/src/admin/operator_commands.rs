@@ -152,7 +152,7 @@ impl Book {
         let is_on = command.action == OperatorAction::Stop;
         match command.scope {
             KillScope::Venue => {
-                throw(&mut self.risk.is_venue_stopped, is_on, &mut self.onsets.halt, stamp);
+                throw(&mut self.risk.is_venue_stopped, is_on, &mut self.interruptions.halt, stamp);
             }
             KillScope::Session => self.risk.sessions[command.target as usize].is_stopped = is_on,
             KillScope::Account | KillScope::Symbol => return Err(SteeringResult::ValueIncorrect),

@@ -1,9 +1,10 @@
-//! Gives a symbol a new definition and product. *Misfits*, the orders that those do not allow, are
-//! cancelled; the others keep their places.
+//! Gives a symbol a new definition and product. Invalid orders, the orders that those do not allow,
+//! are cancelled; the others keep their places.
 //!
-//! Invariants: no order of the new definition meets a misfit, so a refit ignores the budget.
+//! Invariants: no order of the new definition meets an invalid order, so a redefinition ignores the
+//! budget.
 //! Limits: it reads each level and each stop order of the symbol. *Sifts* before it cancel the
-//! misfits, [`SIFTED_MAX`] at a time.
+//! invalid orders, [`PRE_CANCELS_MAX`] at a time.
 //! Source: RULES.md, *Products*.
 
 use crate::book::{Book, Step, Task};
@@ -15,19 +16,19 @@ use crate::tables::levels::LevelId;
 use crate::tables::orders::{Slot, flag};
 use crate::tables::price_grid::{BOTTOM, Grid, TOP};
 use gavel_contract::{Additions, Outbox};
-use gavel_types::limits::SIFTED_MAX;
+use gavel_types::limits::PRE_CANCELS_MAX;
 use gavel_types::{
     CancelReason, DefineSymbol, Feature, Price, Product, SteeringResult as No, TradingPhase,
 };
 
-/// The progress of a refit or a sift towards [`Book::coming_rules`].
+/// The progress of a redefinition or a pre-cancel towards [`Book::coming_rules`].
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Refit {
+pub(crate) struct Redefinition {
     book: BookIndex,
     /// The next order to examine; `None` at the start.
     at: Option<Slot>,
-    /// In a sift, the orders that it may still cancel.
-    sifts: Option<u32>,
+    /// In a pre-cancel, the orders that it may still cancel.
+    pre_cancels: Option<u32>,
     /// True if the pages do not suffice for the new grid, so that no order can stay.
     ends_all: bool,
 }
@@ -40,7 +41,7 @@ impl Book {
 
     /// How many live orders this definition and product would cancel.
     #[must_use]
-    pub fn misfits(&self, asked: &DefineSymbol, product: &Product) -> u32 {
+    pub fn invalid_orders(&self, asked: &DefineSymbol, product: &Product) -> u32 {
         let both = self.book_of(asked.symbol).zip(self.specified(asked, product));
         let Some((book, rules)) = both else { return 0 };
         let mut count = 0;
@@ -50,7 +51,7 @@ impl Book {
 
     /// True if this definition and product would make their record finish a change of phase.
     #[must_use]
-    pub fn refit_waits(&self, asked: &DefineSymbol, product: &Product) -> bool {
+    pub fn redefinition_waits(&self, asked: &DefineSymbol, product: &Product) -> bool {
         let book = self.specified(asked, product).and_then(|rules| self.narrowed_by(&rules));
         book.is_some_and(|it| self.backlog(it).changes().next().is_some())
     }
@@ -65,11 +66,11 @@ impl Book {
         let rules =
             self.specified(asked, product).filter(|_| has_assets).ok_or(No::ValueIncorrect)?;
         let Some(book) = self.narrowed_by(&rules) else { return Ok(()) };
-        let has_misfit = || {
-            self.first_misfit(book, &rules) != Slot::NIL
+        let has_invalid_order = || {
+            self.first_invalid_order(book, &rules) != Slot::NIL
                 || self.deferred(book).any(|slot| !self.fits(slot, &rules))
         };
-        if !cancels && has_misfit() {
+        if !cancels && has_invalid_order() {
             return Err(No::OrdersLive);
         }
         additions.pages += self.further_pages(book, &rules);
@@ -97,8 +98,9 @@ impl Book {
         if let Some(book) = self.narrowed_by(&rules) {
             self.lift_budget();
             self.coming_rules = Some(rules);
-            let refit = Refit { book, at: None, sifts: None, ends_all: false };
-            return self.first_then(Task::Work(book), Task::Refit(refit));
+            let continue_redefinition =
+                Redefinition { book, at: None, pre_cancels: None, ends_all: false };
+            return self.first_then(Task::Work(book), Task::Redefinition(continue_redefinition));
         }
         match self.book_of(asked.symbol) {
             Some(book) => self.set_rules(book, &rules),
@@ -109,28 +111,37 @@ impl Book {
         Step::Done
     }
 
-    pub(crate) fn sift(&mut self, asked: &DefineSymbol, product: &Product) -> Step {
+    pub(crate) fn pre_cancel(&mut self, asked: &DefineSymbol, product: &Product) -> Step {
         (self.coming_rules, self.metered) = (self.specified(asked, product), None);
         let book = self.coming_rules.as_ref().and_then(|rules| self.narrowed_by(rules));
         book.filter(|it| !self.backlog(*it).leaving.is_uncrossing()).map_or(Step::Done, |book| {
-            let refit = Refit { book, at: None, sifts: Some(SIFTED_MAX), ends_all: false };
-            self.continue_with(Task::Refit(refit))
+            let continue_redefinition = Redefinition {
+                book,
+                at: None,
+                pre_cancels: Some(PRE_CANCELS_MAX),
+                ends_all: false,
+            };
+            self.continue_with(Task::Redefinition(continue_redefinition))
         })
     }
 
     #[cold]
-    pub(crate) fn refit(&mut self, mut task: Refit, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        let (book, rules) = (task.book, self.coming_rules.expect("a refit has its rules"));
+    pub(crate) fn continue_redefinition(
+        &mut self,
+        mut task: Redefinition,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
+        let (book, rules) = (task.book, self.coming_rules.expect("a redefinition has its rules"));
         for _ in 0..ACTIONS_PER_PAUSE {
             if !emit.has_room(1) {
                 break;
             }
             let slot = match task.at {
-                None => self.first_misfit(book, &rules),
+                None => self.first_invalid_order(book, &rules),
                 Some(at) if task.ends_all => at,
-                Some(at) => self.next_misfit(at, &rules),
+                Some(at) => self.next_invalid_order(at, &rules),
             };
-            match (slot, task.sifts) {
+            match (slot, task.pre_cancels) {
                 (Slot::NIL, Some(_)) | (_, Some(0)) => return Step::Done,
                 (Slot::NIL, None) if self.further_pages(book, &rules) > self.pages.free_count() => {
                     (task.at, task.ends_all) = (Some(self.first_from(book, Some(BIDS))), true);
@@ -141,14 +152,14 @@ impl Book {
                     return Step::Done;
                 }
                 _ => {
-                    (task.at, task.sifts) =
-                        (Some(self.next_of_symbol(slot)), task.sifts.map(|it| it - 1));
+                    (task.at, task.pre_cancels) =
+                        (Some(self.next_of_symbol(slot)), task.pre_cancels.map(|it| it - 1));
                     let name = self.orders.order(slot).cl_ord_id;
                     self.cancel_resting(slot, CancelReason::Killed, name, emit);
                 }
             }
         }
-        self.pause(Task::Refit(task))
+        self.pause(Task::Redefinition(task))
     }
 
     fn fits(&self, slot: Slot, rules: &Rules) -> bool {
@@ -158,9 +169,9 @@ impl Book {
             && (!order.is(flag::WAITS) || has_place(rules, self.home_of(slot).2))
     }
 
-    /// A symbol's first queued misfit. Each sift passes the levels that stay, so this reads none
-    /// of their orders, which would miss the cache one after the other.
-    fn first_misfit(&self, place: BookIndex, rules: &Rules) -> Slot {
+    /// A symbol's first queued invalid order. Each pre-cancel passes the levels that stay, so this
+    /// reads none of their orders, which would miss the cache one after the other.
+    fn first_invalid_order(&self, place: BookIndex, rules: &Rules) -> Slot {
         let book = &self.books[place.index()];
         if !rules.keeps_quantities(&book.rules) {
             return self.first_from(place, Some(BIDS));
@@ -169,12 +180,13 @@ impl Book {
         let mut levels = sides.into_iter().flatten().map(|id| self.levels.level(id));
         match levels.find(|it| !has_place(rules, price_at(&book.rules, it.ticks))) {
             Some(level) => level.head,
-            None => self.next_misfit(self.first_from(place, Some(BUY_STOPS)), rules),
+            None => self.next_invalid_order(self.first_from(place, Some(BUY_STOPS)), rules),
         }
     }
 
-    /// The first misfit from this queued order on. One resting order stands for its whole level.
-    fn next_misfit(&self, mut slot: Slot, rules: &Rules) -> Slot {
+    /// The first invalid order from this queued order on. One resting order stands for its whole
+    /// level.
+    fn next_invalid_order(&self, mut slot: Slot, rules: &Rules) -> Slot {
         while slot != Slot::NIL && self.fits(slot, rules) {
             let node = self.orders.node(slot);
             let last = self.levels.level(node.level).tail;

@@ -7,7 +7,7 @@
 //! Not here: phases (auction/phase_change.rs), risk checks (risk/mod.rs), cancelling
 //! (scheduler/mass_cancel.rs), permissions (the session layer).
 
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use crate::book::{Book, Step, Task};
 use crate::instrument::definition::{Rules, SCALE_MAX};
 use crate::instrument::symbol_book::{Bands, SymbolBook};
@@ -47,7 +47,8 @@ impl Book {
         let refused = self.checked_rules(asked).err();
         let book =
             self.book_of(asked.symbol).filter(|_| refused == Some(SteeringResult::OrdersLive));
-        let Some(book) = book.filter(|it| self.books[it.index()].custody != Custody::Staged) else {
+        let Some(book) = book.filter(|it| self.books[it.index()].move_state != MoveState::Staged)
+        else {
             return self.define_symbol(SessionSlot::NONE, asked, emit);
         };
         self.lift_budget();
@@ -144,7 +145,7 @@ impl Book {
             }
         };
         emit.steered(Steered { session, command, request_id }, result, 0);
-        match self.book_of(asked.symbol).filter(|book| self.first_stray(*book).is_some()) {
+        match self.book_of(asked.symbol).filter(|book| self.first_out_of_band(*book).is_some()) {
             Some(book) => self.continue_with(Task::Work(book)),
             None => Step::Done,
         }
@@ -211,7 +212,7 @@ impl Book {
         let is_on = asked.action != KillAction::Reinstate;
         match asked.scope {
             KillScope::Venue => {
-                throw(&mut self.risk.is_venue_killed, is_on, &mut self.onsets.kill, stamp);
+                throw(&mut self.risk.is_venue_killed, is_on, &mut self.interruptions.kill, stamp);
             }
             KillScope::Account => {
                 let has_spare = self.has(Feature::KillSwitchReserve);
@@ -230,7 +231,7 @@ impl Book {
                 let book = self.book_of(SymbolId(asked.target));
                 let book = book.ok_or(SteeringResult::UnknownSymbol)?;
                 let book = &mut self.books[book.index()];
-                throw(&mut book.is_killed, is_on, &mut book.onsets.kill, stamp);
+                throw(&mut book.is_killed, is_on, &mut book.interruptions.kill, stamp);
             }
         }
         self.risk.is_armed = true;

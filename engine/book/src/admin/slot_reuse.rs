@@ -8,7 +8,7 @@
 //! costs one per symbol. If the table of positions is shorter than that, it is scanned instead.
 //! Source: RULES.md, "What has ended".
 
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use crate::book::Book;
 use crate::instrument::symbol_book::BookIndex;
 use crate::reports::Emit;
@@ -78,7 +78,7 @@ impl Book {
         self.book_of(symbol).is_some_and(|place| {
             let (book, mut backlog) = (&self.books[place.index()], *self.backlog(place));
             book.live == 0
-                && book.custody == Custody::Own
+                && book.move_state == MoveState::Own
                 && !self.is_named_by_mass_action(place)
                 && backlog.askers().all(|it| *it == SessionSlot::NONE)
         })

@@ -28,7 +28,7 @@ use gavel_types::{CancelReason, EventKind, MoveStep, SessionSlot, TradingPhase};
 /// Which cluster owns a symbol's orders. The values are stored in snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub(crate) enum Custody {
+pub(crate) enum MoveState {
     /// This cluster owns the orders, and no move is in progress.
     Own = 0,
     /// This cluster owns the orders, and they are being copied to another.
@@ -39,7 +39,7 @@ pub(crate) enum Custody {
     Staged = 3,
 }
 
-impl Custody {
+impl MoveState {
     pub(crate) fn from_code(code: u64) -> Option<Self> {
         [Self::Own, Self::Frozen, Self::Changed, Self::Staged].get(code as usize).copied()
     }
@@ -90,11 +90,11 @@ impl Book {
             book.for_each_of(place, |slot| is_any |= book.is_condemned(slot));
             is_any
         };
-        let is_outdated = row.step == MoveStep::Release && !self.is_calm && is_condemned(self);
+        let is_outdated = row.step == MoveStep::Release && !self.is_idle && is_condemned(self);
         let book = &mut self.books[place.index()];
         let not_killed =
             require(!book.is_killed && !self.risk.is_venue_killed, MoveRefusal::Killed);
-        book.custody = match row.step {
+        book.move_state = match row.step {
             MoveStep::Freeze => {
                 not_killed?;
                 self.lift_budget();
@@ -103,13 +103,13 @@ impl Book {
             MoveStep::Seal => return not_killed.map(|()| Step::Done),
             MoveStep::Release => {
                 not_killed.and(require(
-                    book.custody == Custody::Frozen && !is_outdated,
+                    book.move_state == MoveState::Frozen && !is_outdated,
                     MoveRefusal::Changed,
                 ))?;
-                Custody::Own
+                MoveState::Own
             }
-            MoveStep::Thaw | MoveStep::Open | MoveStep::Discard => Custody::Own,
-            MoveStep::Definition => Custody::Staged,
+            MoveStep::Thaw | MoveStep::Open | MoveStep::Discard => MoveState::Own,
+            MoveStep::Definition => MoveState::Staged,
             _ => return self.import(place, row).map(|()| Step::Done),
         };
         if row.step == MoveStep::Open {
@@ -123,7 +123,7 @@ impl Book {
 
     /// Freezes a symbol that has no work left.
     pub(crate) fn freeze(&mut self, book: BookIndex) -> Step {
-        self.books[book.index()].custody = Custody::Frozen;
+        self.books[book.index()].move_state = MoveState::Frozen;
         self.timers.suspend(book, true);
         Step::Done
     }
@@ -144,7 +144,7 @@ impl Book {
             task.stage = match task.stage {
                 Stage::Orders(Slot::NIL) if opens => {
                     self.move_to(book, self.books[book.index()].phase, emit);
-                    self.list_strays(book);
+                    self.schedule_out_of_band(book);
                     // Orders that fell due during the move expire now.
                     return self.continue_with(Task::Begin);
                 }
@@ -199,7 +199,7 @@ impl Book {
 
     /// True if the order's symbol is frozen or staged.
     pub(crate) fn is_moving(&self, slot: Slot) -> bool {
-        self.books[self.orders.order(slot).book.index()].custody != Custody::Own
+        self.books[self.orders.order(slot).book.index()].move_state != MoveState::Own
     }
 
     /// An order's session, and its account if risk tracks it.

@@ -11,7 +11,7 @@ mod stages;
 
 use crate::book::{Book, Step, Task};
 use crate::instrument::symbol_book::BookIndex;
-use crate::queries::interruptions::Onset;
+use crate::queries::interruptions::InterruptionStart;
 use crate::reports::{Emit, Steered};
 use crate::scheduler::backlog::{ASKED_CHANGES_MAX, CHANGES_MAX, STEERED_CHANGES_MAX};
 use crate::scheduler::steps::LOOKS_PER_REPORT;
@@ -100,7 +100,7 @@ impl Change {
 /// Progress of a symbol's phase change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
 #[repr(C)]
-pub(crate) struct Leaving {
+pub(crate) struct RunningChange {
     pub(crate) change: Change,
     /// The auction's price, while [`Self::is_priced`] holds.
     pub(crate) ticks: u64,
@@ -147,7 +147,7 @@ pub(crate) enum Stage {
     Limit,
 }
 
-impl Leaving {
+impl RunningChange {
     pub(crate) const NONE: Self = Self {
         change: Change::NONE,
         ticks: 0,
@@ -205,7 +205,7 @@ impl Book {
             }
             Some(book) => {
                 if phase == TradingPhase::Halt {
-                    self.note_halt(book, Onset::by_operator(emit.stamp()));
+                    self.note_halt(book, InterruptionStart::by_operator(emit.stamp()));
                 }
                 let change = Change { request_id, reference, phase, is_by_hours, ..Change::NONE };
                 return self.queue_change(book, Change { answer_to: session, ..change });
@@ -222,7 +222,12 @@ impl Book {
     }
 
     /// Asks for a phase change for a calendar.
-    pub(crate) fn turn(&mut self, symbol: SymbolId, phase: TradingPhase, ends_halt: bool) -> Step {
+    pub(crate) fn transition(
+        &mut self,
+        symbol: SymbolId,
+        phase: TradingPhase,
+        ends_halt: bool,
+    ) -> Step {
         let change = Change { phase, spares_halt: !ends_halt, ..Change::NONE };
         self.book_of(symbol).map_or(Step::Done, |book| self.queue_change(book, change))
     }
@@ -240,7 +245,7 @@ impl Book {
         let backlog = &mut self.work.backlogs[book.index()];
         backlog.waiting[count] = Change { serial, asked_at: self.now, ..change };
         backlog.waiting_count += 1;
-        self.is_calm = false;
+        self.is_idle = false;
         self.continue_with(Task::Work(book))
     }
 
@@ -249,7 +254,7 @@ impl Book {
     #[inline]
     pub(crate) fn coming_phase(&self, book: BookIndex) -> TradingPhase {
         let phase = self.books[book.index()].phase;
-        if self.is_calm {
+        if self.is_idle {
             return phase;
         }
         let backlog = self.backlog(book);
@@ -267,7 +272,7 @@ impl Book {
     /// True if an uncross is under way at a price that this order reaches.
     pub(crate) fn is_in_uncross(&self, slot: Slot) -> bool {
         let node = self.orders.node(slot);
-        if self.is_calm || !node.is_at_level() || node.order.is(flag::ALL_OR_NONE) {
+        if self.is_idle || !node.is_at_level() || node.order.is(flag::ALL_OR_NONE) {
             return false;
         }
         let leaving = &self.backlog(node.order.book).leaving;
@@ -285,8 +290,12 @@ impl Book {
             // The day of an extended closing auction ends before anything else begins.
             let is_automatic = next.is_automatic();
             let change = Change { asked_at: self.now, ..Change::NONE };
-            backlog.leaving =
-                Leaving { change, stage: Stage::Move, from: book.phase, ..Leaving::NONE };
+            backlog.leaving = RunningChange {
+                change,
+                stage: Stage::Move,
+                from: book.phase,
+                ..RunningChange::NONE
+            };
             if is_automatic {
                 self.note_dropped_auction(place);
             }
@@ -299,8 +308,12 @@ impl Book {
             // Orders for the close expire before the auction that resumes trading.
             let change =
                 Change { asked_at: self.now, phase: TradingPhase::OpeningAuction, ..Change::NONE };
-            backlog.leaving =
-                Leaving { change, stage: Stage::Move, from: book.phase, ..Leaving::NONE };
+            backlog.leaving = RunningChange {
+                change,
+                stage: Stage::Move,
+                from: book.phase,
+                ..RunningChange::NONE
+            };
             return self.drop_call(place);
         }
         let change = core::mem::replace(&mut backlog.waiting[0], Change::NONE);
@@ -313,8 +326,8 @@ impl Book {
             book.reference = change.reference;
             book.guards.anchor_at(None);
             // The new reference price supersedes the last trade price.
-            let turns = self.regime.rules.has(Feature::TradingDays);
-            book.last = if turns { Price::NULL } else { book.last };
+            let transitions = self.regime.rules.has(Feature::TradingDays);
+            book.last = if transitions { Price::NULL } else { book.last };
             self.note_given_reference(place);
         }
         let mut from = self.books[place.index()].phase;
@@ -338,7 +351,8 @@ impl Book {
         let is_by_hours =
             change.is_by_hours && !(uncrosses && change.phase == TradingPhase::Continuous);
         let change = Change { is_by_hours, ..change };
-        self.backlog_mut(place).leaving = Leaving { change, stage, from, ..Leaving::NONE };
+        self.backlog_mut(place).leaving =
+            RunningChange { change, stage, from, ..RunningChange::NONE };
     }
 
     /// The number of live Day orders entered before `time`, per symbol, in symbol order.

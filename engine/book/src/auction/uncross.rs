@@ -157,7 +157,7 @@ impl Book {
             .is_gt()
     }
 
-    /// Ticks and quantity of each level that takes part in an auction, in priority order.
+    /// Timer records and quantity of each level that takes part in an auction, in priority order.
     fn collected(&self, place: BookIndex, ladder: LadderIndex) -> impl Iterator<Item = (u64, u64)> {
         let levels = self.books[place.index()].ladders[ladder.index()].levels(&self.pages);
         let levels = levels.map(move |id| (self.levels.level(id).ticks, self.seen(place, id)));
@@ -175,7 +175,7 @@ impl Book {
         displayed - parts.all_or_none + parts.hidden
     }
 
-    /// Ticks and auction quantity of the highest ask level below `ticks` that takes part.
+    /// Timer records and auction quantity of the highest ask level below `ticks` that takes part.
     fn ask_below(&self, book: BookIndex, ticks: u64) -> Option<(u64, u64)> {
         let ladder = &self.books[book.index()].ladders[ASKS.index()];
         let mut level = ladder.before(&self.pages, ticks);

@@ -1,17 +1,18 @@
 //! *Timed calls*: volatility auctions and extensions, which end by themselves at a random time.
 //!
-//! Inputs -> outputs: a price that leaves a range -> a call; a Tick after its time -> its end.
+//! Inputs -> outputs: a price that leaves a range -> a call; a timer record after its time -> its
+//! end.
 //! Invariants: a symbol has a timed call only in a call phase, and is then in `Book::calls`.
-//! Limits: a Tick ends one call.
+//! Limits: a timer record ends one call.
 //! Not here: the uncross (phase_change.rs); the ranges of an aggressor
 //! (matching/aggressor_terms.rs).
 //! Source: RULES.md, *Ranges and timed calls*.
 
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use crate::auction::phase_change::{Change, phase_event};
 use crate::book::{Book, Step};
 use crate::instrument::symbol_book::{Bands, BookIndex, SymbolBook};
-use crate::queries::interruptions::{Cause, Onset};
+use crate::queries::interruptions::{Cause, InterruptionStart};
 use crate::reports::Emit;
 use gavel_contract::Outbox;
 use gavel_types::limits::AUCTION_DELAY_NS_MAX;
@@ -208,7 +209,8 @@ impl Book {
     pub(crate) fn interrupt(&mut self, place: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
         let (book, phase) = (&mut self.books[place.index()], TradingPhase::OpeningAuction);
         (book.phase, self.halted) = (phase, Some(book.rules.symbol));
-        book.onsets.call = Some(Onset { time: self.now, cause: Cause::OrderPrice });
+        book.interruptions.call =
+            Some(InterruptionStart { time: self.now, cause: Cause::OrderPrice });
         self.time_call(place, false);
         self.publish_event(place, emit, Event { other: Event::INTERRUPTION, ..phase_event(phase) });
     }
@@ -221,7 +223,7 @@ impl Book {
         let (closes, is_late) =
             (book.guards.call_closes, self.now.since(ends) > AUCTION_DELAY_NS_MAX);
         let is_changing = self.backlog(place).changes().next().is_some();
-        if book.custody != Custody::Own || is_changing || is_late && !closes {
+        if book.move_state != MoveState::Own || is_changing || is_late && !closes {
             self.time_call(place, closes);
             return Some(Step::Done);
         }
@@ -257,12 +259,12 @@ impl Book {
         self.halted = Some(book.rules.symbol);
         let cause = if is_blocked && !halts { Cause::Blocked } else { Cause::AuctionPrice };
         if phase == TradingPhase::Halt {
-            self.note_halt(place, Onset { time: self.now, cause });
+            self.note_halt(place, InterruptionStart { time: self.now, cause });
         }
         if phase.is_collecting() {
-            let call = &mut self.books[place.index()].onsets.call;
+            let call = &mut self.books[place.index()].interruptions.call;
             let since = if change.is_timed { call.map(|it| it.time) } else { Some(self.now) };
-            *call = since.map(|time| Onset { time, cause });
+            *call = since.map(|time| InterruptionStart { time, cause });
             self.time_call(place, change.phase == TradingPhase::Closed);
             self.books[place.index()].guards.notes.is_overdue = change.is_timed;
         } else if phase == TradingPhase::Closed {

@@ -12,16 +12,16 @@ mod task;
 pub(crate) use task::{Step, Task};
 
 use crate::admin::slot_reuse::Reusable;
-use crate::budgets::Bounds;
+use crate::budgets::Budgets;
 use crate::digest::StateDigest;
 use crate::instrument::definition::Rules;
-use crate::instrument::symbol_book::{BookIndex, Places, SymbolBook};
+use crate::instrument::symbol_book::{BookIndex, SymbolBook, SymbolIndex};
 use crate::ledger::Funds;
 use crate::prefetch::PrefetchThresholds;
-use crate::queries::interruptions::Onsets;
+use crate::queries::interruptions::Interruptions;
 use crate::reports::{Counters, Emit};
 use crate::risk::Risk;
-use crate::risk::quotas::Shares;
+use crate::risk::quotas::Quotas;
 use crate::scheduler::steps::Work;
 use crate::tables::cl_ord_ids::ClOrdIds;
 use crate::tables::ended_orders::Ended;
@@ -49,14 +49,14 @@ use gavel_types::{
 pub struct Book {
     /// One book per symbol, in order of definition.
     pub(crate) books: Vec<SymbolBook>,
-    pub(crate) places: Places,
+    pub(crate) places: SymbolIndex,
     /// The limits and the rules version currently in force.
     pub(crate) regime: Regime,
     /// The limits for which memory was allocated.
     pub(crate) made_for: VenueLimits,
     pub(crate) conventions: Conventions,
     pub(crate) step_reports: u32,
-    pub(crate) bounds: Bounds,
+    pub(crate) bounds: Budgets,
     /// See [`Machine::effort`].
     effort: Cell<u64>,
     pub(crate) pages: Pages,
@@ -70,7 +70,7 @@ pub struct Book {
     pub(crate) timers: Timers,
     pub(crate) risk: Risk,
     pub(crate) funds: Funds,
-    pub(crate) shares: Shares,
+    pub(crate) quotas: Quotas,
     pub(crate) reusable: Reusable,
     pub(crate) work: Work,
     pub(crate) receipt: Option<crate::Receipt>,
@@ -83,8 +83,8 @@ pub struct Book {
     /// The symbol whose phase a price guard changed last, until the session layer takes it. It is
     /// not saved.
     pub(crate) halted: Option<SymbolId>,
-    pub(crate) onsets: Onsets,
-    /// The rules of the current record's refit or sift.
+    pub(crate) interruptions: Interruptions,
+    /// The rules of the current record's redefinition or pre-cancel.
     pub(crate) coming_rules: Option<Rules>,
     /// In a symbol with ranges, the last trade's price before the order on the fast path.
     pub(crate) last_before: Price,
@@ -97,8 +97,8 @@ pub struct Book {
     /// False in tests that send every record through the general path.
     pub(crate) has_fast_path: bool,
     /// False if any work may be left for later records.
-    pub(crate) is_calm: bool,
-    /// True if the book has the fast path, is calm, and has neither a paused record nor an asset.
+    pub(crate) is_idle: bool,
+    /// True if the book has the fast path, is idle, and has neither a paused record nor an asset.
     pub(crate) takes_fast_path: bool,
     /// The reads and the ExecID when the present call began; `None` if its reads are not bounded.
     pub(crate) metered: Option<(u64, u64)>,
@@ -125,12 +125,12 @@ impl Book {
         let limits = VenueLimits { symbols_max, ..plan.limits() };
         let mut book = Self {
             books: Vec::with_capacity(symbols_max as usize),
-            places: Places::new(symbols_max),
+            places: SymbolIndex::new(symbols_max),
             regime: Regime { limits, rules: RulesVersion::CURRENT },
             made_for: limits,
             conventions: plan.conventions,
             step_reports: plan.step_reports,
-            bounds: Bounds::of(RulesVersion::CURRENT, plan.step_reports),
+            bounds: Budgets::of(RulesVersion::CURRENT, plan.step_reports),
             effort: Cell::new(0),
             pages: Pages::new(plan.pages_max),
             levels: Levels::new(plan.orders_max),
@@ -143,14 +143,14 @@ impl Book {
             risk: Risk::new(&limits),
             funds: Funds::new(&limits),
             work: Work::new(&limits),
-            shares: Shares::new(plan.levels_max, plan.accounts_max),
+            quotas: Quotas::new(plan.levels_max, plan.accounts_max),
             reusable: Reusable::new(symbols_max, plan.accounts_max, plan.symbols.len()),
             receipt: None,
             receipt_waits: None,
             uncross_at: [OrderId(0); 2],
             calls: VecDeque::with_capacity(plan.limits().symbols_max as usize),
             halted: None,
-            onsets: Onsets::default(),
+            interruptions: Interruptions::default(),
             coming_rules: None,
             last_before: Price::NULL,
             counters: Counters::default(),
@@ -158,7 +158,7 @@ impl Book {
             now: Nanos(0),
             prefetch_from: PrefetchThresholds::MEASURED,
             has_fast_path: true,
-            is_calm: true,
+            is_idle: true,
             takes_fast_path: true,
             metered: None,
             task: Task::Begin,
@@ -216,7 +216,7 @@ impl Book {
     /// Ends a command on a symbol, after the work that it may have caused or interrupted.
     #[inline]
     pub(crate) fn finish_symbol(&mut self, book: BookIndex) -> Step {
-        if self.books[book.index()].has_stops() || !self.is_calm {
+        if self.books[book.index()].has_stops() || !self.is_idle {
             self.continue_with(Task::Work(book))
         } else {
             Step::Done
@@ -232,8 +232,8 @@ impl Book {
     ) -> StepResult {
         let mut emit = Emit::begin(out, &record.stamp);
         self.begin_call(record.stamp.index);
-        let step = if self.timers.due() <= self.now || !self.is_calm {
-            (self.held, self.is_calm) = (Some(*record), false);
+        let step = if self.timers.due() <= self.now || !self.is_idle {
+            (self.held, self.is_idle) = (Some(*record), false);
             self.continue_with(Task::Begin)
         } else {
             self.command(record, &mut emit)
@@ -267,14 +267,16 @@ impl Book {
                 let record = self.held.take().expect("a record is held for its command");
                 self.command(&record, emit)
             }
-            Task::Tick(stage) => self.tick(stage, emit),
+            Task::Timer(stage) => self.continue_timer(stage, emit),
             Task::Sweep(sweep) => self.sweep(sweep, emit),
             Task::AonMatch(row) => self.trade_aon_match(row, emit),
             Task::AonRetry(retry) => self.retry_aon(retry, emit),
             Task::MassCancel(at) => self.mass_cancel(at, emit),
             Task::Change(book, change) => self.queue_change(book, change),
             Task::Redefine(definition) => self.redefine(&definition, emit),
-            Task::Refit(refit) => self.refit(refit, emit),
+            Task::Redefinition(continue_redefinition) => {
+                self.continue_redefinition(continue_redefinition, emit)
+            }
             Task::Freeze(book) => self.freeze(book),
             Task::Handover(handover) => self.hand_over(handover, emit),
             Task::Work(book) => self.work_on(book, emit),
@@ -348,7 +350,7 @@ impl Book {
                 self.recount();
                 step
             }
-            Body::Tick => self.begin_tick(),
+            Body::Tick => self.begin_timer(),
             _ => Step::Done,
         }
     }
@@ -377,7 +379,7 @@ impl Machine for Book {
             return self.apply_fast(record, out);
         }
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
-        if self.funds.is_on && self.is_calm && self.has_fast_path && self.timers.due() > self.now {
+        if self.funds.is_on && self.is_idle && self.has_fast_path && self.timers.due() > self.now {
             self.begin_metering();
             return self.apply_by_kind::<true, true>(record, out);
         }
@@ -407,7 +409,7 @@ impl Machine for Book {
     }
 
     fn due(&self) -> Nanos {
-        if self.is_calm { self.timers.due().min(self.next_call_end()) } else { Nanos(0) }
+        if self.is_idle { self.timers.due().min(self.next_call_end()) } else { Nanos(0) }
     }
 
     #[inline]
@@ -441,7 +443,7 @@ impl Machine for Book {
     fn begin_history(&mut self, began_us: u64) {
         let Counters { exec, trd_match, mass } = &mut self.counters;
         [*exec, *trd_match, *mass] = id_skip::counters([*exec, *trd_match, *mass], began_us);
-        self.orders.leap(id_skip::generations(self.orders.leapt(), self.now, began_us));
+        self.orders.skip_ids(id_skip::generations(self.orders.skipped(), self.now, began_us));
         self.funds.is_unreconciled = true;
     }
 
@@ -460,7 +462,7 @@ impl Machine for Book {
             + self.timers.memory_bytes()
             + self.risk.memory_bytes()
             + self.funds.memory_bytes()
-            + self.shares.memory_bytes()
+            + self.quotas.memory_bytes()
             + self.reusable.memory_bytes()
             + self.work.memory_bytes()
     }

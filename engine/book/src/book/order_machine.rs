@@ -14,7 +14,7 @@ use gavel_contract::{
 };
 use gavel_types::{
     Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
-    Participant, Product, Regime, ReplaceOrder, SessionSlot, SharesEntry, Stamp, SteeringResult,
+    Participant, Product, QuotaEntry, Regime, ReplaceOrder, SessionSlot, Stamp, SteeringResult,
     SymbolId, TrdMatchId, VenueLimits,
 };
 use zerocopy::IntoBytes;
@@ -64,7 +64,7 @@ impl OrderMachine for Book {
     }
 
     fn has_deferred(&self, symbol: SymbolId) -> bool {
-        !self.is_calm && self.book_of(symbol).is_some_and(|it| self.deferred(it).next().is_some())
+        !self.is_idle && self.book_of(symbol).is_some_and(|it| self.deferred(it).next().is_some())
     }
 
     #[inline]
@@ -103,8 +103,8 @@ impl OrderMachine for Book {
         self.run(step, &mut emit)
     }
 
-    fn set_shares(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, SharesEntry)>) {
-        self.take_shares(has_default, set);
+    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
+        self.set_firm_quotas(has_default, set);
     }
 
     fn ledger(&self) -> Option<&dyn Ledger> {

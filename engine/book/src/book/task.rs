@@ -2,14 +2,14 @@
 
 #[cfg(doc)]
 use super::Book;
-use crate::admin::redefine_instrument::Refit;
+use crate::admin::redefine_instrument::Redefinition;
 use crate::admin::symbol_move::Handover;
 use crate::auction::phase_change::Change;
 use crate::instrument::symbol_book::BookIndex;
 use crate::matching::all_or_none::AonMatch;
 use crate::matching::all_or_none_retry::AonRetry;
 use crate::matching::sweep::Sweep;
-use crate::scheduler::steps::TickStage;
+use crate::scheduler::steps::TimerStage;
 use gavel_types::DefineSymbol;
 
 /// The unfinished work of the current record.
@@ -19,8 +19,8 @@ pub(crate) enum Task {
     Begin,
     /// The held record's command runs.
     Command,
-    /// A Tick goes on with the work that earlier records have left.
-    Tick(TickStage),
+    /// A timer record goes on with the work that earlier records have left.
+    Timer(TimerStage),
     /// An aggressor trades.
     Sweep(Sweep),
     /// An all-or-none aggressor trades with its counterparties.
@@ -34,7 +34,7 @@ pub(crate) enum Task {
     /// A symbol's orders are cancelled, and it gets a definition that they do not fit.
     Redefine(DefineSymbol),
     /// The orders that do not fit a symbol's coming rules are cancelled.
-    Refit(Refit),
+    Redefinition(Redefinition),
     /// A symbol that has finished its work is frozen.
     Freeze(BookIndex),
     /// A symbol arrives from another cluster, or leaves for one.

@@ -4,11 +4,11 @@
 //! Not here: orders and levels themselves (tables/orders.rs, tables/levels.rs), which all symbols
 //! share.
 
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use crate::auction::volatility_auction::Guards;
 use crate::instrument::definition::Rules;
 use crate::matching::fast_path::Window;
-use crate::queries::interruptions::Onsets;
+use crate::queries::interruptions::Interruptions;
 use crate::tables::ladder::{First, Ladder};
 use crate::tables::levels::{LevelId, Levels};
 use crate::tables::pages::Pages;
@@ -119,7 +119,7 @@ pub(crate) struct SymbolBook {
     pub(crate) is_killed: bool,
     /// The phase of the latest auction trade. No rule reads it, and snapshots omit it.
     pub(crate) uncrossed_in: TradingPhase,
-    pub(crate) custody: Custody,
+    pub(crate) move_state: MoveState,
     pub(crate) rules: Rules,
     pub(crate) former_window: Window,
     pub(crate) bands: Bands,
@@ -128,7 +128,7 @@ pub(crate) struct SymbolBook {
     pub(crate) icebergs: u32,
     /// The number of queued auction orders that are not dormant.
     pub(crate) auction_orders: u32,
-    pub(crate) onsets: Onsets,
+    pub(crate) interruptions: Interruptions,
 }
 
 /// The bytes at the start of a [`SymbolBook`] that the fast path reads.
@@ -177,10 +177,10 @@ impl SymbolBook {
             window: Window::default(),
             former_window: Window::default(),
             auction_orders: 0,
-            onsets: Onsets::default(),
+            interruptions: Interruptions::default(),
             is_killed: false,
             uncrossed_in: phase,
-            custody: Custody::Own,
+            move_state: MoveState::Own,
             all_or_none: 0,
             icebergs: 0,
             live: 0,
@@ -281,7 +281,7 @@ impl SymbolBook {
 /// A hash table from symbol id to book index. Symbol ids are often consecutive, so the id itself is
 /// a good hash. Symbols that collide are chained: probing would walk through whole runs of ids.
 #[derive(Debug)]
-pub(crate) struct Places {
+pub(crate) struct SymbolIndex {
     /// The first entry of each chain. The length is a power of two.
     slots: Vec<Place>,
     /// By book index: the entry that follows that symbol's in its chain.
@@ -293,7 +293,7 @@ type Place = (SymbolId, BookIndex);
 
 const NO_PLACE: Place = (SymbolId(0), BookIndex::NONE);
 
-impl Places {
+impl SymbolIndex {
     pub(crate) fn new(symbols_max: u32) -> Self {
         let slots = (symbols_max as usize * 2).max(2).next_power_of_two();
         Self {
@@ -367,7 +367,7 @@ mod tests {
 
     #[test]
     fn symbols_are_found_where_they_collide() {
-        let mut places = Places::new(4);
+        let mut places = SymbolIndex::new(4);
         let symbols = [0, 8, 16, u32::MAX].map(SymbolId);
         for (place, symbol) in symbols.into_iter().enumerate() {
             assert_eq!(places.find(symbol), None);

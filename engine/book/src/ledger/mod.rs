@@ -34,7 +34,7 @@ use gavel_types::{
 };
 use transfer_ids::Ids;
 use transfers::Reservation;
-use trial_reservations::Claim;
+use trial_reservations::TrialReservation;
 
 /// The most that all busts and re-entered transfers together may take from accounts unchecked.
 pub(crate) const LENT_MAX: i128 = 1_000 * AMOUNT_MAX;
@@ -58,7 +58,7 @@ pub(crate) struct Funds {
     names: Vec<([u8; 12], AssetId)>,
     ids: Ids,
     reservations: Table<Reservation>,
-    claims: Table<Claim>,
+    trial_reservations: Table<TrialReservation>,
     /// See [`LENT_MAX`].
     lent: i128,
     #[cfg(feature = "mutate")]
@@ -79,7 +79,7 @@ impl Funds {
             fee_rows: Vec::with_capacity(ASSETS_MAX as usize),
             ids: Ids::new(limits),
             reservations: Table::new(limits.reservations_max()),
-            claims: Table::new(limits.claims_max()),
+            trial_reservations: Table::new(limits.claims_max()),
             lent: 0,
             #[cfg(feature = "mutate")]
             mutation: None,
@@ -130,7 +130,7 @@ impl Funds {
             + self.assets.capacity() * size_of::<(AssetTotals, Asset)>()
             + self.ids.memory_bytes()
             + self.reservations.memory_bytes()
-            + self.claims.memory_bytes()
+            + self.trial_reservations.memory_bytes()
     }
 }
 

@@ -19,7 +19,7 @@ use crate::ledger::LENT_MAX;
 use crate::ledger::balances::{Key, with_reserve};
 use crate::ledger::transfer_ids::{Numbered, Text};
 use crate::ledger::transfers::Reservation;
-use crate::ledger::trial_reservations::Claim;
+use crate::ledger::trial_reservations::TrialReservation;
 use crate::risk::firms::is_firm;
 use crate::snapshot::{Section, put_rows, take_rows};
 use crate::tables::hash_table::Row;
@@ -51,7 +51,7 @@ rows! {
         ids: u32,
         senders: u32,
         is_unreconciled: u32,
-        claims: u64,
+        trial_reservations: u64,
     }
     struct RangeRow(FirmId, AccountRange);
     struct FeesRow(FirmId, Fees);
@@ -98,7 +98,7 @@ impl Book {
             ids: status.ids,
             senders: status.senders,
             is_unreconciled: status.is_unreconciled.into(),
-            claims: funds.claims.len().into(),
+            trial_reservations: funds.trial_reservations.len().into(),
         };
         out.put(head.as_bytes());
         put_rows(out, Section::Ranges, head.ranges, ranges.iter().map(|it| RangeRow(it.1, it.0)));
@@ -118,7 +118,12 @@ impl Book {
         put_rows(out, Section::Stakes, self.funded_slots().count() as u32, stakes);
         let reservations = funds.reservations.sorted().copied();
         put_rows(out, Section::Reservations, head.reservations, reservations);
-        put_rows(out, Section::Claims, funds.claims.len(), funds.claims.sorted().copied());
+        put_rows(
+            out,
+            Section::Claims,
+            funds.trial_reservations.len(),
+            funds.trial_reservations.sorted().copied(),
+        );
         put_rows(out, Section::Ids, head.ids, funds.ids.texts.sorted().copied());
         for sender in funds.ids.known_senders() {
             let numbers = sender.window.len() as u32;
@@ -134,7 +139,7 @@ impl Book {
         let fits = (0..=LENT_MAX).contains(&head.lent.get())
             && head.reservations <= limits.reservations_max()
             && head.ids <= limits.transfer_ids_max
-            && head.claims <= limits.claims_max().into()
+            && head.trial_reservations <= limits.claims_max().into()
             && head.is_unreconciled <= 1;
         fits.then_some(()).ok_or(BAD)?;
         (self.funds.lent, self.funds.is_unreconciled) =
@@ -155,10 +160,15 @@ impl Book {
         let is_watched = self.funds.balances.watch(false);
         self.take_balances(&head, from)?;
         self.funds.balances.watch(is_watched);
-        take_each(from, (Section::Claims, head.claims as u32), |it: Claim| {
-            let claims = &mut self.funds.claims;
-            (!it.is_empty() && claims.seek(it.key()).is_none()).then(|| _ = claims.insert(it))
-        })?;
+        take_each(
+            from,
+            (Section::Claims, head.trial_reservations as u32),
+            |it: TrialReservation| {
+                let trial_reservations = &mut self.funds.trial_reservations;
+                (!it.is_empty() && trial_reservations.seek(it.key()).is_none())
+                    .then(|| _ = trial_reservations.insert(it))
+            },
+        )?;
         self.take_ids(&head, from)?;
         self.check()
     }

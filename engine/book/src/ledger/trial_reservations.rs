@@ -13,14 +13,14 @@ use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
 #[repr(C)]
-pub(super) struct Claim {
+pub(super) struct TrialReservation {
     /// The symbol in the upper half, and the account in the lower.
     key: u64,
     trial: Price,
     units: Money,
 }
 
-impl Row for Claim {
+impl Row for TrialReservation {
     type Key = u64;
 
     fn key(&self) -> u64 {
@@ -45,13 +45,15 @@ impl Book {
         if more <= 0 {
             return true;
         }
-        let claims = &mut self.funds.claims;
-        let older = claims.get(key).filter(|it| it.trial == trial);
+        let trial_reservations = &mut self.funds.trial_reservations;
+        let older = trial_reservations.get(key).filter(|it| it.trial == trial);
         let units = Money::new(older.map_or(0, |it| it.units.get()).saturating_add(more));
-        let claim = Claim { key, trial, units };
-        match claims.seek(key) {
-            Some(at) => claims.rows[at] = claim,
-            None if claims.len() < self.regime.limits.claims_max() => _ = claims.insert(claim),
+        let claim = TrialReservation { key, trial, units };
+        match trial_reservations.seek(key) {
+            Some(at) => trial_reservations.rows[at] = claim,
+            None if trial_reservations.len() < self.regime.limits.claims_max() => {
+                _ = trial_reservations.insert(claim)
+            }
             None => {}
         }
         units.get() <= available
@@ -59,8 +61,8 @@ impl Book {
 
     pub(crate) fn drop_claim(&mut self, slot: Slot) {
         let key = self.claim_key(slot);
-        if self.funds.claims.get(key).is_some() {
-            self.funds.claims.remove(key);
+        if self.funds.trial_reservations.get(key).is_some() {
+            self.funds.trial_reservations.remove(key);
         }
     }
 }

@@ -7,7 +7,7 @@
 //! Not here: how partners are found (all_or_none.rs).
 
 use crate::book::{Book, Step, Task};
-use crate::budgets::Bounds;
+use crate::budgets::Budgets;
 use crate::instrument::symbol_book::BookIndex;
 use crate::reports::Emit;
 use crate::tables::orders::{Slot, flag};
@@ -81,7 +81,7 @@ impl Book {
     /// Continues a retry pass until an order can be filled or the pass ends.
     pub(crate) fn retry_aon(&mut self, retry: AonRetry, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let AonRetry { book, side, ticks, mut at, mut read, mut tried, .. } = retry;
-        let Bounds { pass_max, retries_max, .. } = self.bounds;
+        let Budgets { pass_max, retries_max, .. } = self.bounds;
         while at != Slot::NIL
             && read < pass_max
             && tried < retries_max

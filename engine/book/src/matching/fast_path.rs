@@ -106,7 +106,7 @@ impl Book {
     }
 
     /// Compiled once per command kind: plain, with risk checks, and with the ledger too. So each
-    /// copy gets its own register allocation.
+    /// copy gets its own reference data allocation.
     #[inline(never)]
     fn apply_kind<const KIND: u8, const RISK: bool, const FUNDS: bool>(
         &mut self,
@@ -204,7 +204,7 @@ impl Book {
         let level = book.open_level(&mut self.levels, &mut self.pages, ladder, ticks, place);
         let before = self.levels.push(level, slot, asked.qty);
         self.session_orders.append((session, place), slot, about(self.now));
-        self.orders.carried.add(slot, asked.account);
+        self.orders.account_tags.add(slot, asked.account);
         let order = order_of(session, place, asked, flags);
         self.accept_fast(&order, asked.symbol, (level, before), emit);
         if order.is(flag::RISK_TRACKED) {

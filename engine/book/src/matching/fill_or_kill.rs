@@ -2,12 +2,12 @@
 //!
 //! Inputs -> outputs: an aggressor's terms and quantity -> the cost, if enough can trade.
 //! Invariants: no state changes; matching then fills exactly what is computed here.
-//! Limits: from version 5 of the rules on, [`Bounds::meetings_max`] levels and as many orders. An
+//! Limits: from version 5 of the rules on, [`Budgets::meetings_max`] levels and as many orders. An
 //! order that is larger than the levels' totals reads no order.
 
 use crate::book::Book;
 #[cfg(doc)]
-use crate::budgets::Bounds;
+use crate::budgets::Budgets;
 use crate::ledger::paying;
 use crate::matching::aggressor_terms::Terms;
 use crate::tables::levels::{Level, LevelId};
@@ -16,7 +16,7 @@ use gavel_types::{Price, Qty, Side, StpInstruction};
 
 /// The progress of a walk over the other side.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Walk {
+pub(crate) struct FillEstimate {
     /// The order's quantity that is still open, and how much of it must still fill.
     wanted: u64,
     needed: u64,
@@ -30,7 +30,7 @@ pub(crate) struct Walk {
     meetings: u64,
 }
 
-impl Walk {
+impl FillEstimate {
     fn add(&mut self, qty: u64, price: Price) {
         let qty = qty.min(self.wanted);
         if self.needed > 0 {
@@ -45,9 +45,9 @@ impl Walk {
 impl Book {
     /// The cost of an order of `wanted`, if at least `needed` of it can trade now. See RULES.md,
     /// *Reach*.
-    pub(crate) fn reach(&self, terms: &Terms, wanted: Qty, needed: Qty) -> Option<Walk> {
+    pub(crate) fn reach(&self, terms: &Terms, wanted: Qty, needed: Qty) -> Option<FillEstimate> {
         let (book, most) = (&self.books[terms.book.index()], self.bounds.meetings_max);
-        let start = Walk {
+        let start = FillEstimate {
             wanted: wanted.0,
             needed: needed.0,
             cost: 0,
@@ -101,7 +101,13 @@ impl Book {
     }
 
     /// Adds one level's liquidity. Returns false if the walk ends here.
-    fn walk_level(&self, terms: &Terms, id: LevelId, price: Price, walk: &mut Walk) -> bool {
+    fn walk_level(
+        &self,
+        terms: &Terms,
+        id: LevelId,
+        price: Price,
+        walk: &mut FillEstimate,
+    ) -> bool {
         let refills = |slot: Slot, needed: u64| match self.orders.hidden(slot).0.min(needed) {
             0 => 0,
             hidden => hidden.div_ceil(self.orders.extra(slot).display.0),

@@ -9,7 +9,7 @@
 use crate::book::{Book, Step};
 use crate::instrument::symbol_book::{BookIndex, LadderIndex, resting, waiting};
 use crate::matching::field_combinations::is_supported;
-use crate::queries::interruptions::{Cause, Onset};
+use crate::queries::interruptions::{Cause, InterruptionStart};
 use crate::reports::Emit;
 use crate::risk::order_exposure::Then;
 use crate::tables::cl_ord_ids::Vacancy;
@@ -109,7 +109,7 @@ impl Book {
     /// Halts a symbol whose band was breached.
     pub(crate) fn halt(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
         self.halted = Some(self.books[book.index()].rules.symbol);
-        self.note_halt(book, Onset { time: self.now, cause: Cause::OrderPrice });
+        self.note_halt(book, InterruptionStart { time: self.now, cause: Cause::OrderPrice });
         self.move_to(book, TradingPhase::Halt, emit);
     }
 
@@ -272,7 +272,7 @@ impl Book {
         self.has_level_for(order, resting(order.side), order.price, freed)
     }
 
-    /// Like `has_level`, for any ladder and price, and whatever the firm's share.
+    /// Like `has_level`, for any ladder and price, and whatever the firm's quota.
     #[inline]
     pub(crate) fn has_level_at(
         &self,

@@ -7,7 +7,7 @@
 //! (aggressor_terms.rs).
 //! Source: RULES.md, *Price guards*.
 
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use crate::book::Book;
 use crate::instrument::symbol_book::{ASKS, BIDS, BookIndex};
 use crate::tables::orders::{Order, Slot};
@@ -19,7 +19,7 @@ impl Book {
         self.has(Feature::StrictBands) && !self.conventions.band_on_entry_only
     }
 
-    pub(crate) fn is_stray(&self, order: &Order) -> bool {
+    pub(crate) fn is_out_of_band(&self, order: &Order) -> bool {
         let bands = &self.books[order.book.index()].bands;
         let is_beyond = match order.side {
             Side::Buy => order.price > bands.high && order.price != Price::NULL,
@@ -29,21 +29,21 @@ impl Book {
     }
 
     /// The stray order that is cancelled next. A moving symbol has none.
-    pub(crate) fn first_stray(&self, place: BookIndex) -> Option<Slot> {
+    pub(crate) fn first_out_of_band(&self, place: BookIndex) -> Option<Slot> {
         let book = &self.books[place.index()];
         let has_band = (book.bands.low, book.bands.high) != (Price(0), Price::NULL);
-        if !has_band || book.custody != Custody::Own {
+        if !has_band || book.move_state != MoveState::Own {
             return None;
         }
         let mut firsts = [BIDS, ASKS].into_iter().map(|ladder| self.first_in(place, ladder));
-        firsts.find(|slot| *slot != Slot::NIL && self.is_stray(self.orders.order(*slot)))
+        firsts.find(|slot| *slot != Slot::NIL && self.is_out_of_band(self.orders.order(*slot)))
     }
 
-    /// Has Ticks cancel the stray orders that older rules have left in a symbol.
-    pub(crate) fn list_strays(&mut self, place: BookIndex) {
-        if self.first_stray(place).is_some() {
+    /// Has timer records cancel the stray orders that older rules have left in a symbol.
+    pub(crate) fn schedule_out_of_band(&mut self, place: BookIndex) {
+        if self.first_out_of_band(place).is_some() {
             _ = self.list(place);
-            (self.is_calm, self.takes_fast_path) = (false, false);
+            (self.is_idle, self.takes_fast_path) = (false, false);
         }
     }
 }

@@ -46,7 +46,8 @@ impl Book {
         if order.price == Price::NULL && other.first().is_none() && !order.is(flag::WAITS) {
             return Some(CancelReason::NoLiquidity);
         }
-        if self.exceeds_limits(order) || self.exceeds_position(order) || self.is_stray(order) {
+        if self.exceeds_limits(order) || self.exceeds_position(order) || self.is_out_of_band(order)
+        {
             return Some(CancelReason::PriceBand);
         }
         if order.time_in_force == TimeInForce::Fok {

@@ -4,7 +4,7 @@
 //! Not here: events of orders and trades (order_lifecycle.rs, matching/sweep.rs), made where they
 //! happen.
 
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use crate::book::Book;
 use crate::instrument::symbol_book::{ASKS, BIDS, BookIndex};
 use crate::tables::levels::LevelId;
@@ -22,7 +22,7 @@ impl Book {
         };
         let slot =
             if next == Slot::NIL && side == Side::Buy { self.first_in(place, ASKS) } else { next };
-        (slot != Slot::NIL && book.custody != Custody::Staged).then(|| Event {
+        (slot != Slot::NIL && book.move_state != MoveState::Staged).then(|| Event {
             symbol: book.rules.symbol,
             ..self.event_of(slot, EventKind::Add, self.orders.order(slot).leaves)
         })

@@ -1,7 +1,7 @@
 //! Why and since when trading is interrupted, for the status page.
 //!
-//! Invariants: no rule reads an [`Onset`], and snapshots and moves omit it. A book therefore knows
-//! only those that it has applied. One is valid only while its interruption lasts.
+//! Invariants: no rule reads an [`InterruptionStart`], and snapshots and moves omit it. A book
+//! therefore knows only those that it has applied. One is valid only while its interruption lasts.
 
 use crate::book::Book;
 use crate::instrument::symbol_book::BookIndex;
@@ -9,7 +9,7 @@ use gavel_types::{Index, Nanos, Stamp, SymbolId, TradingPhase};
 
 /// The beginning of an interruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Onset {
+pub struct InterruptionStart {
     pub time: Nanos,
     pub cause: Cause,
 }
@@ -28,44 +28,51 @@ pub enum Cause {
 
 /// The latest onset of each kind of interruption, of a symbol or of the venue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Onsets {
+pub struct Interruptions {
     /// That of a symbol's halt, or of the venue's stop.
-    pub halt: Option<Onset>,
-    pub kill: Option<Onset>,
+    pub halt: Option<InterruptionStart>,
+    pub kill: Option<InterruptionStart>,
     /// The time of the first of consecutive timed calls, and the cause of the last.
-    pub call: Option<Onset>,
+    pub call: Option<InterruptionStart>,
 }
 
-impl Onset {
+impl InterruptionStart {
     pub(crate) fn by_operator(stamp: Stamp) -> Self {
         Self { time: stamp.time, cause: Cause::Operator(stamp.index) }
     }
 }
 
 /// Sets a switch, and notes its onset unless it was on already.
-pub(crate) fn throw(switch: &mut bool, is_on: bool, onset: &mut Option<Onset>, stamp: Stamp) {
+pub(crate) fn throw(
+    switch: &mut bool,
+    is_on: bool,
+    onset: &mut Option<InterruptionStart>,
+    stamp: Stamp,
+) {
     if !core::mem::replace(switch, is_on) {
-        *onset = Some(Onset::by_operator(stamp));
+        *onset = Some(InterruptionStart::by_operator(stamp));
     }
 }
 
 impl Book {
     /// The onsets of a symbol; none if it is not defined.
     #[must_use]
-    pub fn symbol_onsets(&self, symbol: SymbolId) -> Onsets {
-        self.book_of(symbol).map(|place| self.books[place.index()].onsets).unwrap_or_default()
+    pub fn symbol_interruptions(&self, symbol: SymbolId) -> Interruptions {
+        self.book_of(symbol)
+            .map(|place| self.books[place.index()].interruptions)
+            .unwrap_or_default()
     }
 
     #[must_use]
-    pub fn venue_onsets(&self) -> Onsets {
-        self.onsets
+    pub fn venue_interruptions(&self) -> Interruptions {
+        self.interruptions
     }
 
     /// Notes a halt that is about to be made. A repeated halt keeps the onset of the first.
     #[cold]
-    pub(crate) fn note_halt(&mut self, place: BookIndex, onset: Onset) {
+    pub(crate) fn note_halt(&mut self, place: BookIndex, onset: InterruptionStart) {
         if self.coming_phase(place) != TradingPhase::Halt {
-            self.books[place.index()].onsets.halt = Some(onset);
+            self.books[place.index()].interruptions.halt = Some(onset);
         }
     }
 }

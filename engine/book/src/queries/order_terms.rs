@@ -60,7 +60,7 @@ impl OrderTerms {
 
 /// How a live order stands in its book.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct OrderPlace {
+pub struct QueuePosition {
     /// The open quantity, and the displayed part of it.
     pub open: Qty,
     pub displayed: Qty,
@@ -70,11 +70,15 @@ pub struct OrderPlace {
 
 impl Book {
     #[must_use]
-    pub fn order_place(&self, id: OrderId) -> Option<OrderPlace> {
+    pub fn queue_position(&self, id: OrderId) -> Option<QueuePosition> {
         let slot = self.orders.find(id)?;
         let order = self.orders.order(slot);
         let awaits_trigger = order.is(flag::WAITS) && self.call_of(slot) == Call::None;
-        Some(OrderPlace { open: self.orders.open(slot), displayed: order.leaves, awaits_trigger })
+        Some(QueuePosition {
+            open: self.orders.open(slot),
+            displayed: order.leaves,
+            awaits_trigger,
+        })
     }
 
     /// True if the order would keep its time priority, should this replace be accepted.

@@ -124,7 +124,7 @@ impl ReferenceBook {
         self.track(asked.holder);
         let key = (holder_of(asked.holder), asked.symbol);
         self.positions.insert(key, asked.net.into());
-        self.shares.since.insert(key, self.matches);
+        self.quotas.since.insert(key, self.matches);
     }
 
     /// The net quantity of each counted position, ascending by holder and symbol.
@@ -163,7 +163,7 @@ impl ReferenceBook {
         self.symbol_mut(symbol).guards.rescaled = [self.matches, new as u64, old as u64];
         for (key, net) in self.positions.iter_mut().filter(|(key, _)| key.1 == symbol) {
             *net = (net.saturating_mul(new) / old).clamp(-(1 << 119), 1 << 119);
-            let since = self.shares.since.entry(*key).or_default();
+            let since = self.quotas.since.entry(*key).or_default();
             *since = former.max(*since);
         }
         let scoped = self.scoped.iter_mut().filter(|it| it.symbol == symbol);

@@ -60,7 +60,7 @@ impl ReferenceBook {
             if self.has(Feature::VolatilityAuctions) { ranges } else { Ranges::default() },
         );
         self.steered_or_not(session, asked.request_id, CommandKind::SetBands, result);
-        if self.first_stray(asked.symbol).is_some() {
+        if self.first_out_of_band(asked.symbol).is_some() {
             self.work_on(asked.symbol);
         }
     }

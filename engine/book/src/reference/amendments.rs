@@ -57,7 +57,7 @@ impl ReferenceBook {
                 known(asked.symbol).and(ensure(is_price, No::ValueIncorrect))?;
                 ensure(self.takes_change(&asked), No::NoRoom)
             }
-            Amendment::Turn { symbol, .. } => known(symbol),
+            Amendment::Transition { symbol, .. } => known(symbol),
             Amendment::Control(command) => {
                 if command.scope == KillScope::Symbol {
                     known(SymbolId(command.target))?;
@@ -99,7 +99,7 @@ impl ReferenceBook {
             Amendment::Fees(firm, _) => is_firm(firm.0),
             Amendment::Range(firm, range) => is_firm(firm.0).and(self.check_range(firm, range)),
             Amendment::Reconcile => Ok(()),
-            Amendment::Sift(..) | Amendment::Expire(_) | Amendment::Reprice(_) => Ok(()),
+            Amendment::PreCancel(..) | Amendment::Expire(_) | Amendment::Reprice(_) => Ok(()),
         }
     }
 
@@ -181,7 +181,9 @@ impl ReferenceBook {
             Amendment::Define { definition, cancels } => self.redefine(&definition, cancels),
             Amendment::Bands(asked, ranges) => self.set_bands(SessionSlot::NONE, &asked, ranges),
             Amendment::Phase(asked) => self.set_phase((SessionSlot::NONE, false), &asked),
-            Amendment::Turn { symbol, phase, ends_halt } => self.turn(symbol, phase, ends_halt),
+            Amendment::Transition { symbol, phase, ends_halt } => {
+                self.transition(symbol, phase, ends_halt)
+            }
             Amendment::Control(command) => self.operate(&command),
             Amendment::FirmControl(command) => self.control_firm(&command),
             Amendment::CountAccount(_)
@@ -202,13 +204,15 @@ impl ReferenceBook {
             Amendment::Specify { definition, product, .. } => {
                 self.specify(definition.symbol, &Terms::asked(&definition, &product))
             }
-            Amendment::Sift(asked, it) => self.sift(asked.symbol, &Terms::asked(&asked, &it)),
+            Amendment::PreCancel(asked, it) => {
+                self.pre_cancel(asked.symbol, &Terms::asked(&asked, &it))
+            }
             Amendment::Expire(symbol) => self.end_contract(symbol),
             Amendment::Limit(asked) => self.set_limit(&asked),
             Amendment::Position(asked) => self.set_position(&asked),
             Amendment::Split(asked) => self.split(asked),
             Amendment::Reprice(asked) => self.reprice(&asked),
-            Amendment::Keep(symbol) => _ = self.shares.delisted.remove(&symbol),
+            Amendment::Keep(symbol) => _ = self.quotas.delisted.remove(&symbol),
             Amendment::Delist(symbol) => self.delist(symbol),
             Amendment::Leave(firm) => self.end_holder(Holder::Firm(firm)),
             Amendment::Close(range) => {
@@ -321,7 +325,7 @@ impl ReferenceBook {
         };
         for holder in [Holder::Account(fill.account), Holder::Firm(fill.firm)] {
             let has_counted = self.party(holder).is_some_and(|party| party.since < fill.trade.0)
-                && self.shares.since.get(&(holder, fill.symbol)) < Some(&fill.trade.0);
+                && self.quotas.since.get(&(holder, fill.symbol)) < Some(&fill.trade.0);
             if let Some(net) =
                 self.positions.get_mut(&(holder, fill.symbol)).filter(|_| has_counted)
             {

@@ -109,7 +109,7 @@ impl ReferenceBook {
             self.past = sessions.map(|session| (session, forgotten())).collect();
         }
         if !core::mem::replace(&mut self.rules, rules).has(Feature::StrictBands) {
-            self.symbols.clone().into_keys().for_each(|symbol| self.list_strays(symbol));
+            self.symbols.clone().into_keys().for_each(|symbol| self.schedule_out_of_band(symbol));
         }
     }
 

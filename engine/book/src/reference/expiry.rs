@@ -7,7 +7,8 @@ use super::order::Order;
 use gavel_types::{CancelReason, Nanos, OrderId, SymbolId};
 
 impl ReferenceBook {
-    /// Moves the book's time on, and expires what that makes due, unless Ticks are at it already.
+    /// Moves the book's time on, and expires what that makes due, unless timer records are at it
+    /// already.
     pub(super) fn pass_time(&mut self) {
         let was_overdue = self.is_overdue();
         self.now = self.stamp.time;

@@ -9,7 +9,7 @@ use gavel_types::{OrdType, Price, Side, StpInstruction};
 
 /// An aggressor's price bounds, fixed when it starts to trade. They are i128 to avoid overflow.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Bounds {
+pub(super) struct PriceLimits {
     pub(super) side: Side,
     pub(super) limit: i128,
     /// Lowest and highest price of the dynamic band.
@@ -30,7 +30,7 @@ struct Reach {
     meetings: usize,
 }
 
-impl Bounds {
+impl PriceLimits {
     pub(super) fn is_within_limit(&self, price: Price) -> bool {
         let price = i128::from(price.0);
         match self.side {
@@ -50,7 +50,7 @@ impl Bounds {
 
 impl ReferenceBook {
     /// The bounds of an order that begins to trade now.
-    pub(super) fn bounds(&self, order: &Order) -> Bounds {
+    pub(super) fn bounds(&self, order: &Order) -> PriceLimits {
         let symbol = self.symbol(order.symbol);
         let protection = i128::from(symbol.terms.protection);
         let protected = |best: Price| match order.side {
@@ -86,7 +86,7 @@ impl ReferenceBook {
             }
         }
         let limit = limit.unwrap_or(if order.side == Side::Buy { i128::MAX } else { i128::MIN });
-        Bounds { side: order.side, limit, band: band.into_inner(), risk }
+        PriceLimits { side: order.side, limit, band: band.into_inner(), risk }
     }
 
     /// Sums the liquidity of the "levels from the best on, within its limit and its dynamic band".
@@ -106,7 +106,7 @@ impl ReferenceBook {
     }
 
     /// True for a price within the order's limit, bands and risk limits.
-    pub(super) fn may_trade_at(&self, order: &Order, bounds: &Bounds, price: Price) -> bool {
+    pub(super) fn may_trade_at(&self, order: &Order, bounds: &PriceLimits, price: Price) -> bool {
         bounds.is_within_limit(price)
             && bounds.is_within_risk(price)
             && self.bands_allow(order, bounds, price)

@@ -38,7 +38,7 @@ pub(super) struct Funds {
     pub(super) texts: BTreeMap<[u8; 36], Kept>,
     pub(super) senders: BTreeMap<[u8; 36], Window>,
     /// Each claim in an uncross, with its trial price.
-    pub(super) claims: BTreeMap<(SymbolId, Account), (Price, i128)>,
+    pub(super) trial_reservations: BTreeMap<(SymbolId, Account), (Price, i128)>,
     pub(super) unchecked: i128,
     pub(super) is_unreconciled: bool,
     /// The balances as the watcher knows them.

@@ -5,11 +5,11 @@
 use super::ReferenceBook;
 use super::capacity::Ladder;
 use super::order::Order;
-use super::phases::{Leaving, Stage};
+use super::phases::{RunningChange, Stage};
 use super::scheduler::REPORT;
 use gavel_types::{OrdType, Price, Side, SymbolId};
 
-impl Leaving {
+impl RunningChange {
     fn payer(&self) -> Side {
         if self.price > Price(0) { Side::Buy } else { Side::Sell }
     }
@@ -17,18 +17,18 @@ impl Leaving {
 
 impl ReferenceBook {
     /// Lists the paying side's orders without a price. False if there is none.
-    pub(super) fn list_payers(&self, symbol: SymbolId, leaving: &mut Leaving) -> bool {
+    pub(super) fn list_payers(&self, symbol: SymbolId, leaving: &mut RunningChange) -> bool {
         leaving.orders =
             self.unpriced(symbol, leaving.payer()).iter().map(|at| self.live[*at].id).collect();
         !leaving.orders.is_empty()
     }
 
-    pub(super) fn try_funds(&mut self, order: &Order, leaving: &mut Leaving) -> Stage {
+    pub(super) fn try_funds(&mut self, order: &Order, leaving: &mut RunningChange) -> Stage {
         let (at, trial) =
             (self.place(order.id), Price(leaving.price.0.signum() * leaving.search[1]));
         self.work.looks += REPORT - 1;
         let key = (order.symbol, order.account);
-        let claim = self.funds.claims.remove(&key);
+        let claim = self.funds.trial_reservations.remove(&key);
         if leaving.stage == Stage::Limit {
             match self.lacks_funds_at(order, trial) {
                 true => self.limit_or_evict(order, trial),
@@ -39,16 +39,17 @@ impl ReferenceBook {
         let [_, (place, hold)] = self.holds(order);
         let more = self.cost(order, order.pays(order.open(), trial)) - hold;
         let all = claim.filter(|it| it.0 == trial).map_or(more, |it| it.1.saturating_add(more));
-        let has_room = self.funds.claims.len() < self.plan.limits().claims_max() as usize;
+        let has_room =
+            self.funds.trial_reservations.len() < self.plan.limits().claims_max() as usize;
         let claim = if more > 0 && has_room { Some((trial, all)) } else { claim };
-        self.funds.claims.extend(claim.map(|it| (key, it)));
+        self.funds.trial_reservations.extend(claim.map(|it| (key, it)));
         if more > 0 && all > self.available(place) {
             leaving.ended += order.open();
         }
         leaving.stage
     }
 
-    pub(super) fn end_trial(&mut self, symbol: SymbolId, leaving: &mut Leaving) -> Stage {
+    pub(super) fn end_trial(&mut self, symbol: SymbolId, leaving: &mut RunningChange) -> Stage {
         let ([low, trial, high], short) = (leaving.search, core::mem::take(&mut leaving.ended));
         if leaving.stage == Stage::Limit {
             return Stage::Price;

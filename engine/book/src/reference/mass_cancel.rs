@@ -20,7 +20,7 @@ use gavel_types::{
 };
 
 /// A session, and the entry number of its order that was looked at last.
-pub(super) type Walk = (u32, u64);
+pub(super) type Cursor = (u32, u64);
 
 /// A mass cancel that is under way. A part of its scope that is `None` takes in all.
 #[derive(Clone, Copy, Debug)]
@@ -39,7 +39,7 @@ pub(super) struct MassCancel {
     pub(super) request_id: u64,
     pub(super) answer_to: SessionSlot,
     pub(super) affected: u32,
-    pub(super) walk: Walk,
+    pub(super) cursor: Cursor,
 }
 
 impl MassCancel {
@@ -57,11 +57,11 @@ impl MassCancel {
             request_id: 0,
             answer_to: SessionSlot::NONE,
             affected: 0,
-            walk: (0, 0),
+            cursor: (0, 0),
         }
     }
 
-    fn start(&self) -> Walk {
+    fn start(&self) -> Cursor {
         (self.session.map_or(0, |session| session.0), 0)
     }
 }
@@ -127,7 +127,7 @@ impl ReferenceBook {
         if self.work.cancels.len() == 4_096 {
             self.work.stop = None;
         }
-        self.work.cancels.push(MassCancel { serial, walk: mass.start(), ..mass });
+        self.work.cancels.push(MassCancel { serial, cursor: mass.start(), ..mass });
         self.mass_cancel(serial);
     }
 
@@ -137,7 +137,7 @@ impl ReferenceBook {
             self.work.cancels.iter().position(|it| it.serial == serial).expect("it is under way");
         while self.has_budget() {
             let mass = self.work.cancels[at];
-            let Some(order) = self.next_in_walk(&mass, mass.symbol, mass.walk) else {
+            let Some(order) = self.next_in_walk(&mass, mass.symbol, mass.cursor) else {
                 let Work { cancels, disowned, .. } = &mut self.work;
                 cancels.remove(at);
                 disowned.retain(|(_, firm)| cancels.iter().any(|it| it.firm == Some(*firm)));
@@ -149,7 +149,7 @@ impl ReferenceBook {
                 return self.steered(mass.answer_to, mass.request_id, CommandKind::Kill, outcome);
             };
             let is_held_up = self.is_uncrossing(order.symbol) && self.condemns(&mass, &order);
-            self.work.cancels[at].walk = (order.session.0, order.entered - u64::from(is_held_up));
+            self.work.cancels[at].cursor = (order.session.0, order.entered - u64::from(is_held_up));
             match is_held_up {
                 true => self.leave(order.symbol),
                 false => self.cancel_if_condemned(at, &order),
@@ -168,9 +168,9 @@ impl ReferenceBook {
             self.work.looks += 1;
             return self.backlog_mut(symbol).cleaned = self.work.serial;
         };
-        let walk =
+        let cursor =
             if backlog.cleaning.0 == mass.serial { backlog.cleaning.1 } else { mass.start() };
-        let Some(order) = self.next_in_walk(&mass, Some(symbol), walk) else {
+        let Some(order) = self.next_in_walk(&mass, Some(symbol), cursor) else {
             return self.backlog_mut(symbol).cleaned = mass.serial;
         };
         let backlog = self.backlog_mut(symbol);
@@ -186,23 +186,23 @@ impl ReferenceBook {
         &mut self,
         mass: &MassCancel,
         symbol: Option<SymbolId>,
-        walk: Walk,
+        cursor: Cursor,
     ) -> Option<Order> {
         let place = |o: &Order| (o.session.0, o.entered);
         if mass.ids.0 != OrderId(0) {
             self.work.looks += 1;
-            let named = self.live.iter().find(|o| o.id == mass.ids.0 && place(o) > walk);
+            let named = self.live.iter().find(|o| o.id == mass.ids.0 && place(o) > cursor);
             return named.filter(|o| symbol.is_none_or(|it| it == o.symbol)).cloned();
         }
         let ahead =
-            || self.live.iter().filter(|o| self.takes_in(mass, o.session) && place(o) > walk);
+            || self.live.iter().filter(|o| self.takes_in(mass, o.session) && place(o) > cursor);
         let next = ahead()
             .filter(|o| symbol.is_none_or(|it| it == o.symbol))
             .min_by_key(|o| place(o))
             .cloned();
         let last = next.as_ref().map_or(u32::MAX, |order| order.session.0);
         let entered: BTreeSet<u32> =
-            ahead().map(|o| o.session.0).filter(|it| walk.0 < *it && *it <= last).collect();
+            ahead().map(|o| o.session.0).filter(|it| cursor.0 < *it && *it <= last).collect();
         self.work.looks += 1 + entered.len() as u64;
         next
     }
@@ -237,7 +237,7 @@ impl ReferenceBook {
 
     fn cancel_if_condemned(&mut self, at: usize, order: &Order) {
         let mass = self.work.cancels[at];
-        if self.condemns(&mass, order) && self.symbol_mut(order.symbol).custody.admit_cancel() {
+        if self.condemns(&mass, order) && self.symbol_mut(order.symbol).move_state.admit_cancel() {
             let is_request = mass.why == CancelReason::MassAction && mass.participant.is_none();
             self.live.remove(self.place(order.id));
             self.canceled(

@@ -7,7 +7,7 @@
 
 use super::ReferenceBook;
 use super::capacity::Ladder;
-use super::fillable_quantity::Bounds;
+use super::fillable_quantity::PriceLimits;
 use super::order::Order;
 use super::self_trade::Aggressor;
 use crate::auction::auction_orders::Call;
@@ -26,7 +26,7 @@ impl ReferenceBook {
     pub(super) fn sweep(
         &mut self,
         mut order: Order,
-        (bounds, mut meetings): (Bounds, usize),
+        (bounds, mut meetings): (PriceLimits, usize),
         was_parked: bool,
     ) {
         while order.open() > 0 {
@@ -75,7 +75,7 @@ impl ReferenceBook {
 
     /// The aggressor's next counterparty: "The first order of the best level within its limit that
     /// it does not pass over; it passes over all-or-none orders larger than what is left of it."
-    fn met_by(&self, order: &Order, bounds: &Bounds) -> Option<usize> {
+    fn met_by(&self, order: &Order, bounds: &PriceLimits) -> Option<usize> {
         let mut best: Option<usize> = None;
         for (at, other) in self.live.iter().enumerate() {
             let is_other_side =

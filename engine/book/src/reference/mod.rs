@@ -85,7 +85,7 @@ pub struct ReferenceBook {
     /// Next generation of each slot.
     generations: Vec<u32>,
     /// The generations that every slot has skipped when new histories began.
-    leapt: u32,
+    skipped: u32,
     /// The generations that a slot skips when its order ends.
     owed: BTreeMap<u32, u32>,
     /// Risk state of the sessions that a SetRisk or Kill has targeted.
@@ -113,7 +113,7 @@ pub struct ReferenceBook {
     /// The order history of each session that has one.
     past: BTreeMap<SessionSlot, Memory>,
     work: Work,
-    shares: quotas::Shares,
+    quotas: quotas::Quotas,
     /// The venue's kill switch.
     killed: bool,
     /// Order entry is stopped for the venue.
@@ -146,7 +146,7 @@ impl ReferenceBook {
             participants: BTreeMap::new(),
             free_slots: (0..plan.orders_max).rev().collect(),
             generations: alloc::vec![1; plan.orders_max as usize],
-            leapt: 0,
+            skipped: 0,
             owed: BTreeMap::new(),
             sessions: BTreeMap::new(),
             accounts: BTreeMap::new(),
@@ -163,7 +163,7 @@ impl ReferenceBook {
             stopped: false,
             filled: VecDeque::new(),
             past: BTreeMap::new(),
-            shares: quotas::Shares::default(),
+            quotas: quotas::Quotas::default(),
             work: Work::default(),
             killed: false,
             entries: 0,
@@ -300,7 +300,7 @@ impl ReferenceBook {
         self.free_slots.retain(|&slot| slot < after);
         let fresh: Vec<u32> = (before..after).rev().collect();
         self.free_slots.splice(0..0, fresh);
-        self.generations.resize(after as usize, self.leapt + 1);
+        self.generations.resize(after as usize, self.skipped + 1);
         self.plan.orders_max = after;
         self.plan.levels_max = limits.levels_max;
         self.plan.sessions_max = limits.sessions_max;
@@ -386,8 +386,8 @@ impl Machine for ReferenceBook {
         self.funds.is_unreconciled = true;
         [self.execs, self.matches, self.mass_reports] =
             id_skip::counters([self.execs, self.matches, self.mass_reports], began_us);
-        let skipped = id_skip::generations(self.leapt, self.now, began_us);
-        self.leapt += skipped;
+        let skipped = id_skip::generations(self.skipped, self.now, began_us);
+        self.skipped += skipped;
         for order in &self.live {
             *self.owed.entry(order.id.0 as u32).or_default() += skipped;
         }

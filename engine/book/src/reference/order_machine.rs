@@ -11,7 +11,7 @@ use gavel_contract::{
 };
 use gavel_types::{
     Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
-    Participant, Product, Regime, ReplaceOrder, SessionSlot, SharesEntry, Stamp, SteeringResult,
+    Participant, Product, QuotaEntry, Regime, ReplaceOrder, SessionSlot, Stamp, SteeringResult,
     SymbolId, TimeInForce, TrdMatchId, VenueLimits,
 };
 
@@ -97,8 +97,8 @@ impl OrderMachine for ReferenceBook {
         self.deliver(out)
     }
 
-    fn set_shares(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, SharesEntry)>) {
-        (self.shares.has_default, self.shares.set) = (has_default, set.collect());
+    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
+        (self.quotas.has_default, self.quotas.set) = (has_default, set.collect());
     }
 
     fn ledger(&self) -> Option<&dyn Ledger> {
@@ -166,7 +166,7 @@ impl OrderMachine for ReferenceBook {
     }
 
     fn used_order_slots(&self) -> u32 {
-        let ended = (0..).zip(&self.generations).filter(|(_, it)| **it > self.leapt + 1);
+        let ended = (0..).zip(&self.generations).filter(|(_, it)| **it > self.skipped + 1);
         let live = self.live.iter().map(|order| order.id.0 as u32);
         live.chain(ended.map(|(slot, _)| slot)).max().map_or(0, |slot| slot + 1)
     }

@@ -29,7 +29,7 @@ pub(super) struct Change {
 
 /// A phase change that is under way.
 #[derive(Clone, Debug)]
-pub(super) struct Leaving {
+pub(super) struct RunningChange {
     pub(super) change: Change,
     pub(super) from: TradingPhase,
     pub(super) stage: Stage,
@@ -79,8 +79,8 @@ impl Stage {
 }
 
 impl Change {
-    /// "Trading hours open Closed symbols only", and "a calendar's turn passes over a symbol that
-    /// is halted by then."
+    /// "Trading hours open Closed symbols only", and "a calendar's transition passes over a symbol
+    /// that is halted by then."
     fn passes_over(&self, phase: TradingPhase) -> bool {
         self.by_hours && ![self.phase, phase].contains(&TradingPhase::Closed)
             || self.spares_halt && phase == TradingPhase::Halt
@@ -96,7 +96,7 @@ impl Change {
     }
 }
 
-impl Leaving {
+impl RunningChange {
     fn to(&self) -> TradingPhase {
         self.change.after(self.from)
     }
@@ -142,7 +142,7 @@ impl ReferenceBook {
             || self.backlog(asked.symbol).waiting.len() < 4
     }
 
-    pub(super) fn turn(&mut self, symbol: SymbolId, phase: TradingPhase, ends_halt: bool) {
+    pub(super) fn transition(&mut self, symbol: SymbolId, phase: TradingPhase, ends_halt: bool) {
         self.queue_change(symbol, Change { spares_halt: !ends_halt, ..Change::to(phase) });
     }
 
@@ -170,7 +170,7 @@ impl ReferenceBook {
             || backlog.waiting.iter().any(|it| it.phase == TradingPhase::Closed)
     }
 
-    fn leaving(&self, symbol: SymbolId) -> Option<&Leaving> {
+    fn leaving(&self, symbol: SymbolId) -> Option<&RunningChange> {
         self.work.backlogs.get(&symbol)?.leaving.as_ref()
     }
 
@@ -233,7 +233,7 @@ impl ReferenceBook {
         };
         let stage = if from.is_collecting() && trades { Stage::Price } else { Stage::Move };
         let (price, orders) = (Price::NULL, VecDeque::new());
-        self.backlog_mut(id).leaving = Some(Leaving {
+        self.backlog_mut(id).leaving = Some(RunningChange {
             change,
             from,
             stage,
@@ -255,7 +255,7 @@ impl ReferenceBook {
             .find_map(|id| is_there(&id))
             .cloned();
         leaving.stage = match (leaving.stage, next) {
-            (Stage::Price, _) => match self.first_stray(symbol) {
+            (Stage::Price, _) => match self.first_out_of_band(symbol) {
                 Some(at) => {
                     self.evict(at);
                     Stage::Price
@@ -309,7 +309,7 @@ impl ReferenceBook {
         self.backlog_mut(symbol).leaving = Some(leaving);
     }
 
-    fn vet_for_uncross(&mut self, order: &Order, leaving: &mut Leaving) -> Stage {
+    fn vet_for_uncross(&mut self, order: &Order, leaving: &mut RunningChange) -> Stage {
         if !order.is_all_or_none() && self.fails_uncross(order, leaving.price) {
             self.evict(self.place(order.id));
             leaving.ended += 1;
@@ -330,7 +330,7 @@ impl ReferenceBook {
             resting.map(|o| (o.side.code(), o.price)).collect::<BTreeSet<_>>().len() as u64;
     }
 
-    fn find_price(&mut self, symbol: SymbolId, leaving: &mut Leaving) -> Stage {
+    fn find_price(&mut self, symbol: SymbolId, leaving: &mut RunningChange) -> Stage {
         self.look_at_levels(symbol);
         let Some(price) = self.uncross_price(symbol) else { return Stage::Move };
         leaving.price = price;
@@ -357,7 +357,7 @@ impl ReferenceBook {
         Stage::Vet
     }
 
-    fn set_new_phase(&mut self, id: SymbolId, leaving: &mut Leaving) -> Stage {
+    fn set_new_phase(&mut self, id: SymbolId, leaving: &mut RunningChange) -> Stage {
         let (rules, symbol) = (self.rules, self.symbol_mut(id));
         symbol.phase = leaving.to();
         if !leaving.ends_day() {

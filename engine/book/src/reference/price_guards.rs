@@ -3,9 +3,9 @@
 //! Source: RULES.md, "Price guards".
 
 use super::ReferenceBook;
-use super::fillable_quantity::Bounds;
+use super::fillable_quantity::PriceLimits;
 use super::order::Order;
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use gavel_types::{CancelReason, Feature, Price, Side, SymbolId};
 
 impl ReferenceBook {
@@ -14,13 +14,13 @@ impl ReferenceBook {
     }
 
     /// "An aggressor treats a price outside the static band as one outside its dynamic band."
-    pub(super) fn bands_allow(&self, order: &Order, bounds: &Bounds, price: Price) -> bool {
+    pub(super) fn bands_allow(&self, order: &Order, bounds: &PriceLimits, price: Price) -> bool {
         let is_inside = self.symbol(order.symbol).is_within_static_band(Some(price));
         bounds.is_within_band(price) && (is_inside || !self.band_guards_trades())
     }
 
     /// "A bid above the static band, or an ask below it, is stray."
-    pub(super) fn is_stray(&self, order: &Order) -> bool {
+    pub(super) fn is_out_of_band(&self, order: &Order) -> bool {
         let bands = self.symbol(order.symbol).bands;
         let edge = if order.side == Side::Buy { bands.high } else { bands.lowest() };
         self.band_guards_trades()
@@ -28,11 +28,11 @@ impl ReferenceBook {
     }
 
     /// The index in `live` of the stray order that is cancelled next.
-    pub(super) fn first_stray(&self, symbol: SymbolId) -> Option<usize> {
-        self.symbols.get(&symbol).filter(|it| it.custody == Custody::Own)?;
-        self.live.iter().find(|it| it.symbol == symbol && self.is_stray(it))?;
+    pub(super) fn first_out_of_band(&self, symbol: SymbolId) -> Option<usize> {
+        self.symbols.get(&symbol).filter(|it| it.move_state == MoveState::Own)?;
+        self.live.iter().find(|it| it.symbol == symbol && self.is_out_of_band(it))?;
         let mut all = [Side::Buy, Side::Sell].into_iter().flat_map(|it| self.resting(symbol, it));
-        all.find(|&at| self.is_stray(&self.live[at]))
+        all.find(|&at| self.is_out_of_band(&self.live[at]))
     }
 
     pub(super) fn evict(&mut self, at: usize) {
@@ -40,9 +40,9 @@ impl ReferenceBook {
         self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);
     }
 
-    /// Leaves a symbol's stray orders to Ticks.
-    pub(super) fn list_strays(&mut self, symbol: SymbolId) {
-        if self.first_stray(symbol).is_some() {
+    /// Leaves a symbol's stray orders to timer records.
+    pub(super) fn schedule_out_of_band(&mut self, symbol: SymbolId) {
+        if self.first_out_of_band(symbol).is_some() {
             self.list(symbol);
         }
     }

@@ -76,7 +76,7 @@ impl Terms {
             && (!self.is_signed() || is_near(self.price_min) && is_near(self.price_max))
     }
 
-    /// True if all orders that entered under `old` are misfits.
+    /// True if all orders that entered under `old` are invalid orders.
     fn fit_none_of(&self, old: &Self) -> bool {
         let currency = old.product.contract.currency;
         self.qty_scale != old.qty_scale
@@ -88,7 +88,7 @@ impl Terms {
             || self.qty_max < old.qty_max
     }
 
-    /// "The same ticks, signed or not as before, and no possible misfit."
+    /// "The same ticks, signed or not as before, and no possible invalid order."
     pub(super) fn widen(&self, old: &Self) -> bool {
         (self.tick, self.product.ticks.rows()) == (old.tick, old.product.ticks.rows())
             && self.is_signed() == old.is_signed()
@@ -132,7 +132,7 @@ impl ReferenceBook {
         self.symbols.get(&id).is_some_and(|it| it.terms.funding().is_funded())
     }
 
-    fn is_misfit(&self, order: &Order, terms: &Terms) -> bool {
+    fn is_invalid_order(&self, order: &Order, terms: &Terms) -> bool {
         terms.fit_none_of(&self.symbol(order.symbol).terms)
             || order.price.into_iter().chain(order.stop_px).any(|price| !terms.is_legal(price))
     }
@@ -144,8 +144,9 @@ impl ReferenceBook {
         has_consent: bool,
         more: &mut Additions,
     ) -> Result<(), No> {
-        let has_misfit = self.live.iter().any(|it| it.symbol == id && self.is_misfit(it, terms));
-        ensure(has_consent || !has_misfit, No::OrdersLive)?;
+        let has_invalid_order =
+            self.live.iter().any(|it| it.symbol == id && self.is_invalid_order(it, terms));
+        ensure(has_consent || !has_invalid_order, No::OrdersLive)?;
         if self.symbols.get(&id).is_some_and(|old| !terms.fit_none_of(&old.terms)) {
             more.pages += self.pages_if(Some((id, terms))).saturating_sub(self.pages()) as u32;
         }
@@ -164,7 +165,7 @@ impl ReferenceBook {
         if !self.keeps_orders(id, terms) {
             self.work.stop = None;
             self.work_on(id);
-            self.cancel_misfits(id, terms, usize::MAX);
+            self.cancel_invalid_orders(id, terms, usize::MAX);
             if self.pages_if(Some((id, terms))) > self.plan.pages_max as usize {
                 self.kill_each(&self.orders_of(id));
             }
@@ -172,15 +173,16 @@ impl ReferenceBook {
         self.set_terms(id, terms);
     }
 
-    pub(super) fn sift(&mut self, id: SymbolId, terms: &Terms) {
+    pub(super) fn pre_cancel(&mut self, id: SymbolId, terms: &Terms) {
         if self.may_define(terms) && !self.is_uncrossing(id) {
-            self.cancel_misfits(id, terms, 256);
+            self.cancel_invalid_orders(id, terms, 256);
         }
     }
 
-    fn cancel_misfits(&mut self, id: SymbolId, terms: &Terms, most: usize) {
-        let misfits = self.orders_of(id).into_iter().filter(|it| self.is_misfit(it, terms));
-        self.kill_each(&misfits.take(most).collect::<Vec<_>>());
+    fn cancel_invalid_orders(&mut self, id: SymbolId, terms: &Terms, most: usize) {
+        let invalid_orders =
+            self.orders_of(id).into_iter().filter(|it| self.is_invalid_order(it, terms));
+        self.kill_each(&invalid_orders.take(most).collect::<Vec<_>>());
     }
 
     fn kill_each(&mut self, orders: &[Order]) {

@@ -1,8 +1,8 @@
-//! Firms' shares in the naive book, and the reuse of symbols' and accounts' table entries. A
+//! Firms' quotas in the naive book, and the reuse of symbols' and accounts' table entries. A
 //! *ladder* is the price levels of one side of a symbol. It is *crowded* while it, or the price
-//! index (pages), is 3/4 full; an order queued then is *charged* to its firm's share of levels.
+//! index (pages), is 3/4 full; an order queued then is *charged* to its firm's quota of levels.
 //!
-//! Source: RULES.md, "Shares" and "What has ended".
+//! Source: RULES.md, "Quotas" and "What has ended".
 
 use super::ReferenceBook;
 use super::capacity::Ladder;
@@ -10,19 +10,19 @@ use super::order::Order;
 use super::scheduler::{Backlog, Work};
 use super::symbols::Symbol;
 use crate::Holder;
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use gavel_types::{
-    Account, CancelReason, Feature, FirmId, OrderId, Price, SessionSlot, Share, SharesEntry,
+    Account, CancelReason, Feature, FirmId, OrderId, Price, Quota, QuotaEntry, SessionSlot,
     SymbolId,
 };
 
 #[derive(Debug, Default)]
-pub(super) struct Shares {
+pub(super) struct Quotas {
     pub(super) has_default: bool,
-    pub(super) set: BTreeMap<FirmId, SharesEntry>,
-    /// For each order, the firm to whose share it was charged when it was last queued. Entries of
+    pub(super) set: BTreeMap<FirmId, QuotaEntry>,
+    /// For each order, the firm to whose quota it was charged when it was last queued. Entries of
     /// ended orders stay.
     pub(super) charges: BTreeMap<OrderId, FirmId>,
     pub(super) delisted: BTreeSet<SymbolId>,
@@ -31,13 +31,13 @@ pub(super) struct Shares {
 }
 
 impl ReferenceBook {
-    fn share(&self, firm: FirmId, table: fn(&SharesEntry) -> u32) -> Share {
-        let set = self.shares.set.get(&firm).map_or(0, table);
-        Share::of(set, self.shares.has_default && firm != FirmId::NONE)
+    fn quota(&self, firm: FirmId, table: fn(&QuotaEntry) -> u32) -> Quota {
+        let set = self.quotas.set.get(&firm).map_or(0, table);
+        Quota::of(set, self.quotas.has_default && firm != FirmId::NONE)
     }
 
     fn charged(&self, order: &Order) -> Option<FirmId> {
-        self.shares.charges.get(&order.id).copied().filter(|_| order.deferral.is_none())
+        self.quotas.charges.get(&order.id).copied().filter(|_| order.deferral.is_none())
     }
 
     fn prices(&self, ladder: Ladder) -> BTreeSet<Price> {
@@ -58,11 +58,11 @@ impl ReferenceBook {
         room(self.prices(ladder).len(), self.plan.levels_max).into_iter().chain(of_pages).min()
     }
 
-    /// True if the firm's share of levels allows it one more charged order, with `room` places
+    /// True if the firm's quota of levels allows it one more charged order, with `room` places
     /// free.
     fn admits(&self, firm: FirmId, room: usize) -> bool {
         let held = self.live.iter().filter(|o| self.charged(o) == Some(firm));
-        self.share(firm, |it| it.levels).admits(held.count() as u32, room as u32)
+        self.quota(firm, |it| it.levels).admits(held.count() as u32, room as u32)
     }
 
     /// The symbol's free all-or-none places, if 3/4 of them are used and `order` is all-or-none.
@@ -72,13 +72,13 @@ impl ReferenceBook {
         (used >= self.bound(192)).then(|| 256_usize.saturating_sub(used))
     }
 
-    /// False if `order` is all-or-none, and its symbol or its firm's share has no room for another.
+    /// False if `order` is all-or-none, and its symbol or its firm's quota has no room for another.
     pub(super) fn has_all_or_none_place(&self, order: &Order) -> bool {
         let fits = |room| room > 0 && self.admits(self.firm(order.account), room);
         self.crowded_all_or_none_room(order).is_none_or(fits)
     }
 
-    /// True if the ladder has a level at the price, or room for one within the firm's share.
+    /// True if the ladder has a level at the price, or room for one within the firm's quota.
     pub(super) fn has_room_for(
         &self,
         order: &Order,
@@ -86,24 +86,24 @@ impl ReferenceBook {
         moved: Option<OrderId>,
     ) -> bool {
         let firm = self.firm(order.account);
-        let share = self.share(firm, |it| it.levels);
+        let quota = self.quota(firm, |it| it.levels);
         let fits =
             |room: usize| self.admits(firm, room.max(1)) || self.prices(ladder).contains(&price);
         self.has_room(ladder, price, moved)
-            && (share == Share::Unlimited || self.crowded_room(ladder).is_none_or(fits))
+            && (quota == Quota::Unlimited || self.crowded_room(ladder).is_none_or(fits))
     }
 
     /// Appends an order to its queue. "An order that is queued in a crowded ladder is charged."
     pub(super) fn queue(&mut self, order: Order) {
         let (firm, wanted) = (self.firm(order.account), Ladder::wanted_by(&order));
-        let is_charged = self.share(firm, |it| it.levels) != Share::Unlimited
+        let is_charged = self.quota(firm, |it| it.levels) != Quota::Unlimited
             && wanted
                 .and_then(|(ladder, _)| self.crowded_room(ladder))
                 .or(self.crowded_all_or_none_room(&order))
                 .is_some();
         match is_charged {
-            true => self.shares.charges.insert(order.id, firm),
-            false => self.shares.charges.remove(&order.id),
+            true => self.quotas.charges.insert(order.id, firm),
+            false => self.quotas.charges.remove(&order.id),
         };
         self.live.push(order);
     }
@@ -119,7 +119,7 @@ impl ReferenceBook {
         let held = self.positions.keys().filter(|(other, _)| firm_of(*other) == firm_of(holder));
         free > 0
             && self
-                .share(firm_of(holder), |it| it.positions)
+                .quota(firm_of(holder), |it| it.positions)
                 .admits(held.count() as u32 + before, free)
     }
 
@@ -130,7 +130,7 @@ impl ReferenceBook {
             let mut changes =
                 backlog.waiting.iter().chain(backlog.leaving.as_ref().map(|it| &it.change));
             changes.all(|it| it.answer_to == SessionSlot::NONE)
-                && self.symbol(*id).custody == Custody::Own
+                && self.symbol(*id).move_state == MoveState::Own
                 && !self
                     .work
                     .cancels
@@ -138,7 +138,7 @@ impl ReferenceBook {
                     .any(|it| it.symbol == Some(*id) && it.why == CancelReason::MassAction)
                 && self.live.iter().all(|o| o.symbol != *id)
         };
-        self.shares.delisted.iter().copied().filter(is_spare).collect()
+        self.quotas.delisted.iter().copied().filter(is_spare).collect()
     }
 
     /// True if the table of symbols has room for this many new ones.
@@ -151,7 +151,7 @@ impl ReferenceBook {
         self.positions.retain(|(_, of), _| *of != symbol);
         let is_planned = self.plan.symbols.iter().any(|spec| spec.symbol == symbol);
         if self.symbols.contains_key(&symbol) && !is_planned {
-            self.shares.delisted.insert(symbol);
+            self.quotas.delisted.insert(symbol);
         }
     }
 
@@ -162,7 +162,7 @@ impl ReferenceBook {
         } else {
             let former = self.spare_symbols()[0];
             self.symbols.remove(&former);
-            self.shares.delisted.remove(&former);
+            self.quotas.delisted.remove(&former);
             let parties = self.sessions.values_mut().chain(self.accounts.values_mut());
             for party in parties.chain(self.firms.values_mut()) {
                 party.last_order.take_if(|(last, _)| last.symbol == former);
@@ -204,11 +204,11 @@ impl ReferenceBook {
 
     /// Encodes for a snapshot: the delisted symbols, each order's charged firm, `shares.since`,
     /// and the accounts that firms lost during a mass cancel.
-    pub(super) fn share_words(&self) -> Vec<u64> {
-        let mut words = Vec::from([self.shares.delisted.len() as u64]);
-        words.extend(self.shares.delisted.iter().map(|id| u64::from(id.0)));
+    pub(super) fn quota_words(&self) -> Vec<u64> {
+        let mut words = Vec::from([self.quotas.delisted.len() as u64]);
+        words.extend(self.quotas.delisted.iter().map(|id| u64::from(id.0)));
         words.extend(self.live.iter().map(|o| self.charged(o).map_or(0, |firm| u64::from(firm.0))));
-        words.extend(self.positions.keys().map(|key| self.shares.since[key]));
+        words.extend(self.positions.keys().map(|key| self.quotas.since[key]));
         words.push(self.work.disowned.len() as u64);
         words.extend(
             self.work

@@ -361,7 +361,7 @@ impl ReferenceBook {
                 self.party(holder).is_some() && !self.positions.contains_key(&(holder, symbol));
             if is_new && self.has_position_room(holder, 0) {
                 self.positions.insert((holder, symbol), 0);
-                self.shares.since.insert(
+                self.quotas.since.insert(
                     (holder, symbol),
                     if self.has(Feature::Adjustments) { since } else { 0 },
                 );

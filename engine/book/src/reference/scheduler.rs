@@ -1,14 +1,14 @@
 //! Spreads long work over several records, in the naive book. A record's *budget* is a fraction of
 //! a *step*, a fixed number of execution reports; a *look* (reading an order) uses some of it too.
-//! Ticks do the work that is left, and until then the symbol's new orders are *deferred*.
+//! Timer records do the work that is left, and until then the symbol's new orders are *deferred*.
 //!
 //! Source: RULES.md, "Steps".
 
 use super::ReferenceBook;
-use super::fillable_quantity::Bounds;
-use super::mass_cancel::{MassCancel, Walk};
+use super::fillable_quantity::PriceLimits;
+use super::mass_cancel::{Cursor, MassCancel};
 use super::order::Order;
-use super::phases::{Change, Leaving};
+use super::phases::{Change, RunningChange};
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use gavel_types::{
@@ -27,7 +27,7 @@ pub(super) struct Work {
     pub(super) cancels: Vec<MassCancel>,
     /// The accounts that a firm has lost during a mass cancel of its orders.
     pub(super) disowned: BTreeSet<(Account, FirmId)>,
-    /// The serial number of the mass cancel that a Tick worked on last.
+    /// The serial number of the mass cancel that a timer record worked on last.
     pub(super) served: u64,
     pub(super) backlogs: BTreeMap<SymbolId, Backlog>,
     pub(super) listed: VecDeque<SymbolId>,
@@ -46,8 +46,8 @@ pub(super) struct Backlog {
     /// The mass cancels up to this serial number have nothing left to cancel in the symbol.
     pub(super) cleaned: u64,
     /// The number of the mass cancel that is searching this symbol's orders, and its progress.
-    pub(super) cleaning: (u64, Walk),
-    pub(super) leaving: Option<Leaving>,
+    pub(super) cleaning: (u64, Cursor),
+    pub(super) leaving: Option<RunningChange>,
     pub(super) waiting: VecDeque<Change>,
 }
 
@@ -58,7 +58,7 @@ pub(super) struct Deferral {
     pub(super) after: u64,
     pub(super) is_passive: bool,
     /// If the order's matching was interrupted: its price bounds, and how many orders it has met.
-    pub(super) parked: Option<(Bounds, usize)>,
+    pub(super) parked: Option<(PriceLimits, usize)>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -118,7 +118,7 @@ impl ReferenceBook {
         }
     }
 
-    /// "A Tick does a sixteenth of a step each for expiries, mass cancels and symbols."
+    /// "A timer record does a sixteenth of a step each for expiries, mass cancels and symbols."
     pub(super) fn tick(&mut self) {
         if self.ends_call() {
             return;
@@ -184,7 +184,7 @@ impl ReferenceBook {
             .or(is_unclean.then_some(Action::Clean))
             .or_else(|| self.first_due(Some(symbol)).map(|order| Action::Expire(order.id)))
             .or(backlog.leaving.as_ref().map(|_| Action::Leave))
-            .or_else(|| self.first_stray(symbol).map(Action::Evict))
+            .or_else(|| self.first_out_of_band(symbol).map(Action::Evict))
             .or(first.filter(|it| it.1.parked.is_some()).map(|it| Action::Admit(it.0)))
             .or_else(|| {
                 self.elected(symbol).filter(|_| !self.is_halting(symbol)).map(Action::Elect)
@@ -193,7 +193,8 @@ impl ReferenceBook {
             .or(change.map(|_| Action::Change))
     }
 
-    /// Does a symbol's unfinished work while the budget lasts, and leaves the rest to Ticks.
+    /// Does a symbol's unfinished work while the budget lasts, and leaves the rest to timer
+    /// records.
     pub(super) fn work_on(&mut self, symbol: SymbolId) {
         while let Some(action) = self.next_action(symbol) {
             if !self.has_budget() {
@@ -246,7 +247,7 @@ impl ReferenceBook {
     }
 
     /// Interrupts an order's matching, and makes it the first deferred order, to be resumed later.
-    pub(super) fn park(&mut self, mut order: Order, sweep: (Bounds, usize)) {
+    pub(super) fn park(&mut self, mut order: Order, sweep: (PriceLimits, usize)) {
         order.deferral =
             Some(Deferral { after: self.work.serial, is_passive: false, parked: Some(sweep) });
         self.list(order.symbol);

@@ -83,10 +83,10 @@ impl ReferenceBook {
             order_words(order).into_iter().for_each(&mut put);
             work::deferral_words(order.deferral).into_iter().for_each(&mut put);
         }
-        self.share_words().into_iter().for_each(&mut put);
+        self.quota_words().into_iter().for_each(&mut put);
         self.save_ledger(out);
         let owed = self.live.iter().map(|it| self.owed.get(&(it.id.0 as u32)).unwrap_or(&0));
-        [&self.leapt].into_iter().chain(owed).for_each(|it| out.put(u64::from(*it).as_bytes()));
+        [&self.skipped].into_iter().chain(owed).for_each(|it| out.put(u64::from(*it).as_bytes()));
     }
 
     fn firm_words(&self) -> Vec<u64> {
@@ -128,7 +128,7 @@ fn symbol_words(symbol: &Symbol) -> [u64; 17] {
         bands.dynamic as u64,
         bands.action.code().into(),
         symbol.killed.into(),
-        symbol.custody as u64,
+        symbol.move_state as u64,
     ]
 }
 

@@ -63,7 +63,7 @@ impl ReferenceBook {
         if order.ord_type == OrdType::Market && is_empty && !order.is_unseen() {
             return Some(CancelReason::NoLiquidity);
         }
-        if self.exceeds_limits(order) || self.is_stray(order) {
+        if self.exceeds_limits(order) || self.is_out_of_band(order) {
             return Some(CancelReason::PriceBand);
         }
         let fills = || {

@@ -10,7 +10,7 @@ use super::risk::Party;
 use super::symbols::{Bands, Symbol};
 use super::{ReferenceBook, ensure};
 use crate::Holder;
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use crate::admin::symbol_move::rows::{
     DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, SessionRow, read,
 };
@@ -26,7 +26,7 @@ use gavel_types::{
 impl ReferenceBook {
     /// "No order of a frozen or staged symbol expires."
     pub(super) fn expiry(&self, order: &Order) -> Option<Nanos> {
-        let is_own = |symbol: &Symbol| symbol.custody == Custody::Own;
+        let is_own = |symbol: &Symbol| symbol.move_state == MoveState::Own;
         order.expire_time.filter(|_| self.symbols.get(&order.symbol).is_none_or(is_own))
     }
 
@@ -57,16 +57,16 @@ impl ReferenceBook {
             MoveStep::Freeze => {
                 self.work.stop = None;
                 self.work_on(id);
-                self.symbol_mut(id).custody = Custody::Frozen;
+                self.symbol_mut(id).move_state = MoveState::Frozen;
             }
-            MoveStep::Release if symbol.custody != Custody::Frozen || is_outdated(self) => {
+            MoveStep::Release if symbol.move_state != MoveState::Frozen || is_outdated(self) => {
                 return Err(No::Changed);
             }
-            MoveStep::Release | MoveStep::Discard => self.delete(id, Custody::Own),
-            MoveStep::Definition => self.delete(id, Custody::Staged),
+            MoveStep::Release | MoveStep::Discard => self.delete(id, MoveState::Own),
+            MoveStep::Definition => self.delete(id, MoveState::Staged),
             MoveStep::Thaw | MoveStep::Open => {
                 let was_overdue = self.is_overdue();
-                self.symbol_mut(id).custody = Custody::Own;
+                self.symbol_mut(id).move_state = MoveState::Own;
                 if row.step == MoveStep::Open {
                     self.backlog_mut(id).cleaned = self.work.serial;
                 }
@@ -77,7 +77,7 @@ impl ReferenceBook {
                         self.canceled(order, CancelReason::Killed, order.cl_ord_id);
                     }
                 }
-                self.list_strays(id);
+                self.schedule_out_of_band(id);
                 if !was_overdue {
                     self.expire();
                 }
@@ -95,7 +95,7 @@ impl ReferenceBook {
         ladders.iter().flatten().flatten().map(|&at| self.live[at].clone()).collect()
     }
 
-    fn delete(&mut self, id: SymbolId, custody: Custody) {
+    fn delete(&mut self, id: SymbolId, move_state: MoveState) {
         self.orders_of(id).iter().for_each(|order| self.free(order.id));
         self.live.retain(|order| order.symbol != id);
         self.positions
@@ -104,7 +104,7 @@ impl ReferenceBook {
             .for_each(|(_, net)| *net = 0);
         self.past.values_mut().for_each(|memory| memory.rows.retain(|row| row.symbol != id));
         let symbol = self.symbol_mut(id);
-        (symbol.phase, symbol.custody) = (TradingPhase::Closed, custody);
+        (symbol.phase, symbol.move_state) = (TradingPhase::Closed, move_state);
         symbol.drop_call();
     }
 

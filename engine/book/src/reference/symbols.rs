@@ -1,6 +1,6 @@
 //! A symbol's definition and trading state.
 
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use crate::auction::volatility_auction::Guards;
 use gavel_contract::SymbolSpec;
 use gavel_types::{
@@ -18,7 +18,7 @@ pub(super) struct Symbol {
     pub(super) bands: Bands,
     pub(super) guards: Guards,
     pub(super) killed: bool,
-    pub(super) custody: Custody,
+    pub(super) move_state: MoveState,
 }
 
 /// The fields of a symbol's definition.
@@ -92,7 +92,7 @@ impl Symbol {
             bands: Bands::NONE,
             guards: Guards::default(),
             killed: false,
-            custody: Custody::Own,
+            move_state: MoveState::Own,
         }
     }
 

@@ -5,7 +5,7 @@
 use super::ReferenceBook;
 use super::phases::Change;
 use super::symbols::Symbol;
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use core::ops::RangeInclusive;
 use gavel_types::TradingPhase::{self, Closed, ClosingAuction, Continuous, Halt, OpeningAuction};
 use gavel_types::{BandAction, Nanos, Price, SessionSlot, SymbolId, Width};
@@ -76,14 +76,14 @@ impl ReferenceBook {
         begins
     }
 
-    /// "A Tick after that time ends the call, and does nothing else." False if none is due.
+    /// "A timer record after that time ends the call, and does nothing else." False if none is due.
     pub(super) fn ends_call(&mut self) -> bool {
         let Some((ends, id)) = self.first_call().filter(|it| it.0 <= self.now) else {
             return false;
         };
         let (symbol, backlog) = (*self.symbol(id), self.backlog(id));
         let (closes, is_late) = (symbol.guards.call_closes, self.now.0 - ends.0 > 60_000_000_000);
-        let is_free = symbol.custody == Custody::Own
+        let is_free = symbol.move_state == MoveState::Own
             && backlog.leaving.is_none()
             && backlog.waiting.is_empty();
         if is_free && (closes || !is_late) {

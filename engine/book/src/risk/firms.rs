@@ -4,7 +4,7 @@
 //! Invariants: a firm is *tracked* from its first limit, kill switch or stop of order entry. Only
 //! then are its live orders and positions counted, so other firms' orders avoid that cost.
 //! Limits: [`FIRMS_MAX`] firms, which together own at most the `accounts_max` of [`Firms::new`].
-//! Not here: names and keys (the session layer's register), the checks (mod.rs).
+//! Not here: names and keys (the session layer's reference data), the checks (mod.rs).
 
 use crate::risk::{AccountIndex, Party, UNLIMITED};
 use alloc::vec;

@@ -141,12 +141,12 @@ impl Risk {
             None => accounts[of.index()].1.is_stale,
         });
         // An account that has lost its place is no longer tracked, and has nothing open either.
-        let mut uncounted = core::mem::take(&mut self.positions.uncounted);
-        uncounted.forget(|holder| match holder {
+        let mut pending = core::mem::take(&mut self.positions.pending);
+        pending.forget(|holder| match holder {
             Holder::Firm(firm) => self.firms.firm(firm).party.is_stale,
             Holder::Account(id) => self.account(id).is_none_or(|of| self.party(of).is_stale),
         });
-        self.positions.uncounted = uncounted;
+        self.positions.pending = pending;
         (self.recounted, self.is_involved) = (Slot(0), true);
     }
 

@@ -167,7 +167,7 @@ impl Book {
         if self.limits_in(of, order.book).position_max == 0 {
             return None;
         }
-        let open = self.uncounted_open(of, book, Slot::NIL);
+        let open = self.pending_open(of, book, Slot::NIL);
         Some(Position { key, account: of, book, net: 0, open, since: 0 }.held(side))
     }
 

@@ -25,13 +25,13 @@ const EMPTY: Entry = Entry { key: Key::of_account(Account(0), BookIndex(0)), ope
 
 /// A hash table with linear probing; its length is a power of two, and at most half is used.
 #[derive(Debug, Default)]
-pub(crate) struct Uncounted {
+pub(crate) struct PendingPositions {
     entries: Vec<Entry>,
     len: usize,
     has_overflowed: bool,
 }
 
-impl Uncounted {
+impl PendingPositions {
     pub(crate) fn new(positions_max: u32) -> Self {
         let entries = vec![EMPTY; (positions_max as usize * 2).max(2).next_power_of_two()];
         Self { entries, len: 0, has_overflowed: false }
@@ -121,7 +121,7 @@ mod tests {
         fn open_quantities_are_those_of_a_map_until_the_table_overflows(
             changes in prop::collection::vec((0..4_u32, 0..3_u32, 0..4_u64), 0..80),
         ) {
-            let (mut table, mut map, mut most) = (Uncounted::new(8), BTreeMap::new(), 0);
+            let (mut table, mut map, mut most) = (PendingPositions::new(8), BTreeMap::new(), 0);
             for (of, book, qty) in changes {
                 if qty == 3 {
                     table.forget(|it| it == Holder::Account(Account(of)));

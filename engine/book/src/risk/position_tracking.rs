@@ -5,11 +5,11 @@
 //! Inputs -> outputs: orders that begin, change, trade and end -> each party's counts.
 //! Invariants: unless a recount is under way, an order has RISK_TRACKED exactly if its account or
 //! its firm is tracked. No outcome depends on how far a recount has come.
-//! Limits: `accounts_max` accounts and `positions_max` positions. Each Tick continues a recount by
-//! a fixed number of order slots. A firm's recount reads all orders; an account's skips those
-//! of other accounts. If a stale party has a limit on live orders or position, its next order must
-//! finish the recount at once. To avoid that delay, the admin API starts tracking the party before
-//! it logs such a limit.
+//! Limits: `accounts_max` accounts and `positions_max` positions. Each timer record continues a
+//! recount by a fixed number of order slots. A firm's recount reads all orders; an account's skips
+//! those of other accounts. If a stale party has a limit on live orders or position, its next order
+//! must finish the recount at once. To avoid that delay, the admin API starts tracking the party
+//! before it logs such a limit.
 //! Not here: the checks (mod.rs).
 
 use crate::book::Book;
@@ -53,7 +53,7 @@ impl Book {
     /// Marks `party`, which gains or loses `account`, as stale if that account may have live
     /// orders.
     pub(crate) fn recount_for(&mut self, account: Account, party: AccountIndex) {
-        if self.orders.carried.may_have_orders(account) {
+        if self.orders.account_tags.may_have_orders(account) {
             self.risk.mark_stale(party);
             self.risk.sought.add(account);
         }
@@ -90,7 +90,7 @@ impl Book {
         }
         let (mut at, used, mut spent) = (self.risk.recounted.0, self.orders.used(), 0);
         while at < used && spent < slots {
-            let passed = self.orders.carried.unsought(Slot(at), self.risk.sought);
+            let passed = self.orders.account_tags.unsought(Slot(at), self.risk.sought);
             if passed == 0 {
                 self.recount_order(Slot(at));
             }
@@ -198,20 +198,20 @@ impl Book {
     /// Begins to count a position, for which the table has room.
     pub(crate) fn begin_position(&mut self, of: AccountIndex, book: BookIndex, aggressor: Slot) {
         let key = self.risk.key(of, book);
-        let open = self.uncounted_open(of, book, aggressor);
+        let open = self.pending_open(of, book, aggressor);
         self.count_holding(of, 1);
         let since = if self.has(Feature::Adjustments) { self.counters.trd_match } else { 0 };
         self.risk.positions.begin(Position { key, account: of, book, net: 0, open, since });
     }
 
     /// A party's open buy and sell quantities in a symbol in which it has no position entry yet.
-    pub(crate) fn uncounted_open(
+    pub(crate) fn pending_open(
         &self,
         of: AccountIndex,
         book: BookIndex,
         aggressor: Slot,
     ) -> [u64; 2] {
-        if let Some(open) = self.risk.positions.uncounted.open(self.risk.key(of, book)) {
+        if let Some(open) = self.risk.positions.pending.open(self.risk.key(of, book)) {
             return open;
         }
         let mut open = [0; 2];

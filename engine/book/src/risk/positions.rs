@@ -9,7 +9,7 @@
 use crate::Holder;
 use crate::instrument::symbol_book::BookIndex;
 use crate::risk::AccountIndex;
-use crate::risk::pending_positions::Uncounted;
+use crate::risk::pending_positions::PendingPositions;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch_whole;
@@ -106,7 +106,7 @@ pub(crate) struct Positions {
     places: Vec<PositionIndex>,
     /// The current limit on positions, at most the allocated capacity.
     limit: u32,
-    pub(crate) uncounted: Uncounted,
+    pub(crate) pending: PendingPositions,
 }
 
 const fn of(side: Side) -> usize {
@@ -120,8 +120,8 @@ impl Positions {
     pub(crate) fn new(positions_max: u32) -> Self {
         let places = (positions_max as usize * 2).max(2).next_power_of_two();
         let list = Vec::with_capacity(positions_max as usize);
-        let uncounted = Uncounted::new(positions_max);
-        Self { list, places: vec![PositionIndex::NONE; places], limit: positions_max, uncounted }
+        let pending = PendingPositions::new(positions_max);
+        Self { list, places: vec![PositionIndex::NONE; places], limit: positions_max, pending }
     }
 
     /// Sets the maximum number of positions.
@@ -198,7 +198,7 @@ impl Positions {
             self.places[at] = place;
         }
         let ended = self.list.swap_remove(place.index());
-        self.uncounted.change(key, |open| *open = ended.open);
+        self.pending.change(key, |open| *open = ended.open);
         true
     }
 
@@ -212,7 +212,7 @@ impl Positions {
         assert!(place == PositionIndex::NONE, "a position is counted once");
         self.places[at] = PositionIndex(self.list.len() as u32);
         self.list.push(position);
-        self.uncounted.change(position.key, |open| *open = [0; 2]);
+        self.pending.change(position.key, |open| *open = [0; 2]);
     }
 
     /// Records that an order's open quantity changed from `from` to `to`.
@@ -220,7 +220,7 @@ impl Positions {
         match self.find_mut(key) {
             Some(position) => position.opened(side, from, to),
             None => {
-                self.uncounted.change(key, |open| open[of(side)] = open[of(side)] - from.0 + to.0)
+                self.pending.change(key, |open| open[of(side)] = open[of(side)] - from.0 + to.0)
             }
         }
     }
@@ -246,7 +246,7 @@ impl Positions {
 
     pub(crate) fn memory_bytes(&self) -> usize {
         self.list.capacity() * size_of::<Position>()
-            + self.uncounted.memory_bytes()
+            + self.pending.memory_bytes()
             + self.places.capacity() * size_of::<PositionIndex>()
     }
 }

@@ -5,15 +5,16 @@
 //! Invariants: a symbol trades only when no mass cancel and no expiry has anything left to do in
 //! it. Its deferred orders and phase changes take effect in the order of the log.
 //! Limits: [`CHANGES_MAX`] phase changes; as many deferred orders as there are order slots.
-//! Not here: budgets and Ticks (steps.rs), the stages of a phase change (auction/phase_change.rs).
+//! Not here: budgets and timer records (steps.rs), the stages of a phase change
+//! (auction/phase_change.rs).
 //! Source: RULES.md, *Steps*.
 
-use crate::auction::phase_change::{Change, Leaving, Stage};
+use crate::auction::phase_change::{Change, RunningChange, Stage};
 use crate::book::{Book, Step, Task};
 use crate::instrument::symbol_book::BookIndex;
 use crate::matching::sweep::{Parked, Sweep};
 use crate::reports::Emit;
-use crate::scheduler::mass_cancel::Walk;
+use crate::scheduler::mass_cancel::Cursor;
 use crate::scheduler::steps::{ACTIONS_PER_PAUSE, LOOKS_PER_REPORT};
 use crate::tables::levels::LevelId;
 use crate::tables::orders::{DEFERRED, Slot, flag};
@@ -39,7 +40,7 @@ pub(crate) struct Backlog {
     pub(crate) cleaned: u64,
     /// The serial number of the mass cancel that is searching this symbol's orders now.
     pub(crate) cleaning: u64,
-    pub(crate) walk: Walk,
+    pub(crate) cursor: Cursor,
     /// The first and the last deferred order. They form a linked list, as the orders of a price
     /// level do.
     pub(crate) head: Slot,
@@ -47,7 +48,7 @@ pub(crate) struct Backlog {
     /// How far the first deferred order had traded, if its matching was interrupted.
     pub(crate) parked: Parked,
     /// The phase change that is under way.
-    pub(crate) leaving: Leaving,
+    pub(crate) leaving: RunningChange,
     /// The phase changes that wait, oldest first.
     pub(crate) waiting: [Change; CHANGES_MAX],
     pub(crate) waiting_count: u8,
@@ -59,11 +60,11 @@ impl Backlog {
     pub(crate) const EMPTY: Self = Self {
         cleaned: 0,
         cleaning: 0,
-        walk: Walk::START,
+        cursor: Cursor::START,
         head: Slot::NIL,
         tail: Slot::NIL,
         parked: Parked::NONE,
-        leaving: Leaving::NONE,
+        leaving: RunningChange::NONE,
         waiting: [Change::NONE; CHANGES_MAX],
         waiting_count: 0,
         is_listed: false,
@@ -84,7 +85,7 @@ impl Backlog {
     /// Drops all unfinished phase changes. No session may be waiting for an answer to one.
     pub(crate) fn drop_changes(&mut self) {
         (self.leaving, self.waiting, self.waiting_count) =
-            (Leaving::NONE, [Change::NONE; CHANGES_MAX], 0);
+            (RunningChange::NONE, [Change::NONE; CHANGES_MAX], 0);
     }
 
     /// For each phase change, the session that awaits its answer, or `SessionSlot::NONE`.
@@ -136,7 +137,7 @@ impl Book {
     /// True if a request for the symbol must wait behind its work.
     #[inline]
     pub(crate) fn is_busy(&self, book: BookIndex) -> bool {
-        !self.is_calm && self.next_action(book).is_some()
+        !self.is_idle && self.next_action(book).is_some()
     }
 
     /// True if the symbol has no live order and no phase change to finish.
@@ -144,7 +145,8 @@ impl Book {
         self.books[book.index()].live == 0 && self.backlog(book).changes().next().is_none()
     }
 
-    /// True if the symbol has a backlog or a stop order to trigger, but is not queued for Ticks.
+    /// True if the symbol has a backlog or a stop order to trigger, but is not queued for timer
+    /// records.
     pub(crate) fn has_forgotten_work(&self, book: BookIndex) -> bool {
         let backlog = self.backlog(book);
         let has_work = backlog.head != Slot::NIL || backlog.changes().next().is_some();
@@ -180,7 +182,7 @@ impl Book {
         if backlog.leaving.stage != Stage::None {
             return Some(Action::Leave);
         }
-        if let Some(slot) = self.first_stray(book) {
+        if let Some(slot) = self.first_out_of_band(book) {
             return Some(Action::Evict(slot));
         }
         let may_elect = !backlog.parked.is_parked && !self.is_halting(book);
@@ -198,7 +200,8 @@ impl Book {
         }
     }
 
-    /// Works on a symbol's backlog while the record's budget lasts. The rest is left to Ticks.
+    /// Works on a symbol's backlog while the record's budget lasts. The rest is left to timer
+    /// records.
     pub(crate) fn work_on(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) -> Step {
         for _ in 0..ACTIONS_PER_PAUSE {
             let Some(action) = self.next_action(book) else { return Step::Done };
@@ -248,7 +251,7 @@ impl Book {
         }
     }
 
-    /// Leaves the rest of a symbol's work to Ticks.
+    /// Leaves the rest of a symbol's work to timer records.
     pub(crate) fn list(&mut self, book: BookIndex) -> Step {
         if !core::mem::replace(&mut self.backlog_mut(book).is_listed, true) {
             self.work.listed.push_back(book);

@@ -28,13 +28,13 @@ const PASSED_PER_LOOK: usize = 16;
 /// A place in the sessions' lists of orders.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
 #[repr(C)]
-pub(crate) struct Walk {
+pub(crate) struct Cursor {
     pub(crate) session: SessionSlot,
     /// The session's last order that was examined and stays; NIL if there is none.
     pub(crate) kept: Slot,
 }
 
-impl Walk {
+impl Cursor {
     pub(crate) const START: Self = Self { session: SessionSlot(0), kept: Slot::NIL };
 }
 
@@ -50,7 +50,7 @@ pub(crate) struct MassCancel {
     /// The ids that an order in scope has; 0 for any.
     order_id: OrderId,
     cl_ord_id: ClOrdId,
-    pub(crate) walk: Walk,
+    pub(crate) cursor: Cursor,
     /// The scope. Each part is NONE (for the side, 0) if it takes in all.
     pub(crate) session: SessionSlot,
     pub(crate) book: BookIndex,
@@ -77,7 +77,7 @@ impl MassCancel {
             participant: Participant { firm: 0, key_id: 0 },
             order_id: OrderId(0),
             cl_ord_id: ClOrdId(0),
-            walk: Walk::START,
+            cursor: Cursor::START,
             session: SessionSlot::NONE,
             book: BookIndex::NONE,
             firm: FirmId::NONE,
@@ -105,9 +105,9 @@ impl MassCancel {
     }
 
     /// Where a walk over its orders begins.
-    fn start(&self) -> Walk {
+    fn start(&self) -> Cursor {
         let is_of_all = self.session == SessionSlot::NONE;
-        if is_of_all { Walk::START } else { Walk { session: self.session, ..Walk::START } }
+        if is_of_all { Cursor::START } else { Cursor { session: self.session, ..Cursor::START } }
     }
 
     fn covers(&self, book: BookIndex) -> bool {
@@ -175,9 +175,9 @@ impl Book {
     /// Condemns the orders in scope, and cancels as many as the budget allows.
     pub(crate) fn begin_mass_cancel(&mut self, mass: MassCancel) -> Step {
         let (serial, at) = (self.next_serial(), self.work.cancels.len());
-        self.work.cancels.push_back(MassCancel { serial, walk: mass.start(), ..mass });
+        self.work.cancels.push_back(MassCancel { serial, cursor: mass.start(), ..mass });
         self.work.owe(mass.answer_to, 1);
-        self.is_calm = false;
+        self.is_idle = false;
         if at == MASS_CANCELS_MAX {
             self.lift_budget();
         }
@@ -191,8 +191,8 @@ impl Book {
                 return Step::Done;
             }
             let mass = self.work.cancels[at];
-            let mut walk = mass.walk;
-            let (slot, looks) = self.next_in_walk(&mass, mass.book, &mut walk);
+            let mut cursor = mass.cursor;
+            let (slot, looks) = self.next_in_walk(&mass, mass.book, &mut cursor);
             let is_silent = slot == Slot::NIL && mass.answer_to == SessionSlot::NONE;
             // The trades of an uncross were decided when the call ended, so they come first.
             let book = (slot != Slot::NIL).then(|| self.orders.order(slot).book);
@@ -205,11 +205,11 @@ impl Book {
                 self.end_mass_cancel(at, emit);
                 return Step::Done;
             }
-            self.work.cancels[at].walk = walk;
+            self.work.cancels[at].cursor = cursor;
             if let Some(book) = uncrossing.filter(|_| self.condemns(&mass, slot)) {
                 self.leave(book, emit);
             } else if !self.cancel_if_condemned(at, slot, emit) {
-                (self.work.cancels[at].walk.kept, self.work.has_cursors) = (slot, true);
+                (self.work.cancels[at].cursor.kept, self.work.has_cursors) = (slot, true);
             }
         }
         self.pause(Task::MassCancel(at))
@@ -224,28 +224,29 @@ impl Book {
             self.backlog_mut(book).cleaned = self.work.serial;
             return self.look(1 + (passed / PASSED_PER_LOOK) as u64);
         };
-        let mut walk = if backlog.cleaning == mass.serial { backlog.walk } else { mass.start() };
-        let (slot, looks) = self.next_in_walk(&mass, book, &mut walk);
+        let mut cursor =
+            if backlog.cleaning == mass.serial { backlog.cursor } else { mass.start() };
+        let (slot, looks) = self.next_in_walk(&mass, book, &mut cursor);
         self.look(looks + (passed / PASSED_PER_LOOK) as u64);
         if slot != Slot::NIL && !self.cancel_if_condemned(first + passed, slot, emit) {
-            walk.kept = slot;
+            cursor.kept = slot;
         }
         let backlog = self.backlog_mut(book);
-        (backlog.cleaned, backlog.cleaning, backlog.walk) = match slot {
-            Slot::NIL => (mass.serial, 0, Walk::START),
-            _ => (mass.serial - 1, mass.serial, walk),
+        (backlog.cleaned, backlog.cleaning, backlog.cursor) = match slot {
+            Slot::NIL => (mass.serial, 0, Cursor::START),
+            _ => (mass.serial - 1, mass.serial, cursor),
         };
     }
 
     /// Moves a walk to its next order, within a symbol unless `book` is NONE. Returns that order or
     /// NIL, and the looks that it took: one, and one for each further session that has orders.
-    fn next_in_walk(&self, mass: &MassCancel, book: BookIndex, walk: &mut Walk) -> (Slot, u64) {
+    fn next_in_walk(&self, mass: &MassCancel, book: BookIndex, cursor: &mut Cursor) -> (Slot, u64) {
         if mass.order_id != OrderId(0) {
             let named = self.orders.find(mass.order_id).filter(|slot| {
-                walk.kept == Slot::NIL
+                cursor.kept == Slot::NIL
                     && [BookIndex::NONE, self.orders.order(*slot).book].contains(&book)
             });
-            walk.session = named.map_or(walk.session, |slot| self.orders.order(slot).session);
+            cursor.session = named.map_or(cursor.session, |slot| self.orders.order(slot).session);
             return (named.unwrap_or(Slot::NIL), 1);
         }
         let lists = &self.session_orders;
@@ -254,15 +255,15 @@ impl Book {
         let mut looks = 0;
         loop {
             looks += 1;
-            let slot = match (book, walk.kept) {
-                _ if !self.takes_in(mass, walk.session) => Slot::NIL,
-                (BookIndex::NONE, Slot::NIL) => lists.first(walk.session),
+            let slot = match (book, cursor.kept) {
+                _ if !self.takes_in(mass, cursor.session) => Slot::NIL,
+                (BookIndex::NONE, Slot::NIL) => lists.first(cursor.session),
                 (BookIndex::NONE, kept) => lists.after(kept),
-                (book, kept) => self.next_in_symbol((walk.session, book), kept),
+                (book, kept) => self.next_in_symbol((cursor.session, book), kept),
             };
-            let mut later = (walk.session.0 + 1..end).map(SessionSlot);
+            let mut later = (cursor.session.0 + 1..end).map(SessionSlot);
             match (slot == Slot::NIL).then(|| later.find(is_next)).flatten() {
-                Some(session) => *walk = Walk { session, kept: Slot::NIL },
+                Some(session) => *cursor = Cursor { session, kept: Slot::NIL },
                 None => return (slot, looks),
             }
         }
@@ -331,7 +332,7 @@ impl Book {
     ) -> bool {
         let (mass, order) = (self.work.cancels[at], *self.orders.order(slot));
         let ends =
-            self.condemns(&mass, slot) && self.books[order.book.index()].custody.admit_cancel();
+            self.condemns(&mass, slot) && self.books[order.book.index()].move_state.admit_cancel();
         if ends {
             let is_request = mass.why == CancelReason::MassAction && !mass.has_participant;
             let request = if is_request { ClOrdId(mass.request_id) } else { order.cl_ord_id };
@@ -392,13 +393,13 @@ impl Book {
             }
             before
         };
-        let walk = &mut self.work.backlogs[book.index()].walk;
-        if walk.kept == slot {
-            walk.kept = before(book);
+        let cursor = &mut self.work.backlogs[book.index()].cursor;
+        if cursor.kept == slot {
+            cursor.kept = before(book);
         }
         if self.work.has_cursors {
-            for mass in self.work.cancels.iter_mut().filter(|mass| mass.walk.kept == slot) {
-                mass.walk.kept = before(mass.book);
+            for mass in self.work.cancels.iter_mut().filter(|mass| mass.cursor.kept == slot) {
+                mass.cursor.kept = before(mass.book);
             }
         }
     }

@@ -1,8 +1,8 @@
 //! Expires orders at their ExpireTime.
 //!
 //! Inputs -> outputs: the time of a record -> a Canceled (Expired) for each order that is due.
-//! Invariants: an order that is due does not trade. What a record's budget leaves, later Ticks
-//! expire, and each symbol before it trades again (backlog.rs).
+//! Invariants: an order that is due does not trade. What a record's budget leaves, later timer
+//! records expire, and each symbol before it trades again (backlog.rs).
 //! Not here: the end of day orders (auction/phase_change.rs).
 
 use crate::book::Book;

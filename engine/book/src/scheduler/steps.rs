@@ -1,7 +1,8 @@
 //! Spreads long work over several records. Each record has a *budget*, and does one *step*: as much
-//! as that budget allows. Later Ticks continue the rest.
+//! as that budget allows. Later timer records continue the rest.
 //!
-//! Inputs -> outputs: a Tick -> a step each of expiries, mass cancels and symbols' backlogs.
+//! Inputs -> outputs: a timer record -> a step each of expiries, mass cancels and symbols'
+//! backlogs.
 //! Invariants: a budget counts reports and *looks* (reads of orders), which follow from the log, so
 //! every node ends a step at the same place. Before version 5 of the rules no budget runs out.
 //! Limits: the budgets in budgets.rs.
@@ -42,13 +43,13 @@ pub(crate) struct Work {
     pub(crate) cancels: VecDeque<MassCancel>,
     /// The accounts that a firm has lost during a mass cancel of its orders, ascending.
     pub(crate) disowned: Vec<(Account, FirmId)>,
-    /// The serial number of the mass cancel that a Tick worked on last.
+    /// The serial number of the mass cancel that a timer record worked on last.
     pub(crate) served: u64,
     /// True if an unfinished mass cancel may point at a live order, as the place at which to
     /// resume.
     pub(crate) has_cursors: bool,
     pub(crate) backlogs: Vec<Backlog>,
-    /// The symbols whose work ran out of budget, in the order in which Ticks serve them.
+    /// The symbols whose work ran out of budget, in the order in which timer records serve them.
     pub(crate) listed: VecDeque<BookIndex>,
     /// The [`crate::scheduler::backlog::Deferral`] of each order that waits in a backlog, by the
     /// order's slot.
@@ -80,9 +81,9 @@ struct Watch {
     ended: i64,
 }
 
-/// The part of a Tick that comes next.
+/// The part of a timer record that comes next.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum TickStage {
+pub(crate) enum TimerStage {
     Expiries,
     MassCancels,
     Symbols,
@@ -110,14 +111,14 @@ impl Work {
         }
     }
 
-    /// True if a Tick would have something to do.
+    /// True if a timer record would have something to do.
     pub(crate) fn is_pending(&self) -> bool {
         self.is_overdue || !self.cancels.is_empty() || !self.listed.is_empty()
     }
 
-    /// True if deferred orders wait for mass cancels to finish in their symbol. Ticks then serve
-    /// that symbol instead of the mass cancels: a client may repeat a mass cancel as soon as it is
-    /// answered, and the deferred orders would wait for ever.
+    /// True if deferred orders wait for mass cancels to finish in their symbol. Timer records then
+    /// serve that symbol instead of the mass cancels: a client may repeat a mass cancel as soon as
+    /// it is answered, and the deferred orders would wait for ever.
     fn holds_up_orders(&self) -> bool {
         let mut backlogs = self.listed.iter().map(|book| &self.backlogs[book.index()]);
         self.cancels.back().is_some_and(|newest| {
@@ -247,46 +248,50 @@ impl Book {
     pub(crate) fn end_call(&mut self) {
         self.end_metering();
         self.work.is_overdue = self.timers.first_due(self.now).is_some();
-        self.is_calm = !self.work.is_pending() && !self.risk.is_recounting();
-        self.takes_fast_path = self.is_calm && self.has_fast_path && !self.funds.is_on;
+        self.is_idle = !self.work.is_pending() && !self.risk.is_recounting();
+        self.takes_fast_path = self.is_idle && self.has_fast_path && !self.funds.is_on;
     }
 
-    /// Ends a timed call, or else starts a Tick's three steps.
-    pub(crate) fn begin_tick(&mut self) -> Step {
+    /// Ends a timed call, or else starts a timer record's three steps.
+    pub(crate) fn begin_timer(&mut self) -> Step {
         if let Some(step) = self.end_due_call() {
             return step;
         }
         self.halted = None;
-        if self.is_calm {
+        if self.is_idle {
             return Step::Done;
         }
         self.recount_step();
-        self.tick_stage(TickStage::Expiries)
+        self.timer_stage(TimerStage::Expiries)
     }
 
-    fn tick_stage(&mut self, stage: TickStage) -> Step {
-        self.grant(self.bounds.tick_step);
-        self.continue_with(Task::Tick(stage))
+    fn timer_stage(&mut self, stage: TimerStage) -> Step {
+        self.grant(self.bounds.timer_step);
+        self.continue_with(Task::Timer(stage))
     }
 
-    /// Continues a Tick. Mass cancels and symbols take turns while the budget lasts.
-    pub(crate) fn tick(&mut self, stage: TickStage, emit: &mut Emit<'_, impl Outbox>) -> Step {
+    /// Continues a timer record. Mass cancels and symbols take turns while the budget lasts.
+    pub(crate) fn continue_timer(
+        &mut self,
+        stage: TimerStage,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
         let next = match stage {
-            TickStage::Expiries if !self.expire(emit) => return self.pause(Task::Tick(stage)),
-            TickStage::Expiries if self.work.holds_up_orders() => {
-                return self.tick_stage(TickStage::Symbols);
+            TimerStage::Expiries if !self.expire(emit) => return self.pause(Task::Timer(stage)),
+            TimerStage::Expiries if self.work.holds_up_orders() => {
+                return self.timer_stage(TimerStage::Symbols);
             }
-            TickStage::Expiries => return self.tick_stage(TickStage::MassCancels),
-            TickStage::MassCancels if !self.has_budget() || self.work.cancels.is_empty() => {
-                return self.tick_stage(TickStage::Symbols);
+            TimerStage::Expiries => return self.timer_stage(TimerStage::MassCancels),
+            TimerStage::MassCancels if !self.has_budget() || self.work.cancels.is_empty() => {
+                return self.timer_stage(TimerStage::Symbols);
             }
-            TickStage::MassCancels => {
+            TimerStage::MassCancels => {
                 let Work { cancels, served, .. } = &mut self.work;
                 let at = cancels.partition_point(|it| it.serial <= *served) % cancels.len();
                 *served = cancels[at].serial;
                 Task::MassCancel(at)
             }
-            TickStage::Symbols => {
+            TimerStage::Symbols => {
                 // The session layer tells of one changed phase after each record.
                 let has_budget = self.has_budget() && self.halted.is_none();
                 let Some(book) = self.work.listed.pop_front_if(|_| has_budget) else {
@@ -297,7 +302,7 @@ impl Book {
                 Task::Work(book)
             }
         };
-        self.first_then(next, Task::Tick(stage))
+        self.first_then(next, Task::Timer(stage))
     }
 
     /// Cancels the answers that unfinished work owes to `session`, which has ended.

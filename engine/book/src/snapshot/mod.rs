@@ -179,7 +179,7 @@ layout! {
         dynamic: Price,
         is_killed: u8,
         /// A `Custody` code; 0 before version 3 of the rules.
-        custody: u8,
+        move_state: u8,
         /// 1 if a new symbol may take its place; 0 before version 5 of the rules.
         is_delisted: u8,
         /// 1 if the section of guards has a row for it; 0 before version 5 of the rules.
@@ -359,7 +359,7 @@ impl SymbolRow {
             high: *high,
             dynamic: *dynamic,
             is_killed: book.is_killed.into(),
-            custody: book.custody as u8,
+            move_state: book.move_state as u8,
             is_delisted: is_delisted.into(),
             has_guards: (book.guards != <_>::default()).into(),
             has_product: (rules.product() != <_>::default()).into(),

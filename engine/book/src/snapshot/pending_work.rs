@@ -5,11 +5,11 @@
 //! SectionHead mass cancels  a MassCancel each, oldest first
 //! SectionHead backlogs      a BacklogRow for each symbol that has one, in the order of the symbols
 //! SectionHead deferrals     a Deferral for each deferred order, in the order of their rows
-//! SectionHead listed        the symbols with work left, in the order in which Ticks resume it
-//! SectionHead disowned      each account that a firm lost during its mass cancel, and that firm
+//! SectionHead listed        the symbols with work left, in the order in which timer records resume
+//! it SectionHead disowned      each account that a firm lost during its mass cancel, and that firm
 //! SectionHead since         for each position, the last TrdMatchID before it was counted
-//! SectionHead scoped        the scoped limits, ascending
-//! SectionHead owed          after a leap of ids: the generations that each used slot must skip
+//! SectionHead scoped        the scoped limits, ascending SectionHead owed          after a skip of
+//! ids: the generations that each used slot must skip
 //! ```
 //!
 //! Invariants: every order, symbol and session that a restored row names exists.
@@ -18,9 +18,9 @@ use super::{Head, Section, check, put_rows, take_rows};
 use crate::book::Book;
 use crate::instrument::symbol_book::BookIndex;
 use crate::scheduler::backlog::{Backlog, CHANGES_MAX, Deferral};
-use crate::scheduler::mass_cancel::{MassCancel, Walk};
+use crate::scheduler::mass_cancel::{Cursor, MassCancel};
 use crate::scheduler::steps::MASS_CANCELS_MAX;
-use crate::tables::id_skip::LEAPT_MAX;
+use crate::tables::id_skip::SKIPPED_MAX;
 use crate::tables::orders::{Slot, flag};
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSink, StateSource};
@@ -42,7 +42,7 @@ pub(super) struct WorkHead {
     listed: u32,
     disowned: u32,
     /// The generations that every order slot has skipped.
-    pub(super) leapt: u32,
+    pub(super) skipped: u32,
     scoped: u32,
     /// 1 if the snapshot has the sections of the ledger.
     pub(super) has_ledger: u32,
@@ -64,9 +64,9 @@ impl WorkHead {
     pub(super) fn of(book: &Book) -> Option<Self> {
         let work = &book.work;
         let has_since = book.risk.positions.list().iter().any(|it| it.since != 0);
-        let (leapt, scoped) = (book.orders.leapt(), book.risk.scoped.len() as u32);
+        let (skipped, scoped) = (book.orders.skipped(), book.risk.scoped.len() as u32);
         let has_ledger = u32::from(book.has_ledger());
-        (work.serial != 0 || work.is_pending() || has_since || leapt | scoped | has_ledger != 0)
+        (work.serial != 0 || work.is_pending() || has_since || skipped | scoped | has_ledger != 0)
             .then(|| Self {
                 serial: work.serial,
                 served: work.served,
@@ -75,7 +75,7 @@ impl WorkHead {
                 deferred: deferred(book).count() as u32,
                 listed: work.listed.len() as u32,
                 disowned: work.disowned.len() as u32,
-                leapt,
+                skipped,
                 scoped,
                 has_ledger,
             })
@@ -92,7 +92,7 @@ impl WorkHead {
         let since = book.risk.positions.list().iter().map(|position| position.since);
         put_rows(out, Section::PositionsSince, since.len() as u32, since);
         put_rows(out, Section::Scoped, self.scoped, book.risk.scoped.iter().copied());
-        if self.leapt > 0 {
+        if self.skipped > 0 {
             let owed = book.orders.owed();
             put_rows(out, Section::Owed, owed.len() as u32, owed.iter().copied());
         }
@@ -105,7 +105,7 @@ impl WorkHead {
             && work.serial <= SERIAL_MAX
             && work.cancels as usize <= MASS_CANCELS_MAX
             && work.deferred <= head.live
-            && work.leapt <= LEAPT_MAX
+            && work.skipped <= SKIPPED_MAX
             && work.has_ledger <= 1;
         check(fits, "a counter is out of range").map(|()| work)
     }
@@ -160,7 +160,7 @@ impl WorkHead {
         })?;
         self.take_parties(book, from)?;
         take_scoped(book, self.scoped, from)?;
-        if self.leapt > 0 { take_owed(book, from) } else { Ok(()) }
+        if self.skipped > 0 { take_owed(book, from) } else { Ok(()) }
     }
 
     fn take_parties(&self, book: &mut Book, from: &mut impl StateSource) -> Result<(), BadState> {
@@ -223,7 +223,7 @@ fn backlog_rows(book: &Book) -> impl Iterator<Item = BacklogRow> + '_ {
             backlog.cleaned = 0;
         }
         if cancels.binary_search_by_key(&backlog.cleaning, |mass| mass.serial).is_err() {
-            (backlog.cleaning, backlog.walk) = (0, Walk::START);
+            (backlog.cleaning, backlog.cursor) = (0, Cursor::START);
         }
         BacklogRow { backlog, book: place, reserved: 0 }
     });
@@ -236,7 +236,7 @@ fn is_session_or_none(book: &Book, session: SessionSlot) -> bool {
 
 /// True if a mass cancel's saved progress is valid: `session` is in range, and `kept` is NIL or a
 /// live order of that session in the symbol `within` (NONE for any).
-fn is_walk(book: &Book, Walk { session, kept }: Walk, within: BookIndex) -> bool {
+fn is_walk(book: &Book, Cursor { session, kept }: Cursor, within: BookIndex) -> bool {
     let is_kept = || {
         let node = book.orders.node(kept);
         node.is_live()
@@ -254,7 +254,7 @@ fn take_mass_cancel(book: &mut Book, mass: MassCancel) -> Option<()> {
         && is_session_or_none(book, mass.session)
         && is_session_or_none(book, mass.answer_to)
         && mass.affected <= book.orders.capacity()
-        && is_walk(book, mass.walk, mass.book);
+        && is_walk(book, mass.cursor, mass.book);
     is_sound.then(|| {
         book.work.has_cursors = true;
         book.work.owe(mass.answer_to, 1);
@@ -279,7 +279,7 @@ fn take_backlog(
     let is_aggressor = || !book.orders.order(head).is(flag::WAITS | flag::ALL_OR_NONE);
     let is_sound = usize::from(backlog.waiting_count) <= CHANGES_MAX
         && backlog.cleaned <= book.work.serial
-        && is_walk(book, backlog.walk, place)
+        && is_walk(book, backlog.cursor, place)
         && leaving.search.is_sound()
         && (leaving.at == Slot::NIL || is_resting(leaving.at))
         && (!is_priced || symbol.rules.is_legal_price(symbol.rules.price(leaving.ticks)))

@@ -15,11 +15,11 @@ mod parties;
 use super::pending_work::WorkHead;
 use super::{CHUNK_ROWS, Head, Head2, OrderRow, Section, SymbolRow, SymbolRow1};
 use super::{VERSION, VERSION_WITH_WORK, check, planned, take_rows};
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use crate::auction::volatility_auction::Guards;
 use crate::book::Book;
 use crate::instrument::definition::Rules;
-use crate::instrument::symbol_book::{Bands, BookIndex, Places, SymbolBook};
+use crate::instrument::symbol_book::{Bands, BookIndex, SymbolBook, SymbolIndex};
 use crate::reports::Counters;
 use crate::tables::orders::Slot;
 use alloc::vec::Vec;
@@ -57,7 +57,7 @@ pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<()
     } else {
         take_symbols_1(book, &head, from)?;
     }
-    book.orders.leap(work.map_or(0, |work| work.leapt));
+    book.orders.skip_ids(work.map_or(0, |work| work.skipped));
     take_generations(book, &head, from)?;
     take_freed(book, &head, from)?;
     orders::take(book, (&head, &head2), work.map_or(0, |work| work.deferred), from)?;
@@ -85,7 +85,7 @@ pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<()
     book.now = Nanos(head2.now);
     work.map_or(Ok(()), |work| work.take_sections(book, from))?;
     let is_served = book.book_indices().all(|place| !book.has_forgotten_work(place));
-    check(is_served, "a symbol has work that no Tick would do")?;
+    check(is_served, "a symbol has work that no timer record would do")?;
     book.end_call();
     Ok(())
 }
@@ -141,7 +141,7 @@ fn take_symbols_1(
 /// Restores the symbols as they were saved. The plan's symbols must come first.
 fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Result<(), BadState> {
     let (mut taken, mut guarded, mut products) = (0, Vec::new(), Vec::new());
-    book.places = Places::new(book.books.capacity() as u32);
+    book.places = SymbolIndex::new(book.books.capacity() as u32);
     take_rows(from, Section::Symbols, head.symbols, |rows: &[SymbolRow]| {
         for row in rows {
             let planned = book.books.get(taken).map(|book| book.rules.symbol);
@@ -154,7 +154,7 @@ fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Re
                     .of("symbol", row.symbol.0.into()),
             )?;
             book.places.insert(row.symbol, BookIndex(taken as u32));
-            book.timers.suspend(BookIndex(taken as u32), symbol.custody != Custody::Own);
+            book.timers.suspend(BookIndex(taken as u32), symbol.move_state != MoveState::Own);
             match book.books.get_mut(taken) {
                 Some(planned) => *planned = symbol,
                 None => book.books.push(symbol),
@@ -232,7 +232,7 @@ fn symbol_of(book: &Book, row: &SymbolRow, place: BookIndex) -> Option<SymbolBoo
     symbol.set_bands(Bands { low, high, dynamic, action }, <_>::default());
     (symbol.reference, symbol.last) = (row.reference, row.last);
     symbol.is_killed = row.is_killed == 1;
-    symbol.custody = Custody::from_code(row.custody.into())?;
+    symbol.move_state = MoveState::from_code(row.move_state.into())?;
     let are_prices = rules.takes_reference(row.reference.min(row.last));
     let are_bands = symbol.bands.are_valid(rules.is_signed());
     // The encoding is canonical, so a valid row must re-encode to the same bytes.

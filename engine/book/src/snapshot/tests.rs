@@ -76,12 +76,12 @@ impl Outbox for Heap {
 }
 
 /// A book under test, and the index of its last record.
-struct Desk {
+struct Harness {
     book: Book,
     index: u64,
 }
 
-impl Desk {
+impl Harness {
     fn of(book: Book) -> Self {
         Self { book, index: 0 }
     }
@@ -182,43 +182,43 @@ fn kill(scope: KillScope, target: u32, action: KillAction) -> Command {
 /// free again, in this order; 9 is retired; 10 and 11 were never used. Session 1 and account 70
 /// have limits, account 71 a kill switch; account 70's position in symbol 1 is tracked.
 fn sound() -> Book {
-    let mut desk = Desk::of(Book::new(&plan()));
+    let mut harness = Harness::of(Book::new(&plan()));
     // Under these rules a party's last order is part of its row.
     let rules = gavel_types::RulesVersion(4);
-    desk.book.take_regime(&gavel_types::Regime { rules, ..Default::default() }).unwrap();
-    desk.book.orders.age(Slot(9), u32::MAX - 1);
+    harness.book.take_regime(&gavel_types::Regime { rules, ..Default::default() }).unwrap();
+    harness.book.orders.age(Slot(9), u32::MAX - 1);
     let (buy, sell) =
         (|name, price| limit(name, Side::Buy, price), |name, price| limit(name, Side::Sell, price));
     let of_5 = |order| NewOrder { symbol: SymbolId(5), ..order };
-    desk.enter(0, buy(1, 100));
-    desk.enter(0, NewOrder { account: Account(70), ..buy(2, 99) });
-    desk.enter(1, sell(1, 101));
-    desk.enter(1, NewOrder { display_qty: Qty(4), ..buy(3, 100) });
+    harness.enter(0, buy(1, 100));
+    harness.enter(0, NewOrder { account: Account(70), ..buy(2, 99) });
+    harness.enter(1, sell(1, 101));
+    harness.enter(1, NewOrder { display_qty: Qty(4), ..buy(3, 100) });
     let (ord_type, stop_px) = (OrdType::StopLimit, Price(105));
-    desk.enter(0, NewOrder { ord_type, stop_px, ..buy(7, 110) });
-    desk.enter(1, of_5(NewOrder { exec_inst: exec_inst::ALL_OR_NONE, ..buy(5, 50) }));
+    harness.enter(0, NewOrder { ord_type, stop_px, ..buy(7, 110) });
+    harness.enter(1, of_5(NewOrder { exec_inst: exec_inst::ALL_OR_NONE, ..buy(5, 50) }));
     let (time_in_force, expire_time) = (TimeInForce::Gtd, Nanos(1 << 40));
-    desk.enter(0, of_5(NewOrder { time_in_force, expire_time, stp_id: 9, ..sell(6, 60) }));
-    let ends: Vec<OrderId> = (20..23).map(|name| desk.enter(2, buy(name, 98))).collect();
-    [2, 0, 1].into_iter().for_each(|at| desk.cancel(2, ends[at]));
-    desk.steer(Command::set_risk(S.0, S.1, &limits(RiskScope::Session, 1)));
+    harness.enter(0, of_5(NewOrder { time_in_force, expire_time, stp_id: 9, ..sell(6, 60) }));
+    let ends: Vec<OrderId> = (20..23).map(|name| harness.enter(2, buy(name, 98))).collect();
+    [2, 0, 1].into_iter().for_each(|at| harness.cancel(2, ends[at]));
+    harness.steer(Command::set_risk(S.0, S.1, &limits(RiskScope::Session, 1)));
     let risk = SetRisk { position_max: Qty(700), ..limits(RiskScope::Account, 70) };
-    desk.steer(Command::set_risk(S.0, S.1, &risk));
-    desk.steer(kill(KillScope::Account, 71, KillAction::HaltTrading));
+    harness.steer(Command::set_risk(S.0, S.1, &risk));
+    harness.steer(kill(KillScope::Account, 71, KillAction::HaltTrading));
     let take = NewOrder { time_in_force: TimeInForce::Ioc, qty: Qty(4), ..buy(30, 101) };
-    desk.enter(2, NewOrder { account: Account(70), ..take });
-    desk.steer(define(9, 3, 500));
-    desk.steer(kill(KillScope::Symbol, 9, KillAction::HaltTrading));
+    harness.enter(2, NewOrder { account: Account(70), ..take });
+    harness.steer(define(9, 3, 500));
+    harness.steer(kill(KillScope::Symbol, 9, KillAction::HaltTrading));
     let (symbol, action) = (SymbolId(1), BandAction::Halt);
     let (low, high, dynamic) = (Price(10), Price(900), Price(50));
     let bands = SetBands { request_id: 1, low, high, dynamic, symbol, action, reserved: [0; 3] };
-    desk.steer(Command::set_bands(S.0, S.1, &bands));
+    harness.steer(Command::set_bands(S.0, S.1, &bands));
     let (reference, phase) = (Price(100), TradingPhase::Continuous);
     let phase = SetPhase { request_id: 1, reference, symbol, phase, reserved: [0; 3] };
-    desk.steer(Command::set_phase(S.0, S.1, &phase));
-    desk.book.counters.mass = 2;
-    desk.book.verify();
-    desk.book
+    harness.steer(Command::set_phase(S.0, S.1, &phase));
+    harness.book.counters.mass = 2;
+    harness.book.verify();
+    harness.book
 }
 
 fn saved(book: &Book) -> Vec<u8> {
@@ -374,15 +374,15 @@ fn a_book_that_is_restored_is_the_book_that_was_saved() {
     assert!(known(&book) && known(&twin), "RISK_TRACKED follows from the accounts");
     // Both books take slots in the same order, with the same OrderIDs: freed ones, then unused
     // ones. The orders come from session 2, which has no risk limits.
-    let mut desks = [Desk::of(book), Desk::of(twin)];
+    let mut desks = [Harness::of(book), Harness::of(twin)];
     for (generation, slot) in [(3, 8), (2, 7), (1, 10), (1, 11)] {
-        for desk in &mut desks {
-            desk.index = 1_000 + slot;
-            let id = desk.enter(2, limit(100 + slot, Side::Buy, 100));
+        for harness in &mut desks {
+            harness.index = 1_000 + slot;
+            let id = harness.enter(2, limit(100 + slot, Side::Buy, 100));
             assert_eq!(id, OrderId(generation << 32 | slot));
         }
     }
-    let [book, twin] = desks.map(|desk| desk.book);
+    let [book, twin] = desks.map(|harness| harness.book);
     assert!(book.orders.is_full() && twin.orders.is_full(), "a slot that is used up stays so");
     assert_eq!(saved(&twin), saved(&book));
 }
@@ -390,12 +390,12 @@ fn a_book_that_is_restored_is_the_book_that_was_saved() {
 #[test]
 fn an_empty_book_and_a_full_one_are_restored() {
     let plan = BookPlan { orders_max: 3, ..plan() };
-    let mut desk = Desk::of(Book::new(&plan));
+    let mut harness = Harness::of(Book::new(&plan));
     for name in 0..=3 {
-        let bytes = saved(&desk.book);
+        let bytes = saved(&harness.book);
         assert_eq!(saved(&restored(&plan, &bytes)), bytes);
         if name < 3 {
-            desk.enter(0, limit(name, Side::Buy, 100));
+            harness.enter(0, limit(name, Side::Buy, 100));
         }
     }
 }
@@ -403,36 +403,36 @@ fn an_empty_book_and_a_full_one_are_restored() {
 /// A definition that a command changed takes precedence over the plan's.
 #[test]
 fn a_symbol_of_the_plan_that_was_changed_is_restored_as_it_was_changed() {
-    let mut desk = Desk::of(Book::new(&plan()));
-    desk.steer(define(5, 7, 994));
+    let mut harness = Harness::of(Book::new(&plan()));
+    harness.steer(define(5, 7, 994));
     let order = |price| NewOrder { symbol: SymbolId(5), ..limit(1, Side::Buy, price) };
-    let bytes = saved(&desk.book);
+    let bytes = saved(&harness.book);
     let book = restored(&plan(), &bytes);
     assert_eq!(saved(&book), bytes);
-    let mut desk = Desk { book, ..desk };
+    let mut harness = Harness { book, ..harness };
     let command = Command::new_order(SessionSlot(0), SeqNo(1), &order(100));
-    let reports = desk.run(command);
+    let reports = harness.run(command);
     assert!(matches!(reports[0].parse(), Ok(ReportBody::Rejected(_))), "100 is no 7 times n");
-    desk.enter(0, order(994));
-    let bytes = saved(&desk.book);
+    harness.enter(0, order(994));
+    let bytes = saved(&harness.book);
     assert_eq!(saved(&restored(&plan(), &bytes)), bytes);
 }
 
 /// Version 1 holds only plain orders, worst bids first, and the plan's symbols.
 #[test]
 fn a_state_of_version_1_is_read_and_saved_as_this_version() {
-    let mut desk = Desk::of(Book::new(&plan()));
+    let mut harness = Harness::of(Book::new(&plan()));
     for (session, name, side, price) in
         [(0, 1, Side::Buy, 100), (1, 2, Side::Buy, 99), (1, 3, Side::Sell, 101)]
     {
-        desk.enter(session, NewOrder { account: Account(70), ..limit(name, side, price) });
+        harness.enter(session, NewOrder { account: Account(70), ..limit(name, side, price) });
     }
-    let gone = desk.enter(0, limit(4, Side::Buy, 98));
-    desk.cancel(0, gone);
-    let now = saved(&desk.book);
+    let gone = harness.enter(0, limit(4, Side::Buy, 98));
+    harness.cancel(0, gone);
+    let now = saved(&harness.book);
     let mut parts = Parts::of(&now);
     parts.head.version = 1;
-    let rows: Vec<SymbolRow1> = desk.book.books.iter().map(SymbolRow1::of).collect();
+    let rows: Vec<SymbolRow1> = harness.book.books.iter().map(SymbolRow1::of).collect();
     parts.orders.swap(0, 1);
     let mut bytes = Held(parts.head.as_bytes().to_vec());
     put(&mut bytes, Section::Symbols, &rows);
@@ -442,7 +442,7 @@ fn a_state_of_version_1_is_read_and_saved_as_this_version() {
     put(&mut bytes, Section::Entered, &parts.entered);
     let book = restored(&plan(), &bytes.0);
     let key = |session: SessionSlot| u64::from(session.0);
-    assert_eq!(book.digest(&key), desk.book.digest(&key));
+    assert_eq!(book.digest(&key), harness.book.digest(&key));
     // Version 1 did not store the time.
     let mut parts = Parts::of(&now);
     parts.head2.now = 0;

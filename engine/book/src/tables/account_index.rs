@@ -18,7 +18,7 @@ const MARKS: usize = 1 << u16::BITS;
 const RUN_SLOTS: usize = 64;
 
 #[derive(Debug)]
-pub(crate) struct Carried {
+pub(crate) struct AccountTags {
     /// By mark: true until an order has had it.
     is_unused: Box<[bool; MARKS]>,
     /// Each slot's latest mark.
@@ -48,7 +48,7 @@ impl Sought {
     }
 }
 
-impl Carried {
+impl AccountTags {
     pub(crate) fn new(orders_max: u32) -> Self {
         // Values other than 0 have the pages mapped at the start.
         Self { is_unused: Box::new([true; MARKS]), marks: vec![u16::MAX; orders_max as usize] }
@@ -104,12 +104,12 @@ mod tests {
             orders in prop::collection::btree_map(0..SLOTS, any::<u32>(), 1..8),
             added in 1..4_usize,
         ) {
-            let (mut carried, mut sought) = (Carried::new(SLOTS), Sought::NONE);
-            orders.iter().for_each(|(slot, id)| carried.add(Slot(*slot), Account(*id)));
+            let (mut account_tags, mut sought) = (AccountTags::new(SLOTS), Sought::NONE);
+            orders.iter().for_each(|(slot, id)| account_tags.add(Slot(*slot), Account(*id)));
             orders.values().take(added).for_each(|id| sought.add(Account(*id)));
             let (mut at, mut read) = (0, Vec::new());
             while at < SLOTS {
-                let passed = carried.unsought(Slot(at), sought);
+                let passed = account_tags.unsought(Slot(at), sought);
                 read.extend((passed == 0).then_some(at));
                 at += passed.max(1);
             }

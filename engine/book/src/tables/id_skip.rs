@@ -1,11 +1,11 @@
-//! How far ids leap when a new history begins, so that those of a lost history are not used again.
+//! How far ids skip when a new history begins, so that those of a lost history are not used again.
 //!
 //! Nobody knows how far a lost history has counted, and one backup may be restored twice. So
-//! counters leap to a value that grows with the time, faster than a venue counts. The generation in
-//! an OrderID has too few bits for that, and leaps by the square root of the lost time.
+//! counters skip to a value that grows with the time, faster than a venue counts. The generation in
+//! an OrderID has too few bits for that, and skips by the square root of the lost time.
 //!
 //! Invariants: no counter falls, and there are two ExecIDs for each TrdMatchID.
-//! Limits: [`TRADES_PER_US`], [`EXECS_PER_US`], [`GENERATIONS_MIN`], [`LEAPT_MAX`].
+//! Limits: [`TRADES_PER_US`], [`EXECS_PER_US`], [`GENERATIONS_MIN`], [`SKIPPED_MAX`].
 
 use gavel_types::Nanos;
 
@@ -16,12 +16,12 @@ const AGE_US_MAX: u64 = 1 << 54;
 /// The average rates that a lost history must not have exceeded.
 const TRADES_PER_US: u64 = 2;
 const EXECS_PER_US: u64 = 16;
-/// The leap of a slot's generation if no time was lost.
+/// The skip of a slot's generation if no time was lost.
 const GENERATIONS_MIN: u64 = 1 << 24;
 /// The factor of the root of the lost microseconds: an hour adds 7.7 million, a day 38 million.
 const GENERATIONS_PER_ROOT: u64 = 128;
-/// Most generations that all leaps together skip. One leap takes at most a quarter of the rest.
-pub(crate) const LEAPT_MAX: u32 = 3 << 30;
+/// Most generations that all skips together skip. One skip takes at most a quarter of the rest.
+pub(crate) const SKIPPED_MAX: u32 = 3 << 30;
 
 /// The last ExecID, TrdMatchID and mass action report id of a history that begins at `began_us`.
 pub(crate) fn counters([exec, trade, mass]: [u64; 3], began_us: u64) -> [u64; 3] {
@@ -31,10 +31,10 @@ pub(crate) fn counters([exec, trade, mass]: [u64; 3], began_us: u64) -> [u64; 3]
     [floor.max(exec + 2 * skipped), trade + skipped, floor.max(mass)]
 }
 
-/// How many generations each slot skips. `leapt` is the sum of the earlier leaps, and `last` the
+/// How many generations each slot skips. `skipped` is the sum of the earlier skips, and `last` the
 /// time of the last record that stands.
-pub(crate) fn generations(leapt: u32, last: Nanos, began_us: u64) -> u32 {
+pub(crate) fn generations(skipped: u32, last: Nanos, began_us: u64) -> u32 {
     let lost_us = began_us.saturating_sub(last.0 / 1_000);
     let wanted = GENERATIONS_MIN + GENERATIONS_PER_ROOT * lost_us.isqrt();
-    wanted.min(u64::from((LEAPT_MAX - leapt) / 4)) as u32
+    wanted.min(u64::from((SKIPPED_MAX - skipped) / 4)) as u32
 }

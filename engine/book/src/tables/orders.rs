@@ -14,7 +14,7 @@ mod restore;
 use crate::auction::auction_orders::Call;
 use crate::instrument::symbol_book::BookIndex;
 use crate::scheduler::read_meter::Meter;
-use crate::tables::account_index::Carried;
+use crate::tables::account_index::AccountTags;
 use crate::tables::levels::LevelId;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -236,13 +236,13 @@ pub(crate) struct Orders {
     /// The number of retired slots.
     retired: u32,
     /// The generations that every slot has skipped when new histories began.
-    leapt: u32,
-    /// By slot: the generations that it has yet to skip, because its order was live at a leap.
+    skipped: u32,
+    /// By slot: the generations that it has yet to skip, because its order was live at a skip.
     owed: Vec<u32>,
     /// A slot that is released below this generation owes nothing and is not retired. It is 0 after
-    /// a leap, so that a venue without one pays for no second test.
+    /// a skip, so that a venue without one pays for no second test.
     plain_below: u32,
-    pub(crate) carried: Carried,
+    pub(crate) account_tags: AccountTags,
     pub(crate) meter: Meter,
 }
 
@@ -267,10 +267,10 @@ impl Orders {
             extras,
             live: 0,
             retired: 0,
-            leapt: 0,
+            skipped: 0,
             owed: vec![0; orders_max as usize],
             plain_below: GENERATION_END,
-            carried: Carried::new(orders_max),
+            account_tags: AccountTags::new(orders_max),
             meter: Meter::default(),
         }
     }
@@ -459,7 +459,8 @@ impl Orders {
     /// The number of slots ever used. They form a prefix of the slab, because unused slots are
     /// taken in ascending order and only when no other is free.
     pub(crate) fn used(&self) -> u32 {
-        self.nodes.partition_point(|node| node.is_live() || node.generation > self.leapt + 1) as u32
+        self.nodes.partition_point(|node| node.is_live() || node.generation > self.skipped + 1)
+            as u32
     }
 
     /// The number of allocated slots.
@@ -481,7 +482,7 @@ impl Orders {
         size_of_val(&self.nodes[..])
             + size_of_val(&self.extras[..])
             + size_of_val(&self.owed[..])
-            + self.carried.memory_bytes()
+            + self.account_tags.memory_bytes()
     }
 
     /// Free slots in the order in which they will be taken.
@@ -548,7 +549,7 @@ pub(crate) mod tests {
         let mut orders = Orders::new(3);
         let live = orders.take(&VACANT);
         orders.age(Slot(1), GENERATION_END - 5);
-        orders.leap(10);
+        orders.skip_ids(10);
         assert_eq!((orders.used(), orders.retired()), (2, 1));
         assert_eq!(orders.release(live), handle(1, live));
         let next: Vec<_> = orders.free_slots().map(|slot| orders.id(slot)).collect();

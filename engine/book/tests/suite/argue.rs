@@ -66,7 +66,7 @@ fn the_books_agree_and_meet_every_outcome() {
     expected.extend(of("BusinessReject", "Other"));
     let strange: Vec<&String> = named.keys().filter(|name| !expected.contains(name)).collect();
     assert!(strange.is_empty(), "met, though nothing gives it: {strange:?}");
-    let noted = "Specify,Specify OrdersLive,Sift,Expire,Limit,Limit NoRoom,Position,Split,Reprice,\
+    let noted = "Specify,Specify OrdersLive,PreCancel,Expire,Limit,Limit NoRoom,Position,Split,Reprice,\
                  Move,Trade in a range,Trade at 0 or less,Trade of a market order in an auction";
     noted.split(',').for_each(|it| assert!(met.noted.contains_key(it), "never met: {it}"));
     assert!(met.pauses > 20 && met.restores > 10, "{} {}", met.pauses, met.restores);

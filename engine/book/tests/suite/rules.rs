@@ -66,7 +66,7 @@ fn plan() -> BookPlan {
     BookPlan { symbols: vec![plain, coarse], ..BookPlan::for_orders(50) }
 }
 
-struct Desk<M> {
+struct Harness<M> {
     plan: BookPlan,
     machine: M,
     index: u64,
@@ -79,7 +79,7 @@ struct Desk<M> {
     is_restored: bool,
 }
 
-impl<M: Subject> Desk<M> {
+impl<M: Subject> Harness<M> {
     fn new() -> Self {
         Self::of(plan())
     }
@@ -324,9 +324,9 @@ fn line(report: &Report) -> String {
 }
 
 /// Switches the desk to another rules version.
-fn under<M: Subject>(desk: &mut Desk<M>, rules: RulesVersion) {
-    desk.rules = rules;
-    govern(&mut desk.machine, rules);
+fn under<M: Subject>(harness: &mut Harness<M>, rules: RulesVersion) {
+    harness.rules = rules;
+    govern(&mut harness.machine, rules);
 }
 
 fn govern(machine: &mut impl Subject, rules: RulesVersion) {

@@ -1,8 +1,8 @@
 //! Serves one firm's connection, from its accepted Logon to its end. A *turn* is one round of
 //! reads, timers and writes. The *binary session* is the gateway's session at the primary.
 //!
-//! Inputs -> outputs: the firm's bytes, the binary session and the register -> calls of the FIX
-//! session; its messages -> the firm and the message log.
+//! Inputs -> outputs: the firm's bytes, the binary session and the reference data -> calls of the
+//! FIX session; its messages -> the firm and the message log.
 //! Invariants: nothing is sent on a new binary connection before the firm's credentials are checked
 //! again. A firm that sends faster than the log takes its messages is not read, and a firm that
 //! does not read is disconnected. Every message that arrived before the socket closed is taken.
@@ -247,7 +247,7 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
         if std::mem::take(&mut self.link.is_dismissed) {
             self.send_away(now, "An operator has disconnected the session");
         }
-        self.follow_register(now);
+        self.follow_reference_data(now);
         self.host.follow_schedule(&mut self.link.session, now);
         self.host.follow_instruments(&mut self.link.session, now);
         self.link.session.on_timer(now);
@@ -271,25 +271,25 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
     }
 
     /// Checks the firm's credentials again if a connection to the primary has begun, or an operator
-    /// has ended one. If it had to wait for the register, returns the time after the wait.
+    /// has ended one. If it had to wait for the reference data, returns the time after the wait.
     fn confirm_credentials(&mut self) -> Option<Now> {
         let is_due = std::mem::take(&mut self.link.is_new) || self.link.is_dismissed;
         (is_due && !self.is_expelled).then_some(())?;
         // A failover must not end the sessions, even if no admin API answers.
         let is_failover = self.was_logged_on && !self.link.is_dismissed;
-        let (is_confirmed, now) = self.host.confirm_register(is_failover)?;
-        self.follow_register(now);
+        let (is_confirmed, now) = self.host.confirm_reference_data(is_failover)?;
+        self.follow_reference_data(now);
         if !is_confirmed && !is_failover {
             self.expel(now, "The venue cannot confirm the session's credentials now");
         }
         Some(now)
     }
 
-    fn follow_register(&mut self, now: Now) {
+    fn follow_reference_data(&mut self, now: Now) {
         if self.link.session.set_rollback(self.host.rollback()) {
             self.expel(now, CLOSED_TEXT);
         }
-        match self.host.follow_register(&mut self.link.session) {
+        match self.host.follow_reference_data(&mut self.link.session) {
             Some(Dismissal::SendAway(text)) => self.send_away(now, text),
             Some(Dismissal::Expel(text)) => self.expel(now, text),
             None => {}

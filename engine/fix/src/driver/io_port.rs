@@ -3,8 +3,8 @@
 use crate::{Now, Rollback, Session, Status};
 use std::io;
 
-/// The process in which a connection runs. Only [`Host::confirm_register`] may wait: reads and
-/// writes fail as those of a non-blocking socket do.
+/// The process in which a connection runs. Only [`Host::confirm_reference_data`] may wait: reads
+/// and writes fail as those of a non-blocking socket do.
 pub trait Host {
     /// Reads some of the firm's bytes; 0 once the firm has closed its side.
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize>;
@@ -17,13 +17,14 @@ pub trait Host {
     fn is_stopping(&self) -> bool;
     /// True if a reload since the last call has made the firm's certificate invalid.
     fn has_withdrawn_certificate(&mut self) -> bool;
-    /// Waits until the gateway's copy of the register is current; `is_brief` shortens the timeout.
-    /// Returns whether a node has confirmed the copy, and the time after the wait. `None` if the
-    /// session has no credentials in the register.
-    fn confirm_register(&mut self, is_brief: bool) -> Option<(bool, Now)>;
-    /// Applies changes of the session's entry in the register. `Some` if they end the connection.
-    fn follow_register(&mut self, session: &mut Session) -> Option<Dismissal>;
-    /// The venue's newest rollback, which the gateway learns with the register.
+    /// Waits until the gateway's copy of the reference data is current; `is_brief` shortens the
+    /// timeout. Returns whether a node has confirmed the copy, and the time after the wait. `None`
+    /// if the session has no credentials in the reference data.
+    fn confirm_reference_data(&mut self, is_brief: bool) -> Option<(bool, Now)>;
+    /// Applies changes of the session's entry in the reference data. `Some` if they end the
+    /// connection.
+    fn follow_reference_data(&mut self, session: &mut Session) -> Option<Dismissal>;
+    /// The venue's newest rollback, which the gateway learns with the reference data.
     fn rollback(&self) -> Rollback;
     /// Tells the session of the latest and the next scheduled reset.
     fn follow_schedule(&mut self, session: &mut Session, now: Now);

@@ -43,7 +43,7 @@ pub(super) struct Source {
     busts: HashMap<u64, Stored>,
     /// The ended orders that the last search for the order of a bust has found.
     recalled: HashMap<OrderId, Order>,
-    /// One more than the highest report number that was fetched or skipped; at first 0.
+    /// One more than the highest report number that was fetched or skipped; default: 0.
     reached: u64,
     /// Descriptions of reports that no node has. The caller takes them, and tells the firm.
     pub(super) lost: Vec<String>,

@@ -18,18 +18,18 @@ pub struct Level {
 
 /// A side and a price. Bids sort first, and each side from its best price.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
+pub(super) struct LevelKey {
     pub(super) is_offer: bool,
     rank: i64,
 }
 
-impl Place {
+impl LevelKey {
     pub(super) fn price(self) -> Price {
         Price(if self.is_offer { self.rank } else { !self.rank })
     }
 }
 
-pub(super) type Levels = BTreeMap<Place, Level>;
+pub(super) type Levels = BTreeMap<LevelKey, Level>;
 
 /// The levels that a firm has asked for.
 #[derive(Clone, Copy, Debug)]
@@ -50,7 +50,7 @@ pub(super) struct Revision {
 /// A level that a firm must delete, change or add.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Difference {
-    pub(super) place: Place,
+    pub(super) place: LevelKey,
     pub(super) was_shown: bool,
     pub(super) level: Option<Level>,
 }
@@ -65,7 +65,7 @@ pub(super) struct Book {
     pub(super) revision: Revision,
     levels: Levels,
     /// The places of the newest changes, oldest first.
-    touched: VecDeque<Place>,
+    touched: VecDeque<LevelKey>,
 }
 
 impl Book {
@@ -76,7 +76,7 @@ impl Book {
 
     pub(super) fn set(&mut self, side: Side, price: Price, level: Option<Level>) {
         let is_offer = side == Side::Sell;
-        let place = Place { is_offer, rank: if is_offer { price.0 } else { !price.0 } };
+        let place = LevelKey { is_offer, rank: if is_offer { price.0 } else { !price.0 } };
         replace(&mut self.levels, place, level);
         if self.touched.len() == TOUCHED_MAX {
             self.touched.pop_front();
@@ -87,7 +87,7 @@ impl Book {
 
     fn within(&self, extent: Extent) -> Levels {
         let side = |is_offer| {
-            let [best, worst] = [i64::MIN, i64::MAX].map(|rank| Place { is_offer, rank });
+            let [best, worst] = [i64::MIN, i64::MAX].map(|rank| LevelKey { is_offer, rank });
             self.levels.range(best..=worst).take(extent.depth)
         };
         let sides = [false, true].into_iter().filter(|it| extent.sides[usize::from(*it)]);
@@ -127,7 +127,7 @@ impl Book {
     }
 }
 
-fn replace(levels: &mut Levels, place: Place, level: Option<Level>) -> Option<Level> {
+fn replace(levels: &mut Levels, place: LevelKey, level: Option<Level>) -> Option<Level> {
     match level {
         Some(level) => levels.insert(place, level),
         None => levels.remove(&place),

@@ -3,7 +3,7 @@
 //! Invariants: one message has all changes of the levels, so a firm's book is whole after each.
 //! Limits: [`PRINTS_PER_MESSAGE`], [`WITHDRAW_NS`], [`GIVE_UP_NS`].
 
-use super::book::{Book, Difference, Level, Levels, Place, Revision};
+use super::book::{Book, Difference, Level, LevelKey, Levels, Revision};
 use super::tape::{Kind, Print};
 use super::{FeedName, Market, Rejection, Terms, feed_name};
 use crate::codec::{Put, Version, msg_type, tag, time_text};
@@ -259,7 +259,7 @@ impl View {
         self.message(msg_type::MARKET_DATA_INCREMENT, body)
     }
 
-    fn put_level(&self, place: Place, level: Option<Level>, body: &mut Vec<u8>) {
+    fn put_level(&self, place: LevelKey, level: Option<Level>, body: &mut Vec<u8>) {
         body.price(tag::MD_ENTRY_PX, place.price());
         if let Some(Level { qty, orders }) = level {
             body.qty(tag::MD_ENTRY_SIZE, qty, self.scale).number(tag::NUMBER_OF_ORDERS, orders);

@@ -6,7 +6,7 @@
 //! the fold knows nothing of inquiries. The node decides which accounts a session may see.
 //! Limits: [`INQUIRIES_MAX`], [`UNSENT_MAX`], and the rate of lists (order_status.rs).
 
-use super::connection::Turn;
+use super::connection::Connected;
 use super::securities::REQUEST_ID_BYTES_MAX;
 use super::{Connection, Session};
 use crate::codec::{Message, Put, Reason, msg_type, tag};
@@ -123,7 +123,7 @@ impl Session {
     }
 }
 
-impl Turn<'_> {
+impl Connected<'_> {
     pub(super) fn on_inquiry(&mut self, message: &Message<'_>) {
         let [id, account] = [tag::COLL_INQUIRY_ID, tag::ACCOUNT]
             .map(|tag| message.get(tag).unwrap_or_default().to_vec());

@@ -187,7 +187,7 @@ pub(super) struct Buffers {
 }
 
 /// The parts of a session with an open connection, borrowed for one call.
-pub(super) struct Turn<'a> {
+pub(super) struct Connected<'a> {
     pub(super) now: Now,
     pub(super) config: &'a Config,
     pub(super) history: &'a History,
@@ -209,7 +209,7 @@ pub(super) enum Step {
     Wait,
 }
 
-impl Turn<'_> {
+impl Connected<'_> {
     /// Queues `entry` for the log, together with the next inbound MsgSeqNum.
     pub(super) fn note(&mut self, entry: Entry<'_>) {
         self.link.push_record(&self.peer.record(entry));

@@ -7,7 +7,7 @@
 //!
 //! Invariants: nothing else is a proof: no Logout, no other message, and no lapse of time.
 
-use super::connection::Turn;
+use super::connection::Connected;
 use crate::SECOND_NS;
 use crate::codec::{Message, Put, integer, msg_type, tag};
 use crate::session_state::log_records::Entry;
@@ -40,7 +40,7 @@ impl Receipts {
     }
 }
 
-impl Turn<'_> {
+impl Connected<'_> {
     /// Sends a TestRequest if reports have waited long enough for one.
     pub(super) fn ask_for_proof(&mut self) {
         let (store, receipts) = (&self.history.fold.store, &mut self.peer.receipts);

@@ -3,7 +3,7 @@
 //! Invariants: a request has one outcome. A repeat has the ClOrdID and the terms of the original,
 //! because a firm may use a ClOrdID again once its order has ended.
 
-use super::connection::Turn;
+use super::connection::Connected;
 use super::order_entry::{Draft, Outcome, Refusal};
 use crate::codec::{Message, Tag, msg_type, tag, timestamp};
 use crate::logon::CLOCK_ERROR_MAX_NS;
@@ -76,7 +76,7 @@ fn is_too_old(Draft { message, fold, .. }: &Draft<'_>) -> bool {
         && first_sent(message).since(made) > CLOCK_ERROR_MAX_NS
 }
 
-impl Turn<'_> {
+impl Connected<'_> {
     /// The answer to a request that is a repeat, or that is too old to be carried out.
     pub(super) fn repeated(&self, draft: &Draft<'_>) -> Option<Result<Outcome, Refusal>> {
         let message = draft.message;

@@ -3,7 +3,7 @@
 //! Limits: [`EARLY_BYTES_MAX`], [`GARBLED_MAX`].
 
 use super::Close;
-use super::connection::{Step, Turn};
+use super::connection::{Connected, Step};
 use super::logon::too_low;
 use super::rollback::CLOSED_TEXT;
 use crate::codec::{
@@ -29,7 +29,7 @@ const GARBLED_MAX: u32 = 100;
 /// The most ClOrdIDs that the echo service remembers.
 const ECHOED_MAX: usize = 65_536;
 
-impl Turn<'_> {
+impl Connected<'_> {
     /// Reads messages while the log has room for them; returns the number of bytes consumed.
     pub(super) fn read(
         &mut self,

@@ -1,7 +1,7 @@
 //! Answers a Logon: applies due resets of the sequence numbers, and handles gaps on either side.
 
 use super::Close;
-use super::connection::{Gap, Turn};
+use super::connection::{Connected, Gap};
 use super::delivery_tracking::Receipts;
 use super::rollback::refusal;
 use crate::Logon;
@@ -14,7 +14,7 @@ use gavel_types::{
 };
 use gavel_wire::client::Application;
 
-impl Turn<'_> {
+impl Connected<'_> {
     /// Answers a Logon with a Logon or a Logout. The session must have caught up with the log.
     pub(super) fn greet(&mut self, logon: &Logon) {
         let mut numbers = self.numbers_for(logon);

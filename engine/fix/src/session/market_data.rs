@@ -9,7 +9,7 @@
 //! Limits: [`VIEWS_MAX`], [`SUBSCRIPTIONS_MAX`], [`QUEUE_BYTES`].
 
 use super::Session;
-use super::connection::Turn;
+use super::connection::Connected;
 use super::unsupported_fields::unhonoured;
 use crate::codec::{Message, Put, msg_type, tag};
 use crate::market_data::{FeedName, Market, Rejection, Terms, Unnumbered, View, instruments_of};
@@ -146,7 +146,7 @@ impl Session {
     }
 }
 
-impl Turn<'_> {
+impl Connected<'_> {
     pub(super) fn on_market_request(&mut self, message: &Message<'_>, known: &Instruments) {
         let id = message.get(tag::MD_REQ_ID).unwrap_or_default();
         let outcome = match message.code(tag::SUBSCRIPTION_REQUEST_TYPE) {

@@ -38,7 +38,7 @@ use crate::codec::Field;
 use crate::session_state::History;
 use crate::session_state::log_records::{Entry, Record, is_checkpoint, is_last};
 use crate::{Config, Instruments, Logon, Now, Numbers, Report, Request, SECOND_NS};
-use connection::{Buffers, Peer, Turn};
+use connection::{Buffers, Connected, Peer};
 use gavel_types::{InstrumentNotice, Nanos, ReportNo, Stamp, planted};
 use pending_requests::{Author, Link};
 use rollback_detection::Evidence;
@@ -210,13 +210,13 @@ impl Session {
         if let Connection::Open(peer) = &self.connection { Some(peer) } else { None }
     }
 
-    fn turn(&mut self, now: Now) -> Option<Turn<'_>> {
+    fn turn(&mut self, now: Now) -> Option<Connected<'_>> {
         let Self { config, history, link, counts, buffers, reset_time, numbers, .. } = self;
         let Connection::Open(peer) = &mut self.connection else { return None };
         let (numbers, evidence, fold) = (*numbers, &self.evidence, &history.fold);
         let reset_time =
             if *reset_time == fold.made_early { fold.began.min(*reset_time) } else { *reset_time };
-        Some(Turn {
+        Some(Connected {
             now,
             config,
             history,

@@ -4,7 +4,7 @@
 //! Invariants: no field that changes how an order trades is ignored, and no number is rounded.
 //! Limits: [`TEXT_BYTES_MAX`], [`ECHO_BYTES_MAX`].
 
-use super::connection::{Buffers, Step, Turn};
+use super::connection::{Buffers, Connected, Step};
 use super::duplicates::{digest, particulars};
 use super::pending_requests::Link;
 use crate::codec::{
@@ -70,7 +70,7 @@ pub(super) struct Draft<'a> {
     pub(super) particulars: Particulars,
 }
 
-impl Turn<'_> {
+impl Connected<'_> {
     /// Processes a valid request about orders: a new order, a cancel, a replace, or a query.
     pub(super) fn on_request(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
         let kind = message.kind();

@@ -1,6 +1,6 @@
 //! Requests for the status of one order, or of many.
 
-use super::connection::Turn;
+use super::connection::Connected;
 use super::order_entry::{Draft, Outcome, Refusal};
 use crate::codec::{Message, Put, tag};
 
@@ -52,7 +52,7 @@ impl Draft<'_> {
     }
 }
 
-impl Turn<'_> {
+impl Connected<'_> {
     /// True while the session is over its rate limit on lists.
     pub(super) fn has_listed_enough(&self) -> bool {
         self.link.listed_until.since(self.now.mono) > LISTED_BURST * LISTED_COST_NS

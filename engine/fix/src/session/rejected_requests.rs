@@ -1,6 +1,6 @@
 //! Logs what a refused order, cancel or replace has asked for, for the export of order events.
 
-use super::connection::Turn;
+use super::connection::Connected;
 use crate::codec::{Message, Tag, msg_type, tag};
 use crate::session_state::log_records::Entry;
 
@@ -25,7 +25,7 @@ const KEPT: &[Tag] = &[
     tag::RULE80_A,
 ];
 
-impl Turn<'_> {
+impl Connected<'_> {
     /// The record that refuses `message` must be the next one.
     pub(super) fn note_received(&mut self, message: &Message<'_>) {
         if matches!(

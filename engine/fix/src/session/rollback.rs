@@ -9,7 +9,7 @@
 //! Logon is ever asked for. The record that opens the session also gives the firm its News message.
 //! Each Logon repeats that message until the firm is known to have accepted the venue's numbers.
 
-use super::connection::Turn;
+use super::connection::Connected;
 use super::rollback_detection::SETTLED_NS;
 use super::{Connection, Session};
 use crate::codec::{Message, msg_type, tag, time_text};
@@ -55,7 +55,7 @@ impl Session {
     }
 }
 
-impl Turn<'_> {
+impl Connected<'_> {
     /// Finds and logs the session's closure at a Logon. `goes_on` says that no reset is due.
     pub(super) fn closure_at(&mut self, logon: &Logon, goes_on: bool) -> Closure {
         let fold = &self.history.fold;

@@ -1,6 +1,6 @@
 //! Answers about instruments: definitions, lists and trading status, and news of their changes.
 
-use super::connection::Turn;
+use super::connection::Connected;
 use super::instrument_fields::{put_definition, put_list_entry, put_name};
 use crate::Instruments;
 use crate::codec::{Message, Put, Version, msg_type, tag};
@@ -29,7 +29,7 @@ pub(super) struct Subscriptions {
     answers: u64,
 }
 
-impl Turn<'_> {
+impl Connected<'_> {
     /// Answers a SecurityDefinitionRequest, for one instrument or for all.
     pub(super) fn on_definition_request(&mut self, message: &Message<'_>, known: &Instruments) {
         let version = self.config.version;

@@ -4,7 +4,7 @@
 //! one. It is produced only as fast as the firm reads, so a large request takes no extra memory.
 //! Limits: [`RESENDS_MAX`].
 
-use super::connection::Turn;
+use super::connection::Connected;
 use super::{Close, Session};
 use crate::codec::{Put, msg_type, put_frame, tag};
 use crate::session_state::log_records::Outgoing;
@@ -95,7 +95,7 @@ impl Session {
     }
 }
 
-impl<'a> Turn<'a> {
+impl<'a> Connected<'a> {
     pub(super) fn resend(&mut self, range: Range<u64>) {
         self.peer.receipts.on_resend_request();
         if self.peer.leaving.is_some() {

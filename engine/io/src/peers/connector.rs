@@ -118,7 +118,7 @@ struct Shared {
     slots: [Slot; NODES_MAX],
     threads: Mutex<Vec<JoinHandle<()>>>,
     is_over: AtomicBool,
-    is_tick_due: AtomicBool,
+    is_timer_due: AtomicBool,
     refusals: Refusals,
     news: SyncSender<News>,
     /// Digest of the matching configuration (instruments and conventions).
@@ -126,14 +126,14 @@ struct Shared {
 }
 
 /// The hot half's handle to the connection threads.
-pub(super) struct Keeper {
+pub(super) struct Connector {
     shared: Arc<Shared>,
     news: Receiver<News>,
     listener: TcpListener,
     address: SocketAddr,
 }
 
-impl Keeper {
+impl Connector {
     pub(super) fn start(options: &PeerOptions) -> Result<(Self, UdpSocket), PeerFault> {
         let address = options.listen;
         let system = |doing| move |error| PeerFault::System { address, doing, error };
@@ -161,7 +161,7 @@ impl Keeper {
             slots: Default::default(),
             threads: Mutex::default(),
             is_over: AtomicBool::new(false),
-            is_tick_due: AtomicBool::new(false),
+            is_timer_due: AtomicBool::new(false),
             refusals: Refusals::new(options.refused),
             news: tell,
             configuration: options.configuration,
@@ -176,10 +176,10 @@ impl Keeper {
         let named = thread::Builder::new().name("gavel-peer-tick".into());
         let ticker = named.spawn(move || control_handle::tick(&ticking));
         lock(&shared.threads).push(ticker.map_err(system("starting a thread"))?);
-        let keeper = Self { shared, news, listener, address: bound };
+        let connector = Self { shared, news, listener, address: bound };
         let address_of = |node| options.others.iter().find(|it| it.0 == node).map(|it| it.1);
-        keeper.address_book().update(address_of).map_err(system("starting a thread"))?;
-        Ok((keeper, udp))
+        connector.address_book().update(address_of).map_err(system("starting a thread"))?;
+        Ok((connector, udp))
     }
 
     pub(super) fn address_book(&self) -> AddressBook {
@@ -201,7 +201,7 @@ impl Keeper {
 
     /// Allows the next [`News::Tick`] to be queued.
     pub(super) fn end_tick(&self) {
-        self.shared.is_tick_due.store(false, Ordering::Release);
+        self.shared.is_timer_due.store(false, Ordering::Release);
     }
 
     /// True if the key of this session is no longer accepted.
@@ -269,7 +269,7 @@ impl Keeper {
     }
 }
 
-impl Drop for Keeper {
+impl Drop for Connector {
     fn drop(&mut self) {
         self.shared.is_over.store(true, Ordering::Release);
         // SAFETY: the descriptor is open; shutting a listener down wakes the thread that accepts.

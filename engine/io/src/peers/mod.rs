@@ -1,7 +1,7 @@
 //! The other nodes of a cluster: streams and datagrams between processes that know one key.
 //!
 //! ```text
-//! keeper threads: accept, dial, shake hands, probe  --sockets with a session key-->  PeerNet
+//! connector threads: accept, dial, shake hands, probe  --sockets with a session key-->  PeerNet
 //! PeerNet (hot):  authenticated frames, in buffers that were allocated at the start
 //! ```
 //!
@@ -42,7 +42,7 @@ use crate::xdp::Device;
 use crate::xdp::packet::Route;
 use authentication::{DATAGRAM_HEAD_BYTES, DATAGRAM_LANE, DatagramHead, PROBE_LANE};
 use buffer::{Incoming, Outgoing};
-use connector::{Keeper, News};
+use connector::{Connector, News};
 use datagram_fast_path::EXPRESS;
 use datagrams::Datagrams;
 use gavel_contract::{
@@ -134,7 +134,7 @@ pub struct PeerNet {
     udp: Datagrams,
     datagrams_left: usize,
     datagram: [u8; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX],
-    keeper: Keeper,
+    connector: Connector,
     poll: Poll,
     events: Events,
     is_in_round: bool,
@@ -143,7 +143,9 @@ pub struct PeerNet {
 
 impl std::fmt::Debug for PeerNet {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("PeerNet").field("address", &self.keeper.address()).finish_non_exhaustive()
+        f.debug_struct("PeerNet")
+            .field("address", &self.connector.address())
+            .finish_non_exhaustive()
     }
 }
 
@@ -156,7 +158,7 @@ impl PeerNet {
     /// # Panics
     /// If an id is 0, above the bound, or named twice: the configuration was checked.
     pub fn new(options: &PeerOptions) -> Result<Self, PeerFault> {
-        let (keeper, udp) = Keeper::start(options)?;
+        let (connector, udp) = Connector::start(options)?;
         let system =
             |doing| move |error| PeerFault::System { address: options.listen, doing, error };
         let poll = Poll::new().map_err(system("setting epoll up"))?;
@@ -178,7 +180,7 @@ impl PeerNet {
             udp: Datagrams::new(udp),
             datagrams_left: 0,
             datagram: [0; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX],
-            keeper,
+            connector,
             poll,
             events: Events::with_capacity(64),
             is_in_round: false,
@@ -198,13 +200,13 @@ impl PeerNet {
     /// The listen address; if port 0 was requested, with the port that the system chose.
     #[must_use]
     pub fn local_address(&self) -> SocketAddr {
-        self.keeper.address()
+        self.connector.address()
     }
 
     /// Counts of refused handshakes and frames, for a housekeeping thread to read.
     #[must_use]
     pub fn counts(&self) -> PeerCounts {
-        self.keeper.counts()
+        self.connector.counts()
     }
 
     /// A descriptor that is readable when a peer has sent something. Valid while `self` lives.
@@ -216,13 +218,13 @@ impl PeerNet {
     /// A handle for changing which nodes are dialled, and where.
     #[must_use]
     pub fn address_book(&self) -> AddressBook {
-        self.keeper.address_book()
+        self.connector.address_book()
     }
 
     /// A handle for reading the network's problems and changing its keys.
     #[must_use]
     pub fn peer_watch(&self) -> PeerWatch {
-        self.keeper.watch()
+        self.connector.watch()
     }
 
     fn place(&self, id: NodeId) -> Option<usize> {
@@ -237,7 +239,7 @@ impl PeerNet {
 
     /// Handles messages from the connection threads, until one yields an event.
     fn take_news(&mut self) -> Option<PeerEvent> {
-        while let Some(news) = self.keeper.news() {
+        while let Some(news) = self.connector.news() {
             match news {
                 News::Added(peer) => {
                     self.places[usize::from(peer.id.0)] = Some(self.peers.len() as u8);
@@ -248,7 +250,7 @@ impl PeerNet {
                     self.peers[place].out.is_over = true;
                 }
                 News::Dialled { node, address, stream, session } => {
-                    let place = self.place(node).expect("the keeper dials members");
+                    let place = self.place(node).expect("the connector dials members");
                     self.watch(stream.as_raw_fd(), Token(place * 2));
                     self.peers[place].out.connect(stream, session);
                     self.peers[place].address = Some(address);
@@ -257,7 +259,7 @@ impl PeerNet {
                     return Some(PeerEvent::Up(node));
                 }
                 News::Accepted { node, stream, session } => {
-                    let place = self.place(node).expect("the keeper accepts members");
+                    let place = self.place(node).expect("the connector accepts members");
                     self.watch(stream.as_raw_fd(), Token(place * 2 + 1));
                     let peer = &mut self.peers[place];
                     peer.into.connect(stream, session);
@@ -267,7 +269,7 @@ impl PeerNet {
                     }
                 }
                 // SAFETY 12: the answer to an older probe may concern an older incarnation.
-                News::Refused { node, probe } if self.keeper.is_newest_probe(node, probe) => {
+                News::Refused { node, probe } if self.connector.is_newest_probe(node, probe) => {
                     return Some(PeerEvent::Refused(node));
                 }
                 News::Refused { .. } => {}
@@ -281,24 +283,25 @@ impl PeerNet {
     #[cold]
     fn tick(&mut self) {
         for peer in &mut self.peers {
-            peer.out.is_over |= peer.out.session().is_some_and(|it| self.keeper.is_withdrawn(it));
+            peer.out.is_over |=
+                peer.out.session().is_some_and(|it| self.connector.is_withdrawn(it));
             // Drop the connection of a node that gets no frames from us once our history generation
             // has risen: it learns the new one only from a new handshake.
             let gets_frames = peer.out.is_connected();
             peer.into.is_withdrawn = peer.into.session().is_some_and(|it| {
-                self.keeper.is_withdrawn(it) || (!gets_frames && self.keeper.is_outdated(it))
+                self.connector.is_withdrawn(it) || (!gets_frames && self.connector.is_outdated(it))
             });
             if peer.out.session().is_some_and(|session| session.checks_udp) {
-                let probe = (self.keeper.id(), PROBE_LANE);
+                let probe = (self.connector.id(), PROBE_LANE);
                 peer.send_datagram(&self.udp, probe, &[0; DATAGRAM_BYTES_MAX], &[]);
-                peer.out.push_report(&peer.into.udp.tick(), self.keeper.own_label());
+                peer.out.push_report(&peer.into.udp.tick(), self.connector.own_label());
             }
-            self.keeper.note_label(peer.id, peer.into.label);
+            self.connector.note_label(peer.id, peer.into.label);
             let check = &peer.into.udp;
             let lost = [check.is_lost_inbound, check.is_lost_outbound];
-            self.keeper.set_udp_lost(peer.id, lost.map(|is_lost| is_lost && peer.is_up));
+            self.connector.set_udp_lost(peer.id, lost.map(|is_lost| is_lost && peer.is_up));
         }
-        self.keeper.end_tick();
+        self.connector.end_tick();
     }
 
     fn begin_round(&mut self) {
@@ -331,7 +334,7 @@ impl PeerNet {
         let peer = &mut self.peers[place];
         if peer.out.is_over {
             peer.out.disconnect();
-            self.keeper.dial(peer.id);
+            self.connector.dial(peer.id);
         }
         std::mem::take(&mut peer.is_up).then_some(PeerEvent::Down(peer.id))
     }
@@ -362,7 +365,7 @@ impl PeerNet {
                     return Some(PeerEvent::Frame { from: peer.id, bytes: frame.len() });
                 }
             }
-            self.keeper.count_forged();
+            self.connector.count_forged();
         }
         None
     }
@@ -375,7 +378,7 @@ impl PeerNet {
                 Ok(None) => {}
                 Err(is_forged) => {
                     if is_forged {
-                        self.keeper.count_forged();
+                        self.connector.count_forged();
                     }
                     self.peers[self.cursor].into.disconnect();
                     if let Some(event) = self.lose(self.cursor) {
@@ -401,13 +404,13 @@ impl Peers for PeerNet {
         let is_udp_lost = peer.into.udp.is_lost_outbound;
         match lane {
             Lane::Stream => match peer.address.filter(|_| peer.route.is_some() && !is_udp_lost) {
-                Some(to) => peer.out.push_express(self.keeper.id(), (head, body), |datagram| {
+                Some(to) => peer.out.push_express(self.connector.id(), (head, body), |datagram| {
                     self.udp.send(to, peer.route, datagram)
                 }),
                 None => peer.out.push(head, body),
             },
             Lane::Datagram => {
-                let own = (self.keeper.id(), DATAGRAM_LANE);
+                let own = (self.connector.id(), DATAGRAM_LANE);
                 peer.send_datagram(&self.udp, own, head, body)
                     | (is_udp_lost && peer.out.push(head, body))
             }
@@ -440,11 +443,11 @@ impl Peers for PeerNet {
     }
 
     fn probe(&mut self, node: NodeId) {
-        self.keeper.probe(node);
+        self.connector.probe(node);
     }
 
     fn set_history(&mut self, generation: u32) {
-        self.keeper.set_history(generation);
+        self.connector.set_history(generation);
     }
 
     fn history_of(&self, node: NodeId) -> u32 {

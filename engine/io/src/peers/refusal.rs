@@ -89,7 +89,7 @@ impl Stranger {
 
     /// Advice for the operator on how to fix the cause.
     #[must_use]
-    pub fn cure(&self) -> &'static str {
+    pub fn remedy(&self) -> &'static str {
         match self {
             Self::Protocol => "Clients use the order port, and nodes the address in cluster.peers",
             Self::Version => "Upgrade the older node",
@@ -114,7 +114,7 @@ impl Stranger {
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { address, why, .. } = self;
-        write!(f, "refused the peer at {address}: {}. {}", why.cause(), why.cure())
+        write!(f, "refused the peer at {address}: {}. {}", why.cause(), why.remedy())
     }
 }
 

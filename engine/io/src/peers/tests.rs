@@ -203,18 +203,18 @@ fn a_port_that_closes_just_after_it_took_a_probe_is_reported_as_refused() {
 fn a_refusal_counts_only_for_the_newest_probe() {
     let at = [free_address(), free_address()];
     let one = PeerNet::new(&options(1, at, 7)).unwrap();
-    one.keeper.probe(NodeId(2));
+    one.connector.probe(NodeId(2));
     let began = Instant::now();
     let probe = loop {
-        if let Some(News::Refused { probe, .. }) = one.keeper.news() {
+        if let Some(News::Refused { probe, .. }) = one.connector.news() {
             break probe;
         }
         assert!(began.elapsed() < Duration::from_secs(20), "it is refused");
         std::thread::yield_now();
     };
-    assert!(one.keeper.is_newest_probe(NodeId(2), probe));
-    one.keeper.probe(NodeId(2));
-    assert!(!one.keeper.is_newest_probe(NodeId(2), probe));
+    assert!(one.connector.is_newest_probe(NodeId(2), probe));
+    one.connector.probe(NodeId(2));
+    assert!(!one.connector.is_newest_probe(NodeId(2), probe));
 }
 
 #[test]
@@ -306,9 +306,9 @@ fn a_refusal_at_a_name_proves_death_only_where_the_node_was_met() {
     until(&mut [&mut one, &mut two], &mut into, is_frame);
     one.probe(NodeId(2));
     for _ in 0..2 {
-        let news = std::iter::repeat_with(|| one.keeper.news()).flatten().next();
+        let news = std::iter::repeat_with(|| one.connector.news()).flatten().next();
         assert!(matches!(news, Some(News::Tick)), "the old address says nothing of it");
-        one.keeper.end_tick();
+        one.connector.end_tick();
     }
 }
 

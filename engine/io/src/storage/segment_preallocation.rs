@@ -66,7 +66,7 @@ type Answer = Result<File, StoreFault>;
 
 /// State shared by the store and the worker thread. While `state` is ASKED the other fields belong
 /// to the worker, otherwise to the store.
-struct Desk {
+struct SharedState {
     state: AtomicU8,
     stop: AtomicBool,
     segment: AtomicU64,
@@ -78,7 +78,7 @@ struct Desk {
     writes: AtomicU64,
 }
 
-impl Desk {
+impl SharedState {
     fn is_asked(&self) -> bool {
         self.state.load(Ordering::Acquire) == ASKED
     }
@@ -125,13 +125,13 @@ pub(super) struct Wanted {
 
 /// The store's handle to the thread that prepares segments.
 pub(super) struct Preparer {
-    desk: Arc<Desk>,
+    shared_state: Arc<SharedState>,
     thread: Option<JoinHandle<()>>,
 }
 
 impl Preparer {
     pub(super) fn start(site: Site) -> Result<Self, StoreFault> {
-        let desk = Arc::new(Desk {
+        let shared_state = Arc::new(SharedState {
             state: AtomicU8::new(IDLE),
             stop: AtomicBool::new(false),
             segment: AtomicU64::new(0),
@@ -143,31 +143,31 @@ impl Preparer {
         let directory = site.directory.clone();
         let zeros = Buffers::new(1, CHUNK_BYTES)
             .map_err(|e| fault("allocating memory to pre-write segments of", &directory, &e))?;
-        let theirs = Arc::clone(&desk);
+        let theirs = Arc::clone(&shared_state);
         let thread = std::thread::Builder::new()
             .name("gavel-prepare".to_owned())
             .spawn(move || work(&theirs, &site, zeros))
             .map_err(|e| fault("starting the housekeeping thread of", &directory, &e))?;
-        Ok(Self { desk, thread: Some(thread) })
+        Ok(Self { shared_state, thread: Some(thread) })
     }
 
     /// Asks for a segment.
     pub(super) fn ask(&mut self, wanted: Wanted) {
-        let idle = self.desk.state.load(Ordering::Acquire) == IDLE;
+        let idle = self.shared_state.state.load(Ordering::Acquire) == IDLE;
         assert!(idle, "at most one segment is prepared at a time");
-        let before = self.desk.segment.swap(wanted.segment.0, Ordering::Relaxed);
-        self.desk.free_below.store(wanted.free_below.0, Ordering::Relaxed);
+        let before = self.shared_state.segment.swap(wanted.segment.0, Ordering::Relaxed);
+        self.shared_state.free_below.store(wanted.free_below.0, Ordering::Relaxed);
         // Do not pace the first segment or a repeated request: the journal may be waiting for it.
         let due_bytes = if before == 0 || before == wanted.segment.0 { u64::MAX } else { 0 };
-        self.desk.due_bytes.store(due_bytes, Ordering::Relaxed);
-        self.desk.state.store(ASKED, Ordering::Release);
+        self.shared_state.due_bytes.store(due_bytes, Ordering::Relaxed);
+        self.shared_state.state.store(ASKED, Ordering::Release);
         self.wake();
     }
 
     /// Tells the thread that the log is not idle.
     #[inline]
     pub(super) fn count_write(&mut self) {
-        let writes = &self.desk.writes;
+        let writes = &self.shared_state.writes;
         writes.store(writes.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
     }
 
@@ -175,8 +175,8 @@ impl Preparer {
     #[inline]
     pub(super) fn keep_ahead_of(&self, filled_bytes: u64) {
         let due_bytes = (LEAD * filled_bytes).next_multiple_of(STEP_BYTES as u64);
-        if due_bytes > self.desk.due_bytes.load(Ordering::Relaxed) {
-            self.desk.due_bytes.store(due_bytes, Ordering::Relaxed);
+        if due_bytes > self.shared_state.due_bytes.load(Ordering::Relaxed) {
+            self.shared_state.due_bytes.store(due_bytes, Ordering::Relaxed);
             self.wake();
         }
     }
@@ -188,19 +188,19 @@ impl Preparer {
 
     /// Takes the result of the last request, if it is ready.
     pub(super) fn poll(&mut self) -> Option<(SegmentNo, Answer)> {
-        if self.desk.state.load(Ordering::Acquire) != ANSWERED {
+        if self.shared_state.state.load(Ordering::Acquire) != ANSWERED {
             return None;
         }
-        let segment = SegmentNo(self.desk.segment.load(Ordering::Relaxed));
-        let taken = self.desk.answer.lock().unwrap_or_else(PoisonError::into_inner).take();
-        self.desk.state.store(IDLE, Ordering::Release);
+        let segment = SegmentNo(self.shared_state.segment.load(Ordering::Relaxed));
+        let taken = self.shared_state.answer.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.shared_state.state.store(IDLE, Ordering::Release);
         Some((segment, taken.expect("who says ANSWERED has left an answer")))
     }
 }
 
 impl Drop for Preparer {
     fn drop(&mut self) {
-        self.desk.stop.store(true, Ordering::Release);
+        self.shared_state.stop.store(true, Ordering::Release);
         if let Some(thread) = self.thread.take() {
             thread.thread().unpark();
             // If the thread panicked, the message has already been printed.
@@ -209,7 +209,7 @@ impl Drop for Preparer {
     }
 }
 
-fn work(desk: &Desk, site: &Site, mut zeros: Buffers) {
+fn work(shared_state: &SharedState, site: &Site, mut zeros: Buffers) {
     // The thread inherits its creator's policy and affinity, which may be a hot thread's. A failure
     // to reset them does not affect correctness.
     let _ = cpu::set_policy(cpu::Policy::Normal);
@@ -218,27 +218,27 @@ fn work(desk: &Desk, site: &Site, mut zeros: Buffers) {
         let _ = cpu::confine_current(&site.housekeeping_cpus);
     }
     let mut free_below = SegmentNo(0);
-    while !desk.stop.load(Ordering::Acquire) {
-        if !desk.is_asked() {
+    while !shared_state.stop.load(Ordering::Acquire) {
+        if !shared_state.is_asked() {
             // Other files may fill the disk while the log stays in one segment.
             if (site.is_short_of_room)(&site.directory) {
-                let _ = remove_surplus(site, free_below, desk);
+                let _ = remove_surplus(site, free_below, shared_state);
             }
             std::thread::park_timeout(ROOM_CHECKED_EVERY);
             continue;
         }
-        free_below = SegmentNo(desk.free_below.load(Ordering::Relaxed));
+        free_below = SegmentNo(shared_state.free_below.load(Ordering::Relaxed));
         let wanted =
-            Wanted { segment: SegmentNo(desk.segment.load(Ordering::Relaxed)), free_below };
-        let answer = make(site, wanted, zeros.bytes(BufferId(0)), desk);
-        *desk.answer.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer);
-        desk.state.store(ANSWERED, Ordering::Release);
+            Wanted { segment: SegmentNo(shared_state.segment.load(Ordering::Relaxed)), free_below };
+        let answer = make(site, wanted, zeros.bytes(BufferId(0)), shared_state);
+        *shared_state.answer.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer);
+        shared_state.state.store(ANSWERED, Ordering::Release);
         // A failed cleanup is retried after the next segment.
-        let _ = remove_surplus(site, free_below, desk);
+        let _ = remove_surplus(site, free_below, shared_state);
     }
 }
 
-fn make(site: &Site, wanted: Wanted, zeros: &[u8], desk: &Desk) -> Answer {
+fn make(site: &Site, wanted: Wanted, zeros: &[u8], shared_state: &SharedState) -> Answer {
     let path = site.directory.join(segment::file_name(wanted.segment));
     if attempt(Step::Look, "looking at", &path, || path.try_exists())? {
         // A failed earlier attempt may have renamed the file without syncing the directory.
@@ -254,7 +254,7 @@ fn make(site: &Site, wanted: Wanted, zeros: &[u8], desk: &Desk) -> Answer {
         return open(site, &path);
     }
     let aside = path.with_extension("seg.tmp");
-    let made = pre_write(site, &aside, zeros, desk).and_then(|()| give_name(&aside, &path));
+    let made = pre_write(site, &aside, zeros, shared_state).and_then(|()| give_name(&aside, &path));
     if let Err(why) = made {
         // A leftover that cannot be removed now is removed at the next start.
         let _ = std::fs::remove_file(&aside);
@@ -265,13 +265,18 @@ fn make(site: &Site, wanted: Wanted, zeros: &[u8], desk: &Desk) -> Answer {
 
 /// Removes surplus segments, each when the log is idle or the disk nearly full. Returns early when
 /// another segment is wanted, or when the disk becomes nearly full, which enlarges the surplus.
-fn remove_surplus(site: &Site, free_below: SegmentNo, desk: &Desk) -> Result<(), StoreFault> {
+fn remove_surplus(
+    site: &Site,
+    free_below: SegmentNo,
+    shared_state: &SharedState,
+) -> Result<(), StoreFault> {
     let is_short_now = || (site.is_short_of_room)(&site.directory);
     let is_short = is_short_now();
     let surplus = Freed::list(site, free_below)?.surplus(site.freed_segments_max, is_short);
     let idle = if is_short { Duration::ZERO } else { site.remove_after_idle };
-    let is_called = || desk.stop.load(Ordering::Acquire) || desk.is_asked() || is_short_now();
-    let mut quiet = Quiet::since_now(desk);
+    let is_called =
+        || shared_state.stop.load(Ordering::Acquire) || shared_state.is_asked() || is_short_now();
+    let mut quiet = Quiet::since_now(shared_state);
     for segment in surplus.into_iter().take(REMOVALS_MAX) {
         if !quiet.wait(idle, is_called) {
             break;
@@ -283,22 +288,26 @@ fn remove_surplus(site: &Site, free_below: SegmentNo, desk: &Desk) -> Result<(),
 
 /// Measures for how long the log has not been written.
 struct Quiet<'a> {
-    desk: &'a Desk,
+    shared_state: &'a SharedState,
     writes: u64,
     since: Instant,
 }
 
 impl<'a> Quiet<'a> {
-    fn since_now(desk: &'a Desk) -> Self {
-        Self { desk, writes: desk.writes.load(Ordering::Relaxed), since: Instant::now() }
+    fn since_now(shared_state: &'a SharedState) -> Self {
+        Self {
+            shared_state,
+            writes: shared_state.writes.load(Ordering::Relaxed),
+            since: Instant::now(),
+        }
     }
 
     /// Waits until the log has been idle for `idle`, and returns true; or until `is_over` holds
     /// when the thread wakes, and returns false.
     fn wait(&mut self, idle: Duration, is_over: impl Fn() -> bool) -> bool {
         loop {
-            if self.desk.writes.load(Ordering::Relaxed) != self.writes {
-                *self = Self::since_now(self.desk);
+            if self.shared_state.writes.load(Ordering::Relaxed) != self.writes {
+                *self = Self::since_now(self.shared_state);
             }
             let left = idle.saturating_sub(self.since.elapsed());
             if left.is_zero() || is_over() {
@@ -326,7 +335,12 @@ pub(super) fn open(site: &Site, path: &Path) -> Answer {
     Ok(file)
 }
 
-fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(), StoreFault> {
+fn pre_write(
+    site: &Site,
+    aside: &Path,
+    zeros: &[u8],
+    shared_state: &SharedState,
+) -> Result<(), StoreFault> {
     let flags = if site.direct { libc::O_DIRECT } else { 0 };
     let mut how = OpenOptions::new();
     how.write(true).create(true).truncate(true).mode(0o600).custom_flags(flags);
@@ -338,20 +352,20 @@ fn pre_write(site: &Site, aside: &Path, zeros: &[u8], desk: &Desk) -> Result<(),
     if !is_in_memory {
         attempt(Step::Reserve, "taking space for", aside, || reserve(&file, site.segment_bytes))?;
     }
-    let (mut at, mut quiet) = (0, Quiet::since_now(desk));
+    let (mut at, mut quiet) = (0, Quiet::since_now(shared_state));
     while at < site.segment_bytes {
-        let is_due = || desk.is_due(at) || desk.stop.load(Ordering::Relaxed);
+        let is_due = || shared_state.is_due(at) || shared_state.stop.load(Ordering::Relaxed);
         let is_early = !is_due() && quiet.wait(IDLE_AFTER, is_due);
-        if desk.stop.load(Ordering::Relaxed) {
+        if shared_state.stop.load(Ordering::Relaxed) {
             let facts =
                 format!("pre-writing {}: cancelled because the store is closing", aside.display());
             return Err(refusal(StoreFaultKind::Io, facts));
         }
-        let bytes =
-            (desk.due_end(at).min(site.segment_bytes) - at).min(zeros.len() as u64) as usize;
+        let bytes = (shared_state.due_end(at).min(site.segment_bytes) - at).min(zeros.len() as u64)
+            as usize;
         attempt(Step::Write, "pre-writing", aside, || file.write_all_at(&zeros[..bytes], at))?;
         at += bytes as u64;
-        if is_in_memory && desk.has_time(site.segment_bytes) {
+        if is_in_memory && shared_state.has_time(site.segment_bytes) {
             std::thread::yield_now();
         }
         if is_early && at < site.segment_bytes {
@@ -435,11 +449,11 @@ mod tests {
     fn a_segment_in_memory_gives_way_only_until_the_log_is_half_way_to_it() {
         let place = tempfile::tempdir_in("/dev/shm").unwrap();
         let mut preparer = preparer(place.path(), Duration::ZERO);
-        prepare(&mut preparer, (1, 0), |it| assert!(!it.desk.has_time(SEGMENT_BYTES)));
+        prepare(&mut preparer, (1, 0), |it| assert!(!it.shared_state.has_time(SEGMENT_BYTES)));
         preparer.count_write();
-        prepare(&mut preparer, (2, 0), |it| assert!(it.desk.has_time(SEGMENT_BYTES)));
+        prepare(&mut preparer, (2, 0), |it| assert!(it.shared_state.has_time(SEGMENT_BYTES)));
         preparer.keep_ahead_of(SEGMENT_BYTES / LEAD);
-        assert!(!preparer.desk.has_time(SEGMENT_BYTES));
+        assert!(!preparer.shared_state.has_time(SEGMENT_BYTES));
     }
 
     #[test]

@@ -1,5 +1,5 @@
 //! The counters of an AF_XDP device. They are shared by its hot thread, the thread that replaces
-//! its sockets (the keeper), and the readers of metrics.
+//! its sockets (the setup thread), and the readers of metrics.
 //!
 //! Invariants: each number has one writer at a time, so the hot thread needs no locked instruction.
 
@@ -35,7 +35,7 @@ pub(crate) struct Meter {
     pub(crate) sent_bytes: Number,
     pub(crate) connections: Number,
     pub(crate) kernel_connections: Number,
-    // The counters that describe the sockets are written by the keeper.
+    // The counters that describe the sockets are written by the setup thread.
     pub(super) kernel_drops: Number,
     pub(super) mtu: Number,
     pub(crate) sockets: Number,

@@ -254,8 +254,8 @@ impl Attached {
                     bind(Flags::XDP_COPY | in_parts)
                 }
             };
-            let cure = "Stop any other program that uses AF_XDP on it, and see `dmesg`";
-            bound.map_err(failing(format!("binding to queue {queue}"), cure))?;
+            let remedy = "Stop any other program that uses AF_XDP on it, and see `dmesg`";
+            bound.map_err(failing(format!("binding to queue {queue}"), remedy))?;
             self.program.insert(queue, socket).map_err(doing("registering a socket"))?;
             self.sockets += 1;
         }
@@ -285,8 +285,8 @@ fn on(redirect: &Redirect) -> impl FnOnce(io::Error) -> io::Error + use<> {
 }
 
 fn interfaces() -> io::Result<Vec<Interface>> {
-    let cure = "Allow the loader AF_NETLINK, under systemd in RestrictAddressFamilies=";
-    netlink::interfaces().map_err(failing("listing the interfaces", cure))
+    let remedy = "Allow the loader AF_NETLINK, under systemd in RestrictAddressFamilies=";
+    netlink::interfaces().map_err(failing("listing the interfaces", remedy))
 }
 
 /// True if the kernel knows XDP_USE_SG. bind(2) checks its flags before it looks for the interface.
@@ -296,8 +296,9 @@ fn has_multi_buffer() -> io::Result<bool> {
 }
 
 fn xdp_socket() -> io::Result<OwnedFd> {
-    let cure = "Give the loader CAP_NET_RAW, and use a kernel with CONFIG_XDP_SOCKETS";
-    socket(AddressFamily::XDP, SocketType::RAW).map_err(failing("creating an AF_XDP socket", cure))
+    let remedy = "Give the loader CAP_NET_RAW, and use a kernel with CONFIG_XDP_SOCKETS";
+    socket(AddressFamily::XDP, SocketType::RAW)
+        .map_err(failing("creating an AF_XDP socket", remedy))
 }
 
 fn socket(family: AddressFamily, kind: SocketType) -> Result<OwnedFd, Errno> {

@@ -92,7 +92,7 @@ pub(super) struct Message {
 }
 
 impl Message {
-    /// The cause and the cure, if this message is a refusal.
+    /// The cause and the remedy, if this message is a refusal.
     pub(super) fn refusal(&self) -> Option<&str> {
         self.text.strip_prefix(REFUSED)
     }

@@ -31,7 +31,7 @@ pub(crate) use device::{Link, frame_buffer};
 pub(crate) use driver::Ioctls;
 pub use loader::Loader;
 pub(crate) use socket::{FRAME_BYTES, set_option};
-pub use socket_setup::{Keeper, State};
+pub use socket_setup::{SocketSetup, State};
 
 use std::fmt;
 use std::io;
@@ -69,14 +69,14 @@ fn doing<E: Into<io::Error>>(step: impl fmt::Display) -> impl FnOnce(E) -> io::E
     }
 }
 
-/// Puts the failed step before an error's text, and the cure after it.
+/// Puts the failed step before an error's text, and the remedy after it.
 fn failing<E: Into<io::Error>>(
     step: impl fmt::Display,
-    cure: &'static str,
+    remedy: &'static str,
 ) -> impl FnOnce(E) -> io::Error {
     move |error| {
         let error = error.into();
-        io::Error::new(error.kind(), format!("{step}: {error}. {cure}"))
+        io::Error::new(error.kind(), format!("{step}: {error}. {remedy}"))
     }
 }
 

@@ -6,7 +6,7 @@
 //! | a card whose VLAN has the address  | in its driver too; it checks each frame's VLAN tags     |
 //! | stacked: VLAN, bond, bridge, ...   | in generic mode; the kernel adds tags and picks a card  |
 //!
-//! Inputs -> outputs: a [`Redirect`] and the [`Host`] -> a [`Plan`], or a cause and its cure.
+//! Inputs -> outputs: a [`Redirect`] and the [`Host`] -> a [`Plan`], or a cause and its remedy.
 //! Limits: [`TAGS_MAX`], [`QUEUES_MAX`].
 //! Not here: system calls.
 
@@ -45,12 +45,12 @@ pub(super) struct Plan {
     pub(super) has_lro: bool,
     /// The VLAN tags, outermost first, of the TCP and UDP addresses; `None` for an absent address.
     pub(super) tags: [Option<Vec<Tag>>; 2],
-    /// Why no traffic can arrive for now, and the cure. The program stays attached meanwhile.
+    /// Why no traffic can arrive for now, and the remedy. The program stays attached meanwhile.
     pub(super) obstacle: Option<String>,
 }
 
 impl Plan {
-    /// A message that the driver of interface `name` refused the XDP program, with a cure chosen
+    /// A message that the driver of interface `name` refused the XDP program, with a remedy chosen
     /// from the kernel's `reason` or else the card's settings. `None` if the driver has no XDP.
     pub(super) fn drawback(&self, name: &str, reason: &str) -> Option<String> {
         let names = |word| reason.to_lowercase().contains(word);
@@ -58,7 +58,7 @@ impl Plan {
             return None;
         }
         let (queues, lro) = (format!("ethtool -L {name}"), format!("ethtool -K {name} lro off"));
-        let cure = match () {
+        let remedy = match () {
             () if names("queue") => queues,
             () if names("lro") => lro,
             () if names("mtu") || self.card_mtu > MTU_MAX => {
@@ -70,7 +70,7 @@ impl Plan {
         // Remove full stops: readers split the message into cause and remedy at the first one.
         let reason = reason.trim_end_matches('.').replace(". ", "; ");
         Some(format!(
-            "the driver of {name} refused the XDP program: {reason}. Try `{cure}` or see `dmesg`, \
+            "the driver of {name} refused the XDP program: {reason}. Try `{remedy}` or see `dmesg`, \
              then restart the loader"
         ))
     }

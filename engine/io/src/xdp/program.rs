@@ -82,8 +82,8 @@ impl Program {
         try_native: bool,
     ) -> io::Result<Self> {
         let map = create(MAP_CREATE, [pair(MAP_TYPE_XSKMAP, 4), pair(4, TIMESTAMPS_KEY + 1)]);
-        let cure = "Give the loader CAP_BPF and CAP_NET_ADMIN";
-        let map = map.map_err(failing("creating a BPF map", cure))?;
+        let remedy = "Give the loader CAP_BPF and CAP_NET_ADMIN";
+        let map = map.map_err(failing("creating a BPF map", remedy))?;
         // Probe with an invalid descriptor: a kernel that supports XDP links rejects the
         // descriptor, an older one the command.
         let probe = bpf(LINK_CREATE, [pair(u32::MAX, index), pair(ATTACH_XDP, 0)]);

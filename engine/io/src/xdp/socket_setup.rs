@@ -1,6 +1,6 @@
-//! The keeper, the node's side of AF_XDP setup. It gets the sockets from the loader (a privileged
-//! process), checks that they still receive frames, and gets new ones after the loader or an
-//! interface has gone and returned.
+//! The setup thread, the node's side of AF_XDP setup. It gets the sockets from the loader (a
+//! privileged process), checks that they still receive frames, and gets new ones after the loader
+//! or an interface has gone and returned.
 //!
 //! Inputs -> outputs: the loader's answers -> the sockets and the [`State`] of each [`Device`].
 //! Invariants: a failure on one interface does not affect the others. Lost sockets are closed one
@@ -46,7 +46,7 @@ pub struct State {
 }
 
 /// Keeps the devices of a node supplied with sockets.
-pub struct Keeper {
+pub struct SocketSetup {
     path: PathBuf,
     greeting: String,
     link: Option<LoaderLink>,
@@ -69,7 +69,7 @@ struct Port {
     retry_at: Instant,
 }
 
-impl Keeper {
+impl SocketSetup {
     /// Asks the loader that listens at `path` for the sockets of each interface in `redirects`. A
     /// device that gets none says why in its [`Device::state`].
     ///
@@ -95,7 +95,7 @@ impl Keeper {
         Ok(keeper)
     }
 
-    /// The device of each interface, in the order given to [`Keeper::start`].
+    /// The device of each interface, in the order given to [`SocketSetup::start`].
     #[must_use]
     pub fn devices(&self) -> Vec<Device> {
         self.ports.iter().map(|port| port.device.clone()).collect()

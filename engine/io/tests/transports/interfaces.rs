@@ -3,7 +3,7 @@
 use crate::network::{Network, ORDERS, Running, can_bypass, kernel_count, run, unshare};
 use crate::server::{Server, send_all};
 use crate::xdp::echo;
-use gavel_io::xdp::{Keeper, Loader, Redirect};
+use gavel_io::xdp::{Loader, Redirect, SocketSetup};
 use gavel_types::ConnId;
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -116,7 +116,7 @@ fn orders_can_use_an_interface_that_lies_on_the_one_of_the_peers() {
     let modes = network.on_server(|| {
         let mut loader = Loader::start(&path, &redirects).unwrap();
         std::thread::spawn(move || loader.serve_one(|_| ()));
-        let devices = Keeper::start(&path, &redirects).unwrap().devices();
+        let devices = SocketSetup::start(&path, &redirects).unwrap().devices();
         [0, 1].map(|nth| devices[nth].state().mode.unwrap())
     });
     assert!(modes[0].starts_with("generic") && modes[1].starts_with("native"), "{modes:?}");

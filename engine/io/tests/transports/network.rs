@@ -2,7 +2,7 @@
 //! client's; both vanish with the test.
 
 use crate::server::TIMEOUT;
-use gavel_io::xdp::{Device, Keeper, Loader, Redirect, State};
+use gavel_io::xdp::{Device, Loader, Redirect, SocketSetup, State};
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::AsRawFd;
@@ -104,7 +104,7 @@ impl Network {
 /// An XDP loader that serves one node, and that node's socket checks (`Keeper`), each on a thread.
 pub(crate) struct Running {
     pub(crate) device: Device,
-    /// Gets a message after each of the keeper's checks. Dropping it ends the keeper.
+    /// Gets a message after each of the setup thread's checks. Dropping it ends the setup thread.
     checks: mpsc::Receiver<()>,
     loader: JoinHandle<Loader>,
 }
@@ -148,7 +148,7 @@ pub(crate) fn bypass(
         loader
     });
     let (mut keeper, (checked, checks)) =
-        (Keeper::start(&path, &redirects).unwrap(), mpsc::channel());
+        (SocketSetup::start(&path, &redirects).unwrap(), mpsc::channel());
     let device = keeper.devices().remove(0);
     assert!(device.state().mode.is_some(), "{:?}", device.state());
     thread::spawn(move || {

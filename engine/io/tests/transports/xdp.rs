@@ -3,7 +3,7 @@
 use crate::network::{CLIENT, ETHERNET, Network, ORDERS, can_bypass, kernel_count, run};
 use crate::server::{Kind, Server, TIMEOUT, connect, send_all};
 use gavel_contract::{Ingress, Received};
-use gavel_io::xdp::{Keeper, Loader, Redirect};
+use gavel_io::xdp::{Loader, Redirect, SocketSetup};
 use gavel_types::ConnId;
 use smoltcp::wire::{IpProtocol, Ipv4Packet, TcpPacket, TcpSeqNumber};
 use std::fs::File;
@@ -219,7 +219,7 @@ fn a_loader_serves_one_node_after_another_and_names_what_is_wrong() {
         (0..4).for_each(|_| loader.serve_one(|_| refusals += 1).unwrap());
         refusals
     });
-    let state = |name| Keeper::start(&path, &on(name)).unwrap().devices()[0].state();
+    let state = |name| SocketSetup::start(&path, &on(name)).unwrap().devices()[0].state();
     let [refused, _] = ["lo"; 2].map(|name| state(name).obstacle.unwrap());
     assert!(refused.contains("it redirects TCP 198.18.0.1:9010 on wire"), "{refused}");
     for _ in 0..2 {

@@ -166,7 +166,7 @@ impl LogPoint {
     }
 
     /// Describes why this point is invalid, if it is.
-    fn flaw(&self) -> Option<&'static str> {
+    fn invalid(&self) -> Option<&'static str> {
         let Self { end, last, marked, .. } = self;
         let whole_units = end.offset_bytes.is_multiple_of(UNIT_BYTES as u64);
         if end.segment.0 < 1 || end.block_seq < 1 || !whole_units {
@@ -253,7 +253,7 @@ impl TryFrom<&LogPointBytes> for LogPoint {
             floor: LogId::ORIGIN,
         };
         let reserved = "the log position has reserved bytes set";
-        let flaw = point.flaw().or((bytes.reserved != [0; 4]).then_some(reserved));
-        flaw.map_or(Ok(point), |what| Err(BadState::new(what)))
+        let invalid = point.invalid().or((bytes.reserved != [0; 4]).then_some(reserved));
+        invalid.map_or(Ok(point), |what| Err(BadState::new(what)))
     }
 }

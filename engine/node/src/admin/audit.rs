@@ -1,4 +1,4 @@
-//! Shows each audit record in the event log, and a failure to store it as a finding.
+//! Shows each audit record in the event log, and a failure to store it as a health issue.
 
 use crate::events::event;
 use crate::observe::health_issues::Diagnosis;

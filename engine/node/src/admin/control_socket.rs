@@ -52,10 +52,13 @@ impl Control {
         }
     }
 
-    /// Answers a request for the status or the findings, and refuses a change that has no route.
+    /// Answers a request for the status or the health issues, and refuses a change that has no
+    /// route.
     fn read(&self, request: Request) -> Answer {
         match (request, &self.cluster.replicator) {
-            (Request::Findings, _) => Answer::Findings(self.cluster.examiner.diagnosis.findings()),
+            (Request::HealthIssues, _) => {
+                Answer::HealthIssues(self.cluster.examiner.diagnosis.issues())
+            }
             (Request::Status, Some(replicator)) => replicator.answer(request),
             _ => Answer::Refused(
                 "a member cannot become a witness: remove it and add it again".into(),
@@ -98,7 +101,7 @@ impl Control {
 /// The route of the admin API that makes the requested change, and its body.
 fn route(request: Request) -> Option<(&'static str, Value)> {
     Some(match request {
-        Request::Status | Request::Findings => return None,
+        Request::Status | Request::HealthIssues => return None,
         Request::Transfer(to) => ("POST /admin/transfer_leadership", json!({ "to": to })),
         Request::Promote => ("POST /admin/promote_to_primary", json!({})),
         Request::Maintenance(enabled) => ("POST /admin/maintenance", json!({ "enabled": enabled })),

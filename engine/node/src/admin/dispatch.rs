@@ -80,7 +80,7 @@ impl Node for Service {
     }
 
     fn catch_up(&self) -> Result<(), Problem> {
-        self.registrar.catch_up(Consistency::Linearizable)
+        self.reference_handle.catch_up(Consistency::Linearizable)
     }
 
     fn venue(&self) -> Result<Arc<Venue>, Problem> {
@@ -124,19 +124,22 @@ impl Node for Service {
     }
 
     fn venue_file(&self, how: Consistency) -> Result<VenueFile, Problem> {
-        Ok(gavel_venue::show(&*self.registrar.read_register(how)?))
+        Ok(gavel_venue::show(&*self.reference_handle.read_reference_data(how)?))
     }
 
     fn calendars(&self, how: Consistency) -> Result<Calendars, Problem> {
-        Ok(gavel_venue::calendars(&*self.registrar.read_register(how)?, self.clock.now().utc))
+        Ok(gavel_venue::calendars(
+            &*self.reference_handle.read_reference_data(how)?,
+            self.clock.now().utc,
+        ))
     }
 
     fn firms(&self, how: Consistency) -> Result<Firms, Problem> {
-        Ok(gavel_venue::firms(&*self.registrar.read_register(how)?))
+        Ok(gavel_venue::firms(&*self.reference_handle.read_reference_data(how)?))
     }
 
     fn keys(&self, how: Consistency) -> Result<Keys, Problem> {
-        Ok(gavel_venue::keys(&*self.registrar.read_register(how)?))
+        Ok(gavel_venue::keys(&*self.reference_handle.read_reference_data(how)?))
     }
 
     fn fix_sessions(&self, how: Consistency) -> Result<FixSessions, Problem> {
@@ -188,9 +191,10 @@ impl Node for Service {
             return Err(Problem::conflict("stopping", "The node is shutting down."));
         }
         if !dry_run {
-            lock(&self.stops).note(change, &self.registrar.in_force(), caller.received());
+            lock(&self.stops).note(change, &self.reference_handle.in_force(), caller.received());
         }
-        let once = |make: &dyn Fn() -> _| self.registrar.once((change, caller.note("")), make);
+        let once =
+            |make: &dyn Fn() -> _| self.reference_handle.once((change, caller.note("")), make);
         let control = |action, scope| once(&|| self.control(action, scope, caller, dry_run));
         let applied = match change {
             Change::StopOrders(scope) => control(OperatorAction::Stop, scope),
@@ -216,7 +220,7 @@ impl Node for Service {
             | Change::Upgrade
             | Change::Verify(_) => return self.cluster.begin(change, dry_run),
             Change::Move(step) => self.move_symbol(step, caller, dry_run),
-            Change::FeedSession => once(&|| self.registrar.next_feed_session(dry_run)),
+            Change::FeedSession => once(&|| self.reference_handle.next_feed_session(dry_run)),
             Change::Snapshot => self.take_snapshot(dry_run),
             Change::Backup => self.back_up(dry_run),
             Change::Reload => {

@@ -10,7 +10,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Change, Listing, VenueChange};
 use gavel_session::reference_data::Draft;
 use gavel_types::{FirmId, KillScope, OperatorCommand, SymbolId, Table, VenueCommand, VenueStep};
-use gavel_venue::InForce;
+use gavel_venue::VenueState;
 use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
@@ -30,12 +30,12 @@ enum Subject {
 
 /// The recent stops, oldest first: when handling began, when the request arrived, and what it sets.
 #[derive(Default)]
-pub(super) struct Stops(VecDeque<(Instant, Instant, Subject)>);
+pub(super) struct EmergencyControls(VecDeque<(Instant, Instant, Subject)>);
 
-impl Stops {
+impl EmergencyControls {
     /// Remembers `change` if it is a stop, even one that changes nothing. Call it before the
     /// change.
-    pub(super) fn note(&mut self, change: &Change, venue: &InForce, received: Instant) {
+    pub(super) fn note(&mut self, change: &Change, venue: &VenueState, received: Instant) {
         while self.0.front().is_some_and(|(began, ..)| began.elapsed() > KEPT) {
             self.0.pop_front();
         }
@@ -47,7 +47,7 @@ impl Stops {
     pub(super) fn check(
         &self,
         draft: &Draft,
-        after: &InForce,
+        after: &VenueState,
         received: Instant,
     ) -> Result<(), Problem> {
         let recent = self.0.iter().rev().take_while(|(began, ..)| *began > received);
@@ -63,13 +63,13 @@ impl Stops {
 }
 
 /// The settings that `change` sets if it is a stop; otherwise none.
-fn named(change: &Change, venue: &InForce) -> Vec<Subject> {
+fn named(change: &Change, venue: &VenueState) -> Vec<Subject> {
     let symbol = |word: &str| venue.symbol(word).ok().map(|it| u64::from(it.0));
     let subject = match change {
         Change::SetPhase(word, _) => symbol(word).map(Subject::Trading),
         Change::SetBands(word, _) => symbol(word).map(Subject::Bands),
         Change::SetLimits(account, _) => account.parse().ok().map(Subject::AccountLimits),
-        Change::Venue(stop) if stop.is_quick_stop() => match &**stop {
+        Change::Venue(stop) if stop.is_quick_emergency() => match &**stop {
             VenueChange::Instrument(word, _) => symbol(word).map(Subject::Trading),
             VenueChange::Amend(file) => {
                 let firms = firms_of(stop).filter_map(|name| venue.firm(name).ok());
@@ -88,7 +88,7 @@ fn named(change: &Change, venue: &InForce) -> Vec<Subject> {
 
 /// The setting that `step` overwrites, if that could undo a stop. `None` for a step that only takes
 /// rights away: a delisting, the disabling of a FIX session, or a firm's removal.
-fn overwritten(step: &VenueCommand, after: &InForce) -> Option<Subject> {
+fn overwritten(step: &VenueCommand, after: &VenueState) -> Option<Subject> {
     let (id, is_of) = (step.id, |table: Table| step.table == table.code());
     let is_listed = || after.listing(SymbolId(id as u32)) == Listing::Listed;
     let is_enabled = || after.fix.get(&id).is_some_and(|it| it.terms.definition.disabled.is_none());

@@ -49,8 +49,8 @@ pub(crate) fn start_hosted(control: &Control) {
     examiner.diagnosis.start(move || examined.status(), replicator.clone());
 }
 
-/// Starts a matching node's diagnosis and keeper, a member's control socket, and the admin API if
-/// there is a listener. Their threads run on the caller's CPUs.
+/// Starts a matching node's diagnosis and sync thread, a member's control socket, and the admin API
+/// if there is a listener. Their threads run on the caller's CPUs.
 pub(crate) fn start(
     control: &Control,
     listener: Option<Listener>,
@@ -68,8 +68,8 @@ pub(crate) fn start(
         crate::cluster::network::announce_admin_url(url);
     }
     let node = (Arc::clone(examiner), replicator.clone());
-    let registrar = crate::venue::start(node, handles, ends, found, url)?;
-    let service = Arc::new(Service::new(&control.cluster, registrar, handles));
+    let reference_handle = crate::venue::start(node, handles, ends, found, url)?;
+    let service = Arc::new(Service::new(&control.cluster, reference_handle, handles));
     if let Some(listener) = listener {
         control.cluster.resume_maintenance();
         gavel_admin::serve(listener.socket, service.clone(), Arc::clone(&control.changes))?;

@@ -3,14 +3,14 @@
 //! Not here: the dispatch of calls (dispatch.rs).
 
 use super::cluster::Cluster;
-use super::emergency_precedence::Stops;
+use super::emergency_precedence::EmergencyControls;
 use super::export_caches::{EndedUnits, Lookups};
 use crate::history::volumes::Volumes;
 use crate::observe::symbol_move_export::Pages;
 use crate::observe::{Examiner, host};
 use crate::start::Start;
 use crate::start::override_files::REHEARSAL;
-use crate::venue::Registrar;
+use crate::venue::ReferenceDataHandle;
 use gavel_admin::health;
 use gavel_api::model::{Host, Status};
 use gavel_api::{lock, unix_seconds};
@@ -36,14 +36,14 @@ pub(crate) struct Service {
     /// The node runs on a restored copy that is not the venue.
     pub(super) is_rehearsal: bool,
     pub(super) examiner: Arc<Examiner>,
-    pub(crate) registrar: Arc<Registrar>,
+    pub(crate) reference_handle: Arc<ReferenceDataHandle>,
     pub(super) cluster: Arc<Cluster>,
     pub(super) clock: SystemClock,
     /// Held by a stop that is planned without the shadow, from its plan to its commit.
     pub(super) stopping: Mutex<()>,
     /// Held during a bust. It has the busts that the shadow may lack, each with its record.
     pub(super) busting: Mutex<Vec<(gavel_types::TrdMatchId, gavel_types::Index)>>,
-    pub(super) stops: Mutex<Stops>,
+    pub(super) stops: Mutex<EmergencyControls>,
     /// The session in which symbols are changed, once there is one.
     pub(super) session: Mutex<Option<SessionUuid>>,
     pub(super) export: Mutex<Option<Pages>>,
@@ -65,7 +65,7 @@ pub(crate) struct Service {
 impl Service {
     pub(super) fn new(
         cluster: &Arc<Cluster>,
-        registrar: Arc<Registrar>,
+        reference_handle: Arc<ReferenceDataHandle>,
         handles: &Handles,
     ) -> Self {
         let (examiner, start) = (Arc::clone(&cluster.examiner), &cluster.examiner.start);
@@ -74,7 +74,7 @@ impl Service {
             start: start.clone(),
             is_rehearsal: start.settings.data_dir.join(REHEARSAL).exists(),
             examiner,
-            registrar,
+            reference_handle,
             cluster: Arc::clone(cluster),
             clock,
             stopping: Mutex::default(),
@@ -97,7 +97,7 @@ impl Service {
         }
     }
 
-    /// Builds the status with its health findings. If `with_tables`, recounts sessions and orders.
+    /// Builds the status with its health issues. If `with_tables`, recounts sessions and orders.
     pub(super) fn examine(&self, with_tables: bool) -> Status {
         let loaded = self.examiner.loaded();
         let asked = self.examiner.await_samples(with_tables);
@@ -111,7 +111,7 @@ impl Service {
         status
     }
 
-    /// Adds the figures that no finding depends on.
+    /// Adds the figures that no health issue depends on.
     pub(super) fn describe_host(&self, figures: &mut Host) {
         let mut tuning = lock(&self.tuning);
         tuning.take_if(|(checked, _)| checked.elapsed() > TUNING_INTERVAL);

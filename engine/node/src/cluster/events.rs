@@ -1,4 +1,4 @@
-//! Events for changes in a cluster that are not findings: a new leader, new matching rules, a
+//! Events for changes in a cluster that are not health issues: a new leader, new matching rules, a
 //! member that matches the others again.
 //!
 //! Limits: the status is polled, so a leader that comes and goes between two polls gets no event.

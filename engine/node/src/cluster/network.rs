@@ -53,7 +53,7 @@ pub(crate) fn troubles() -> Vec<LinkTrouble> {
             node: node.0,
             address: address.ip().to_string(),
             cause: why.cause(),
-            cure: why.cure().into(),
+            remedy: why.remedy().into(),
         },
         PeerTrouble::Unresolved { node, address, error } => {
             LinkTrouble::Unresolved { node: node.0, address: address.to_string(), error }

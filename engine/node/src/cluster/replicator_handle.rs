@@ -56,7 +56,7 @@ impl ReplicatorHandle {
         let asked = match request {
             Request::Status => ControlRequest::Status,
             // The control socket answers this request without the replicator.
-            Request::Findings => return Answer::Refused("ask the control socket".into()),
+            Request::HealthIssues => return Answer::Refused("ask the control socket".into()),
             Request::Transfer(to) => ControlRequest::Transfer(to.map(NodeId)),
             Request::CheckMembers(change) => ControlRequest::CheckMembers(change.into()),
             Request::Members(change) => ControlRequest::Members(change.into()),

@@ -143,7 +143,7 @@ impl Watch<'_> {
                 now.matching_rules >= before.matching_rules_max
                     && now.commit >= *self.logged.get_or_insert(now.last)
             }
-            Request::Status | Request::Findings | Request::CheckMembers(_) => true,
+            Request::Status | Request::HealthIssues | Request::CheckMembers(_) => true,
         };
         is_in_force.then_some(Ok(()))
     }

@@ -2,7 +2,7 @@
 
 use super::digest_comparison::{self, Verification};
 use super::members::{Change, Member};
-use gavel_api::model::Finding;
+use gavel_api::model::HealthIssue;
 use gavel_replication::{CopyRule, Impairment, MemberStatus, ROUNDS_OWED_MAX};
 use gavel_venue::snake_case;
 use serde::{Deserialize, Serialize};
@@ -13,8 +13,9 @@ use serde::{Deserialize, Serialize};
 pub enum Request {
     /// Asks for the member's status.
     Status,
-    /// Asks for the member's health findings. Slower than `Status`: it waits for fresh samples.
-    Findings,
+    /// Asks for the member's health issues. Slower than `Status`: it waits for fresh samples.
+    #[serde(rename = "findings")]
+    HealthIssues,
     /// Transfer leadership to the given node, or else to the one with the longest log.
     Transfer(Option<u8>),
     /// Set the acknowledgement rule: how many copies an order needs. 0 means a majority.
@@ -62,8 +63,9 @@ impl From<Request> for Envelope {
 pub enum Answer {
     /// The member's status.
     Status(Status),
-    /// The member's health findings, most severe first.
-    Findings(Vec<Finding>),
+    /// The member's health issues, most severe first.
+    #[serde(rename = "findings")]
+    HealthIssues(Vec<HealthIssue>),
     /// A handover to the node with this id has begun.
     Transferring(u8),
     /// The request was accepted: the status shows when it has taken effect.

@@ -1,5 +1,5 @@
 //! Stores the *seed*: the names, hours and keys of the node's configuration and key file, as last
-//! copied into the register. Later edits of those files are found by comparing with it.
+//! copied into the reference data. Later edits of those files are found by comparing with it.
 //!
 //! Invariants: a start needs no stored seed. Without one, the files count as already copied.
 

@@ -11,9 +11,10 @@ pub struct Event {
     pub level: Level,
     /// The name of the event's kind: see [`Kind::id`].
     pub id: String,
-    /// The code of the finding that begins or ends with this event.
+    /// The code of the health issue that begins or ends with this event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub finding: Option<String>,
+    #[serde(rename = "finding")]
+    pub issue: Option<String>,
     /// The node's process id.
     pub pid: u32,
     /// Human-readable text; the wording may change.
@@ -26,7 +27,7 @@ impl Event {
             time: format!("{:.6}", gavel_text::utc_now()),
             level: kind.level(),
             id: kind.id().into(),
-            finding: None,
+            issue: None,
             pid: std::process::id(),
             message: message.into(),
         }

@@ -91,9 +91,9 @@ pub(crate) fn collect(kind: Kind, work: impl FnOnce()) -> Vec<String> {
     COLLECTED.take().map(|(_, messages)| messages).unwrap_or_default()
 }
 
-/// Logs that the finding with this code begins or ends.
-pub(crate) fn emit_finding(kind: Kind, code: &str, message: &str) {
-    let event = Event { finding: Some(code.into()), ..Event::now(kind, message) };
+/// Logs that the health issue with this code begins or ends.
+pub(crate) fn emit_issue(kind: Kind, code: &str, message: &str) {
+    let event = Event { issue: Some(code.into()), ..Event::now(kind, message) };
     print(console().line(&event));
     record(event);
 }

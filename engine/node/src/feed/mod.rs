@@ -108,7 +108,8 @@ impl Sockets {
                 }
             }
         }
-        // A server may wait for a line's address, because a finding tells while that is missing.
+        // A server may wait for a line's address, because a health issue tells while that is
+        // missing.
         let may_be_late = |ip: &Ipv4Addr| outlets.iter().flatten().any(|it| it.interface == *ip);
         for (channel, addresses) in FeedChannel::BOTH.into_iter().zip(&settings.channels) {
             let prefix = if channel == FeedChannel::Wide { "wide_" } else { "" };
@@ -151,11 +152,11 @@ fn addresses_of((udp, tcp): &(UdpSocket, TcpListener)) -> [String; 2] {
 }
 
 fn refusal(key: &str, address: &dyn std::fmt::Display, error: &std::io::Error) -> Failure {
-    let cure = match error.kind() {
+    let remedy = match error.kind() {
         std::io::ErrorKind::AddrNotAvailable => "Name an address that `ip address` shows",
         _ => "Choose another port, or stop the program that has it",
     };
-    Failure::new(exit::ADDRESS, format!("feed.{key}: {address} cannot be used: {error}. {cure}"))
+    Failure::new(exit::ADDRESS, format!("feed.{key}: {address} cannot be used: {error}. {remedy}"))
 }
 
 impl Servers {

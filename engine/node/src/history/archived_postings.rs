@@ -67,15 +67,15 @@ pub fn replay_postings(
     let mut poster = Poster { keeper, collector: None, rows: Rows::new(format, POSTING_COLUMNS) };
     let played = history.replay(span_of(day), &mut poster)?;
     poster.keeper.post(&poster.rows.text)?;
-    let cure = "Read another member's, or accept that with --partial";
+    let remedy = "Read another member's, or accept that with --partial";
     let has_start = day.is_none() || span_of(day).after.covers(&played.start);
     ensure!(
         has_start || is_partial,
-        "the archive lacks records up to {}. {cure}",
+        "the archive lacks records up to {}. {remedy}",
         played.start.index
     );
     if let Some(gap) = played.gaps.first().filter(|_| !is_partial) {
-        bail!("the archive lacks records {} to {}. {cure}", gap.first, gap.last);
+        bail!("the archive lacks records {} to {}. {remedy}", gap.first, gap.last);
     }
     Ok(played)
 }

@@ -11,7 +11,7 @@ use super::cursors::NamedCursor;
 use super::reused_names::Namesakes;
 use super::totals::{Page, Position, Summary};
 use super::trade_filter::Selection;
-use super::trade_query::{all_turns, select};
+use super::trade_query::{all_transitions, select};
 use super::{FixOrders, Rows, Sides, TRADE_COLUMNS, parse_date, trades_with_fix_ids};
 use crate::disk::stored::{History, Moment, Played, Player, Replayed, Span};
 use crate::venue::bust_window::{BustDays, CLOSE_BUST_NS};
@@ -240,8 +240,11 @@ impl ArchivedTrades {
         let mut after = day.map_or(Moment::Index(passed), |day| Moment::Time(Nanos(eve(day))));
         let mut spooler = Spooler::new(spool, day);
         let mut played = spooler.replay(history, after, export)?;
-        let turns = all_turns(&played.end.machine).filter(|turn| Some(turn.day) == day);
-        if let Some(night) = turns.filter(|it| it.at().0 <= eve(it.day)).map(|it| it.at()).min() {
+        let transitions =
+            all_transitions(&played.end.machine).filter(|transition| Some(transition.day) == day);
+        if let Some(night) =
+            transitions.filter(|it| it.at().0 <= eve(it.day)).map(|it| it.at()).min()
+        {
             let mut spool = spooler.spool.into_inner()?;
             spool.rewind()?;
             (spooler, after) = (Spooler::new(spool, day), Moment::Time(Nanos(night.0 - 1)));

@@ -43,16 +43,16 @@ impl NamedCursor {
         if self == Self::new(self.at, rollbacks) {
             return Ok(());
         }
-        let cure = self.cure(rollbacks).or_else(|| self.cure_if_unknown(rollbacks));
-        let cure = cure
+        let remedy = self.remedy(rollbacks).or_else(|| self.remedy_if_unknown(rollbacks));
+        let remedy = remedy
             .unwrap_or_else(|| format!("Discard your rows, and export them again. {CHECK_IDS}"));
-        let detail = format!("The cursor {self} is of a history that was rolled back. {cure}");
+        let detail = format!("The cursor {self} is of a history that was rolled back. {remedy}");
         Err(Problem::conflict("cursor_rolled_back", detail))
     }
 
     /// The advice that names the last cursor that stands, if one of these rollbacks has ended this
     /// cursor's history before its record.
-    pub(crate) fn cure(self, rollbacks: &[Rollback]) -> Option<String> {
+    pub(crate) fn remedy(self, rollbacks: &[Rollback]) -> Option<String> {
         let next = self.history.map_or(Some(0), |name| {
             rollbacks.iter().position(|it| it.name == name).map(|nth| nth + 1)
         });
@@ -65,7 +65,7 @@ impl NamedCursor {
 
     /// The advice if none of these rollbacks began this cursor's history. The log then does not
     /// say where that history branched off, but the cursors of the reader's rows do.
-    pub(crate) fn cure_if_unknown(self, rollbacks: &[Rollback]) -> Option<String> {
+    pub(crate) fn remedy_if_unknown(self, rollbacks: &[Rollback]) -> Option<String> {
         let name = self.history.filter(|name| rollbacks.iter().all(|it| it.name != *name))?;
         Some(format!(
             "Discard the rows whose cursors end in _{name}, and go on from the last row that \
@@ -111,10 +111,10 @@ mod tests {
             let cursor = NamedCursor::parse(text).unwrap();
             assert!(cursor.check(&rollbacks).is_ok() && cursor.to_string() == text, "{text}");
         }
-        for (text, cure) in [("10_0", " 9_end,"), ("20_0_7", " 19_end_7,"), ("15_0_8", " _8,")] {
+        for (text, remedy) in [("10_0", " 9_end,"), ("20_0_7", " 19_end_7,"), ("15_0_8", " _8,")] {
             let refusal = NamedCursor::parse(text).unwrap().check(&rollbacks).unwrap_err();
             assert!(
-                refusal.detail.contains(cure) && refusal.detail.ends_with(CHECK_IDS),
+                refusal.detail.contains(remedy) && refusal.detail.ends_with(CHECK_IDS),
                 "{refusal}"
             );
         }

@@ -75,8 +75,8 @@ impl Selection {
             Days::All => true,
             Days::On(day) => row.day == *day,
             // Trades of a later day are wanted too, because this node's clock may be behind the
-            // primary's. An instrument that has left the register is given the earliest current
-            // day, so that none of its trades is left out where calendars differ.
+            // primary's. An instrument that has left the reference data is given the earliest
+            // current day, so that none of its trades is left out where calendars differ.
             Days::Current(days) => days
                 .get(&row.symbol)
                 .or_else(|| days.values().min())

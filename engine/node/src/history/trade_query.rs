@@ -11,15 +11,15 @@ use gavel_book::Book;
 use gavel_contract::OrderMachine;
 use gavel_pipeline::trades::{Collector, SymbolNames};
 use gavel_session::Sessioned;
-use gavel_types::{CalendarId, FirmId, Index, Nanos, SymbolId, Table, TradingDay, Turn};
-use gavel_venue::InForce;
+use gavel_types::{CalendarId, FirmId, Index, Nanos, SymbolId, Table, TradingDay, Transition};
+use gavel_venue::VenueState;
 
 /// Most ranges of missing trades that a message lists.
 const GAPS_NAMED_MAX: usize = 4;
 
 /// The refusal of a request that needs missing trades.
-pub(crate) fn lacks(missing: &[Missing], cure: &str) -> Problem {
-    Problem::conflict("trades_missing", format!("This node lacks {}. {cure}", named(missing)))
+pub(crate) fn lacks(missing: &[Missing], remedy: &str) -> Problem {
+    Problem::conflict("trades_missing", format!("This node lacks {}. {remedy}", named(missing)))
 }
 
 /// Lists the ranges. Adjacent ones with the same cause count as one.
@@ -40,15 +40,16 @@ pub(crate) fn named(missing: &[Missing]) -> String {
     all.join("; ")
 }
 
-/// The ids of all instruments: those in the book, then former ones that the register still lists.
+/// The ids of all instruments: those in the book, then former ones that the reference data still
+/// lists.
 fn symbols(machine: &Sessioned<Book>) -> impl Iterator<Item = SymbolId> {
-    let entered = machine.register().ids(Table::Instrument).map(|id| SymbolId(id as u32));
+    let entered = machine.reference_data().ids(Table::Instrument).map(|id| SymbolId(id as u32));
     let former = entered.filter(|symbol| !machine.machine().has_symbol(*symbol));
     (0..).map_while(|nth| machine.machine().nth_symbol(nth)).chain(former)
 }
 
 /// The instrument with this name, or else with this id. `id:ID` also finds one that has left the
-/// register.
+/// reference data.
 pub(crate) fn find_symbol(
     machine: &Sessioned<Book>,
     names: &SymbolNames,
@@ -56,21 +57,22 @@ pub(crate) fn find_symbol(
 ) -> Result<SymbolId, Problem> {
     let named = |name: &str| symbols(machine).find(|it| names.of(machine, *it).as_str() == name);
     let is_defined = |symbol: SymbolId| {
-        machine.machine().has_symbol(symbol) || machine.register().instrument(symbol).is_some()
+        machine.machine().has_symbol(symbol)
+            || machine.reference_data().instrument(symbol).is_some()
     };
-    let symbol = InForce::resolve(name, named, is_defined)?;
+    let symbol = VenueState::resolve(name, named, is_defined)?;
     let was_defined = || name.starts_with("id:") && symbols(machine).any(|later| later > symbol);
     if is_defined(symbol) || was_defined() {
         Ok(symbol)
     } else {
-        Err(InForce::unknown_symbol(name))
+        Err(VenueState::unknown_symbol(name))
     }
 }
 
 fn firm_named(machine: &Sessioned<Book>, name: &str) -> Option<FirmId> {
-    let register = machine.register();
-    let mut firms = register.ids(Table::Firm).map(|id| FirmId(id as u32));
-    firms.find(|firm| register.firm(*firm).is_some_and(|it| it.name.as_str() == name))
+    let reference_data = machine.reference_data();
+    let mut firms = reference_data.ids(Table::Firm).map(|id| FirmId(id as u32));
+    firms.find(|firm| reference_data.firm(*firm).is_some_and(|it| it.name.as_str() == name))
 }
 
 /// The words by which later pages select the same instrument and firm. Each is `id:ID`, with
@@ -94,11 +96,11 @@ pub(crate) fn id_words(
 /// The firm that a name, `id:ID` or `name:NAME` means, even if it was removed. The name comes
 /// first, because a firm may be called `id:1`.
 fn find_firm(machine: &Sessioned<Book>, name: &str) -> Result<FirmId, Problem> {
-    let register = machine.register();
+    let reference_data = machine.reference_data();
     let named = |name: &str| firm_named(machine, name);
     let numbered = name.strip_prefix("id:").and_then(|id| id.parse().ok()).map(FirmId);
     let found = named(name)
-        .or_else(|| numbered.filter(|firm| register.firm(*firm).is_some()))
+        .or_else(|| numbered.filter(|firm| reference_data.firm(*firm).is_some()))
         .or_else(|| named(name.strip_prefix("name:")?));
     found.ok_or_else(|| {
         Problem::not_found(format!("There is no firm {name:?}. `gavel venue show` lists them."))
@@ -124,8 +126,8 @@ pub(crate) fn select(
 ) -> Result<Selection, Problem> {
     let text = query.after.as_deref().unwrap_or("0");
     let cursor = NamedCursor::parse(text).ok_or_else(|| {
-        let cure = "Take it from the column `cursor`; 0 is the beginning";
-        Problem::invalid(format!("{text:?} is no cursor. {cure}."))
+        let remedy = "Take it from the column `cursor`; 0 is the beginning";
+        Problem::invalid(format!("{text:?} is no cursor. {remedy}."))
     })?;
     let after = cursor.at;
     let (applied, until) = (machine.applied(), query.until.map_or(machine.applied(), Index));
@@ -133,11 +135,11 @@ pub(crate) fn select(
         && beyond > applied
     {
         let rollbacks = machine.rollbacks();
-        let why = match (cursor.cure(rollbacks), cursor.cure_if_unknown(rollbacks)) {
-            (Some(cure), _) => format!("The venue was rolled back. {cure}"),
-            (None, Some(cure)) => format!(
+        let why = match (cursor.remedy(rollbacks), cursor.remedy_if_unknown(rollbacks)) {
+            (Some(remedy), _) => format!("The venue was rolled back. {remedy}"),
+            (None, Some(remedy)) => format!(
                 "Unless the cursor is another venue's or this node is behind, its history was \
-                 rolled back. {cure}"
+                 rolled back. {remedy}"
             ),
             (None, None) => "The cursor is another venue's, this node is behind, or the venue was \
                              rolled back."
@@ -149,7 +151,7 @@ pub(crate) fn select(
     cursor.check(machine.rollbacks())?;
     let symbol = query.symbol.as_ref().map(|name| find_symbol(machine, names, name)).transpose()?;
     let firm = query.firm.as_ref().map(|name| find_firm(machine, name)).transpose()?;
-    let has_calendars = machine.register().ids(Table::Calendar).next().is_some();
+    let has_calendars = machine.reference_data().ids(Table::Calendar).next().is_some();
     let days = match query.day.as_deref() {
         None if query.after.is_some() => Days::All,
         None | Some("current") if has_calendars => current_days(machine, symbol, now),
@@ -164,16 +166,19 @@ pub(crate) fn select(
 
 /// [`Selection::days_back`]. Zones differ, a night comes before its date, and a bust after it.
 fn days_back(machine: &Sessioned<Book>) -> u16 {
-    let register = machine.register();
-    let leads = all_turns(machine).map(|it| it.day.0.saturating_sub(TradingDay::utc(it.at()).0));
+    let reference_data = machine.reference_data();
+    let leads =
+        all_transitions(machine).map(|it| it.day.0.saturating_sub(TradingDay::utc(it.at()).0));
     let lead = leads.max().map_or(0, |days| if days > 1 { days + 1 } else { 1 });
-    lead + u16::from(register.settings().unwrap_or_default().bust_hours.div_ceil(24))
+    lead + u16::from(reference_data.settings().unwrap_or_default().bust_hours.div_ceil(24))
 }
 
-/// The turns of every calendar.
-pub(super) fn all_turns(machine: &Sessioned<Book>) -> impl Iterator<Item = Turn> {
-    let register = machine.register();
-    register.ids(Table::Schedule).flat_map(|id| register.schedule(CalendarId(id as u32)))
+/// The transitions of every calendar.
+pub(super) fn all_transitions(machine: &Sessioned<Book>) -> impl Iterator<Item = Transition> {
+    let reference_data = machine.reference_data();
+    reference_data
+        .ids(Table::Schedule)
+        .flat_map(|id| reference_data.schedule(CalendarId(id as u32)))
 }
 
 #[cfg(test)]

@@ -211,12 +211,12 @@ pub(crate) struct ExecutorSample {
     pub(crate) term: Term,
     pub(crate) receipt: Option<Receipt>,
     pub(crate) change: Option<ChangeReceipt>,
-    pub(crate) has_register: bool,
+    pub(crate) has_reference_data: bool,
     /// The matching rules in force; 0 until the log names them.
     pub(crate) rules: RulesVersion,
     /// The revision at which the venue changed last.
     pub(crate) changed_at: u64,
-    /// The revision at which an entry of the register changed last.
+    /// The revision at which an entry of the reference data changed last.
     pub(crate) entry_changed_at: u64,
     pub(crate) feed: gavel_session::FeedStatus,
     pub(crate) next_thaw: Option<(Nanos, MoveCommand)>,
@@ -231,7 +231,7 @@ pub(crate) struct ExecutorObserver {
 
 impl Observer<Executor<Book>> for ExecutorObserver {
     type Counts = ExecutorSample;
-    /// Health findings about the venue need the session and symbol tables.
+    /// Health issues about the venue need the session and symbol tables.
     const IS_NEEDED: bool = true;
 
     #[inline]
@@ -262,7 +262,7 @@ impl Observer<Executor<Book>> for ExecutorObserver {
             change: machine.change_receipt(),
             // Until its first AdminStart record, a machine has the build's matching rules, not the
             // log's.
-            has_register: machine.has_register() && machine.regime().has_limits(),
+            has_reference_data: machine.has_reference_data() && machine.regime().has_limits(),
             rules: machine.regime().logged_rules(),
             changed_at: machine.changed_at().0,
             entry_changed_at: machine.changed_at().1,

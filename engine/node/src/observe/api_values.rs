@@ -34,9 +34,9 @@ pub(crate) fn position_max(book: &Book, firm: FirmId, symbol: SymbolId) -> u64 {
     both.into_iter().filter(|it| *it > 0).min().unwrap_or(0)
 }
 
-/// The refusal of a request that needs the register, under matching rules without one.
+/// The refusal of a request that needs the reference data, under matching rules without one.
 pub(crate) fn old_rules() -> Problem {
-    let detail = "The cluster's matching rules have no register of instruments, calendars and \
+    let detail = "The cluster's matching rules have no reference data of instruments, calendars and \
                   firms. Once every member runs this build, run `gavel cluster upgrade`.";
     Problem::conflict("old_rules", detail)
 }

@@ -8,7 +8,7 @@ use gavel_api::model::{DEPTH_MAX, TRANSFERS_MAX};
 use gavel_book::{Book, Controls, SymbolSettings};
 use gavel_contract::TransferOutcome;
 use gavel_link::{Reader, Writer, ring};
-use gavel_session::reference_data::{ChangeReceipt, Register};
+use gavel_session::reference_data::{ChangeReceipt, ReferenceData};
 use gavel_session::symbol_move::{MoveReceipt, MoveState};
 use gavel_session::{Session, Sessioned};
 use gavel_types::{
@@ -24,8 +24,8 @@ pub(crate) enum Query {
     Session(SessionUuid),
     Symbol(SymbolId),
     Firm(FirmId),
-    /// Has the executor copy its register into [`Queries::copy`].
-    Register,
+    /// Has the executor copy its reference data into [`Queries::copy`].
+    ReferenceData,
     /// Checks an instrument's definition without applying it.
     Define(DefineSymbol),
     /// Counts the orders that these bands would cancel.
@@ -66,9 +66,9 @@ pub(crate) struct Answer {
     pub(crate) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
 }
 
-/// A buffer into which the executor copies the register. The querying thread allocates the buffer,
-/// and the executor never waits for its lock.
-type SharedCopy = Arc<Mutex<Option<Register>>>;
+/// A buffer into which the executor copies the reference data. The querying thread allocates the
+/// buffer, and the executor never waits for its lock.
+type SharedCopy = Arc<Mutex<Option<ReferenceData>>>;
 /// The same for the outcomes of transfers.
 type SharedOutcomes = Arc<Mutex<Vec<TransferOutcome>>>;
 
@@ -161,9 +161,9 @@ impl Responder {
                 answer.symbol = settings.map(|settings| (settings, machine.move_state(symbol).0));
             }
             Query::Firm(firm) => answer.firm = Some(machine.machine().firm_controls(firm).0),
-            Query::Register => {
+            Query::ReferenceData => {
                 if let Ok(Some(copy)) = self.copy.try_lock().as_deref_mut() {
-                    copy.copy_entries(machine.register());
+                    copy.copy_entries(machine.reference_data());
                 }
             }
             Query::Define(new) => answer.definition = machine.machine().check_definition(&new),

@@ -1,19 +1,19 @@
-//! A node's list of findings, for every reader: admin API, control socket and event log.
+//! A node's list of health issues, for every reader: admin API, control socket and event log.
 //!
 //! ```text
 //! main thread (watch.rs) --Facts--+
-//! probes of the hot agents -------+--> Examiner --> Status --> health rules --> findings
+//! probes of the hot agents -------+--> Examiner --> Status --> health rules --> health issues
 //! ```
 //!
 //! A hosted service runs on a node in place of the matching engine, as the directory does.
 //!
 //! Invariants: every node has a [`Diagnosis`], with or without an admin API, and so has a directory
 //! node. Its events are logged from a separate thread, so a slow disk delays no signal.
-//! Limits: a finding that lasts less than [`EVERY`] may not be logged.
+//! Limits: a health issue that lasts less than [`EVERY`] may not be logged.
 //! Not here: the rules (gavel-admin, `health`); collecting the figures (status_builder.rs).
 
 pub use gavel_admin::health::{ProbeKind, failures};
-pub use gavel_api::model::{Finding, Severity, Status};
+pub use gavel_api::model::{HealthIssue, Severity, Status};
 
 use super::health_events::Episodes;
 use crate::cluster::events::Transitions;
@@ -24,10 +24,10 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::Thread;
 use std::time::{Duration, Instant};
 
-/// The interval at which findings are checked for the event log.
+/// The interval at which health issues are checked for the event log.
 const EVERY: Duration = Duration::from_millis(500);
 
-/// Returns the node's status with its findings. It blocks for a few milliseconds.
+/// Returns the node's status with its health issues. It blocks for a few milliseconds.
 type Examine = Box<dyn Fn() -> Status + Send + Sync>;
 
 /// Facts about the node that do not come from the samples of its hot agents.
@@ -38,12 +38,14 @@ pub(crate) struct Facts {
     pub(crate) intake_error: Option<String>,
     /// Why the last audit record could not be stored.
     pub(crate) audit_error: Option<String>,
-    /// Why the node cannot found the register, log edits of its own files, or renew calendars.
+    /// Why the node cannot found the reference data, log edits of its own files, or renew
+    /// calendars.
     pub(crate) venue_error: Option<String>,
-    /// The findings about local times to which this host gives other instants than the log does.
-    pub(crate) of_zones: Vec<Finding>,
-    /// The finding about FIX sessions that are closed after a rollback.
-    pub(crate) of_fix: Option<Finding>,
+    /// The health issues about local times to which this host gives other instants than the log
+    /// does.
+    pub(crate) of_zones: Vec<HealthIssue>,
+    /// The health issue about FIX sessions that are closed after a rollback.
+    pub(crate) of_fix: Option<HealthIssue>,
     /// At the primary: the names of valid keys that came from another version of the key file, and
     /// that this node's key file omits or gives other rights.
     pub(crate) outlasting_keys: Vec<String>,
@@ -55,13 +57,13 @@ pub(crate) struct Facts {
     pub(crate) clock_behind: Option<Duration>,
     pub(crate) clock_ahead: Option<Duration>,
     pub(crate) archive: Option<gavel_api::model::Archive>,
-    /// The findings about stored reports and trades that the node lacks.
-    pub(crate) of_history: Vec<Finding>,
-    /// The findings of a hosted service.
-    pub(crate) of_service: Vec<Finding>,
+    /// The health issues about stored reports and trades that the node lacks.
+    pub(crate) of_history: Vec<HealthIssue>,
+    /// The health issues of a hosted service.
+    pub(crate) of_service: Vec<HealthIssue>,
 }
 
-/// Shared state between the threads that observe a node and those that show its findings.
+/// Shared state between the threads that observe a node and those that show its health issues.
 #[derive(Default)]
 pub struct Diagnosis {
     facts: Mutex<Facts>,
@@ -77,26 +79,27 @@ impl Diagnosis {
         lock(&self.latest).clone()
     }
 
-    /// Replaces the findings that a hosted service contributes to the node's list.
-    pub fn report(&self, findings: Vec<Finding>) {
-        lock(&self.facts).of_service = findings;
+    /// Replaces the health issues that a hosted service contributes to the node's list.
+    pub fn report(&self, issues: Vec<HealthIssue>) {
+        lock(&self.facts).of_service = issues;
     }
 
-    /// Examines the node and returns its current findings.
-    pub(crate) fn findings(&self) -> Vec<Finding> {
-        self.examine.get().map(|examine| examine().findings).unwrap_or_default()
+    /// Examines the node and returns its current health issues.
+    pub(crate) fn issues(&self) -> Vec<HealthIssue> {
+        self.examine.get().map(|examine| examine().issues).unwrap_or_default()
     }
 
     pub(crate) fn facts(&self) -> Facts {
         lock(&self.facts).clone()
     }
 
-    /// Replaces the archive's figures. They change often, so this triggers no check of findings.
+    /// Replaces the archive's figures. They change often, so this triggers no check of health
+    /// issues.
     pub(crate) fn note_archive(&self, archive: gavel_api::model::Archive) {
         lock(&self.facts).archive = Some(archive);
     }
 
-    /// Changes the facts, and has the findings that follow from them logged at once.
+    /// Changes the facts, and has the health issues that follow from them logged at once.
     pub(crate) fn note(&self, change: impl FnOnce(&mut Facts)) {
         change(&mut lock(&self.facts));
         self.thread.get().inspect(|thread| thread.unpark());
@@ -113,7 +116,7 @@ impl Diagnosis {
         let builder = std::thread::Builder::new().name("gavel-findings".into());
         match builder.spawn(move || own.log_changes(replicator.as_deref())) {
             Ok(spawned) => _ = self.thread.get_or_init(|| spawned.thread().clone()),
-            Err(error) => event!(HostLimit, "no thread to log findings: {error}"),
+            Err(error) => event!(HostLimit, "no thread to log health issues: {error}"),
         }
     }
 
@@ -125,8 +128,8 @@ impl Diagnosis {
             // Log nothing during shutdown: a missing leader and stalled agents are expected then.
             if !self.facts().is_stopping {
                 replicator.inspect(|replicator| changes.log(replicator));
-                for (kind, code, message) in episodes.update(&status.findings, Instant::now()) {
-                    events::emit_finding(kind, &code, &message);
+                for (kind, code, message) in episodes.update(&status.issues, Instant::now()) {
+                    events::emit_issue(kind, &code, &message);
                 }
             }
             *lock(&self.latest) = Some(Arc::new(status));

@@ -1,7 +1,8 @@
 //! What a node knows of itself: probes on the hot threads, and the status that is made from them.
 //!
 //! ```text
-//! hot agents --probes: rings--> monitor --> examiner --> status --> diagnosis --> findings, events
+//! hot agents --probes: rings--> monitor --> examiner --> status --> diagnosis --> health issues,
+//! events
 //! ```
 //!
 //! Invariants: hot threads publish on a timer, so a scrape costs them nothing. They never wait for

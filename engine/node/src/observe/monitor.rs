@@ -17,7 +17,7 @@ use gavel_api::model::{
 use gavel_link::Watermark;
 use gavel_pipeline::Occupancy;
 use gavel_types::{Index, Nanos, OrderRejectReason};
-use gavel_venue::{InForce, snake_case};
+use gavel_venue::{VenueState, snake_case};
 use std::cmp::Reverse;
 use std::time::{Duration, SystemTime};
 
@@ -84,7 +84,7 @@ impl Monitor {
         monitor
     }
 
-    pub(crate) fn drain(&mut self, venue: &InForce, admitted: &Admitted) {
+    pub(crate) fn drain(&mut self, venue: &VenueState, admitted: &Admitted) {
         let Self { readers, rings, cluster, applied, refusals, .. } = self;
         let mut note = |nth: usize, ring: Occupancy| {
             rings[nth] =
@@ -233,8 +233,8 @@ impl Monitor {
         });
         VenueSummary {
             tables: connections.into_iter().chain(venue.tables.iter().cloned()).collect(),
-            shares: venue.shares.clone(),
-            shares_undecided: venue.shares_undecided,
+            quotas: venue.quotas.clone(),
+            quotas_undecided: venue.quotas_undecided,
             ledger: venue.ledger.clone(),
             stopped: venue.stopped,
             kill_switches: venue.kill_switches(),

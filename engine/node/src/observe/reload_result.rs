@@ -14,7 +14,7 @@
 
 use crate::events::{self, Kind, event};
 use crate::exit;
-use gavel_api::model::{Finding, Severity};
+use gavel_api::model::{HealthIssue, Severity};
 use gavel_api::{Problem, lock};
 use gavel_io::atomic_file::{Care, replace};
 use std::fs;
@@ -53,11 +53,11 @@ pub(crate) fn outcome() -> Result<(), Problem> {
     lock(&FAILURE).as_ref().map_or(Ok(()), |why| Err(failed(why)))
 }
 
-/// A finding if the last reload has failed.
-pub(crate) fn finding() -> Option<Finding> {
+/// A health issue if the last reload has failed.
+pub(crate) fn issue() -> Option<HealthIssue> {
     let summary = format!("The last reload failed: {}", lock(&FAILURE).as_ref()?);
     let action = "What that file withdraws is still valid, and the next start may refuse it.";
-    Some(Finding::new(Severity::Warning, "reload_failed", summary, action))
+    Some(HealthIssue::new(Severity::Warning, "reload_failed", summary, action))
 }
 
 /// Called once at startup: notes which keys name systemd credentials, and creates the result file.

@@ -12,17 +12,17 @@ use gavel_contract::{AssetTotals, Ledger, OrderMachine};
 use gavel_link::{Reader, Writer, touched_ring};
 use gavel_session::{Session, Sessioned};
 use gavel_types::{
-    Account, AssetId, Balance, Decimal, DefineSymbol, FirmEntry, FirmId, Nanos, RiskLimits,
-    ScopedLimits, SessionSlot, SharesEntry,
+    Account, AssetId, Balance, Decimal, DefineSymbol, FirmEntry, FirmId, Nanos, QuotaEntry,
+    RiskLimits, ScopedLimits, SessionSlot,
 };
-use gavel_venue::{InForce, quantity, shown_product, snake_case};
+use gavel_venue::{VenueState, quantity, shown_product, snake_case};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 const ROWS_PER_CYCLE: usize = 4;
 const RING_SLOTS: usize = 512;
-/// For how long a day that has ended without its auction is a finding.
+/// For how long a day that has ended without its auction is a health issue.
 const DROPPED_SHOWN_S: u64 = 3_600;
 const SCAN_INTERVAL_NS: u64 = 1_000_000_000;
 
@@ -38,7 +38,7 @@ enum Row {
     Account(Account, Controls),
     /// An account's limits in one scope, and the scale of their quantities.
     Scoped(ScopedLimits, u8),
-    Firm(FirmId, FirmEntry, Controls, SharesEntry),
+    Firm(FirmId, FirmEntry, Controls, QuotaEntry),
     /// The last field is the number of levels of its fullest ladder.
     Symbol(SymbolSummary, DefineSymbol, GuardNotes, u32),
     /// An asset, and the fee account's balance in it.
@@ -153,8 +153,13 @@ impl Scanner {
             Table::Firms => {
                 // Firms are numbered without a gap, and none is ever removed.
                 let firm = FirmId(nth as u32 + 1);
-                machine.register().firm(firm).map(|it| {
-                    Row::Firm(firm, it, book.firm_controls(firm).0, machine.register().shares(firm))
+                machine.reference_data().firm(firm).map(|it| {
+                    Row::Firm(
+                        firm,
+                        it,
+                        book.firm_controls(firm).0,
+                        machine.reference_data().quotas(firm),
+                    )
                 })
             }
             Table::Assets => book
@@ -194,7 +199,7 @@ impl Tables {
     }
 
     /// Takes in the rows that have arrived.
-    pub(crate) fn drain(&mut self, key_names: &BTreeMap<u64, String>, in_force: &InForce) {
+    pub(crate) fn drain(&mut self, key_names: &BTreeMap<u64, String>, in_force: &VenueState) {
         while let Some(row) = self.rows.pop() {
             match row {
                 Row::Session { session, .. } if !session.is_negotiated() => {}
@@ -224,9 +229,9 @@ impl Tables {
                     id,
                     entry,
                     Controls { is_stopped: stopped, is_killed: killed, .. },
-                    shares,
+                    quotas,
                 ) => {
-                    self.tally.add_firm(id, &entry, &shares);
+                    self.tally.add_firm(id, &entry, &quotas);
                     let firm = || BlockedFirm { name: entry.name.as_str().into(), stopped, killed };
                     self.partial.blocked_firms.extend((stopped || killed).then(firm));
                 }
@@ -246,9 +251,9 @@ impl Tables {
                 Row::End { began, venue, counts } => {
                     let tally = std::mem::take(&mut self.tally);
                     self.partial.tables = tally.tables(&counts, in_force);
-                    self.partial.shares_undecided = tally.is_undecided(&counts);
+                    self.partial.quotas_undecided = tally.is_undecided(&counts);
                     self.partial.ledger = tally.ledger(&counts);
-                    self.partial.shares = tally.shares;
+                    self.partial.quotas = tally.quotas;
                     (self.partial.stopped, self.partial.killed) =
                         (venue.is_stopped, venue.is_killed);
                     (self.venue, self.began) = (Arc::new(std::mem::take(&mut self.partial)), began);
@@ -263,7 +268,7 @@ fn has_just_dropped(notes: &GuardNotes) -> bool {
     notes.dropped_at_s != 0 && now_s() < u64::from(notes.dropped_at_s) + DROPPED_SHOWN_S
 }
 
-fn symbol(summary: &SymbolSummary, rules: &DefineSymbol, in_force: &InForce) -> Symbol {
+fn symbol(summary: &SymbolSummary, rules: &DefineSymbol, in_force: &VenueState) -> Symbol {
     let SymbolSummary { symbol, phase, is_killed, orders, levels } = *summary;
     Symbol {
         id: symbol.0,

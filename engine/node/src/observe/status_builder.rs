@@ -16,14 +16,14 @@ use crate::start::Start;
 use crate::start::admin_files::AdminFiles;
 use crate::wait::{CHANGE_TIMEOUT, wait, wait_eagerly};
 use gavel_admin::health;
-use gavel_api::model::{Feed, Finding, Link, Replication, Severity, Status, Venue};
+use gavel_api::model::{Feed, HealthIssue, Link, Replication, Severity, Status, Venue};
 use gavel_api::{Problem, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
 use gavel_io::peers::{AddressBook, DialResult};
 use gavel_link::Watermark;
 use gavel_pipeline::Handles;
 use gavel_types::{FeedSession, Nanos, NodeId};
-use gavel_venue::InForce;
+use gavel_venue::VenueState;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::SystemTime;
@@ -32,8 +32,9 @@ pub(crate) struct Examiner {
     pub(crate) start: Start,
     /// The `[admin]` section in force.
     pub(crate) loaded: Mutex<Arc<AdminFiles>>,
-    /// The last copy of the committed register. `admitted` has the keys that this node accepts.
-    pub(crate) in_force: Mutex<Arc<InForce>>,
+    /// The last copy of the committed reference data. `admitted` has the keys that this node
+    /// accepts.
+    pub(crate) in_force: Mutex<Arc<VenueState>>,
     pub(crate) admitted: Mutex<Arc<Admitted>>,
     pub(crate) is_in_maintenance: AtomicBool,
     /// False on a directory node, which has no instruments, orders or trading sessions.
@@ -139,17 +140,18 @@ impl Examiner {
         let facts = self.diagnosis.facts();
         status.version = env!("CARGO_PKG_VERSION").into();
         status.time = unix_seconds(SystemTime::now());
-        status.findings = facts.of_service;
-        status.findings.extend(facts.of_history);
-        status.findings.extend(facts.of_zones);
-        status.findings.extend(facts.of_fix);
-        status.findings.extend(self.feed_off().filter(|_| !status.replication.primary));
-        status.findings.extend(reload_result::finding());
-        status.findings.extend(facts.venue_error.map(|why| {
-            let summary = format!("The node cannot keep the venue's register up to date: {why}");
+        status.issues = facts.of_service;
+        status.issues.extend(facts.of_history);
+        status.issues.extend(facts.of_zones);
+        status.issues.extend(facts.of_fix);
+        status.issues.extend(self.feed_off().filter(|_| !status.replication.primary));
+        status.issues.extend(reload_result::issue());
+        status.issues.extend(facts.venue_error.map(|why| {
+            let summary =
+                format!("The node cannot keep the venue's reference data up to date: {why}");
             let action =
                 "Correct the cause. A calendar whose turns have run out opens no instrument.";
-            Finding::new(Severity::Warning, "register_not_kept", summary, action)
+            HealthIssue::new(Severity::Warning, "register_not_kept", summary, action)
         }));
         if let [first, others @ ..] = &facts.outlasting_keys[..] {
             let more = if others.is_empty() { "" } else { " So are others." };
@@ -159,7 +161,7 @@ impl Examiner {
             );
             let action = "`gavel node config reload` names each such key. If this node's file is \
                           the right one, revoke them. Otherwise correct the file.";
-            status.findings.push(Finding::new(Severity::Warning, "keys_differ", summary, action));
+            status.issues.push(HealthIssue::new(Severity::Warning, "keys_differ", summary, action));
         }
         status.bypass = bypass::figures();
         status.archive = facts.archive;
@@ -188,13 +190,13 @@ impl Examiner {
             member.link = dial.map_or(Link::Unknown, link);
             member.admin_url = network::admin_url(NodeId(member.node));
         }
-        status.findings.extend(self.start.rehearsal.clone());
-        status.findings.extend(self.order_address_finding(&status.replication));
+        status.issues.extend(self.start.rehearsal.clone());
+        status.issues.extend(self.order_address_issue(&status.replication));
         status
     }
 
     /// A warning if the cluster lists an order address for this node that its configuration lacks.
-    fn order_address_finding(&self, view: &Replication) -> Option<Finding> {
+    fn order_address_issue(&self, view: &Replication) -> Option<HealthIssue> {
         let settings = &self.start.settings;
         let own = settings.cluster.as_ref()?.own().orders;
         let listed = view.member(view.node).filter(|it| it.state != "removed")?.orders.as_ref()?;
@@ -207,7 +209,7 @@ impl Examiner {
         );
         let action = "If the cluster's address is wrong, run `gavel cluster remove`, and add this \
                       node again with the right --orders. Otherwise correct cluster.peers.";
-        Some(Finding::new(Severity::Warning, "order_address_differs", summary, action))
+        Some(HealthIssue::new(Severity::Warning, "order_address_differs", summary, action))
     }
 
     fn feed_figures(&self, is_primary: bool) -> Option<Feed> {
@@ -219,18 +221,18 @@ impl Examiner {
         Some(Feed {
             enabled: true,
             orders,
-            obstacle: (!sample.has_register).then(|| old_rules().detail),
+            obstacle: (!sample.has_reference_data).then(|| old_rules().detail),
             channels: figures.channels(&sample.feed, is_primary),
         })
     }
 
-    /// The finding that the venue has a feed, which this node would end if it led.
-    fn feed_off(&self) -> Option<Finding> {
+    /// The health issue that the venue has a feed, which this node would end if it led.
+    fn feed_off(&self) -> Option<HealthIssue> {
         let session = self.monitor().readers.executor.last.counts.feed.session;
         let summary = "The venue has a feed, but this node has none. As primary it would end it.";
         let action = "Give every node the same [feed], apart from its own addresses.";
         (self.feed.is_none() && session != FeedSession::NONE)
-            .then(|| Finding::new(Severity::Warning, "feed_off", summary, action))
+            .then(|| HealthIssue::new(Severity::Warning, "feed_off", summary, action))
     }
 }
 

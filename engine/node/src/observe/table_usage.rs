@@ -1,19 +1,19 @@
 //! How full each table that all firms use is, from one scan of the executor's state.
 //!
-//! Not here: the scan itself (state_tables.rs); when a table is a finding (gavel-admin).
+//! Not here: the scan itself (state_tables.rs); when a table is a health issue (gavel-admin).
 
 use gavel_api::model::{self, LedgerSummary, SharedTable, TableUse};
 use gavel_book::{Book, Usage};
 use gavel_contract::{AssetTotals, Ledger, LedgerStatus};
 use gavel_session::{Session, Sessioned};
 use gavel_types::limits::{
-    ASSETS_MAX, AUDIT_BYTES_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, firm_accounts_max,
+    ASSETS_MAX, AUDIT_BYTES_MAX, FIRMS_MAX, REFERENCE_DATA_ROWS_MAX, firm_accounts_max,
 };
 use gavel_types::{
-    Account, Balance, Feature, FirmEntry, FirmId, Money, Nanos, SharesEntry, Sharing, SymbolId,
+    Account, Balance, Feature, FirmEntry, FirmId, Money, Nanos, QuotaEntry, Sharing, SymbolId,
     TradingDay, VenueLimits,
 };
-use gavel_venue::InForce;
+use gavel_venue::VenueState;
 use gavel_venue::fix::FIX_SESSIONS_MAX;
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -44,20 +44,21 @@ pub(super) struct Tally {
     assets: Vec<(AssetTotals, i128, i128)>,
     /// The number of accounts that owe, and the last of them.
     debtors: (u32, Option<Account>),
-    pub(super) shares: Vec<TableUse>,
+    pub(super) quotas: Vec<TableUse>,
 }
 
 impl Counts {
     pub(crate) fn of(machine: &Sessioned<Book>) -> Self {
-        let register = machine.register();
-        let is_undecided = register.settings().is_some_and(|it| it.sharing == Sharing::Undecided);
+        let reference_data = machine.reference_data();
+        let is_undecided =
+            reference_data.settings().is_some_and(|it| it.sharing == Sharing::Undecided);
         Self {
             limits: machine.regime().limits,
             book: machine.machine().usage(),
             ledger: Ledger::status(machine.machine()),
-            rows: register.rows(),
+            rows: reference_data.rows(),
             scoped: machine.machine().scoped_limits().len(),
-            audit: register.audit_bytes(),
+            audit: reference_data.audit_bytes(),
             is_undecided: is_undecided && machine.has(Feature::Quotas),
         }
     }
@@ -71,21 +72,21 @@ impl Tally {
         *live += u64::from(orders);
     }
 
-    /// Adds a firm's use of its shares. All sessions must have been added before.
-    pub(super) fn add_firm(&mut self, id: FirmId, entry: &FirmEntry, shares: &SharesEntry) {
+    /// Adds a firm's use of its quotas. All sessions must have been added before.
+    pub(super) fn add_firm(&mut self, id: FirmId, entry: &FirmEntry, quotas: &QuotaEntry) {
         self.firms += 1;
         self.active_firms += u64::from(!entry.has_left);
         let set = [
-            (SharedTable::Sessions, shares.sessions),
-            (SharedTable::Connections, shares.connections),
-            (SharedTable::Orders, shares.orders),
+            (SharedTable::Sessions, quotas.sessions),
+            (SharedTable::Connections, quotas.connections),
+            (SharedTable::Orders, quotas.orders),
         ];
         let held = self.held.get(&id).copied().unwrap_or_default();
-        for ((table, share), used) in
-            set.into_iter().zip(held).filter(|((_, share), _)| *share != 0)
+        for ((table, quota), used) in
+            set.into_iter().zip(held).filter(|((_, quota), _)| *quota != 0)
         {
             let of = Some(entry.name.as_str().into());
-            self.shares.push(TableUse { table, used, capacity: share.into(), of });
+            self.quotas.push(TableUse { table, used, capacity: quota.into(), of });
         }
     }
 
@@ -120,14 +121,14 @@ impl Tally {
         }
     }
 
-    /// True if the venue has several firms, and no operator has chosen yet whether default shares
+    /// True if the venue has several firms, and no operator has chosen yet whether default quotas
     /// limit them.
     pub(super) fn is_undecided(&self, counts: &Counts) -> bool {
         counts.is_undecided && self.active_firms > 1
     }
 
     /// The use of every table but the connections, which the gateway counts.
-    pub(crate) fn tables(&self, counts: &Counts, venue: &InForce) -> Vec<TableUse> {
+    pub(crate) fn tables(&self, counts: &Counts, venue: &VenueState) -> Vec<TableUse> {
         let Counts { limits, book, ledger, rows, audit: (day, bytes), .. } = *counts;
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let audit = if day >= TradingDay::utc(Nanos(now.as_nanos() as u64)) { bytes } else { 0 };
@@ -152,7 +153,7 @@ impl Tally {
             (SharedTable::Instruments, book.symbols.into(), limits.symbols_max.into()),
             (SharedTable::Firms, self.firms, FIRMS_MAX.into()),
             (SharedTable::FixSessions, venue.fix.len() as u64, FIX_SESSIONS_MAX as u64),
-            (SharedTable::Rows, rows as u64, REGISTER_ROWS_MAX as u64),
+            (SharedTable::Rows, rows as u64, REFERENCE_DATA_ROWS_MAX as u64),
             (SharedTable::AuditTrail, audit.min(AUDIT_BYTES_MAX) as u64, AUDIT_BYTES_MAX as u64),
         ];
         let named = |(table, used, capacity)| {

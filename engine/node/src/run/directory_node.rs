@@ -34,7 +34,7 @@ pub struct Hosted {
     pub clock: SystemClock,
     /// Answers a request as the control socket does, with its checks and its audit. It blocks.
     pub control: Arc<dyn Fn(control::Request) -> control::Answer + Send + Sync>,
-    /// The node's findings, to which the service may add its own.
+    /// The node's health issues, to which the service may add its own.
     pub diagnosis: Arc<Diagnosis>,
 }
 

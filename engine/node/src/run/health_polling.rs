@@ -1,4 +1,4 @@
-//! Polls the clock, the shadow and the disk from the main thread, for the node's findings.
+//! Polls the clock, the shadow and the disk from the main thread, for the node's health issues.
 
 use super::clock_regression::ClockRegression;
 use super::clock_step::ClockStep;

@@ -103,7 +103,7 @@ fn run(
     ready: &Arc<ReadyFile>,
     (address, listener, feed): (SocketAddr, Option<Listener>, Option<feed::Sockets>),
 ) -> Result<(), Failure> {
-    let found = follow_register(&life, &mut node);
+    let found = follow_reference_data(&life, &mut node);
     let Assembly { gateway, sequencer, journal, executor, egress, shadow, mut handles, .. } = node;
     let (start, (replicator, mut member)) = (life.start, member.unzip());
     let trace = start.trace.as_ref().map(|_| Trace::new(&life.clock));
@@ -178,8 +178,8 @@ fn write_trace((trace, path): (Trace, &std::path::Path)) -> Result<(), Failure> 
 /// Starts the feed's recovery servers, which take their snapshots from the shadow.
 fn serve_feed(servers: feed::Servers, service: &Arc<admin::Service>) -> Result<(), Failure> {
     let service = Arc::clone(service);
-    let reads = service.registrar.replicator.as_ref().map(|it| it.reads.clone());
-    let snapshot = move |channel| service.registrar.feed_snapshot(channel);
+    let reads = service.reference_handle.replicator.as_ref().map(|it| it.reads.clone());
+    let snapshot = move |channel| service.reference_handle.feed_snapshot(channel);
     servers.start(&reads.unwrap_or_default(), snapshot).map_err(no_thread)
 }
 
@@ -244,9 +244,9 @@ fn authenticate(
         .map_err(no_thread)
 }
 
-/// Reads the recovered register, and sets up two agents before they run: the gateway learns whether
-/// clients need keys, and the sequencer drops `[[hours]]` if calendars have replaced them.
-fn follow_register(life: &Life<'_>, node: &mut Node<Book, TcpIngress, TcpEgress>) -> Found {
+/// Reads the recovered reference data, and sets up two agents before they run: the gateway learns
+/// whether clients need keys, and the sequencer drops `[[hours]]` if calendars have replaced them.
+fn follow_reference_data(life: &Life<'_>, node: &mut Node<Book, TcpIngress, TcpEgress>) -> Found {
     let (since, now) = (node.handles.recovered.last.time, life.clock.now().utc);
     let found = Found::new(life.start, node.executor.machine(), since, now);
     node.gateway.require_keys(found.admitted.is_required);

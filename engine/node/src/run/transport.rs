@@ -11,7 +11,7 @@ use crate::start::Start;
 use gavel_config::Settings;
 use gavel_io::clock::SystemClock;
 use gavel_io::tcp::{self, TcpEgress, TcpIngress};
-use gavel_io::xdp::{Device, Keeper, Loader, Redirect, State};
+use gavel_io::xdp::{Device, Loader, Redirect, SocketSetup, State};
 use std::os::fd::RawFd;
 use std::path::Path;
 
@@ -64,7 +64,7 @@ fn devices(Start { redirects, settings, .. }: &Start) -> Result<Vec<Device>, Fai
     if redirects.is_empty() {
         return Ok(Vec::new());
     }
-    let mut keeper = Keeper::start(&settings.transport.loader, redirects)
+    let mut keeper = SocketSetup::start(&settings.transport.loader, redirects)
         .map_err(|error| Failure::new(exit::ADDRESS, format!("AF_XDP: {error}")))?;
     let devices = keeper.devices();
     for (redirect, state) in redirects.iter().zip(devices.iter().map(Device::state)) {

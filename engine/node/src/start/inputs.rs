@@ -2,7 +2,7 @@
 
 use super::admin_files::AdminFiles;
 use super::paths::Origin;
-use gavel_api::model::Finding;
+use gavel_api::model::HealthIssue;
 use gavel_config::{ConfigError, Settings, Topology};
 use gavel_contract::SessionKey;
 use std::path::PathBuf;
@@ -16,7 +16,7 @@ pub struct Start {
     /// The configuration keys that flags override, with their values.
     pub(crate) flags: Vec<(&'static str, String)>,
     /// What is switched off because the data directory is only a restored copy.
-    pub(crate) rehearsal: Option<Finding>,
+    pub(crate) rehearsal: Option<HealthIssue>,
     /// The checked configuration.
     pub settings: Settings,
     /// The configuration file's text.

@@ -1,6 +1,6 @@
 //! Files in a data directory by which an operator's verb overrides the configuration.
 
-use gavel_api::model::{Finding, Severity};
+use gavel_api::model::{HealthIssue, Severity};
 use gavel_config::Settings;
 use gavel_contract::CopyRule;
 use std::io::{self, ErrorKind};
@@ -11,8 +11,8 @@ pub(crate) const REHEARSAL: &str = "rehearsal";
 /// Marks a member that has taken the venue over, until it has other members again.
 pub(crate) const SWITCH_SITE: &str = "switch-site";
 
-/// Switches off all by which a rehearsal would act as the venue. Returns its finding.
-pub(super) fn confine_rehearsal(settings: &mut Settings) -> Option<Finding> {
+/// Switches off all by which a rehearsal would act as the venue. Returns its health issue.
+pub(super) fn confine_rehearsal(settings: &mut Settings) -> Option<HealthIssue> {
     let marker = settings.data_dir.join(REHEARSAL);
     if !marker.exists() {
         return None;
@@ -32,7 +32,7 @@ pub(super) fn confine_rehearsal(settings: &mut Settings) -> Option<Finding> {
         "If it is the venue now, remove {} and restart it. Do so at every member.",
         marker.display()
     );
-    Some(Finding::new(Severity::Warning, "rehearsal", summary, &action))
+    Some(HealthIssue::new(Severity::Warning, "rehearsal", summary, &action))
 }
 
 /// Leaves only this node in `cluster.peers`, if it has taken the venue over.

@@ -20,7 +20,7 @@ const OTHER_BYTES: u64 = 32 << 20;
 /// Under an address-space limit, threads share one heap (cli.rs).
 const UNUSED_BYTES: u64 = 256 << 20;
 /// Threads that every node starts after this check, beside its tiles: flight recorder, segment
-/// preparation, log writer (or io_uring worker), findings, and read-ahead or later the shadow.
+/// preparation, log writer (or io_uring worker), health issues, and read-ahead or later the shadow.
 const NODE_THREADS: u64 = 5;
 /// The admin API's threads for connections and for handlers.
 const ADMIN_THREADS: u64 = 2;

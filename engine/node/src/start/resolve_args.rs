@@ -31,7 +31,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
             let text = origin.text(&path)?;
             let keys = parse_keys(&path.display().to_string(), &text, credentials::is_public_key)?;
             // An empty key file is an error only at a single node's first start. In any other case
-            // the register may have keys.
+            // the reference data may have keys.
             let is_new =
                 std::fs::read_dir(&settings.data_dir).map_or(true, |mut it| it.next().is_none());
             if keys.is_empty() && is_new && settings.cluster.is_none() {
@@ -105,7 +105,7 @@ fn configuration(args: &Args, notes: &mut Vec<String>) -> Result<(String, String
 fn check_zone(settings: &Settings, origin: &Origin<'_>) -> Result<(), ConfigError> {
     let Some(feed) = &settings.feed else { return Ok(()) };
     let day = gavel_venue::feed_day(&feed.zone, gavel_types::Nanos(0));
-    day.map(drop).map_err(|flaw| origin.refuse(&flaw.what, &flaw.fix))
+    day.map(drop).map_err(|invalid| origin.refuse(&invalid.what, &invalid.fix))
 }
 
 fn trace_path(written: &Path, notes: &mut Vec<String>) -> Result<PathBuf, ConfigError> {

@@ -12,8 +12,8 @@ pub(crate) fn log(start: &Start) {
     }
     // A zone such as `localtime` is not refused, because earlier releases start with it.
     let checked = start.settings.feed.as_ref().map(|feed| gavel_venue::check_zone(&feed.zone));
-    if let Some(Err(flaw)) = checked {
-        event!(ConfigSuspect, "feed.zone {}. {}", flaw.what, flaw.fix);
+    if let Some(Err(invalid)) = checked {
+        event!(ConfigSuspect, "feed.zone {}. {}", invalid.what, invalid.fix);
     }
     for note in &start.notes {
         event!(PathAmbiguous, "{note}");

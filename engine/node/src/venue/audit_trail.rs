@@ -5,9 +5,9 @@
 
 use gavel_api::model::{Applied, Note, VenueAuditEntry};
 use gavel_session::Rollback;
-use gavel_session::reference_data::{AuditCause, AuditEntry, Register};
+use gavel_session::reference_data::{AuditCause, AuditEntry, ReferenceData};
 use gavel_types::{Body, Command, KillScope, Nanos, Price, Stamp, SymbolId};
-use gavel_venue::{InForce, instant, snake_case};
+use gavel_venue::{VenueState, instant, snake_case};
 use std::collections::BTreeMap;
 
 /// The `request` of a note in which a node says where its admin API is.
@@ -28,19 +28,19 @@ pub(super) fn announcement(node: u8, url: &str) -> Note {
 }
 
 /// The admin URL of each node that has announced one in an audit entry numbered above `after`.
-pub(super) fn admin_urls(register: &Register, after: u64) -> BTreeMap<u8, String> {
+pub(super) fn admin_urls(reference_data: &ReferenceData, after: u64) -> BTreeMap<u8, String> {
     let announced = |(_, note): (_, Note)| {
         let node = note.user.strip_prefix("node ")?.parse().ok()?;
         (note.request == ANNOUNCEMENT).then_some((node, note.summary))
     };
-    notes(register, after).filter_map(announced).collect()
+    notes(reference_data, after).filter_map(announced).collect()
 }
 
 /// Maps an Idempotency-Key's digest to (request's digest, time logged, answer to a repeat).
 pub(super) type Keyed = BTreeMap<String, (String, Nanos, Applied)>;
 
-pub(super) fn keyed_changes(register: &Register) -> Keyed {
-    let keyed = notes(register, 0).filter_map(|(stamp, note)| {
+pub(super) fn keyed_changes(reference_data: &ReferenceData) -> Keyed {
+    let keyed = notes(reference_data, 0).filter_map(|(stamp, note)| {
         let [key, request] = note.idempotency?;
         let first = Applied::new(true, format!("This was done before. {}", note.summary));
         Some((key, (request, stamp.time, Applied { index: Some(stamp.index.0), ..first })))
@@ -48,8 +48,8 @@ pub(super) fn keyed_changes(register: &Register) -> Keyed {
     keyed.collect()
 }
 
-fn notes(register: &Register, after: u64) -> impl Iterator<Item = (Stamp, Note)> {
-    register.audit(after).filter_map(|entry| {
+fn notes(reference_data: &ReferenceData, after: u64) -> impl Iterator<Item = (Stamp, Note)> {
+    reference_data.audit(after).filter_map(|entry| {
         let AuditCause::Change(bytes) = entry.cause else { return None };
         Some((entry.stamp, serde_json::from_slice(&bytes).ok()?))
     })
@@ -59,7 +59,7 @@ fn notes(register: &Register, after: u64) -> impl Iterator<Item = (Stamp, Note)>
 #[must_use]
 pub fn document(
     AuditEntry { number, stamp, cause }: AuditEntry,
-    venue: &InForce,
+    venue: &VenueState,
 ) -> VenueAuditEntry {
     let of_key = |key_id, summary| Note {
         user: match venue.keys.get(&key_id) {
@@ -104,7 +104,7 @@ pub fn document(
 }
 
 /// An administrative request of the order port, in words.
-fn request(command: &Command, venue: &InForce) -> String {
+fn request(command: &Command, venue: &VenueState) -> String {
     let price = |price: Price| {
         if price == Price::NULL { "none".into() } else { price.decimal().to_string() }
     };

@@ -1,7 +1,8 @@
-//! Says which trades can still be busted, and takes the busts of all others out of the register.
+//! Says which trades can still be busted, and takes the busts of all others out of the reference
+//! data.
 
 use super::audit_trail::node_name;
-use super::reference_data_handle::Registrar;
+use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_queries::SHADOW_WAIT;
 use gavel_api::Problem;
 use gavel_api::model::Note;
@@ -9,7 +10,7 @@ use gavel_book::Book;
 use gavel_contract::{Clock, OrderMachine};
 use gavel_session::Sessioned;
 use gavel_session::reference_data::Draft;
-use gavel_types::limits::{AUCTION_DELAY_NS_MAX, REGISTER_ROWS_MAX};
+use gavel_types::limits::{AUCTION_DELAY_NS_MAX, REFERENCE_DATA_ROWS_MAX};
 use gavel_types::{BustEntry, CalendarId, Feature, Nanos, SymbolId, Table, TradingDay, TrdMatchId};
 use std::collections::BTreeMap;
 
@@ -30,9 +31,9 @@ impl<'a> BustDays<'a> {
 
     /// An instrument's earliest day whose trades can all be busted.
     pub(crate) fn first(&mut self, symbol: SymbolId) -> TradingDay {
-        let register = self.machine.register();
-        let calendar = register.calendar_of(symbol);
-        let find = || gavel_venue::first_bust_day(register, calendar, self.now);
+        let reference_data = self.machine.reference_data();
+        let calendar = reference_data.calendar_of(symbol);
+        let find = || gavel_venue::first_bust_day(reference_data, calendar, self.now);
         *self.known.entry(calendar).or_insert_with(find)
     }
 
@@ -44,19 +45,24 @@ impl<'a> BustDays<'a> {
 
     /// True if a trade is of the moment at which its day has closed, within [`CLOSE_BUST_NS`].
     pub(crate) fn is_of_recent_close(&self, trade: &BustEntry) -> bool {
-        let register = self.machine.register();
-        let turns = register.schedule(register.calendar_of(trade.symbol));
-        let close = || turns.filter(|turn| turn.day == trade.day).last().map(|turn| turn.at().0);
+        let reference_data = self.machine.reference_data();
+        let transitions = reference_data.schedule(reference_data.calendar_of(trade.symbol));
+        let close = || {
+            transitions
+                .filter(|transition| transition.day == trade.day)
+                .last()
+                .map(|transition| transition.at().0)
+        };
         self.machine.has(Feature::BustWindow)
             && self.now.0 < trade.time.0 + CLOSE_BUST_NS
             && close().is_some_and(|at| (at..=at + AUCTION_DELAY_NS_MAX).contains(&trade.time.0))
     }
 }
 
-impl Registrar {
-    /// Removes the entries of earlier days' busts, if the register is half full.
+impl ReferenceDataHandle {
+    /// Removes the entries of earlier days' busts, if the reference data is half full.
     pub(super) fn forget_busts(&self, may_log: bool) -> Result<(), Problem> {
-        if !may_log || self.in_force().rows < REGISTER_ROWS_MAX / 2 {
+        if !may_log || self.in_force().rows < REFERENCE_DATA_ROWS_MAX / 2 {
             return Ok(());
         }
         let now = self.clock.now().utc;
@@ -68,7 +74,7 @@ impl Registrar {
             user: node_name(self.monitor().replication(&self.start).node),
             request: "busts".into(),
             summary: format!(
-                "Busts of earlier days that leave the register: {}.",
+                "Busts of earlier days that leave the reference data: {}.",
                 draft.steps().len()
             ),
             ..Note::default()
@@ -79,10 +85,10 @@ impl Registrar {
 
 /// A change that removes the entries of the trades whose time for a bust is over.
 pub(crate) fn without_earlier_days(machine: &Sessioned<Book>, now: Nanos) -> Draft {
-    let (register, mut days, mut draft) =
-        (machine.register(), BustDays::at(machine, now), Draft::default());
-    for id in register.ids(Table::Bust) {
-        let entry = register.bust(TrdMatchId(id)).map(|(entry, _)| entry);
+    let (reference_data, mut days, mut draft) =
+        (machine.reference_data(), BustDays::at(machine, now), Draft::default());
+    for id in reference_data.ids(Table::Bust) {
+        let entry = reference_data.bust(TrdMatchId(id)).map(|(entry, _)| entry);
         if entry.is_some_and(|it| it.day < days.first(it.symbol) && !days.is_of_recent_close(&it)) {
             draft.remove(Table::Bust, id);
         }

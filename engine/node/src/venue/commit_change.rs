@@ -5,7 +5,7 @@
 //! here waits for the shadow.
 //! Limits: each wait, for room in the log or for the commit, lasts at most [`CHANGE_TIMEOUT`].
 
-use super::reference_data_handle::Registrar;
+use super::reference_data_handle::ReferenceDataHandle;
 use crate::observe::agent_samples::ExecutorSample;
 use crate::observe::api_values::old_rules;
 use crate::observe::executor_queries::Query;
@@ -15,9 +15,9 @@ use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_link::Writer;
 use gavel_session::reference_data::{ChangeReceipt, ChangeRefusal, Draft};
-use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX};
+use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REFERENCE_DATA_ROWS_MAX};
 use gavel_types::{Command, Feature, RulesVersion, Stamp, SteeringResult, SymbolId, VenueStep};
-use gavel_venue::InForce;
+use gavel_venue::VenueState;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
@@ -32,10 +32,10 @@ const FINISH_ALONE: Duration = Duration::from_millis(200);
 pub(crate) const UNFINISHED: &str = " It is committed, and may not be finished: earlier orders can still \
     trade, unless they are being cancelled or their instrument is halted.";
 
-impl Registrar {
-    /// True if the matching rules in force have the register.
-    pub(crate) fn has_register(&self) -> bool {
-        self.monitor().readers.executor.last.counts.has_register
+impl ReferenceDataHandle {
+    /// True if the matching rules in force have the reference data.
+    pub(crate) fn has_reference_data(&self) -> bool {
+        self.monitor().readers.executor.last.counts.has_reference_data
     }
 
     /// The matching rules in force; 0 until the log names them.
@@ -48,10 +48,10 @@ impl Registrar {
         self.rules().has(feature)
     }
 
-    /// Refuses unless this node is the primary, under matching rules that have the register.
-    pub(crate) fn require_register(&self) -> Result<(), Problem> {
+    /// Refuses unless this node is the primary, under matching rules that have the reference data.
+    pub(crate) fn require_reference_data(&self) -> Result<(), Problem> {
         self.require_primary()?;
-        if self.has_register() { Ok(()) } else { Err(old_rules()) }
+        if self.has_reference_data() { Ok(()) } else { Err(old_rules()) }
     }
 
     /// Logs the draft, and waits until it is applied and committed. The receipt says whether the
@@ -63,7 +63,7 @@ impl Registrar {
         revision: Option<u64>,
         note: &Note,
     ) -> Result<ChangeReceipt, Problem> {
-        self.require_register()?;
+        self.require_reference_data()?;
         if draft.steps().len() > CHANGE_STEPS_MAX {
             let detail = format!(
                 "The change has {} steps, and the most is {CHANGE_STEPS_MAX}. Apply it in parts.",
@@ -83,10 +83,10 @@ impl Registrar {
         Ok(self.finish_within(FINISH_ALONE, receipt))
     }
 
-    /// Logs one of the many sifts before a change. It asks the executor for the receipt, and does
-    /// not wait for its next figures. Other changes get their turn during the commit.
-    pub(crate) fn sift(&self, draft: &Draft, note: &Note) -> Result<ChangeReceipt, Problem> {
-        self.require_register()?;
+    /// Logs one of the many pre-cancels before a change. It asks the executor for the receipt, and
+    /// does not wait for its next figures. Other changes get their turn during the commit.
+    pub(crate) fn pre_cancel(&self, draft: &Draft, note: &Note) -> Result<ChangeReceipt, Problem> {
+        self.require_reference_data()?;
         let (mut ring, request_id) = (lock(&self.commands), self.clock.now().utc.0);
         push(&mut ring, draft.commands_by(author(note), request_id, None, &encode(note)))?;
         let receipt = wait_closely(CHANGE_TIMEOUT, || {
@@ -101,8 +101,8 @@ impl Registrar {
     /// Logs commands, and waits until they are committed in this term. Returns their *receipt* (the
     /// machine's result), which `receipt_in` finds in the figures that the executor publishes.
     ///
-    /// The node's status and its copy of the register follow those same figures, so neither misses
-    /// a change that has been answered.
+    /// The node's status and its copy of the reference data follow those same figures, so neither
+    /// misses a change that has been answered.
     pub(crate) fn log<R>(
         &self,
         ring: &mut Writer<Command>,
@@ -180,7 +180,7 @@ fn author(note: &Note) -> u64 {
 }
 
 /// Explains why the machine has refused a change.
-pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
+pub(crate) fn refusal(why: ChangeRefusal, venue: &VenueState) -> Problem {
     use SteeringResult::{NoRoom, OrdersLive};
 
     let (code, detail) = match why {
@@ -191,11 +191,13 @@ pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
             "too_large",
             format!("The change has more than {CHANGE_STEPS_MAX} steps. Apply it in parts."),
         ),
-        ChangeRefusal::RegisterFull => {
-            let cure = "Remove FIX sessions, or their names of accounts";
+        ChangeRefusal::ReferenceDataFull => {
+            let remedy = "Remove FIX sessions, or their names of accounts";
             (
                 "no_room",
-                format!("The register would have more than {REGISTER_ROWS_MAX} rows. {cure}."),
+                format!(
+                    "The reference data would have more than {REFERENCE_DATA_ROWS_MAX} rows. {remedy}."
+                ),
             )
         }
         ChangeRefusal::Moving(symbol) => (
@@ -229,7 +231,7 @@ pub(crate) fn refusal(why: ChangeRefusal, venue: &InForce) -> Problem {
     Problem::conflict(code, detail)
 }
 
-/// Says which table has no room for a step, and the cure.
+/// Says which table has no room for a step, and the remedy.
 fn full_table(step: VenueStep) -> &'static str {
     match step {
         VenueStep::Define | VenueStep::Redefine => {

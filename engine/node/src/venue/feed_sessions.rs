@@ -6,10 +6,10 @@
 //! Not here: the change of the day once the log has the zone. The machine makes it at any record.
 
 use super::commit_change::not_committed;
-use super::reference_data_handle::Registrar;
+use super::reference_data_handle::ReferenceDataHandle;
 use crate::feed::Snapshot;
 use crate::wait::{CHANGE_TIMEOUT, wait};
-use gavel_api::model::{Applied, Consistency, Finding, Severity};
+use gavel_api::model::{Applied, Consistency, HealthIssue, Severity};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::FeedStatus;
@@ -19,7 +19,7 @@ use gavel_types::{Command, Feature, FeedChannel, FeedCommand, FeedSession, FeedZ
 const CLOCK_LAG_NS: u64 = 60_000_000_000;
 const HALF_DAY_NS: u64 = 12 * 3_600_000_000_000;
 
-impl Registrar {
+impl ReferenceDataHandle {
     /// The feed's session and message numbers, as the executor last published them.
     fn feed_status(&self) -> FeedStatus {
         self.monitor().readers.executor.last.counts.feed
@@ -59,7 +59,7 @@ impl Registrar {
         // Wait for the venue's founding, which names the instruments, unless that has failed.
         let may_begin = self.in_force().settings.is_some()
             || self.examiner.diagnosis.facts().venue_error.is_some();
-        if may_begin && self.is_primary() && self.has_register() {
+        if may_begin && self.is_primary() && self.has_reference_data() {
             self.log_feed(session, own_zone.is_some());
         }
         false
@@ -84,14 +84,14 @@ impl Registrar {
         is_today && self.feed_day(noon) != Some((session.day(), midnight))
     }
 
-    /// The finding that this node disagrees with the running session about its midnight.
-    pub(super) fn feed_zone_finding(&self) -> Option<Finding> {
+    /// The health issue that this node disagrees with the running session about its midnight.
+    pub(super) fn feed_zone_issue(&self) -> Option<HealthIssue> {
         let summary = "The feed's session counts from another midnight than this node's feed.zone \
                        and tz database give.";
         let action = "Give all members the same feed.zone and tzdata. The next session follows the \
                       primary's, and `gavel feed next-session` begins it now.";
         self.has_foreign_session(self.clock.now().utc)
-            .then(|| Finding::new(Severity::Warning, "feed_zone_differs", summary, action))
+            .then(|| HealthIssue::new(Severity::Warning, "feed_zone_differs", summary, action))
     }
 
     /// Logs the zone, unless the log is busy. Without `keeps_session`, the session `ends` ends and
@@ -110,7 +110,7 @@ impl Registrar {
     pub(crate) fn next_feed_session(&self, dry_run: bool) -> Result<Applied, Problem> {
         let off = || Problem::conflict("not_configured", "The feed is off. Set feed.enabled.");
         let figures = self.examiner.feed.as_ref().ok_or_else(off)?;
-        self.require_register()?;
+        self.require_reference_data()?;
         if dry_run {
             return Ok(Applied::new(true, "The feed's session ends, and the next one begins."));
         }

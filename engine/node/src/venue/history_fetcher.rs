@@ -1,16 +1,16 @@
 //! The thread that carries the shadow's requests for stored reports and trades to the other
-//! members, and makes findings of what the stores lack.
+//! members, and makes health issues of what the stores lack.
 //!
 //! Invariants: no hot thread takes part. An empty answer means "ask again later".
 //! Limits: [`BYTES_PER_S`], [`MAKE_UP`], [`POLL`], [`RETRY`], [`SHADOW_TIMEOUT`].
 //! Not here: what is asked, and of whom (gavel-pipeline); the connection (gavel-io).
 
-use super::reference_data_handle::Registrar;
+use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_query_server::Committed;
 use crate::cluster::network;
 use crate::control::members::Role;
 use gavel_api::lock;
-use gavel_api::model::{Finding, Severity};
+use gavel_api::model::{HealthIssue, Severity};
 use gavel_io::cpu;
 use gavel_io::files::DataFiles;
 use gavel_io::peers::CallLink;
@@ -33,17 +33,18 @@ const RETRY: Duration = Duration::from_millis(500);
 const SHADOW_TIMEOUT: Duration = Duration::from_secs(2);
 
 struct Fetcher {
-    registrar: Arc<Registrar>,
+    reference_handle: Arc<ReferenceDataHandle>,
     /// `None` until the stores are open.
     state: Option<HistoryState>,
     link: Option<(NodeId, CallLink)>,
 }
 
 /// Starts the thread on the caller's CPUs, and begins to answer other members.
-pub(super) fn start(registrar: &Arc<Registrar>) -> io::Result<()> {
-    let fetcher = Fetcher { registrar: Arc::clone(registrar), state: None, link: None };
+pub(super) fn start(reference_handle: &Arc<ReferenceDataHandle>) -> io::Result<()> {
+    let fetcher =
+        Fetcher { reference_handle: Arc::clone(reference_handle), state: None, link: None };
     if let Some(peers) = network::peers() {
-        let giver = Arc::clone(registrar);
+        let giver = Arc::clone(reference_handle);
         peers.answer_calls(move |request| {
             // A request names records by their indexes, which the newer history uses again.
             if giver.is_superseded() {
@@ -53,26 +54,26 @@ pub(super) fn start(registrar: &Arc<Registrar>) -> io::Result<()> {
         });
         // A member must not seem whole before its shadow has opened the stores. Without a snapshot
         // it can lack nothing, because the log regenerates everything.
-        if has_snapshot(registrar) {
+        if has_snapshot(reference_handle) {
             let summary = "This node has yet to check whether it lacks stored reports or trades.";
             let action = "Wait. Until then, do not reseed or remove another member.";
-            let finding = Finding::new(Severity::Warning, "history_fetching", summary, action);
-            registrar.examiner.diagnosis.note(|facts| facts.of_history = vec![finding]);
+            let issue = HealthIssue::new(Severity::Warning, "history_fetching", summary, action);
+            reference_handle.examiner.diagnosis.note(|facts| facts.of_history = vec![issue]);
         }
     }
     thread::Builder::new().name("gavel-history".into()).spawn(move || fetcher.run()).map(drop)
 }
 
-fn has_snapshot(registrar: &Registrar) -> bool {
-    let mut files = DataFiles::new(&registrar.start.settings.data_dir, 0);
+fn has_snapshot(reference_handle: &ReferenceDataHandle) -> bool {
+    let mut files = DataFiles::new(&reference_handle.start.settings.data_dir, 0);
     !snapshot::list(&mut files).is_ok_and(|all| all.is_empty())
 }
 
 fn on_shadow<T: Send + 'static>(
-    registrar: &Registrar,
+    reference_handle: &ReferenceDataHandle,
     work: impl FnOnce(&mut dyn Committed) -> Option<T> + Send + 'static,
 ) -> Option<T> {
-    registrar.ask_after(Index(0), SHADOW_TIMEOUT, work).ok()?
+    reference_handle.ask_after(Index(0), SHADOW_TIMEOUT, work).ok()?
 }
 
 impl Fetcher {
@@ -80,7 +81,7 @@ impl Fetcher {
         cpu::shorten_slice();
         let mut due = Instant::now();
         loop {
-            let state = *lock(&self.registrar.asker.history);
+            let state = *lock(&self.reference_handle.asker.history);
             let state = state.inspect(|state| self.show(*state)).unwrap_or_default();
             let began = Instant::now();
             due = match state.has_request.then(|| self.exchange()).flatten() {
@@ -100,30 +101,34 @@ impl Fetcher {
 
     fn show(&mut self, state: HistoryState) {
         if self.state.replace(state) != Some(state) {
-            self.registrar.examiner.diagnosis.note(|facts| facts.of_history = findings(&state));
+            self.reference_handle
+                .examiner
+                .diagnosis
+                .note(|facts| facts.of_history = issues(&state));
         }
     }
 
     /// Carries one request and its answer. Returns the answer's size, if it was of use.
     fn exchange(&mut self) -> Option<usize> {
-        let (status, mut peers) = (self.registrar.replicator.as_ref()?.status()?, NodeSet::EMPTY);
+        let (status, mut peers) =
+            (self.reference_handle.replicator.as_ref()?.status()?, NodeSet::EMPTY);
         for member in status.members.iter().filter(|it| it.node != status.node) {
             if member.role != Role::Witness && member.state != "removed" {
                 peers.insert(NodeId(member.node));
             }
         }
         let (node, request) =
-            on_shadow(&self.registrar, move |shadow| shadow.history_request(peers))?;
+            on_shadow(&self.reference_handle, move |shadow| shadow.history_request(peers))?;
         let answer = self.call(node, &request);
         if answer.as_ref().is_err_and(|why| why.kind() == io::ErrorKind::Unsupported) {
-            return on_shadow(&self.registrar, |shadow| {
+            return on_shadow(&self.reference_handle, |shadow| {
                 shadow.note_outdated_giver();
                 None
             });
         }
         let answer = answer.ok().filter(|answer| !answer.is_empty());
         let bytes = answer.as_ref().map_or(0, Vec::len);
-        on_shadow(&self.registrar, move |shadow| {
+        on_shadow(&self.reference_handle, move |shadow| {
             shadow.take_history(answer.as_deref()).then_some(bytes)
         })
     }
@@ -137,7 +142,7 @@ impl Fetcher {
     }
 }
 
-fn findings(state: &HistoryState) -> Vec<Finding> {
+fn issues(state: &HistoryState) -> Vec<HealthIssue> {
     let lack = match state.stage {
         HistoryStage::Whole => None,
         HistoryStage::Fetching => Some((
@@ -174,8 +179,8 @@ fn findings(state: &HistoryState) -> Vec<Finding> {
                       rehearsal of an earlier backup, and keep that backup.";
         ("trades_absent", summary, action)
     });
-    let finding = |(code, summary, action): (&str, String, &str)| {
-        Finding::new(Severity::Warning, code, summary, action)
+    let issue = |(code, summary, action): (&str, String, &str)| {
+        HealthIssue::new(Severity::Warning, code, summary, action)
     };
-    lack.into_iter().chain(evicted).chain(absent).map(finding).collect()
+    lack.into_iter().chain(evicted).chain(absent).map(issue).collect()
 }

@@ -5,7 +5,7 @@
 //! Limits: a logged key identifies a repeat for [`KEPT_NS`] (one hour).
 
 use super::audit_trail::keyed_changes;
-use super::reference_data_handle::Registrar;
+use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_queries::STOP_WAIT;
 use crate::wait::CHANGE_TIMEOUT;
 use gavel_api::model::{Applied, Change, Note};
@@ -18,12 +18,13 @@ use std::time::Duration;
 /// that always uses the same key.
 const KEPT_NS: u64 = 3_600_000_000_000;
 
-impl Registrar {
+impl ReferenceDataHandle {
     /// At a primary, loads the audit trail's changes that have an Idempotency-Key, once a term.
     pub(super) fn read_keyed(&self, within: Duration) -> Result<(), Problem> {
         let view = self.monitor().replication(&self.start);
         if view.primary && lock(&self.keyed).0 != Some(view.term) {
-            let found = self.ask_within(within, |machine, _| keyed_changes(machine.register()))?;
+            let found =
+                self.ask_within(within, |machine, _| keyed_changes(machine.reference_data()))?;
             *lock(&self.keyed) = (Some(view.term), found);
         }
         Ok(())
@@ -37,9 +38,9 @@ impl Registrar {
     ) -> Result<Applied, Problem> {
         let Some([key, request]) = &note.idempotency else { return make() };
         self.require_primary()?;
-        let is_urgent = change.is_quick_stop() || change.is_stop();
+        let is_urgent = change.is_quick_emergency() || change.is_emergency();
         if let Err(late) = self.read_keyed(if is_urgent { STOP_WAIT } else { CHANGE_TIMEOUT })
-            && !change.is_stop()
+            && !change.is_emergency()
         {
             return Err(Problem::conflict("busy", late.detail));
         }

@@ -11,13 +11,13 @@
 //! Limits: two seconds for each step.
 //! Source: SAFETY 9.
 
-use super::reference_data_handle::Registrar;
+use super::reference_data_handle::ReferenceDataHandle;
 use crate::observe::executor_queries::{Answer, Queries, Query};
 use crate::wait::wait_briefly;
 use gavel_api::model::Consistency;
 use gavel_api::{Problem, lock};
 
-impl Registrar {
+impl ReferenceDataHandle {
     /// True once a newer history has replaced this node's (SAFETY 16).
     pub(crate) fn is_superseded(&self) -> bool {
         self.replicator.as_ref().is_some_and(|it| it.reads.is_superseded())
@@ -28,7 +28,7 @@ impl Registrar {
             return Ok(());
         }
         let detail = "A newer history has replaced this node's, so its state may be undone. Ask a \
-                      node of the newer one: see the finding `two_histories`.";
+                      node of the newer one: see the health issue `two_histories`.";
         Err(Problem::new(503, "not_current", detail))
     }
 

@@ -1,4 +1,4 @@
-//! What a node's own files say about the venue, and what a start has found in the register.
+//! What a node's own files say about the venue, and what a start has found in the reference data.
 
 use super::audit_trail;
 use crate::disk::bootstrap_file;
@@ -10,12 +10,12 @@ use gavel_contract::SessionKey;
 use gavel_io::credentials::is_public_key;
 use gavel_session::Sessioned;
 use gavel_types::Nanos;
-use gavel_venue::{Context, InForce, Seed, SeedPlan};
+use gavel_venue::{Context, Seed, SeedPlan, VenueState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The state of the node's configuration and key file: `keys` is the key file as last read, and
-/// `last` is what both files said when they were last copied into the register.
+/// `last` is what both files said when they were last copied into the reference data.
 #[derive(Clone)]
 pub(crate) struct Files {
     pub(crate) keys: Vec<SessionKey>,
@@ -24,9 +24,9 @@ pub(crate) struct Files {
     since: Nanos,
 }
 
-/// The register as recovery found it, before any thread runs.
+/// The reference data as recovery found it, before any thread runs.
 pub(crate) struct Found {
-    pub(crate) venue: InForce,
+    pub(crate) venue: VenueState,
     pub(crate) files: Files,
     pub(super) admin_urls: BTreeMap<u8, String>,
     pub(crate) admitted: Arc<Admitted>,
@@ -38,13 +38,18 @@ pub(crate) fn context(now: Nanos) -> Context {
 
 impl Found {
     pub(crate) fn new(start: &Start, machine: &Sessioned<Book>, since: Nanos, now: Nanos) -> Self {
-        let venue = InForce::of(machine, &start.settings.plan.book.symbols);
+        let venue = VenueState::of(machine, &start.settings.plan.book.symbols);
         let presumed = || Seed::new(&start.settings, &start.keys).presumed(&venue);
         let last = bootstrap_file::read(&start.settings.data_dir).unwrap_or_else(presumed);
         let files = Files { keys: start.keys.clone(), last, since };
         let planned = files.plan(start, &venue, start.settings.cluster.is_none(), now);
         let admitted = Arc::new(files.admitted(start, &venue, planned.as_ref().ok()));
-        Self { venue, files, admin_urls: audit_trail::admin_urls(machine.register(), 0), admitted }
+        Self {
+            venue,
+            files,
+            admin_urls: audit_trail::admin_urls(machine.reference_data(), 0),
+            admitted,
+        }
     }
 
     /// True if the venue's calendars have replaced `[[hours]]`.
@@ -57,7 +62,7 @@ impl Files {
     pub(crate) fn plan(
         &self,
         start: &Start,
-        venue: &InForce,
+        venue: &VenueState,
         is_fresh: bool,
         now: Nanos,
     ) -> Result<SeedPlan, Problem> {
@@ -68,7 +73,7 @@ impl Files {
     pub(crate) fn admitted(
         &self,
         start: &Start,
-        venue: &InForce,
+        venue: &VenueState,
         planned: Option<&SeedPlan>,
     ) -> Admitted {
         match planned {

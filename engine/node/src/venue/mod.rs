@@ -1,12 +1,12 @@
-//! The venue's register at this node: reading its committed state, and logging changes of it.
+//! The venue's reference data at this node: reading its committed state, and logging changes of it.
 //!
 //! ```text
-//! the keeper, and the handlers of `admin` --> Registrar --control ring--> sequencer
+//! the sync thread, and the handlers of `admin` --> ReferenceDataHandle --control ring--> sequencer
 //!                                                       --closures------> shadow
 //!                                                       --queries-------> executor
 //! ```
 //!
-//! Invariants: nothing here needs the admin API. A node without one keeps its register too.
+//! Invariants: nothing here needs the admin API. A node without one keeps its reference data too.
 //! Not here: what a change means (gavel-venue); requests and roles (`admin`).
 
 pub(crate) mod audit_trail;
@@ -25,7 +25,7 @@ pub(crate) mod shadow_queries;
 pub(crate) mod shadow_query_server;
 mod transfers;
 
-pub(crate) use reference_data_handle::Registrar;
+pub(crate) use reference_data_handle::ReferenceDataHandle;
 
 use crate::cluster::replicator_handle::ReplicatorHandle;
 use crate::keys::KeySender;
@@ -41,10 +41,11 @@ pub(crate) fn start(
     (asker, authenticator): (shadow_query_server::Asker, KeySender),
     found: local_files::Found,
     admin_url: Option<String>,
-) -> std::io::Result<Arc<Registrar>> {
+) -> std::io::Result<Arc<ReferenceDataHandle>> {
     let (keeper, requests) = std::sync::mpsc::channel();
-    let registrar = Arc::new(Registrar::new(node, handles, (asker, keeper), found));
-    reference_data_sync::start(&registrar, authenticator, admin_url, requests)?;
-    history_fetcher::start(&registrar)?;
-    Ok(registrar)
+    let reference_handle =
+        Arc::new(ReferenceDataHandle::new(node, handles, (asker, keeper), found));
+    reference_data_sync::start(&reference_handle, authenticator, admin_url, requests)?;
+    history_fetcher::start(&reference_handle)?;
+    Ok(reference_handle)
 }

@@ -1,22 +1,23 @@
-//! The node's copy of the committed register, by which names are looked up without a wait.
+//! The node's copy of the committed reference data, by which names are looked up without a wait.
 
-use super::reference_data_handle::Registrar;
+use super::reference_data_handle::ReferenceDataHandle;
 use crate::observe::api_values::old_rules;
 use gavel_api::model::Consistency;
 use gavel_api::{Problem, lock};
 use gavel_types::{FirmId, SymbolId};
-use gavel_venue::InForce;
+use gavel_venue::VenueState;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-impl Registrar {
-    /// The cached copy of the register. It never waits; at a standby it may be a moment old.
-    pub(crate) fn in_force(&self) -> Arc<InForce> {
+impl ReferenceDataHandle {
+    /// The cached copy of the reference data. It never waits; at a standby it may be a moment old.
+    pub(crate) fn in_force(&self) -> Arc<VenueState> {
         Arc::clone(&lock(&self.examiner.in_force))
     }
 
-    /// Caches `venue` as the copy of the register, unless the cached one has a newer revision.
-    pub(crate) fn take_in_force(&self, venue: Arc<InForce>) {
+    /// Caches `venue` as the copy of the reference data, unless the cached one has a newer
+    /// revision.
+    pub(crate) fn take_in_force(&self, venue: Arc<VenueState>) {
         if venue.settings.is_some() {
             self.monitor().readers.is_founded.store(true, Relaxed);
         }
@@ -26,19 +27,20 @@ impl Registrar {
         }
     }
 
-    /// Copies the committed register from the shadow, and caches the copy.
-    pub(crate) fn read_in_force(&self, how: Consistency) -> Result<Arc<InForce>, Problem> {
+    /// Copies the committed reference data from the shadow, and caches the copy.
+    pub(crate) fn read_in_force(&self, how: Consistency) -> Result<Arc<VenueState>, Problem> {
         self.catch_up(how)?;
         let symbols = Arc::clone(&self.configured);
-        let venue = Arc::new(self.ask(move |machine| InForce::of(machine, &symbols))?);
+        let venue = Arc::new(self.ask(move |machine| VenueState::of(machine, &symbols))?);
         self.take_in_force(Arc::clone(&venue));
         Ok(venue)
     }
 
-    /// As [`Self::read_in_force`], but fails if the matching rules are too old to have a register.
-    pub(crate) fn read_register(&self, how: Consistency) -> Result<Arc<InForce>, Problem> {
+    /// As [`Self::read_in_force`], but fails if the matching rules are too old to have reference
+    /// data.
+    pub(crate) fn read_reference_data(&self, how: Consistency) -> Result<Arc<VenueState>, Problem> {
         let venue = self.read_in_force(how)?;
-        if venue.has_register { Ok(venue) } else { Err(old_rules()) }
+        if venue.has_reference_data { Ok(venue) } else { Err(old_rules()) }
     }
 
     /// Finds a symbol by name or id. Waits for the shadow only if the last copy lacks the name.

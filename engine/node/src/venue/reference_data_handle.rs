@@ -1,6 +1,6 @@
-//! A node's handle for reading and changing the venue's register. The *keeper* is the thread that
-//! syncs the register with the node's files, one *round* at a time. The *monitor* holds the newest
-//! *samples*, the figures that the hot agents publish.
+//! A node's handle for reading and changing the venue's reference data. The *sync thread* is the
+//! thread that syncs the reference data with the node's files, one *round* at a time. The *monitor*
+//! holds the newest *samples*, the figures that the hot agents publish.
 //!
 //! Invariants: every wait has a deadline; the monitor is not locked while waiting.
 
@@ -25,20 +25,20 @@ use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-/// Longest wait for a round of the keeper. The main thread waits too, so this must be shorter than
-/// the interval of systemd's watchdog.
+/// Longest wait for a round of the sync thread. The main thread waits too, so this must be shorter
+/// than the interval of systemd's watchdog.
 const ROUND_WAIT: Duration = Duration::from_secs(5);
 const _: () = assert!(ROUND_WAIT.as_secs() < CHANGE_TIMEOUT.as_secs(), "a reload answers in time");
 
-/// Asks the keeper for a round.
+/// Asks the sync thread for a round.
 pub(crate) struct Request {
     /// The key file, if it has just been read.
     pub(crate) keys: Option<Vec<SessionKey>>,
     pub(crate) done: Sender<Result<(), Problem>>,
 }
 
-/// What the keeper and the handlers of the admin API share.
-pub(crate) struct Registrar {
+/// What the sync thread and the handlers of the admin API share.
+pub(crate) struct ReferenceDataHandle {
     pub(crate) start: Start,
     pub(crate) examiner: Arc<Examiner>,
     /// The handle for requests to the replicator; `None` on a single node.
@@ -64,7 +64,7 @@ pub(crate) struct Registrar {
     pub(super) keyed: Mutex<(Option<u64>, super::audit_trail::Keyed)>,
 }
 
-impl Registrar {
+impl ReferenceDataHandle {
     /// Takes the control ring from `handles`.
     pub(crate) fn new(
         (examiner, replicator): (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
@@ -127,7 +127,8 @@ impl Registrar {
         self.monitor().replication(&self.start).primary
     }
 
-    /// Waits for a round of the keeper. `keys` are those of the key file, if it was read again.
+    /// Waits for a round of the sync thread. `keys` are those of the key file, if it was read
+    /// again.
     pub(crate) fn keep(&self, keys: Option<Vec<SessionKey>>) -> Result<(), Problem> {
         let (done, is_done) = channel();
         let late = || {

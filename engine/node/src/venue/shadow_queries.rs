@@ -6,7 +6,7 @@
 //! Limits: a read times out after [`CHANGE_TIMEOUT`]. None runs while the shadow writes a snapshot.
 //! Not here: confirming with the primary that this node is current (linearizable_reads.rs).
 
-use super::reference_data_handle::Registrar;
+use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_query_server::{Committed, Question};
 use crate::wait::CHANGE_TIMEOUT;
 use gavel_api::Problem;
@@ -19,10 +19,10 @@ use std::time::{Duration, Instant};
 
 /// How long an emergency stop waits for the shadow to catch up.
 pub(crate) const STOP_WAIT: Duration = Duration::from_millis(200);
-/// The keeper thread's longest wait for the shadow. Short, because a reload waits for that thread.
+/// The sync thread's longest wait for the shadow. Short, because a reload waits for that thread.
 pub(crate) const SHADOW_WAIT: Duration = Duration::from_millis(500);
 
-impl Registrar {
+impl ReferenceDataHandle {
     /// Runs `read` on the committed state, at any node. For a linearizable read, call `catch_up`
     /// first.
     pub(crate) fn ask<T: Send + 'static>(
@@ -32,7 +32,7 @@ impl Registrar {
         self.ask_with_trades(|machine, _| read(machine))
     }
 
-    /// As [`Registrar::ask`]; `read` also gets the stored trades, if the node stores any.
+    /// As [`ReferenceDataHandle::ask`]; `read` also gets the stored trades, if the node stores any.
     pub(crate) fn ask_with_trades<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Sessioned<Book>, Option<&StoredTrades>) -> T + Send + 'static,
@@ -58,8 +58,8 @@ impl Registrar {
         self.ask_after(self.commit.read().index, timeout, read)
     }
 
-    /// As [`Registrar::ask_with_trades`], but if the shadow has not caught up within [`STOP_WAIT`],
-    /// `read` runs on the older state that the shadow has.
+    /// As [`ReferenceDataHandle::ask_with_trades`], but if the shadow has not caught up within
+    /// [`STOP_WAIT`], `read` runs on the older state that the shadow has.
     pub(crate) fn ask_at_once<T: Send + 'static>(
         &self,
         read: impl Fn(&Sessioned<Book>, Option<&StoredTrades>) -> T + Clone + Send + 'static,

@@ -4,7 +4,7 @@
 //! whatever the acknowledgement rule. The control ring is never held during a wait, so an emergency
 //! stop queues behind one ringful of transfers at most.
 
-use super::reference_data_handle::Registrar;
+use super::reference_data_handle::ReferenceDataHandle;
 use crate::observe::executor_queries::Query;
 use crate::wait::{CHANGE_TIMEOUT, wait_closely};
 use gavel_api::model::{Consistency, TRANSFERS_MAX};
@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 const _: () = assert!(TRANSFERS_MAX <= TRANSFER_WINDOW_MAX as usize, "all receipts are kept");
 
-impl Registrar {
+impl ReferenceDataHandle {
     /// Refuses unless this node is the primary, under matching rules that have the ledger.
     pub(crate) fn require_ledger(&self) -> Result<(), Problem> {
         // Trusting the last sample is safe if it says primary: a deposed primary commits nothing.

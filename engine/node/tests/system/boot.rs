@@ -1,14 +1,14 @@
 //! Starts that must be refused, with their exit statuses and messages.
 
 use crate::support::node::run;
-use crate::support::{Client, Config, Place, RINGS, say};
+use crate::support::{Client, Config, NodeDir, RINGS, say};
 use std::fs::{File, Permissions};
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::process::Command;
 
 #[test]
 fn a_wrong_configuration_is_named_with_its_line() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let cases = [
         ("[node]\n\nhot_alloc = \"never\"\n", ":3: ", "Choose count or abort"),
         ("[orders]\nlisten_on = \"x\"\n", ":2: ", "unknown field"),
@@ -32,7 +32,7 @@ fn a_wrong_configuration_is_named_with_its_line() {
 
 #[test]
 fn the_smallest_rings_that_are_allowed_serve() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let rings = "[rings]\ngateway_to_sequencer = 128\ngateway_to_egress = 128\n\
                  sequencer_to_journal = 64\nsequencer_to_executor = 64\nexecutor_to_egress = 256\n\
                  control_to_sequencer = 2\n";
@@ -50,7 +50,7 @@ fn the_smallest_rings_that_are_allowed_serve() {
 
 #[test]
 fn a_new_node_is_ready_only_when_its_first_two_segments_are_written() {
-    let place = Place::new(&Config { segment_mib: 64, ..Config::default() });
+    let place = NodeDir::new(&Config { segment_mib: 64, ..Config::default() });
     let node = place.start();
     for segment in 1..=2 {
         assert!(place.data().join(format!("wal-{segment:016x}.seg")).exists(), "{segment}");
@@ -60,7 +60,7 @@ fn a_new_node_is_ready_only_when_its_first_two_segments_are_written() {
 
 #[test]
 fn an_invalid_topology_is_refused_with_its_line() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let file = place.path().join("mine.toml");
     let topology = |agents: &str, cpu: &str| {
         format!(
@@ -84,7 +84,7 @@ fn an_invalid_topology_is_refused_with_its_line() {
 /// `taskset` confines the node to one CPU.
 #[test]
 fn a_pinned_topology_on_too_few_cpus_is_refused_with_a_way_out() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let first = first_allowed_cpu();
     let mut command = Command::new("taskset");
     command.args(["--cpu-list", &first, env!("CARGO_BIN_EXE_gaveld")]);
@@ -96,7 +96,7 @@ fn a_pinned_topology_on_too_few_cpus_is_refused_with_a_way_out() {
 /// With the defaults a node needs about 650 MiB, and reports that before it allocates anything.
 #[test]
 fn a_node_that_does_not_fit_its_limits_is_refused_by_their_names() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     place.configure("");
     for (limit, parts) in [
         ("-v 400000", ["MiB of address space", "ulimit -v", "allows 390"]),
@@ -113,7 +113,7 @@ fn a_node_that_does_not_fit_its_limits_is_refused_by_their_names() {
 
 #[test]
 fn a_node_works_under_the_lowest_address_space_limit_that_it_accepts() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     for flag in ["-v", "-d"] {
         let under = |mib: u64| {
             let mut command = Command::new("sh");
@@ -141,7 +141,7 @@ fn first_allowed_cpu() -> String {
 
 #[test]
 fn an_address_that_is_taken_is_named() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     let mut command = Command::new(env!("CARGO_BIN_EXE_gaveld"));
@@ -154,7 +154,7 @@ fn an_address_that_is_taken_is_named() {
 
 #[test]
 fn a_second_node_on_the_same_directory_is_refused_and_the_first_serves_on() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let directory = place.data().display().to_string();
     let holder = format!("process {}", node.id());
@@ -168,7 +168,7 @@ fn a_second_node_on_the_same_directory_is_refused_and_the_first_serves_on() {
 
 #[test]
 fn an_unusable_data_directory_is_refused() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     std::fs::write(place.data(), "a file").unwrap();
     let name = place.data().display().to_string();
     place.run(&[]).assert(3, &[&name, "is a file"]);
@@ -196,7 +196,7 @@ fn an_unusable_data_directory_is_refused() {
 /// Corrupts one byte in the middle of a log whose later blocks record that it was durable.
 #[test]
 fn a_corrupt_byte_within_the_log_is_found_and_the_start_refused() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, 1);
     for name in 1..=100 {
@@ -228,7 +228,7 @@ fn a_corrupt_byte_within_the_log_is_found_and_the_start_refused() {
 
 #[test]
 fn a_log_of_other_instruments_or_limits_is_not_served() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, 1);
     client.send(&say::bid(1));
@@ -249,7 +249,7 @@ fn a_log_of_other_instruments_or_limits_is_not_served() {
     node.stop();
 }
 
-fn first_segment(place: &Place) -> std::path::PathBuf {
+fn first_segment(place: &NodeDir) -> std::path::PathBuf {
     let entries = std::fs::read_dir(place.data()).unwrap().map(|entry| entry.unwrap().path());
     let mut segments: Vec<_> =
         entries.filter(|path| path.extension().is_some_and(|it| it == "seg")).collect();

@@ -1,6 +1,6 @@
 //! Nodes that are killed, and nodes that are asked to stop.
 
-use crate::support::{Client, Config, Heard, NO_HURRY_MS, Node, Place, say};
+use crate::support::{Client, Config, Heard, NO_HURRY_MS, Node, NodeDir, say};
 use gavel_types::{SeqNo, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::{SequencedBody, ServerMessage};
@@ -37,7 +37,7 @@ fn killed_in_flight(node: Node, mut client: Client, first: u64, after: usize) ->
 
 #[test]
 fn what_was_acknowledged_survives_kill_9_once_and_without_a_gap() {
-    let place = Place::new(&Config { pool_mib: 32, ..Config::default() });
+    let place = NodeDir::new(&Config { pool_mib: 32, ..Config::default() });
     let mut node = place.start();
     let mut client = Client::begin(node.address, S);
     let mut acknowledged: Vec<Heard> = Vec::new();
@@ -75,7 +75,7 @@ fn what_was_acknowledged_survives_kill_9_once_and_without_a_gap() {
 
 #[test]
 fn after_a_crash_the_book_is_as_it_was() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     let mut number = 0;
@@ -109,7 +109,7 @@ fn after_a_crash_the_book_is_as_it_was() {
 
 #[test]
 fn a_stopping_node_tells_its_clients_and_sessions_resume_after_a_restart() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let mut node = place.start();
     let mut trader = Client::begin(node.address, 1);
     trader.send(&say::bid(1));
@@ -141,7 +141,7 @@ fn a_stopping_node_tells_its_clients_and_sessions_resume_after_a_restart() {
 
 #[test]
 fn a_node_that_is_asked_to_stop_under_load_stops() {
-    let place = Place::new(&Config { pool_mib: 32, ..Config::default() });
+    let place = NodeDir::new(&Config { pool_mib: 32, ..Config::default() });
     let mut node = place.start();
     let mut client = Client::begin(node.address, S);
     let mut stream = client.stream.try_clone().unwrap();

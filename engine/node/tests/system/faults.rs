@@ -2,7 +2,7 @@
 
 use crate::full_disk::{Disk, TMPFS};
 use crate::support::node::run;
-use crate::support::{Client, Config, Place, WITHIN, rest, say};
+use crate::support::{Client, Config, NodeDir, WITHIN, rest, say};
 use std::process::Command;
 use std::time::Instant;
 
@@ -12,7 +12,7 @@ const S: u32 = 1;
 /// (RLIMIT_FSIZE).
 #[test]
 fn a_failed_write_ends_the_process_and_what_was_acknowledged_is_there() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     // Ignore SIGXFSZ, which would kill the process before it sees the failed write.
     let own = place.command();
     let mut command = Command::new("env");
@@ -82,7 +82,7 @@ fn a_disk_that_is_read_only_is_named() {
 
 #[test]
 fn a_data_directory_of_another_user_is_refused() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     place.start().stop();
     if std::os::unix::fs::chown(place.data(), Some(12_345), None).is_err() {
         println!("SKIPPED: not root");

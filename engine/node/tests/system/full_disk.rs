@@ -1,7 +1,7 @@
 //! Nodes whose disk is full. Each test mounts a small disk in its own mount namespace, which needs
 //! root; otherwise the test prints SKIPPED.
 
-use crate::support::{Client, Config, Heard, Node, Place, WITHIN, rest, say};
+use crate::support::{Client, Config, Heard, Node, NodeDir, WITHIN, rest, say};
 use gavel_types::{IntakeReason, IntakeState, ReportNo, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::ServerMessage;
@@ -21,7 +21,7 @@ const IN_FLIGHT: u64 = 32;
 
 /// A disk in a mount namespace that lasts until this value is dropped.
 pub(crate) struct Disk {
-    pub(crate) place: Place,
+    pub(crate) place: NodeDir,
     keeper: Child,
 }
 
@@ -33,7 +33,7 @@ impl Disk {
         let establish_timeout_ms = 600;
         let config =
             Config { segment_mib: 1, pool_mib: 16, establish_timeout_ms, ..Config::default() };
-        let place = Place::new(&config);
+        let place = NodeDir::new(&config);
         let at = place.path().join("disk");
         std::fs::create_dir(&at).unwrap();
         let script = format!("({mount}) >&2 && echo mounted && read -r _");

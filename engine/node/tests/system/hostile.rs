@@ -1,7 +1,7 @@
 //! Hostile clients, each beside a healthy one: no connection may affect another.
 
 use crate::support::client::Acked;
-use crate::support::{Client, Config, Healthy, NO_HURRY_MS, Node, Place, WITHIN, rest, say};
+use crate::support::{Client, Config, Healthy, NO_HURRY_MS, Node, NodeDir, WITHIN, rest, say};
 use gavel_types::{ReportNo, Side, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::{SequencedBody, ServerMessage};
@@ -15,7 +15,7 @@ const S: u32 = 1;
 /// Runs `attack` on a node that must serve a healthy client before, during and after it, and must
 /// then stop cleanly.
 fn beside_a_healthy_client(config: &Config, attack: impl FnOnce(&Node)) {
-    let place = Place::new(config);
+    let place = NodeDir::new(config);
     let mut node = place.start();
     let healthy = Healthy::start(&node);
     attack(&node);

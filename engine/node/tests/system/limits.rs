@@ -1,7 +1,7 @@
 //! A venue at its limits: operators still get in, and limits can be raised.
 
 use crate::snapshot::wait_for_snapshots;
-use crate::support::{Client, Config, NO_HURRY_MS, OPERATORS, Place, say};
+use crate::support::{Client, Config, NO_HURRY_MS, NodeDir, OPERATORS, say};
 use gavel_types::{OrderRejectReason, SteeringResult, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::SequencedBody;
@@ -29,7 +29,7 @@ fn finds_room(client: &mut Client, name: u64, number: u64) -> bool {
 
 #[test]
 fn a_limit_can_be_raised_on_an_existing_log_without_changing_past_results() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     place.configure(&with_orders(2));
     let node = place.start();
     let mut client = Client::begin(node.address, S);
@@ -71,7 +71,7 @@ fn a_limit_can_be_raised_on_an_existing_log_without_changing_past_results() {
 fn a_kill_switch_works_in_a_venue_that_is_full() {
     const MAX: u32 = 3;
     let config = Config { sessions_max: MAX, connections_max: MAX, ..Config::default() };
-    let place = Place::new(&config);
+    let place = NodeDir::new(&config);
     place.configure(&config.text().replace("orders_max = 65536", "orders_max = 3"));
     let node = place.start();
     let mut others: Vec<Client> = (1..=MAX).map(|s| Client::begin(node.address, s)).collect();

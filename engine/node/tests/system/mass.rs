@@ -1,7 +1,7 @@
 //! Mass cancels that take more than one machine step. The executor, the shadow and recovery agree.
 
 use crate::snapshot::wait_for_snapshots;
-use crate::support::{Client, Config, NO_HURRY_MS, Place, say};
+use crate::support::{Client, Config, NO_HURRY_MS, NodeDir, say};
 use gavel_types::{CancelReason, ClOrdId, OrdStatus};
 use gavel_wire::client::Establish;
 use gavel_wire::server::SequencedBody;
@@ -28,7 +28,7 @@ fn hear_all_canceled(client: &mut Client, from: u64, why: CancelReason) {
 
 #[test]
 fn a_mass_cancel_of_many_orders_is_followed_and_replayed() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let mut node = place.start();
     let mut client = Client::begin(node.address, S);
     rest(&mut client);
@@ -70,7 +70,7 @@ fn a_mass_cancel_of_many_orders_is_followed_and_replayed() {
 
 #[test]
 fn many_orders_of_a_lost_session_are_cancelled_followed_and_replayed() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let mut node = place.start();
     let mut client = Client::connect(node.address, S);
     client.negotiate();

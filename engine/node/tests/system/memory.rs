@@ -2,7 +2,7 @@
 //! log.
 
 use crate::snapshot::wait_for_snapshots;
-use crate::support::{Client, Config, Place, say};
+use crate::support::{Client, Config, NodeDir, say};
 
 /// Allowed growth of the resident set: deeper stacks, the C library's allocations, and the reports
 /// that the shadow buffers (up to 1 MiB, and as much again while the buffer grows).
@@ -31,7 +31,7 @@ fn trade(mut client: Client) {
 
 #[test]
 fn two_hundred_thousand_orders_take_no_more_memory() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let clients: Vec<Client> =
         (1..=SESSIONS).map(|session| Client::begin(node.address, session)).collect();

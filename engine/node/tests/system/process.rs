@@ -1,7 +1,7 @@
 //! A node as a Unix process: signals, terminals, the ready file, paths, file encodings.
 
 use crate::support::node::run;
-use crate::support::{Client, Config, Place, WITHIN, rest, say};
+use crate::support::{Client, Config, NodeDir, WITHIN, rest, say};
 use gavel_types::TerminationCode;
 use std::io::{ErrorKind, Write};
 use std::os::fd::OwnedFd;
@@ -11,7 +11,7 @@ use std::time::Instant;
 
 #[test]
 fn a_closed_terminal_ends_no_node() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let mut node = place.start();
     let mut client = Client::begin(node.address, 1);
     for (name, signal) in (1..).zip(["HUP", "USR2", "TTOU", "TTIN", "XFSZ", "PIPE", "TSTP"]) {
@@ -28,7 +28,7 @@ fn a_closed_terminal_ends_no_node() {
 /// The node's output is blocked, as by a terminal stopped with Ctrl-S or a waiting pager.
 #[test]
 fn a_node_serves_and_stops_while_its_output_is_blocked() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let (mut full, unread) = UnixStream::pair().unwrap();
     full.set_nonblocking(true).unwrap();
     loop {
@@ -64,7 +64,7 @@ fn a_node_serves_and_stops_while_its_output_is_blocked() {
 
 #[test]
 fn a_ready_file_is_there_while_a_node_serves_and_at_no_other_time() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let ready = place.path().join("ready");
     let node = place.start();
     let address = node.address.to_string();
@@ -89,7 +89,7 @@ fn a_ready_file_is_there_while_a_node_serves_and_at_no_other_time() {
 
 #[test]
 fn another_file_at_the_ready_path_is_not_overwritten() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let document = place.path().join("ready");
     for text in ["4711\n", "Dear Sir", "127.0.0.1:9010 and more"] {
         std::fs::write(&document, text).unwrap();
@@ -103,7 +103,7 @@ fn another_file_at_the_ready_path_is_not_overwritten() {
 }
 
 /// The command line of a node with its own working directory and `$HOME`.
-fn at_home(place: &Place, config: &str) -> Command {
+fn at_home(place: &NodeDir, config: &str) -> Command {
     place.configure(&format!("{config}{}", Config::default().text().replacen("[node]\n", "", 1)));
     for name in ["home", "cwd"] {
         std::fs::create_dir_all(place.path().join(name)).unwrap();
@@ -122,7 +122,7 @@ fn at_home(place: &Place, config: &str) -> Command {
 
 #[test]
 fn paths_expand_tilde_and_variables_as_in_a_shell() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     for (name, written) in [("a", "~/a"), ("b", "$HOME/b"), ("c", "${HOME}/c")] {
         let node = place.start_by(at_home(&place, &format!("[node]\ndata_dir = \"{written}\"\n")));
         assert!(place.path().join("home").join(name).join("meta").exists(), "{written}");
@@ -147,7 +147,7 @@ fn paths_expand_tilde_and_variables_as_in_a_shell() {
 /// A directory literally named `~`, as left by a build that did not expand paths.
 #[test]
 fn an_existing_directory_with_a_literal_tilde_is_used_unexpanded() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let log = place.path().join("cwd/~/log");
     std::fs::create_dir_all(&log).unwrap();
     let node = place.start_by(at_home(&place, "[node]\ndata_dir = \"~/log\"\n"));
@@ -158,7 +158,7 @@ fn an_existing_directory_with_a_literal_tilde_is_used_unexpanded() {
 
 #[test]
 fn a_configuration_in_utf_16_is_read_and_an_unreadable_one_is_explained() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let text = "# Börse\r\n[node]\r\ntopology = \"shared\"\r\n";
     let utf_16: Vec<u8> =
         format!("\u{FEFF}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
@@ -174,7 +174,7 @@ fn a_configuration_in_utf_16_is_read_and_an_unreadable_one_is_explained() {
 
 #[test]
 fn what_make_key_prints_is_a_file_of_keys() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let make = |name: &str, out: Stdio| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_gaveld"));
         command.current_dir(place.path()).arg("--make-key").arg(name).stdout(out);

@@ -1,6 +1,6 @@
 //! The receive times in a node's answers.
 
-use crate::support::{Client, Config, Heard, NO_HURRY_MS, Place, say};
+use crate::support::{Client, Config, Heard, NO_HURRY_MS, NodeDir, say};
 use gavel_types::Nanos;
 use gavel_wire::client::LastReport;
 use gavel_wire::frame::{RECEIVE_TIME_VERSION, set_version};
@@ -21,7 +21,7 @@ fn receive_times(reports: &[Heard]) -> Vec<Option<Nanos>> {
 
 #[test]
 fn an_answer_has_its_requests_receive_time_also_after_a_restart() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::connect(node.address, SESSION);
     client.negotiate();

@@ -1,6 +1,6 @@
 //! Session rules that involve time, keys or the end of a flow, tested against a running node.
 
-use crate::support::{Client, Config, Heard, NO_HURRY_MS, Place, WITHIN, say, uuid};
+use crate::support::{Client, Config, Heard, NO_HURRY_MS, NodeDir, WITHIN, say, uuid};
 use ed25519_dalek::{Signer, SigningKey};
 use gavel_types::{
     BusinessRejectReason, CancelReason, EstablishmentRejectCode, NegotiationRejectCode, ReportNo,
@@ -37,7 +37,7 @@ fn finished(heard: &Heard) -> u64 {
 
 #[test]
 fn a_finished_flow_without_orders_stays_so_over_a_restart() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     client.send(&say::hopeless(1));
@@ -68,7 +68,7 @@ fn a_finished_flow_without_orders_stays_so_over_a_restart() {
 
 #[test]
 fn negotiating_again_is_answered_the_same_after_a_restart() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     Client::connect(node.address, S).negotiate();
     node.kill();
@@ -87,7 +87,7 @@ fn negotiating_again_is_answered_the_same_after_a_restart() {
 
 #[test]
 fn both_sides_keep_alive_and_a_silent_client_is_told_why_it_ends() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::connect(node.address, S);
     client.negotiate();
@@ -140,7 +140,7 @@ fn until_gone(observer: &mut Client, mut query: u64) {
 
 #[test]
 fn orders_of_a_lost_session_are_cancelled_when_its_window_is_over() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut observer = Client::begin(node.address, OTHER);
     let lost = Instant::now();
@@ -159,7 +159,7 @@ fn orders_of_a_lost_session_are_cancelled_when_its_window_is_over() {
 /// restart.
 #[test]
 fn a_crash_of_the_node_is_a_loss_of_every_connection() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut kept = None;
     leaves(&node, 3, 200, |client| kept = Some(client));
@@ -173,7 +173,7 @@ fn a_crash_of_the_node_is_a_loss_of_every_connection() {
 
 #[test]
 fn a_session_that_is_away_too_long_is_forgotten() {
-    let place = Place::new(&with("idle_expiry_s = 1"));
+    let place = NodeDir::new(&with("idle_expiry_s = 1"));
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     client.send(&say::hopeless(1));
@@ -199,7 +199,7 @@ fn a_session_that_is_away_too_long_is_forgotten() {
 
 #[test]
 fn a_session_that_sends_too_fast_is_refused_and_may_still_cancel() {
-    let place = Place::new(&with("throttle_per_s = 1\nthrottle_burst = 2"));
+    let place = NodeDir::new(&with("throttle_per_s = 1\nthrottle_burst = 2"));
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     for id in 1..=3 {
@@ -262,7 +262,7 @@ fn entry(id: u32, role: &str, key: &SigningKey) -> String {
 
 #[test]
 fn a_file_of_keys_is_read_again_when_the_node_is_told_to() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let (old, new) = (SigningKey::from_bytes(&[5; 32]), SigningKey::from_bytes(&[6; 32]));
     let keys = place.path().join("keys.toml");
     std::fs::write(&keys, entry(1, "trade", &old)).unwrap();
@@ -294,7 +294,7 @@ fn a_file_of_keys_is_read_again_when_the_node_is_told_to() {
 
 #[test]
 fn a_key_that_is_lowered_or_removed_ends_its_open_connection() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let (key, keys) = (SigningKey::from_bytes(&[5; 32]), place.path().join("keys.toml"));
     std::fs::write(&keys, entry(1, "admin", &key)).unwrap();
     place.configure(&with(&format!("keys = {:?}", keys.display().to_string())).text());
@@ -321,7 +321,7 @@ fn a_key_that_is_lowered_or_removed_ends_its_open_connection() {
 
 #[test]
 fn with_authentication_on_only_key_holders_open_sessions() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let (trader, reader) = (SigningKey::from_bytes(&[5; 32]), SigningKey::from_bytes(&[6; 32]));
     let keys = place.path().join("keys.toml");
     let text = entry(1, "trade", &trader) + &entry(2, "read", &reader);
@@ -376,7 +376,7 @@ fn with_authentication_on_only_key_holders_open_sessions() {
 
 #[test]
 fn finished_receiving_names_the_number_of_the_next_report() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     client.send(&say::finished(S, 0));

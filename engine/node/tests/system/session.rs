@@ -1,6 +1,6 @@
 //! The session protocol, tested with one well-behaved client.
 
-use crate::support::{Client, Config, Heard, NO_HURRY_MS, Place, say, uuid};
+use crate::support::{Client, Config, Heard, NO_HURRY_MS, NodeDir, say, uuid};
 use gavel_types::{
     BusinessRejectReason, EstablishmentRejectCode, NegotiationRejectCode, Qty, ReportNo,
     RetransmitRejectCode, SeqNo, Side, TerminationCode,
@@ -13,7 +13,7 @@ const S: u32 = 1;
 
 #[test]
 fn a_session_negotiates_trades_terminates_and_resumes() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     client.send(&say::order(10, Side::Buy, say::ticks(100), 10));
@@ -42,7 +42,7 @@ fn a_session_negotiates_trades_terminates_and_resumes() {
 
 #[test]
 fn a_message_that_the_node_does_not_know_is_answered_and_counted() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     // An unknown template; a template that only servers send; an order without a side.
@@ -70,7 +70,7 @@ fn a_message_that_the_node_does_not_know_is_answered_and_counted() {
 
 #[test]
 fn a_rejected_negotiate_or_establish_keeps_the_connection_open() {
-    let place = Place::new(&Config { sessions_max: 2, ..Config::default() });
+    let place = NodeDir::new(&Config { sessions_max: 2, ..Config::default() });
     let node = place.start();
     let mut client = Client::connect(node.address, S);
     let refused = |heard: Heard| match heard.message() {
@@ -116,7 +116,7 @@ fn a_rejected_negotiate_or_establish_keeps_the_connection_open() {
 #[test]
 fn heartbeats_keep_a_session_and_silence_ends_it() {
     const KEEPALIVE_MS: u32 = 100;
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::connect(node.address, S);
     client.negotiate();
@@ -143,7 +143,7 @@ fn heartbeats_keep_a_session_and_silence_ends_it() {
 
 #[test]
 fn skipped_numbers_are_reported_not_applied_and_duplicates_are_ignored() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     let not_applied = |heard: &Heard| match heard.report().body {
@@ -182,7 +182,7 @@ fn skipped_numbers_are_reported_not_applied_and_duplicates_are_ignored() {
 
 #[test]
 fn reports_are_sent_again_when_asked_for() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     let live: Vec<Heard> = (1..=50)
@@ -232,7 +232,7 @@ fn reports_are_sent_again_when_asked_for() {
 
 #[test]
 fn a_client_that_knows_more_than_the_log_is_told_that_it_was_rolled_back() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     client.send(&say::bid(1));
@@ -267,7 +267,7 @@ fn a_client_that_knows_more_than_the_log_is_told_that_it_was_rolled_back() {
 #[test]
 fn repeating_establish_on_a_connection_cancels_no_order() {
     const TIMES: usize = 40;
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let ask = Establish { cod_type: 1, ..say::ask(S, 1) };
     let mut client = Client::connect(node.address, S);
@@ -302,7 +302,7 @@ fn repeating_establish_on_a_connection_cancels_no_order() {
 
 #[test]
 fn a_field_that_an_order_of_its_kind_does_not_have_is_named() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     // A limit order must have a null StopPx; 0 is a price.

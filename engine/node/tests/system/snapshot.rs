@@ -1,6 +1,6 @@
 //! Nodes that start from snapshots, and clients that return for old reports.
 
-use crate::support::{Client, Config, Heard, Node, Place, WITHIN, rest, say};
+use crate::support::{Client, Config, Heard, Node, NodeDir, WITHIN, rest, say};
 use gavel_types::{ReportNo, Side};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::{SequencedBody, ServerMessage};
@@ -26,7 +26,7 @@ fn config() -> Config {
     }
 }
 
-fn files(place: &Place, prefix: &str, suffix: &str) -> Vec<PathBuf> {
+fn files(place: &NodeDir, prefix: &str, suffix: &str) -> Vec<PathBuf> {
     let mut found: Vec<PathBuf> = std::fs::read_dir(place.data())
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -39,11 +39,11 @@ fn files(place: &Place, prefix: &str, suffix: &str) -> Vec<PathBuf> {
     found
 }
 
-fn snapshots(place: &Place) -> Vec<PathBuf> {
+fn snapshots(place: &NodeDir) -> Vec<PathBuf> {
     files(place, "snap-", ".gvs")
 }
 
-fn segments(place: &Place) -> Vec<PathBuf> {
+fn segments(place: &NodeDir) -> Vec<PathBuf> {
     files(place, "wal-", ".seg")
 }
 
@@ -52,7 +52,7 @@ fn is_first(segment: &std::path::Path) -> bool {
 }
 
 /// Waits until at least `count` complete snapshots exist.
-pub(crate) fn wait_for_snapshots(place: &Place, count: usize) {
+pub(crate) fn wait_for_snapshots(place: &NodeDir, count: usize) {
     let began = Instant::now();
     while snapshots(place).len() < count {
         assert!(began.elapsed() < WITHIN, "no snapshot is written");
@@ -61,7 +61,7 @@ pub(crate) fn wait_for_snapshots(place: &Place, count: usize) {
 }
 
 /// Waits until a complete snapshot newer than `newest` exists.
-fn wait_for_newer_snapshot(place: &Place, newest: Option<&PathBuf>) {
+fn wait_for_newer_snapshot(place: &NodeDir, newest: Option<&PathBuf>) {
     let began = Instant::now();
     while snapshots(place).last() <= newest {
         assert!(began.elapsed() < WITHIN, "no snapshot is written");
@@ -96,14 +96,14 @@ fn book(client: &mut Client, number: u64) -> Vec<(i64, u64)> {
 
 /// A node that has traded over several snapshots and segments, and was killed.
 struct Killed {
-    place: Place,
+    place: NodeDir,
     /// Every report that client [`S`] received.
     heard: Vec<Heard>,
     book: Vec<(i64, u64)>,
 }
 
 fn traded(config: &Config) -> Killed {
-    let place = Place::new(config);
+    let place = NodeDir::new(config);
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     let mut heard = Vec::new();
@@ -181,7 +181,7 @@ fn without_a_good_snapshot_a_log_with_recycled_segments_is_refused() {
 #[test]
 fn without_a_good_snapshot_a_whole_log_serves() {
     // With only one snapshot, no segment is recycled.
-    let place = Place::new(&Config { snapshot_every: 0, ..config() });
+    let place = NodeDir::new(&Config { snapshot_every: 0, ..config() });
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     let mut heard = trade(&mut client, 1, 3_000);
@@ -219,7 +219,7 @@ fn a_snapshot_of_other_instruments_is_not_loaded() {
 
 #[test]
 fn a_long_absent_client_catches_up_while_others_trade() {
-    let place = Place::new(&Config { snapshot_every: 20_000, ..config() });
+    let place = NodeDir::new(&Config { snapshot_every: 20_000, ..config() });
     let node = place.start();
     let mut away = Client::begin(node.address, S);
     let count = 30_000;
@@ -251,7 +251,7 @@ fn a_long_absent_client_catches_up_while_others_trade() {
 fn without_a_report_store_old_reports_are_rejected_with_the_oldest_available() {
     // More reports than the retransmission windows hold.
     const COUNT: u64 = 24_000;
-    let place = Place::new(&Config { snapshot_every: 0, store_mib: 0, ..config() });
+    let place = NodeDir::new(&Config { snapshot_every: 0, store_mib: 0, ..config() });
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     trade(&mut client, 1, COUNT);

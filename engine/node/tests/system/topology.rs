@@ -1,7 +1,7 @@
 //! Where a node's threads run. The derivation of `appliance` is tested in gavel-tuning.
 
 use crate::support::node::run;
-use crate::support::{Client, Config, Place, say};
+use crate::support::{Client, Config, NodeDir, say};
 use std::collections::BTreeMap;
 use std::fs;
 use std::process::Command;
@@ -32,7 +32,7 @@ fn threads(process: u32) -> BTreeMap<String, String> {
 #[test]
 fn a_trial_of_the_appliance_trades_and_keeps_all_other_threads_on_housekeeping_cpus() {
     let Some([first, second]) = two_cpus() else { return };
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let mut command = Command::new("taskset");
     command.args(["--cpu-list", &format!("{first},{second}"), GAVELD]);
     place.arguments(&mut command, &place.data());
@@ -69,7 +69,7 @@ fn the_appliance_on_two_cpus_is_refused_with_a_way_out() {
 #[test]
 fn a_tile_reaches_an_isolated_cpu_that_the_process_did_not_start_with() {
     let Some([first, second]) = two_cpus() else { return };
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let list = place.path().join("isolated");
     let with_isolated = |cpus: &str, line: &[&str]| {
         fs::write(&list, cpus).unwrap();

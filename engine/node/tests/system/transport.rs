@@ -1,12 +1,12 @@
 //! The choice of a transport. AF_XDP itself is tested in gavel-io and gavel-load.
 
 use crate::support::node::{run, run_until_said};
-use crate::support::{Client, Config, Place, say};
+use crate::support::{Client, Config, NodeDir, say};
 use std::process::Command;
 
 #[test]
 fn a_transport_that_cannot_work_is_refused_with_its_line() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let cases = [
         ("[orders]\nreceive = \"dpdk\"", "epoll or io_uring"),
         ("[xdp]\norders = \"a-name-that-is-too-long\"", "`ip link`"),
@@ -24,7 +24,7 @@ fn a_transport_that_cannot_work_is_refused_with_its_line() {
 
 #[test]
 fn a_node_that_receives_through_io_uring_answers_every_order() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let text = Config::default().text();
     place.configure(&text.replace("[orders]\n", "[orders]\nreceive = \"io_uring\"\n"));
     let node = place.start();
@@ -40,7 +40,7 @@ fn without_a_loader_a_node_falls_back_unless_af_xdp_is_required() {
     if !Command::new("unshare").args(["--net", "true"]).status().is_ok_and(|it| it.success()) {
         return eprintln!("SKIPPED: a network namespace needs root");
     }
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let node = |required: bool| {
         let (text, socket) = (Config::default().text(), place.path().join("socket"));
         let keys = format!("orders = \"lo\"\nloader = {socket:?}\nrequired = {required}");

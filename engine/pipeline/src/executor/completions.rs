@@ -13,7 +13,7 @@ use gavel_types::{CommandKind, Index, LogRecord, SeqNo, SessionSlot};
 /// A session, and the number of its request.
 pub(crate) type Answered = (SessionSlot, SeqNo);
 
-/// True for a kind of request whose work may go on in later Ticks.
+/// True for a kind of request whose work may go on in later timer records.
 #[inline]
 pub(crate) fn may_take_steps(kind: u8) -> bool {
     const KINDS: [u8; 4] = [

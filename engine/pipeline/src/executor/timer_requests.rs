@@ -1,11 +1,12 @@
-//! The executor's requests for Ticks.
+//! The executor's requests for timer records.
 //!
-//! A machine that works in steps does one step in each Tick, and wants the next at once. The
-//! executor asks for it when the last is applied, so clients' records get in between.
+//! A machine that works in steps does one step in each timer record, and wants the next at once.
+//! The executor asks for it when the last is applied, so clients' records get in between.
 //!
-//! Inputs -> outputs: the time at which the machine wants a Tick -> a request to the sequencer.
-//! Invariants: every applied Tick is followed by a request, because the sequencer logs one Tick for
-//! each request.
+//! Inputs -> outputs: the time at which the machine wants a timer record -> a request to the
+//! sequencer.
+//! Invariants: every applied timer record is followed by a request, because the sequencer logs one
+//! timer record for each request.
 //! Limits: a client's report queues behind the outputs of at most [`STEPS_IN_RINGS`] steps.
 
 use gavel_link::Writer;
@@ -24,22 +25,23 @@ pub(super) struct Outputs {
 }
 
 #[derive(Debug)]
-pub(super) struct TickRequests {
+pub(super) struct TimerRequests {
     ring: Writer<Nanos>,
-    /// The time of the Tick that the sequencer was last asked for; `None` once that Tick is logged.
+    /// The time of the timer record that the sequencer was last asked for; `None` once that timer
+    /// record is logged.
     told: Option<Nanos>,
-    /// The index of the Tick that the executor has begun and not finished.
+    /// The index of the timer record that the executor has begun and not finished.
     tick: Option<Index>,
-    /// The counts of outputs at the end of each recent Tick, oldest first.
+    /// The counts of outputs at the end of each recent timer record, oldest first.
     made: [Outputs; STEPS_IN_RINGS],
 }
 
-impl TickRequests {
+impl TimerRequests {
     pub(super) fn new(ring: Writer<Nanos>) -> Self {
         Self { ring, told: Some(NEVER), tick: None, made: Default::default() }
     }
 
-    /// Notes that the executor begins a Tick.
+    /// Notes that the executor begins a timer record.
     pub(super) fn begin(&mut self, tick: Index) {
         self.tick = Some(tick);
     }
@@ -52,9 +54,9 @@ impl TickRequests {
         }
     }
 
-    /// Asks the sequencer for a Tick at `tick_at`. `taken` counts the outputs that egress and the
-    /// feed have consumed. If the ring of requests is full, the request is left to a later call:
-    /// blocking could deadlock, because the sequencer waits for the executor.
+    /// Asks the sequencer for a timer record at `tick_at`. `taken` counts the outputs that egress
+    /// and the feed have consumed. If the ring of requests is full, the request is left to a later
+    /// call: blocking could deadlock, because the sequencer waits for the executor.
     pub(super) fn ask(&mut self, tick_at: Nanos, taken: impl FnOnce() -> Outputs) {
         if self.told == Some(tick_at) || !self.ring.has_room(1) {
             return;

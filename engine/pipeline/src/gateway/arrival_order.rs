@@ -63,13 +63,13 @@ impl<P: Ingress> Gateway<P> {
         let cutoff =
             if planted!(self, CutoffIgnored) { self.port.time() } else { self.port.cutoff() };
         let mut moved = 0;
-        self.share.begin_cycle(self.place.is_leading(), now.mono);
+        self.budget.begin_cycle(self.leader_state.is_leading(), now.mono);
         while self.may_take()
             && let Some(slot) = self.queue.pop_until(cutoff)
         {
             self.with_conn(slot, |this, conn| this.turn(conn, now, cutoff, &mut moved));
         }
-        self.share.reserve_for_backlogs();
+        self.budget.reserve_for_backlogs();
         for _ in 0..self.queue.backlogged.len() {
             if !self.may_take() {
                 break;
@@ -77,7 +77,7 @@ impl<P: Ingress> Gateway<P> {
             let Some(slot) = self.queue.backlogged.pop_front() else { break };
             self.with_conn(slot, |this, conn| this.backlog_turn(conn, now, cutoff, &mut moved));
         }
-        self.share.end_cycle(self.counts.commands);
+        self.budget.end_cycle(self.counts.commands);
         moved + usize::from(self.queue.earliest() > Some(cutoff))
     }
 
@@ -102,7 +102,7 @@ impl<P: Ingress> Gateway<P> {
     }
 
     fn may_take(&self) -> bool {
-        self.share.has_budget() && self.room() >= GATEWAY_ROOM_MIN
+        self.budget.has_budget() && self.room() >= GATEWAY_ROOM_MIN
     }
 
     fn on_event(&mut self, conn: &mut Conn, now: Nanos, closes_left: &mut usize) -> Next {
@@ -159,11 +159,11 @@ impl<P: Ingress> Gateway<P> {
             return Next::BacklogTurn;
         }
         self.sequenced_until = self.sequenced_until.max(conn.arrival.time);
-        self.share.begin_turn(quota.min(self.room() / SLOTS_PER_FRAME));
-        let spent_before = self.share.spent();
+        self.budget.begin_turn(quota.min(self.room() / SLOTS_PER_FRAME));
+        let spent_before = self.budget.spent();
         let moved_before = *moved;
         let next = self.handle_read(conn, now, moved);
-        conn.backlog.weight += self.share.spent() - spent_before;
+        conn.backlog.weight += self.budget.spent() - spent_before;
         conn.backlog.messages += *moved - moved_before;
         next
     }
@@ -191,10 +191,10 @@ impl<P: Ingress> Gateway<P> {
         moved: &mut usize,
     ) -> Next {
         let front = self.queue.earliest().map_or(cutoff, |earliest| earliest.min(cutoff));
-        let most = self.share.backlog_turn(now.mono);
-        self.share.begin_turn(most.min(self.room() / SLOTS_PER_FRAME));
+        let most = self.budget.backlog_turn(now.mono);
+        self.budget.begin_turn(most.min(self.room() / SLOTS_PER_FRAME));
         while conn.arrival.time <= front {
-            if self.share.is_turn_over() {
+            if self.budget.is_turn_over() {
                 return Next::BacklogTurn;
             }
             match self.handle_read(conn, now, moved) {
@@ -223,7 +223,7 @@ impl<P: Ingress> Gateway<P> {
             conn.acceptor.on_not_read(Nanos(now.mono.0 + conn.received.since(now.utc)));
         }
         if self.counts.commands > commands_before {
-            self.share.hear(conn.acceptor.conn(), now.mono);
+            self.budget.hear(conn.acceptor.conn(), now.mono);
             let waited_ns = now.utc.since(conn.received);
             self.waits.push(Waited { commands: self.counts.commands, waited_ns });
         }
@@ -241,7 +241,7 @@ impl<P: Ingress> Gateway<P> {
     /// Logs the end that a client has caused, before the messages that arrived after it.
     #[cold]
     fn close_in_turn(&mut self, conn: &mut Conn, now: Nanos) -> Next {
-        self.share.spend(QUANTUM_MAX / CLOSES_PER_CYCLE);
+        self.budget.spend(QUANTUM_MAX / CLOSES_PER_CYCLE);
         self.close(conn, now, &mut 1)
     }
 }

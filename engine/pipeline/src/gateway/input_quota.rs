@@ -39,7 +39,7 @@ pub(crate) struct Progress {
     /// before `taken`.
     pub(crate) given: Counter,
     pub(crate) applied: Watermark,
-    /// The executor's total work so far, without Ticks, in the units of [`WORK_PER_CYCLE`].
+    /// The executor's total work so far, without timer records, in the units of [`WORK_PER_CYCLE`].
     pub(crate) worked: Counter,
     pub(crate) brake: Brake,
 }
@@ -55,7 +55,7 @@ struct Batch {
 }
 
 #[derive(Debug)]
-pub(super) struct Share {
+pub(super) struct InputBudget {
     /// The progress of sequencer and executor. If it is `None`, only the rings bound the backlog.
     pub(super) progress: Option<Progress>,
     /// The batches that are not applied yet, oldest first, and their weight.
@@ -69,12 +69,12 @@ pub(super) struct Share {
     spent: usize,
     /// The value of `spent` that ends the current turn.
     turn_end: usize,
-    /// The connection that last sent a command, and the time until which it must share the quantum
+    /// The connection that last sent a command, and the time until which it must quota the quantum
     /// because another was active.
     speaker: (ConnId, Nanos),
 }
 
-impl Share {
+impl InputBudget {
     pub(super) fn new() -> Self {
         Self {
             progress: None,

@@ -40,7 +40,7 @@ pub(super) const NOT_LEADING: Close =
 
 /// The gateway's view of the cluster's leadership.
 #[derive(Debug)]
-pub(super) struct Place {
+pub(super) struct LeaderState {
     /// None on a single node.
     standing: Option<Reader<Standing>>,
     /// The term in which this node leads, if it does. Always set on a single node.
@@ -55,7 +55,7 @@ pub(super) struct Place {
     keys_term: Term,
 }
 
-impl Place {
+impl LeaderState {
     pub(super) fn new(standing: Option<Reader<Standing>>) -> Self {
         let leads = standing.is_none().then_some(Term(0));
         let keys_term = Term(u64::MAX);
@@ -81,31 +81,33 @@ impl<P: Ingress> Gateway<P> {
     /// In terms after `term`, a logon with bad credentials is ended and not refused. Clients take a
     /// refusal as final, and the key may be one that this node has yet to learn.
     pub fn trust_keys_through(&mut self, term: Term) {
-        self.place.keys_term = term;
+        self.leader_state.keys_term = term;
     }
 
     /// Takes leadership changes while the sequencer's ring has room for them.
     pub(super) fn follow_standing(&mut self, now: Nanos) {
         while self.links.commands.has_room(1) {
-            let Some(standing) = self.place.standing.as_mut().and_then(Reader::pop) else { break };
+            let Some(standing) = self.leader_state.standing.as_mut().and_then(Reader::pop) else {
+                break;
+            };
             let leader = standing.leader.map(|leader| (leader, standing.term));
-            if leader.is_none() && self.place.leader.is_some() {
-                self.place.hearsay_until = Nanos(now.0 + HEARSAY_NS);
+            if leader.is_none() && self.leader_state.leader.is_some() {
+                self.leader_state.hearsay_until = Nanos(now.0 + HEARSAY_NS);
             }
-            self.place.leader = leader;
+            self.leader_state.leader = leader;
             let leads = standing.leads_from.map(|_| standing.term);
-            if leads == self.place.leads {
+            if leads == self.leader_state.leads {
                 continue;
             }
-            if let Some(past) = self.place.leads {
-                self.place.past = past;
+            if let Some(past) = self.leader_state.leads {
+                self.leader_state.past = past;
                 self.dismiss_all();
             }
             if let Some(term) = leads {
                 self.submit(speak_for(term));
-                self.share.progress.iter_mut().for_each(|progress| progress.brake.reset());
+                self.budget.progress.iter_mut().for_each(|progress| progress.brake.reset());
             }
-            self.place.leads = leads;
+            self.leader_state.leads = leads;
         }
     }
 
@@ -134,15 +136,15 @@ impl<P: Ingress> Gateway<P> {
         let close = conn.gone.unwrap_or(NOT_LEADING);
         // A connection that is closing for another reason gets that reason, not a redirect.
         let is_sent_on = close == NOT_LEADING && conn.reads.0 != Numbers::Early;
-        let leader = self.place.leader.filter(|_| is_sent_on);
-        let may_hear = leader.is_none() && now < self.place.hearsay_until;
+        let leader = self.leader_state.leader.filter(|_| is_sent_on);
+        let may_hear = leader.is_none() && now < self.leader_state.hearsay_until;
         if is_sent_on && may_hear && !self.is_stopping {
             return Next::Cycle;
         }
         let (id, uuid) = (conn.acceptor.conn(), conn.acceptor.uuid());
         // Only the leader may write to the log, so drop the disconnect command.
         let _ = conn.acceptor.on_gone(close);
-        let (code, past) = (conn.code_of(close), self.place.past);
+        let (code, past) = (conn.code_of(close), self.leader_state.past);
         self.links.requests.push(ToEgress::Dismiss { conn: id, uuid, code, leader, past });
         (conn.is_dismissed, conn.is_told) = (false, true);
         Next::Event

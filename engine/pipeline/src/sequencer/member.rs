@@ -231,7 +231,8 @@ impl Member {
                     assert!(term > log.end.term, "a new leader has a higher term");
                     log.end.term = term;
                     log.follow_calendar();
-                    // A Tick of an earlier term may have been truncated before it was applied.
+                    // A timer record of an earlier term may have been truncated before it was
+                    // applied.
                     log.has_ticked = false;
                     (self.led, self.role) = (term, Role::Begins);
                 }
@@ -367,7 +368,7 @@ impl Member {
         }
     }
 
-    /// Stamps client commands, and a Tick if one is due, while all output rings have room.
+    /// Stamps client commands, and a timer record if one is due, while all output rings have room.
     fn stamp_commands(&mut self, log: &mut Sequencer) -> usize {
         let mut stamped = 0;
         while stamped < COMMANDS_PER_CYCLE && self.keeps_up(log) {

@@ -1,7 +1,7 @@
 //! The running shadow: applies the log, stores reports, and writes and prunes snapshots.
 
 use super::log_reader::Source;
-use super::report_server::Desk;
+use super::report_server::ReportServer;
 use super::report_store::ReportStore;
 use super::scrub::{Damage, Files, Scrubber};
 use super::snapshot_retention::{Kept, KeptList};
@@ -289,7 +289,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         (asked, limit): (u64, Index),
         plan: &SnapshotPlan,
         context: &mut Context<F, C>,
-        desk: &mut Desk,
+        report_server: &mut ReportServer,
     ) {
         let newest = self.kept.newest();
         // Take one request at a time, so that a later one does not postpone an earlier one.
@@ -305,7 +305,8 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             return;
         }
         let since = self.applied().0 - newest.0;
-        let has_fetched = !desk.is_lacking && since > 0 && self.store.fetched_until > newest;
+        let has_fetched =
+            !report_server.is_lacking && since > 0 && self.store.fetched_until > newest;
         let is_checked = since > 0 && now.mono >= self.check_at;
         if is_checked {
             self.check_at = Nanos(now.mono.0 + LEDGER_CHECK_NS);
@@ -322,7 +323,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         }
         match self
             .check_ledger()
-            .and_then(|()| self.snapshot(context, desk).map_err(|it| it.to_string()))
+            .and_then(|()| self.snapshot(context, report_server).map_err(|it| it.to_string()))
         {
             Ok(written) => {
                 self.failures = 0;
@@ -349,7 +350,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
     fn snapshot<F: FileStore, C: Codec>(
         &mut self,
         context: &mut Context<F, C>,
-        desk: &mut Desk,
+        report_server: &mut ReportServer,
     ) -> Result<Written, StoreFault> {
         let kept = Kept { index: self.applied(), point: self.tail.point() };
         let reports_file = if planted!(context, ReportsUnflushed) {
@@ -375,7 +376,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             &mut context.codec,
             &header,
             |files, codec| {
-                desk.serve_from(store, files, codec, applied);
+                report_server.serve_from(store, files, codec, applied);
             },
             |sink| machine.save(sink),
         )?;

@@ -79,7 +79,7 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
     /// Says, before the first duty cycle, that the caller carries this shadow's requests to the
     /// other members. Otherwise what it lacks is lost.
     pub fn fetch_history(&mut self) {
-        self.desk.has_peers = true;
+        self.report_server.has_peers = true;
         let Some(auditor) = &mut self.context.auditor else { return };
         // Until its stores are open, a member must not seem whole.
         auditor.scrub.lacking.set(true);
@@ -104,7 +104,7 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
     /// True while reports or trades are absent that another member may have.
     #[must_use]
     pub fn lacks_history(&self) -> bool {
-        matches!(&self.state, State::Following(it) if self.desk.may_get_more(&it.store))
+        matches!(&self.state, State::Following(it) if self.report_server.may_get_more(&it.store))
     }
 
     /// The next request, and to which of `peers` it goes: the other members that hold data. The
@@ -117,7 +117,7 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
             following.stores(&mut self.context).close_inboxes();
             return None;
         };
-        let (mut wants, next_slot) = following.store.wants(search.slot, &self.desk.urgent);
+        let (mut wants, next_slot) = following.store.wants(search.slot, &self.report_server.urgent);
         if planted!(self.context, ReportsNotFetched) {
             wants.clear();
         }
@@ -191,7 +191,7 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
             (self.care.evicted_today, self.care.absent_today) =
                 self.gaps_of_today(now.utc).unwrap_or_default();
         }
-        usize::from(scrubbed) + self.desk.return_parked(now.mono)
+        usize::from(scrubbed) + self.report_server.return_parked(now.mono)
     }
 
     /// The values of [`HistoryState::evicted_today`] and [`HistoryState::absent_today`].
@@ -211,7 +211,7 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
     fn review_history(&mut self) {
         let State::Following(following) = &mut self.state else { return };
         let (care, mut stores) = (&mut self.care, following.stores(&mut self.context));
-        if stores.take_tear() && self.desk.has_peers {
+        if stores.take_tear() && self.report_server.has_peers {
             care.search = stores.may_lack().then(|| Search::new(stores.applied, care.now));
         }
         if care.stage() == HistoryStage::Whole {
@@ -222,16 +222,19 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         if let Some(what) = damage.filter(|what| care.told.insert(what.clone())) {
             self.context.links.tell(ShadowNews::HistoryDamaged { what });
         }
-        self.desk.is_lacking = care.stage() != HistoryStage::Whole;
-        self.desk.is_overdue = search.is_some_and(|it| it.is_overdue(care.now));
+        self.report_server.is_lacking = care.stage() != HistoryStage::Whole;
+        self.report_server.is_overdue = search.is_some_and(|it| it.is_overdue(care.now));
         let Some(auditor) = &mut self.context.auditor else { return };
-        auditor.scrub.lacking.set(self.desk.is_lacking);
+        auditor.scrub.lacking.set(self.report_server.is_lacking);
         auditor.scrub.fetching.set(care.should_not_lead());
         if found > 0 {
             auditor.scrub.found.add(found);
             care.unrepaired += found;
         }
-        if care.unrepaired > 0 && !self.desk.is_lacking && search.is_none_or(|it| it.has_fetched) {
+        if care.unrepaired > 0
+            && !self.report_server.is_lacking
+            && search.is_none_or(|it| it.has_fetched)
+        {
             auditor.scrub.repaired.add(core::mem::take(&mut care.unrepaired));
         }
     }

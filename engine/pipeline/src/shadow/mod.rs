@@ -62,7 +62,7 @@ use gavel_session::Sessioned;
 use gavel_types::{Index, SessionSlot, planted};
 use log_retention::Floor;
 use read_pacing::{Backlog, Pace};
-use report_server::Desk;
+use report_server::ReportServer;
 use report_store::read::{ReportsFrom, StoredReports};
 use to_archive::ToArchive;
 
@@ -186,7 +186,7 @@ pub struct Shadow<M, R, F, C> {
     state: State<M, R>,
     context: Context<F, C>,
     repair: Option<repair::Source<M>>,
-    desk: Desk,
+    report_server: ReportServer,
     care: history::Care,
     durable: Watermark,
     commit: Watermark,
@@ -282,7 +282,7 @@ where
                 mutation: None,
             },
             repair: None,
-            desk: Desk::new(fetches, fetched, plan.reports.pages),
+            report_server: ReportServer::new(fetches, fetched, plan.reports.pages),
             care: history::Care::default(),
             durable,
             commit,
@@ -345,7 +345,7 @@ where
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: crate::Mutation) {
         self.context.mutation = Some(mutation);
-        self.desk.skips_one = mutation == crate::Mutation::FetchOffByOne;
+        self.report_server.skips_one = mutation == crate::Mutation::FetchOffByOne;
     }
 
     fn stop(&mut self, why: String) {
@@ -389,11 +389,11 @@ where
             limit
         };
         let applied = following.applied();
-        let served = self.desk.serve(&mut following.store, &mut self.context, applied);
+        let served = self.report_server.serve(&mut following.store, &mut self.context, applied);
         let target = self.pace.as_mut().map_or(LogPosition::INDEX_MAX, |pace| {
             let is_awaited = self.is_hurried
                 || following.owes_snapshot()
-                || self.desk.has_waiting()
+                || self.report_server.has_waiting()
                 || self.context.auditor.as_mut().is_some_and(Auditor::is_behind_executor);
             let bytes = following.bytes_until(limit);
             pace.target(now.mono, Backlog { applied, limit, bytes, is_awaited })
@@ -405,8 +405,8 @@ where
                 // A requested pass ends with the log, so the stores come first.
                 let scrubbed = !self.care.is_verifying && following.scrub(now, &mut self.context);
                 if !self.context.auditor.as_ref().is_some_and(|auditor| auditor.is_in_doubt) {
-                    let (plan, desk) = (&self.sizes.snapshot, &mut self.desk);
-                    following.keep(now, asked, plan, &mut self.context, desk);
+                    let (plan, report_server) = (&self.sizes.snapshot, &mut self.report_server);
+                    following.keep(now, asked, plan, &mut self.context, report_server);
                 }
                 served + blocks + usize::from(scrubbed)
             }
@@ -442,7 +442,7 @@ where
                 1 + self.tend_history(now)
             }
             State::Following(_) => self.tend_history(now) + self.follow(now),
-            State::Stopped => self.desk.refuse_all(),
+            State::Stopped => self.report_server.refuse_all(),
         }
     }
 }

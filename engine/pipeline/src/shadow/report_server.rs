@@ -19,7 +19,7 @@ use gavel_types::{Index, Nanos};
 const PARKED_NS: u64 = 20_000_000;
 
 #[derive(Debug)]
-pub(super) struct Desk {
+pub(super) struct ReportServer {
     fetches: Reader<Fetch>,
     fetched: Writer<Fetched>,
     /// Requests for records that the shadow has not applied yet.
@@ -40,7 +40,7 @@ pub(super) struct Desk {
     pub(super) skips_one: bool,
 }
 
-impl Desk {
+impl ReportServer {
     pub(super) fn new(fetches: Reader<Fetch>, fetched: Writer<Fetched>, pages: usize) -> Self {
         assert!(fetched.depth() >= pages, "there is room for every page");
         Self {
@@ -95,7 +95,7 @@ impl Desk {
         served
     }
 
-    /// As [`Desk::serve`], for a caller that has already borrowed the ports.
+    /// As [`ReportServer::serve`], for a caller that has already borrowed the ports.
     pub(super) fn serve_from(
         &mut self,
         store: &mut ReportStore,

@@ -3,7 +3,7 @@
 //!
 //! Inputs -> outputs: markers, the executor's digests -> a [`Verdict`] per round or difference.
 //! Invariants: a digest is reported only if every slice of its round was compared.
-//! Limits: [`PENDING_MAX`], [`FINDINGS_MAX`]; the orders of the newest round stay in memory.
+//! Limits: [`PENDING_MAX`], [`ISSUES_MAX`]; the orders of the newest round stay in memory.
 //! Not here: what a slice is (../state_digests.rs), repair (gavel-replication).
 
 use super::ShadowNews;
@@ -19,7 +19,7 @@ use gavel_types::{Index, NodeId};
 /// Most slices that wait for the executor; older ones are dropped.
 const PENDING_MAX: usize = 256;
 /// Most differences of one round that are described.
-const FINDINGS_MAX: usize = 8;
+const ISSUES_MAX: usize = 8;
 
 #[derive(Debug)]
 struct Pending {
@@ -49,7 +49,7 @@ pub(crate) struct Auditor {
     peer_slices: Reader<(NodeId, SliceSums)>,
     /// The positions in `compared` that are still to be sent to peers.
     unsent: core::ops::Range<usize>,
-    findings: usize,
+    issues: usize,
     /// The shadow's state may be the wrong one, so the shadow must not write snapshots.
     pub(super) is_in_doubt: bool,
     /// A majority has another state, so what the shadow has stored may be wrong.
@@ -77,7 +77,7 @@ impl Auditor {
             own_slices: ends.own_slices,
             peer_slices: ends.peer_slices,
             unsent: 0..0,
-            findings: 0,
+            issues: 0,
             is_in_doubt: false,
             is_outvoted: false,
             scrub: ends.scrub,
@@ -136,13 +136,13 @@ impl Auditor {
             let is_in_turn = theirs.index == index && (slice == 0 || slice == self.next_slice);
             self.next_slice = if is_in_turn { slice + 1 } else { 0 };
             if slice == 0 {
-                self.findings = 0;
+                self.issues = 0;
             }
             if theirs.index == index && theirs != ours.digest {
                 let what = ours.digest.difference(&theirs, &ours.orders);
                 let what = alloc::format!("executor and shadow differ in {what}");
-                self.findings += 1;
-                if self.findings <= FINDINGS_MAX {
+                self.issues += 1;
+                if self.issues <= ISSUES_MAX {
                     tell(ShadowNews::Diverged { index, what });
                 }
                 self.is_in_doubt = true;
@@ -173,9 +173,9 @@ impl Auditor {
         while let Some((node, SliceSums { index, sums })) = self.peer_slices.pop() {
             let ours = self.compared.iter().find(|it| it.digest.index == index);
             if let Some(ours) = ours.filter(|it| it.digest.sums().sums != sums)
-                && self.findings < FINDINGS_MAX
+                && self.issues < ISSUES_MAX
             {
-                self.findings += 1;
+                self.issues += 1;
                 let what = ours.digest.difference(&ours.digest.with(sums), &ours.orders);
                 tell(ShadowNews::PeerDiverged { node, index, what });
             }

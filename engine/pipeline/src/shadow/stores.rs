@@ -187,8 +187,8 @@ pub fn check_stores<M: OrderMachine, F: FileStore>(
         ReportStore::open(plan.reports, files, machine.sessions(), (last_file, applied))?;
     let open = || TradeStore::open(bytes_max, (machine, time), files, codec);
     let mut trades = (bytes_max > 0).then(open).transpose()?;
-    let flaw = reports.take_fault().map(|(_, what)| what).filter(|_| reports.has_holes());
-    let flaw = flaw.or_else(|| trades.as_mut()?.take_loss());
+    let invalid = reports.take_fault().map(|(_, what)| what).filter(|_| reports.has_holes());
+    let invalid = invalid.or_else(|| trades.as_mut()?.take_loss());
     let horizon = reports.horizon_of_backup();
     let mut stores = Stores {
         reports: &mut reports,
@@ -202,7 +202,7 @@ pub fn check_stores<M: OrderMachine, F: FileStore>(
     if stores.reports.damaged_until <= horizon {
         stores.reports.damage = None;
     }
-    if let Some(what) = stores.take_damage().or(flaw) {
+    if let Some(what) = stores.take_damage().or(invalid) {
         return Ok(StoresFound::Damaged(what));
     }
     let (mut is_lacking, mut is_short) = (false, false);

@@ -180,7 +180,7 @@ impl HeaderBytes {
 /// The header of a chunk or, with `END_TAG`, the file's trailer.
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
-pub(super) struct Mark {
+pub(super) struct ChunkHeader {
     pub(super) tag: [u8; 4],
     /// CRC32C of the compressed bytes; in the trailer, of all chunks' CRCs.
     pub(super) body_crc: U32,
@@ -194,10 +194,10 @@ pub(super) struct Mark {
     crc: U32,
 }
 
-pub(super) const MARK_BYTES: usize = size_of::<Mark>();
-const _: () = assert!(MARK_BYTES == 32);
+pub(super) const CHUNK_HEADER_BYTES: usize = size_of::<ChunkHeader>();
+const _: () = assert!(CHUNK_HEADER_BYTES == 32);
 
-impl Mark {
+impl ChunkHeader {
     pub(super) fn new(
         tag: [u8; 4],
         body_crc: u32,
@@ -213,14 +213,14 @@ impl Mark {
             chunk: chunk.into(),
             crc: 0.into(),
         };
-        mark.crc = crc32c::crc32c(&mark.as_bytes()[..MARK_BYTES - CRC_BYTES]).into();
+        mark.crc = crc32c::crc32c(&mark.as_bytes()[..CHUNK_HEADER_BYTES - CRC_BYTES]).into();
         mark
     }
 
     /// Parses a mark. None if `bytes` is too short or the checksum is wrong.
     pub(super) fn read(bytes: &[u8]) -> Option<Self> {
         let (mark, _) = Self::read_from_prefix(bytes).ok()?;
-        let good = mark.crc.get() == crc32c::crc32c(&bytes[..MARK_BYTES - CRC_BYTES]);
+        let good = mark.crc.get() == crc32c::crc32c(&bytes[..CHUNK_HEADER_BYTES - CRC_BYTES]);
         good.then_some(mark)
     }
 }

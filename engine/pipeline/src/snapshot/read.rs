@@ -1,8 +1,8 @@
 //! Restores a machine from a snapshot file, validating every part.
 
 use super::format::{
-    CHUNK_BYTES, CHUNK_TAG, END_TAG, FORMAT_VERSION, HEADER_BYTES, Header, HeaderBytes,
-    MACHINE_VERSION, MACHINE_VERSION_1, MARK_BYTES, Mark, PACKED_BYTES_MAX,
+    CHUNK_BYTES, CHUNK_HEADER_BYTES, CHUNK_TAG, ChunkHeader, END_TAG, FORMAT_VERSION, HEADER_BYTES,
+    Header, HeaderBytes, MACHINE_VERSION, MACHINE_VERSION_1, PACKED_BYTES_MAX,
 };
 use crate::config_compatibility::{Difference, Given};
 use alloc::vec;
@@ -295,13 +295,13 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
         Err(BadSnapshot::Damaged { what, offset_bytes: self.progress.at_bytes })
     }
 
-    fn mark(&mut self) -> Result<Mark, BadSnapshot> {
-        let mut bytes = [0; MARK_BYTES];
+    fn mark(&mut self) -> Result<ChunkHeader, BadSnapshot> {
+        let mut bytes = [0; CHUNK_HEADER_BYTES];
         let read = self.files.read(self.name, self.progress.at_bytes, &mut bytes);
         let there = read.map_err(BadSnapshot::Fault)?;
-        match Mark::read(&bytes[..there]) {
+        match ChunkHeader::read(&bytes[..there]) {
             Some(mark) => Ok(mark),
-            None if there < MARK_BYTES => self.damaged("the file ends before its end mark"),
+            None if there < CHUNK_HEADER_BYTES => self.damaged("the file ends before its end mark"),
             None => self.damaged("a chunk header is damaged"),
         }
     }
@@ -321,7 +321,8 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
             return self.damaged("a chunk is out of sequence");
         }
         let body = &mut self.packed[..packed];
-        let read = self.files.read(self.name, self.progress.at_bytes + MARK_BYTES as u64, body);
+        let read =
+            self.files.read(self.name, self.progress.at_bytes + CHUNK_HEADER_BYTES as u64, body);
         if read.map_err(BadSnapshot::Fault)? < packed {
             return self.damaged("the file ends in the middle of a chunk");
         }
@@ -337,7 +338,7 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
         self.progress.crcs = crc32c::crc32c_append(self.progress.crcs, &crc.to_le_bytes());
         self.progress.raw_bytes += raw as u64;
         self.progress.packed_bytes += packed as u64;
-        self.progress.at_bytes += (MARK_BYTES + packed) as u64;
+        self.progress.at_bytes += (CHUNK_HEADER_BYTES + packed) as u64;
         if let (Some(clock), Some(began)) = (self.clock, began) {
             self.reading.0 += clock.now().mono.since(began);
         }
@@ -355,7 +356,7 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
         if !right {
             return self.damaged("the end mark's totals do not match the chunks");
         }
-        self.progress.at_bytes += MARK_BYTES as u64;
+        self.progress.at_bytes += CHUNK_HEADER_BYTES as u64;
         let behind = self.files.read(self.name, self.progress.at_bytes, &mut [0]);
         if behind.map_err(BadSnapshot::Fault)? > 0 {
             return self.damaged("there is data after the end mark");

@@ -1,6 +1,6 @@
 //! Tests of snapshot files: round trips, corruption of any byte, and a failing disk.
 
-use super::format::{HEADER_BYTES, Mark};
+use super::format::{ChunkHeader, HEADER_BYTES};
 use super::*;
 use crate::Given;
 use crate::shadow::NoTime;
@@ -115,7 +115,7 @@ fn no_byte_can_be_missing_or_left_over() {
 fn a_chunk_can_be_neither_left_out_nor_swapped() {
     let disk = written(&machine(3 * CHUNK_BYTES / 8));
     let bytes = disk.file_bytes(NAME).unwrap();
-    let chunk = CHUNK_BYTES + size_of::<Mark>();
+    let chunk = CHUNK_BYTES + size_of::<ChunkHeader>();
     let (head, rest) = bytes.split_at(HEADER_BYTES);
     let parts: Vec<&[u8]> = rest.chunks(chunk).collect();
     assert_eq!(parts.len(), 4, "three whole chunks, and a small one with the end mark");
@@ -129,7 +129,7 @@ fn a_chunk_can_be_neither_left_out_nor_swapped() {
     disk.put_file(NAME, shorter);
     restored(&disk).map(|_| ()).expect_err("a chunk is missing");
     // Leave out the last chunk, so that the remaining ones are still numbered correctly.
-    let end = &bytes[bytes.len() - size_of::<Mark>()..];
+    let end = &bytes[bytes.len() - size_of::<ChunkHeader>()..];
     disk.put_file(NAME, [head, parts[0], parts[1], parts[2], end].concat());
     check(&mut disk.files(), &mut Plain, Index(7)).expect_err("the last chunk is missing");
 }
@@ -141,8 +141,8 @@ fn invalid_chunk_lengths_are_refused_despite_valid_checksums() {
     let bytes = disk.file_bytes(NAME).unwrap();
     for (raw, packed) in [(u64::MAX, 10), (0, 0), (CHUNK_BYTES as u64 + 1, 10), (10, u64::MAX)] {
         let mut bad = bytes.clone();
-        let mark = Mark::new(super::format::CHUNK_TAG, 0, raw, packed, 0);
-        bad[HEADER_BYTES..HEADER_BYTES + size_of::<Mark>()].copy_from_slice(mark.as_bytes());
+        let mark = ChunkHeader::new(super::format::CHUNK_TAG, 0, raw, packed, 0);
+        bad[HEADER_BYTES..HEADER_BYTES + size_of::<ChunkHeader>()].copy_from_slice(mark.as_bytes());
         disk.put_file(NAME, bad);
         restored(&disk).map(|_| ()).expect_err("no chunk has such lengths");
     }

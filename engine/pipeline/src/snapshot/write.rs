@@ -1,7 +1,8 @@
 //! Writes a machine's state to a snapshot file.
 
 use super::format::{
-    CHUNK_BYTES, CHUNK_TAG, END_TAG, Header, HeaderBytes, MARK_BYTES, Mark, PACKED_BYTES_MAX,
+    CHUNK_BYTES, CHUNK_HEADER_BYTES, CHUNK_TAG, ChunkHeader, END_TAG, Header, HeaderBytes,
+    PACKED_BYTES_MAX,
 };
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore, StateSink, StoreFault};
@@ -73,7 +74,7 @@ impl<F: FileStore, C: Codec> Sink<'_, F, C> {
         assert!(self.packed.len() <= PACKED_BYTES_MAX, "packing does not make much more of it");
         let crc = crc32c::crc32c(&self.packed);
         let (raw, packed) = (self.raw.len() as u64, self.packed.len() as u64);
-        let mark = Mark::new(CHUNK_TAG, crc, raw, packed, self.chunks);
+        let mark = ChunkHeader::new(CHUNK_TAG, crc, raw, packed, self.chunks);
         self.files.append(self.name, mark.as_bytes())?;
         self.files.append(self.name, &self.packed)?;
         self.crcs = crc32c::crc32c_append(self.crcs, &crc.to_le_bytes());
@@ -92,9 +93,10 @@ impl<F: FileStore, C: Codec> Sink<'_, F, C> {
         if !self.raw.is_empty() {
             self.flush()?;
         }
-        let end = Mark::new(END_TAG, self.crcs, self.raw_bytes, self.packed_bytes, self.chunks);
+        let end =
+            ChunkHeader::new(END_TAG, self.crcs, self.raw_bytes, self.packed_bytes, self.chunks);
         self.files.append(self.name, end.as_bytes())?;
-        let marks = (u64::from(self.chunks) + 1) * MARK_BYTES as u64;
+        let marks = (u64::from(self.chunks) + 1) * CHUNK_HEADER_BYTES as u64;
         Ok(Written { raw_bytes: self.raw_bytes, file_bytes: self.packed_bytes + marks })
     }
 }

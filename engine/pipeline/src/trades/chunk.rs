@@ -39,19 +39,19 @@ fn row_bytes(magic: [u8; 4]) -> usize {
 /// A position in the sequence of trades and busts, with a summary of those up to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
-pub(super) struct Mark {
+pub(super) struct StorePosition {
     pub(super) index: Index,
     /// The highest trade id up to this position.
     pub(super) trade: TrdMatchId,
     pub(super) nth: u32,
-    /// A digest of the register's busts and of the number of transfers, at the last snapshot.
+    /// A digest of the reference data's busts and of the number of transfers, at the last snapshot.
     pub(super) busts: u32,
     /// The latest trading day of any trade so far.
     pub(super) day: TradingDay,
     pub(super) reserved: [u8; 6],
 }
 
-impl Mark {
+impl StorePosition {
     pub(super) const START: Self = Self {
         index: Cursor::START.index,
         trade: TrdMatchId(0),
@@ -104,8 +104,8 @@ pub(super) struct Head {
     /// CRC-32C of the rest of the head.
     crc: u32,
     magic: [u8; 4],
-    pub(super) from: Mark,
-    pub(super) to: Mark,
+    pub(super) from: StorePosition,
+    pub(super) to: StorePosition,
     pub(super) filter: Filter,
     pub(super) packed_bytes: u32,
     /// CRC-32C of the compressed rows.
@@ -120,7 +120,7 @@ const _: () = assert!(HEAD_BYTES == 280);
 
 impl Head {
     /// The head of these rows, without checksums and size.
-    pub(super) fn of(from: Mark, rows: &[Trade]) -> Self {
+    pub(super) fn of(from: StorePosition, rows: &[Trade]) -> Self {
         let days = [TradingDay(u16::MAX), TradingDay(0)];
         let mut head = Self { magic: MAGIC, from, to: from, days, ..Self::new_zeroed() };
         for row in rows {
@@ -129,7 +129,7 @@ impl Head {
             head.days = [head.days[0].min(row.day), head.days[1].max(row.day)];
             head.busts += u16::from(row.is_bust);
             let (trade, day) = (head.to.trade.max(row.id), head.to.day.max(row.day));
-            head.to = Mark { index: row.index, nth: row.nth, trade, day, ..head.to };
+            head.to = StorePosition { index: row.index, nth: row.nth, trade, day, ..head.to };
         }
         Self { rows: rows.len() as u16, ..head }
     }

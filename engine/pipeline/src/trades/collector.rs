@@ -24,7 +24,8 @@ const FILLS_MAX: usize = 1 << 16;
 /// The capacity to which the buffer of fills shrinks between records.
 const FILLS_KEPT: usize = 4_096;
 
-/// Finds instruments' names: in the register, or in the configuration if the register has no entry.
+/// Finds instruments' names: in the reference data, or in the configuration if the reference data
+/// has no entry.
 #[derive(Clone, Debug, Default)]
 pub struct SymbolNames(BTreeMap<SymbolId, Name<64>>);
 
@@ -37,7 +38,7 @@ impl SymbolNames {
     /// An instrument's name; its id in digits if it has none.
     #[must_use]
     pub fn of<M: OrderMachine>(&self, machine: &Sessioned<M>, symbol: SymbolId) -> Name<64> {
-        let registered = machine.register().instrument(symbol).map(|entry| entry.name);
+        let registered = machine.reference_data().instrument(symbol).map(|entry| entry.name);
         let name = registered.or_else(|| self.0.get(&symbol).copied());
         name.filter(|name| name.0[0] != 0).unwrap_or_else(|| Name::cut(&symbol.to_string()))
     }
@@ -51,7 +52,8 @@ struct Fill {
     settled: Option<Settlement>,
 }
 
-/// A calendar's trading day, valid until the instant `until` under one revision of the register.
+/// A calendar's trading day, valid until the instant `until` under one revision of the reference
+/// data.
 #[derive(Clone, Copy, Debug)]
 struct KnownDay {
     day: TradingDay,
@@ -78,8 +80,8 @@ pub struct Collector {
     /// Other units cancel all orders, so the record's trades have the old ones.
     units_before: BTreeMap<SymbolId, (u8, Contract)>,
     days: BTreeMap<CalendarId, KnownDay>,
-    /// If the record fires turns: each calendar's trading day before it. The auction that a turn
-    /// ends belongs to that day, even if the next one has begun.
+    /// If the record fires transitions: each calendar's trading day before it. The auction that a
+    /// transition ends belongs to that day, even if the next one has begun.
     days_before: BTreeMap<CalendarId, TradingDay>,
 }
 
@@ -191,7 +193,8 @@ impl Collector {
         self.days_before.clear();
         self.transfer = None;
         if machine.turned_before(record.stamp.time).is_some() {
-            let calendars = machine.register().ids(Table::Schedule).map(|id| CalendarId(id as u32));
+            let calendars =
+                machine.reference_data().ids(Table::Schedule).map(|id| CalendarId(id as u32));
             let day = |id| Some((id, machine.day_of_auctions(id, record.stamp.time)?));
             self.days_before.extend(calendars.filter_map(day));
         }
@@ -201,8 +204,8 @@ impl Collector {
             Ok(Body::Transfer(asked)) => self.transfer = Some((*asked, machine.transfers_done())),
             Ok(Body::DefineSymbol(new)) => self.units_before.extend(before(new.symbol)),
             Ok(Body::Venue(step)) if step.step == VenueStep::Commit => {
-                let register = machine.register();
-                for step in register.staged_steps() {
+                let reference_data = machine.reference_data();
+                for step in reference_data.staged_steps() {
                     match step.step {
                         VenueStep::Define | VenueStep::Redefine | VenueStep::Specify => {
                             self.units_before
@@ -214,7 +217,7 @@ impl Collector {
                         _ => {}
                     }
                 }
-                self.busts.retain(|id| register.bust(*id).is_none());
+                self.busts.retain(|id| reference_data.bust(*id).is_none());
                 self.busts.sort_unstable();
                 self.busts.dedup();
             }
@@ -252,13 +255,13 @@ impl Collector {
                 .inspect(|it| visit(&Trade { nth, ..*it }));
         }
         for &id in &self.busts {
-            let Some((mut entry, sides)) = machine.register().bust(id) else { continue };
+            let Some((mut entry, sides)) = machine.reference_data().bust(id) else { continue };
             if !machine.has(Feature::Adjustments)
                 && let Some((scale, _)) = units(machine.machine(), entry.symbol)
             {
                 entry.qty_scale = scale;
             }
-            let money = machine.register().bust_funds(id);
+            let money = machine.reference_data().bust_funds(id);
             visit(&Trade {
                 nth,
                 is_bust: true,
@@ -294,7 +297,7 @@ impl Collector {
         let (time, symbol) = (stamp.time, order.symbol);
         let is_uncross = order.detail != b'Y' && !self.days_before.is_empty();
         let before = is_uncross
-            .then(|| self.days_before.get(&machine.register().calendar_of(symbol)).copied());
+            .then(|| self.days_before.get(&machine.reference_data().calendar_of(symbol)).copied());
         let day = before.flatten().unwrap_or_else(|| self.day(machine, symbol, time));
         let known = self.units_before.get(&symbol).copied();
         let (qty_scale, Contract { multiplier, currency, .. }) =
@@ -330,7 +333,7 @@ impl Collector {
     ) -> Trade {
         let (funds, assets) = money.unwrap_or_default();
         let firm_name = |side: BustSide| {
-            machine.register().firm(side.firm).map_or(Name([0; 64]), |firm| firm.name)
+            machine.reference_data().firm(side.firm).map_or(Name([0; 64]), |firm| firm.name)
         };
         Trade {
             id,
@@ -359,24 +362,29 @@ impl Collector {
         }
     }
 
-    /// An instrument's trading day at `now`. The answer is cached until the calendar's next turn,
-    /// so `now` must not fall from one call to the next.
+    /// An instrument's trading day at `now`. The answer is cached until the calendar's next
+    /// transition, so `now` must not fall from one call to the next.
     pub fn day<M: OrderMachine>(
         &mut self,
         machine: &Sessioned<M>,
         symbol: SymbolId,
         now: Nanos,
     ) -> TradingDay {
-        let register = machine.register();
-        let (calendar, revision) = (register.calendar_of(symbol), register.revision());
+        let reference_data = machine.reference_data();
+        let (calendar, revision) = (reference_data.calendar_of(symbol), reference_data.revision());
         let is_valid = |known: &&KnownDay| known.revision == revision && now < known.until;
         if let Some(known) = self.days.get(&calendar).filter(is_valid) {
             return known.day;
         }
-        let Some(day) = register.turn_at(calendar, now).map(|turn| turn.day) else {
+        let Some(day) =
+            reference_data.transition_at(calendar, now).map(|transition| transition.day)
+        else {
             return TradingDay::utc(now);
         };
-        let next = register.schedule(calendar).map(|turn| turn.at()).find(|at| *at > now);
+        let next = reference_data
+            .schedule(calendar)
+            .map(|transition| transition.at())
+            .find(|at| *at > now);
         self.days
             .insert(calendar, KnownDay { day, until: next.unwrap_or(Nanos(u64::MAX)), revision });
         day

@@ -30,7 +30,7 @@ impl Trade {
             let firm = machine.machine().firm_of(account);
             (row.sides[nth].account, row.sides[nth].firm) = (account, firm);
             row.firm_names[nth] =
-                machine.register().firm(firm).map(|it| it.name).unwrap_or_default();
+                machine.reference_data().firm(firm).map(|it| it.name).unwrap_or_default();
         }
         (row.index, row.time, row.posted, row.day) = (stamp.index, stamp.time, stamp.time, day);
         (row.transfer, row.symbol_name) = (asked.kind.code(), Name::cut(asked.id.as_str()));

@@ -93,7 +93,7 @@ impl Trade {
         Side::from_code(self.aggressor)
     }
 
-    /// The register's entry that busts this trade.
+    /// The reference data's entry that busts this trade.
     #[must_use]
     pub const fn bust_entry(&self) -> BustEntry {
         let Self { time, price, qty, symbol, day, qty_scale, multiplier, currency, .. } = *self;

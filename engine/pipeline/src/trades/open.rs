@@ -5,7 +5,7 @@
 //! same trades. If trades up to the snapshot are missing from the store, it records a gap. A
 //! fetched chunk replaces those that it overlaps: it was fetched because they were damaged.
 
-use super::chunk::{HEAD_BYTES, Head, Mark};
+use super::chunk::{HEAD_BYTES, Head, StorePosition};
 use super::read::{ChunkAt, Piece, StoredTrades};
 use super::store::{StoredFile, TradeStore, differ, mark_of};
 use super::{Collector, Cursor};
@@ -29,11 +29,12 @@ impl TradeStore {
         files: &mut impl FileStore,
         codec: &mut impl Codec,
     ) -> Result<Self, StoreFault> {
-        let (mut store, mut flaw, mut listed_bytes) = (Self::empty(bytes_max), None, 0);
+        let (mut store, mut invalid, mut listed_bytes) = (Self::empty(bytes_max), None, 0);
         for file in files.list()? {
             if let FileName::Trades(number) = file.name {
                 listed_bytes += file.bytes;
-                flaw = store.index_file((number, file.bytes), machine.applied(), files).or(flaw);
+                invalid =
+                    store.index_file((number, file.bytes), machine.applied(), files).or(invalid);
             }
         }
         // An unreadable chunk with busts becomes a gap, or busted trades would silently seem valid.
@@ -44,22 +45,23 @@ impl TradeStore {
                 Ok(rows) => store.stored.note_busts(&rows),
                 Err(why) => {
                     store.stored.remove(|it| it.place() == chunk.place());
-                    flaw = Some(why);
+                    invalid = Some(why);
                 }
             }
         }
-        // The register knows the recent busts even if their rows are lost, but not their records.
+        // The reference data knows the recent busts even if their rows are lost, but not their
+        // records.
         let busts = Arc::make_mut(&mut store.stored.busts);
-        for id in machine.register().ids(Table::Bust) {
+        for id in machine.reference_data().ids(Table::Bust) {
             busts.entry(TrdMatchId(id)).or_insert(machine.applied());
         }
-        let end = store.stored.chunks().last().map_or(Mark::START, |chunk| chunk.head.to);
+        let end = store.stored.chunks().last().map_or(StorePosition::START, |chunk| chunk.head.to);
         store.stored.gathered_from = end;
         if differ(&end, &mark_of(machine, end)) {
             let mut days = Collector::default();
             let symbols = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
             let day = symbols.map(|symbol| days.day(machine, symbol, now)).fold(end.day, Ord::max);
-            store.stored.gathered_from = Mark { day, ..mark_of(machine, end) };
+            store.stored.gathered_from = StorePosition { day, ..mark_of(machine, end) };
             store.owes_chunk = true;
         }
         for chunk in store.stored.chunks() {
@@ -70,8 +72,8 @@ impl TradeStore {
         // A flaw that leaves no hole is the torn end of a write, or was repaired. The files that
         // the log regenerates count here, because they too have evicted older ones.
         let floor = store.stored.floor.filter(|_| store.is_full_at(listed_bytes));
-        let after = floor.as_ref().map_or(Cursor::START, Mark::cursor);
-        store.loss = flaw.filter(|_| !store.stored.holes(after).is_empty());
+        let after = floor.as_ref().map_or(Cursor::START, StorePosition::cursor);
+        store.loss = invalid.filter(|_| !store.stored.holes(after).is_empty());
         Ok(store)
     }
 
@@ -84,7 +86,7 @@ impl TradeStore {
                 is_full: false,
                 floor: None,
                 gathered: Vec::new(),
-                gathered_from: Mark::START,
+                gathered_from: StorePosition::START,
                 busts: Arc::default(),
             },
             number: 1,
@@ -109,7 +111,7 @@ impl TradeStore {
         files: &mut impl FileStore,
     ) -> Option<String> {
         let (name, is_fetched) = (FileName::Trades(number), number >= FileName::FETCHED);
-        let (all, flaw) = chunk_files::heads::<Head>(files, name, bytes);
+        let (all, invalid) = chunk_files::heads::<Head>(files, name, bytes);
         let mut used = all.iter().take_while(|(_, head)| head.to.index <= applied).count();
         self.owes_chunk |= used < all.len();
         self.inbox.pass(number);
@@ -136,6 +138,6 @@ impl TradeStore {
             self.stored.insert(ChunkAt { head, file: number, offset_bytes });
         }
         self.files.insert(number, file);
-        flaw
+        invalid
     }
 }

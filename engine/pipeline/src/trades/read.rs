@@ -3,7 +3,7 @@
 //! Invariants: a copy never changes, and written chunks do not either. A chunk that has been
 //! removed or damaged since the copy was made is an error of the read, never an empty answer.
 
-use super::chunk::{Filter, HEAD_BYTES, Head, Mark};
+use super::chunk::{Filter, HEAD_BYTES, Head, StorePosition};
 use super::{Cursor, Trade};
 use crate::chunk_files::unreadable;
 use alloc::collections::BTreeMap;
@@ -42,8 +42,8 @@ impl ChunkAt {
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 pub(crate) struct Hole {
-    pub(super) from: Mark,
-    pub(super) to: Mark,
+    pub(super) from: StorePosition,
+    pub(super) to: StorePosition,
 }
 
 const _: () = assert!(size_of::<Hole>() == 64);
@@ -56,10 +56,10 @@ pub struct StoredTrades {
     /// True once the store has no room for another file.
     pub(super) is_full: bool,
     /// The start of the oldest chunk that was not evicted, even if it is damaged or lost.
-    pub(super) floor: Option<Mark>,
+    pub(super) floor: Option<StorePosition>,
     /// The newest rows, which are not written yet, and the position after which they begin.
     pub(super) gathered: Vec<Trade>,
-    pub(super) gathered_from: Mark,
+    pub(super) gathered_from: StorePosition,
     /// The busted trades, each with the record of its bust.
     pub(super) busts: Arc<BTreeMap<TrdMatchId, Index>>,
 }
@@ -77,7 +77,7 @@ pub struct Gap {
 }
 
 impl Gap {
-    fn between(from: &Mark, to: &Mark) -> Self {
+    fn between(from: &StorePosition, to: &StorePosition) -> Self {
         let ids = from.trade.0 + 1..=to.trade.0;
         Self { from: from.cursor(), to: to.cursor(), ids, days: [from.day, to.day] }
     }
@@ -119,14 +119,14 @@ impl StoredTrades {
 
     fn leading_gap(&self) -> Option<Gap> {
         let first = self.runs.first().map_or(self.gathered_from, |run| run[0].head.from);
-        (first.cursor() > Cursor::START).then(|| Gap::between(&Mark::START, &first))
+        (first.cursor() > Cursor::START).then(|| Gap::between(&StorePosition::START, &first))
     }
 
     /// The part of the gap before the oldest stored trade that the store's size bound explains.
     #[must_use]
     pub fn evicted(&self) -> Option<Gap> {
         let floor = self.floor.filter(|it| self.is_full && it.cursor() > Cursor::START)?;
-        Some(Gap::between(&Mark::START, &floor))
+        Some(Gap::between(&StorePosition::START, &floor))
     }
 
     /// Where a reader of all kept trades begins. It passes over the gap before the oldest stored
@@ -139,8 +139,8 @@ impl StoredTrades {
     }
 
     pub(super) fn holes(&self, after: Cursor) -> Vec<Hole> {
-        let (mut holes, mut end) = (Vec::new(), Mark::START);
-        let mut note = |from: Mark, to: Mark| {
+        let (mut holes, mut end) = (Vec::new(), StorePosition::START);
+        let mut note = |from: StorePosition, to: StorePosition| {
             holes.extend((to.cursor() > from.cursor().max(after)).then_some(Hole { from, to }));
         };
         for run in &self.runs {

@@ -9,7 +9,7 @@
 //! Not here: opening (open.rs), reading (read.rs).
 
 use super::Trade;
-use super::chunk::{CHUNK_ROWS, Head, Mark};
+use super::chunk::{CHUNK_ROWS, Head, StorePosition};
 use super::read::{ChunkAt, StoredTrades};
 use crate::chunk_files::{self, Inbox, Unread};
 use alloc::collections::BTreeMap;
@@ -33,17 +33,18 @@ pub(super) struct StoredFile {
     /// The bytes of the chunks that are neither damaged nor replaced.
     pub(super) live_bytes: u64,
     /// The start of the oldest chunk in the file; `None` if it has no chunk.
-    pub(super) first: Option<Mark>,
+    pub(super) first: Option<StorePosition>,
     /// The end of the newest chunk in the file.
-    pub(super) last: Mark,
+    pub(super) last: StorePosition,
 }
 
 impl StoredFile {
-    pub(super) const EMPTY: Self = Self { bytes: 0, live_bytes: 0, first: None, last: Mark::START };
+    pub(super) const EMPTY: Self =
+        Self { bytes: 0, live_bytes: 0, first: None, last: StorePosition::START };
 
     pub(super) fn cover(&mut self, head: &Head) {
-        self.first = self.first.into_iter().chain([head.from]).min_by_key(Mark::cursor);
-        self.last = core::cmp::max_by_key(self.last, head.to, Mark::cursor);
+        self.first = self.first.into_iter().chain([head.from]).min_by_key(StorePosition::cursor);
+        self.last = core::cmp::max_by_key(self.last, head.to, StorePosition::cursor);
     }
 }
 
@@ -76,9 +77,12 @@ pub(crate) struct TradeStore {
 }
 
 /// The position after the machine's last record. `end` is the position after the last stored row.
-pub(super) fn mark_of<M: OrderMachine>(machine: &Sessioned<M>, end: Mark) -> Mark {
-    let digests = machine.register().ids(Table::Bust).map(|id| xxh3_64(id.as_bytes()) as u32);
-    Mark {
+pub(super) fn mark_of<M: OrderMachine>(
+    machine: &Sessioned<M>,
+    end: StorePosition,
+) -> StorePosition {
+    let digests = machine.reference_data().ids(Table::Bust).map(|id| xxh3_64(id.as_bytes()) as u32);
+    StorePosition {
         index: machine.applied(),
         nth: u32::MAX,
         trade: machine.machine().last_trade().max(end.trade),
@@ -88,7 +92,7 @@ pub(super) fn mark_of<M: OrderMachine>(machine: &Sessioned<M>, end: Mark) -> Mar
 }
 
 /// True if a trade, a bust or a transfer may lie between the two marks.
-pub(super) fn differ(one: &Mark, other: &Mark) -> bool {
+pub(super) fn differ(one: &StorePosition, other: &StorePosition) -> bool {
     (one.trade, one.busts) != (other.trade, other.busts)
 }
 
@@ -275,7 +279,7 @@ impl TradeStore {
         file.live_bytes += chunk.bytes();
         file.cover(&chunk.head);
         self.stored.floor =
-            self.stored.floor.into_iter().chain(file.first).min_by_key(Mark::cursor);
+            self.stored.floor.into_iter().chain(file.first).min_by_key(StorePosition::cursor);
         file.bytes >= self.bytes_max / FILES_IN_BOUND
     }
 
@@ -290,8 +294,8 @@ impl TradeStore {
         bytes + file_bytes_max.min(self.bytes_max / 2) > self.bytes_max
     }
 
-    pub(super) fn start_of_files(&self) -> Option<Mark> {
-        self.files.values().filter_map(|file| file.first).min_by_key(Mark::cursor)
+    pub(super) fn start_of_files(&self) -> Option<StorePosition> {
+        self.files.values().filter_map(|file| file.first).min_by_key(StorePosition::cursor)
     }
 
     /// The oldest file, and the fetched ones that end within it. A copy never goes before the file

@@ -6,7 +6,7 @@
 //! Limits: [`HOLES_MAX`].
 //! Not here: whom to ask, and when (shadow/history_backfill.rs).
 
-use super::chunk::{CHUNK_ROWS, HEAD_BYTES, Head, Mark};
+use super::chunk::{CHUNK_ROWS, HEAD_BYTES, Head, StorePosition};
 use super::read::{ChunkAt, Hole};
 use super::store::TradeStore;
 use super::{Cursor, Trade};
@@ -20,7 +20,7 @@ const HOLES_MAX: usize = 4_096;
 
 impl Hole {
     /// The part of the hole that lies between two marks, if any does.
-    fn within(&self, from: Mark, to: Mark) -> Option<Self> {
+    fn within(&self, from: StorePosition, to: StorePosition) -> Option<Self> {
         let from = if from.cursor() > self.from.cursor() { from } else { self.from };
         let to = if to.cursor() < self.to.cursor() { to } else { self.to };
         (from.cursor() < to.cursor()).then_some(Self { from, to })

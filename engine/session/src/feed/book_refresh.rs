@@ -1,17 +1,18 @@
 //! Shows and withdraws the orders of whole books, while those books trade.
 //!
-//! A *walk* goes through one instrument's resting orders in priority. From version 5 of the rules
-//! on, a record takes [`STEPS_PER_RECORD`] steps at most, and Ticks take the rest. Meanwhile:
+//! A *refresh* goes through one instrument's resting orders in priority. From version 5 of the
+//! rules on, a record takes [`STEPS_PER_RECORD`] steps at most, and timer records take the rest.
+//! Meanwhile:
 //!
 //! | in an instrument that       | the feed publishes                                            |
 //! |-----------------------------|---------------------------------------------------------------|
 //! | is not announced yet        | its name and state, before its first event                    |
-//! | has orders not shown yet    | their trades as hidden; a new order once the walk reaches it  |
+//! | has orders not shown yet    | their trades as hidden; new orders as the refresh gets there   |
 //! | is being renamed            | trades, under the old name; no new order                      |
 //!
 //! Invariants: an order that the feed displays is live, with that quantity. Each queue is displayed
 //! from its front, without a gap. Every trade is published.
-//! Not here: what begins a walk (status_messages.rs).
+//! Not here: what begins a refresh (status_messages.rs).
 
 use super::publisher::{Publisher, Sink, Stage};
 use crate::Sessioned;
@@ -20,12 +21,12 @@ use gavel_types::{Event, EventKind, FeedChannel, OrderId, Side, TradingState};
 use gavel_wire::feed::Body;
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
-/// Most steps that one record takes. A walk reads one order in each step.
+/// Most steps that one record takes. A refresh reads one order in each step.
 pub(super) const STEPS_PER_RECORD: usize = 64;
 /// Announcing one instrument uses up this many of a record's steps.
 pub(super) const STEPS_PER_ANNOUNCEMENT: usize = 4;
 
-/// Where the walk through the first instrument of [`Publisher::walks`] stands.
+/// Where the refresh through the first instrument of [`Publisher::refreshes`] stands.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 pub(super) struct Cursor {
@@ -35,7 +36,7 @@ pub(super) struct Cursor {
     reached: Level,
 }
 
-/// A key that sorts price levels as a walk visits them: bids first, and each side from its best.
+/// A key that sorts price levels as a refresh visits them: bids first, and each side from its best.
 type Level = [i64; 2];
 
 impl Cursor {
@@ -50,13 +51,14 @@ fn level_of(event: &Event) -> Level {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// Shows or withdraws the next order of the instrument with the index `at`, or ends its walk.
-    pub(super) fn walk(&mut self, at: usize, sink: &mut Sink<'_>) {
+    /// Shows or withdraws the next order of the instrument with the index `at`, or ends its
+    /// refresh.
+    pub(super) fn refresh(&mut self, at: usize, sink: &mut Sink<'_>) {
         let feed = &mut self.feed;
         let instrument = feed.instruments[at];
         let (to, is_leaving) = (instrument.address, instrument.stage == Stage::Leaving);
         let Some(event) = self.machine.next_resting(to.symbol, feed.cursor.after) else {
-            feed.walks.pop_front();
+            feed.refreshes.pop_front();
             feed.cursor = Cursor::START;
             feed.instruments[at].stage = if is_leaving { Stage::Withdrawn } else { Stage::Shown };
             if is_leaving {
@@ -82,14 +84,14 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Publishes an event while the feed has walks or announcements left.
     #[cold]
-    pub(super) fn publish_amid_walks(&mut self, event: &Event, sink: &mut Sink<'_>) {
+    pub(super) fn publish_amid_refreshes(&mut self, event: &Event, sink: &mut Sink<'_>) {
         let is_new = self.feed.announcing.is_some() && self.feed.place_of(event.symbol).is_err();
         if is_new {
             self.feed.flush_replaced(sink);
             self.announce_early(event.symbol, sink);
         }
         if event.order_id == self.feed.cursor.after && event.kind != EventKind::Reduce.code() {
-            // The walk's last order may have moved or gone, so restart at the front of the book.
+            // The refresh's last order may have moved or gone, so restart at the front of the book.
             self.feed.cursor.after = OrderId(0);
         }
         let told = self.feed.place_of(event.symbol).map(|at| self.feed.instruments[at]);
@@ -114,26 +116,26 @@ impl<M: OrderMachine> Sessioned<M> {
 impl Publisher {
     #[inline]
     pub(super) fn has_steps_left(&self) -> bool {
-        self.announcing.is_some() || !self.walks.is_empty() || !self.withdrawn.is_empty()
+        self.announcing.is_some() || !self.refreshes.is_empty() || !self.withdrawn.is_empty()
     }
 
-    /// Queues the instrument at `at` for a walk through its book. That replaces any walk for which
-    /// it is queued already.
-    pub(super) fn begin_walk(&mut self, at: usize, stage: Stage) {
+    /// Queues the instrument at `at` for a refresh through its book. That replaces any walk for
+    /// which it is queued already.
+    pub(super) fn begin_refresh(&mut self, at: usize, stage: Stage) {
         if core::mem::replace(&mut self.instruments[at].stage, stage) != Stage::Waiting {
-            self.walks.push_back(at as u32);
-        } else if self.walks.front() == Some(&(at as u32)) {
+            self.refreshes.push_back(at as u32);
+        } else if self.refreshes.front() == Some(&(at as u32)) {
             self.cursor = Cursor::START;
         }
     }
 
-    /// True if the order of an Add event rests in the part of its book that the walk has passed.
+    /// True if the order of an Add event rests in the part of its book that the refresh has passed.
     #[cold]
     pub(super) fn has_passed(&self, at: usize, event: &Event) -> bool {
         let (level, reached) = (level_of(event), self.cursor.reached);
         let keeps_its_place = event.other != 0 && self.reference_of(event.order_id).is_some();
         self.instruments[at].stage == Stage::Waiting
-            && self.walks.front() == Some(&(at as u32))
+            && self.refreshes.front() == Some(&(at as u32))
             && (level < reached || level == reached && keeps_its_place)
     }
 }

@@ -150,10 +150,10 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// True if the machine and the rules in force can have a feed.
     pub(crate) fn has_feed(&self) -> bool {
-        M::HAS_VENUE && self.has_register()
+        M::HAS_VENUE && self.has_reference_data()
     }
 
-    /// True if the rules in force let the feed spread long work over later Tick records.
+    /// True if the rules in force let the feed spread long work over later timer records.
     pub(crate) fn feed_works_in_steps(&self) -> bool {
         self.has(Feature::BoundedWork)
     }
@@ -234,15 +234,15 @@ impl<M: OrderMachine> Sessioned<M> {
 
     #[inline(always)]
     fn publish_events(&mut self, events: &[Event], sink: &mut Sink<'_>) {
-        let is_amid_walks = self.feed.has_steps_left();
+        let is_amid_refreshes = self.feed.has_steps_left();
         for event in events {
             if event.kind == EventKind::Change.code() {
                 match event.other {
                     0 => self.note_for_feed(event.symbol, sink),
                     _ => self.feed.note_all(),
                 }
-            } else if is_amid_walks {
-                self.publish_amid_walks(event, sink);
+            } else if is_amid_refreshes {
+                self.publish_amid_refreshes(event, sink);
             } else {
                 self.feed.on_event(event, sink);
             }

@@ -1,5 +1,5 @@
 //! Turns the book's events into numbered messages. An instrument's *place* (`at`) is its index in
-//! [`Publisher::instruments`]. A *walk* adds or deletes a whole book's orders in steps
+//! [`Publisher::instruments`]. A *refresh* adds or deletes a whole book's orders in steps
 //! (book_refresh.rs).
 //!
 //! Invariants: a message names no firm and no OrderID. An order's reference is the number of the
@@ -59,10 +59,10 @@ impl Address {
 pub(super) enum Stage {
     /// The feed displays the whole book.
     Shown = 0,
-    /// The feed displays the orders that a walk through the book has added so far.
+    /// The feed displays the orders that a refresh through the book has added so far.
     Waiting = 1,
-    /// The instrument is getting another name or channel. The feed displays the orders that a walk
-    /// has not deleted yet.
+    /// The instrument is getting another name or channel. The feed displays the orders that a
+    /// refresh has not deleted yet.
     Leaving = 2,
     /// The feed displays no order, and shows the instrument as delisted until it is announced
     /// again.
@@ -139,12 +139,12 @@ pub(crate) struct Publisher {
     pub(super) changed: VecDeque<SymbolId>,
     /// While a new session announces its instruments: the next one's position among all symbols.
     pub(super) announcing: Option<usize>,
-    /// The places of the instruments that are queued for a walk. The first is being walked.
-    pub(super) walks: VecDeque<u32>,
+    /// The places of the instruments that are queued for a refresh. The first is being walked.
+    pub(super) refreshes: VecDeque<u32>,
     pub(super) cursor: Cursor,
     /// The places of the instruments in [`Stage::Withdrawn`], which wait to be announced again.
     pub(super) withdrawn: VecDeque<u32>,
-    /// The steps of walks and announcements that the current record may still take.
+    /// The steps of refreshes and announcements that the current record may still take.
     pub(super) steps_left: usize,
     /// If the current event's instrument is moving to the wide channel: the message that names it.
     pub(super) widened: Option<Body>,
@@ -177,7 +177,7 @@ impl Publisher {
             reference_base: 0,
             changed: VecDeque::with_capacity(symbols),
             announcing: None,
-            walks: VecDeque::with_capacity(symbols),
+            refreshes: VecDeque::with_capacity(symbols),
             cursor: Cursor::START,
             withdrawn: VecDeque::with_capacity(symbols),
             steps_left: 0,
@@ -238,7 +238,7 @@ impl Publisher {
     }
 
     /// Publishes one event of the book. It is skipped if its instrument is not announced yet,
-    /// because the walk after the announcement will show its effect.
+    /// because the refresh after the announcement will show its effect.
     pub(super) fn on_event(&mut self, event: &Event, sink: &mut Sink<'_>) {
         let kind = EventKind::from_code(event.kind).expect("a machine makes only known events");
         if self.status.session == FeedSession::NONE {

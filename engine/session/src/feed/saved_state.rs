@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! | session | unless that is none: head | instruments | references | locates | imbalances   |
-//! | from version 5 on: StepsHead | queue of walks | queue of withdrawn instruments | crosses |
+//! | from version 5 on: StepsHead | queue of refreshes | queue of withdrawn instruments | crosses |
 //! | from version 5 on: published crosses                                                    |
 //! ```
 //!
@@ -77,7 +77,7 @@ impl Publisher {
             ends_at: self.status.ends_at,
         };
         out.put(head.as_bytes());
-        self.walks.iter().chain(&self.withdrawn).for_each(|at| out.put(at.as_bytes()));
+        self.refreshes.iter().chain(&self.withdrawn).for_each(|at| out.put(at.as_bytes()));
         out.put(self.crosses.as_bytes());
         self.printed.iter().for_each(|it| out.put(it.as_bytes()));
     }
@@ -129,8 +129,8 @@ impl Publisher {
         (self.reference_base, self.cursor) = (head.reference_base, head.cursor);
         (self.status.zone, self.status.ends_at) = (head.zone, head.ends_at);
         self.announcing = (head.announcing as usize).checked_sub(1);
-        let has_walk = |it: &Instrument| matches!(it.stage, Stage::Waiting | Stage::Leaving);
-        restore_queue(&self.instruments, has_walk, &mut self.walks, from)?;
+        let has_refresh = |it: &Instrument| matches!(it.stage, Stage::Waiting | Stage::Leaving);
+        restore_queue(&self.instruments, has_refresh, &mut self.refreshes, from)?;
         let is_withdrawn = |it: &Instrument| it.stage == Stage::Withdrawn;
         restore_queue(&self.instruments, is_withdrawn, &mut self.withdrawn, from)?;
         for _ in 0..head.crosses {

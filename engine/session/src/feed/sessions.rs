@@ -89,7 +89,7 @@ impl Publisher {
         }
         self.instruments.clear();
         self.places.clear();
-        self.walks.clear();
+        self.refreshes.clear();
         self.withdrawn.clear();
         self.stale.clear();
         self.changed.clear();

@@ -1,9 +1,9 @@
 //! What the feed publishes once a record is applied: changes of the session, instruments that are
 //! new or have changed, and the imbalances of auctions.
 //!
-//! Invariants: once the walks are done (book_refresh.rs), a subscriber that applies all messages
-//! has every displayed order under its instrument's present name and channel. A stock locate is
-//! never reused within a session.
+//! Invariants: once the refreshes are done (book_refresh.rs), a subscriber that applies all
+//! messages has every displayed order under its instrument's present name and channel. A stock
+//! locate is never reused within a session.
 //! Limits: pauses after [`STEPS_PER_CALL`] steps; about one imbalance message per [`IMBALANCE_NS`].
 
 use super::book_refresh::{Cursor, STEPS_PER_ANNOUNCEMENT, STEPS_PER_RECORD};
@@ -98,8 +98,8 @@ impl<M: OrderMachine> Sessioned<M> {
         } else if let Some(nth) = feed.announcing.filter(|_| may_step) {
             self.announce_nth(nth, sink);
             STEPS_PER_ANNOUNCEMENT
-        } else if let Some(&at) = feed.walks.front().filter(|_| may_step) {
-            self.walk(at as usize, sink);
+        } else if let Some(&at) = feed.refreshes.front().filter(|_| may_step) {
+            self.refresh(at as usize, sink);
             1
         } else if let Some(symbol) = feed.changed.pop_front() {
             self.compare(symbol, sink);
@@ -155,7 +155,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     #[cold]
     pub(super) fn has_expired(&self, symbol: SymbolId) -> bool {
-        self.register.listing(symbol) == Listing::Delisted
+        self.reference_data.listing(symbol) == Listing::Delisted
             && self
                 .machine
                 .symbol_state(symbol)
@@ -199,7 +199,7 @@ impl<M: OrderMachine> Sessioned<M> {
             return;
         }
         if told.name != wanted.name() || has_orders_to_end {
-            return self.feed.begin_walk(at, Stage::Leaving);
+            return self.feed.begin_refresh(at, Stage::Leaving);
         }
         self.tell_details(at, &wanted, sink);
     }
@@ -233,11 +233,12 @@ impl<M: OrderMachine> Sessioned<M> {
             Instrument { listing: Listing::Delisted, stage: Stage::Shown, ..told };
         self.tell_details(at, &wanted, sink);
         if wanted.notice.listing != Listing::Delisted {
-            self.feed.begin_walk(at, Stage::Waiting);
+            self.feed.begin_refresh(at, Stage::Waiting);
         }
     }
 
-    /// Publishes an instrument's name and state, and queues it for the walk that shows its orders.
+    /// Publishes an instrument's name and state, and queues it for the refresh that shows its
+    /// orders.
     fn announce(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
         self.wanted(symbol).iter().for_each(|wanted| self.announce_as(wanted, sink));
     }
@@ -286,12 +287,12 @@ impl<M: OrderMachine> Sessioned<M> {
         wanted.product.iter().for_each(|it| feed.send_product(address, it, sink));
         feed.send(address, Body::State(instrument.state()), sink);
         feed.mark_stale(at);
-        feed.begin_walk(at, Stage::Waiting);
+        feed.begin_refresh(at, Stage::Waiting);
     }
 
     /// Publishes the imbalance of the instrument that has waited longest, unless it is unchanged.
     fn tell_imbalance(&mut self, sink: &mut Sink<'_>) {
-        let extent = self.register.settings().unwrap_or_default().imbalances;
+        let extent = self.reference_data.settings().unwrap_or_default().imbalances;
         let (works_in_steps, feed) = (self.feed_works_in_steps(), &mut self.feed);
         let at = feed.stale.pop_front().expect("an imbalance is due") as usize;
         let symbol = feed.instruments[at].address.symbol;
@@ -399,11 +400,11 @@ impl Publisher {
         if let Some(Ok(rank)) = moved.map(|it| rank_of(&self.places, it.address.symbol)) {
             self.places[rank].1 = at;
         }
-        if self.walks.front() == Some(&at) {
+        if self.refreshes.front() == Some(&at) {
             self.cursor = Cursor::START;
         }
         let last = self.instruments.len() as u32;
-        for queue in [&mut self.stale, &mut self.walks, &mut self.withdrawn] {
+        for queue in [&mut self.stale, &mut self.refreshes, &mut self.withdrawn] {
             queue.retain(|place| *place != at);
             queue.iter_mut().filter(|place| **place == last).for_each(|place| *place = at);
         }

@@ -9,10 +9,10 @@ use gavel_types::limits::NOTE_BYTES_MAX;
 use gavel_types::{
     Account, AccountRange, Asset, BustEntry, BustSide, CalendarId, Command, DefineSymbol, Fees,
     FirmEntry, FirmId, FixEntry, InstrumentEntry, KeyEntry, KillScope, OperatorAction,
-    OperatorCommand, Price, Product, ROW_BYTES, Ranges, Reprice, RiskLimits, ScopedLimits,
-    SessionControl, SessionUuid, SetBands, SetPhase, SetPosition, SettingsEntry, SharesEntry,
-    Split, SymbolId, Table, TickTable, TradeFunds, TradingPhase, TrdMatchId, Turn, VenueCommand,
-    VenueStep,
+    OperatorCommand, Price, Product, QuotaEntry, ROW_BYTES, Ranges, Reprice, RiskLimits,
+    ScopedLimits, SessionControl, SessionUuid, SetBands, SetPhase, SetPosition, SettingsEntry,
+    Split, SymbolId, Table, TickTable, TradeFunds, TradingPhase, Transition, TrdMatchId,
+    VenueCommand, VenueStep,
 };
 use zerocopy::IntoBytes;
 
@@ -77,18 +77,19 @@ impl Draft {
         self.put(Table::Calendar, calendar.0.into(), &[text.as_bytes()])
     }
 
-    /// Replaces a calendar's turns. Past turns do not fire, but [`Draft::align`] reads them.
-    pub fn schedule(&mut self, calendar: CalendarId, turns: &[Turn]) -> &mut Self {
-        self.put(Table::Schedule, calendar.0.into(), &[turns.as_bytes()])
+    /// Replaces a calendar's transitions. Past transitions do not fire, but [`Draft::align`] reads
+    /// them.
+    pub fn schedule(&mut self, calendar: CalendarId, transitions: &[Transition]) -> &mut Self {
+        self.put(Table::Schedule, calendar.0.into(), &[transitions.as_bytes()])
     }
 
     pub fn firm(&mut self, firm: FirmId, entry: &FirmEntry) -> &mut Self {
         self.put(Table::Firm, firm.0.into(), &[entry.as_bytes()])
     }
 
-    /// Replaces the shares that are set for a firm.
-    pub fn shares(&mut self, firm: FirmId, entry: &SharesEntry) -> &mut Self {
-        if *entry == SharesEntry::default() {
+    /// Replaces the quotas that are set for a firm.
+    pub fn quotas(&mut self, firm: FirmId, entry: &QuotaEntry) -> &mut Self {
+        if *entry == QuotaEntry::default() {
             return self.remove(Table::Shares, firm.0.into());
         }
         self.put(Table::Shares, firm.0.into(), &[entry.as_bytes()])
@@ -129,7 +130,8 @@ impl Draft {
         self.put(Table::Fix, fix_id, &[entry.as_bytes(), text.as_bytes()])
     }
 
-    /// Replaces a FIX session's rights, and keeps its text. This works in a full register too.
+    /// Replaces a FIX session's rights, and keeps its text. This works in a full reference data
+    /// too.
     pub fn fix_rights(&mut self, fix_id: u64, entry: &FixEntry) -> &mut Self {
         let step = VenueCommand::new(VenueStep::Revise, fix_id, entry.as_bytes());
         self.steps.push(VenueCommand { table: Table::Fix.code(), ..step });
@@ -180,13 +182,14 @@ impl Draft {
     }
 
     /// Cancels some of the orders that such a [`Draft::specify`] would.
-    pub fn sift(&mut self, asked: &DefineSymbol, product: &Product) -> &mut Self {
+    pub fn pre_cancel(&mut self, asked: &DefineSymbol, product: &Product) -> &mut Self {
         self.specify(asked, product, true);
         self.steps.last_mut().expect("it was just added").step = VenueStep::Sift;
         self
     }
 
-    /// Makes a draft of one sift the sequel of another. The audit trail then notes only the first.
+    /// Makes a draft of one pre-cancel the sequel of another. The audit trail then notes only the
+    /// first.
     #[must_use]
     pub fn sequel(mut self) -> Self {
         self.steps.iter_mut().filter(|it| it.step == VenueStep::Sift).for_each(|it| it.part = 0);

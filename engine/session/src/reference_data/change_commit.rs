@@ -6,7 +6,7 @@
 
 use super::change_builder::ANY_REVISION;
 use super::change_validation::{ChangeRefusal, allows, amendment_of, amendment_of_row, symbol_of};
-use super::{Register, accounts_in};
+use super::{ReferenceData, accounts_in};
 use crate::sessions::report_numbering::Numbering;
 use crate::sessions::timers::Pause;
 use crate::{Sessioned, feed};
@@ -32,7 +32,7 @@ pub struct ChangeReceipt {
     pub cancelled: u32,
     /// False while later records must still finish the change's work, and add to `cancelled`.
     pub is_finished: bool,
-    /// The register's revision after the Commit.
+    /// The reference data's revision after the Commit.
     pub revision: u64,
 }
 
@@ -96,7 +96,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// `cancelled` includes the orders that they ended.
     #[must_use]
     pub fn change_receipt(&self) -> Option<ChangeReceipt> {
-        let receipt = self.register.receipt?;
+        let receipt = self.reference_data.receipt?;
         let later = if receipt.outcome.is_ok() { self.machine.ended_later() } else { Some(0) };
         let cancelled = receipt.cancelled + later.unwrap_or(0);
         Some(ChangeReceipt { cancelled, is_finished: later.is_some(), ..receipt })
@@ -104,7 +104,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Drops a change that has no Commit yet.
     pub(crate) fn drop_staged(&mut self) {
-        self.register.staged.begin(0);
+        self.reference_data.staged.begin(0);
     }
 
     /// Applies a Venue record. Called again after each pause.
@@ -115,13 +115,13 @@ impl<M: OrderMachine> Sessioned<M> {
         step: &VenueCommand,
         out: &mut impl Outbox,
     ) -> StepResult {
-        if !self.has_register() {
+        if !self.has_reference_data() {
             return StepResult::Done;
         }
         match step.step {
-            VenueStep::Begin => self.register.staged.begin(step.id),
+            VenueStep::Begin => self.reference_data.staged.begin(step.id),
             VenueStep::Commit => return self.commit(record, step, out),
-            _ => self.register.staged.add(step),
+            _ => self.reference_data.staged.add(step),
         }
         StepResult::Done
     }
@@ -134,7 +134,7 @@ impl<M: OrderMachine> Sessioned<M> {
     ) -> StepResult {
         let stamp = record.stamp;
         let mut applying = match self
-            .register
+            .reference_data
             .staged
             .applying
             .map_or_else(|| self.admit_change(stamp, commit), Ok)
@@ -160,7 +160,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 break;
             }
         }
-        (self.register.staged.applying, self.pause) = (Some(applying), Some(pause));
+        (self.reference_data.staged.applying, self.pause) = (Some(applying), Some(pause));
         StepResult::Paused
     }
 
@@ -170,7 +170,7 @@ impl<M: OrderMachine> Sessioned<M> {
         commit: &VenueCommand,
     ) -> Result<Applying, ChangeRefusal> {
         let (staged, [revision, steps]) =
-            (&self.register.staged, commit.read::<[u64; 2]>().unwrap_or_default());
+            (&self.reference_data.staged, commit.read::<[u64; 2]>().unwrap_or_default());
         if (staged.request_id, staged.logged) != (commit.id, steps) {
             return Err(ChangeRefusal::Incomplete);
         }
@@ -187,11 +187,11 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// True if the staged change, which was made for `revision`, must be drafted again.
     fn is_outdated(&self, revision: u64) -> bool {
-        let (register, last) = (&self.register, self.register.revision());
+        let (reference_data, last) = (&self.reference_data, self.reference_data.revision());
         let is_spared = || {
             self.has(Feature::Revisions)
                 && revision < last
-                && !register.revisions.outdate(revision, &register.staged.steps)
+                && !reference_data.revisions.outdate(revision, &reference_data.staged.steps)
         };
         revision != ANY_REVISION && revision != last && !is_spared()
     }
@@ -202,7 +202,7 @@ impl<M: OrderMachine> Sessioned<M> {
             .read::<[u64; 3]>()
             .map(|[.., author]| author)
             .filter(|_| self.has(Feature::Revisions));
-        let Register { trail, staged, revisions, .. } = &mut self.register;
+        let ReferenceData { trail, staged, revisions, .. } = &mut self.reference_data;
         if staged.steps.last().is_some_and(|it| (it.step, it.part) == (VenueStep::Sift, 0)) {
             return;
         }
@@ -219,42 +219,44 @@ impl<M: OrderMachine> Sessioned<M> {
         commit: &VenueCommand,
         outcome: Result<u32, ChangeRefusal>,
     ) -> StepResult {
-        self.register.receipt = Some(ChangeReceipt {
+        self.reference_data.receipt = Some(ChangeReceipt {
             request_id: commit.id,
             stamp,
             outcome: outcome.map(drop),
             cancelled: outcome.unwrap_or(0),
             is_finished: false,
-            revision: self.register.revision(),
+            revision: self.reference_data.revision(),
         });
         self.drop_staged();
         StepResult::Done
     }
 
-    /// Updates what is derived from the register: shares, sessions' rights, the next turn.
+    /// Updates what is derived from the reference data: quotas, sessions' rights, the next
+    /// transition.
     fn after_change(&mut self, stamp: Stamp) {
-        let changes =
-            |table: Table| self.register.staged.steps.iter().any(|it| it.table == table.code());
-        let (of_keys, of_turns) = (
+        let changes = |table: Table| {
+            self.reference_data.staged.steps.iter().any(|it| it.table == table.code())
+        };
+        let (of_keys, of_transitions) = (
             [Table::Key, Table::Fix, Table::Firm, Table::Range, Table::Accounts, Table::Settings]
                 .into_iter()
                 .any(changes),
             changes(Table::Schedule),
         );
-        let of_shares = [Table::Firm, Table::Settings, Table::Shares].into_iter().any(changes);
+        let of_quotas = [Table::Firm, Table::Settings, Table::Shares].into_iter().any(changes);
         if changes(Table::Firm) {
-            self.register.count_firms();
+            self.reference_data.count_firms();
         }
-        if of_shares {
-            self.take_shares();
+        if of_quotas {
+            self.set_firm_quotas();
         }
         self.give_back(stamp);
         if of_keys {
             self.review_sessions();
             self.release_removed_sessions(stamp);
         }
-        if of_turns {
-            self.turns.go_on(&self.register, stamp.time);
+        if of_transitions {
+            self.transitions.go_on(&self.reference_data, stamp.time);
         }
     }
 
@@ -265,7 +267,7 @@ impl<M: OrderMachine> Sessioned<M> {
         applying: &mut Applying,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let step = self.register.staged.steps.get(applying.next).copied();
+        let step = self.reference_data.staged.steps.get(applying.next).copied();
         let symbol = step.as_ref().and_then(|step| {
             symbol_of(step)
                 .or((step.table == Table::Instrument.code()).then_some(SymbolId(step.id as u32)))
@@ -288,11 +290,11 @@ impl<M: OrderMachine> Sessioned<M> {
             applying.parts = done;
             return progress;
         }
-        let amendment = amendment_of(&step, &self.register.staged.steps[..applying.next]);
+        let amendment = amendment_of(&step, &self.reference_data.staged.steps[..applying.next]);
         applying.next += 1;
         match (step.step, amendment) {
             (_, Some(Amendment::Phase(asked)))
-                if !allows(self.register.listing(asked.symbol), asked.phase) => {}
+                if !allows(self.reference_data.listing(asked.symbol), asked.phase) => {}
             (_, Some(amendment @ Amendment::Control(command))) => {
                 self.note_control(&command, out);
                 return self.amend(stamp, &amendment, out);
@@ -302,7 +304,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 return self.align(stamp, SymbolId(step.id as u32), step.part == 1, out);
             }
             (VenueStep::Bust, None) => self.bust(stamp, TrdMatchId(step.id), out),
-            (VenueStep::Revise, None) => self.register.rows.revise(Table::Fix, &step),
+            (VenueStep::Revise, None) => self.reference_data.rows.revise(Table::Fix, &step),
             (VenueStep::SessionControl, None) => {
                 let control = step.read();
                 return control
@@ -355,31 +357,34 @@ impl<M: OrderMachine> Sessioned<M> {
     fn store(&mut self, stamp: Stamp, row: &VenueCommand) {
         let Some(table) = Table::from_code(row.table) else { return };
         let (rows_max, reuses_slots) = (self.rows_max(), self.has(Feature::SlotReuse));
-        let (firm, Self { machine, register, .. }) = (FirmId(row.id as u32), self);
+        let (firm, Self { machine, reference_data, .. }) = (FirmId(row.id as u32), self);
         let mut amend = |amendment| {
             let progress = machine.amend(stamp, &amendment, &mut Discard);
             assert!(progress == StepResult::Done, "a firm's entries change no order");
         };
         if row.part == 0 {
-            let former = register.rows.entry(table, row.id).filter(|_| table == Table::Accounts);
-            let has_left = reuses_slots && register.firm(firm).is_some_and(|it| it.has_left);
+            let former =
+                reference_data.rows.entry(table, row.id).filter(|_| table == Table::Accounts);
+            let has_left = reuses_slots && reference_data.firm(firm).is_some_and(|it| it.has_left);
             for account in former.flat_map(accounts_in) {
                 amend(Amendment::Disown(account, firm));
                 has_left.then(|| amend(Amendment::Close(AccountRange::only(account))));
             }
             if table == Table::Range && has_left {
-                register.range(firm).map(Amendment::Close).into_iter().for_each(&mut amend);
+                reference_data.range(firm).map(Amendment::Close).into_iter().for_each(&mut amend);
             }
-            register.rows.remove(table, row.id);
+            reference_data.rows.remove(table, row.id);
         }
-        let is_stored = row.step == VenueStep::Put && register.rows.append(table, row, rows_max);
+        let is_stored =
+            row.step == VenueStep::Put && reference_data.rows.append(table, row, rows_max);
         match table {
             Table::Accounts if is_stored => {
                 accounts_in(row).for_each(|it| amend(Amendment::Own(it, firm)))
             }
             Table::Firm => {
-                let stp =
-                    register.firm(firm).map_or(StpInstruction::Default, |it: FirmEntry| it.stp);
+                let stp = reference_data
+                    .firm(firm)
+                    .map_or(StpInstruction::Default, |it: FirmEntry| it.stp);
                 amend(Amendment::Firm(firm, stp));
             }
             _ => amendment_of_row(row).into_iter().for_each(amend),

@@ -4,12 +4,12 @@
 //! Invariants: checking changes nothing. A dry run and a Commit apply the same checks.
 
 use super::removals::kept_by;
-use super::{accounts_in, gathered, turns_in};
+use super::{accounts_in, gathered, transitions_in};
 use crate::Sessioned;
 use crate::symbol_move::MoveState;
 use gavel_contract::{Additions, Amendment, OrderMachine};
 use gavel_types::limits::{
-    CALENDARS_MAX, CHANGE_STEPS_MAX, FIRMS_MAX, REGISTER_ROWS_MAX, STOP_ROWS_MAX,
+    CALENDARS_MAX, CHANGE_STEPS_MAX, EMERGENCY_ROWS_MAX, FIRMS_MAX, REFERENCE_DATA_ROWS_MAX,
 };
 use gavel_types::{
     Account, AccountRange, Asset, BustEntry, BustSide, DefineSymbol, Feature, FirmEntry, FirmId,
@@ -27,9 +27,9 @@ pub enum ChangeRefusal {
     Incomplete,
     /// The change has more than [`CHANGE_STEPS_MAX`] steps.
     TooLarge,
-    /// The register would have more than [`REGISTER_ROWS_MAX`] rows, or the further rows that are
-    /// reserved for emergency stops are used up.
-    RegisterFull,
+    /// The reference data would have more than [`REFERENCE_DATA_ROWS_MAX`] rows, or the further
+    /// rows that are reserved for emergency stops are used up.
+    ReferenceDataFull,
     /// A step is malformed, or its id is out of range.
     Invalid { step: VenueStep, id: u64 },
     /// The inner machine refuses a step. `id` is its symbol, account, session slot or firm.
@@ -48,8 +48,9 @@ struct Tally<'a> {
     additions: Additions,
     /// Rows added, less those removed.
     rows: i64,
-    /// How many of `rows` belong to emergency stops, which may use the register's reserved rows.
-    stop_rows: i64,
+    /// How many of `rows` belong to emergency stops, which may use the reference data's reserved
+    /// rows.
+    emergency_rows: i64,
     previous: Option<&'a VenueCommand>,
     /// The symbol and the listing of the last instrument entry among the steps.
     listing: Option<(SymbolId, Listing)>,
@@ -73,7 +74,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 VenueStep::Revise => {
                     let is_fix = self.has(Feature::Revocation)
                         && (step.table, step.part) == (Table::Fix.code(), 0);
-                    let is_known = self.register.rows.first(Table::Fix, step.id).is_some();
+                    let is_known = self.reference_data.rows.first(Table::Fix, step.id).is_some();
                     (is_fix && is_known && is_valid(step)).then_some(()).ok_or(invalid(step))?;
                 }
                 VenueStep::SessionControl
@@ -91,9 +92,9 @@ impl<M: OrderMachine> Sessioned<M> {
             }
             tally.previous = Some(step);
         }
-        let rows = self.register.rows.len() as i64 + tally.rows;
-        match tally.rows > tally.stop_rows && rows > REGISTER_ROWS_MAX as i64 {
-            true => Err(ChangeRefusal::RegisterFull),
+        let rows = self.reference_data.rows.len() as i64 + tally.rows;
+        match tally.rows > tally.emergency_rows && rows > REFERENCE_DATA_ROWS_MAX as i64 {
+            true => Err(ChangeRefusal::ReferenceDataFull),
             false => Ok(()),
         }
     }
@@ -127,13 +128,13 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Most rows of the register, including any that the rules reserve for emergency stops.
+    /// Most rows of the reference data, including any that the rules reserve for emergency stops.
     pub(super) fn rows_max(&self) -> usize {
-        let reserve = if self.has(Feature::EmergencyControls) { STOP_ROWS_MAX } else { 0 };
-        if M::HAS_VENUE { REGISTER_ROWS_MAX + reserve } else { 0 }
+        let reserve = if self.has(Feature::EmergencyControls) { EMERGENCY_ROWS_MAX } else { 0 };
+        if M::HAS_VENUE { REFERENCE_DATA_ROWS_MAX + reserve } else { 0 }
     }
 
-    /// True for an emergency stop's row: a bust, a firm's shares, a suspension or a delisting.
+    /// True for an emergency stop's row: a bust, a firm's quotas, a suspension or a delisting.
     fn is_stop(&self, table: Table, row: &VenueCommand) -> bool {
         let stops = |entry: InstrumentEntry| {
             entry.listing != Listing::Listed
@@ -148,7 +149,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let table = Table::from_code(row.table)
             .filter(|it| *it < Table::Shares || self.has(Feature::Quotas));
         let table = table.ok_or(invalid(row))?;
-        let (rows, is_put) = (&self.register.rows, row.step == VenueStep::Put);
+        let (rows, is_put) = (&self.reference_data.rows, row.step == VenueStep::Put);
         let follows = tally.previous.is_some_and(|it| {
             (it.step, it.table, it.id) == (row.step, row.table, row.id)
                 && it.part.checked_add(1) == Some(row.part)
@@ -168,9 +169,9 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         let added = i64::from(is_put) - former().len() as i64;
         tally.rows += added;
-        tally.stop_rows += if self.is_stop(table, row) { added } else { 0 };
+        tally.emergency_rows += if self.is_stop(table, row) { added } else { 0 };
         if rows.len() as i64 + tally.rows > self.rows_max() as i64 {
-            return Err(ChangeRefusal::RegisterFull);
+            return Err(ChangeRefusal::ReferenceDataFull);
         }
         if table == Table::Instrument {
             let listing = row.read::<InstrumentEntry>().map_or(Listing::Listed, |it| it.listing);
@@ -206,7 +207,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let amendment = amendment_of(step, before).ok_or(invalid(step))?;
         if let Amendment::Phase(asked) = amendment {
             let stored = tally.listing.filter(|(symbol, _)| *symbol == asked.symbol);
-            let listing = stored.map_or_else(|| self.register.listing(asked.symbol), |it| it.1);
+            let listing =
+                stored.map_or_else(|| self.reference_data.listing(asked.symbol), |it| it.1);
             if !allows(listing, asked.phase) {
                 return Err(ChangeRefusal::NotListed(asked.symbol));
             }
@@ -259,7 +261,7 @@ pub(super) fn amendment_of(step: &VenueCommand, before: &[VenueCommand]) -> Opti
             product: product_of(step, before)?,
             cancels: step.part == 1,
         },
-        VenueStep::Sift => Amendment::Sift(step.read()?, product_of(step, before)?),
+        VenueStep::Sift => Amendment::PreCancel(step.read()?, product_of(step, before)?),
         VenueStep::Limit => Amendment::Limit(step.read()?),
         VenueStep::Position => Amendment::Position(step.read()?),
         VenueStep::Split => Amendment::Split(step.read()?),
@@ -328,9 +330,9 @@ pub(super) fn is_valid(row: &VenueCommand) -> bool {
         }
         (Table::Calendar, _) => is_up_to(CALENDARS_MAX),
         (Table::Schedule, _) => {
-            let mut turns = turns_in(row);
+            let mut transitions = transitions_in(row);
             is_up_to(CALENDARS_MAX)
-                && turns.all(|it| it.is_some_and(|it| it.phase != TradingPhase::Halt))
+                && transitions.all(|it| it.is_some_and(|it| it.phase != TradingPhase::Halt))
         }
         (Table::Firm, 0) => is_up_to(FIRMS_MAX) && row.read::<FirmEntry>().is_some(),
         (Table::Accounts, _) | (Table::Shares | Table::Fees, 0) => is_up_to(FIRMS_MAX),

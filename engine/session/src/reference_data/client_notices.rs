@@ -68,7 +68,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Tells sessions of the instruments and balances that a record has changed.
     #[inline(never)]
     pub(crate) fn tell_all(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
-        let has_listeners = !self.teller.listeners.is_empty();
+        let has_listeners = !self.balance_notifier.listeners.is_empty();
         self.notices.may_have_audience = self.notices.may_have_subscribers || has_listeners;
         match self.tell(stamp, out) {
             StepResult::Done if has_listeners => self.tell_balances(stamp, out),
@@ -184,11 +184,12 @@ impl<M: OrderMachine> Sessioned<M> {
         self.notice_at(symbol, &mut 0)
     }
 
-    /// As [`Self::instrument_notice`]. `guess` is the entry's likely position in the register.
+    /// As [`Self::instrument_notice`]. `guess` is the entry's likely position in the reference
+    /// data.
     fn notice_at(&self, symbol: SymbolId, guess: &mut usize) -> Option<InstrumentNotice> {
         use crate::symbol_move::MoveState::{Discarded, Released};
         let state = self.machine.symbol_state(symbol)?;
-        let entry = self.register.instrument_at(symbol, guess);
+        let entry = self.reference_data.instrument_at(symbol, guess);
         let (definition, has_left) =
             (state.definition, matches!(self.move_state(symbol).0, Released | Discarded));
         let listing = entry.as_ref().map_or(Listing::Listed, |it| it.listing);
@@ -210,9 +211,9 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Applies a Bust step: corrects positions and balances, and reports to both sides.
     pub(super) fn bust(&mut self, stamp: Stamp, trade: TrdMatchId, out: &mut impl Outbox) {
-        let Some((entry, sides)) = self.register.bust(trade) else { return };
+        let Some((entry, sides)) = self.reference_data.bust(trade) else { return };
         self.tell_feed_of_bust(trade, &entry, out);
-        let funded = self.register.bust_funds(trade);
+        let funded = self.reference_data.bust_funds(trade);
         if let Some((funds, _)) = funded {
             let progress =
                 self.amend(stamp, &Amendment::Reverse(funds, sides.map(|it| it.account)), out);

@@ -1,7 +1,8 @@
 //! Closes and delists each contract when log time reaches its expiry.
 //!
-//! Invariants: no record from that time on finds it open. A calendar's turn at the same time comes
-//! first, so its closing auction trades. A symbol that is moving expires when its move has ended.
+//! Invariants: no record from that time on finds it open. A calendar's transition at the same time
+//! comes first, so its closing auction trades. A symbol that is moving expires when its move has
+//! ended.
 //! Limits: each expiry costs a pass over all symbols. A pass that finds none due changes nothing.
 
 use crate::symbol_move::MoveState;
@@ -16,7 +17,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// When an instrument that trades here expires, and its entry.
     pub(super) fn expiry_of(&self, symbol: SymbolId) -> Option<(Nanos, InstrumentEntry)> {
         let expires = Some(self.machine.symbol_state(symbol)?.expires).filter(|it| it.0 != 0)?;
-        let entry = self.register.instrument(symbol)?;
+        let entry = self.reference_data.instrument(symbol)?;
         (entry.listing != Listing::Delisted && self.move_state(symbol).0 == MoveState::Open)
             .then_some((expires, entry))
     }
@@ -24,7 +25,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Has a pass made no later than this symbol's expiry.
     pub(crate) fn await_expiry(&mut self, symbol: SymbolId) {
         if let Some((expires, _)) = self.expiry_of(symbol) {
-            self.turns.set_expiry(self.turns.expiry.min(expires));
+            self.transitions.set_expiry(self.transitions.expiry.min(expires));
         }
     }
 
@@ -32,19 +33,19 @@ impl<M: OrderMachine> Sessioned<M> {
     pub(crate) fn await_expiries(&mut self) {
         let symbols = (0..).map_while(|nth| self.machine.nth_symbol(nth));
         let first = symbols.filter_map(|it| Some(self.expiry_of(it)?.0)).min();
-        self.turns.set_expiry(first.unwrap_or(NEVER));
+        self.transitions.set_expiry(first.unwrap_or(NEVER));
     }
 
     /// Takes the next step of the pass over all symbols.
     pub(super) fn expire_next(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
-        let (nth, next) = self.turns.expiring.take().unwrap_or((0, NEVER));
+        let (nth, next) = self.transitions.expiring.take().unwrap_or((0, NEVER));
         let Some(symbol) = self.machine.nth_symbol(nth) else {
-            self.turns.set_expiry(next);
+            self.transitions.set_expiry(next);
             return StepResult::Done;
         };
         let expiry = self.expiry_of(symbol);
         let later = expiry.map(|it| it.0).filter(|expires| *expires > stamp.time);
-        self.turns.expiring = Some((nth + 1, next.min(later.unwrap_or(NEVER))));
+        self.transitions.expiring = Some((nth + 1, next.min(later.unwrap_or(NEVER))));
         let Some((_, entry)) = expiry.filter(|_| later.is_none()) else { return StepResult::Done };
         self.delist(stamp, symbol, &entry);
         self.notices.changed = Some(symbol);
@@ -57,11 +58,11 @@ impl<M: OrderMachine> Sessioned<M> {
     fn delist(&mut self, stamp: Stamp, symbol: SymbolId, entry: &InstrumentEntry) {
         let delisted = InstrumentEntry { listing: Listing::Delisted, ..*entry };
         let row = VenueCommand::new(VenueStep::Put, symbol.0.into(), delisted.as_bytes());
-        self.register.rows.revise(Table::Instrument, &row);
+        self.reference_data.rows.revise(Table::Instrument, &row);
         let words = ["Instrument ", entry.name.as_str(), " has expired, and is delisted."];
         let (mut note, bytes) = ([0; 2 * ROW_BYTES], words.into_iter().flat_map(str::bytes));
         note.iter_mut().zip(bytes.clone()).for_each(|(place, byte)| *place = byte);
-        self.register.add_note(stamp, &note[..bytes.count()]);
-        self.register.revisions.entries = self.register.revision();
+        self.reference_data.add_note(stamp, &note[..bytes.count()]);
+        self.reference_data.revisions.entries = self.reference_data.revision();
     }
 }

@@ -39,7 +39,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         let qty_scale = self.machine.symbol_state(symbol)?.definition.qty_scale;
         let present_name = || {
-            let entry = self.register.instrument(symbol);
+            let entry = self.reference_data.instrument(symbol);
             SecurityMark::of_name(&Name::cut(entry.as_ref().map_or("", |it| it.name.as_str())))
         };
         let name = mark.name_part();

@@ -1,4 +1,4 @@
-//! The venue's register: names, calendars, firms, keys, FIX sessions and busts, in the state.
+//! The venue's reference data: names, calendars, firms, keys, FIX sessions and busts, in the state.
 //!
 //! ```text
 //! Draft --records--> Begin, steps (staged), Commit --check all--> apply all --> audit entry
@@ -8,8 +8,8 @@
 //! [`ChangeReceipt`].
 //! Invariants: a change applies whole, within its Commit record, or not at all. A new leader drops
 //! a change that has no Commit yet. Nothing here allocates but the readers that return owned data.
-//! Limits: [`REGISTER_ROWS_MAX`], [`STOP_ROWS_MAX`], [`CHANGE_STEPS_MAX`], [`NOTE_BYTES_MAX`],
-//! [`AUDIT_BYTES_MAX`].
+//! Limits: [`REFERENCE_DATA_ROWS_MAX`], [`EMERGENCY_ROWS_MAX`], [`CHANGE_STEPS_MAX`],
+//! [`NOTE_BYTES_MAX`], [`AUDIT_BYTES_MAX`].
 //! Not here: time zones, files and the uniqueness of names. The node checks those before it drafts
 //! a change, and the change's revision makes sure that no other entry changed meanwhile.
 
@@ -36,8 +36,8 @@ pub use change_commit::ChangeReceipt;
 pub use change_validation::{ChangeRefusal, product_of};
 pub(crate) use client_notices::Notices;
 pub(crate) use permissions::TAG_ACCOUNT;
-pub(crate) use phase_transitions::Turns;
-pub(crate) use quotas::OrderShares;
+pub(crate) use phase_transitions::Transitions;
+pub(crate) use quotas::OrderQuotas;
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -45,13 +45,13 @@ use alloc::vec::Vec;
 use audit_trail::Trail;
 use change_commit::Staged;
 use gavel_types::limits::{
-    AUDIT_BYTES_MAX, CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REGISTER_ROWS_MAX, STOP_ROWS_MAX,
+    AUDIT_BYTES_MAX, CHANGE_STEPS_MAX, EMERGENCY_ROWS_MAX, NOTE_BYTES_MAX, REFERENCE_DATA_ROWS_MAX,
 };
 use gavel_types::{
     Account, AccountRange, Asset, AssetId, BustEntry, BustSide, CalendarId, Fees, FirmEntry,
-    FirmId, FixEntry, Index, InstrumentEntry, KeyEntry, Listing, Nanos, ROW_BYTES, SessionUuid,
-    SettingsEntry, Share, SharesEntry, Sharing, Stamp, SymbolId, Table, TickTable, TradeFunds,
-    TradingDay, TrdMatchId, Turn, VenueCommand,
+    FirmId, FixEntry, Index, InstrumentEntry, KeyEntry, Listing, Nanos, Quota, QuotaEntry,
+    ROW_BYTES, SessionUuid, SettingsEntry, Sharing, Stamp, SymbolId, Table, TickTable, TradeFunds,
+    TradingDay, Transition, TrdMatchId, VenueCommand,
 };
 use revisions::Revisions;
 use rows::Rows;
@@ -59,7 +59,7 @@ use zerocopy::{FromBytes, IntoBytes, TryFromBytes};
 
 /// The entries in force, the audit trail, and the change that is being logged.
 #[derive(Debug)]
-pub struct Register {
+pub struct ReferenceData {
     rows: Rows,
     trail: Trail,
     staged: Staged,
@@ -71,12 +71,12 @@ pub struct Register {
     receipt: Option<ChangeReceipt>,
 }
 
-impl Register {
-    /// An empty register; without `has_room`, one that stays empty and takes no memory.
+impl ReferenceData {
+    /// An empty reference data; without `has_room`, one that stays empty and takes no memory.
     pub(crate) fn new(has_room: bool) -> Self {
         let room = |most: usize| if has_room { most } else { 0 };
         Self {
-            rows: Rows::new(room(REGISTER_ROWS_MAX + STOP_ROWS_MAX)),
+            rows: Rows::new(room(REFERENCE_DATA_ROWS_MAX + EMERGENCY_ROWS_MAX)),
             trail: Trail::new(room(AUDIT_BYTES_MAX)),
             staged: Staged::new(room(CHANGE_STEPS_MAX), room(NOTE_BYTES_MAX)),
             revisions: Box::new(Revisions::at(0)),
@@ -86,10 +86,10 @@ impl Register {
         }
     }
 
-    /// An empty register with the room that [`Self::copy_entries`] needs.
+    /// An empty reference data with the room that [`Self::copy_entries`] needs.
     #[must_use]
     pub fn for_copy() -> Self {
-        let mut rows = Rows::new(REGISTER_ROWS_MAX + STOP_ROWS_MAX);
+        let mut rows = Rows::new(REFERENCE_DATA_ROWS_MAX + EMERGENCY_ROWS_MAX);
         rows.touch();
         Self { rows, ..Self::new(false) }
     }
@@ -200,21 +200,22 @@ impl Register {
         text(self.rows.entry(Table::Calendar, calendar.0.into()))
     }
 
-    /// A calendar's turns, ascending.
-    pub fn schedule(&self, calendar: CalendarId) -> impl Iterator<Item = Turn> + '_ {
-        self.rows.entry(Table::Schedule, calendar.0.into()).flat_map(turns_in).flatten()
+    /// A calendar's transitions, ascending.
+    pub fn schedule(&self, calendar: CalendarId) -> impl Iterator<Item = Transition> + '_ {
+        self.rows.entry(Table::Schedule, calendar.0.into()).flat_map(transitions_in).flatten()
     }
 
-    /// A calendar's last turn up to `now`.
+    /// A calendar's last transition up to `now`.
     #[must_use]
-    pub fn turn_at(&self, calendar: CalendarId, now: Nanos) -> Option<Turn> {
-        self.schedule(calendar).take_while(|turn| turn.at() <= now).last()
+    pub fn transition_at(&self, calendar: CalendarId, now: Nanos) -> Option<Transition> {
+        self.schedule(calendar).take_while(|transition| transition.at() <= now).last()
     }
 
-    /// The trading day of a calendar's last turn up to `now`; without such a turn, the date in UTC.
+    /// The trading day of a calendar's last transition up to `now`; without such a transition, the
+    /// date in UTC.
     #[must_use]
     pub fn trading_day(&self, calendar: CalendarId, now: Nanos) -> TradingDay {
-        self.turn_at(calendar, now).map_or(TradingDay::utc(now), |turn| turn.day)
+        self.transition_at(calendar, now).map_or(TradingDay::utc(now), |transition| transition.day)
     }
 
     #[must_use]
@@ -222,21 +223,21 @@ impl Register {
         self.first(Table::Firm, firm.0.into())
     }
 
-    /// The shares that are set for a firm.
+    /// The quotas that are set for a firm.
     #[must_use]
-    pub fn shares(&self, firm: FirmId) -> SharesEntry {
+    pub fn quotas(&self, firm: FirmId) -> QuotaEntry {
         self.first(Table::Shares, firm.0.into()).unwrap_or_default()
     }
 
-    /// True if a firm gets the default share of each table for which it has no share of its own.
+    /// True if a firm gets the default quota of each table for which it has no quota of its own.
     #[must_use]
-    pub fn has_default_shares(&self) -> bool {
+    pub fn has_default_quotas(&self) -> bool {
         self.active_firms > 1 && self.settings().is_some_and(|it| it.sharing == Sharing::On)
     }
 
-    /// A firm's share of one shared table. `set` reads that table's field of a [`SharesEntry`].
-    pub(crate) fn share(&self, firm: FirmId, set: fn(&SharesEntry) -> u32) -> Share {
-        Share::of(set(&self.shares(firm)), firm != FirmId::NONE && self.has_default_shares())
+    /// A firm's quota of one shared table. `set` reads that table's field of a [`QuotaEntry`].
+    pub(crate) fn quota(&self, firm: FirmId, set: fn(&QuotaEntry) -> u32) -> Quota {
+        Quota::of(set(&self.quotas(firm)), firm != FirmId::NONE && self.has_default_quotas())
     }
 
     /// Recomputes `has_firms` and `active_firms` from the firms' entries.
@@ -286,7 +287,7 @@ impl Register {
         text(self.rows.entry(Table::Key, key_id).skip(1))
     }
 
-    /// The register's entry of the FIX session that a binary session carries.
+    /// The reference data's entry of the FIX session that a binary session carries.
     #[must_use]
     pub fn fix_session(&self, session: &SessionUuid) -> Option<FixEntry> {
         self.first(Table::Fix, session.fix_id()?)
@@ -338,8 +339,9 @@ fn accounts_in(row: &VenueCommand) -> impl Iterator<Item = Account> + '_ {
     words.flat_map(Account::read_from_bytes).filter(|account| *account != Account(0))
 }
 
-/// The turns of a row, without its padding; `None` for an invalid one.
-fn turns_in(row: &VenueCommand) -> impl Iterator<Item = Option<Turn>> + '_ {
-    let used = row.payload.chunks_exact(size_of::<Turn>()).filter(|it| it.iter().any(|b| *b != 0));
-    used.map(|bytes| Turn::try_read_from_bytes(bytes).ok())
+/// The transitions of a row, without its padding; `None` for an invalid one.
+fn transitions_in(row: &VenueCommand) -> impl Iterator<Item = Option<Transition>> + '_ {
+    let used =
+        row.payload.chunks_exact(size_of::<Transition>()).filter(|it| it.iter().any(|b| *b != 0));
+    used.map(|bytes| Transition::try_read_from_bytes(bytes).ok())
 }

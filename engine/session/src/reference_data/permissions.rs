@@ -1,4 +1,5 @@
-//! Who may do what under the register: keys and their roles, firms and their accounts, listings.
+//! Who may do what under the reference data: keys and their roles, firms and their accounts,
+//! listings.
 //!
 //! Inputs -> outputs: a session's key and its request -> the request goes on, or a refusal.
 //! Invariants: a key of a firm trades only for that firm's accounts. A revoked key trades no more
@@ -77,13 +78,15 @@ impl<M: OrderMachine> Sessioned<M> {
         key_id: u64,
         role: KeyRole,
     ) -> Option<KeyRole> {
-        let key = self.register.key(key_id);
+        let key = self.reference_data.key(key_id);
         let role = match key {
             Some(key) => (!key.is_revoked).then_some(key.role),
-            None => (!self.register.settings().is_some_and(|it| it.requires_keys)).then_some(role),
+            None => {
+                (!self.reference_data.settings().is_some_and(|it| it.requires_keys)).then_some(role)
+            }
         }?;
         let is_gateway = key.is_some_and(|key| key.is_gateway);
-        match self.register.fix_session(session) {
+        match self.reference_data.fix_session(session) {
             Some(entry) => {
                 ((is_gateway || key_id == 0) && !entry.is_disabled).then_some(entry.role)
             }
@@ -92,19 +95,19 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// True if the id is that of a FIX session, in the register or not.
+    /// True if the id is that of a FIX session, in the reference data or not.
     pub(crate) fn is_fix(&self, session: &SessionUuid) -> bool {
-        session.fix_id().is_some() && self.has_register()
+        session.fix_id().is_some() && self.has_reference_data()
     }
 
     /// Derives the firm and the default account of the session in this slot from its FIX entry, or
     /// else from its key.
     pub(crate) fn join_firm(&mut self, slot: usize) {
         let Session { uuid, key_id, .. } = self.sessions[slot];
-        let entry = self.register.fix_session(&uuid);
+        let entry = self.reference_data.fix_session(&uuid);
         let firm = entry.map_or_else(|| self.firm_of_key(key_id), |entry| entry.firm);
-        self.order_shares.join(SessionSlot(slot as u32), firm);
-        let own = self.register.firm(firm);
+        self.order_quotas.join(SessionSlot(slot as u32), firm);
+        let own = self.reference_data.firm(firm);
         let has_left = self.has(Feature::Revocation) && own.is_some_and(|it| it.has_left);
         let session = &mut self.sessions[slot];
         (session.firm, session.is_kept) = (firm, entry.is_some() && !has_left);
@@ -114,7 +117,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     pub(crate) fn firm_of_key(&self, key_id: u64) -> FirmId {
-        self.register.key(key_id).map_or(FirmId::NONE, |key| key.firm)
+        self.reference_data.key(key_id).map_or(FirmId::NONE, |key| key.firm)
     }
 
     /// True if a key may establish a session. It may take its own sessions, and with the right to
@@ -128,16 +131,19 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Updates the firm and the role of each session that the change being committed may affect.
     /// Marks the sessions that may now have orders for another firm's accounts.
     pub(super) fn review_sessions(&mut self) {
-        let concerned = Concerned::by(&self.register.staged.steps, !self.has(Feature::Revocation));
+        let concerned =
+            Concerned::by(&self.reference_data.staged.steps, !self.has(Feature::Revocation));
         let mut regrouped = [false; FIRMS_MAX as usize + 1];
         let tables = [Table::Accounts, Table::Range].map(Table::code);
-        for step in self.register.staged.steps.iter().filter(|it| tables.contains(&it.table)) {
+        for step in self.reference_data.staged.steps.iter().filter(|it| tables.contains(&it.table))
+        {
             // Sessions without a firm trade for the accounts that no firm has.
             regrouped[0] = true;
             regrouped.get_mut(step.id as usize).into_iter().for_each(|it| *it = true);
         }
         for at in 0..self.sessions.len() {
-            let Session { uuid, key_id, role, firm, may_have_strays, .. } = self.sessions[at];
+            let Session { uuid, key_id, role, firm, may_have_foreign_orders, .. } =
+                self.sessions[at];
             if self.sessions[at].is_negotiated() && concerned.may_include(&self.sessions[at]) {
                 self.join_firm(at);
                 if !planted!(self, RevokedKeyTrades) {
@@ -148,7 +154,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 let session = &mut self.sessions[at];
                 let is_changed = (firm, role) != (session.firm, session.role)
                     || regrouped.get(firm.0 as usize) == Some(&true);
-                session.may_have_strays = (may_have_strays || is_changed)
+                session.may_have_foreign_orders = (may_have_foreign_orders || is_changed)
                     && self.machine.live_orders(SessionSlot(at as u32)) > 0;
             }
         }
@@ -190,7 +196,7 @@ impl<M: OrderMachine> Sessioned<M> {
     pub(crate) fn names_stray(&self, record: &LogRecord, replace: &ReplaceOrder) -> bool {
         let slot = record.command.session;
         let session = &self.sessions[slot.0 as usize];
-        session.may_have_strays
+        session.may_have_foreign_orders
             && !(session.firm == FirmId::NONE && session.may(Right::Steer))
             && self
                 .machine
@@ -213,9 +219,9 @@ impl<M: OrderMachine> Sessioned<M> {
     fn note_request(&mut self, LogRecord { stamp, command }: &LogRecord, body: &Body<'_>) {
         let (key_id, is_shared) =
             (self.sessions[command.session.0 as usize].key_id, self.has(Feature::Revisions));
-        self.register.trail.add_request(*stamp, key_id, command, is_shared);
+        self.reference_data.trail.add_request(*stamp, key_id, command, is_shared);
         if is_shared {
-            self.register.revisions.note_request(self.register.trail.last, body);
+            self.reference_data.revisions.note_request(self.reference_data.trail.last, body);
         }
     }
 
@@ -225,21 +231,21 @@ impl<M: OrderMachine> Sessioned<M> {
         let LogRecord { stamp, command } = record;
         if right == Right::Steer && self.has(Feature::Revisions) {
             let key_id = self.sessions[command.session.0 as usize].key_id;
-            self.register.trail.add_refused(*stamp, key_id, command);
+            self.reference_data.trail.add_refused(*stamp, key_id, command);
         }
         self.refuse(record, &refusal(command, BusinessRejectReason::NotAuthorized), out);
     }
 
     /// The revisions of the last change of anything in the venue, and of the last change of the
-    /// register's entries. Before version 5 of the rules, both are the current revision.
+    /// reference data's entries. Before version 5 of the rules, both are the current revision.
     #[must_use]
     pub fn changed_at(&self) -> (u64, u64) {
         let (Revisions { any, entries, .. }, last) =
-            (&*self.register.revisions, self.register.revision());
+            (&*self.reference_data.revisions, self.reference_data.revision());
         if self.has(Feature::Revisions) { (*any, *entries) } else { (last, last) }
     }
 
-    /// Handles the part of a query or an administrative request that concerns the register.
+    /// Handles the part of a query or an administrative request that concerns the reference data.
     /// Returns `None` if the inner machine is to answer it.
     #[cold]
     pub(crate) fn consult(
@@ -259,8 +265,10 @@ impl<M: OrderMachine> Sessioned<M> {
             _ => self.note_request(record, body),
         }
         match body {
-            Body::SetPhase(asked) if !allows(self.register.listing(asked.symbol), asked.phase) => {
-                let is_gone = self.register.listing(asked.symbol) == Listing::Delisted;
+            Body::SetPhase(asked)
+                if !allows(self.reference_data.listing(asked.symbol), asked.phase) =>
+            {
+                let is_gone = self.reference_data.listing(asked.symbol) == Listing::Delisted;
                 let report = SteeringReport {
                     request_id: asked.request_id,
                     total_affected: 0,

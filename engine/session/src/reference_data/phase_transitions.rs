@@ -1,12 +1,12 @@
-//! Calendars: moves symbols to their next phase when log time reaches a turn.
+//! Calendars: moves symbols to their next phase when log time reaches a transition.
 //!
 //! Inputs -> outputs: the time of a record -> phase changes, before that record is applied.
 //! Invariants: no order is handled in a phase that should have ended. After downtime, a day whose
 //! close was missed is closed without its auction, and the symbol goes straight to the current
 //! phase. No halt is ended.
-//! Limits: each turn costs a pass over all symbols, [`SYMBOLS_PER_CALL`] at a time.
+//! Limits: each transition costs a pass over all symbols, [`SYMBOLS_PER_CALL`] at a time.
 
-use super::Register;
+use super::ReferenceData;
 use crate::sessions::report_numbering::Numbering;
 use crate::sessions::timers::Pause;
 use crate::symbol_move::MoveState;
@@ -23,8 +23,8 @@ use gavel_types::{
 const SYMBOLS_PER_CALL: usize = 64;
 
 #[derive(Debug)]
-pub(crate) struct Turns {
-    /// The time of the first turn after `done`, or [`NEVER`].
+pub(crate) struct Transitions {
+    /// The time of the first transition after `done`, or [`NEVER`].
     due: Nanos,
     /// No contract expires before this time.
     pub(super) expiry: Nanos,
@@ -32,36 +32,37 @@ pub(crate) struct Turns {
     pub(crate) next: Nanos,
     /// In a pass for expiries: the next symbol, and the first later expiry found so far.
     pub(super) expiring: Option<(usize, Nanos)>,
-    /// All turns up to this time are applied.
+    /// All transitions up to this time are applied.
     pub(super) done: Nanos,
-    /// The time up to which turns were applied before the last pass over the symbols, and the time
-    /// of that pass. Rules before version 5 do not keep it.
+    /// The time up to which transitions were applied before the last pass over the symbols, and the
+    /// time of that pass. Rules before version 5 do not keep it.
     pub(super) last_pass: [Nanos; 2],
     /// The next step of the running pass over the symbols. Step 2n ends the trading day of the n-th
     /// symbol, and step 2n + 1 sets its new phase.
     pass: Option<usize>,
-    /// The due turns of each calendar, during a pass.
+    /// The due transitions of each calendar, during a pass.
     by_calendar: Vec<Due>,
-    /// The due turns of the symbol that the pass has reached.
+    /// The due transitions of the symbol that the pass has reached.
     of_symbol: Due,
-    /// The likely position of the next symbol's row in the register. A wrong one costs a search.
+    /// The likely position of the next symbol's row in the reference data. A wrong one costs a
+    /// search.
     next_row: usize,
 }
 
-/// The combined effect of a calendar's due turns.
+/// The combined effect of a calendar's due transitions.
 #[derive(Clone, Copy, Debug, Default)]
 struct Due {
     ends_day: bool,
     /// True if the venue was down when the day should have ended.
     is_late: bool,
-    /// The time of the last of the turns.
+    /// The time of the last of the transitions.
     last_at: Nanos,
-    /// The phase that the last due turn begins, unless that is Closed.
+    /// The phase that the last due transition begins, unless that is Closed.
     phase: Option<TradingPhase>,
     begins_day: bool,
 }
 
-impl Turns {
+impl Transitions {
     pub(crate) fn new() -> Self {
         let by_calendar = vec![Due::default(); CALENDARS_MAX as usize + 1];
         Self {
@@ -78,10 +79,11 @@ impl Turns {
         }
     }
 
-    /// Marks all turns up to the time `done` as applied, and finds when the next is due.
-    pub(super) fn go_on(&mut self, register: &Register, done: Nanos) {
-        let turns = calendars(register).flat_map(|calendar| register.schedule(calendar));
-        let due = turns.map(|turn| turn.at()).filter(|at| *at > done).min();
+    /// Marks all transitions up to the time `done` as applied, and finds when the next is due.
+    pub(super) fn go_on(&mut self, reference_data: &ReferenceData, done: Nanos) {
+        let transitions =
+            calendars(reference_data).flat_map(|calendar| reference_data.schedule(calendar));
+        let due = transitions.map(|transition| transition.at()).filter(|at| *at > done).min();
         (self.done, self.due, self.pass) = (done, due.unwrap_or(NEVER), None);
         self.set_expiry(self.expiry);
     }
@@ -90,43 +92,53 @@ impl Turns {
         (self.expiry, self.next) = (expiry, self.due.min(expiry));
     }
 
-    fn sum_up(&mut self, register: &Register, now: Nanos) {
+    fn sum_up(&mut self, reference_data: &ReferenceData, now: Nanos) {
         self.by_calendar.fill(Due::default());
-        for calendar in calendars(register) {
+        for calendar in calendars(reference_data) {
             let due = &mut self.by_calendar[calendar.0 as usize];
-            for turn in
-                register.schedule(calendar).filter(|it| self.done < it.at() && it.at() <= now)
+            for transition in
+                reference_data.schedule(calendar).filter(|it| self.done < it.at() && it.at() <= now)
             {
-                *due = match turn.phase {
+                *due = match transition.phase {
                     TradingPhase::Closed => Due { ends_day: true, ..Due::default() },
                     phase => Due {
                         phase: Some(phase),
-                        begins_day: due.begins_day || turn.begins_day,
+                        begins_day: due.begins_day || transition.begins_day,
                         ..*due
                     },
                 };
-                due.last_at = turn.at();
+                due.last_at = transition.at();
             }
-            due.is_late = due.ends_day && closes_late(register, calendar, [self.done, now]);
+            due.is_late = due.ends_day && closes_late(reference_data, calendar, [self.done, now]);
         }
     }
 }
 
-/// True if a calendar's first close after `done` is long past at `now`, or a later turn is due.
-fn closes_late(register: &Register, calendar: CalendarId, [done, now]: [Nanos; 2]) -> bool {
-    let mut due = register.schedule(calendar).filter(|it| done < it.at() && it.at() <= now);
+/// True if a calendar's first close after `done` is long past at `now`, or a later transition is
+/// due.
+fn closes_late(
+    reference_data: &ReferenceData,
+    calendar: CalendarId,
+    [done, now]: [Nanos; 2],
+) -> bool {
+    let mut due = reference_data.schedule(calendar).filter(|it| done < it.at() && it.at() <= now);
     let Some(close) = due.find(|it| it.phase == TradingPhase::Closed) else { return false };
     now.since(close.at()) > AUCTION_DELAY_NS_MAX || due.any(|it| it.at() > close.at())
 }
 
-fn calendars(register: &Register) -> impl Iterator<Item = CalendarId> + '_ {
-    register.ids(Table::Schedule).map(|id| CalendarId(id as u32))
+fn calendars(reference_data: &ReferenceData) -> impl Iterator<Item = CalendarId> + '_ {
+    reference_data.ids(Table::Schedule).map(|id| CalendarId(id as u32))
 }
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// Applies the due turns and expiries, and then the record. Called again after each pause.
+    /// Applies the due transitions and expiries, and then the record. Called again after each
+    /// pause.
     #[cold]
-    pub(crate) fn turn_then(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+    pub(crate) fn transition_then(
+        &mut self,
+        record: &LogRecord,
+        out: &mut impl Outbox,
+    ) -> StepResult {
         self.note_break(record);
         let stamp = record.stamp;
         let mut is_inside = false;
@@ -134,11 +146,11 @@ impl<M: OrderMachine> Sessioned<M> {
             if self.tell(stamp, out) == StepResult::Paused || out.free() < BURST {
                 break;
             }
-            if self.turns.next > stamp.time {
+            if self.transitions.next > stamp.time {
                 return self.dispatch(record, out);
             }
-            let progress = match self.turns.due <= stamp.time {
-                true => self.turn_next(stamp, out),
+            let progress = match self.transitions.due <= stamp.time {
+                true => self.transition_next(stamp, out),
                 false => self.expire_next(stamp, out),
             };
             is_inside = progress == StepResult::Paused;
@@ -151,40 +163,41 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// Takes the next step of the pass over all symbols. The first expires the due orders.
-    fn turn_next(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
-        let Some(step) = self.turns.pass else {
-            self.turns.sum_up(&self.register, stamp.time);
-            self.turns.pass = Some(0);
+    fn transition_next(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
+        let Some(step) = self.transitions.pass else {
+            self.transitions.sum_up(&self.reference_data, stamp.time);
+            self.transitions.pass = Some(0);
             if self.has(Feature::SafePhaseChanges) {
-                self.turns.last_pass = [self.turns.done, stamp.time];
+                self.transitions.last_pass = [self.transitions.done, stamp.time];
             }
             return self.machine.advance(stamp, &mut Numbering::new(out, &mut self.sessions));
         };
         let Some(symbol) = self.machine.nth_symbol(step / 2) else {
-            self.turns.go_on(&self.register, stamp.time);
+            self.transitions.go_on(&self.reference_data, stamp.time);
             return StepResult::Done;
         };
-        self.turns.pass = Some(step + 1);
+        self.transitions.pass = Some(step + 1);
         if step % 2 == 0 {
-            let calendar = self.register.calendar_at(symbol, &mut self.turns.next_row);
-            self.turns.of_symbol = self.turns.by_calendar[calendar.0 as usize];
+            let calendar = self.reference_data.calendar_at(symbol, &mut self.transitions.next_row);
+            self.transitions.of_symbol = self.transitions.by_calendar[calendar.0 as usize];
         }
-        let due = self.turns.of_symbol;
+        let due = self.transitions.of_symbol;
         // No auction ends after its contract's expiry, and no phase begins at it.
         let until = Nanos(due.last_at.0 + step as u64 % 2);
-        if self.turns.expiry < until && self.expiry_of(symbol).is_some_and(|it| it.0 < until) {
+        if self.transitions.expiry < until && self.expiry_of(symbol).is_some_and(|it| it.0 < until)
+        {
             return StepResult::Done;
         }
         let ends_day = due.ends_day && !(planted!(self, MissedDayGoesOn) && due.phase.is_some());
         let phase =
             if step % 2 == 0 { ends_day.then_some(TradingPhase::Closed) } else { due.phase };
         phase.map_or(StepResult::Done, |phase| {
-            self.turn(stamp, symbol, (phase, due.begins_day), out)
+            self.transition(stamp, symbol, (phase, due.begins_day), out)
         })
     }
 
     /// Moves a symbol to a phase as a calendar does. `opens` allows it to leave Closed.
-    pub(crate) fn turn(
+    pub(crate) fn transition(
         &mut self,
         stamp: Stamp,
         symbol: SymbolId,
@@ -198,7 +211,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let stays = || {
             before == TradingPhase::Halt && !planted!(self, CalendarEndsHalt)
                 || before == TradingPhase::Closed && !opens
-                || self.register.listing(symbol) != Listing::Listed
+                || self.reference_data.listing(symbol) != Listing::Listed
         };
         if phase != TradingPhase::Closed && stays()
             || self.moves.defer(&asked)
@@ -207,12 +220,12 @@ impl<M: OrderMachine> Sessioned<M> {
             return StepResult::Done;
         }
         self.notices.changed = Some(symbol);
-        let is_late = self.turns.pass.is_some() && self.turns.of_symbol.is_late;
+        let is_late = self.transitions.pass.is_some() && self.transitions.of_symbol.is_late;
         if phase != TradingPhase::Closed
             || is_late && before.is_collecting() && self.has(Feature::SafePhaseChanges)
         {
             let ends_halt = planted!(self, CalendarEndsHalt);
-            return self.amend(stamp, &Amendment::Turn { symbol, phase, ends_halt }, out);
+            return self.amend(stamp, &Amendment::Transition { symbol, phase, ends_halt }, out);
         }
         // Without a session, SetPhase ends a halted symbol's day and leaves it halted.
         let command = Command::set_phase(SessionSlot::NONE, SeqNo(0), &asked);
@@ -220,36 +233,39 @@ impl<M: OrderMachine> Sessioned<M> {
         self.machine.apply(&LogRecord { stamp, command }, &mut numbering)
     }
 
-    /// If a record at `now` applies calendar turns, or may continue their phase changes: a time
-    /// before those turns, at which the calendars still had their previous phase. Otherwise `None`.
+    /// If a record at `now` applies calendar transitions, or may continue their phase changes: a
+    /// time before those transitions, at which the calendars still had their previous phase.
+    /// Otherwise `None`.
     #[must_use]
     #[inline]
     pub fn turned_before(&self, now: Nanos) -> Option<Nanos> {
-        let [before, at] = self.turns.last_pass;
+        let [before, at] = self.transitions.last_pass;
         let goes_on = || self.machine.changing_since().filter(|since| *since <= at).map(|_| before);
-        (self.turns.due <= now).then_some(self.turns.done).or_else(goes_on)
+        (self.transitions.due <= now).then_some(self.transitions.done).or_else(goes_on)
     }
 
-    /// The day of the auctions that a calendar's turns end in a record at `now`. `None` if they
-    /// can only open the present day.
+    /// The day of the auctions that a calendar's transitions end in a record at `now`. `None` if
+    /// they can only open the present day.
     #[must_use]
     pub fn day_of_auctions(&self, calendar: CalendarId, now: Nanos) -> Option<TradingDay> {
         let before = self.turned_before(now)?;
-        let turn = self.register.turn_at(calendar, before)?;
-        let pass = if self.turns.due <= now { [before, now] } else { self.turns.last_pass };
-        let is_over =
-            turn.phase == TradingPhase::Closed || closes_late(&self.register, calendar, pass);
-        (!is_over || !self.has(Feature::SafePhaseChanges)).then_some(turn.day)
+        let transition = self.reference_data.transition_at(calendar, before)?;
+        let pass =
+            if self.transitions.due <= now { [before, now] } else { self.transitions.last_pass };
+        let is_over = transition.phase == TradingPhase::Closed
+            || closes_late(&self.reference_data, calendar, pass);
+        (!is_over || !self.has(Feature::SafePhaseChanges)).then_some(transition.day)
     }
 
     /// The phase that a symbol's calendar has at this time; without a calendar, Continuous.
     #[must_use]
     pub fn phase_by_calendar(&self, symbol: SymbolId, now: Nanos) -> TradingPhase {
-        match self.register.calendar_of(symbol) {
+        match self.reference_data.calendar_of(symbol) {
             CalendarId::NONE => TradingPhase::Continuous,
-            calendar => {
-                self.register.turn_at(calendar, now).map_or(TradingPhase::Closed, |it| it.phase)
-            }
+            calendar => self
+                .reference_data
+                .transition_at(calendar, now)
+                .map_or(TradingPhase::Closed, |it| it.phase),
         }
     }
 
@@ -266,9 +282,9 @@ impl<M: OrderMachine> Sessioned<M> {
         let moves = before
             .is_some_and(|it| !it.stays_in(phase) && (it.phase != TradingPhase::Halt || ends_halt));
         let is_here = self.move_state(symbol).0 == MoveState::Open;
-        if !moves || !is_here || self.register.listing(symbol) != Listing::Listed {
+        if !moves || !is_here || self.reference_data.listing(symbol) != Listing::Listed {
             return StepResult::Done;
         }
-        self.amend(stamp, &Amendment::Turn { symbol, phase, ends_halt }, out)
+        self.amend(stamp, &Amendment::Transition { symbol, phase, ends_halt }, out)
     }
 }

@@ -1,10 +1,11 @@
-//! Holds each firm to its share of the live orders, and tells the inner machine the other shares.
+//! Holds each firm to its quota of the live orders, and tells the inner machine the other quotas.
 //!
 //! Inputs -> outputs: a firm's new order -> it goes on, or is rejected as BookFull.
-//! Invariants: everything here follows from the register and the sessions, so it is not saved.
+//! Invariants: everything here follows from the reference data and the sessions, so it is not
+//! saved.
 //! Limits: the check is one comparison until the venue's live orders reach 3/4 of their limit, or
-//! the smallest fixed share. From then on it may sum the orders of all of the firm's sessions.
-//! Not here: the shares of sessions and connections (sessions/eviction.rs), of levels and positions
+//! the smallest fixed quota. From then on it may sum the orders of all of the firm's sessions.
+//! Not here: the quotas of sessions and connections (sessions/eviction.rs), of levels and positions
 //! (the inner machine), of accounts and rows (gavel-venue).
 
 use crate::Sessioned;
@@ -15,8 +16,7 @@ use gavel_contract::{OrderMachine, Outbox, StepResult};
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
     Command, ExecRejected, Feature, FirmId, LogRecord, NewOrder, OrdStatus, OrdType, OrderId,
-    OrderRejectReason, OrderState, Qty, Report, SessionSlot, Share, SharesEntry, Table,
-    TimeInForce,
+    OrderRejectReason, OrderState, Qty, Quota, QuotaEntry, Report, SessionSlot, Table, TimeInForce,
 };
 
 const NONE: SessionSlot = SessionSlot::NONE;
@@ -30,17 +30,17 @@ struct Link {
 }
 
 #[derive(Debug)]
-pub(crate) struct OrderShares {
-    /// The number of live orders in the venue below which no firm's share needs to be checked.
+pub(crate) struct OrderQuotas {
+    /// The number of live orders in the venue below which no firm's quota needs to be checked.
     checked_from: u32,
     has_default: bool,
-    /// By firm: its fixed share of live orders (0 if none), and the head of its list of sessions.
+    /// By firm: its fixed quota of live orders (0 if none), and the head of its list of sessions.
     firms: Vec<(u32, SessionSlot)>,
     /// Each session slot's neighbours in its firm's list.
     links: Vec<Link>,
 }
 
-impl OrderShares {
+impl OrderQuotas {
     pub(crate) fn new(places: usize) -> Self {
         let links = vec![Link { firm: FirmId::NONE, before: NONE, after: NONE }; places];
         let firms = vec![(0, NONE); FIRMS_MAX as usize + 1];
@@ -77,17 +77,20 @@ impl OrderShares {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// Derives the shares from the register and the limits in force.
-    pub(crate) fn take_shares(&mut self) {
-        let (has_default, orders_max) =
-            (self.has(Feature::Quotas) && self.register.has_default_shares(), self.orders_max());
-        let own = &mut self.order_shares;
-        own.firms.iter_mut().for_each(|(share, _)| *share = 0);
+    /// Derives the quotas from the reference data and the limits in force.
+    pub(crate) fn set_firm_quotas(&mut self) {
+        let (has_default, orders_max) = (
+            self.has(Feature::Quotas) && self.reference_data.has_default_quotas(),
+            self.orders_max(),
+        );
+        let own = &mut self.order_quotas;
+        own.firms.iter_mut().for_each(|(quota, _)| *quota = 0);
         own.has_default = has_default;
-        own.checked_from = if has_default { Share::crowded_from(orders_max) } else { u32::MAX };
-        let rows = self.register.rows.table(Table::Shares).filter(|row| row.id <= FIRMS_MAX.into());
-        let set = rows.filter_map(|row| Some((FirmId(row.id as u32), row.read::<SharesEntry>()?)));
-        self.machine.set_shares(has_default, set.clone());
+        own.checked_from = if has_default { Quota::crowded_from(orders_max) } else { u32::MAX };
+        let rows =
+            self.reference_data.rows.table(Table::Shares).filter(|row| row.id <= FIRMS_MAX.into());
+        let set = rows.filter_map(|row| Some((FirmId(row.id as u32), row.read::<QuotaEntry>()?)));
+        self.machine.set_quotas(has_default, set.clone());
         for (firm, entry) in set.filter(|(_, entry)| entry.orders != 0) {
             own.firms[firm.0 as usize].0 = entry.orders;
             own.checked_from = own.checked_from.min(entry.orders);
@@ -99,30 +102,30 @@ impl<M: OrderMachine> Sessioned<M> {
             .orders_max
     }
 
-    /// True if the order could stay live, resting or queued, and its firm has used up its share.
+    /// True if the order could stay live, resting or queued, and its firm has used up its quota.
     #[inline(always)]
-    pub(crate) fn exceeds_share(&self, record: &LogRecord, order: &NewOrder) -> bool {
-        self.machine.all_live_orders() >= self.order_shares.checked_from
-            && !self.has_order_share(record.command.session, order)
+    pub(crate) fn exceeds_quota(&self, record: &LogRecord, order: &NewOrder) -> bool {
+        self.machine.all_live_orders() >= self.order_quotas.checked_from
+            && !self.has_order_quota(record.command.session, order)
     }
 
     #[inline(never)]
-    fn has_order_share(&self, slot: SessionSlot, order: &NewOrder) -> bool {
-        let (own, live) = (&self.order_shares, self.machine.all_live_orders());
+    fn has_order_quota(&self, slot: SessionSlot, order: &NewOrder) -> bool {
+        let (own, live) = (&self.order_quotas, self.machine.all_live_orders());
         let firm = own.links[slot.0 as usize].firm;
-        let share =
-            Share::of(own.firms[firm.0 as usize].0, own.has_default && firm != FirmId::NONE);
+        let quota =
+            Quota::of(own.firms[firm.0 as usize].0, own.has_default && firm != FirmId::NONE);
         let is_immediate = matches!(order.ord_type, OrdType::Limit | OrdType::Market)
             && matches!(order.time_in_force, TimeInForce::Ioc | TimeInForce::Fok)
             && !self.machine.has_deferred(order.symbol);
         let free = self.orders_max().saturating_sub(live);
         let held = || own.sessions(firm).map(|slot| self.machine.live_orders(slot)).sum();
-        is_immediate || share.admits(live, free) || share.admits(held(), free)
+        is_immediate || quota.admits(live, free) || quota.admits(held(), free)
     }
 
-    /// Rejects an order beyond its firm's share. A market order enters as IOC instead.
+    /// Rejects an order beyond its firm's quota. A market order enters as IOC instead.
     #[cold]
-    pub(crate) fn reject_for_share(
+    pub(crate) fn reject_for_quota(
         &mut self,
         record: &LogRecord,
         asked: &NewOrder,

@@ -16,7 +16,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Before a change applies, protects the places of the symbols that it needs from reuse.
     pub(super) fn keep_places(&mut self, stamp: Stamp) {
         if self.has(Feature::SlotReuse) {
-            for symbol in self.register.staged.steps.iter().filter_map(kept_by) {
+            for symbol in self.reference_data.staged.steps.iter().filter_map(kept_by) {
                 tell(&mut self.machine, stamp, &Amendment::Keep(symbol));
             }
         }
@@ -27,14 +27,16 @@ impl<M: OrderMachine> Sessioned<M> {
         if !self.has(Feature::SlotReuse) {
             return;
         }
-        for step in &self.register.staged.steps {
+        for step in &self.reference_data.staged.steps {
             let is_of = |table: Table| step.table == table.code();
             let (symbol, firm) = (SymbolId(step.id as u32), FirmId(step.id as u32));
             if (is_of(Table::Instrument) || kept_by(step).is_some())
-                && self.register.listing(symbol) == Listing::Delisted
+                && self.reference_data.listing(symbol) == Listing::Delisted
             {
                 tell(&mut self.machine, stamp, &Amendment::Delist(symbol));
-            } else if is_of(Table::Firm) && self.register.firm(firm).is_some_and(|it| it.has_left) {
+            } else if is_of(Table::Firm)
+                && self.reference_data.firm(firm).is_some_and(|it| it.has_left)
+            {
                 tell(&mut self.machine, stamp, &Amendment::Leave(firm));
             }
         }
@@ -45,13 +47,15 @@ impl<M: OrderMachine> Sessioned<M> {
     pub(super) fn release_removed_sessions(&mut self, stamp: Stamp) {
         use OperatorAction::{Release, SetLimits, Start};
         for nth in 0..if self.has(Feature::EmergencyControls) {
-            self.register.staged.steps.len()
+            self.reference_data.staged.steps.len()
         } else {
             0
         } {
-            let step = self.register.staged.steps[nth];
+            let step = self.reference_data.staged.steps[nth];
             let (session, limits) = (SessionUuid::of_fix(step.id), RiskLimits::default());
-            if step.table != Table::Fix.code() || self.register.fix_session(&session).is_some() {
+            if step.table != Table::Fix.code()
+                || self.reference_data.fix_session(&session).is_some()
+            {
                 continue;
             }
             for action in [SetLimits, Release, Start] {
@@ -64,7 +68,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// At the upgrade to version 5, frees the places of all delisted instruments and removed firms.
     pub(super) fn give_back_all(&mut self, stamp: Stamp) {
-        let rows = &self.register.rows;
+        let rows = &self.reference_data.rows;
         for row in rows.table(Table::Instrument).filter(|row| kept_by(row).is_none()) {
             tell(&mut self.machine, stamp, &Amendment::Delist(SymbolId(row.id as u32)));
         }

@@ -1,5 +1,6 @@
 //! Remembers when each part of the venue changed last. A drafted change is refused as *outdated*
-//! only if a register entry, or a definition, band or limit that it overwrites, has changed since.
+//! only if reference data entry, or a definition, band or limit that it overwrites, has changed
+//! since.
 //!
 //! Inputs -> outputs: applied changes and requests -> whether a drafted change is outdated.
 //! Invariants: an emergency stop overwrites no definition, band or limit, so no client's request
@@ -28,7 +29,7 @@ enum Subject {
 pub(super) struct Revisions {
     /// The last change of anything in the venue.
     pub(super) any: u64,
-    /// The last change of the register's entries, apart from busts.
+    /// The last change of the reference data's entries, apart from busts.
     pub(super) entries: u64,
     subjects: [u64; SUBJECTS],
 }

@@ -1,5 +1,5 @@
-//! The register's rows, sorted by table, id and part, in memory that is allocated once. A row's
-//! *rank* is its position in that order.
+//! The reference data's rows, sorted by table, id and part, in memory that is allocated once. A
+//! row's *rank* is its position in that order.
 //!
 //! The order is a gap buffer: the unused room lies where a row was last added or removed. Storing
 //! the rows of one entry, or entries with neighbouring ids, therefore moves no other row.

@@ -1,8 +1,8 @@
-//! The register's part of a snapshot, which is there from version 4 of the rules on.
+//! The reference data's part of a snapshot, which is there from version 4 of the rules on.
 //!
 //! ```text
 //! | head | rows, sorted | staged steps | staged note | audit trail |
-//! | from version 5: revisions | the time span of the calendar turns that were applied last |
+//! | from version 5: revisions | the time span of the calendar transitions that were applied last |
 //! | from version 5: the number of transfers | rollbacks |
 //! ```
 
@@ -16,7 +16,7 @@ use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
 #[derive(FromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 struct Head {
-    /// The log time up to which the calendars' turns have been applied.
+    /// The log time up to which the calendars' transitions have been applied.
     turned: Nanos,
     rows: u64,
     request_id: u64,
@@ -25,13 +25,13 @@ struct Head {
     note_bytes: u64,
 }
 
-const BAD: BadState = BadState::new("the venue's register is invalid");
+const BAD: BadState = BadState::new("the venue's reference data is invalid");
 
 impl<M: OrderMachine> Sessioned<M> {
-    pub(crate) fn save_register(&self, out: &mut impl StateSink) {
-        let (rows, staged) = (&self.register.rows, &self.register.staged);
+    pub(crate) fn save_reference_data(&self, out: &mut impl StateSink) {
+        let (rows, staged) = (&self.reference_data.rows, &self.reference_data.staged);
         let head = Head {
-            turned: self.turns.done,
+            turned: self.transitions.done,
             rows: rows.len() as u64,
             request_id: staged.request_id,
             logged: staged.logged,
@@ -42,25 +42,28 @@ impl<M: OrderMachine> Sessioned<M> {
         rows.all().for_each(|row| out.put(row.as_bytes()));
         out.put(staged.steps.as_bytes());
         out.put(&staged.note);
-        self.register.trail.save(out);
+        self.reference_data.trail.save(out);
         if self.has(Feature::Revisions) {
-            self.register.revisions.save(out);
-            out.put(self.turns.last_pass.as_bytes());
-            out.put(self.teller.done.as_bytes());
+            self.reference_data.revisions.save(out);
+            out.put(self.transitions.last_pass.as_bytes());
+            out.put(self.balance_notifier.done.as_bytes());
             self.rollbacks.save(out);
         }
     }
 
     /// Derives what version 5 of the rules adds to the state of an older venue.
-    pub(crate) fn upgrade_register(&mut self, stamp: Stamp) {
+    pub(crate) fn upgrade_reference_data(&mut self, stamp: Stamp) {
         self.give_back_all(stamp);
-        *self.register.revisions = Revisions::at(self.register.revision());
+        *self.reference_data.revisions = Revisions::at(self.reference_data.revision());
         (0..self.sessions.len()).for_each(|slot| self.join_firm(slot));
     }
 
-    pub(crate) fn restore_register(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+    pub(crate) fn restore_reference_data(
+        &mut self,
+        from: &mut impl StateSource,
+    ) -> Result<(), BadState> {
         let (rows_max, has_revisions) = (self.rows_max(), self.has(Feature::Revisions));
-        let (mut head, register) = (Head::new_zeroed(), &mut self.register);
+        let (mut head, reference_data) = (Head::new_zeroed(), &mut self.reference_data);
         from.take(head.as_mut_bytes())?;
         let mut last = None;
         for _ in 0..head.rows {
@@ -68,10 +71,10 @@ impl<M: OrderMachine> Sessioned<M> {
             let place = Some((row.table, row.id, row.part));
             let is_sound = row.step == VenueStep::Put && is_valid(&row) && last < place;
             let table = Table::from_code(row.table).filter(|_| is_sound).ok_or(BAD)?;
-            register.rows.append(table, &row, rows_max).then_some(()).ok_or(BAD)?;
+            reference_data.rows.append(table, &row, rows_max).then_some(()).ok_or(BAD)?;
             last = place;
         }
-        let staged = &mut register.staged;
+        let staged = &mut reference_data.staged;
         let fits =
             head.steps <= staged.room.0 as u64 + 1 && head.note_bytes <= staged.room.1 as u64;
         (fits && head.logged < u64::MAX / 2).then_some(()).ok_or(BAD)?;
@@ -81,16 +84,16 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         staged.note.resize(head.note_bytes as usize, 0);
         from.take(&mut staged.note)?;
-        register.trail.restore(from)?;
+        reference_data.trail.restore(from)?;
         if has_revisions {
-            register.revisions.restore(from)?;
-            from.take(self.turns.last_pass.as_mut_bytes())?;
-            from.take(self.teller.done.as_mut_bytes())?;
-            (self.teller.done < u64::MAX / 2).then_some(()).ok_or(BAD)?;
+            reference_data.revisions.restore(from)?;
+            from.take(self.transitions.last_pass.as_mut_bytes())?;
+            from.take(self.balance_notifier.done.as_mut_bytes())?;
+            (self.balance_notifier.done < u64::MAX / 2).then_some(()).ok_or(BAD)?;
             self.rollbacks.restore(from)?;
         }
-        register.count_firms();
-        self.turns.go_on(&self.register, head.turned);
+        reference_data.count_firms();
+        self.transitions.go_on(&self.reference_data, head.turned);
         (0..self.sessions.len()).for_each(|slot| self.join_firm(slot));
         self.notices.rebuild(&self.sessions);
         Ok(())

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a switch that is about to change -> notices, and an event for the feed.
 //! Invariants: from version 5 of the rules on, notices and the feed show a blocked symbol as
 //! halted, unless it is closed. The switches of firms, accounts and sessions stay private.
-//! Limits: a switch of the venue costs a pass over all symbols, as a calendar's turn does.
+//! Limits: a switch of the venue costs a pass over all symbols, as a calendar's transition does.
 
 use crate::symbol_move::MoveState;
 use crate::{Sessioned, feed};

@@ -9,7 +9,7 @@ use gavel_contract::{BadState, StateSink, StateSource};
 use gavel_types::Nanos;
 use zerocopy::IntoBytes;
 
-/// Most sessions that are listed as closed: as many as the register holds.
+/// Most sessions that are listed as closed: as many as the reference data holds.
 const CLOSED_MAX: usize = 8_192;
 
 /// Each closed session's id and the time at which it was closed, ordered by id.

@@ -290,7 +290,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let witness = [u64::from(session.firm.0), key_id];
         if M::HAS_VENUE && self.rollbacks.witness == NO_WITNESS {
             self.rollbacks.witness = witness;
-            self.register.add_note(stamp, ONE_WITNESS);
+            self.reference_data.add_note(stamp, ONE_WITNESS);
         }
         self.rollbacks.witness != witness
     }
@@ -302,7 +302,12 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         list.push(rollback);
         if M::HAS_VENUE {
-            self.register.add_rollback(stamp, rollback.first_index, Rollback::at(stamp).name, note);
+            self.reference_data.add_rollback(
+                stamp,
+                rollback.first_index,
+                Rollback::at(stamp).name,
+                note,
+            );
             let used = self.sessions.iter().filter(|it| !it.is_dormant);
             self.rollbacks.closed.replace(used.filter_map(|it| it.uuid.fix_id()), stamp.time);
         }

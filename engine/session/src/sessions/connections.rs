@@ -31,10 +31,10 @@ impl<M: OrderMachine> Sessioned<M> {
         self.note_who_is_away(stamp, start);
         self.rollbacks.note_start(stamp, start, self.regime.rules);
         if self.has(Feature::Revisions) && !had_revisions {
-            self.upgrade_register(stamp);
+            self.upgrade_reference_data(stamp);
             self.show_older_blocks(out);
         }
-        self.take_shares();
+        self.set_firm_quotas();
         self.by_conn.clear();
         self.drop_staged();
         self.idle_expiry_ns = start.idle_expiry_ms.saturating_mul(1_000_000);
@@ -104,7 +104,7 @@ impl<M: OrderMachine> Sessioned<M> {
             }
             Ok(_) => NegotiationRejectCode::DuplicateId,
             Err(_) if uuid == SessionUuid::default() => NegotiationRejectCode::Unspecified,
-            Err(_) if !self.fits_share(stamp.time, ask) || !self.finds_room(stamp.time, ask) => {
+            Err(_) if !self.fits_quota(stamp.time, ask) || !self.finds_room(stamp.time, ask) => {
                 NegotiationRejectCode::NoRoom
             }
             Err(_) => {
@@ -227,7 +227,7 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) {
         let cod_at = self.sessions[slot.0 as usize].cod_at;
-        let reads_notices = self.has_register() && ask.reads_notices == 1;
+        let reads_notices = self.has_reference_data() && ask.reads_notices == 1;
         // A finished session with live orders takes requests again, so that they can be cancelled.
         let reopens = self.has(Feature::Revocation) && self.machine.live_orders(slot) > 0;
         let at = self.by_conn.partition_point(|other| *other < (ask.conn, slot));
@@ -286,7 +286,7 @@ impl<M: OrderMachine> Sessioned<M> {
     ) -> StepResult {
         let slot = self.unbind(gone.conn);
         if let Some(slot) = slot {
-            let entry = self.register.fix_session(&self.sessions[slot.0 as usize].uuid);
+            let entry = self.reference_data.fix_session(&self.sessions[slot.0 as usize].uuid);
             let covers = match gone.cause {
                 // An operator who disables a FIX session has not asked to cancel its orders.
                 _ if self.has(Feature::Revocation) && entry.is_some_and(|it| it.is_disabled) => 0,

@@ -1,17 +1,17 @@
-//! Evicts idle sessions when all slots are taken, and holds each firm to its share of sessions and
+//! Evicts idle sessions when all slots are taken, and holds each firm to its quota of sessions and
 //! connections.
 //!
 //! Inputs -> outputs: a Negotiate -> whether a slot is free after eviction.
 //! Invariants: a session with a connection or a live order is never evicted; none is evicted unless
 //! that makes room; reserved slots go only to operators, FIX gateways and cancel-only sessions.
-//! Limits: scans every session, but only if 3/4 of the slots are used, the firm has a set share or
+//! Limits: scans every session, but only if 3/4 of the slots are used, the firm has a set quota or
 //! the new session is cancel-only.
 //! Not here: expiry by timer (timers.rs).
 
 use crate::{AWAITED_NS, Session, Sessioned};
 use gavel_contract::{BadState, OrderMachine};
 use gavel_types::{
-    Feature, Identity, KeyRole, Nanos, NegotiateSession, Regime, SessionSlot, SessionUuid, Share,
+    Feature, Identity, KeyRole, Nanos, NegotiateSession, Quota, Regime, SessionSlot, SessionUuid,
     VenueLimits,
 };
 
@@ -90,7 +90,8 @@ impl<M: OrderMachine> Sessioned<M> {
         if self.is_cancel_only(&ask.uuid) {
             return ask.role.may_trade() && cancelling < reserved / 4 && nth <= reserved * 3 / 4;
         }
-        let has_key = self.register.key(ask.key_id).map_or(ask.key_id == 0, |it| it.is_gateway);
+        let has_key =
+            self.reference_data.key(ask.key_id).map_or(ask.key_id == 0, |it| it.is_gateway);
         let is_gateway = has_key && ask.uuid.0.starts_with(&SessionUuid::GATEWAY);
         self.has(Feature::Quotas)
             && is_gateway
@@ -111,9 +112,9 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// True if the key's firm may have another session, after evicting an idle one of its own if
     /// necessary. Other firms' idle sessions count as free room. Operators are exempt, and so are
-    /// FIX sessions, which only an operator adds. Beside its share, a firm has one cancel-only
+    /// FIX sessions, which only an operator adds. Beside its quota, a firm has one cancel-only
     /// session of each role at a time.
-    pub(crate) fn fits_share(&mut self, now: Nanos, ask: &NegotiateSession) -> bool {
+    pub(crate) fn fits_quota(&mut self, now: Nanos, ask: &NegotiateSession) -> bool {
         if !self.has(Feature::Quotas) || ask.role.may_steer() || self.is_fix(&ask.uuid) {
             return true;
         }
@@ -121,9 +122,9 @@ impl<M: OrderMachine> Sessioned<M> {
         if self.is_cancel_only(&ask.uuid) {
             return !self.cancel_only(now).any(|it| (it.firm, it.role) == (firm, ask.role));
         }
-        let share = self.register.share(firm, |it| it.sessions);
+        let quota = self.reference_data.quota(firm, |it| it.sessions);
         let mut free = self.sessions_max.saturating_sub(known);
-        if share.admits(known, free) {
+        if quota.admits(known, free) {
             return true;
         }
         let (mut held, mut own) = (0, None);
@@ -140,7 +141,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 free += 1;
             }
         }
-        if share.admits(held, free) {
+        if quota.admits(held, free) {
             return true;
         }
         // Evict only if one eviction makes room: operators' sessions may have overfilled the table.
@@ -152,7 +153,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// True if the session's firm may have another connection. The exemptions are those of
-    /// [`Self::fits_share`].
+    /// [`Self::fits_quota`].
     pub(crate) fn fits_connections(&self, session: &Session, role: KeyRole) -> bool {
         if !self.has(Feature::Quotas) || role.may_steer() || self.is_fix(&session.uuid) {
             return true;
@@ -162,18 +163,18 @@ impl<M: OrderMachine> Sessioned<M> {
         if cancels(session) && !connected.any(|it| cancels(it) && it.role == role) {
             return true;
         }
-        let most = self.register.settings().map_or(0, |it| it.connections_max);
-        let share = match self.register.share(session.firm, |it| it.connections) {
-            // The default share of sessions already leaves connections for the other firms.
-            Share::Default if most == 0 => Share::Unlimited,
-            share => share,
+        let most = self.reference_data.settings().map_or(0, |it| it.connections_max);
+        let quota = match self.reference_data.quota(session.firm, |it| it.connections) {
+            // The default quota of sessions already leaves connections for the other firms.
+            Quota::Default if most == 0 => Quota::Unlimited,
+            quota => quota,
         };
         let is_own =
             |(_, slot): &&(_, SessionSlot)| self.sessions[slot.0 as usize].firm == session.firm;
         let all = self.by_conn.len() as u32;
         let free = most.saturating_sub(all);
-        share.admits(all, free)
-            || share.admits(self.by_conn.iter().filter(is_own).count() as u32, free)
+        quota.admits(all, free)
+            || quota.admits(self.by_conn.iter().filter(is_own).count() as u32, free)
     }
 
     /// True if an unreserved slot is free, or can be freed without evicting a just-created session.
@@ -190,14 +191,14 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// True if the session must not end: it has live orders, or its reports hold the sequence
-    /// numbers of a FIX session of the register.
+    /// numbers of a FIX session of the reference data.
     pub(crate) fn is_needed(&self, slot: SessionSlot) -> bool {
         self.sessions[slot.0 as usize].is_kept || self.machine.live_orders(slot) > 0
     }
 
     /// True if the session has risk limits, a stop or a kill switch, and so must keep its slot.
     pub(crate) fn is_held(&self, slot: SessionSlot) -> bool {
-        self.has_register() && self.machine.has_controls(slot)
+        self.has_reference_data() && self.machine.has_controls(slot)
     }
 
     /// The current number of slots, including those reserved for operators.

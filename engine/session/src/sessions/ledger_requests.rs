@@ -32,7 +32,7 @@ const ALL: FirmId = FirmId(u32::MAX);
 
 /// What the session layer keeps for the ledger. Only `done` is saved.
 #[derive(Debug)]
-pub(crate) struct Teller {
+pub(crate) struct BalanceNotifier {
     /// The sight and the slot of each session that hears of changes, ascending.
     pub(crate) listeners: Vec<(FirmId, SessionSlot)>,
     /// The balance of which listeners are being told, and how many of them have been.
@@ -43,7 +43,7 @@ pub(crate) struct Teller {
     receipts: VecDeque<(SeqNo, TransferOutcome)>,
 }
 
-impl Teller {
+impl BalanceNotifier {
     pub(crate) fn new(places: usize) -> Self {
         let receipts = VecDeque::with_capacity(RECEIPTS_MAX);
         Self { listeners: Vec::with_capacity(places), telling: None, last: None, done: 0, receipts }
@@ -64,24 +64,24 @@ impl<M: OrderMachine> Sessioned<M> {
     /// The record and the outcome of the last transfer that reached the ledger in this process.
     #[must_use]
     pub fn last_transfer(&self) -> Option<(Stamp, TransferOutcome)> {
-        self.teller.last
+        self.balance_notifier.last
     }
 
     /// How many transfers the venue has ever carried out.
     #[must_use]
     pub fn transfers_done(&self) -> u64 {
-        self.teller.done
+        self.balance_notifier.done
     }
 
     /// The outcomes of the newest transfers without a session, each under its `client_seq`.
     #[must_use]
     pub fn transfer_receipts(&self) -> &VecDeque<(SeqNo, TransferOutcome)> {
-        &self.teller.receipts
+        &self.balance_notifier.receipts
     }
 
     /// True if the session may move money. Without keys, that is any that may administer.
     pub(crate) fn is_custodian(&self, session: &Session) -> bool {
-        let has_right = match self.register.key(session.key_id) {
+        let has_right = match self.reference_data.key(session.key_id) {
             Some(key) => key.is_custodian && !key.is_revoked,
             None => session.key_id == 0 && session.may(Right::Steer),
         };
@@ -113,13 +113,14 @@ impl<M: OrderMachine> Sessioned<M> {
             && (is_own || self.is_custodian(&self.sessions[slot.0 as usize]));
         let asked = Transfer { is_reentry: asked.is_reentry && is_own, ..*asked };
         let outcome = self.machine.ledger_mut().filter(|_| may).map(|it| it.transfer(&asked));
-        self.teller.last = outcome.map(|it| (record.stamp, it)).or(self.teller.last);
-        self.teller.done += u64::from(
+        self.balance_notifier.last =
+            outcome.map(|it| (record.stamp, it)).or(self.balance_notifier.last);
+        self.balance_notifier.done += u64::from(
             outcome == Some(TransferOutcome { result: TransferResult::Done, is_repeat: false }),
         );
         match outcome {
             Some(outcome) if is_own => {
-                let receipts = &mut self.teller.receipts;
+                let receipts = &mut self.balance_notifier.receipts;
                 receipts.drain(..usize::from(receipts.len() == RECEIPTS_MAX));
                 receipts.push_back((record.command.client_seq, outcome));
             }
@@ -183,16 +184,16 @@ impl<M: OrderMachine> Sessioned<M> {
         firm: FirmId,
         out: &mut impl Outbox,
     ) {
-        let Self { machine, register, sessions, .. } = self;
+        let Self { machine, reference_data, sessions, .. } = self;
         let mut out = Numbering::new(out, sessions);
         let mut end = BalancesEnd { request_id, count: 0, cursor: 0 };
         if let Some(ledger) = machine.ledger().filter(|it| it.status().assets > 0) {
             let (named, assets) =
                 ((account != Account(0)).then_some(account), ledger.status().assets);
             let firm = if named.is_some() { FirmId::NONE } else { firm };
-            let ranged = register.range(firm).map_or(0..0, |it| it.first.0..it.last.0 + 1);
+            let ranged = reference_data.range(firm).map_or(0..0, |it| it.first.0..it.last.0 + 1);
             let is_apart = |it: &Account| *it != Account::FEES && !ranged.contains(&it.0);
-            let listed = register.accounts(firm).filter(is_apart);
+            let listed = reference_data.accounts(firm).filter(is_apart);
             let accounts = named.into_iter().chain(listed).map(|it| it.0).chain(ranged.clone());
             let all = accounts.skip((cursor >> 16) as usize).zip(cursor >> 16..).flat_map(|it| {
                 (1..=assets as u16).map(move |id| (it.1 << 16 | u64::from(id), Account(it.0)))
@@ -217,7 +218,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let (session, slot) = (&self.sessions[at], SessionSlot(at as u32));
         let may = || self.role_of(&session.uuid, session.key_id, session.role).is_some();
         let entry = (session.hears_balances && may()).then(|| (self.sight(session), slot));
-        let listeners = &mut self.teller.listeners;
+        let listeners = &mut self.balance_notifier.listeners;
         listeners.retain(|(_, other)| *other != slot);
         if let Some(entry) = entry {
             self.notices.may_have_audience = true;
@@ -229,17 +230,18 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Tells listeners of each balance that has changed. On Paused, the caller sets `self.pause`.
     #[inline(never)]
     pub(crate) fn tell_balances(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
-        while let Some((balance, told)) = (self.teller.telling.take())
+        while let Some((balance, told)) = (self.balance_notifier.telling.take())
             .or_else(|| Some((self.machine.ledger_mut()?.next_changed()?, 0)))
         {
             let sight = self.sight_for(balance.account);
-            let own = if sight == ALL { 0..0 } else { self.teller.with_sight(sight) };
-            for (nth, at) in own.chain(self.teller.with_sight(ALL)).enumerate().skip(told) {
+            let own = if sight == ALL { 0..0 } else { self.balance_notifier.with_sight(sight) };
+            for (nth, at) in own.chain(self.balance_notifier.with_sight(ALL)).enumerate().skip(told)
+            {
                 if out.free() == 0 {
-                    self.teller.telling = Some((balance, nth));
+                    self.balance_notifier.telling = Some((balance, nth));
                     return StepResult::Paused;
                 }
-                let slot = self.teller.listeners[at].1;
+                let slot = self.balance_notifier.listeners[at].1;
                 let session = &self.sessions[slot.0 as usize];
                 if session.hears_balances && !session.is_finished {
                     self.push(Report::balance(stamp, slot, &balance), out);

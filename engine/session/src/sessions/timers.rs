@@ -1,11 +1,11 @@
 //! Session timers: cancel-on-disconnect and expiry. The inner machine's timers fire on any record
 //! (see `apply`).
 //!
-//! Inputs -> outputs: Tick records -> Canceled reports, freed slots.
-//! Invariants: a timer fires only on a Tick, and never early; a Tick that pauses is finished before
-//! the next record is applied.
-//! Limits: one deadline a session; a Tick is wanted at most once in [`TICK_NS`].
-//! Not here: the clock (the sequencer logs a Tick when [`Sessioned::tick_at`] has come).
+//! Inputs -> outputs: timer records -> Canceled reports, freed slots.
+//! Invariants: a timer fires only on a timer record, and never early; a timer record that pauses is
+//! finished before the next record is applied.
+//! Limits: one deadline a session; a timer record is wanted at most once in [`TICK_NS`].
+//! Not here: the clock (the sequencer logs a timer record when [`Sessioned::tick_at`] has come).
 
 use super::report_numbering::Numbering;
 use crate::{LINGER_NS, NEVER, Session, Sessioned};
@@ -14,7 +14,8 @@ use gavel_contract::{Machine, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, Command, LogRecord, Nanos, SessionSlot, Stamp};
 
-/// Deadlines are rounded up to a multiple of this (ns), so that many disconnects need few Ticks.
+/// Deadlines are rounded up to a multiple of this (ns), so that many disconnects need few timer
+/// records.
 pub const TICK_NS: u64 = 10_000_000;
 
 /// Where a paused record resumes.
@@ -26,9 +27,10 @@ pub(crate) enum Pause {
     Ending(LogRecord),
     /// This record is waiting for free outbox slots.
     Waiting(LogRecord),
-    /// The inner machine is cancelling a session's orders during a Tick.
+    /// The inner machine is cancelling a session's orders during a timer record.
     Cancelling(Stamp),
-    /// A Tick is between two sessions whose timers are due, or before the inner machine's step.
+    /// A timer record is between two sessions whose timers are due, or before the inner machine's
+    /// step.
     Sweep(Stamp),
     /// Calendars are changing phases before this record is handled. `is_inside` if the inner
     /// machine has paused.
@@ -88,8 +90,8 @@ impl Deadlines {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
-    /// When a Tick is wanted (log time), or [`NEVER`]: at most [`TICK_NS`] after the earliest timer
-    /// of a session or of the inner machine.
+    /// When a timer record is wanted (log time), or [`NEVER`]: at most [`TICK_NS`] after the
+    /// earliest timer of a session or of the inner machine.
     #[must_use]
     pub fn tick_at(&self) -> Nanos {
         Nanos(self.due().0.div_ceil(TICK_NS).saturating_mul(TICK_NS))

@@ -126,9 +126,9 @@ impl<M: OrderMachine> Sessioned<M> {
         phase: TradingPhase,
         out: &mut impl Outbox,
     ) -> StepResult {
-        if self.register.settings().is_some() && phase != TradingPhase::Closed {
+        if self.reference_data.settings().is_some() && phase != TradingPhase::Closed {
             let phase = self.phase_by_calendar(symbol, stamp.time);
-            return self.turn(stamp, symbol, (phase, true), out);
+            return self.transition(stamp, symbol, (phase, true), out);
         }
         let reference = Price::NULL;
         let hours = SetPhase { request_id: 0, reference, symbol, phase, reserved: [0; 3] };

@@ -1,5 +1,5 @@
-//! The inner machine's timers fire on a requested Tick and on every other record, with any outbox
-//! size.
+//! The inner machine's timers fire on a requested timer record and on every other record, with any
+//! outbox size.
 
 use super::*;
 use gavel_contract::Machine;
@@ -37,7 +37,7 @@ fn a_tick_is_requested_in_time_and_expires_due_orders() {
         let mut bench = dated(at_ms);
         let tick_at = bench.machine.tick_at();
         let late_ns = tick_at.0 - at_ms * MS;
-        assert!(late_ns < TICK_NS, "no later than a Tick can be");
+        assert!(late_ns < TICK_NS, "no later than a timer record can be");
         bench.now = at_ms * MS - 2;
         assert_eq!(bench.apply(Command::tick()), [], "not before its time");
         assert_eq!(bench.machine.tick_at(), tick_at, "it is still wanted");
@@ -129,7 +129,8 @@ fn a_pause_before_a_record_loses_and_doubles_nothing() {
             let mut bench = dated(1_000);
             let orders = 3 * BURST as u64 + 5;
             (2..orders).for_each(|seq| drop(bench.apply(order_until(1, seq, 0, 900 * MS + seq))));
-            // Reconnect with cancel-on-disconnect, so that a Tick also has orders to cancel.
+            // Reconnect with cancel-on-disconnect, so that a timer record also has orders to
+            // cancel.
             bench.apply(disconnect(2, DisconnectCause::PeerClosed));
             bench.ask(EstablishSession { cod_type: 1, ..establish(8, 2, orders) });
             (0..3).for_each(|n| drop(bench.apply(order(1, orders + n, 0))));

@@ -80,7 +80,7 @@ fn a_session_that_is_back_in_time_keeps_its_orders() {
     assert!(bench.machine.tick_at() < NEVER);
     bench.now += 99 * MS;
     bench.ask(EstablishSession { cod_type: 1, cod_window_ms: 7, ..establish(7, 2, 2) });
-    assert_eq!(bench.machine.tick_at(), NEVER, "no Tick is wanted any more");
+    assert_eq!(bench.machine.tick_at(), NEVER, "no timer record is wanted any more");
     assert_eq!(bench.tick_after(5_000), []);
     // The cancel-on-disconnect settings of the latest Establish apply.
     bench.apply(disconnect(2, DisconnectCause::Terminated));

@@ -92,7 +92,10 @@ fn check(machine: &Sessioned<Echo>) {
     let due = due.min(machine.machine().due());
     let tick_at = machine.tick_at();
     let is_met = tick_at >= due && tick_at.0 - due.0 < super::super::TICK_NS;
-    assert!(is_met || due == NEVER && tick_at == NEVER, "a Tick is wanted when something is due");
+    assert!(
+        is_met || due == NEVER && tick_at == NEVER,
+        "a timer record is wanted when something is due"
+    );
     for (slot, session) in (0..).map(SessionSlot).zip(sessions) {
         assert!(session.conn.is_none() || session.due() == NEVER);
         assert!(session.is_negotiated() || machine.machine().live_orders(slot) == 0);

@@ -50,7 +50,7 @@ fn after_downtime_the_missed_day_ends_and_the_current_phase_begins() {
     venue.enter(1, order(1, Buy, 5, 0));
     venue.now = Nanos(355 * SECOND);
     assert_eq!(venue.try_order(2, order(1, Sell, 5, 0)), ["1: canceled Expired", "2: new"]);
-    assert_eq!(venue.fast.register().trading_day(CalendarId(1), venue.now), TradingDay(3));
+    assert_eq!(venue.fast.reference_data().trading_day(CalendarId(1), venue.now), TradingDay(3));
 }
 
 #[test]

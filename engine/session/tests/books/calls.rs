@@ -39,7 +39,7 @@ impl Cluster {
         self.enter(2, order(name, Sell, 1, price));
     }
 
-    /// Restarts, and returns the phase and the last price after a Tick.
+    /// Restarts, and returns the phase and the last price after a timer record.
     pub(crate) fn tick_at(&mut self, second: u64) -> (TradingPhase, Option<i64>) {
         self.restart();
         self.now = Nanos(second * SECOND);

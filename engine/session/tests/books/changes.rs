@@ -17,14 +17,14 @@ fn named(name: &str) -> Draft {
 fn a_change_with_one_refused_step_changes_nothing() {
     let mut venue = with_firms();
     venue.enter(1, order(1, Buy, 5, 0));
-    let (old, revision) = (venue.definition(SYMBOL), venue.fast.register().revision());
+    let (old, revision) = (venue.definition(SYMBOL), venue.fast.reference_data().revision());
     let (new, tick) =
         (DefineSymbol { symbol: SymbolId(3), ..old }, DefineSymbol { tick: Price(2), ..old });
     let refused = venue.change(|draft| draft.define(&new, false).define(&tick, false));
     let why = SteeringResult::OrdersLive;
     assert_eq!(refused, Err(ChangeRefusal::Refused { step: VenueStep::Define, id: 1, why }));
     assert_eq!(
-        (venue.fast.machine().nth_symbol(2), venue.fast.register().revision()),
+        (venue.fast.machine().nth_symbol(2), venue.fast.reference_data().revision()),
         (None, revision)
     );
     venue.heard();
@@ -50,7 +50,7 @@ fn a_change_survives_a_restart_in_its_middle_but_no_new_leader_and_no_rival() {
     venue.restart();
     assert_eq!(venue.commit(&[*commit]), Ok(()));
     assert_eq!(venue.commit(&named("B").commands(2, Some(1), b"")), Err(ChangeRefusal::Outdated));
-    assert_eq!(venue.fast.register().instrument(SYMBOL).unwrap().name.as_str(), "A");
+    assert_eq!(venue.fast.reference_data().instrument(SYMBOL).unwrap().name.as_str(), "A");
 }
 
 #[test]
@@ -91,14 +91,14 @@ fn the_audit_trail_has_notes_and_requests_and_under_rules_4_drops_the_oldest() {
     venue.start(RulesVersion(4));
     venue.send(ADMIN, Application::SetPhase(phase(TradingPhase::Halt)));
     venue.restart();
-    let causes: Vec<_> = venue.fast.register().audit(0).map(|it| it.cause).collect();
+    let causes: Vec<_> = venue.fast.reference_data().audit(0).map(|it| it.cause).collect();
     assert_eq!(causes[0], AuditCause::Change(b"ann: because".into()));
     assert!(matches!(causes[1..], [AuditCause::Request { key_id: 0, .. }]));
     for nth in 0..130 {
         venue.commit(&named("A").commands(1, None, &[nth; 2 * NOTE_BYTES_MAX])).unwrap();
     }
     venue.restart();
-    let kept: Vec<_> = venue.fast.register().audit(0).collect();
+    let kept: Vec<_> = venue.fast.reference_data().audit(0).collect();
     assert_eq!(kept.iter().map(|it| it.number).collect::<Vec<_>>(), Vec::from_iter(6..=132));
     assert_eq!(kept[126].cause, AuditCause::Change(vec![129; NOTE_BYTES_MAX]));
 }

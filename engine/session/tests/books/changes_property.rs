@@ -2,7 +2,7 @@
 
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, plan, zeroed};
 use crate::endings::{delist, list};
-use crate::shares::sharing;
+use crate::quotas::sharing;
 use crate::venue::{FIRMS, SECOND, bust, days, entry, firm, order, with_firms};
 use gavel_contract::BookPlan;
 use gavel_session::reference_data::Draft;
@@ -105,14 +105,14 @@ fn step(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
     };
 }
 
-/// Adds a random step that lists or delists an instrument, or sets a firm's shares.
+/// Adds a random step that lists or delists an instrument, or sets a firm's quotas.
 fn step_of_tables(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
     let (id, firm) = (random.between(3, 6) as u32, FirmId(random.between(1, 2) as u32));
     let [orders, levels, positions] = [40, 4, 3].map(|most| random.below(most) as u32);
     match random.below(4) {
         0 | 1 => list(draft, &venue.definition(SYMBOL), id),
         2 => delist(draft, id),
-        _ => draft.shares(firm, &SharesEntry { orders, levels, positions, ..zeroed() }),
+        _ => draft.quotas(firm, &QuotaEntry { orders, levels, positions, ..zeroed() }),
     };
 }
 

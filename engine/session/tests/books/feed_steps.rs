@@ -195,7 +195,8 @@ impl Run {
         messages.len()
     }
 
-    /// Applies Ticks until the feed shows every order of the book. Returns the number of Ticks.
+    /// Applies timer records until the feed shows every order of the book. Returns the number of
+    /// timer records.
     fn finish(&mut self) -> usize {
         let mut ticks = 0;
         self.check();

@@ -81,7 +81,7 @@ fn a_firms_kill_switch_cancels_its_orders_and_holds_until_it_is_released() {
     venue.must(|draft| draft.key(77, &key(1), "").firm(FIRST, &firm(1, StpInstruction::Default)));
     venue.must(|draft| draft.firm_control(FIRST, OperatorAction::Kill, zeroed()));
     assert_eq!(venue.heard(), ["1: canceled Killed", "3: canceled Killed", "9: canceled Killed"]);
-    assert_eq!(venue.fast.register().receipt().unwrap().cancelled, 3);
+    assert_eq!(venue.fast.reference_data().receipt().unwrap().cancelled, 3);
     venue.restart();
     assert_eq!(venue.try_order(3, order(2, Buy, 5, 0)), ["3: Killed"]);
     venue.must(|draft| draft.firm_control(FIRST, OperatorAction::Release, zeroed()));

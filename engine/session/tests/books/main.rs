@@ -1,5 +1,5 @@
-//! The session layer over the fast book and the naive one, without a network: the venue's register,
-//! and moves of a symbol between two clusters.
+//! The session layer over the fast book and the naive one, without a network: the venue's reference
+//! data, and moves of a symbol between two clusters.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod calendars;
@@ -18,7 +18,7 @@ mod marks;
 mod moves;
 mod moves_property;
 mod products;
+mod quotas;
 mod rollbacks;
-mod shares;
 mod stops;
 mod venue;

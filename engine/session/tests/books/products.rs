@@ -179,15 +179,15 @@ fn a_sift_cancels_the_misfits_so_that_a_table_needs_no_consent() {
     [9, 11, 15].into_iter().for_each(|price| _ = venue.tells(order(price as u64, Buy, 1, price)));
     assert!(venue.change(|draft| draft.specify(&like, &tabled(), false)).is_err());
     venue.heard();
-    venue.must(|draft| draft.sift(&like, &tabled()));
+    venue.must(|draft| draft.pre_cancel(&like, &tabled()));
     assert_eq!(venue.heard(), ["1: canceled Killed"]);
     assert_eq!(venue.fast.machine().product(SYMBOL), Some(Product::default()));
-    let revision = venue.fast.register().revision();
+    let revision = venue.fast.reference_data().revision();
     venue.must(|draft| {
-        *draft = draft.sift(&like, &tabled()).clone().sequel();
+        *draft = draft.pre_cancel(&like, &tabled()).clone().sequel();
         draft
     });
-    assert_eq!(venue.fast.register().revision(), revision);
+    assert_eq!(venue.fast.reference_data().revision(), revision);
     venue.must(|draft| draft.specify(&like, &tabled(), false));
     assert_eq!((venue.told().as_str(), venue.book().len()), ("D7", 2));
 }

@@ -47,7 +47,7 @@ fn noted_image() -> Cluster {
 
 /// The number of rollbacks in the state, and in the audit trail.
 fn noted(venue: &Cluster) -> [usize; 2] {
-    let causes = venue.fast.register().audit(0).map(|entry| entry.cause);
+    let causes = venue.fast.reference_data().audit(0).map(|entry| entry.cause);
     let notes = causes
         .filter(|it| matches!(it, AuditCause::Change(note) if Rollback::read_note(note).is_some()));
     [venue.fast.rollbacks().len(), notes.count()]
@@ -62,10 +62,10 @@ fn a_restore_is_in_the_audit_trail_unless_the_rules_are_older() {
 #[test]
 fn a_reader_of_a_lost_audit_trail_gets_the_rollback_and_the_last_entry_that_stands() {
     let rules = RulesVersion::CURRENT;
-    let shared = backup(rules).fast.register().revision();
+    let shared = backup(rules).fast.reference_data().revision();
     let mut read = shared;
     for venue in [restored(rules, 1), restored(rules, 2), noted_image()] {
-        let entry = venue.fast.register().audit(read + 1_000).next().unwrap();
+        let entry = venue.fast.reference_data().audit(read + 1_000).next().unwrap();
         let AuditCause::Change(note) = &entry.cause else { panic!("{entry:?}") };
         assert_eq!(Rollback::read_note(note).unwrap().1, shared);
         read = entry.number;

@@ -4,7 +4,7 @@ use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, limits, phase, zeroed};
 use crate::venue::{bust, entry, key, order, with_firms};
 use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::OperatorAction::{Kill, Release, SetLimits};
-use gavel_types::limits::REGISTER_ROWS_MAX;
+use gavel_types::limits::REFERENCE_DATA_ROWS_MAX;
 use gavel_types::*;
 use gavel_wire::client::Application;
 
@@ -39,7 +39,7 @@ fn stops() -> [Draft; 5] {
 fn no_request_of_the_order_port_and_no_change_of_bands_or_limits_outdates_a_stop() {
     let mut venue = with_fix_session();
     for stop in stops() {
-        let revision = venue.fast.register().revision();
+        let revision = venue.fast.reference_data().revision();
         for request in [
             Application::SetBands(bands(SYMBOL)),
             Application::DefineSymbol(venue.definition(SYMBOL)),
@@ -59,7 +59,7 @@ fn no_request_of_the_order_port_and_no_change_of_bands_or_limits_outdates_a_stop
 fn a_change_is_outdated_by_what_it_would_overwrite_and_under_rules_4_by_everything() {
     let mut venue = with_firms();
     let after_bands = |venue: &mut Cluster, symbol| {
-        let revision = Some(venue.fast.register().revision());
+        let revision = Some(venue.fast.reference_data().revision());
         venue.send(ADMIN, Application::SetBands(bands(SYMBOL)));
         venue.restart();
         venue.commit(&Draft::default().bands(&bands(symbol)).commands(1, revision, b""))
@@ -68,7 +68,7 @@ fn a_change_is_outdated_by_what_it_would_overwrite_and_under_rules_4_by_everythi
     assert_eq!(after_bands(&mut venue, SYMBOL), Err(ChangeRefusal::Outdated));
     venue.start(RulesVersion(4));
     assert_eq!(after_bands(&mut venue, OTHER), Err(ChangeRefusal::Outdated));
-    let revision = Some(venue.fast.register().revision());
+    let revision = Some(venue.fast.reference_data().revision());
     venue.must(|draft| draft.key(3, &key(1), ""));
     venue.start(RulesVersion(5));
     let late = stops()[0].commands(1, revision, b"");
@@ -79,20 +79,22 @@ fn a_change_is_outdated_by_what_it_would_overwrite_and_under_rules_4_by_everythi
 fn a_full_register_takes_every_stop_and_nothing_else() {
     let mut venue = with_fix_session();
     venue.naive = None;
-    let half = "x".repeat(ROW_BYTES * REGISTER_ROWS_MAX / 2);
+    let half = "x".repeat(ROW_BYTES * REFERENCE_DATA_ROWS_MAX / 2);
     venue.must(|draft| draft.calendar(CalendarId(1), &half));
-    let rest = ROW_BYTES * (REGISTER_ROWS_MAX - venue.fast.register().rows());
+    let rest = ROW_BYTES * (REFERENCE_DATA_ROWS_MAX - venue.fast.reference_data().rows());
     venue.must(|draft| draft.calendar(CalendarId(2), &half[..rest]));
     let one_more = |venue: &mut Cluster| venue.change(|draft| draft.key(3, &key(1), ""));
-    assert_eq!(one_more(&mut venue), Err(ChangeRefusal::RegisterFull));
+    assert_eq!(one_more(&mut venue), Err(ChangeRefusal::ReferenceDataFull));
     for stop in stops() {
         assert_eq!(venue.commit(&stop.commands(1, None, b"")), Ok(()), "{stop:?}");
     }
     venue.restart();
-    assert_eq!(venue.fast.register().rows(), REGISTER_ROWS_MAX + 4);
-    assert!(venue.fast.register().fix_session(&SessionUuid::of_fix(FIX)).unwrap().is_disabled);
-    assert_eq!(venue.fast.register().fix_text(FIX), "text");
-    assert_eq!(one_more(&mut venue), Err(ChangeRefusal::RegisterFull));
+    assert_eq!(venue.fast.reference_data().rows(), REFERENCE_DATA_ROWS_MAX + 4);
+    assert!(
+        venue.fast.reference_data().fix_session(&SessionUuid::of_fix(FIX)).unwrap().is_disabled
+    );
+    assert_eq!(venue.fast.reference_data().fix_text(FIX), "text");
+    assert_eq!(one_more(&mut venue), Err(ChangeRefusal::ReferenceDataFull));
 }
 
 #[test]
@@ -121,7 +123,7 @@ fn rules_4_refuse_the_steps_that_they_do_not_have() {
         venue.change(|draft| draft.fix_rights(FIX, &zeroed())),
         venue.change(|draft| draft.count_firm(FirmId(1))),
         venue.change(|draft| draft.session_control(SessionUuid([1; 16]), Kill, zeroed())),
-        venue.change(|draft| draft.shares(FirmId(1), &SharesEntry { orders: 1, ..zeroed() })),
+        venue.change(|draft| draft.quotas(FirmId(1), &QuotaEntry { orders: 1, ..zeroed() })),
     ];
     assert!(refusals.iter().all(|it| matches!(it, Err(ChangeRefusal::Invalid { .. }))));
 }

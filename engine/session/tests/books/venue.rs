@@ -1,4 +1,5 @@
-//! What the tests of the register share: a venue with two firms, and ways to change and read it.
+//! What the tests of the reference data share: a venue with two firms, and ways to change and read
+//! it.
 
 use crate::cluster::{Cluster, OTHER, SYMBOL, limit, plan, zeroed};
 use gavel_contract::OrderMachine;
@@ -34,7 +35,7 @@ pub(crate) fn order(name: u64, side: Side, price: i64, account: u32) -> NewOrder
 
 /// Days of 100 seconds: opening auction at 10, trading at 20, a break from 40 to 50, closing
 /// auction at 70, closed at 80.
-pub(crate) fn days(count: u16) -> Vec<Turn> {
+pub(crate) fn days(count: u16) -> Vec<Transition> {
     use TradingPhase::*;
     let day = [
         (10, OpeningAuction),
@@ -44,13 +45,13 @@ pub(crate) fn days(count: u16) -> Vec<Turn> {
         (70, ClosingAuction),
         (80, Closed),
     ];
-    let turn = |nth: u16, (at, phase)| Turn {
+    let transition = |nth: u16, (at, phase)| Transition {
         at_s: 100 * u32::from(nth) + at,
         day: TradingDay(nth),
         phase,
         begins_day: at == 10,
     };
-    (0..count).flat_map(|nth| day.map(|it| turn(nth, it))).collect()
+    (0..count).flat_map(|nth| day.map(|it| transition(nth, it))).collect()
 }
 
 pub(crate) fn with_firms() -> Cluster {
@@ -73,8 +74,8 @@ pub(crate) fn admit_firms(mut venue: Cluster) -> Cluster {
 impl Cluster {
     pub(crate) fn commit(&mut self, commands: &[Command]) -> Result<(), ChangeRefusal> {
         commands.iter().for_each(|command| self.apply(*command));
-        let receipt = self.fast.register().receipt();
-        self.naive.iter().for_each(|naive| assert_eq!(naive.register().receipt(), receipt));
+        let receipt = self.fast.reference_data().receipt();
+        self.naive.iter().for_each(|naive| assert_eq!(naive.reference_data().receipt(), receipt));
         receipt.unwrap().outcome
     }
 
@@ -87,7 +88,7 @@ impl Cluster {
         write(&mut draft);
         self.apply(Command::tick());
         let (dry, revision) =
-            (self.fast.check_change(draft.steps()), self.fast.register().revision());
+            (self.fast.check_change(draft.steps()), self.fast.reference_data().revision());
         assert_eq!(self.commit(&draft.commands(7, Some(revision), b"ann: because")), dry);
         dry
     }

@@ -16,7 +16,7 @@ code! {
         Begin = 1,
         /// Appends the payload's first `part` bytes to the change's note for the audit trail.
         Note = 2,
-        /// Applies the change `id`. The payload is the register's revision from which it was
+        /// Applies the change `id`. The payload is the reference data's revision from which it was
         /// drafted, the number of steps since Begin, and a number that identifies its author.
         Commit = 3,
         /// Stores row `part` of the entry `id` in `table`. Row 0 removes the former entry first.

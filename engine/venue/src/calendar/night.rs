@@ -6,21 +6,23 @@
 
 use super::{DAY_S, PAST_DAYS, Rules, clock, date_of, next_after, period, time};
 use gavel_api::model::Calendar;
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::TradingDay;
 use gavel_types::TradingPhase::{Continuous, OpeningAuction, PreOpen};
 use jiff::civil::Date;
 
 impl Rules {
-    pub(super) fn with_night(mut self, given: &Calendar) -> Result<Self, Flaw> {
+    pub(super) fn with_night(mut self, given: &Calendar) -> Result<Self, InvalidField> {
         let auction = time("night_auction", &given.night_auction)?;
         let Some(text) = given.night.as_deref().filter(|text| !text.is_empty()) else {
             let fix = "Give `night` too, or remove both";
-            return auction
-                .map_or(Ok(self), |_| Err(Flaw::new("night_auction", "has no night", fix)));
+            return auction.map_or(Ok(self), |_| {
+                Err(InvalidField::new("night_auction", "has no night", fix))
+            });
         };
-        let (begins, ends) = period(text)
-            .ok_or_else(|| Flaw::new("night", format!("is {text:?}"), "Write it as HH:MM-HH:MM"))?;
+        let (begins, ends) = period(text).ok_or_else(|| {
+            InvalidField::new("night", format!("is {text:?}"), "Write it as HH:MM-HH:MM")
+        })?;
         let call = auction.map(|time| (time, OpeningAuction));
         // The night may begin in the second in which the day ends.
         let mut at = self.day[self.day.len() - 1].0 - 1;
@@ -30,7 +32,11 @@ impl Rules {
         }
         if at >= self.day[0].0 + DAY_S {
             let fix = "Keep the order ends, night_auction, night, and end it before the day begins";
-            return Err(Flaw::new("night", format!("is {text:?}, which overlaps the day"), fix));
+            return Err(InvalidField::new(
+                "night",
+                format!("is {text:?}, which overlaps the day"),
+                fix,
+            ));
         }
         self.document.night = Some(format!("{}-{}", clock(begins), clock(ends)));
         self.document.night_auction = auction.map(|time| clock(time).into());

@@ -6,14 +6,14 @@ use super::{
     DATES_MAX, EPOCH, PAST_DAYS, Rules, bounded, breaks_of, day, parse_date, spelt, unless_empty,
 };
 use gavel_api::model::{Calendar, SpecialDay};
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::TradingDay;
 use jiff::civil::Date;
 
 const KEY: &str = "special_days";
 
 impl Rules {
-    pub(super) fn with_special_days(mut self, given: &Calendar) -> Result<Self, Flaw> {
+    pub(super) fn with_special_days(mut self, given: &Calendar) -> Result<Self, InvalidField> {
         let mut documents = Vec::new();
         for special in bounded(KEY, &given.special_days, DATES_MAX)? {
             let SpecialDay {
@@ -35,11 +35,12 @@ impl Rules {
                 ends,
                 ..Calendar::default()
             };
-            let flaw = |what: &str, fix: &str| Flaw::new(KEY, format!("has {on}, {what}"), fix);
-            let hours =
-                day(&own).map_err(|it| flaw(&format!("whose {} {}", it.key, it.what), &it.fix))?;
+            let invalid =
+                |what: &str, fix: &str| InvalidField::new(KEY, format!("has {on}, {what}"), fix);
+            let hours = day(&own)
+                .map_err(|it| invalid(&format!("whose {} {}", it.key, it.what), &it.fix))?;
             if spelt(&own.begins).is_none() {
-                return Err(flaw("whose begins is missing", "Say when its trading begins"));
+                return Err(invalid("whose begins is missing", "Say when its trading begins"));
             }
             documents.push(SpecialDay {
                 date: Some(on.to_string().into()),
@@ -52,7 +53,7 @@ impl Rules {
             });
             let is_named = self.holidays.contains(&on) || self.half_days.contains_key(&on);
             if is_named || self.special_days.insert(on, hours).is_some() {
-                return Err(flaw(
+                return Err(invalid(
                     "which is named twice",
                     "A date is one holiday, half day or special day",
                 ));
@@ -60,7 +61,7 @@ impl Rules {
         }
         if let Some(on) = self.special_days.keys().find(|on| self.overlaps(**on)) {
             let what = format!("has {on}, which overlaps the trading day before or after it");
-            return Err(Flaw::new(KEY, what, "Shorten one of the two"));
+            return Err(InvalidField::new(KEY, what, "Shorten one of the two"));
         }
         documents.sort_by(|a, b| a.date.cmp(&b.date));
         self.document.special_days = unless_empty(documents);

@@ -1,13 +1,14 @@
 //! The instants of a FIX session's scheduled resets.
 //!
-//! Invariants: the register holds the instants, so all gateways agree on them. A gateway asks its
-//! own tz database only for a day that the register lacks, as with nodes of an earlier release.
+//! Invariants: the reference data holds the instants, so all gateways agree on them. A gateway asks
+//! its own tz database only for a day that the reference data lacks, as with nodes of an earlier
+//! release.
 //! Limits: [`AHEAD_DAYS`], [`NEAR_DAYS`].
 
 use crate::calendar::{DAY_S, date_of, time_of_day, weekdays};
 use crate::time_zone::{Instants, LAST_DAYS, RENEW_DAYS, fixed, nanos, resolve, zone};
 use gavel_api::model::FixTerms;
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::{Nanos, TradingDay};
 use jiff::SignedDuration;
 use jiff::civil::DateTime;
@@ -24,7 +25,8 @@ pub(crate) type ResetTimes = Vec<(u32, i32)>;
 /// A session's scheduled resets from eight days before `now` to eight days after it, ascending.
 ///
 /// # Errors
-/// If the register lacks today's instant, and this host's tz database lacks the session's zone.
+/// If the reference data lacks today's instant, and this host's tz database lacks the session's
+/// zone.
 pub fn resets(terms: &FixTerms, now: Nanos) -> Result<Vec<Nanos>, String> {
     let Some(schedule) = ResetSchedule::of(terms) else { return Ok(Vec::new()) };
     let today = day_of(now);
@@ -39,7 +41,7 @@ pub fn resets(terms: &FixTerms, now: Nanos) -> Result<Vec<Nanos>, String> {
     Ok(days.filter_map(at_s).map(nanos).filter(|at| at.0 > terms.reset_since_ns).collect())
 }
 
-/// The local time of a session's resets, and the instants that the register holds for it.
+/// The local time of a session's resets, and the instants that the reference data holds for it.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ResetSchedule<'a> {
     zone: &'a str,
@@ -61,7 +63,7 @@ impl<'a> ResetSchedule<'a> {
     }
 
     /// The first reset that adopting the host's database would move.
-    pub(crate) fn difference(&self, now: Nanos) -> Result<Option<Instants>, Flaw> {
+    pub(crate) fn difference(&self, now: Nanos) -> Result<Option<Instants>, InvalidField> {
         Ok(self.days(now)?.into_iter().map(|(_, it)| it).find(|it| it.differ() && !it.is_due(now)))
     }
 
@@ -76,12 +78,12 @@ impl<'a> ResetSchedule<'a> {
 
     /// The times by the host's database. A reset that is due keeps its instant, or its day would
     /// have two resets or an unannounced one.
-    pub(crate) fn adopted(&self, now: Nanos) -> Result<ResetTimes, Flaw> {
+    pub(crate) fn adopted(&self, now: Nanos) -> Result<ResetTimes, InvalidField> {
         Ok(encode(&self.days(now)?, |it| if it.is_due(now) { it.logged_s } else { it.host_s }))
     }
 
-    /// The days of a new schedule. One that the register lacks has the host's instant twice.
-    fn days(&self, now: Nanos) -> Result<Vec<(u32, Instants)>, Flaw> {
+    /// The days of a new schedule. One that the reference data lacks has the host's instant twice.
+    fn days(&self, now: Nanos) -> Result<Vec<(u32, Instants)>, InvalidField> {
         let (zone, today) = (self.zone()?, day_of(now));
         let days = (today.saturating_sub(NEAR_DAYS)..=today + AHEAD_DAYS).filter_map(|day| {
             let host_s = self.in_zone(&zone, day)?;
@@ -90,11 +92,11 @@ impl<'a> ResetSchedule<'a> {
         Ok(days.collect())
     }
 
-    fn zone(&self) -> Result<TimeZone, Flaw> {
-        zone(self.zone).map_err(|flaw| Flaw { key: "reset_zone", ..flaw })
+    fn zone(&self) -> Result<TimeZone, InvalidField> {
+        zone(self.zone).map_err(|invalid| InvalidField { key: "reset_zone", ..invalid })
     }
 
-    /// The instant that the register holds for a day's reset (Unix s).
+    /// The instant that the reference data holds for a day's reset (Unix s).
     fn logged(&self, day: u32) -> Option<u32> {
         let (_, after_s) = self.times.iter().find(|(last, _)| day <= *last)?;
         day.checked_mul(DAY_S)?.checked_add_signed(*after_s)

@@ -3,29 +3,30 @@
 //! Invariants: both are events, which no venue file holds. So applying a file never repeats one.
 
 use super::scoped_limits::{defined, in_units};
-use super::{Place, Planner, differences, would_cancel};
+use super::{EntryLocation, Planner, differences, would_cancel};
 use crate::scoped_limits::{of_account, of_firm};
 use crate::{Amount, is_signed, show};
 use gavel_api::Problem;
 use gavel_api::model::{self, Listing, PositionChange};
 use gavel_book::SymbolSettings;
-use gavel_text::{Marks, plain};
+use gavel_text::{Separators, plain};
 use gavel_types::{Account, Feature, Price, SetPosition, Split};
 
 impl Planner<'_> {
     pub(super) fn split(&mut self, word: &str, asked: &model::Split) -> Result<(), Problem> {
         let (was, &model::Split { new, old, cancel_orders }) = (defined(self.before, word)?, asked);
-        let (symbol, place) = (was.definition.symbol, Place::new("instrument", 0, Some(word)));
-        self.require(Feature::Adjustments, "split").map_err(|flaw| place.refuse(flaw))?;
+        let (symbol, place) =
+            (was.definition.symbol, EntryLocation::new("instrument", 0, Some(word)));
+        self.require(Feature::Adjustments, "split").map_err(|invalid| place.refuse(invalid))?;
         if was.product.contract.funding.is_funded() {
             let what = "would leave the balances of a funded instrument in the old units";
             let fix =
                 "Deposit or withdraw the difference, or add an instrument with a new base asset";
-            return Err(place.flaw("split", what, fix));
+            return Err(place.invalid("split", what, fix));
         }
         if new.min(old) == 0 || new == old {
             let fix = "Write two different numbers above 0: with 4:1, one unit becomes four";
-            return Err(place.flaw("split", format!("is {new}:{old}"), fix));
+            return Err(place.invalid("split", format!("is {new}:{old}"), fix));
         }
         let orders = self.before.symbols[&symbol].1;
         if orders > 0 && !cancel_orders {
@@ -33,7 +34,8 @@ impl Planner<'_> {
             return Err(place.refuse(would_cancel(&why)));
         }
         let split = Split { symbol, new, old };
-        let too_large = || place.flaw("split", "makes a band too large", "Remove that band first");
+        let too_large =
+            || place.invalid("split", "makes a band too large", "Remove that band first");
         let then = converted(was, split).ok_or_else(too_large)?;
         self.plan.draft.split(&split);
         if then.definition != was.definition {
@@ -59,9 +61,9 @@ format!("Its counted positions and its own limits on quantity are taken times {n
     }
 
     pub(super) fn position(&mut self, word: &str, asked: &PositionChange) -> Result<(), Problem> {
-        let (venue, place) = (self.before, Place::new("instrument", 0, Some(word)));
+        let (venue, place) = (self.before, EntryLocation::new("instrument", 0, Some(word)));
         let symbol = defined(venue, word)?.definition.symbol;
-        self.require(Feature::Adjustments, "position").map_err(|flaw| place.refuse(flaw))?;
+        self.require(Feature::Adjustments, "position").map_err(|invalid| place.refuse(invalid))?;
         let holder = match (asked.account, &asked.firm) {
             (Some(account @ 1..), None) => of_account(Account(account)),
             (None, Some(name)) => of_firm(venue.firm(name)?),
@@ -72,13 +74,13 @@ format!("Its counted positions and its own limits on quantity are taken times {n
                 "A delisted instrument or a removed firm has no position.",
             ));
         }
-        let text = plain(&asked.net.0, Marks::Typed)
+        let text = plain(&asked.net.0, Separators::Typed)
             .map_err(|why| Problem::invalid(format!("net: {why:#}.")))?;
         let scale = venue.scale(symbol);
         let size =
             in_units("net", text.trim_start_matches('-'), scale).map_err(|it| place.refuse(it))?;
         let size =
-            i64::try_from(size).map_err(|_| place.flaw("net", "is too large", "Lower it"))?;
+            i64::try_from(size).map_err(|_| place.invalid("net", "is too large", "Lower it"))?;
         let net = if text.starts_with('-') { -size } else { size };
         self.plan.draft.position(&SetPosition { holder, net, symbol, reserved: 0 });
         let (whose, label) = (venue.holder_words(holder), venue.label(symbol));

@@ -1,4 +1,5 @@
-//! Copies a node's *seed* into the register: its `[[symbol]]` names, `[[hours]]` and key file.
+//! Copies a node's *seed* into the reference data: its `[[symbol]]` names, `[[hours]]` and key
+//! file.
 //!
 //! Inputs -> outputs: the current seed and the one that was copied last -> a change of the venue.
 //! Invariants: only a difference between the two is planned, so a file that is merely out of date
@@ -10,10 +11,10 @@ mod key_file;
 use super::calendars::phase_at;
 use super::instruments::stands_for_id;
 use super::keys::unowned;
-use super::{Context, Expects, Place, Plan, Planner};
+use super::{Context, EntryLocation, Expects, Plan, Planner};
 use crate::calendar::of_hours;
 use crate::show;
-use crate::state::{Entry, InForce};
+use crate::state::{Entry, VenueState};
 use gavel_api::Problem;
 use gavel_api::model::{Calendar, Key, Listing};
 use gavel_config::Settings;
@@ -27,7 +28,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const HOURS: &str = "hours";
 
 /// What a node's configuration and key file say about the venue. The node stores the seed that it
-/// last took into the register, to find later edits.
+/// last took into the reference data, to find later edits.
 #[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 #[serde(default)]
 pub struct Seed {
@@ -41,10 +42,10 @@ pub struct Seed {
     withdrawn: BTreeSet<u64>,
     /// The first eight bytes of each public key that an edit of this node's key file has replaced.
     replaced: BTreeSet<u64>,
-    /// By key id: the revision that the register's key had when it last matched the key file.
+    /// By key id: the revision that the reference data's key had when it last matched the key file.
     agreed: BTreeMap<u64, u64>,
-    /// The ids of the keys of unknown origin and without a firm that the register held when the
-    /// node had no stored seed, as after a restore. They may come from an older key file.
+    /// The ids of the keys of unknown origin and without a firm that the reference data held when
+    /// the node had no stored seed, as after a restore. They may come from an older key file.
     inherited: BTreeSet<u64>,
 }
 
@@ -54,10 +55,11 @@ pub struct SeedPlan {
     pub plan: Plan,
     /// The seed that the node is to store once the change is committed.
     pub taken: Seed,
-    /// A warning for each edit of the files that is ignored because the register overrules it.
+    /// A warning for each edit of the files that is ignored because the reference data overrules
+    /// it.
     pub ignored: Vec<String>,
     /// The venue's state after the change.
-    pub after: InForce,
+    pub after: VenueState,
 }
 
 impl Seed {
@@ -74,7 +76,7 @@ impl Seed {
             .iter()
             .for_each(|it| *counts.entry(cut(&it.name)).or_insert(0) += 1);
         for SymbolSpec { symbol, name, .. } in &settings.plan.book.symbols {
-            // A configuration may repeat a name, or use an id as one; the register may not.
+            // A configuration may repeat a name, or use an id as one; the reference data may not.
             let is_own = name.is_empty() || counts[&cut(name)] == 1 && !stands_for_id(name);
             let numbered = || format!("{}#{symbol}", Name::<32>::cut(name).as_str());
             seed.names.insert(symbol.0, if is_own { cut(name) } else { numbered() });
@@ -102,7 +104,7 @@ impl Seed {
 
     /// Whether the venue differs from what the files say: in its symbols, its hours and its keys.
     #[must_use]
-    pub fn overruled(&self, venue: &InForce, symbols: &[SymbolSpec]) -> [bool; 3] {
+    pub fn overruled(&self, venue: &VenueState, symbols: &[SymbolSpec]) -> [bool; 3] {
         let is_same = |spec: &SymbolSpec| {
             let Some(it) = venue.symbol_settings(spec.symbol).map(|it| it.definition) else {
                 return false;
@@ -124,16 +126,16 @@ impl Seed {
 
     /// True if a symbol is listed, under the name that the files give it.
     #[must_use]
-    pub fn has_entry_of(&self, venue: &InForce, symbol: SymbolId) -> bool {
+    pub fn has_entry_of(&self, venue: &VenueState, symbol: SymbolId) -> bool {
         let name = self.names.get(&symbol.0).map_or("", String::as_str);
         venue.name(symbol).unwrap_or_default() == name && venue.listing(symbol) == Listing::Listed
     }
 
-    /// A substitute for the stored seed, at a node that has none: it assumes that the register
-    /// already reflects the files. But if the venue has no keys, the files' keys count as new, so
-    /// that the venue is not left without authentication by mistake.
+    /// A substitute for the stored seed, at a node that has none: it assumes that the reference
+    /// data already reflects the files. But if the venue has no keys, the files' keys count as new,
+    /// so that the venue is not left without authentication by mistake.
     #[must_use]
-    pub fn presumed(&self, venue: &InForce) -> Self {
+    pub fn presumed(&self, venue: &VenueState) -> Self {
         let keys = self.keys.clone().filter(|_| !venue.keys.is_empty());
         let unowned = unclaimed(venue).filter(|it| keys.is_some() && it.firm == FirmId::NONE);
         let inherited = unowned.map(|it| it.key.identity.key_id).collect();
@@ -145,10 +147,10 @@ impl Seed {
     /// hours have changed, the plan includes their phase changes that were due after `since`.
     ///
     /// # Errors
-    /// If the register has no room for the calendars.
+    /// If the reference data has no room for the calendars.
     pub fn plan(
         &self,
-        (venue, last): (&InForce, &Self),
+        (venue, last): (&VenueState, &Self),
         (keys, is_fresh): (&[SessionKey], bool),
         since: Nanos,
         context: Context,
@@ -183,8 +185,9 @@ impl Planner<'_> {
             let is_missing =
                 self.before.calendar_named(name).is_none() && last.followed != new.followed;
             if last.calendars.get(name) != Some(calendar) || is_missing {
-                self.calendar(calendar)
-                    .map_err(|flaw| Place::new("calendar", 0, Some(name)).refuse(flaw))?;
+                self.calendar(calendar).map_err(|invalid| {
+                    EntryLocation::new("calendar", 0, Some(name)).refuse(invalid)
+                })?;
             }
         }
         let name_in = |seed: &Seed, symbol| {
@@ -236,20 +239,24 @@ impl Planner<'_> {
         if self.before.settings.is_none()
             || is_same
             || is_halted
-            || !self.after.follows_turns(symbol)
+            || !self.after.follows_transitions(symbol)
         {
             return;
         }
-        let Some((_, turns)) = self.after.calendars.get(&self.after.calendar_id(symbol)) else {
+        let Some((_, transitions)) = self.after.calendars.get(&self.after.calendar_id(symbol))
+        else {
             return;
         };
-        let missed =
-            || turns.iter().filter(|turn| since < turn.at() && turn.at() <= self.context.now);
-        if missed().any(|turn| turn.phase == TradingPhase::Closed) {
+        let missed = || {
+            transitions
+                .iter()
+                .filter(|transition| since < transition.at() && transition.at() <= self.context.now)
+        };
+        if missed().any(|transition| transition.phase == TradingPhase::Closed) {
             self.plan.draft.phase(symbol, TradingPhase::Closed, None);
         }
-        if missed().any(|turn| turn.begins_day)
-            && phase_at(turns, self.context.now) != TradingPhase::Closed
+        if missed().any(|transition| transition.begins_day)
+            && phase_at(transitions, self.context.now) != TradingPhase::Closed
         {
             self.plan.draft.align(symbol, false);
         }

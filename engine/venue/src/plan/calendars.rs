@@ -1,16 +1,16 @@
-//! Plans changes of calendars and of their *schedules*: their precomputed turns.
+//! Plans changes of calendars and of their *schedules*: their precomputed transitions.
 
 use super::side_effects::Consent;
-use super::{Place, Planner, check_name, differences};
-use crate::calendar::{LoggedTurns, Rules, after_past, date_of};
-use crate::state::InForce;
+use super::{EntryLocation, Planner, check_name, differences};
+use crate::calendar::{LoggedTransitions, Rules, after_past, date_of};
+use crate::state::VenueState;
 use crate::time_zone::{COMMIT_NS_MAX, check_zone};
 use crate::units::snake_case;
 use gavel_api::Problem;
 use gavel_api::model::{Calendar, Listing};
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::limits::CALENDARS_MAX;
-use gavel_types::{CalendarId, Feature, Nanos, SymbolId, Table, TradingPhase, Turn};
+use gavel_types::{CalendarId, Feature, Nanos, SymbolId, Table, TradingPhase, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The calendars whose present phase changes, each with what its request allows. A renewal has no
@@ -18,8 +18,11 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) type Shifted = BTreeMap<CalendarId, Option<Consent>>;
 
 /// The phase that a schedule has at this time.
-pub(super) fn phase_at(turns: &[Turn], now: Nanos) -> TradingPhase {
-    turns.iter().rfind(|turn| turn.at() <= now).map_or(TradingPhase::Closed, |turn| turn.phase)
+pub(super) fn phase_at(transitions: &[Transition], now: Nanos) -> TradingPhase {
+    transitions
+        .iter()
+        .rfind(|transition| transition.at() <= now)
+        .map_or(TradingPhase::Closed, |transition| transition.phase)
 }
 
 impl Planner<'_> {
@@ -27,7 +30,7 @@ impl Planner<'_> {
     pub(super) fn calendars(&mut self, given: &[Calendar]) -> Result<Shifted, Problem> {
         let (mut names, mut shifted) = (BTreeSet::new(), Shifted::new());
         for (nth, calendar) in given.iter().enumerate() {
-            let place = Place::new("calendar", nth, calendar.name.as_ref());
+            let place = EntryLocation::new("calendar", nth, calendar.name.as_ref());
             let name = calendar.name.as_deref().unwrap_or_default();
             if !names.insert(name) {
                 return Err(place.twice("name"));
@@ -35,7 +38,7 @@ impl Planner<'_> {
             self.expect(&place, self.before.calendar_named(name).is_some())?;
             if calendar.removed != Some(true) {
                 let (id, is_shifted) =
-                    self.calendar(calendar).map_err(|flaw| place.refuse(flaw))?;
+                    self.calendar(calendar).map_err(|invalid| place.refuse(invalid))?;
                 let Calendar { cancel_orders, uncross, .. } = *calendar;
                 let consent = Consent { place, cancel_orders, uncross };
                 shifted.extend(is_shifted.then_some((id, Some(consent))));
@@ -45,7 +48,10 @@ impl Planner<'_> {
     }
 
     /// Adds or changes a calendar. Returns its id, and whether its present phase has changed.
-    pub(super) fn calendar(&mut self, given: &Calendar) -> Result<(CalendarId, bool), Flaw> {
+    pub(super) fn calendar(
+        &mut self,
+        given: &Calendar,
+    ) -> Result<(CalendarId, bool), InvalidField> {
         let (name, now) = (given.name.as_deref().unwrap_or_default(), self.context.now);
         let id = self.after.calendar_named(name).map_or_else(|| self.new_calendar(name), Ok)?;
         let old = self.before.calendars.get(&id);
@@ -58,35 +64,47 @@ impl Planner<'_> {
         }
         if rules.document.special_days.is_some() && !self.before.rules.has(Feature::SpecialHours) {
             let what = "needs version 5 of the matching rules";
-            return Err(Flaw::new("special_days", what, "Run `gavel cluster upgrade` first"));
+            return Err(InvalidField::new(
+                "special_days",
+                what,
+                "Run `gavel cluster upgrade` first",
+            ));
         }
         if rules.document.night.is_some() {
             self.require(Feature::SpecialHours, "night")?;
         }
         let logged = match old.filter(|(old, _)| old.zone == rules.document.zone) {
-            Some((old, turns)) => LoggedTurns::of(&Rules::parse(old)?, turns, now)?,
+            Some((old, transitions)) => {
+                LoggedTransitions::of(&Rules::parse(old)?, transitions, now)?
+            }
             None => {
                 check_zone(rules.document.zone.as_deref().unwrap_or_default())?;
-                LoggedTurns::default()
+                LoggedTransitions::default()
             }
         };
-        let (was, new) = (old.map_or(&[][..], |(_, turns)| turns), logged.schedule(&rules, now)?);
+        let (was, new) =
+            (old.map_or(&[][..], |(_, transitions)| transitions), logged.schedule(&rules, now)?);
         let is_used = self.before.symbols.keys().any(|it| self.before.calendar_id(*it) == id);
         // Under older rules, an older build may lead next, and it would reopen the day then.
         let may_reopen = reopens || !is_used || !self.before.rules.has(Feature::SafePhaseChanges);
-        let (turns, mut remark) = succeed(was, new, now, may_reopen)?;
-        if self.before.rules.has(Feature::VolatilityAuctions) && cuts_extensions(&turns, now) {
+        let (transitions, mut remark) = succeed(was, new, now, may_reopen)?;
+        if self.before.rules.has(Feature::VolatilityAuctions) && cuts_extensions(&transitions, now)
+        {
             remark += " A day begins as a closing auction ends, so that cannot be extended: if its \
                        price is out of range, it makes no trades.";
         }
-        let phase = phase_at(&turns, now);
+        let phase = phase_at(&transitions, now);
         if is_same && phase == phase_at(was, now) {
             return Ok((id, false));
         }
-        // Look ahead too: the machine never fires a new turn that is already past at the commit.
-        let is_near = |turn: &&Turn| now < turn.at() && turn.at().since(now) <= COMMIT_NS_MAX;
-        let has_new_turn = turns.iter().filter(is_near).any(|turn| !was.contains(turn));
-        let is_shifted = old.is_some() && (phase != phase_at(was, now) || has_new_turn);
+        // Look ahead too: the machine never fires a new transition that is already past at the
+        // commit.
+        let is_near = |transition: &&Transition| {
+            now < transition.at() && transition.at().since(now) <= COMMIT_NS_MAX
+        };
+        let has_new_transition =
+            transitions.iter().filter(is_near).any(|transition| !was.contains(transition));
+        let is_shifted = old.is_some() && (phase != phase_at(was, now) || has_new_transition);
         let fields = differences(old.map(|(it, _)| it), &rules.document);
         let what = match old {
             Some(_) if is_same => "reopens its day".into(),
@@ -97,30 +115,30 @@ impl Planner<'_> {
         let text = serde_json::to_string(&rules.document).expect("a calendar is only text");
         self.plan.draft.calendar(id, &text);
         self.after.calendars.insert(id, (rules.document, Vec::new()));
-        self.put_schedule(id, turns);
+        self.put_schedule(id, transitions);
         Ok((id, is_shifted))
     }
 
-    fn new_calendar(&self, name: &str) -> Result<CalendarId, Flaw> {
+    fn new_calendar(&self, name: &str) -> Result<CalendarId, InvalidField> {
         check_name("name", name)?;
         let free =
             (1..=CALENDARS_MAX).map(CalendarId).find(|id| !self.after.calendars.contains_key(id));
         let what = format!("would be one calendar more than {CALENDARS_MAX}");
-        free.ok_or_else(|| Flaw::new("name", what, "Remove a calendar first"))
+        free.ok_or_else(|| InvalidField::new("name", what, "Remove a calendar first"))
     }
 
-    pub(super) fn put_schedule(&mut self, id: CalendarId, turns: Vec<Turn>) {
-        self.plan.draft.schedule(id, &turns);
-        self.after.calendars.entry(id).or_default().1 = turns;
+    pub(super) fn put_schedule(&mut self, id: CalendarId, transitions: Vec<Transition>) {
+        self.plan.draft.schedule(id, &transitions);
+        self.after.calendars.entry(id).or_default().1 = transitions;
     }
 
     /// The id of the calendar with this name; [`CalendarId::NONE`] for an empty name.
-    pub(super) fn calendar_id(&self, name: &str) -> Result<CalendarId, Flaw> {
+    pub(super) fn calendar_id(&self, name: &str) -> Result<CalendarId, InvalidField> {
         let found =
             if name.is_empty() { Some(CalendarId::NONE) } else { self.after.calendar_named(name) };
         found.ok_or_else(|| {
             let fix = "Add it, or write \"\" for none; `gavel venue calendar show` lists them";
-            Flaw::new("calendar", format!("is {name:?}, which does not exist"), fix)
+            InvalidField::new("calendar", format!("is {name:?}, which does not exist"), fix)
         })
     }
 
@@ -131,19 +149,20 @@ impl Planner<'_> {
         for (id, consent) in calendars {
             let [from, to] = [before, &self.after].map(|it| phase_at(&it.calendars[id].1, now));
             let ends_day = to == TradingPhase::Closed && from != to;
-            // After a long outage, the machine may not have applied the last turns yet.
+            // After a long outage, the machine may not have applied the last transitions yet.
             let has_run_out = before.calendars[id].1.last().is_some_and(|it| it.at() <= now);
             for (&symbol, (settings, _)) in &before.symbols {
                 let phase = settings.phase.phase;
-                let follows =
-                    |it: &InForce| it.calendar_id(symbol) == *id && it.follows_turns(symbol);
+                let follows = |it: &VenueState| {
+                    it.calendar_id(symbol) == *id && it.follows_transitions(symbol)
+                };
                 let call_yields = settings.after_call == Some(from) && to != from;
                 let moves = phase == from
                     || call_yields
                     || (ends_day || has_run_out) && phase != TradingPhase::Halt;
                 if moves && follows(before) && follows(&self.after) {
                     self.plan.draft.align(symbol, false);
-                    consent.iter().for_each(|consent| self.note_turn(symbol, to, consent));
+                    consent.iter().for_each(|consent| self.note_transition(symbol, to, consent));
                 } else if let Some(consent) =
                     consent.as_ref().filter(|_| ends_day && phase == TradingPhase::Halt)
                 {
@@ -164,7 +183,7 @@ impl Planner<'_> {
         {
             self.plan.draft.phase(symbol, TradingPhase::Closed, None);
             self.plan.draft.phase(symbol, TradingPhase::Halt, None);
-            self.note_turn(symbol, TradingPhase::Closed, consent);
+            self.note_transition(symbol, TradingPhase::Closed, consent);
         }
     }
 
@@ -177,9 +196,9 @@ impl Planner<'_> {
             let user = user.map(|(symbol, _)| format!("instrument {}", self.after.label(*symbol)));
             let is_default = self.after.settings.is_some_and(|settings| settings.calendar == id);
             if let Some(user) = user.or(is_default.then(|| "every new instrument".into())) {
-                let place = Place::new("calendar", nth, Some(name));
+                let place = EntryLocation::new("calendar", nth, Some(name));
                 let what = format!("is set, but {user} follows it");
-                return Err(place.flaw("removed", what, "Give that another calendar first"));
+                return Err(place.invalid("removed", what, "Give that another calendar first"));
             }
             // The removed calendar's id may be reused, so clear it from delisted instruments.
             let delisted = self.after.entries.iter().filter(|(_, entry)| entry.calendar == id);
@@ -201,21 +220,23 @@ impl Planner<'_> {
 }
 
 /// True if a coming day begins at the very end of a closing auction.
-fn cuts_extensions(turns: &[Turn], now: Nanos) -> bool {
-    let mut closes = turns.windows(3).filter(|it| it[0].phase == TradingPhase::ClosingAuction);
+fn cuts_extensions(transitions: &[Transition], now: Nanos) -> bool {
+    let mut closes =
+        transitions.windows(3).filter(|it| it[0].phase == TradingPhase::ClosingAuction);
     closes.any(|it| it[1].at() > now && it[1].at_s == it[2].at_s)
 }
 
 /// The schedule that follows `old`, and a remark on what becomes of a day that has closed.
 fn succeed(
-    old: &[Turn],
-    new: Vec<Turn>,
+    old: &[Transition],
+    new: Vec<Transition>,
     now: Nanos,
     may_reopen: bool,
-) -> Result<(Vec<Turn>, String), Flaw> {
-    let day =
-        |turns: &[Turn]| turns.iter().rfind(|it| it.at() <= now).map(|it| date_of(it.day.0.into()));
-    let is_open = |turns: &[Turn]| phase_at(turns, now) != TradingPhase::Closed;
+) -> Result<(Vec<Transition>, String), InvalidField> {
+    let day = |transitions: &[Transition]| {
+        transitions.iter().rfind(|it| it.at() <= now).map(|it| date_of(it.day.0.into()))
+    };
+    let is_open = |transitions: &[Transition]| phase_at(transitions, now) != TradingPhase::Closed;
     let earlier = day(&new).filter(|it| Some(*it) < day(old));
     if may_reopen {
         let back = |it| format!(" Its trading day goes back to {it}: new trades have that date.");
@@ -224,9 +245,9 @@ fn succeed(
     if let Some(day) = earlier.filter(|_| is_open(old) && is_open(&new)) {
         let what = format!("is not set, and by the new hours it would still be the day {day}");
         let fix = "Repeat the change when that day has ended by the new hours too";
-        return Err(Flaw::new("reopen", what, fix));
+        return Err(InvalidField::new("reopen", what, fix));
     }
-    let next = |turns: &[Turn]| turns.iter().find(|it| it.at() > now).copied();
+    let next = |transitions: &[Transition]| transitions.iter().find(|it| it.at() > now).copied();
     let (wanted, kept) = (next(&new), after_past(old, new, now));
     if let Some(day) =
         day(&kept).filter(|it| Some(*it) > day(old) && is_open(old) && is_open(&kept))

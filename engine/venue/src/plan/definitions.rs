@@ -7,7 +7,7 @@ use crate::is_signed;
 use crate::units::{digits, parse_price, parse_quantity, parse_signed, price, quantity};
 use gavel_api::model::Instrument;
 use gavel_book::SymbolSettings;
-use gavel_config::{Flaw, QTY_SCALE_MAX, check_symbol, parse_stp, qty_most};
+use gavel_config::{InvalidField, QTY_SCALE_MAX, check_symbol, parse_stp, qty_most};
 use gavel_types::{
     BandAction, Contract, DefineSymbol, FeedChannel, ITCH_PRICE_MAX, Price, Product, Qty, Ranges,
     SetBands, SetPhase, StpInstruction, SymbolId, TickTable, TradingPhase,
@@ -57,11 +57,11 @@ pub(super) fn definition(
     was: Option<&SymbolSettings>,
     (given, Product { contract, ticks }): (&Instrument, &Product),
     orders_max: u32,
-) -> Result<DefineSymbol, Flaw> {
+) -> Result<DefineSymbol, InvalidField> {
     let old = was.map(|it| it.definition);
     let tick = ticks.unit().or(parse_price("tick", &given.tick)?).or(old.map(|it| it.tick));
     let tick = tick.ok_or_else(|| {
-        Flaw::new(
+        InvalidField::new(
             "tick",
             "is missing",
             "A new instrument needs a tick or a table of ticks, as does one that has lost its place",
@@ -108,7 +108,12 @@ fn inwards([min, max]: [Price; 2], tick: Price, ticks: &TickTable) -> [Price; 2]
 }
 
 /// As [`check_symbol`], with a tick table or signed prices. Quantities are shown at `scale`.
-fn check(new: &DefineSymbol, ticks: &TickTable, orders_max: u32, scale: u8) -> Result<(), Flaw> {
+fn check(
+    new: &DefineSymbol,
+    ticks: &TickTable,
+    orders_max: u32,
+    scale: u8,
+) -> Result<(), InvalidField> {
     let DefineSymbol { tick, price_min: min, price_max: max, .. } = *new;
     let positive = DefineSymbol { price_min: tick, price_max: tick, ..*new };
     check_symbol(if is_signed(new) { &positive } else { new }, orders_max, |it| {
@@ -125,7 +130,7 @@ fn check(new: &DefineSymbol, ticks: &TickTable, orders_max: u32, scale: u8) -> R
         return Ok(());
     };
     let [min, max, tick] = [min, max, ticks.tick_at(min).unwrap_or(tick)].map(price);
-    Err(Flaw::new("price_max", format!("{min} to {max} in steps of {tick}"), fix))
+    Err(InvalidField::new("price_max", format!("{min} to {max} in steps of {tick}"), fix))
 }
 
 /// The contract's `qty_min` at the scale of `new`.
@@ -133,25 +138,28 @@ pub(super) fn least_quantity(
     old: Option<&SymbolSettings>,
     given: &Instrument,
     new: &DefineSymbol,
-) -> Result<Qty, Flaw> {
+) -> Result<Qty, InvalidField> {
     let text = given.qty_min.clone().or_else(|| crate::shown_product(old?).qty_min);
     let least = text.map_or(Ok(0), |it| parse_quantity("qty_min", &it.0, new.qty_scale))?;
     if least > new.qty_max.0 {
         let what = format!("is above qty_max ({})", quantity(new.qty_max.0, new.qty_scale));
-        return Err(Flaw::new("qty_min", what, "Lower it, or raise qty_max"));
+        return Err(InvalidField::new("qty_min", what, "Lower it, or raise qty_max"));
     }
     Ok(Qty(least))
 }
 
 /// Refuses a `value_min` that the largest order does not reach.
-pub(super) fn check_least_value(new: &DefineSymbol, contract: &Contract) -> Result<(), Flaw> {
+pub(super) fn check_least_value(
+    new: &DefineSymbol,
+    contract: &Contract,
+) -> Result<(), InvalidField> {
     let (weight, units) = contract.fraction(new.qty_scale).unwrap_or((1, 1));
     let price = new.price_min.0.unsigned_abs().max(new.price_max.0.unsigned_abs());
     let most = (u128::from(price) * u128::from(new.qty_max.0)).saturating_mul(weight.into());
     if most >= u128::from(contract.value_min) * u128::from(units) {
         return Ok(());
     }
-    Err(Flaw::new(
+    Err(InvalidField::new(
         "value_min",
         "is above the largest order's value",
         "Lower it, or raise qty_max or price_max",
@@ -163,7 +171,7 @@ fn quantities(
     old: Option<&DefineSymbol>,
     (given, contract): (&Instrument, &Contract),
     orders_max: u32,
-) -> Result<(u8, Qty, Qty), Flaw> {
+) -> Result<(u8, Qty, Qty), InvalidField> {
     let kept = |units: fn(&DefineSymbol) -> Qty| old.map(|it| quantity(units(it).0, it.qty_scale));
     let lot = given
         .lot
@@ -175,7 +183,7 @@ fn quantities(
     let scale = given.qty_scale.or(old.map(|it| it.qty_scale)).unwrap_or(decimals);
     if scale > QTY_SCALE_MAX {
         let key = if given.qty_scale.is_some() { "qty_scale" } else { "lot" };
-        return Err(Flaw::new(
+        return Err(InvalidField::new(
             key,
             format!("has {scale} decimals"),
             format!("The most is {QTY_SCALE_MAX}"),
@@ -185,11 +193,11 @@ fn quantities(
     if old.is_none_or(|it| it.lot.0 != lot) && lot > qty_most(orders_max) {
         let what =
             format!("is {lot} smallest units at scale {scale}, more than an order can carry");
-        return Err(Flaw::new("lot", what, "Choose a lower qty_scale or a smaller lot"));
+        return Err(InvalidField::new("lot", what, "Choose a lower qty_scale or a smaller lot"));
     }
     let Some((weight, _)) = contract.fraction(scale) else {
         let what = format!("has too many decimals for a qty_scale of {scale}");
-        return Err(Flaw::new("multiplier", what, "Keep the two to 19 decimals together"));
+        return Err(InvalidField::new("multiplier", what, "Keep the two to 19 decimals together"));
     };
     let most = u64::MAX / weight;
     let qty_max = match (&given.qty_max, old) {
@@ -204,7 +212,7 @@ fn quantities(
     };
     if qty_max.max(lot) > most {
         let fix = format!("With this multiplier the most is {}", quantity(most, scale));
-        return Err(Flaw::new("qty_max", "is too large", fix));
+        return Err(InvalidField::new("qty_max", "is too large", fix));
     }
     Ok((scale, Qty(lot), Qty(qty_max)))
 }
@@ -245,5 +253,5 @@ pub fn check_definition(asked: &DefineSymbol, named: [bool; 2]) -> Result<(), St
     } else {
         check(&asked, &ticks, 1, 0)
     };
-    checked.map_err(|Flaw { key, what, fix }| format!("{key} {what}. {fix}."))
+    checked.map_err(|InvalidField { key, what, fix }| format!("{key} {what}. {fix}."))
 }

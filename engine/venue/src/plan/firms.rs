@@ -4,7 +4,7 @@
 //! no accounts, no orders and no valid keys.
 
 use super::side_effects::{Consent, Effect};
-use super::{Place, Planner, check_name, differences, would_cancel};
+use super::{EntryLocation, Planner, check_name, differences, would_cancel};
 use crate::accounts::{parse_range, shown_range};
 use crate::state::{ClientKey, FirmInForce};
 use crate::units::parse_price;
@@ -12,11 +12,11 @@ use crate::{funding, show};
 use gavel_api::Problem;
 use gavel_api::model::{AccountLimits, Firm, LimitChange};
 use gavel_book::Controls;
-use gavel_config::{Flaw, parse_stp};
+use gavel_config::{InvalidField, parse_stp};
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
     Account, AccountRange, Feature, FirmEntry, FirmId, KillScope, Name, OperatorAction, Qty,
-    RiskLimits, SharesEntry, StpInstruction,
+    QuotaEntry, RiskLimits, StpInstruction,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +33,7 @@ impl Planner<'_> {
             self.before.firms.iter().map(|(id, it)| (&it.name, *id)).collect();
         let mut places = BTreeMap::new();
         for (nth, one) in given.iter().enumerate() {
-            let place = Place::new("firm", nth, one.name.as_ref());
+            let place = EntryLocation::new("firm", nth, one.name.as_ref());
             let find = |name: &Option<String>| by_name.get(name.as_ref()?).copied();
             // Also look for the new name, so that a file that renames a firm can be applied twice.
             let known = find(&one.name)
@@ -47,7 +47,7 @@ impl Planner<'_> {
                 return Err(place.twice("name"));
             }
             let removed = one.removed.or(returns.then_some(false));
-            self.firm(id, one, removed).map_err(|flaw| place.refuse(flaw))?;
+            self.firm(id, one, removed).map_err(|invalid| place.refuse(invalid))?;
             let new = &self.after.firms[&id];
             let old = self.before.firms.get(&id);
             let lost = old.map(|it| it.without(Some(new))).unwrap_or_default();
@@ -68,7 +68,7 @@ impl Planner<'_> {
     }
 
     /// Refuses a range that has an account of any list or of another range.
-    fn check_ranges(&self, named: &BTreeMap<FirmId, Place>) -> Result<(), Problem> {
+    fn check_ranges(&self, named: &BTreeMap<FirmId, EntryLocation>) -> Result<(), Problem> {
         let firms = &self.after.firms;
         let all = firms.iter().take_while(|_| !named.is_empty());
         let mut spans = Vec::from_iter(
@@ -82,7 +82,7 @@ impl Planner<'_> {
                 let (own, other, owner) =
                     (shown_range(&own), shown_range(&other), &firms[owner].name);
                 let what = format!("has {own}, which overlaps {other} of firm {owner}");
-                return Err(place.flaw(key, what, "Give an account once, and to one firm only"));
+                return Err(place.invalid(key, what, "Give an account once, and to one firm only"));
             }
         }
         // The machine checks a new range against those before the change.
@@ -93,7 +93,7 @@ impl Planner<'_> {
                 others.find(|(_, it)| it.range.is_some_and(|it| it.overlaps(&range)))
             {
                 let what = format!("overlaps the range that firm {} has now", old.name);
-                return Err(place.flaw(
+                return Err(place.invalid(
                     "account_range",
                     what,
                     "Take it from that firm in an earlier change",
@@ -104,7 +104,7 @@ impl Planner<'_> {
     }
 
     /// Drafts a firm's range and rates, if they have changed.
-    fn put_range_and_rates(&mut self, id: FirmId, new: &FirmInForce) -> Result<(), Flaw> {
+    fn put_range_and_rates(&mut self, id: FirmId, new: &FirmInForce) -> Result<(), InvalidField> {
         let (range, fees) =
             self.before.firms.get(&id).map(|it| (it.range, it.fees)).unwrap_or_default();
         if new.range != range {
@@ -119,7 +119,7 @@ impl Planner<'_> {
     }
 
     /// Refuses a name or an account that two firms would have.
-    fn check_owners(&self, named: &BTreeMap<FirmId, Place>) -> Result<(), Problem> {
+    fn check_owners(&self, named: &BTreeMap<FirmId, EntryLocation>) -> Result<(), Problem> {
         if named.is_empty() {
             return Ok(());
         }
@@ -135,27 +135,34 @@ impl Planner<'_> {
             let is_taken = !names.insert(&firm.name);
             let mut accounts = firm.accounts.iter();
             let shared = accounts.find_map(|it| Some((it, owners.insert(*it, &firm.name)?)));
-            let flaw = match shared {
-                _ if is_taken => {
-                    Flaw::new("name", "is that of another firm", "Give every firm its own name")
-                }
+            let invalid = match shared {
+                _ if is_taken => InvalidField::new(
+                    "name",
+                    "is that of another firm",
+                    "Give every firm its own name",
+                ),
                 Some((account, other)) => {
                     let what = format!("has {account}, which belongs to firm {other}");
-                    Flaw::new("accounts", what, "Give an account to one firm only")
+                    InvalidField::new("accounts", what, "Give an account to one firm only")
                 }
                 None => continue,
             };
             if let Some(place) = named.get(id) {
-                return Err(place.refuse(flaw));
+                return Err(place.refuse(invalid));
             }
         }
         Ok(())
     }
 
-    fn firm(&mut self, id: FirmId, given: &Firm, removed: Option<bool>) -> Result<(), Flaw> {
+    fn firm(
+        &mut self,
+        id: FirmId,
+        given: &Firm,
+        removed: Option<bool>,
+    ) -> Result<(), InvalidField> {
         if id.0 > FIRMS_MAX {
             let what = format!("would be one firm more than {FIRMS_MAX}");
-            return Err(Flaw::new("name", what, "Admit it at another cluster"));
+            return Err(InvalidField::new("name", what, "Admit it at another cluster"));
         }
         let old = self.before.firms.get(&id);
         let new = overlay(old, given, removed)?;
@@ -183,7 +190,7 @@ impl Planner<'_> {
         if is_stopping {
             self.plan.draft.firm_control(id, OperatorAction::MassCancel, RiskLimits::default());
         }
-        let plain = |it| Firm { accounts: None, limits: None, shares: None, ..show::firm(it) };
+        let plain = |it| Firm { accounts: None, limits: None, quotas: None, ..show::firm(it) };
         let mut parts = vec![differences(old.map(plain).as_ref(), &plain(&new))];
         parts.extend([listed("gains", &gained), listed("loses", &lost)]);
         parts.retain(|part| !part.is_empty());
@@ -203,7 +210,7 @@ impl Planner<'_> {
         if self.describe_limits(&format!("firm {}", new.name), &old_limits, &new.controls.limits) {
             self.plan.draft.firm_control(id, OperatorAction::SetLimits, new.controls.limits);
         }
-        self.put_shares(id, &new)?;
+        self.put_quotas(id, &new)?;
         self.after.firms.insert(id, new);
         for key in self.before.valid_keys().take_while(|_| leaves).filter(|key| key.firm == id) {
             self.put_key(ClientKey { is_revoked: true, ..key.clone() });
@@ -214,14 +221,15 @@ impl Planner<'_> {
     pub(super) fn accounts(&mut self, given: &[AccountLimits]) -> Result<(), Problem> {
         let mut seen = BTreeSet::new();
         for (nth, AccountLimits { id, limits, .. }) in given.iter().enumerate() {
-            let place = Place::new("account", nth, *id);
-            let missing = || place.flaw("id", "is missing or 0", "Accounts begin at 1");
+            let place = EntryLocation::new("account", nth, *id);
+            let missing = || place.invalid("id", "is missing or 0", "Accounts begin at 1");
             let id = id.filter(|id| *id != 0).ok_or_else(missing)?;
             if !seen.insert(id) {
                 return Err(place.twice("id"));
             }
             let old = self.before.account_limits.get(&Account(id)).copied().unwrap_or_default();
-            let new = overlay_limits(old, limits.as_ref()).map_err(|flaw| place.refuse(flaw))?;
+            let new =
+                overlay_limits(old, limits.as_ref()).map_err(|invalid| place.refuse(invalid))?;
             if self.describe_limits(&format!("account {id}"), &old, &new) {
                 self.plan.draft.control((KillScope::Account, id), OperatorAction::SetLimits, new);
             }
@@ -244,10 +252,14 @@ impl Planner<'_> {
 }
 
 /// The firm that a key or a FIX session names. An empty name means no firm.
-pub(super) fn firm_named(name: &str, firms: &BTreeMap<String, FirmId>) -> Result<FirmId, Flaw> {
+pub(super) fn firm_named(
+    name: &str,
+    firms: &BTreeMap<String, FirmId>,
+) -> Result<FirmId, InvalidField> {
     let found = if name.is_empty() { Some(FirmId::NONE) } else { firms.get(name).copied() };
     let fix = "Admit it first; `gavel venue firm show` lists them";
-    found.ok_or_else(|| Flaw::new("firm", format!("is {name:?}, which does not exist"), fix))
+    found
+        .ok_or_else(|| InvalidField::new("firm", format!("is {name:?}, which does not exist"), fix))
 }
 
 fn entry(firm: &FirmInForce) -> FirmEntry {
@@ -259,7 +271,7 @@ fn overlay(
     old: Option<&FirmInForce>,
     given: &Firm,
     removed: Option<bool>,
-) -> Result<FirmInForce, Flaw> {
+) -> Result<FirmInForce, InvalidField> {
     let mut firm = old.cloned().unwrap_or(FirmInForce {
         name: String::new(),
         default_account: Account(0),
@@ -269,7 +281,7 @@ fn overlay(
         range: None,
         fees: None,
         controls: Controls::default(),
-        shares: SharesEntry::default(),
+        quotas: QuotaEntry::default(),
         orders: Some(0),
     });
     let name = given.rename.clone().or_else(|| given.name.clone()).unwrap_or_default();
@@ -278,7 +290,11 @@ fn overlay(
     }
     if firm.has_left && name != firm.name {
         let what = "is given for a firm that has left, whose past trades stay under its name";
-        return Err(Flaw::new("rename", what, "Admit another firm under a name of its own"));
+        return Err(InvalidField::new(
+            "rename",
+            what,
+            "Admit another firm under a name of its own",
+        ));
     }
     (firm.name, firm.has_left) = (name, removed.unwrap_or(firm.has_left));
     firm.stp = match given.stp.as_deref() {
@@ -287,12 +303,12 @@ fn overlay(
         Some(name) => parse_stp(name)?,
     };
     firm.controls.limits = overlay_limits(firm.controls.limits, given.limits.as_ref())?;
-    firm.shares = super::quotas::overlay(firm.shares, given.shares.as_ref());
+    firm.quotas = super::quotas::overlay(firm.quotas, given.quotas.as_ref());
     firm.fees = funding::of_firm(firm.fees, given)?;
     if firm.has_left {
-        (firm.shares, firm.range, firm.fees) = (SharesEntry::default(), None, None);
+        (firm.quotas, firm.range, firm.fees) = (QuotaEntry::default(), None, None);
         if removed.is_none() && given.add_accounts.is_some() {
-            return Err(Flaw::new(
+            return Err(InvalidField::new(
                 "add_accounts",
                 "is given for a firm that has left",
                 "Admit it again first",
@@ -303,7 +319,7 @@ fn overlay(
     with_accounts(firm, given)
 }
 
-fn with_accounts(mut firm: FirmInForce, given: &Firm) -> Result<FirmInForce, Flaw> {
+fn with_accounts(mut firm: FirmInForce, given: &Firm) -> Result<FirmInForce, InvalidField> {
     let had_none = firm.accounts.is_empty() && firm.range.is_none();
     let range = firm.range.filter(|_| given.accounts.is_none());
     firm.range = given.account_range.as_deref().map_or(Ok(range), parse_range)?;
@@ -315,7 +331,7 @@ fn with_accounts(mut firm: FirmInForce, given: &Firm) -> Result<FirmInForce, Fla
     let is_ranged = |it: u32| firm.range.is_some_and(|range| range.contains(Account(it)));
     if let Some(account) = lost.iter().find(|it| is_ranged(***it) && !kept.contains(it)) {
         let what = format!("has {account}, which is in the firm's range");
-        return Err(Flaw::new("remove_accounts", what, "Give the firm a smaller range"));
+        return Err(InvalidField::new("remove_accounts", what, "Give the firm a smaller range"));
     }
     let first = firm.accounts.first().copied().or(firm.range.map(|it| it.first));
     let default = first.map_or(Account(0), |it| if had_none { it } else { firm.default_account });
@@ -323,20 +339,31 @@ fn with_accounts(mut firm: FirmInForce, given: &Firm) -> Result<FirmInForce, Fla
     firm.accounts.sort_unstable();
     firm.accounts.dedup();
     if firm.accounts.first() == Some(&Account(0)) {
-        return Err(Flaw::new("accounts", "has 0, which means no account", "Accounts begin at 1"));
+        return Err(InvalidField::new(
+            "accounts",
+            "has 0, which means no account",
+            "Accounts begin at 1",
+        ));
     }
     if firm.default_account != Account(0) && !firm.owns(firm.default_account) {
         let what =
             format!("is {}, which would not be an account of the firm", firm.default_account);
-        return Err(Flaw::new("default_account", what, "Name one of its accounts, or 0 for none"));
+        return Err(InvalidField::new(
+            "default_account",
+            what,
+            "Name one of its accounts, or 0 for none",
+        ));
     }
     Ok(firm)
 }
 
-fn overlay_limits(old: RiskLimits, given: Option<&LimitChange>) -> Result<RiskLimits, Flaw> {
+fn overlay_limits(
+    old: RiskLimits,
+    given: Option<&LimitChange>,
+) -> Result<RiskLimits, InvalidField> {
     let Some(given) = given else { return Ok(old) };
     if given.collar.as_ref().is_some_and(|it| it.0.contains('%')) {
-        return Err(Flaw::new("collar", "is a percentage", "Write it under scoped_limits"));
+        return Err(InvalidField::new("collar", "is a percentage", "Write it under scoped_limits"));
     }
     // A `notional_max` that was set through the order port may be too large to parse as a price. So
     // do not parse a value that only repeats the one in force.
@@ -356,7 +383,7 @@ fn overlay_limits(old: RiskLimits, given: Option<&LimitChange>) -> Result<RiskLi
         duplicate_ms: given.duplicate_ms.unwrap_or(old.duplicate_ms),
     };
     if new.rate_per_s > 0 && new.rate_burst == 0 {
-        return Err(Flaw::new(
+        return Err(InvalidField::new(
             "rate_per_s",
             "is set without a burst",
             "Set rate_burst to at least 1",

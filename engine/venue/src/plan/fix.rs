@@ -4,7 +4,7 @@
 //! The sessions of a firm that has left are disabled. No description shows a password's hash.
 
 use super::firms::firm_named;
-use super::{Place, Planner, check_name, differences};
+use super::{EntryLocation, Planner, check_name, differences};
 use crate::calendar::{clock, time_of_day, weekday_names, weekdays};
 use crate::fix::{
     ACCOUNT_NAMES_MAX, CANCEL_TYPES, DEFAULT_TARGET, FIX_SESSIONS_MAX, PasswordHash,
@@ -14,7 +14,7 @@ use crate::state::FixInForce;
 use crate::time_zone::check_zone;
 use gavel_api::Problem;
 use gavel_api::model::{FixNumbers, FixSession, FixTerms};
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::{Account, Feature, FirmId, FixEntry, KeyRole, SessionUuid, Table};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,7 +34,7 @@ impl Planner<'_> {
         let (mut seen, mut added) = (BTreeSet::new(), Vec::new());
         for (nth, one) in given.iter().enumerate() {
             let name = one.name.clone().or_else(|| one.sender_comp_id.clone());
-            let place = Place::new("fix_session", nth, name.as_ref());
+            let place = EntryLocation::new("fix_session", nth, name.as_ref());
             let known = by_name.get(&name).copied();
             self.expect(&place, known.is_some())?;
             if !seen.insert(name.clone()) {
@@ -45,7 +45,8 @@ impl Planner<'_> {
                 continue;
             }
             let (old, one) = (known.map(|id| &before.fix[&id]), FixSession { name, ..one.clone() });
-            let new = self.overlay_fix(old, &one, &firms).map_err(|flaw| place.refuse(flaw))?;
+            let new =
+                self.overlay_fix(old, &one, &firms).map_err(|invalid| place.refuse(invalid))?;
             match known {
                 Some(id) => self.put_fix(id, new),
                 None => added.push((place, new)),
@@ -62,7 +63,7 @@ impl Planner<'_> {
     }
 
     /// Drafts new sessions. It runs after the removals, so a removed session's comp ids are free.
-    fn add_fix_sessions(&mut self, added: Vec<(Place, FixInForce)>) -> Result<(), Problem> {
+    fn add_fix_sessions(&mut self, added: Vec<(EntryLocation, FixInForce)>) -> Result<(), Problem> {
         let names = |it: &FixInForce| comp_ids(&it.terms.definition).map(String::from);
         let mut taken: BTreeSet<_> = self.after.fix.values().map(names).collect();
         for (place, new) in added {
@@ -70,11 +71,11 @@ impl Planner<'_> {
             let id = fix_id(comp_ids(definition), new.firm, definition.drop_copy.is_some());
             if !taken.insert(names(&new)) || self.after.fix.contains_key(&id) {
                 let fix = "Give every session its own comp ids";
-                return Err(place.flaw("sender_comp_id", "is that of another session", fix));
+                return Err(place.invalid("sender_comp_id", "is that of another session", fix));
             }
             if self.after.fix.len() == FIX_SESSIONS_MAX {
                 let what = format!("would be one session more than {FIX_SESSIONS_MAX}");
-                return Err(place.flaw("name", what, "Remove unused sessions"));
+                return Err(place.invalid("name", what, "Remove unused sessions"));
             }
             self.put_fix(id, new);
         }
@@ -140,7 +141,7 @@ impl Planner<'_> {
         old: Option<&FixInForce>,
         given: &FixSession,
         firms: &BTreeMap<String, FirmId>,
-    ) -> Result<FixInForce, Flaw> {
+    ) -> Result<FixInForce, InvalidField> {
         let had = old.map(|it| it.terms.definition.clone()).unwrap_or_default();
         let definition = overlay(&had, given)?;
         let firm = match given.firm.as_deref() {
@@ -155,7 +156,11 @@ impl Planner<'_> {
             ("drop_copy", had.drop_copy.is_some() == definition.drop_copy.is_some()),
         ];
         if let Some((key, _)) = fixed.iter().find(|(_, is_same)| old.is_some() && !is_same) {
-            return Err(Flaw::new(key, "cannot change", "Remove the session, and add a new one"));
+            return Err(InvalidField::new(
+                key,
+                "cannot change",
+                "Remove the session, and add a new one",
+            ));
         }
         self.check_fix_firm(firm, &had, &definition)?;
         let schedule =
@@ -173,11 +178,16 @@ impl Planner<'_> {
         Ok(FixInForce { terms, firm, is_connected: false, orders: 0, is_controlled: false })
     }
 
-    fn check_fix_firm(&self, firm: FirmId, old: &FixSession, new: &FixSession) -> Result<(), Flaw> {
+    fn check_fix_firm(
+        &self,
+        firm: FirmId,
+        old: &FixSession,
+        new: &FixSession,
+    ) -> Result<(), InvalidField> {
         let Some(firm) = self.after.firms.get(&firm) else { return Ok(()) };
         let was_enabled = old.name.is_some() && old.disabled.is_none();
         if firm.has_left && new.disabled.is_none() && !was_enabled {
-            return Err(Flaw::new("firm", "has left the venue", "Admit it again first"));
+            return Err(InvalidField::new("firm", "has left the venue", "Admit it again first"));
         }
         let is_foreign = |(name, id): &(&String, &u32)| {
             old.accounts.as_ref().and_then(|it| it.get(*name)) != Some(id)
@@ -187,7 +197,7 @@ impl Planner<'_> {
             None => Ok(()),
             Some((name, id)) => {
                 let what = format!("has {name} = {id}, which is no account of {}", firm.name);
-                Err(Flaw::new("accounts", what, "Give the account to the firm first"))
+                Err(InvalidField::new("accounts", what, "Give the account to the firm first"))
             }
         }
     }
@@ -246,7 +256,7 @@ fn shows_more(old: Option<&FixSession>, new: &FixSession) -> bool {
 
 /// A session's definition with the request's values applied, in canonical form and without its
 /// firm.
-fn overlay(old: &FixSession, given: &FixSession) -> Result<FixSession, Flaw> {
+fn overlay(old: &FixSession, given: &FixSession) -> Result<FixSession, InvalidField> {
     let text = |given: &Option<String>, old: &Option<String>| {
         given.as_ref().or(old.as_ref()).map(|it| it.trim().to_owned()).filter(|it| !it.is_empty())
     };
@@ -276,19 +286,25 @@ fn overlay(old: &FixSession, given: &FixSession) -> Result<FixSession, Flaw> {
     let new = with_schedule(new, given)?;
     // Check only a new zone, so that a host that lacks the old one can still disable the session.
     if let Some(name) = new.reset_zone.as_deref().filter(|_| new.reset_zone != old.reset_zone) {
-        check_zone(name).map_err(|flaw| Flaw { key: "reset_zone", ..flaw })?;
+        check_zone(name).map_err(|invalid| InvalidField { key: "reset_zone", ..invalid })?;
     }
     Ok(new)
 }
 
-fn one_of(key: &'static str, word: Option<String>, all: &[&str]) -> Result<Option<String>, Flaw> {
+fn one_of(
+    key: &'static str,
+    word: Option<String>,
+    all: &[&str],
+) -> Result<Option<String>, InvalidField> {
     let Some(word) = word else { return Ok(None) };
     let known = all.iter().find(|it| it.eq_ignore_ascii_case(&word));
-    let flaw = || Flaw::new(key, format!("is {word:?}"), format!("Choose from {}", all.join(", ")));
-    known.map(|it| Some((*it).to_owned())).ok_or_else(flaw)
+    let invalid = || {
+        InvalidField::new(key, format!("is {word:?}"), format!("Choose from {}", all.join(", ")))
+    };
+    known.map(|it| Some((*it).to_owned())).ok_or_else(invalid)
 }
 
-fn check(session: &FixSession) -> Result<(), Flaw> {
+fn check(session: &FixSession) -> Result<(), InvalidField> {
     let [_, sender, target] = comp_ids(session);
     let accounts = session.accounts.iter().flatten();
     let texts = [("sender_comp_id", sender), ("target_comp_id", target)].into_iter();
@@ -296,7 +312,7 @@ fn check(session: &FixSession) -> Result<(), Flaw> {
         let is_plain = text.bytes().all(|byte| (b' '..=b'~').contains(&byte));
         if !is_plain || !(1..=TEXT_BYTES_MAX).contains(&text.len()) {
             let fix = format!("Write 1 to {TEXT_BYTES_MAX} printable ASCII characters");
-            return Err(Flaw::new(key, format!("has {}", gavel_text::shown(text)), fix));
+            return Err(InvalidField::new(key, format!("has {}", gavel_text::shown(text)), fix));
         }
     }
     let hash = session.password_hash.as_deref();
@@ -318,26 +334,27 @@ fn check(session: &FixSession) -> Result<(), Flaw> {
     } else {
         return Ok(());
     };
-    Err(Flaw::new(key, what, fix))
+    Err(InvalidField::new(key, what, fix))
 }
 
 /// Checks the schedule of sequence number resets, and writes it in canonical form. A zone and
 /// weekdays apply only to a reset at a time of day.
-fn with_schedule(new: FixSession, given: &FixSession) -> Result<FixSession, Flaw> {
+fn with_schedule(new: FixSession, given: &FixSession) -> Result<FixSession, InvalidField> {
     let reset = new.reset.as_ref().map(|it| it.0.trim().to_ascii_lowercase());
     let Some(time) = reset.as_ref().filter(|it| *it != RESET_AT_LOGON) else {
         let has_zone = given.reset_zone.is_some() && new.reset_zone.is_some();
         if has_zone || given.reset_days.is_some() && new.reset_days.is_some() {
             let fix = "Write it as HH:MM, or leave out reset_zone and reset_days";
-            return Err(Flaw::new("reset", "is no time of day", fix));
+            return Err(InvalidField::new("reset", "is no time of day", fix));
         }
         let reset = reset.map(Into::into);
         return Ok(FixSession { reset, reset_zone: None, reset_days: None, ..new });
     };
     let seconds = time_of_day(time).ok_or_else(|| {
-        Flaw::new("reset", format!("is {time:?}"), "Write a time of day as HH:MM, or logon")
+        InvalidField::new("reset", format!("is {time:?}"), "Write a time of day as HH:MM, or logon")
     })?;
     let days = new.reset_days.as_deref().map(|names| weekdays(Some(names))).transpose();
-    let reset_days = days.map_err(|flaw| Flaw { key: "reset_days", ..flaw })?.map(weekday_names);
+    let reset_days =
+        days.map_err(|invalid| InvalidField { key: "reset_days", ..invalid })?.map(weekday_names);
     Ok(FixSession { reset: Some(clock(seconds).into()), reset_days, ..new })
 }

@@ -1,25 +1,26 @@
 //! Plans how much the feed tells of running auctions.
 
-use super::{Place, Planner};
+use super::{EntryLocation, Planner};
 use crate::show;
 use gavel_api::Problem;
 use gavel_api::model::VenueSettings;
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::{Feature, Imbalances};
 
 impl Planner<'_> {
     pub(super) fn imbalances(&mut self, given: &VenueSettings) -> Result<(), Problem> {
         let Some(word) = &given.imbalances else { return Ok(()) };
-        let place = Place::new("venue", 0, None::<&str>);
-        let flaw =
-            || Flaw::new("imbalances", format!("is {word:?}"), "Write full, displayed or off");
+        let place = EntryLocation::new("venue", 0, None::<&str>);
+        let invalid = || {
+            InvalidField::new("imbalances", format!("is {word:?}"), "Write full, displayed or off")
+        };
         let found = Imbalances::ALL.iter().find(|it| show::imbalances(**it) == word);
-        let extent = *found.ok_or_else(|| place.refuse(flaw()))?;
+        let extent = *found.ok_or_else(|| place.refuse(invalid()))?;
         if self.after.settings.unwrap_or_default().imbalances == extent {
             return Ok(());
         }
         self.require(Feature::CompleteMarketData, "imbalances")
-            .map_err(|flaw| place.refuse(flaw))?;
+            .map_err(|invalid| place.refuse(invalid))?;
         let settings = self.after.settings.get_or_insert_default();
         settings.imbalances = extent;
         self.plan.draft.settings(settings);

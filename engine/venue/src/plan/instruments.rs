@@ -6,24 +6,24 @@
 use super::calendars::phase_at;
 use super::definitions::{channel_words, closed, keeps_orders, keeps_quantities};
 use super::side_effects::{Consent, Effect};
-use super::{Place, Planner, check_name, differences, would_cancel};
+use super::{EntryLocation, Planner, check_name, differences, would_cancel};
 use crate::show;
 use crate::state::Entry;
 use crate::units::snake_case;
 use gavel_api::Problem;
 use gavel_api::model::{Instrument, Listing, Scalar};
 use gavel_book::SymbolSettings;
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_session::reference_data::Draft;
-use gavel_types::limits::REGISTER_ROWS_MAX;
+use gavel_types::limits::REFERENCE_DATA_ROWS_MAX;
 use gavel_types::{
     Asset, Feature, FeedChannel, InstrumentEntry, KillScope, Name, OperatorAction, RiskLimits,
     SymbolId, Table, TradingPhase,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most *former* instruments whose names the register keeps. A former instrument is a delisted one
-/// whose place in the book has gone to a new instrument.
+/// Most *former* instruments whose names the reference data keeps. A former instrument is a
+/// delisted one whose place in the book has gone to a new instrument.
 const FORMER_MAX: usize = 16_384;
 
 /// Most orders that a redefinition cancels in one record. For more, a mass cancel goes first.
@@ -42,7 +42,7 @@ impl Planner<'_> {
             let name = one.name.as_ref().map(|name| name.0.as_str());
             let known = one.id.map(SymbolId).or_else(|| self.before.named(name?));
             let label = name.map(String::from).or_else(|| known.map(|id| self.before.label(id)));
-            let place = Place::new("instrument", nth, label);
+            let place = EntryLocation::new("instrument", nth, label);
             let is_former = known.is_some_and(|id| self.before.is_former(id));
             let is_defined = known.is_some_and(|id| self.before.symbols.contains_key(&id));
             if self.is_over(known, one) {
@@ -58,7 +58,7 @@ impl Planner<'_> {
                     problem.detail =
                         format!("The instrument {owner} exists already, with id {id}.");
                 } else if let Some(id) = one.id.filter(|_| problem.status == 404) {
-                    return crate::InForce::unknown_symbol(&id.to_string());
+                    return crate::VenueState::unknown_symbol(&id.to_string());
                 }
                 problem
             })?;
@@ -75,7 +75,7 @@ impl Planner<'_> {
             });
             if symbol.0 == u32::MAX {
                 let what = "would be 4294967295, which means no symbol";
-                return Err(place.flaw("id", what, "Give a lower id"));
+                return Err(place.invalid("id", what, "Give a lower id"));
             }
             if !seen.insert(symbol) {
                 return Err(place.twice(if one.id.is_some() { "id" } else { "name" }));
@@ -88,7 +88,7 @@ impl Planner<'_> {
                 let consent = Consent { place: place.clone(), cancel_orders, uncross };
                 self.instrument(symbol, one, relabelled.contains(&symbol), &consent)
             }
-            .map_err(|flaw| place.refuse(flaw))?;
+            .map_err(|invalid| place.refuse(invalid))?;
             if self.after.name(symbol) != self.before.name(symbol) {
                 renamed.push((symbol, place));
             }
@@ -110,7 +110,7 @@ impl Planner<'_> {
     }
 
     /// Plans a new name or calendar for a former instrument, which has nothing else to change.
-    fn rename_former(&mut self, symbol: SymbolId, given: &Instrument) -> Result<(), Flaw> {
+    fn rename_former(&mut self, symbol: SymbolId, given: &Instrument) -> Result<(), InvalidField> {
         let old = self.after.entry(symbol);
         let new = self.overlay_entry(&old, given)?;
         if new != old {
@@ -126,15 +126,15 @@ impl Planner<'_> {
     }
 
     /// Removes the oldest names of former instruments, up to two for each instrument that is
-    /// `added`, while there are too many or the register is half full. The highest id stays, so
-    /// that no id is given twice.
+    /// `added`, while there are too many or the reference data is half full. The highest id stays,
+    /// so that no id is given twice.
     fn forget_former(&mut self, added: usize, named: &BTreeSet<SymbolId>) {
         let before = self.before;
         let ids = before.entries.keys().copied().take(before.entries.len().saturating_sub(1));
         let former: Vec<_> =
             ids.filter(|id| before.is_former(*id) && !named.contains(id)).collect();
         let excess = (former.len() + added).saturating_sub(FORMER_MAX);
-        let excess = excess.max((before.rows + added).saturating_sub(REGISTER_ROWS_MAX / 2));
+        let excess = excess.max((before.rows + added).saturating_sub(REFERENCE_DATA_ROWS_MAX / 2));
         let forgotten = &former[..excess.min(2 * added).min(former.len())];
         for symbol in forgotten {
             self.plan.draft.remove(Table::Instrument, symbol.0.into());
@@ -143,14 +143,14 @@ impl Planner<'_> {
         if let [first, .., last] | [first @ last] = forgotten {
             let (count, first, last) = (forgotten.len(), before.label(*first), before.label(*last));
             self.say(format!(
-                "Delisted instruments that leave the register: {count}, from {first} to {last}. \
+                "Delisted instruments that leave the reference data: {count}, from {first} to {last}. \
                  Their trades keep their names."
             ));
         }
     }
 
     /// Refuses a new name that another instrument has.
-    pub(super) fn check_names(&self, renamed: &[(SymbolId, Place)]) -> Result<(), Problem> {
+    pub(super) fn check_names(&self, renamed: &[(SymbolId, EntryLocation)]) -> Result<(), Problem> {
         let new: BTreeSet<_> = renamed.iter().map(|(symbol, _)| symbol).collect();
         let others = self.after.entries.iter().filter(|(symbol, _)| !new.contains(symbol));
         let mut owners: BTreeMap<_, _> = others.map(|(id, it)| (it.name.as_str(), *id)).collect();
@@ -159,7 +159,7 @@ impl Planner<'_> {
                 self.after.name(*symbol).and_then(|name| owners.insert(name, *symbol))
             {
                 let what = format!("is that of instrument {other} already");
-                return Err(place.flaw("name", what, "Give every instrument its own name"));
+                return Err(place.invalid("name", what, "Give every instrument its own name"));
             }
         }
         Ok(())
@@ -171,7 +171,7 @@ impl Planner<'_> {
         given: &Instrument,
         is_relabelled: bool,
         consent: &Consent,
-    ) -> Result<(), Flaw> {
+    ) -> Result<(), InvalidField> {
         let (old, orders) = self.before.symbols.get(&symbol).copied().unzip();
         let (old_entry, orders) = (self.after.entry(symbol), orders.unwrap_or(0));
         let entry = self.overlay_entry(&old_entry, given)?;
@@ -198,7 +198,7 @@ impl Planner<'_> {
         }
         let is_many = orders > CANCELS_AT_ONCE_MAX && self.before.rules.has(Feature::BoundedWork);
         if is_relabelled && orders > 0 || cancels && is_many && is_redefined {
-            cancel_all(&mut self.plan.clearing, symbol);
+            cancel_all(&mut self.plan.cancel_first, symbol);
         }
         if is_relabelled && old.is_some() {
             cancel_all(&mut self.plan.draft, symbol);
@@ -213,7 +213,7 @@ impl Planner<'_> {
             self.put_entry(symbol, entry.clone());
         }
         if is_redefined && orders > 0 && !cancels && self.before.rules.has(Feature::Products) {
-            self.note(Effect::Misfits(new.into()), self.after.label(symbol), consent);
+            self.note(Effect::InvalidOrders(new.into()), self.after.label(symbol), consent);
         }
         if (new.bands, new.ranges) != (base.bands, base.ranges) {
             self.plan.draft.ranges(&new.bands, &new.ranges);
@@ -223,7 +223,7 @@ impl Planner<'_> {
         let was = old.map(|it| (it.phase.phase, &old_entry));
         let phase = self.set_phase(symbol, was, &entry, given.auction == Some(true));
         if let Some(phase) = phase.filter(|_| !cancels) {
-            self.note_turn(symbol, phase, consent);
+            self.note_transition(symbol, phase, consent);
         }
         let mut change =
             self.describe(old.as_ref().map(|it| (it, &old_entry)), (&new, &entry), phase);
@@ -309,13 +309,17 @@ impl Planner<'_> {
         change
     }
 
-    pub(super) fn overlay_entry(&self, old: &Entry, given: &Instrument) -> Result<Entry, Flaw> {
+    pub(super) fn overlay_entry(
+        &self,
+        old: &Entry,
+        given: &Instrument,
+    ) -> Result<Entry, InvalidField> {
         let name = given.name.clone().map_or_else(|| old.name.clone(), |name| name.0);
         if name != old.name || given.id.is_none() && name.is_empty() {
             check_name("name", &name)?;
             if stands_for_id(&name) {
                 let what = format!("is {name:?}, which is how an instrument without one is called");
-                return Err(Flaw::new("name", what, "Choose another name"));
+                return Err(InvalidField::new("name", what, "Choose another name"));
             }
         }
         let calendar =
@@ -332,8 +336,9 @@ impl Planner<'_> {
         by_auction: bool,
     ) -> Option<TradingPhase> {
         let (draft, was) = (&mut self.plan.draft, old.map(|(_, entry)| entry.listing));
-        let turns = self.after.calendars.get(&new.calendar);
-        let due = turns.map_or(TradingPhase::Continuous, |(_, it)| phase_at(it, self.context.now));
+        let transitions = self.after.calendars.get(&new.calendar);
+        let due =
+            transitions.map_or(TradingPhase::Continuous, |(_, it)| phase_at(it, self.context.now));
         match new.listing {
             Listing::Listed if was != Some(Listing::Listed) => {
                 if by_auction && due == TradingPhase::Continuous {

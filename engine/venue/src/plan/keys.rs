@@ -1,41 +1,42 @@
 //! Plans the addition, change and revocation of clients' keys.
 //!
 //! Invariants: a revoked key keeps its id and its public key, and no request makes it valid again.
-//! The register also remembers the public keys that a key file has replaced under one id.
+//! The reference data also remembers the public keys that a key file has replaced under one id.
 //! A firm's key stays with that firm while it has sessions, since those hold the firm's reports.
 
 use super::firms::firm_named;
-use super::{Place, Planner, check_name, differences};
+use super::{EntryLocation, Planner, check_name, differences};
 use crate::show;
-use crate::state::{ClientKey, InForce, KeyOrigin, unknown};
+use crate::state::{ClientKey, KeyOrigin, VenueState, unknown};
 use gavel_api::Problem;
 use gavel_api::model::Key;
-use gavel_config::{Flaw, parse_public_key, parse_role, parse_sessions};
+use gavel_config::{InvalidField, parse_public_key, parse_role, parse_sessions};
 use gavel_contract::SessionKey;
-use gavel_types::limits::REGISTER_ROWS_MAX;
+use gavel_types::limits::REFERENCE_DATA_ROWS_MAX;
 use gavel_types::{Feature, FirmId, Identity, KeyEntry, KeyRole};
 use std::collections::{BTreeMap, BTreeSet};
 
 const NEW_KEY: &str = "Make a new key with gaveld --make-key, add it, and revoke the old one";
 
-/// Most replaced public keys that the register remembers for one id. The oldest is forgotten first.
+/// Most replaced public keys that the reference data remembers for one id. The oldest is forgotten
+/// first.
 const REPLACED_MAX: usize = 64;
 
-/// The first eight bytes of a public key, by which the register remembers a replaced one.
+/// The first eight bytes of a public key, by which the reference data remembers a replaced one.
 pub(super) fn fingerprint(public_key: &[u8; 32]) -> u64 {
     u64::from_be_bytes(std::array::from_fn(|at| public_key[at]))
 }
 
 /// Maps the fingerprint of each replaced public key to the key id that had it. Public keys that are
-/// in the register again are left out.
-pub(super) fn replaced(venue: &InForce) -> BTreeMap<u64, u64> {
+/// in the reference data again are left out.
+pub(super) fn replaced(venue: &VenueState) -> BTreeMap<u64, u64> {
     let all = venue.keys.iter().flat_map(|(id, key)| key.replaced.iter().map(|it| (*it, *id)));
     let mut replaced: BTreeMap<_, _> = all.collect();
     venue.keys.values().for_each(|it| _ = replaced.remove(&fingerprint(&it.key.public_key)));
     replaced
 }
 
-/// Converts a key to the register's form, as not revoked and without a firm.
+/// Converts a key to the reference data's form, as not revoked and without a firm.
 pub(super) fn unowned(key: &SessionKey) -> ClientKey {
     let mut key = key.clone();
     let is_gateway = key.sessions.pop_if(|it| *it == gavel_config::ALL_FIX_SESSIONS).is_some();
@@ -53,7 +54,7 @@ pub(super) fn unowned(key: &SessionKey) -> ClientKey {
 
 /// The id of the key that `word` names: as a name, an id, or `id:ID`. If a valid and a revoked key
 /// have the same name, it is the valid one.
-pub(super) fn find(venue: &InForce, word: &str) -> Result<u64, Problem> {
+pub(super) fn find(venue: &VenueState, word: &str) -> Result<u64, Problem> {
     let mut keys = venue.valid_keys().chain(venue.keys.values());
     let named = keys.find(|it| it.key.name == word).map(|it| it.key.identity.key_id);
     let id: Option<u64> = word.strip_prefix("id:").unwrap_or(word).parse().ok();
@@ -87,11 +88,14 @@ impl Planner<'_> {
             .unwrap_or(0);
         let (mut places, replaced) = (BTreeMap::new(), replaced(self.before));
         for (nth, one) in given.iter().enumerate() {
-            let place =
-                Place::new("key", nth, one.name.clone().or(one.id.map(|id| id.to_string())));
+            let place = EntryLocation::new(
+                "key",
+                nth,
+                one.name.clone().or(one.id.map(|id| id.to_string())),
+            );
             let public =
                 one.public_key.as_ref().map(|it| parse_public_key(it.trim(), self.context.is_key));
-            let public = public.transpose().map_err(|flaw| place.refuse(flaw))?;
+            let public = public.transpose().map_err(|invalid| place.refuse(invalid))?;
             let known = one.id.or_else(|| match public {
                 Some(public) => by_public.get(&public).copied(),
                 None => by_name.get(one.name.as_ref()?).copied(),
@@ -103,20 +107,21 @@ impl Planner<'_> {
             if places.insert(id, place.clone()).is_some() {
                 return Err(place.twice(if one.id.is_some() { "id" } else { "public_key" }));
             }
-            let key =
-                self.overlay_key(id, (one, public), &firms).map_err(|flaw| place.refuse(flaw))?;
+            let key = self
+                .overlay_key(id, (one, public), &firms)
+                .map_err(|invalid| place.refuse(invalid))?;
             self.expect(
-                &Place { label: format!("with the id {id}"), ..place.clone() },
+                &EntryLocation { label: format!("with the id {id}"), ..place.clone() },
                 self.before.keys.contains_key(&id),
             )?;
             let owner = *by_public.entry(key.key.public_key).or_insert(id);
             if owner != id && !self.before.keys.contains_key(&id) {
                 let what = format!("is that of key {owner} already");
-                return Err(place.flaw("public_key", what, "Give every client its own key"));
+                return Err(place.invalid("public_key", what, "Give every client its own key"));
             }
             if let Some(former) = replaced.get(&fingerprint(&key.key.public_key)) {
                 let what = format!("was replaced as key {former}");
-                return Err(place.flaw("public_key", what, NEW_KEY));
+                return Err(place.invalid("public_key", what, NEW_KEY));
             }
             self.put_key(key);
         }
@@ -130,7 +135,7 @@ impl Planner<'_> {
     }
 
     /// Refuses a new name that another valid key has.
-    fn check_key_names(&self, named: &BTreeMap<u64, Place>) -> Result<(), Problem> {
+    fn check_key_names(&self, named: &BTreeMap<u64, EntryLocation>) -> Result<(), Problem> {
         let is_new = |it: &&ClientKey| {
             self.before
                 .keys
@@ -142,7 +147,7 @@ impl Planner<'_> {
         let repeated = new.iter().find(|it| !names.insert(&it.key.name));
         match repeated.and_then(|it| named.get(&it.key.identity.key_id)) {
             None => Ok(()),
-            Some(place) => Err(place.flaw(
+            Some(place) => Err(place.invalid(
                 "name",
                 "is that of another key",
                 "Give every key its own name, also one that replaces another",
@@ -155,9 +160,9 @@ impl Planner<'_> {
         key_id: u64,
         (given, public): (&Key, Option<[u8; 32]>),
         firms: &BTreeMap<String, FirmId>,
-    ) -> Result<ClientKey, Flaw> {
+    ) -> Result<ClientKey, InvalidField> {
         if key_id == 0 {
-            return Err(Flaw::new(
+            return Err(InvalidField::new(
                 "id",
                 "is 0",
                 "Ids begin at 1: 0 is reserved for clients without a key",
@@ -166,7 +171,7 @@ impl Planner<'_> {
         let old = self.after.keys.get(&key_id);
         let public_key = public.or(old.map(|it| it.key.public_key));
         let public_key = public_key.ok_or_else(|| {
-            Flaw::new(
+            InvalidField::new(
                 "public_key",
                 "is missing",
                 "Write the 64 hex digits that gaveld --make-key showed",
@@ -178,7 +183,7 @@ impl Planner<'_> {
         });
         if public_key != new.key.public_key {
             let what = format!("is not that of key {key_id}, {:?}", new.key.name);
-            return Err(Flaw::new(
+            return Err(InvalidField::new(
                 "public_key",
                 what,
                 "A new key needs a new id: leave the id out to get one",
@@ -188,7 +193,7 @@ impl Planner<'_> {
             && (given.revoked == Some(false)
                 || self.expects == super::Expects::New && given.revoked.is_none())
         {
-            return Err(Flaw::new("public_key", "is revoked for good", NEW_KEY));
+            return Err(InvalidField::new("public_key", "is revoked for good", NEW_KEY));
         }
         if old.is_none() || given.name.as_ref().is_some_and(|name| *name != new.key.name) {
             new.key.name = given.name.clone().unwrap_or_default();
@@ -209,31 +214,31 @@ impl Planner<'_> {
         Ok(new)
     }
 
-    fn check_firm_of(&self, key: &ClientKey) -> Result<(), Flaw> {
+    fn check_firm_of(&self, key: &ClientKey) -> Result<(), InvalidField> {
         let id = key.key.identity.key_id;
         let had = self.before.keys.get(&id).map_or(FirmId::NONE, |it| it.firm);
         if had != FirmId::NONE && had != key.firm && self.before.keys_in_use.contains(&id) {
             let firm = self.before.firm_name(had).unwrap_or_default();
             let what = format!("cannot change: the key's sessions hold the reports of {firm}");
-            return Err(Flaw::new("firm", what, NEW_KEY));
+            return Err(InvalidField::new("firm", what, NEW_KEY));
         }
         let was_admin =
             self.before.keys.get(&id).is_some_and(|it| it.key.identity.role == KeyRole::Admin);
         if was_admin && had != key.firm && self.before.keys_in_use.contains(&id) {
             let what = "cannot change: an admin key's sessions may hold the reports of any firm";
-            return Err(Flaw::new("firm", what, NEW_KEY));
+            return Err(InvalidField::new("firm", what, NEW_KEY));
         }
         let was_custodian = self.before.keys.get(&id).is_some_and(|it| it.is_custodian);
         if (key.is_custodian || was_custodian) && key.firm != FirmId::NONE {
             let fix = "Leave it out: a custodian sees and moves the money of all firms";
-            return Err(Flaw::new("firm", "is given for a custodian's key", fix));
+            return Err(InvalidField::new("firm", "is given for a custodian's key", fix));
         }
         if key.is_gateway && key.firm != FirmId::NONE {
             let fix = "Leave it out: each FIX session has its own firm";
-            return Err(Flaw::new("firm", "is given for a gateway's key", fix));
+            return Err(InvalidField::new("firm", "is given for a gateway's key", fix));
         }
         if !key.is_revoked && self.after.firms.get(&key.firm).is_some_and(|firm| firm.has_left) {
-            return Err(Flaw::new("firm", "has left the venue", "Admit it again first"));
+            return Err(InvalidField::new("firm", "has left the venue", "Admit it again first"));
         }
         Ok(())
     }
@@ -253,7 +258,8 @@ impl Planner<'_> {
         if old == Some(&new) {
             return;
         }
-        // A revocation keeps `origin`, so that the entry does not grow and fits a full register.
+        // A revocation keeps `origin`, so that the entry does not grow and fits a full reference
+        // data.
         if !is_revoked {
             new.origin = KeyOrigin { revision: self.before.revision + 1, is_file };
         }
@@ -284,10 +290,11 @@ impl Planner<'_> {
         replaced
     }
 
-    /// True if the register has room for two more rows for every key. Otherwise no optional facts
-    /// are stored with keys, since a full register could then refuse a key's withdrawal.
+    /// True if the reference data has room for two more rows for every key. Otherwise no optional
+    /// facts are stored with keys, since a full reference data could then refuse a key's
+    /// withdrawal.
     pub(super) fn has_spare_rows(&self) -> bool {
-        self.before.rows + 2 * self.before.keys.len() < REGISTER_ROWS_MAX / 8 * 7
+        self.before.rows + 2 * self.before.keys.len() < REFERENCE_DATA_ROWS_MAX / 8 * 7
     }
 
     pub(super) fn store_key(&mut self, new: ClientKey) {

@@ -2,41 +2,43 @@
 //!
 //! Invariants: an asset never changes or leaves, so a logged amount keeps its meaning.
 
-use super::{Place, Planner};
+use super::{EntryLocation, Planner};
 use crate::units::means_none;
 use gavel_api::{Problem, model};
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::limits::ASSETS_MAX;
 use gavel_types::{Asset, AssetId, Feature};
 
 impl Planner<'_> {
     pub(super) fn assets(&mut self, given: &[model::Asset]) -> Result<(), Problem> {
         given.iter().enumerate().try_for_each(|(nth, one)| {
-            self.asset(one).map_err(|flaw| Place::new("asset", nth, one.name.as_ref()).refuse(flaw))
+            self.asset(one).map_err(|invalid| {
+                EntryLocation::new("asset", nth, one.name.as_ref()).refuse(invalid)
+            })
         })
     }
 
-    fn asset(&mut self, given: &model::Asset) -> Result<(), Flaw> {
+    fn asset(&mut self, given: &model::Asset) -> Result<(), InvalidField> {
         self.require(Feature::Ledger, "name")?;
         let (name, all) = (given.name.as_deref().unwrap_or_default(), &self.after.assets);
         let decimals = given.decimals.filter(|it| *it <= Asset::DECIMALS_MAX).ok_or_else(|| {
-            Flaw::new("decimals", "is missing or too large", "Write a number from 0 to 18")
+            InvalidField::new("decimals", "is missing or too large", "Write a number from 0 to 18")
         })?;
         let new = Asset::new(AssetId(all.len() as u16 + 1), name, decimals);
         if new.name.as_str() != name || !is_plain(name) {
             let fix = "Write up to 12 ASCII letters and digits, with at least one letter. Points, \
                        hyphens and underscores may follow the first";
-            return Err(Flaw::new("name", format!("is {}", gavel_text::shown(name)), fix));
+            return Err(InvalidField::new("name", format!("is {}", gavel_text::shown(name)), fix));
         }
         match all.iter().find(|it| it.name.as_str().eq_ignore_ascii_case(name)) {
             Some(old) if (old.name, old.decimals) == (new.name, decimals) => Ok(()),
             Some(Asset { name, decimals, .. }) => {
                 let what = format!("is that of {}, which has {decimals} decimals", name.as_str());
-                Err(Flaw::new("name", what, "An asset never changes: choose another name"))
+                Err(InvalidField::new("name", what, "An asset never changes: choose another name"))
             }
             None if all.len() >= ASSETS_MAX as usize => {
                 let what = format!("would be one asset more than {ASSETS_MAX}");
-                Err(Flaw::new("name", what, "Add it at another cluster"))
+                Err(InvalidField::new("name", what, "Add it at another cluster"))
             }
             None => {
                 self.plan.draft.asset(&new);

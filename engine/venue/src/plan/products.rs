@@ -6,15 +6,15 @@
 
 use super::definitions::{check_least_value, closed, definition, least_quantity, within_itch};
 use super::side_effects::Consent;
-use super::{Expects, Place, Planner, check_name};
+use super::{EntryLocation, Expects, Planner, check_name};
 use crate::product::{is_signed, overlay, parse_expiry};
-use crate::state::{Entry, InForce};
+use crate::state::{Entry, VenueState};
 use crate::units::{instant, parse_price, price};
 use crate::{funding, with_bands};
 use gavel_api::Problem;
 use gavel_api::model::{self, Instrument, Listing};
 use gavel_book::SymbolSettings;
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::{Feature, Nanos, Price, Product, SymbolId, Table, TickRow, TickTable};
 use std::collections::BTreeSet;
 
@@ -25,38 +25,44 @@ impl Planner<'_> {
     pub(super) fn tick_tables(&mut self, given: &[model::TickTable]) -> Result<(), Problem> {
         let mut names = BTreeSet::new();
         for (nth, one) in given.iter().enumerate() {
-            let place = Place::new("tick_table", nth, one.name.as_ref());
+            let place = EntryLocation::new("tick_table", nth, one.name.as_ref());
             if !names.insert(&one.name) {
                 return Err(place.twice("name"));
             }
-            self.tick_table(one).map_err(|flaw| place.refuse(flaw))?;
+            self.tick_table(one).map_err(|invalid| place.refuse(invalid))?;
         }
         Ok(())
     }
 
-    fn tick_table(&mut self, given: &model::TickTable) -> Result<(), Flaw> {
+    fn tick_table(&mut self, given: &model::TickTable) -> Result<(), InvalidField> {
         let name = given.name.as_deref().unwrap_or_default();
         self.require(Feature::Products, "rows")?;
         check_name("name", name)?;
         if TickTable::built_in(name).is_some() {
-            return Err(Flaw::new("name", "is that of a built-in table", "Choose another name"));
+            return Err(InvalidField::new(
+                "name",
+                "is that of a built-in table",
+                "Choose another name",
+            ));
         }
         let (id, old) = table_named(self.before, name).unzip();
         if given.removed == Some(true) || given.rows.is_none() && old.is_some() {
             return Ok(());
         }
         let fix = "Write rows such as { from = \"0\", tick = \"0.01\" }";
-        let flaw = |why| Flaw::new("rows", format!("make no table: {why}"), fix);
-        let field = |text| parse_price("rows", text)?.ok_or_else(|| flaw("a row lacks a key"));
+        let invalid = |why| InvalidField::new("rows", format!("make no table: {why}"), fix);
+        let field = |text| parse_price("rows", text)?.ok_or_else(|| invalid("a row lacks a key"));
         let rows = given.rows.iter().flatten();
         let rows = rows.map(|it| Ok(TickRow { from: field(&it.from)?, tick: field(&it.tick)? }));
-        let table = TickTable::new(name, &rows.collect::<Result<Vec<_>, Flaw>>()?).map_err(flaw)?;
+        let table = TickTable::new(name, &rows.collect::<Result<Vec<_>, InvalidField>>()?)
+            .map_err(invalid)?;
         if old == Some(table) {
             return Ok(());
         }
         let free = (1..=TICK_TABLES_MAX).find(|id| !self.after.tick_tables.contains_key(id));
         let what = format!("would be one tick table more than {TICK_TABLES_MAX}");
-        let id = id.or(free).ok_or_else(|| Flaw::new("name", what, "Remove a table first"))?;
+        let id =
+            id.or(free).ok_or_else(|| InvalidField::new("name", what, "Remove a table first"))?;
         self.plan.draft.tick_table(id, &table);
         self.after.tick_tables.insert(id, table);
         let rows =
@@ -72,14 +78,14 @@ impl Planner<'_> {
             let name = one.name.as_deref().unwrap_or_default();
             let Some((id, table)) = table_named(&self.after, name) else { continue };
             let (place, cancel_orders) =
-                (Place::new("tick_table", nth, Some(name)), one.cancel_orders);
+                (EntryLocation::new("tick_table", nth, Some(name)), one.cancel_orders);
             let here = self.after.symbols.iter().filter(|(id, _)| !self.after.moved.contains(id));
             let tables = here.map(|(symbol, (it, _))| (*symbol, &it.product.ticks));
             let mut users = tables.filter(|(_, own)| own.name == table.name);
             if one.removed == Some(true) {
                 if let Some((user, _)) = users.next() {
                     let what = format!("is set, but instrument {} uses it", self.after.label(user));
-                    return Err(place.flaw("removed", what, "Give that another tick first"));
+                    return Err(place.invalid("removed", what, "Give that another tick first"));
                 }
                 self.plan.draft.remove(Table::Ticks, id);
                 self.after.tick_tables.remove(&id);
@@ -90,9 +96,10 @@ impl Planner<'_> {
                 Instrument { ticks: one.name.clone(), cancel_orders, ..Instrument::default() };
             let consent = Consent { place, cancel_orders, uncross: None };
             for symbol in Vec::from_iter(users.filter(|it| *it.1 != table).map(|it| it.0)) {
-                self.instrument(symbol, &entry, false, &consent).map_err(|flaw| {
-                    let what = format!("of instrument {} {}", self.before.label(symbol), flaw.what);
-                    consent.place.refuse(Flaw { what, ..flaw })
+                self.instrument(symbol, &entry, false, &consent).map_err(|invalid| {
+                    let what =
+                        format!("of instrument {} {}", self.before.label(symbol), invalid.what);
+                    consent.place.refuse(InvalidField { what, ..invalid })
                 })?;
             }
         }
@@ -129,7 +136,7 @@ impl Planner<'_> {
         symbol: SymbolId,
         entry: &Entry,
         given: &Instrument,
-    ) -> Result<SymbolSettings, Flaw> {
+    ) -> Result<SymbolSettings, InvalidField> {
         let old = self.before.symbol_settings(symbol);
         let was = old.map(|it| it.product).unwrap_or_default();
         let ticks = self.ticks(symbol, &was.ticks, given)?;
@@ -155,7 +162,11 @@ impl Planner<'_> {
             expires != was.contract.expires || self.before.listing(symbol) == Listing::Delisted;
         if is_asked && self.is_past(expires) && entry.listing != Listing::Delisted {
             let what = format!("is {}, which has passed", instant(expires));
-            return Err(Flaw::new("expires", what, "Give the instrument a later expiry, or none"));
+            return Err(InvalidField::new(
+                "expires",
+                what,
+                "Give the instrument a later expiry, or none",
+            ));
         }
         if old.is_some_and(|it| is_signed(&it.definition)) && !is_signed(&definition) {
             new.bands.low = new.bands.low.max(Price(0));
@@ -169,12 +180,16 @@ impl Planner<'_> {
         symbol: SymbolId,
         old: &TickTable,
         given: &Instrument,
-    ) -> Result<TickTable, Flaw> {
+    ) -> Result<TickTable, InvalidField> {
         let own = |name| table_named(&self.after, name).map(|(_, table)| table);
         let name = match (given.ticks.as_deref(), &given.tick) {
             (None | Some(""), Some(_)) => return Ok(TickTable::default()),
             (Some(_), Some(_)) => {
-                return Err(Flaw::new("ticks", "is given beside tick", "Give only one of them"));
+                return Err(InvalidField::new(
+                    "ticks",
+                    "is given beside tick",
+                    "Give only one of them",
+                ));
             }
             (name, None) => name.unwrap_or(old.name.as_str()),
         };
@@ -185,12 +200,12 @@ impl Planner<'_> {
         let found = copy.filter(|_| keeps_copy).or_else(|| own(name)).or(copy);
         found.or_else(|| TickTable::built_in(&name.to_lowercase())).ok_or_else(|| {
             let fix = "Choose rts11-1 to rts11-6, add a [[tick_table]], or give a tick instead";
-            Flaw::new("ticks", format!("is {name:?}, which does not exist"), fix)
+            InvalidField::new("ticks", format!("is {name:?}, which does not exist"), fix)
         })
     }
 }
 
-fn table_named(venue: &InForce, name: &str) -> Option<(u64, TickTable)> {
+fn table_named(venue: &VenueState, name: &str) -> Option<(u64, TickTable)> {
     venue.tick_tables.iter().find(|(_, it)| it.name.as_str() == name).map(|(id, it)| (*id, *it))
 }
 

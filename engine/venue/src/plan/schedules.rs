@@ -5,19 +5,19 @@
 //! database moves one, and that neither changes a phase nor resets a session when it is committed.
 
 use super::calendars::{Shifted, phase_at};
-use super::{Context, Expects, Place, Plan, Planner};
-use crate::calendar::{DAY_S, LoggedTurns, Rules, after_past};
+use super::{Context, EntryLocation, Expects, Plan, Planner};
+use crate::calendar::{DAY_S, LoggedTransitions, Rules, after_past};
 use crate::fix::{ResetSchedule, ResetTimes};
-use crate::state::InForce;
+use crate::state::VenueState;
 use crate::time_zone::{RENEW_DAYS, forget_database, nanos};
 use crate::units::instant;
 use gavel_api::Problem;
-use gavel_config::Flaw;
-use gavel_types::limits::REGISTER_ROWS_MAX;
-use gavel_types::{CalendarId, Nanos, Turn};
+use gavel_config::InvalidField;
+use gavel_types::limits::REFERENCE_DATA_ROWS_MAX;
+use gavel_types::{CalendarId, Nanos, Transition};
 use std::collections::BTreeMap;
 
-/// The rows of the register that a renewal of resets leaves free for the calendars.
+/// The rows of the reference data that a renewal of resets leaves free for the calendars.
 const SPARE_ROWS: usize = 1_024;
 /// Most rows by which the times of its resets make a session's entry grow.
 const RESET_ROWS_MAX: usize = 3;
@@ -25,29 +25,32 @@ const RESET_ROWS_MAX: usize = 3;
 /// Extends the schedules that run short. Also returns why a calendar cannot be renewed, if one
 /// cannot.
 #[must_use]
-pub fn renewal(venue: &InForce, context: Context) -> (Plan, Option<String>) {
+pub fn renewal(venue: &VenueState, context: Context) -> (Plan, Option<String>) {
     let (mut planner, mut failure) = (Planner::new(venue, context, Expects::Either), None);
     let (now, mut shifted) = (context.now, Shifted::new());
     let soon = Nanos(now.0 + nanos(RENEW_DAYS * DAY_S).0);
     for (id, (_, old)) in &venue.calendars {
         let name = venue.calendar_name(*id);
-        let logged = logged_turns(venue, *id, now);
-        let turns = match logged.and_then(|(rules, logged)| logged.schedule(&rules, now)) {
-            Ok(turns) => after_past(old, turns, now),
-            Err(flaw) => {
-                let until = old.last().map_or_else(|| instant(now), |turn| instant(turn.at()));
-                let why = Place::new("calendar", 0, Some(name)).refuse(flaw);
-                failure = Some(format!("{why} Its turns end at {until}."));
+        let logged = logged_transitions(venue, *id, now);
+        let transitions = match logged.and_then(|(rules, logged)| logged.schedule(&rules, now)) {
+            Ok(transitions) => after_past(old, transitions, now),
+            Err(invalid) => {
+                let until =
+                    old.last().map_or_else(|| instant(now), |transition| instant(transition.at()));
+                let why = EntryLocation::new("calendar", 0, Some(name)).refuse(invalid);
+                failure = Some(format!("{why} Its transitions end at {until}."));
                 continue;
             }
         };
-        let is_near = |turn: &&Turn| now < turn.at() && turn.at() <= soon;
-        let is_shifted = phase_at(old, now) != phase_at(&turns, now);
-        if is_shifted || !old.iter().filter(is_near).eq(turns.iter().filter(is_near)) {
+        let is_near = |transition: &&Transition| now < transition.at() && transition.at() <= soon;
+        let is_shifted = phase_at(old, now) != phase_at(&transitions, now);
+        if is_shifted || !old.iter().filter(is_near).eq(transitions.iter().filter(is_near)) {
             shifted.extend(is_shifted.then_some((*id, None)));
-            let until = turns.last().map_or_else(|| instant(soon), |turn| instant(turn.at()));
+            let until = transitions
+                .last()
+                .map_or_else(|| instant(soon), |transition| instant(transition.at()));
             planner.say(format!("Calendar {name} is scheduled until {until}."));
-            planner.put_schedule(*id, turns);
+            planner.put_schedule(*id, transitions);
         }
     }
     planner.align(&shifted);
@@ -58,10 +61,10 @@ pub fn renewal(venue: &InForce, context: Context) -> (Plan, Option<String>) {
 /// The first thing in which this host's tz database disagrees with the log, as a sentence. A
 /// calendar's zone that the host lacks is reported by [`renewal`].
 #[must_use]
-pub fn tzdata_difference(venue: &InForce, now: Nanos) -> Option<String> {
+pub fn tzdata_difference(venue: &VenueState, now: Nanos) -> Option<String> {
     let of_calendars = venue.calendars.keys().find_map(|id| {
-        let moved = logged_turns(venue, *id, now).ok()?.1.difference()?;
-        Some(format!("would move a turn of calendar {} {moved}", venue.calendar_name(*id)))
+        let moved = logged_transitions(venue, *id, now).ok()?.1.difference()?;
+        Some(format!("would move a transition of calendar {} {moved}", venue.calendar_name(*id)))
     });
     let what = of_calendars.or_else(|| {
         reset_schedules(venue).into_iter().find_map(|(schedule, ids)| {
@@ -76,23 +79,24 @@ pub fn tzdata_difference(venue: &InForce, now: Nanos) -> Option<String> {
 }
 
 impl Planner<'_> {
-    /// Moves the coming turns and resets to the instants that this host's tz database gives them.
+    /// Moves the coming transitions and resets to the instants that this host's tz database gives
+    /// them.
     pub(super) fn adopt_tzdata(&mut self) -> Result<(), Problem> {
         let (venue, now) = (self.before, self.context.now);
         forget_database();
         for id in venue.calendars.keys() {
             let name = venue.calendar_name(*id);
-            let refuse = |flaw| Place::new("calendar", 0, Some(name)).refuse(flaw);
-            let (rules, mut logged) = logged_turns(venue, *id, now).map_err(refuse)?;
+            let refuse = |invalid| EntryLocation::new("calendar", 0, Some(name)).refuse(invalid);
+            let (rules, mut logged) = logged_transitions(venue, *id, now).map_err(refuse)?;
             let Some(moved) = logged.difference() else { continue };
             logged.adopt();
-            let turns = logged.schedule(&rules, now).map_err(refuse)?;
-            self.put_schedule(*id, after_past(&venue.calendars[id].1, turns, now));
+            let transitions = logged.schedule(&rules, now).map_err(refuse)?;
+            self.put_schedule(*id, after_past(&venue.calendars[id].1, transitions, now));
             self.say(format!("Turns of calendar {name} move, the first {moved}."));
         }
         for (schedule, ids) in reset_schedules(venue) {
-            let place = Place::new("fix_session", 0, Some(session_name(venue, ids[0])));
-            let refuse = |flaw| place.refuse(flaw);
+            let place = EntryLocation::new("fix_session", 0, Some(session_name(venue, ids[0])));
+            let refuse = |invalid| place.refuse(invalid);
             let Some(moved) = schedule.difference(now).map_err(refuse)? else { continue };
             let times = schedule.adopted(now).map_err(refuse)?;
             for id in ids {
@@ -106,7 +110,8 @@ impl Planner<'_> {
 
     fn renew_resets(&mut self) {
         let (venue, now, mut count) = (self.before, self.context.now, 0);
-        let count_max = REGISTER_ROWS_MAX.saturating_sub(venue.rows + SPARE_ROWS) / RESET_ROWS_MAX;
+        let count_max =
+            REFERENCE_DATA_ROWS_MAX.saturating_sub(venue.rows + SPARE_ROWS) / RESET_ROWS_MAX;
         for (schedule, ids) in reset_schedules(venue) {
             let Some(times) = schedule.renewed(now) else { continue };
             for id in ids.into_iter().take(count_max - count) {
@@ -126,15 +131,19 @@ impl Planner<'_> {
     }
 }
 
-fn logged_turns(venue: &InForce, id: CalendarId, now: Nanos) -> Result<(Rules, LoggedTurns), Flaw> {
-    let (calendar, turns) = &venue.calendars[&id];
+fn logged_transitions(
+    venue: &VenueState,
+    id: CalendarId,
+    now: Nanos,
+) -> Result<(Rules, LoggedTransitions), InvalidField> {
+    let (calendar, transitions) = &venue.calendars[&id];
     let rules = Rules::parse(calendar)?;
-    let logged = LoggedTurns::of(&rules, turns, now)?;
+    let logged = LoggedTransitions::of(&rules, transitions, now)?;
     Ok((rules, logged))
 }
 
 /// The schedules of resets that depend on a tz database, each with the ids of its sessions.
-fn reset_schedules(venue: &InForce) -> BTreeMap<ResetSchedule<'_>, Vec<u64>> {
+fn reset_schedules(venue: &VenueState) -> BTreeMap<ResetSchedule<'_>, Vec<u64>> {
     let mut all = BTreeMap::<_, Vec<u64>>::new();
     for (id, session) in &venue.fix {
         if let Some(schedule) = ResetSchedule::of(&session.terms).filter(|it| it.needs_tzdata()) {
@@ -144,6 +153,6 @@ fn reset_schedules(venue: &InForce) -> BTreeMap<ResetSchedule<'_>, Vec<u64>> {
     all
 }
 
-fn session_name(venue: &InForce, id: u64) -> &str {
+fn session_name(venue: &VenueState, id: u64) -> &str {
     venue.fix[&id].terms.definition.name.as_deref().unwrap_or_default()
 }

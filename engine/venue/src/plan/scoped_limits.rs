@@ -2,15 +2,15 @@
 //!
 //! Invariants: limits are drafted ascending by key, so that the book counts each new account once.
 
-use super::{COUNTING, Expects, Place, Planner, differences};
+use super::{COUNTING, EntryLocation, Expects, Planner, differences};
 use crate::product::parse_currency;
 use crate::scoped_limits::{of_account, of_firm, values};
 use crate::units::{parse_price, parse_quantity};
-use crate::{InForce, parse_width};
+use crate::{VenueState, parse_width};
 use gavel_api::Problem;
 use gavel_api::model::{Scalar, ScopedLimit, VenueFile};
 use gavel_book::SymbolSettings;
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_types::{Account, Feature, HolderId, Qty, ScopedLimits, SymbolId, Width};
 use std::collections::BTreeMap;
 
@@ -21,11 +21,11 @@ impl Planner<'_> {
             let (list, name) =
                 (it.scoped_limits.as_ref()?, it.rename.as_ref().or(it.name.as_ref()));
             let firm = self.after.firm(name?).ok().filter(|id| !self.after.has_left(*id))?;
-            Some((of_firm(firm), list, Place::new("firm", nth, name)))
+            Some((of_firm(firm), list, EntryLocation::new("firm", nth, name)))
         });
         let accounts = file.account.iter().enumerate().filter_map(|(nth, it)| {
             let list = it.scoped_limits.as_ref()?;
-            Some((of_account(Account(it.id?)), list, Place::new("account", nth, it.id)))
+            Some((of_account(Account(it.id?)), list, EntryLocation::new("account", nth, it.id)))
         });
         let holders = Vec::from_iter(firms.chain(accounts));
         if holders.is_empty() {
@@ -35,11 +35,15 @@ impl Planner<'_> {
         let mut named = BTreeMap::new();
         for (holder, list, place) in holders {
             for given in list {
-                let refuse = |flaw| place.refuse(flaw);
+                let refuse = |invalid| place.refuse(invalid);
                 let Some(old) = self.scope(holder, given).map_err(refuse)? else { continue };
                 let new = overlay(old, given, self.after.scale(old.symbol)).map_err(refuse)?;
                 if named.insert(new.key(), (old, new)).is_some() {
-                    return Err(place.flaw("scoped_limits", "has a scope twice", "Name each once"));
+                    return Err(place.invalid(
+                        "scoped_limits",
+                        "has a scope twice",
+                        "Name each once",
+                    ));
                 }
             }
         }
@@ -54,14 +58,22 @@ impl Planner<'_> {
     }
 
     /// A holder's present limits in the scope of `given`; `None` if its instrument has ended.
-    fn scope(&self, holder: HolderId, given: &ScopedLimit) -> Result<Option<ScopedLimits>, Flaw> {
+    fn scope(
+        &self,
+        holder: HolderId,
+        given: &ScopedLimit,
+    ) -> Result<Option<ScopedLimits>, InvalidField> {
         self.require(Feature::ScopedLimits, "scoped_limits")?;
         let currency = parse_currency(given.currency.as_deref().unwrap_or_default())?;
         let mut none =
             ScopedLimits { holder, symbol: ScopedLimits::ALL, currency, ..Default::default() };
         if let Some(Scalar(word)) = &given.instrument {
             if given.currency.is_some() {
-                return Err(Flaw::new("currency", "is given beside instrument", "Give only one"));
+                return Err(InvalidField::new(
+                    "currency",
+                    "is given beside instrument",
+                    "Give only one",
+                ));
             }
             let is_former = self.after.symbol(word).is_ok_and(|id| self.after.is_former(id));
             none.symbol = match defined(&self.after, word) {
@@ -69,7 +81,7 @@ impl Planner<'_> {
                 Err(_) if is_former && self.expects == Expects::Either => return Ok(None),
                 Err(_) if self.plan.expired.contains(word) => return Ok(None),
                 Err(why) => {
-                    return Err(Flaw::new(
+                    return Err(InvalidField::new(
                         "instrument",
                         "is wrong",
                         why.detail.trim_end_matches('.'),
@@ -114,28 +126,39 @@ impl Planner<'_> {
 }
 
 /// The settings of the instrument that a word means.
-pub(super) fn defined<'a>(venue: &'a InForce, word: &str) -> Result<&'a SymbolSettings, Problem> {
-    venue.symbol_settings(venue.symbol(word)?).ok_or_else(|| InForce::unknown_symbol(word))
+pub(super) fn defined<'a>(
+    venue: &'a VenueState,
+    word: &str,
+) -> Result<&'a SymbolSettings, Problem> {
+    venue.symbol_settings(venue.symbol(word)?).ok_or_else(|| VenueState::unknown_symbol(word))
 }
 
 /// Reads a quantity of an instrument whose scale is settled.
-pub(super) fn in_units(key: &'static str, text: &str, scale: u8) -> Result<u64, Flaw> {
+pub(super) fn in_units(key: &'static str, text: &str, scale: u8) -> Result<u64, InvalidField> {
     let fix = "Write a quantity in the instrument's own units".into();
-    parse_quantity(key, text, scale).map_err(|flaw| Flaw { fix, ..flaw })
+    parse_quantity(key, text, scale).map_err(|invalid| InvalidField { fix, ..invalid })
 }
 
-fn overlay(old: ScopedLimits, given: &ScopedLimit, scale: u8) -> Result<ScopedLimits, Flaw> {
+fn overlay(
+    old: ScopedLimits,
+    given: &ScopedLimit,
+    scale: u8,
+) -> Result<ScopedLimits, InvalidField> {
     let units = |key, text: &Option<Scalar>, kept| match text {
         None => Ok(kept),
         Some(_) if old.symbol == ScopedLimits::ALL => {
-            Err(Flaw::new(key, "has no units here", "Name an instrument"))
+            Err(InvalidField::new(key, "has no units here", "Name an instrument"))
         }
         Some(text) => in_units(key, &text.0, scale).map(Qty),
     };
     let collar_millionths = match parse_width("collar", &given.collar)? {
         None => old.collar_millionths,
         Some(Width(1..)) => {
-            return Err(Flaw::new("collar", "is a distance", "Write a percentage, such as 5%"));
+            return Err(InvalidField::new(
+                "collar",
+                "is a distance",
+                "Write a percentage, such as 5%",
+            ));
         }
         Some(Width(millionths)) => millionths.unsigned_abs() as u32,
     };

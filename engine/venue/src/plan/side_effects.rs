@@ -4,13 +4,13 @@
 //! Limits: an order that arrives between the count and the commit is not counted.
 
 use super::instruments::RESTING;
-use super::{Place, Plan, Planner, would_cancel};
+use super::{EntryLocation, Plan, Planner, would_cancel};
 use crate::accounts::overlapping;
 use gavel_api::Problem;
 use gavel_book::{Book, SymbolSettings};
-use gavel_config::Flaw;
+use gavel_config::InvalidField;
 use gavel_session::reference_data::Draft;
-use gavel_types::limits::SIFTED_MAX;
+use gavel_types::limits::PRE_CANCELS_MAX;
 use gavel_types::{
     Account, AccountRange, Feature, KillScope, OperatorAction, RiskLimits, SetBands, SymbolId,
     TradingPhase,
@@ -21,7 +21,7 @@ pub(super) enum Effect {
     /// Orders beyond these bands are cancelled.
     Bands(SetBands),
     /// Orders that this definition and product do not allow are cancelled.
-    Misfits(Box<SymbolSettings>),
+    InvalidOrders(Box<SymbolSettings>),
     /// The orders of these sorted accounts are cancelled by a step that is drafted already.
     Cancel(Vec<AccountRange>),
     Uncross(SymbolId),
@@ -38,7 +38,7 @@ pub(super) enum Effect {
 /// What an entry of a request allows.
 #[derive(Clone, Debug)]
 pub(super) struct Consent {
-    pub(super) place: Place,
+    pub(super) place: EntryLocation,
     pub(super) cancel_orders: Option<bool>,
     pub(super) uncross: Option<bool>,
 }
@@ -57,7 +57,12 @@ impl Planner<'_> {
     }
 
     /// Notes what happens to an instrument's orders when it takes its calendar's phase.
-    pub(super) fn note_turn(&mut self, symbol: SymbolId, to: TradingPhase, consent: &Consent) {
+    pub(super) fn note_transition(
+        &mut self,
+        symbol: SymbolId,
+        to: TradingPhase,
+        consent: &Consent,
+    ) {
         let Some(before) = self.before.symbol_settings(symbol) else { return };
         // An extended closing auction ends its day before any other phase. A halt is never refused.
         let closes_first = before.after_call == Some(TradingPhase::Closed);
@@ -95,16 +100,18 @@ impl Plan {
     /// # Errors
     /// If it would trade or cancel orders without consent, or give new terms to a busy instrument.
     pub fn weigh(mut self, book: &Book) -> Result<Self, Problem> {
-        let mut room = SIFTED_MAX;
+        let mut room = PRE_CANCELS_MAX;
         for SideEffect { effect, whose, consent } in std::mem::take(&mut self.side_effects) {
             let (count, what) = match &effect {
                 Effect::Bands(it) => (book.orders_beyond(it), "cancels the orders beyond the band"),
-                Effect::Misfits(it) if book.refit_waits(&it.definition, &it.product) => {
+                Effect::InvalidOrders(it)
+                    if book.redefinition_waits(&it.definition, &it.product) =>
+                {
                     let detail = format!("The phase of {whose} is still changing. Try again.");
                     return Err(Problem::conflict("busy", detail));
                 }
-                Effect::Misfits(it) => (
-                    self.sift(it, book, &mut room),
+                Effect::InvalidOrders(it) => (
+                    self.pre_cancel(it, book, &mut room),
                     "cancels the orders that do not fit the new terms",
                 ),
                 Effect::Cancel(it) => (orders_in(it, book).0, "cancels the orders"),
@@ -128,8 +135,9 @@ impl Plan {
                 (Effect::Uncross(_) | Effect::Waiting(_), ..) => {
                     let fix =
                         "Add --uncross to let them trade; `instrument resume` also takes --auction";
-                    let flaw = Flaw::new("uncross", format!("is not set, and the {what}"), fix);
-                    return Err(consent.place.refuse(flaw));
+                    let invalid =
+                        InvalidField::new("uncross", format!("is not set, and the {what}"), fix);
+                    return Err(consent.place.refuse(invalid));
                 }
                 (.., Some(true)) => {}
                 _ => return Err(consent.place.refuse(would_cancel(&format!("the {what}")))),
@@ -146,16 +154,18 @@ impl Plan {
 
     /// Counts the orders that new settings do not allow. They are cancelled ahead, unless the
     /// change's own record has `room` for them.
-    fn sift(&mut self, new: &SymbolSettings, book: &Book, room: &mut u32) -> u32 {
-        let count = book.misfits(&new.definition, &new.product);
+    fn pre_cancel(&mut self, new: &SymbolSettings, book: &Book, room: &mut u32) -> u32 {
+        let count = book.invalid_orders(&new.definition, &new.product);
         if count <= *room {
             *room -= count;
         } else {
-            let mut sift = Draft::default();
-            sift.sift(&new.definition, &new.product);
-            self.sifts.push(sift.clone());
-            self.sifts
-                .extend(std::iter::repeat_n(sift.sequel(), ((count - 1) / SIFTED_MAX) as usize));
+            let mut pre_cancel = Draft::default();
+            pre_cancel.pre_cancel(&new.definition, &new.product);
+            self.pre_cancels.push(pre_cancel.clone());
+            self.pre_cancels.extend(std::iter::repeat_n(
+                pre_cancel.sequel(),
+                ((count - 1) / PRE_CANCELS_MAX) as usize,
+            ));
         }
         count
     }

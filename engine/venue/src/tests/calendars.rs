@@ -14,9 +14,9 @@ impl Venue {
     /// Changes the calendar, and checks that no renewal undoes that.
     fn edit(&mut self, keys: &str) -> Result<String, String> {
         let changes = self.apply(&format!("[[calendar]]\nname = 'day'\n{keys}"))?;
-        assert!(!self.renews() && self.turns().is_sorted_by_key(|it| (it.at_s, it.day)));
+        assert!(!self.renews() && self.transitions().is_sorted_by_key(|it| (it.at_s, it.day)));
         assert_eq!(crate::tzdata_difference(&self.in_force(), self.now), None);
-        let day = self.machine.register().trading_day(CalendarId(1), self.now);
+        let day = self.machine.reference_data().trading_day(CalendarId(1), self.now);
         assert_eq!(day, TradingDay::utc(NOON), "the trading day stays");
         Ok(changes.concat())
     }
@@ -41,7 +41,7 @@ fn longer_hours_after_the_close_hold_from_the_next_day() {
     let mut venue = Venue::with_hours("begins = '09:00'\nends = '11:00'");
     assert!(venue.edit("ends = '17:00'").unwrap().contains("stays closed"));
     assert_eq!(venue.phase("GVL1"), Closed);
-    assert_eq!(venue.next_turns(), "01-06T09:00 01-06T17:00 01-07T09:00");
+    assert_eq!(venue.next_transitions(), "01-06T09:00 01-06T17:00 01-07T09:00");
 }
 
 #[test]
@@ -49,7 +49,7 @@ fn a_holiday_that_is_declared_during_the_day_closes_that_day() {
     let mut venue = Venue::with_hours("begins = '09:00'\nends = '17:00'\nholidays = [2026-01-06]");
     venue.edit("add_holidays = [2026-01-05]").unwrap();
     assert_eq!(venue.phase("GVL1"), Closed);
-    assert_eq!(venue.next_turns(), "01-07T09:00 01-07T17:00 01-08T09:00");
+    assert_eq!(venue.next_transitions(), "01-07T09:00 01-07T17:00 01-08T09:00");
 }
 
 #[test]
@@ -57,11 +57,11 @@ fn a_day_that_has_begun_can_be_put_off_and_brought_forward_again() {
     let mut venue = Venue::with_hours("begins = '09:00'\nends = '17:00'");
     venue.edit("special_days = [{ date = 2026-01-05, begins = '14:00', ends = '18:00' }]").unwrap();
     assert_eq!(venue.phase("GVL1"), Closed);
-    assert_eq!(venue.next_turns(), "01-05T14:00 01-05T18:00 01-06T09:00");
+    assert_eq!(venue.next_transitions(), "01-05T14:00 01-05T18:00 01-06T09:00");
     venue.pass(1);
     venue.edit("special_days = []").unwrap();
     assert_eq!(venue.phase("GVL1"), Continuous);
-    assert_eq!(venue.next_turns(), "01-05T17:00 01-06T09:00 01-06T17:00");
+    assert_eq!(venue.next_transitions(), "01-05T17:00 01-06T09:00 01-06T17:00");
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn a_special_day_may_be_a_saturday_but_overlaps_no_other() {
         |date| format!("special_days = [{{ date = {date}, begins = '20:00', ends = '10:00' }}]");
     assert!(venue.edit(&night("2026-01-11")).unwrap_err().contains("overlaps"));
     venue.edit(&night("2026-01-10")).unwrap();
-    assert_eq!(venue.next_turns(), "01-05T17:00 01-10T20:00 01-11T10:00");
+    assert_eq!(venue.next_transitions(), "01-05T17:00 01-10T20:00 01-11T10:00");
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn fridays_night_begins_monday_and_outlasts_edits_at_the_weekend() {
         venue.pass(hours);
         venue.renews();
         assert_eq!(crate::tzdata_difference(&venue.in_force(), venue.now), None);
-        let day = venue.machine.register().trading_day(CalendarId(1), venue.now);
+        let day = venue.machine.reference_data().trading_day(CalendarId(1), venue.now);
         (venue.phase("GVL1"), day.0 - TradingDay::utc(NOON).0)
     };
     let seen = [100, 6, 12].map(|hours| after(&mut venue, hours));
@@ -134,7 +134,7 @@ fn a_day_takes_busts_for_the_set_hours_and_never_again() {
     {
         venue.apply(&format!("[venue]\nbust_hours = {set}")).unwrap();
         venue.pass(passed);
-        let first = crate::first_bust_day(venue.machine.register(), CalendarId(1), venue.now);
+        let first = crate::first_bust_day(venue.machine.reference_data(), CalendarId(1), venue.now);
         assert_eq!(first.0 - TradingDay::utc(NOON).0, day, "{set} {passed}");
     }
 }

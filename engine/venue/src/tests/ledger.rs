@@ -30,7 +30,7 @@ fn an_asset_has_a_plain_name_of_its_own_and_never_changes() {
 #[test]
 fn a_listing_that_cannot_settle_is_refused_with_its_cure() {
     let mut venue = funded();
-    for (fields, cure) in [
+    for (fields, remedy) in [
         ("tick = 0.001", "a tick of 0.01, or a lot of 0.1, or a quote asset with 5 decimals"),
         ("ticks = 'rts11-1'", "Choose a tick"),
         ("lot = 0.0001, qty_scale = 4", "a multiple of 0.001"),
@@ -44,7 +44,7 @@ fn a_listing_that_cannot_settle_is_refused_with_its_cure() {
         ("maker_fee = '-2%', taker_fee = '1%'", "at least -1%"),
         ("auction_fee = '-1%'", "at least 0%"),
     ] {
-        assert!(!says(&mut venue, "instrument", &format!("name = 'X', {fields}"), cure));
+        assert!(!says(&mut venue, "instrument", &format!("name = 'X', {fields}"), remedy));
     }
 }
 
@@ -98,6 +98,6 @@ fn a_custodians_key_has_no_firm() {
     let refusal = venue.apply(&format!("{entry}firm = 'a'\n[[firm]]\nname = 'a'")).unwrap_err();
     assert!(refusal.contains("custodian's key"), "{refusal}");
     venue.apply(&entry).unwrap();
-    let stored = venue.machine.register().key(1).unwrap();
+    let stored = venue.machine.reference_data().key(1).unwrap();
     assert!(stored.is_custodian && !stored.role.may_trade());
 }

@@ -1,11 +1,11 @@
 //! The owners of orders that move between two venues.
 
 use super::Venue;
-use crate::{InForce, Owners};
+use crate::{Owners, VenueState};
 use gavel_types::Account;
 
 /// A venue with these firms, each with one account, and with a FIX session of the firm `user`.
-fn venue(firms: &[(&str, u32)], user: &str, more: &str) -> InForce {
+fn venue(firms: &[(&str, u32)], user: &str, more: &str) -> VenueState {
     let mut venue = Venue::founded("", "");
     for (name, account) in firms {
         venue.apply(&format!("[[firm]]\nname = '{name}'\naccounts = [{account}]")).unwrap();

@@ -201,7 +201,7 @@ fn with_session() -> Venue {
     venue
 }
 
-fn turn(venue: &mut Venue, phase: TradingPhase) {
+fn transition(venue: &mut Venue, phase: TradingPhase) {
     let mut plan = Plan::default();
     plan.draft.phase(SymbolId(9), phase, None);
     venue.commit(&plan);
@@ -214,7 +214,7 @@ fn resuming_trades_stop_and_all_or_none_orders_only_with_consent() {
         let mut order = NewOrder::limit(ClOrdId(id), SymbolId(9), side, Qty(1), price);
         match id {
             3 => order.exec_inst = gavel_types::exec_inst::ALL_OR_NONE,
-            4 => turn(&mut venue, TradingPhase::OpeningAuction),
+            4 => transition(&mut venue, TradingPhase::OpeningAuction),
             5 => (order.ord_type, order.stop_px) = (gavel_types::OrdType::StopLimit, price),
             _ => {}
         }
@@ -228,12 +228,12 @@ fn resuming_trades_stop_and_all_or_none_orders_only_with_consent() {
 #[test]
 fn new_ticks_wait_for_the_end_of_a_large_uncross() {
     let mut venue = with_session();
-    turn(&mut venue, TradingPhase::OpeningAuction);
+    transition(&mut venue, TradingPhase::OpeningAuction);
     for (id, side) in (1..=601).zip(Side::ALL.iter().cycle()) {
         let order = NewOrder::limit(ClOrdId(id), SymbolId(9), *side, Qty(1), Price(2_000_000_000));
         venue.log(Command::new_order(SessionSlot(0), SeqNo(id), &order));
     }
-    turn(&mut venue, TradingPhase::Continuous);
+    transition(&mut venue, TradingPhase::Continuous);
     let weigh = |it: &Venue| it.planned(&format!("{A}tick = 2")).weigh(it.machine.machine());
     assert_eq!(weigh(&venue).unwrap_err().code, "busy");
     (0..20).for_each(|_| venue.pass(0));

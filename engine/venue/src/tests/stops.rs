@@ -1,7 +1,7 @@
 //! Tests that no key file, restore or other change undoes a key's withdrawal or an emergency stop.
 
 use super::*;
-use crate::plan_stop;
+use crate::plan_emergency;
 use gavel_api::model::{Instrument, Listing, Scalar, VenueFile};
 use gavel_types::*;
 
@@ -113,8 +113,8 @@ fn only_revoking_suspending_disabling_and_a_firms_limits_are_planned_as_stops() 
         (fix("disabled = true"), true),
         (fix("disabled = true\ncertificate = 'd'"), false),
     ] {
-        assert_eq!(change.is_quick_stop(), is_stop, "{change:?}");
-        assert!(!is_stop || plan_stop(&venue.in_force(), &change, venue.context()).is_ok());
+        assert_eq!(change.is_quick_emergency(), is_stop, "{change:?}");
+        assert!(!is_stop || plan_emergency(&venue.in_force(), &change, venue.context()).is_ok());
     }
 }
 
@@ -211,7 +211,7 @@ fn what_a_change_adds_can_be_stopped_in_the_state_that_was_planned_ahead() {
     for stop in
         [VenueChange::Instrument("X".into(), suspended.into()), VenueChange::Revoke("k".into())]
     {
-        let (plan, _) = plan_stop(&after, &stop, venue.context()).unwrap();
+        let (plan, _) = plan_emergency(&after, &stop, venue.context()).unwrap();
         assert!(plan.draft.steps().iter().all(|it| it.step != VenueStep::Specify));
     }
     assert_eq!(after.firm("a").unwrap(), FirmId(1));
@@ -236,7 +236,7 @@ fn a_takeover_ignores_a_file_that_is_older_than_a_change_which_was_taken_back() 
 #[test]
 fn the_keys_of_an_earlier_release_become_the_files_if_they_are_as_it_says() {
     let mut venue = Venue::founded(WITH_KEYS, &key(1, "a"));
-    let (mut earlier, entry) = (Plan::default(), venue.machine.register().key(1).unwrap());
+    let (mut earlier, entry) = (Plan::default(), venue.machine.reference_data().key(1).unwrap());
     earlier.draft.key(1, &entry, r#"{"name":"a"}"#);
     venue.commit(&earlier);
     assert!(Seed::outlasting(&venue.in_force(), &[]).is_empty());
@@ -250,7 +250,7 @@ fn a_withdrawn_key_that_a_backup_of_an_earlier_release_brings_back_is_named() {
     let mut venue = Venue::founded(WITH_KEYS, &(key(1, "a") + &key(2, "b")));
     let mut earlier = Plan::default();
     for (id, text) in [(1, r#"{"name":"a"}"#), (2, r#"{"name":"b"}"#)] {
-        earlier.draft.key(id, &venue.machine.register().key(id).unwrap(), text);
+        earlier.draft.key(id, &venue.machine.reference_data().key(id).unwrap(), text);
     }
     venue.commit(&earlier);
     let file = parse_keys("keys.toml", &key(1, "a"), |_| true).unwrap();

@@ -4,7 +4,7 @@ use super::*;
 use crate::fix::resets;
 use crate::{instant, tzdata_difference};
 use gavel_api::model::FixTerms;
-use gavel_types::{SessionUuid, Turn};
+use gavel_types::{SessionUuid, Transition};
 
 const CALENDAR: &str = "[[calendar]]\nname = 'day'\n";
 const SESSION: &str = "[[fix_session]]\nname = 'A1'\n";
@@ -24,13 +24,14 @@ fn a_zone_that_is_a_setting_of_the_host_is_refused() {
 }
 
 impl Venue {
-    /// A venue whose logged turns are an hour earlier than this host would make them.
-    fn with_early_turns(hours: &str) -> Self {
+    /// A venue whose logged transitions are an hour earlier than this host would make them.
+    fn with_early_transitions(hours: &str) -> Self {
         let mut venue = Self::founded("", "");
         let follower = "[[instrument]]\nname = 'GVL1'\ncalendar = 'day'";
         venue.apply(&format!("{CALENDAR}zone = 'Asia/Tokyo'\n{hours}\n{follower}")).unwrap();
         let (state, mut change) = (venue.in_force(), Plan::default());
-        let early = venue.turns().into_iter().map(|it| Turn { at_s: it.at_s - 3_600, ..it });
+        let early =
+            venue.transitions().into_iter().map(|it| Transition { at_s: it.at_s - 3_600, ..it });
         change.draft.schedule(state.calendar_named("day").unwrap(), &Vec::from_iter(early));
         change.draft.align(state.symbol("GVL1").unwrap(), false);
         venue.commit(&change);
@@ -43,7 +44,7 @@ impl Venue {
         let terms = "certificate = 'c'\nreset = '13:30'\nreset_zone = 'Europe/Berlin'";
         venue.apply(&format!("{SESSION}{terms}")).unwrap();
         let (id, mut session) = venue.in_force().fix.pop_first().unwrap();
-        let entry = venue.machine.register().fix_session(&SessionUuid::of_fix(id)).unwrap();
+        let entry = venue.machine.reference_data().fix_session(&SessionUuid::of_fix(id)).unwrap();
         edit(&mut session.terms);
         let mut change = Plan::default();
         change.draft.fix_session(id, &entry, &session.text());
@@ -51,12 +52,12 @@ impl Venue {
         venue
     }
 
-    pub(super) fn turns(&self) -> Vec<Turn> {
+    pub(super) fn transitions(&self) -> Vec<Transition> {
         self.in_force().calendars.pop_first().unwrap().1.1
     }
 
-    pub(super) fn next_turns(&self) -> String {
-        times(self.turns().iter().map(Turn::at).filter(|at| *at > self.now).take(3))
+    pub(super) fn next_transitions(&self) -> String {
+        times(self.transitions().iter().map(Transition::at).filter(|at| *at > self.now).take(3))
     }
 
     fn next_resets(&self) -> String {
@@ -87,30 +88,30 @@ fn times(all: impl Iterator<Item = Nanos>) -> String {
 
 #[test]
 fn another_tz_database_moves_no_turn_until_it_is_adopted_and_never_closes_the_market() {
-    let mut venue = Venue::with_early_turns("begins = '21:30'\nends = '23:00'");
+    let mut venue = Venue::with_early_transitions("begins = '21:30'\nends = '23:00'");
     assert!(!venue.renews());
     venue.apply(&format!("{CALENDAR}holidays = [2026-01-06]\nends = '23:15'")).unwrap();
-    assert_eq!(venue.next_turns(), "01-05T13:15 01-07T11:30 01-07T13:15");
+    assert_eq!(venue.next_transitions(), "01-05T13:15 01-07T11:30 01-07T13:15");
     venue.adopt();
-    assert_eq!(venue.next_turns(), "01-05T13:15 01-07T12:30 01-07T14:15");
+    assert_eq!(venue.next_transitions(), "01-05T13:15 01-07T12:30 01-07T14:15");
     assert_eq!(venue.phase("GVL1"), TradingPhase::Continuous);
 }
 
 #[test]
 fn trading_around_the_clock_has_no_pause_where_two_tz_databases_meet() {
-    let mut venue = Venue::with_early_turns("ends = '09:00'");
+    let mut venue = Venue::with_early_transitions("ends = '09:00'");
     venue.adopt();
-    assert_eq!(venue.next_turns(), "01-05T23:00 01-05T23:00 01-07T00:00");
+    assert_eq!(venue.next_transitions(), "01-05T23:00 01-05T23:00 01-07T00:00");
 }
 
 #[test]
 fn a_host_that_disagrees_extends_a_calendar_only_before_it_runs_out() {
-    let mut venue = Venue::with_early_turns("begins = '21:30'\nends = '23:00'");
+    let mut venue = Venue::with_early_transitions("begins = '21:30'\nends = '23:00'");
     venue.pass(24 * 28);
     assert!(!venue.renews());
     venue.pass(24 * 63);
     assert!(venue.renews());
-    assert_eq!(venue.next_turns(), "04-06T13:00 04-07T11:30 04-07T13:00");
+    assert_eq!(venue.next_transitions(), "04-06T13:00 04-07T11:30 04-07T13:00");
 }
 
 #[test]

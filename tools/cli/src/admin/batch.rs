@@ -12,7 +12,7 @@ use gavel_api::model::{
 };
 use gavel_node::history::Cell::{Flag, Name, Plain};
 use gavel_node::history::{Rows, name_of_csv};
-use gavel_text::{Marks, Row, Source, Table, is_like_number, plain, shown, whole};
+use gavel_text::{Row, Separators, Source, Table, is_like_number, plain, shown, whole};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
@@ -140,7 +140,7 @@ fn transfer((columns, titles): &Columns, row: &Row<'_>) -> Result<MoneyTransfer>
     let account = |text| account(text).map_err(anyhow::Error::msg);
     let count = |text: Option<&str>| text.map(|it| whole(it, row.marks())).transpose();
     // Some spreadsheets quote a decimal comma, so "1,125" has two meanings in any file.
-    let marks = if row.marks() == Marks::English { Marks::Typed } else { row.marks() };
+    let marks = if row.marks() == Separators::English { Separators::Typed } else { row.marks() };
     let verb = kind.to_lowercase().replace("withdrawal", "withdraw");
     let known = serde_json::from_value::<TransferKind>(verb.into()).ok();
     let kinds = "deposit, withdraw, transfer, reserve, complete or release";

@@ -23,7 +23,7 @@ pub(super) const QUICK: Duration = Duration::from_secs(5);
 const HANDOVERS_MAX: usize = 5;
 /// How long a request that is safe to repeat is sent again after its first failure.
 const REPEAT_FOR: Duration = Duration::from_secs(10);
-const CURE: &str = "Check that the node runs, --admin, and --ca if it uses TLS";
+const REMEDY: &str = "Check that the node runs, --admin, and --ca if it uses TLS";
 
 #[derive(Clone)]
 pub(super) struct Node {
@@ -82,7 +82,7 @@ impl Node {
         ensure!(!urls.is_empty(), failure);
         let are_several = urls.len() > 1;
         let nodes = Nodes::new(urls, user.credentials()?, timeout).sharing(seen);
-        let client = nodes.primary_or_any().map_err(|why| anyhow!("{why} {CURE}"))?;
+        let client = nodes.primary_or_any().map_err(|why| anyhow!("{why} {REMEDY}"))?;
         Ok(Self { client, all: are_several.then(|| nodes.into()) })
     }
 
@@ -136,7 +136,7 @@ impl Node {
 
     /// The error for a request that got no answer.
     pub(super) fn silent(&self, error: &gavel_api::client::Error) -> anyhow::Error {
-        anyhow!("no answer from {}: {error}. {CURE}", self.client.url())
+        anyhow!("no answer from {}: {error}. {REMEDY}", self.client.url())
     }
 
     pub(super) fn read(&self, path: &str) -> Result<Value> {

@@ -52,7 +52,7 @@ pub(crate) enum FirmVerb {
         change: ChangeArgs,
     },
     /// Choose whether one of several firms holds at most three times what is free of a table for
-    /// which it has no share.
+    /// which it has no quota.
     DefaultShares {
         /// on, or off to let it fill the table.
         #[arg(value_parser = ["on", "off"])]
@@ -69,15 +69,15 @@ pub(crate) struct FirmArgs {
     /// All its accounts. One item may be a range of any size, such as 1000-1999999.
     #[arg(long, value_name = "ID,...", value_delimiter = ',')]
     accounts: Option<Vec<String>>,
-    /// The account of orders that name none; at first its first. 0 refuses such orders.
+    /// The account of orders that name none; default: its first. 0 refuses such orders.
     #[arg(long, value_name = "ID")]
     default_account: Option<u32>,
     /// Self-trade prevention between all its accounts; "" leaves it to each instrument.
     #[arg(long, value_name = "NAME")]
     stp: Option<String>,
     #[command(flatten)]
-    #[serde(skip_serializing_if = "ShareArgs::is_empty")]
-    shares: ShareArgs,
+    #[serde(rename = "shares", skip_serializing_if = "QuotaArgs::is_empty")]
+    quotas: QuotaArgs,
     #[command(flatten)]
     #[serde(flatten)]
     fees: FeeArgs,
@@ -99,32 +99,33 @@ impl FirmArgs {
 }
 
 #[derive(Debug, Default, PartialEq, clap::Args, serde::Serialize)]
-struct ShareArgs {
-    /// Most sessions, connected or not; 0 removes the share.
+struct QuotaArgs {
+    /// Most sessions, connected or not; 0 removes the quota.
     #[arg(long = "sessions-share", id = "sessions_share", value_name = "N")]
     sessions: Option<u32>,
-    /// Most sessions with a connection; 0 removes the share.
+    /// Most sessions with a connection; 0 removes the quota.
     #[arg(long = "connections-share", id = "connections_share", value_name = "N")]
     connections: Option<u32>,
-    /// Most live orders; 0 removes the share.
+    /// Most live orders; 0 removes the quota.
     #[arg(long = "orders-share", id = "orders_share", value_name = "N")]
     orders: Option<u32>,
-    /// Most orders that it rests where levels or pages are crowded; 0 removes the share.
+    /// Most orders that it rests where levels or pages are crowded; 0 removes the quota.
     #[arg(long = "levels-share", id = "levels_share", value_name = "N")]
     levels: Option<u32>,
-    /// Most counted positions, of the firm and of its accounts; 0 removes the share.
+    /// Most counted positions, of the firm and of its accounts; 0 removes the quota.
     #[arg(long = "positions-share", id = "positions_share", value_name = "N")]
     positions: Option<u32>,
-    /// Most accounts; 0 removes the share.
+    /// Most accounts; 0 removes the quota.
     #[arg(long = "accounts-share", id = "accounts_share", value_name = "N")]
     accounts: Option<u32>,
-    /// Most rows of the register for its accounts, keys and FIX sessions; 0 removes the share.
+    /// Most rows of the reference data for its accounts, keys and FIX sessions; 0 removes the
+    /// quota.
     #[arg(long = "rows-share", id = "rows_share", value_name = "N")]
     rows: Option<u32>,
 }
 
-impl ShareArgs {
-    /// True if no share is given. The request then omits `shares`, which older nodes refuse.
+impl QuotaArgs {
+    /// True if no quota is given. The request then omits `shares`, which older nodes refuse.
     fn is_empty(&self) -> bool {
         *self == Self::default()
     }
@@ -231,7 +232,7 @@ pub(super) fn run_key(verb: &KeyVerb) -> Result<Outcome> {
 pub(super) fn all_limits(stale: bool, change: &ChangeArgs) -> Result<Outcome> {
     call(&change.connection, |node| {
         let mut all = node.read(&format!("limits?stale={stale}"))?;
-        // A node without the register has no firms, and refuses to list them.
+        // A node without the reference data has no firms, and refuses to list them.
         let firms = node.read("firms?stale=true").unwrap_or_default();
         let firms = firms["firms"].as_array().into_iter().flatten().map(|it| &it["firm"]);
         let limited = firms.filter(|it| it["limits"].is_object() || it["scoped_limits"].is_array());

@@ -1,4 +1,5 @@
-//! The verbs of `gavel fix`: the gateway, and its sessions in the register. The node checks values.
+//! The verbs of `gavel fix`: the gateway, and its sessions in the reference data. The node checks
+//! values.
 //!
 //! Invariants: a password never leaves this process; only its hash does.
 
@@ -255,7 +256,8 @@ fn list(node: &Node) -> Result<FixSessionList> {
     Ok(FixSessionList::deserialize(node.read("fix/sessions")?)?)
 }
 
-/// Finds a FIX session by name or UUID. One that is not in the register is found by SenderCompID.
+/// Finds a FIX session by name or UUID. One that is not in the reference data is found by
+/// SenderCompID.
 fn find(all: &[FixSessionState], word: &str) -> Result<(FixSession, FixSessionState)> {
     let has_name = |it: &FixSession| it.name.as_deref() == Some(word);
     let named =

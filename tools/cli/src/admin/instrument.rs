@@ -101,19 +101,19 @@ pub(crate) struct InstrumentArgs {
     #[arg(long, value_name = "NAME", conflicts_with = "tick")]
     #[serde(skip_serializing_if = "Option::is_none")]
     ticks: Option<String>,
-    /// Smallest quantity step, such as 0.001; at first 1.
+    /// Smallest quantity step, such as 0.001; default: 1.
     #[arg(long, value_name = "QTY")]
     lot: Option<String>,
-    /// Decimals of a quantity; at first those of the lot.
+    /// Decimals of a quantity; default: those of the lot.
     #[arg(long, value_name = "N")]
     qty_scale: Option<u8>,
-    /// Lowest price accepted, which may be 0 or less; at first one tick.
+    /// Lowest price accepted, which may be 0 or less; default: one tick.
     #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
     price_min: Option<String>,
-    /// Highest price accepted; at first 1000000000.
+    /// Highest price accepted; default: 1000000000.
     #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
     price_max: Option<String>,
-    /// Largest quantity of one order; at first 1000000000, or the most that the book holds.
+    /// Largest quantity of one order; default: 1000000000, or the most that the book holds.
     #[arg(long, value_name = "QTY")]
     qty_max: Option<String>,
     /// Least quantity of one order; 0 for any.
@@ -124,7 +124,7 @@ pub(crate) struct InstrumentArgs {
     #[arg(long, value_name = "AMOUNT")]
     #[serde(skip_serializing_if = "Option::is_none")]
     value_min: Option<String>,
-    /// An order's value is its price times its quantity times this; at first 1.
+    /// An order's value is its price times its quantity times this; default: 1.
     #[arg(long, value_name = "N")]
     #[serde(skip_serializing_if = "Option::is_none")]
     multiplier: Option<String>,
@@ -147,7 +147,7 @@ pub(crate) struct InstrumentArgs {
     #[arg(long, value_name = "TIME")]
     #[serde(skip_serializing_if = "Option::is_none")]
     expires: Option<String>,
-    /// Self-trade prevention for orders that name none; at first allow.
+    /// Self-trade prevention for orders that name none; default: allow.
     #[arg(long, value_name = "NAME")]
     #[arg(value_parser = PossibleValuesParser::new(gavel_config::STP_NAMES.map(|(name, _)| name)))]
     stp: Option<String>,
@@ -190,13 +190,13 @@ pub(crate) enum CalendarVerb {
 
 #[derive(Debug, clap::Args, serde::Serialize)]
 pub(crate) struct CalendarArgs {
-    /// A zone such as Europe/Berlin, or an offset such as +01:00; at first UTC.
+    /// A zone such as Europe/Berlin, or an offset such as +01:00; default: UTC.
     #[arg(long, allow_hyphen_values = true)]
     zone: Option<String>,
     /// Give a day that passes midnight the date on which it ends.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     dated_by_end: Option<bool>,
-    /// The weekdays of the trading days' dates; at first mon,tue,wed,thu,fri.
+    /// The weekdays of the trading days' dates; default: mon,tue,wed,thu,fri.
     #[arg(long, value_name = "DAY,...", value_delimiter = ',')]
     weekdays: Option<Vec<String>>,
     /// When orders are first collected.

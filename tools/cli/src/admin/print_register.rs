@@ -6,7 +6,7 @@ use gavel_text::printable;
 use serde::Deserialize;
 use serde_json::Value;
 
-/// Most turns of a calendar, and most accounts of a firm, that a list shows.
+/// Most transitions of a calendar, and most accounts of a firm, that a list shows.
 const SHOWN_MAX: usize = 6;
 
 pub(super) fn venue(answer: &Value) -> Lines {
@@ -18,10 +18,15 @@ pub(super) fn calendars(answer: &Value) -> Lines {
     for one in Calendars::deserialize(answer)?.calendars {
         let [name, zone] = [one.calendar.name, one.calendar.zone].map(Option::unwrap_or_default);
         let mut about = [name, zone, one.instruments.to_string()];
-        let turns = one.next.into_iter().take(SHOWN_MAX).map(|it| [it.time, it.phase, it.day]);
-        let mut turns: Vec<_> = turns.collect();
-        turns.resize(turns.len().max(1), ["-"; 3].map(String::from));
-        rows.extend(turns.into_iter().map(|turn| [std::mem::take(&mut about), turn].concat()));
+        let transitions =
+            one.next.into_iter().take(SHOWN_MAX).map(|it| [it.time, it.phase, it.day]);
+        let mut transitions: Vec<_> = transitions.collect();
+        transitions.resize(transitions.len().max(1), ["-"; 3].map(String::from));
+        rows.extend(
+            transitions
+                .into_iter()
+                .map(|transition| [std::mem::take(&mut about), transition].concat()),
+        );
     }
     Ok(table("NAME ZONE INSTRUMENTS NEXT PHASE DAY", rows.into_iter()))
 }

@@ -47,11 +47,11 @@ fn verdict(status: &Status) -> Lines {
         Some(_) if view.primary => format!("Node {own} (this node) is the primary."),
         Some(_) => format!("Node {own} (this node) is taking over."),
     };
-    let (word, color) = look(status.findings.first().map(|finding| finding.severity));
+    let (word, color) = look(status.issues.first().map(|issue| issue.severity));
     let mut lines = vec![banner(word, color, &leadership)];
-    for finding in &status.findings {
-        let text = printable(&format!("! {finding}"));
-        lines.push(text.with(look(Some(finding.severity)).1).bold());
+    for issue in &status.issues {
+        let text = printable(&format!("! {issue}"));
+        lines.push(text.with(look(Some(issue.severity)).1).bold());
     }
     lines
 }

@@ -54,22 +54,22 @@ pub(crate) struct DefinitionArgs {
     /// Smallest price step; a new symbol needs it.
     #[arg(long, value_name = "PRICE")]
     tick: Option<String>,
-    /// Lowest price accepted; at first one tick.
+    /// Lowest price accepted; default: one tick.
     #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
     price_min: Option<String>,
     /// Highest price accepted; a new symbol needs it.
     #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
     price_max: Option<String>,
-    /// Smallest quantity step; at first 1.
+    /// Smallest quantity step; default: 1.
     #[arg(long, value_name = "QTY", value_parser = gavel_text::typed::<u64>)]
     lot: Option<u64>,
-    /// Largest quantity of one order; at first 1000000000.
+    /// Largest quantity of one order; default: 1000000000.
     #[arg(long, value_name = "QTY", value_parser = gavel_text::typed::<u64>)]
     qty_max: Option<u64>,
-    /// A quantity of 1 is 10^-SCALE units of the instrument; at first 0.
+    /// A quantity of 1 is 10^-SCALE units of the instrument; default: 0.
     #[arg(long, value_name = "SCALE")]
     qty_scale: Option<u8>,
-    /// Self-trade prevention for orders that name none; at first allow.
+    /// Self-trade prevention for orders that name none; default: allow.
     #[arg(long, value_name = "NAME")]
     #[arg(value_parser = PossibleValuesParser::new(gavel_config::STP_NAMES.map(|(name, _)| name)))]
     stp: Option<String>,
@@ -97,7 +97,7 @@ pub(crate) struct BandArgs {
     #[arg(long, value_name = "WIDTH")]
     #[serde(skip_serializing_if = "Option::is_none")]
     extension: Option<String>,
-    /// A volatility auction or an extension lasts between N and 2N seconds; at first 120.
+    /// A volatility auction or an extension lasts between N and 2N seconds; default: 120.
     #[arg(long, value_name = "N")]
     #[serde(skip_serializing_if = "Option::is_none")]
     call_seconds: Option<u16>,

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail};
 use gavel_api::client::encode;
 use gavel_api::model::{Applied, MoneyTransfer, TRANSFERS_ROUTE, TransferKind, Transfers};
 use gavel_node::history::name_of_csv;
-use gavel_text::{Marks, plain, printable};
+use gavel_text::{Separators, plain, printable};
 use gavel_types::Account;
 use serde_json::json;
 
@@ -133,7 +133,7 @@ pub(crate) fn run(verb: &TransferVerb) -> Result<Outcome> {
     let transfer = MoneyTransfer {
         kind,
         account,
-        amount: plain(&money.amount, Marks::Typed).context("the amount")?.into_owned().into(),
+        amount: plain(&money.amount, Separators::Typed).context("the amount")?.into_owned().into(),
         asset: money.asset.clone(),
         id: money.id.clone(),
         sender: money.sender.clone(),

@@ -5,7 +5,7 @@
 
 use crate::outcome::Outcome;
 use anyhow::{Context, Result, ensure};
-use gavel_api::model::Finding;
+use gavel_api::model::HealthIssue;
 use gavel_node::control::{Answer, Request, SOCKET, Status, ask};
 use gavel_text::printable;
 use gavel_types::Term;
@@ -66,9 +66,9 @@ pub(crate) fn status_of(dir: &Path) -> Option<Status> {
 }
 
 /// The problems that the node on this data directory reports; empty if its build reports none.
-pub(super) fn findings_of(dir: &Path) -> Vec<Finding> {
-    match ask(dir, Request::Findings) {
-        Ok(Answer::Findings(findings)) => findings,
+pub(super) fn issues_of(dir: &Path) -> Vec<HealthIssue> {
+    match ask(dir, Request::HealthIssues) {
+        Ok(Answer::HealthIssues(issues)) => issues,
         _ => Vec::new(),
     }
 }
@@ -88,7 +88,7 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
     if args.json {
         let document = |(dir, status): (&PathBuf, &Option<Status>)| {
             let mut node = serde_json::json!(status.as_ref()?);
-            node["findings"] = serde_json::json!(findings_of(dir));
+            node["findings"] = serde_json::json!(issues_of(dir));
             Some(node)
         };
         let nodes: Vec<_> = members.iter().zip(&found).filter_map(document).collect();
@@ -101,7 +101,7 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
     );
     for (dir, status) in members.iter().zip(&found) {
         match status {
-            Some(status) => print_node(status, &findings_of(dir)),
+            Some(status) => print_node(status, &issues_of(dir)),
             None => println!("   -  does not answer: {}", dir.display()),
         }
     }
@@ -121,7 +121,7 @@ pub(super) fn status(args: &StatusArgs) -> Result<Outcome> {
     Ok(Outcome::success_if(serves))
 }
 
-fn print_node(status: &Status, findings: &[Finding]) {
+fn print_node(status: &Status, issues: &[HealthIssue]) {
     let leader = status.leader.map_or("-".into(), |leader| leader.to_string());
     println!(
         "{:>4}  {:<13} {:>5}  {leader:>6}  {:<17} {:>11}  {:>11}  {:>11}{}{}",
@@ -145,5 +145,5 @@ fn print_node(status: &Status, findings: &[Finding]) {
             if peer.votes { "" } else { ", has no vote" },
         );
     }
-    findings.iter().for_each(|finding| println!("      ! {}", printable(&finding.to_string())));
+    issues.iter().for_each(|issue| println!("      ! {}", printable(&issue.to_string())));
 }

@@ -6,7 +6,7 @@
 //! Not here: validating a change (gavel-replication).
 
 use super::changes::Socket;
-use super::control::{findings_of, leader_of, members, status_of};
+use super::control::{issues_of, leader_of, members, status_of};
 use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
 use gavel_contract::Address;
@@ -144,8 +144,8 @@ fn warn_of_last_copy(Target { dir, node, .. }: &Target) -> Result<()> {
     let mut risks = BTreeSet::new();
     for member in &nodes {
         let stays = status_of(member).is_some_and(|it| it.node != *node);
-        for finding in findings_of(member) {
-            risks.extend(at_risk(&finding.code, &finding.summary, *node, stays));
+        for issue in issues_of(member) {
+            risks.extend(at_risk(&issue.code, &issue.summary, *node, stays));
         }
     }
     for what in risks {
@@ -157,7 +157,7 @@ fn warn_of_last_copy(Target { dir, node, .. }: &Target) -> Result<()> {
     Ok(())
 }
 
-/// What may leave with `node`, by the finding of a member that `stays` or is that node.
+/// What may leave with `node`, by the health issue of a member that `stays` or is that node.
 fn at_risk(code: &str, summary: &str, node: u8, stays: bool) -> Option<&'static str> {
     match code {
         "history_missing" if names_node(summary, node) => {

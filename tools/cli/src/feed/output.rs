@@ -32,7 +32,7 @@ pub(super) struct Output<'a> {
     /// ITCH has no lasting id, since a renamed instrument gets a new locate.
     kept: BTreeMap<String, u32>,
     /// A description of each gap or contradiction found in the feed.
-    pub(super) flaws: Vec<String>,
+    pub(super) errors: Vec<String>,
 }
 
 fn create(path: &Path) -> Result<BufWriter<File>> {
@@ -51,7 +51,7 @@ impl<'a> Output<'a> {
             count: 0,
             has_symbol: args.symbol.is_none(),
             kept: BTreeMap::new(),
-            flaws: Vec::new(),
+            errors: Vec::new(),
         })
     }
 
@@ -92,11 +92,11 @@ impl<'a> Output<'a> {
         }
         let message = decode(channel, bytes).with_context(|| {
             let other = FeedChannel::BOTH.into_iter().find(|it| decode(*it, bytes).is_some());
-            let cure = other.map(|it| format!(": add --channel {}", it.name()));
+            let remedy = other.map(|it| format!(": add --channel {}", it.name()));
             format!(
                 "Gavel's {} channel has no such message{}",
                 channel.name(),
-                cure.unwrap_or_default()
+                remedy.unwrap_or_default()
             )
         })?;
         let trade = self.books.apply(&message)?;
@@ -176,7 +176,7 @@ impl<'a> Output<'a> {
             self.files.pop();
         }
         match read.and(flushed) {
-            Err(error) if error.is::<Contradiction>() => self.flaws.push(format!("{error:#}")),
+            Err(error) if error.is::<Contradiction>() => self.errors.push(format!("{error:#}")),
             other => other?,
         }
         let symbol = self.args.symbol.as_deref().unwrap_or_default();
@@ -186,18 +186,18 @@ impl<'a> Output<'a> {
             self.args.channel.name(),
             if self.args.channel == FeedChannel::Itch { "wide" } else { "itch" }
         );
-        self.flaws.iter().for_each(|flaw| eprintln!("gavel: INCOMPLETE: {flaw}"));
+        self.errors.iter().for_each(|invalid| eprintln!("gavel: INCOMPLETE: {invalid}"));
         if is_json {
             let files = self
                 .files
                 .iter()
                 .map(|(path, count)| json!({ "path": path.to_string_lossy(), "messages": count }));
-            println!("{}", json!({ "files": files.collect::<Vec<_>>(), "missing": self.flaws }));
+            println!("{}", json!({ "files": files.collect::<Vec<_>>(), "missing": self.errors }));
         } else {
             self.files
                 .iter()
                 .for_each(|(path, count)| println!("wrote {count} messages to {}", path.display()));
         }
-        Ok(Outcome::success_if(self.flaws.is_empty()))
+        Ok(Outcome::success_if(self.errors.is_empty()))
     }
 }

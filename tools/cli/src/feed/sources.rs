@@ -52,7 +52,7 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
             _ if taken.is_err() || is_ended && args.from_start => {}
             FeedEvent::Joined { session, by_snapshot } => {
                 if is_joined && (by_snapshot || !is_ended) {
-                    output.flaws.push("messages were lost, and the books were built again".into());
+                    output.errors.push("messages were lost, and the books were built again".into());
                 }
                 (is_joined, is_ended, taken) = (true, false, output.begin(session, by_snapshot));
             }
@@ -65,7 +65,7 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
         std::mem::replace(&mut taken, Ok(())).and_then(|()| output.flush())?;
         match polled {
             Err(error @ (FeedError::Lost(_) | FeedError::Contradiction(_))) => {
-                output.flaws.push(format!("{error}. An archive has every message"));
+                output.errors.push(format!("{error}. An archive has every message"));
                 break;
             }
             other => other?,
@@ -80,10 +80,10 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
         }
     }
     let hears_another = subscriber.counts().foreign > foreign_packets;
-    if let Some(why) = said.filter(|_| output.flaws.is_empty())
+    if let Some(why) = said.filter(|_| output.errors.is_empty())
         && (hears_another || is_behind(subscriber))
     {
-        output.flaws.push(format!("the last messages were not read: {why}"));
+        output.errors.push(format!("the last messages were not read: {why}"));
     }
     Ok(())
 }
@@ -126,7 +126,7 @@ pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -
         let ends = format!("the folder ends with record {index} ({time}), within the session");
         // While the session's day lasts, no folder has its end.
         match UNIX_EPOCH.elapsed()? >= Duration::from_nanos(last.midnight.0) + DAY {
-            true => output.flaws.push(ends),
+            true => output.errors.push(ends),
             false => eprintln!("gavel: {ends}"),
         }
     }
@@ -135,7 +135,7 @@ pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -
     // hold. So beside the ends of a session, only gaps count as missing.
     let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));
     let missing = if day.is_some() { gaps.collect() } else { args.period.lacks(&played) };
-    output.flaws.extend(missing.iter().map(|what| format!("the folder lacks the {what}")));
+    output.errors.extend(missing.iter().map(|what| format!("the folder lacks the {what}")));
     Ok(())
 }
 
@@ -231,7 +231,7 @@ impl Player for Replay<'_, '_> {
         }
         if self.session.replace(session).is_none() && self.day.is_some() {
             let index = machine.applied();
-            self.output.flaws.push(format!("the folder lacks the session up to record {index}"));
+            self.output.errors.push(format!("the folder lacks the session up to record {index}"));
         }
         let mut taken = self.output.begin(session.name(self.channel), true);
         machine.feed_snapshot(self.channel, &mut |bytes| {
@@ -260,14 +260,14 @@ impl Player for Replay<'_, '_> {
             && last.time >= feed.midnight
         {
             let (index, time) = (last.index, gavel_venue::instant(last.time));
-            self.output.flaws.push(format!(
+            self.output.errors.push(format!(
                 "the feed was switched on after trades of this day. No message tells of them; \
                  the last is at record {index} ({time})"
             ));
         }
         if self.wants(before) && feed.session == FeedSession::NONE {
             let (index, time) = (record.stamp.index, gavel_venue::instant(record.stamp.time));
-            self.output.flaws.push(format!(
+            self.output.errors.push(format!(
                 "the feed was switched off at record {index} ({time}). No message tells of \
                  the trades from then until its next session"
             ));
@@ -299,7 +299,7 @@ pub(super) fn file(path: &Path, channel: FeedChannel, output: &mut Output<'_>) -
             }
         };
         if is_cut || file.read_exact(bytes).is_err() {
-            output.flaws.push(format!("{name} ends within message {number}"));
+            output.errors.push(format!("{name} ends within message {number}"));
             break;
         }
         output.message(Some(number), bytes).with_context(|| format!("{name}, message {number}"))?;

@@ -15,7 +15,7 @@ use gavel_session::Sessioned;
 use gavel_text::printable;
 use gavel_types::LogRecord;
 use gavel_types::limits::AUDIT_ENTRIES_KEPT;
-use gavel_venue::InForce;
+use gavel_venue::VenueState;
 use serde_json::json;
 
 /// The number of new entries after which the machine's audit trail is read again. Each read scans
@@ -67,7 +67,7 @@ impl Player for Trail {
 
     fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
         machine.apply_whole(record, &mut Discard);
-        if machine.register().revision() >= self.seen + BATCH_ENTRIES {
+        if machine.reference_data().revision() >= self.seen + BATCH_ENTRIES {
             self.read(machine);
         }
         Ok(())
@@ -80,16 +80,16 @@ impl Player for Trail {
 
 impl Trail {
     fn read(&mut self, machine: &Sessioned<Book>) {
-        let (register, mut venue) = (machine.register(), None);
-        for entry in register.audit(self.seen).filter(|entry| self.span.has(&entry.stamp)) {
-            let venue = venue.get_or_insert_with(|| InForce::of(machine, &self.configured));
+        let (reference_data, mut venue) = (machine.reference_data(), None);
+        for entry in reference_data.audit(self.seen).filter(|entry| self.span.has(&entry.stamp)) {
+            let venue = venue.get_or_insert_with(|| VenueState::of(machine, &self.configured));
             let entry = gavel_node::audit_entry(entry, venue);
             match &mut self.kept {
                 Some(kept) => kept.push(entry),
                 None => print(&entry),
             }
         }
-        self.seen = register.revision();
+        self.seen = reference_data.revision();
     }
 }
 

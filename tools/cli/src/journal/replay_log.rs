@@ -17,7 +17,7 @@ use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
 use gavel_text::printable;
 use gavel_types::{MdLevel, Price, Qty, Side, SymbolId};
-use gavel_venue::InForce;
+use gavel_venue::VenueState;
 use serde_json::{Value, json};
 
 /// Options of `gavel data state`.
@@ -121,7 +121,7 @@ fn replay(history: &History, until: Option<Moment>, fix: &mut FixOrders<'_>) -> 
 }
 
 fn symbol(machine: &Sessioned<Book>, plan: &Plan, word: &str) -> Result<SymbolState> {
-    let id = InForce::of(machine, &plan.book.symbols).symbol(word)?;
+    let id = VenueState::of(machine, &plan.book.symbols).symbol(word)?;
     let state = machine.machine().symbol_state(id);
     state.with_context(|| format!("there is no symbol {id} at that record"))
 }

@@ -1,4 +1,4 @@
-//! Decodes the log records that make up a change of the register, its *steps*, for display.
+//! Decodes the log records that make up a change of the reference data, its *steps*, for display.
 
 use super::words::{operator, steered};
 use gavel_types::{
@@ -57,7 +57,7 @@ fn payload(step: &VenueCommand) -> Option<Value> {
             let (firm, role) = (entry.firm.0, name(&entry.role));
             json!({ "firm": firm, "role": role, "disabled": entry.is_disabled })
         }
-        (Put, Some(Table::Shares), _) => json!(gavel_venue::shares(&step.read()?)),
+        (Put, Some(Table::Shares), _) => json!(gavel_venue::quotas(&step.read()?)),
         (Put, Some(Table::Asset), _) => {
             let Asset { name, decimals, .. } = step.read()?;
             json!({ "name": name.as_str(), "decimals": decimals })

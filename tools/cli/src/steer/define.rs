@@ -18,25 +18,25 @@ pub(crate) struct DefineArgs {
     /// Smallest price step; a new symbol needs it.
     #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     tick: Option<Price>,
-    /// Lowest price accepted; at first one tick.
+    /// Lowest price accepted; default: one tick.
     #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     price_min: Option<Price>,
     /// Highest price accepted; a new symbol needs it.
     #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     price_max: Option<Price>,
-    /// Smallest quantity step; at first 1.
+    /// Smallest quantity step; default: 1.
     #[arg(long, value_name = "QTY", value_parser = typed::<u64>)]
     lot: Option<u64>,
-    /// Largest quantity of one order; at first 1,000,000,000.
+    /// Largest quantity of one order; default: 1,000,000,000.
     #[arg(long, value_name = "QTY", value_parser = typed::<u64>)]
     qty_max: Option<u64>,
-    /// A quantity of 1 is 10^-SCALE units of the instrument; at first 0.
+    /// A quantity of 1 is 10^-SCALE units of the instrument; default: 0.
     #[arg(long, value_name = "SCALE")]
     qty_scale: Option<u8>,
-    /// Self-trade prevention for orders that do not specify any; at first allow.
+    /// Self-trade prevention for orders that do not specify any; default: allow.
     #[arg(long, value_name = "NAME", value_parser = stp_parser())]
     stp: Option<StpInstruction>,
-    /// How far from the other side's best price a market order trades; at first 0, any distance.
+    /// How far from the other side's best price a market order trades; default: 0, any distance.
     #[arg(long, value_name = "PRICE", value_parser = parse_decimal)]
     protection: Option<Price>,
 }

@@ -385,16 +385,16 @@ impl Blotter {
         match kind {
             "new" => (Tone::Plain, format!("{text} (OrderID {order_id})")),
             "trade" => (Tone::Fill, text + &ledger::fee(settlement)),
-            "canceled" => (Tone::Plain, text + &self.cure(execution, symbol)),
+            "canceled" => (Tone::Plain, text + &self.remedy(execution, symbol)),
             _ if kind.ends_with("rejected") => {
-                (Tone::Refusal, text + &self.cure(execution, symbol))
+                (Tone::Refusal, text + &self.remedy(execution, symbol))
             }
             _ => (Tone::Plain, text),
         }
     }
 
     /// The rule that a rejected or cancelled order has broken, as ` (the tick is 0.5)`.
-    fn cure(&self, rejected: &Execution, symbol: SymbolId) -> String {
+    fn remedy(&self, rejected: &Execution, symbol: SymbolId) -> String {
         let is_funded = self.product(symbol).contract.funding.is_funded();
         match (rejected.reason.as_deref(), self.listed.find(symbol)) {
             (Some("OrderExceedsLimit"), _) if self.account == Account(0) => {

@@ -134,7 +134,11 @@ fn terms(words: &[&str], scale: Option<u8>) -> Result<Terms> {
             let scale =
                 scale.context("the node has not told this symbol's scale: write digits only")?;
             let units = gavel_venue::parse_quantity("the quantity", qty, scale);
-            (Qty(units.map_err(|flaw| anyhow!("the quantity {}", flaw.what))?), price, options)
+            (
+                Qty(units.map_err(|invalid| anyhow!("the quantity {}", invalid.what))?),
+                price,
+                options,
+            )
         }
         [qty, price, options @ ..] => {
             let hint = || {

@@ -215,8 +215,8 @@ fn a_restored_copy_continues_the_archive_only_as_the_venue() {
         venue.json(0, &format!("restore backup data{flag}"));
         node.restart().and_then(|()| node.wait_ready()).unwrap();
         trade(node.addr(), "buy 1 @ 99");
-        let findings = venue.attempt("status --admin data").1["findings"].to_string();
-        assert_eq!(findings.contains("rehearsal"), flag.is_empty(), "{findings}");
+        let issues = venue.attempt("status --admin data").1["findings"].to_string();
+        assert_eq!(issues.contains("rehearsal"), flag.is_empty(), "{issues}");
         node.stop().unwrap();
         let read = venue.json(0, "venue trades --archive archive");
         assert_eq!(read["trades"].as_array().unwrap().len(), archived);

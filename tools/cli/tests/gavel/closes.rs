@@ -50,7 +50,7 @@ fn finds(venue: &Venue, code: &str) -> bool {
 #[test]
 fn a_closing_auction_that_the_next_day_cuts_off_is_a_finding() {
     let (venue, _node) = after_close(0, out_of_range);
-    wait("the finding is raised", || finds(&venue, "auction_dropped"));
+    wait("the health issue is raised", || finds(&venue, "auction_dropped"));
     assert_eq!(run(&venue, "instrument show ACME")["phase"], "continuous");
 }
 
@@ -78,7 +78,7 @@ fn a_call_that_keeps_being_extended_is_a_finding_until_it_ends() {
     run(&venue, "phase ACME continuous --reference 100");
     run(&venue, "bands ACME --dynamic 2% --extension 5% --action auction --call-seconds 1");
     cross(&node, &[130]);
-    wait("the finding is raised", || finds(&venue, "call_overdue"));
+    wait("the health issue is raised", || finds(&venue, "call_overdue"));
     run(&venue, "phase ACME continuous");
-    wait("the finding ends", || !finds(&venue, "call_overdue"));
+    wait("the health issue ends", || !finds(&venue, "call_overdue"));
 }

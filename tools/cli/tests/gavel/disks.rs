@@ -11,7 +11,7 @@ use gavel_lab::Signal;
 use gavel_lab::cluster::PrivateCluster;
 use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Answer, Request, ask};
-use gavel_node::health_issues::Finding;
+use gavel_node::health_issues::HealthIssue;
 use std::net::SocketAddr;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -27,14 +27,15 @@ fn roles(nodes: &PrivateCluster) -> (SocketAddr, [SocketAddr; 2]) {
     (primary, standbys.try_into().unwrap())
 }
 
-/// Waits until the node on `data` reports the finding `code`, and returns the action it advises.
+/// Waits until the node on `data` reports the health issue `code`, and returns the action it
+/// advises.
 pub(crate) fn advice(data: &Path, code: &str) -> String {
-    wait(code, &mut || findings(data)?.into_iter().find(|finding| finding.code == code)).action
+    wait(code, &mut || issues(data)?.into_iter().find(|issue| issue.code == code)).action
 }
 
-pub(crate) fn findings(data: &Path) -> Option<Vec<Finding>> {
-    match ask(data, Request::Findings) {
-        Ok(Answer::Findings(findings)) => Some(findings),
+pub(crate) fn issues(data: &Path) -> Option<Vec<HealthIssue>> {
+    match ask(data, Request::HealthIssues) {
+        Ok(Answer::HealthIssues(issues)) => Some(issues),
         _ => None,
     }
 }
@@ -239,7 +240,7 @@ fn a_reload_that_failed_is_a_finding_until_one_succeeds() {
     std::fs::write(&key, good).unwrap();
     nodes.signal(addr, Signal::HUP).unwrap();
     wait("it ends", &mut || {
-        findings(&own)?.iter().all(|it| it.code != "reload_failed").then_some(())
+        issues(&own)?.iter().all(|it| it.code != "reload_failed").then_some(())
     });
 }
 
@@ -348,7 +349,7 @@ fn a_rehearsal_that_has_traded_does_not_stop_the_venue() {
     nodes.restart(spare).unwrap();
     for addr in real {
         wait("the rehearsal is refused", &mut || {
-            findings(&data(&nodes, addr))?.into_iter().find(|it| it.action.contains("rehearsal"))
+            issues(&data(&nodes, addr))?.into_iter().find(|it| it.action.contains("rehearsal"))
         });
     }
     trade(real.to_vec(), 3, 4);

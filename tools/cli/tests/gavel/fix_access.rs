@@ -154,8 +154,8 @@ fn operators_see_a_closed_session_until_they_confirm_for_it() {
     let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
     let is_shown = |is_closed: bool| {
         wait("the session's state is shown", || {
-            let findings = run(&venue, "status")["findings"].to_string();
-            findings.contains("fix_sessions_closed") == is_closed
+            let issues = run(&venue, "status")["findings"].to_string();
+            issues.contains("fix_sessions_closed") == is_closed
                 && run(&venue, "fix show A")["closed"] == is_closed
         });
     };

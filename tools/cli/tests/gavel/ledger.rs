@@ -49,7 +49,7 @@ fn restart(venue: &Venue, node: &mut PrivateNode) {
     wait("it answers", || venue.attempt("ledger asset list --admin data").0 == 0);
 }
 
-fn findings(venue: &Venue) -> String {
+fn issues(venue: &Venue) -> String {
     venue.attempt("status --admin data").1["findings"].to_string()
 }
 
@@ -86,13 +86,13 @@ fn money_that_a_restore_brings_back_cannot_be_withdrawn_again() {
     venue.json(0, "data restore copy data --as-venue");
     restart(&venue, &mut node);
     ends(&venue, "withdraw 1 100 USD --id again", "unreconciled");
-    assert!(findings(&venue).contains("ledger_unreconciled"));
+    assert!(issues(&venue).contains("ledger_unreconciled"));
     (0..2).for_each(|_| ends(&venue, "withdraw 1 100 USD --id out --reenter", "done"));
     assert_eq!(ledger(&venue, 0, "balances")["balances"], serde_json::json!([]));
     ends(&venue, "withdraw 2 5 USD --id proceeds --reenter", "done");
     assert_eq!([0, 1].map(|_| reconcile()), [true, false]);
     ends(&venue, "withdraw 1 100 USD --id again", "insufficient_funds");
-    let found = findings(&venue);
+    let found = issues(&venue);
     assert!(found.contains("accounts_owe") && !found.contains("unreconciled"), "{found}");
     assert_eq!(rows(&venue, "balances --owing"), ["2,USD,-5,0,0,-5,"]);
     assert_eq!(ledger(&venue, 0, "asset list")["assets"][1]["owed"], "5");
@@ -256,7 +256,7 @@ fn a_brokers_range_is_funded_by_a_long_batch_and_read_in_pages() {
     .unwrap();
     assert_eq!(ledger(&venue, 0, "batch a.csv")["lines"], 51_000);
     ends(&venue, "deposit 1 5 USD --sender bank --number 1", "too_old");
-    assert!(findings(&venue).contains("book.balances_max"));
+    assert!(issues(&venue).contains("book.balances_max"));
     run(&venue, "firm admit broker --accounts 2,3-1000000");
     let expected = (2..=51_000).map(|it| format!("{it},USD,5,0,0,5,broker"));
     assert!(expected.eq(rows(&venue, "balances --firm broker")));
@@ -294,13 +294,13 @@ fn a_rehearsal_does_not_answer_for_the_venue() {
 #[test]
 fn a_misplaced_range_or_apostrophe_is_refused_with_its_cure() {
     let venue = Venue::new();
-    for (line, cure) in [
+    for (line, remedy) in [
         ("venue firm change f --add-accounts 10-20", "a range with --accounts"),
         ("ledger withdraw 1 1 USD --id '-W", "CSV adds that apostrophe"),
     ] {
         let words = Vec::from_iter(line.split(' ').chain(["--admin", "./data"]));
         let said = String::from_utf8(gavel(&venue.path(""), &words).stderr).unwrap();
-        assert!(said.contains(cure), "{said}");
+        assert!(said.contains(remedy), "{said}");
     }
 }
 

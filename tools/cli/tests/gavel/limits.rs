@@ -1,6 +1,6 @@
 //! A limit is raised node by node in a cluster of real processes, with a failover in the middle.
 
-use crate::disks::{advice, findings};
+use crate::disks::{advice, issues};
 use crate::members::{operate, while_trading};
 use crate::place;
 use crate::rule::{cluster, leader, wait};
@@ -14,7 +14,7 @@ fn a_larger_limit_waits_for_every_member_and_a_member_that_lacks_it_ends_with_it
         let path = data(at).with_extension("toml");
         std::fs::write(&path, std::fs::read_to_string(&path).unwrap().replace(from, to)).unwrap();
     };
-    let is_pending = |at| Some(findings(&data(at))?.iter().any(|it| it.code == "limits_pending"));
+    let is_pending = |at| Some(issues(&data(at))?.iter().any(|it| it.code == "limits_pending"));
     while_trading(addrs.clone(), || {
         for (at, addr) in addrs.iter().enumerate() {
             nodes.kill(*addr).unwrap();

@@ -203,14 +203,14 @@ fn a_node_that_is_added_with_a_mistyped_order_address_says_so() {
     let (_second, options) = newcomer(&dir, 2);
     let (flags, _) = options.rsplit_once(' ').unwrap();
     operate(&dir, &format!("add nodes 2 {flags} 127.0.0.1:9 --role learner --wait 10"));
-    let finding = |node: u8| {
+    let issue = |node: u8| {
         let status = venue.attempt(&format!("status --admin nodes/node-{node}")).1;
-        let findings = status["findings"].as_array()?;
-        findings.iter().find(|it| it["code"] == "order_address_differs").cloned()
+        let issues = status["findings"].as_array()?;
+        issues.iter().find(|it| it["code"] == "order_address_differs").cloned()
     };
-    let found = wait("node 2 warns", &mut || finding(2));
+    let found = wait("node 2 warns", &mut || issue(2));
     assert!(found["summary"].as_str().unwrap().contains("127.0.0.1:9,"), "{found}");
-    assert_eq!(finding(1), None);
+    assert_eq!(issue(1), None);
 }
 
 #[test]

@@ -10,15 +10,15 @@ use gavel_node::control::{Answer, Request, ask};
 use std::fs;
 use std::path::Path;
 
-fn findings(data: &Path) -> Option<Vec<String>> {
-    let Ok(Answer::Findings(found)) = ask(data, Request::Findings) else { return None };
-    Some(found.into_iter().map(|finding| finding.code).filter(|code| code != "disk_low").collect())
+fn issues(data: &Path) -> Option<Vec<String>> {
+    let Ok(Answer::HealthIssues(found)) = ask(data, Request::HealthIssues) else { return None };
+    Some(found.into_iter().map(|issue| issue.code).filter(|code| code != "disk_low").collect())
 }
 
 fn await_health(dir: &Path) {
     for id in 1..=3 {
         let data = dir.join(format!("nodes/node-{id}"));
-        wait("no findings", &mut || findings(&data).filter(Vec::is_empty));
+        wait("no findings", &mut || issues(&data).filter(Vec::is_empty));
     }
 }
 
@@ -85,6 +85,6 @@ fn the_cluster_key_is_changed_node_by_node_while_a_client_trades() {
     reload(&mut nodes, 2, 3);
     for id in 1..=3 {
         let data = dir.join(format!("nodes/node-{id}"));
-        wait("refused", &mut || findings(&data).filter(|it| it.contains(&"peer_refused".into())));
+        wait("refused", &mut || issues(&data).filter(|it| it.contains(&"peer_refused".into())));
     }
 }

@@ -73,7 +73,7 @@ fn a_wrong_executor_is_repaired_in_place_on_standbys_and_on_the_primary() {
     victims.sort_by_cached_key(|node| node.1 == leader(&nodes));
     while_trading(nodes.addrs(), || {
         let mut in_place = 0;
-        for ((id, _, process), (words, finding)) in victims.into_iter().zip(faults) {
+        for ((id, _, process), (words, issue)) in victims.into_iter().zip(faults) {
             let Ok((memory, found)) = find_order(process) else {
                 return eprintln!("SKIPPED: a child's memory cannot be written");
             };
@@ -86,8 +86,8 @@ fn a_wrong_executor_is_repaired_in_place_on_standbys_and_on_the_primary() {
                 Some(events(dir, id))
                     .filter(|it| it.contains("shadow's state") || it.contains("restarts"))
             });
-            assert!(said.contains(finding) || said.contains("restarts"), "{said}");
-            in_place += usize::from(said.contains(finding) && said.contains("shadow's state"));
+            assert!(said.contains(issue) || said.contains("restarts"), "{said}");
+            in_place += usize::from(said.contains(issue) && said.contains("shadow's state"));
             eprintln!("{said}");
             operate(dir, "verify nodes --wait 30");
         }

@@ -141,6 +141,6 @@ impl Directory {
 }
 
 fn no_room(what: String) -> ClientError {
-    let cure = "Raise that group's directory_server.quota_mib or delete keys, and run this again";
-    ClientError::Invalid(format!("{what}. {cure}"))
+    let remedy = "Raise that group's directory_server.quota_mib or delete keys, and run this again";
+    ClientError::Invalid(format!("{what}. {remedy}"))
 }

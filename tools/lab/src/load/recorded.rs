@@ -1,7 +1,7 @@
 //! The arrival times of a recorded day.
 
 use anyhow::{Context, Result, ensure};
-use gavel_text::{Marks, Source, Table, plain};
+use gavel_text::{Separators, Source, Table, plain};
 use std::path::Path;
 
 /// Reads times in seconds from the first column of a table, relative to its first row. Stops at
@@ -19,7 +19,7 @@ pub fn recorded_times(path: &Path, seconds: f64, rows_max: usize) -> Result<Vec<
         }
         let is_whole =
             |at| row.field(at).is_some_and(|it| it.bytes().all(|it| it.is_ascii_digit()));
-        let is_pair = row.len() == 2 && matches!(row.marks(), Marks::English);
+        let is_pair = row.len() == 2 && matches!(row.marks(), Separators::English);
         has_columns |= is_pair && !is_whole(0);
         let may_be_decimal = !has_columns && is_pair && is_whole(0) && is_whole(1);
         let time = number(row.field(0).unwrap_or_default(), row.marks());
@@ -39,7 +39,7 @@ pub fn recorded_times(path: &Path, seconds: f64, rows_max: usize) -> Result<Vec<
     Ok(times)
 }
 
-fn number(text: &str, marks: Marks) -> Result<f64> {
+fn number(text: &str, marks: Separators) -> Result<f64> {
     Ok(plain(text, marks)?.parse()?)
 }
 

@@ -98,7 +98,8 @@ pub(super) fn terms(settings: &SymbolSettings, price: Option<Price>) -> Result<T
     let mut reach = REACH_STEPS;
     for text in [&bands.dynamic, &bands.r#static] {
         let width = gavel_venue::parse_width("a range", &text.clone().map(Into::into));
-        let width = width.map_err(|flaw| anyhow!("--admin: {} {}", flaw.key, flaw.what))?;
+        let width =
+            width.map_err(|invalid| anyhow!("--admin: {} {}", invalid.key, invalid.what))?;
         let distance = width.and_then(|it| it.around(Price((centre - reach).max(first) * tick)));
         reach = reach.min(distance.map_or(i64::MAX, |it| it / tick / 2));
     }

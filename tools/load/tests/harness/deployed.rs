@@ -198,8 +198,8 @@ fn a_funded_venue_is_traded_with_the_given_accounts_and_gets_no_deposit() {
     venue.ask("POST /admin/ledger/transfers", &json!({ "transfers": deposits }).to_string());
     venue.run("--accounts 7-8").assert_correct(&[1, 2, 3, 4]);
     for run in ["", "--accounts 7,8-9"].map(|flags| venue.run(flags)) {
-        let has_cure = run.line["why"].to_string().contains("gavel ledger deposit");
-        assert!(run.status == 1 && has_cure, "{}", run.line);
+        let has_remedy = run.line["why"].to_string().contains("gavel ledger deposit");
+        assert!(run.status == 1 && has_remedy, "{}", run.line);
     }
     venue.run("--funded").assert_refused("--accounts");
     for list in ["0", "8-7", "7,", "4294967295", "1-10000001"] {

@@ -209,11 +209,11 @@ impl Host for Firm {
         false
     }
 
-    fn confirm_register(&mut self, _: bool) -> Option<(bool, Now)> {
+    fn confirm_reference_data(&mut self, _: bool) -> Option<(bool, Now)> {
         Some((true, now_at(self.cluster.borrow().node.time)))
     }
 
-    fn follow_register(&mut self, _: &mut Session) -> Option<Dismissal> {
+    fn follow_reference_data(&mut self, _: &mut Session) -> Option<Dismissal> {
         self.dismissal.take()
     }
 

@@ -80,7 +80,7 @@ impl Stores {
     pub(super) fn bust(&mut self, node: &mut Node, random: &mut Random) {
         let Some(&row) = self.rows.get(random.index(self.rows.len())) else { return };
         let Fill { time, trade, .. } = row[0];
-        if node.machine.register().bust(trade.trd_match_id).is_some() {
+        if node.machine.reference_data().bust(trade.trd_match_id).is_some() {
             return;
         }
         let mut sides = row.map(|Fill { session, account, trade, .. }| BustSide {
@@ -110,7 +110,10 @@ impl Stores {
         let mut draft = Draft::default();
         draft.bust(trade.trd_match_id, &entry, &sides, None);
         draft.commands(node.index, None, b"").into_iter().for_each(|command| node.apply(command));
-        assert!(node.machine.register().bust(trade.trd_match_id).is_some(), "a bust is applied");
+        assert!(
+            node.machine.reference_data().bust(trade.trd_match_id).is_some(),
+            "a bust is applied"
+        );
         self.rows.push(row.map(|fill| Fill { index: node.index, is_bust: true, ..fill }));
     }
 

@@ -196,7 +196,7 @@ impl Profile {
     }
 
     /// A simulated book is small, so two seeds in three have short steps. A single client's book is
-    /// compared with one that gets no Ticks, so its work must end within its records.
+    /// compared with one that gets no timer records, so its work must end within its records.
     fn step_reports(&self, seed: u64) -> u32 {
         let nth = if self.clients == 1 { 0 } else { seed % 3 };
         [BookPlan::STEP_REPORTS, 4, 32][nth as usize]

@@ -11,8 +11,8 @@ use gavel_contract::{
 };
 use gavel_types::{
     Account, Body, CancelReason, Command, Event, ExecId, FirmId, LogRecord, Nanos, NewOrder,
-    OpenOrder, OrderId, OrderSelection, Participant, Price, Product, Qty, Regime, ReplaceOrder,
-    Report, ReportBody, SessionSlot, SharesEntry, Side, Stamp, SteeringResult, SymbolId,
+    OpenOrder, OrderId, OrderSelection, Participant, Price, Product, Qty, QuotaEntry, Regime,
+    ReplaceOrder, Report, ReportBody, SessionSlot, Side, Stamp, SteeringResult, SymbolId,
     TrdMatchId, VenueLimits,
 };
 use std::cell::Cell;
@@ -249,8 +249,8 @@ impl OrderMachine for SimBook {
         self.book.nth_symbol(nth)
     }
 
-    fn set_shares(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, SharesEntry)>) {
-        self.book.set_shares(has_default, set);
+    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
+        self.book.set_quotas(has_default, set);
     }
 
     fn product(&self, symbol: SymbolId) -> Option<Product> {

@@ -24,7 +24,7 @@ use gavel_types::{
     InstrumentEntry, KeyEntry, KeyRole, KillScope, Listing, LogRecord, Name, Nanos,
     NegotiateSession, NewOrder, OperatorAction, Price, Qty, Random, Ranges, Report, ReportBody,
     Reprice, RiskLimits, SeqNo, SessionSlot, SessionUuid, SetBands, SettingsEntry, Side,
-    StpInstruction, SymbolId, Table, TradingDay, TradingPhase, Turn, VenueStep, Width,
+    StpInstruction, SymbolId, Table, TradingDay, TradingPhase, Transition, VenueStep, Width,
 };
 use std::collections::{BTreeSet, VecDeque};
 
@@ -103,7 +103,7 @@ impl World {
         let Some(process) = primary.and_then(|at| self.members[at].process.as_mut()) else {
             return Ok(false);
         };
-        let is_founded = clerk.machine.regime().has_limits() && clerk.machine.has_register();
+        let is_founded = clerk.machine.regime().has_limits() && clerk.machine.has_reference_data();
         if self.is_storm && is_founded && clerk.queue.is_empty() && time >= clerk.acts_at {
             clerk.acts_at = time + clerk.random.below(act_ns);
             clerk.act();
@@ -149,7 +149,7 @@ impl Clerk {
             _ => {}
         }
         if let Some(receipt) =
-            self.machine.register().receipt().filter(|it| it.stamp == record.stamp)
+            self.machine.reference_data().receipt().filter(|it| it.stamp == record.stamp)
         {
             let outcome =
                 receipt.outcome.map_or_else(|why| format!("{why:?}"), |()| "applied".into());
@@ -200,23 +200,23 @@ impl Clerk {
         }
     }
 
-    /// Checks that the register allows an order that was accepted. This does not repeat the
-    /// machine's own check, which does not read the register's entries.
+    /// Checks that the reference data allows an order that was accepted. This does not repeat the
+    /// machine's own check, which does not read the reference data's entries.
     fn judge_order(&self, record: &LogRecord) -> Verdict {
         let Ok(Body::NewOrder(order)) = record.command.parse() else { return Ok(()) };
-        let (register, index) = (self.machine.register(), record.stamp.index);
-        if register.listing(order.symbol) != Listing::Listed {
+        let (reference_data, index) = (self.machine.reference_data(), record.stamp.index);
+        if reference_data.listing(order.symbol) != Listing::Listed {
             return fail(format!(
                 "record {index} is accepted for an instrument that is not listed"
             ));
         }
         let Some(key) =
-            register.key(self.machine.sessions()[record.command.session.0 as usize].key_id)
+            reference_data.key(self.machine.sessions()[record.command.session.0 as usize].key_id)
         else {
             return Ok(());
         };
         let is_own = order.account == Account(0)
-            || register.accounts(key.firm).any(|it| it == order.account);
+            || reference_data.accounts(key.firm).any(|it| it == order.account);
         let (controls, _) = self.machine.machine().firm_controls(key.firm);
         match is_own && !key.is_revoked && !controls.is_killed && !controls.is_stopped {
             true => Ok(()),
@@ -226,7 +226,7 @@ impl Clerk {
 
     /// The final check: the audit trail has each applied change once, and no other.
     pub(super) fn judge(&self) -> Verdict {
-        let noted = self.machine.register().audit(0).filter_map(|entry| match entry.cause {
+        let noted = self.machine.reference_data().audit(0).filter_map(|entry| match entry.cause {
             AuditCause::Change(note) => String::from_utf8(note).ok()?.trim().parse::<u64>().ok(),
             AuditCause::Request { .. } | AuditCause::Refused { .. } => None,
         });
@@ -240,7 +240,7 @@ impl Clerk {
 
     fn act(&mut self) {
         let (mut draft, ends) = (Draft::default(), self.machine.feed().session);
-        if self.machine.register().settings().is_none() {
+        if self.machine.reference_data().settings().is_none() {
             found(&mut draft);
             if self.has_feed {
                 let first =
@@ -275,7 +275,7 @@ impl Clerk {
         }
         // Sometimes name an old revision, as if another operator had made a change first.
         let revision =
-            self.machine.register().revision().saturating_sub(self.random.one_in(10).into());
+            self.machine.reference_data().revision().saturating_sub(self.random.one_in(10).into());
         self.requests += 1;
         let note = format!("{:100}", self.requests);
         self.queue.extend(draft.commands(
@@ -409,8 +409,11 @@ impl Clerk {
         // Remove the busts of trades that are too old to be chosen again, as production removes the
         // busts of earlier days.
         let oldest = self.fills[0].0.trd_match_id.0;
-        for stale in
-            self.machine.register().ids(Table::Bust).filter(|id| *id + (FILLS_KEPT as u64) < oldest)
+        for stale in self
+            .machine
+            .reference_data()
+            .ids(Table::Bust)
+            .filter(|id| *id + (FILLS_KEPT as u64) < oldest)
         {
             draft.remove(Table::Bust, stale);
         }
@@ -422,8 +425,8 @@ impl Clerk {
     }
 }
 
-/// Drafts the register's first contents: instruments' names, two firms and two calendars. The first
-/// calendar has auctions and a break; the second's days follow each other without a pause.
+/// Drafts the reference data's first contents: instruments' names, two firms and two calendars. The
+/// first calendar has auctions and a break; the second's days follow each other without a pause.
 fn found(draft: &mut Draft) {
     use TradingPhase::{Closed, ClosingAuction, Continuous, OpeningAuction, PreOpen};
     let with_auctions = [
@@ -436,15 +439,15 @@ fn found(draft: &mut Draft) {
     ];
     for (id, day) in [(1, &with_auctions[..]), (2, &[(0, Continuous), (DAY_S, Closed)][..])] {
         let first_s = (START_UTC_NS / (1_000 * MS)) as u32;
-        let turn = |nth: u16, (at, phase): (u32, TradingPhase)| Turn {
+        let transition = |nth: u16, (at, phase): (u32, TradingPhase)| Transition {
             at_s: first_s + DAY_S * u32::from(nth) + at,
             day: TradingDay(nth),
             phase,
             begins_day: at == 0,
         };
-        let turns: Vec<Turn> =
-            (0..8).flat_map(|nth| day.iter().map(move |it| turn(nth, *it))).collect();
-        draft.schedule(CalendarId(id), &turns);
+        let transitions: Vec<Transition> =
+            (0..8).flat_map(|nth| day.iter().map(move |it| transition(nth, *it))).collect();
+        draft.schedule(CalendarId(id), &transitions);
     }
     for symbol in (1..=SYMBOLS).map(SymbolId) {
         draft.instrument(symbol, &instrument(symbol, Listing::Listed)).align(symbol, false);

@@ -16,7 +16,7 @@
 //! | disks | no intact disk is mistaken for an old copy |
 //! | kept | a restart keeps the term and the committed records that were durable |
 //! | time | no record is stamped far in the future |
-//! | register | a change applies once and is audited; no order passes that the register forbids |
+//! | register | a change applies once and is audited; no forbidden order passes |
 //! | feed | see feed.rs |
 //! | stores | all members come to store the same reports and trades (stores.rs) |
 //! | oracle | every member's state equals the reference machine's on the committed log |

@@ -150,7 +150,7 @@ impl Audience {
         let (book, before) = (self.reference.machine(), std::mem::take(&mut self.ending));
         let (has_work, mut is_relisted) = (book.due() == Nanos(0), false);
         for symbol in (0..).map_while(|nth| book.nth_symbol(nth).filter(|_| has_work)) {
-            let is_delisted = self.reference.register().listing(symbol) == Listing::Delisted;
+            let is_delisted = self.reference.reference_data().listing(symbol) == Listing::Delisted;
             let orders = book.displayed(symbol).map(|it| it.order_id);
             for order in orders.filter(|it| is_delisted || before.contains(it)) {
                 self.ending.insert(order);
@@ -164,7 +164,8 @@ impl Audience {
     fn compare(&self, record: &LogRecord) -> Verdict {
         let book = self.reference.machine();
         // The feed deletes a delisted instrument's orders before their mass cancel has ended.
-        let is_listed = |it: &SymbolId| self.reference.register().listing(*it) != Listing::Delisted;
+        let is_listed =
+            |it: &SymbolId| self.reference.reference_data().listing(*it) != Listing::Delisted;
         let displayed =
             (0..).map_while(|nth| book.nth_symbol(nth)).filter(is_listed).map(|symbol| {
                 let shown = book.displayed(symbol).filter(|order| order.flags == 0);

@@ -152,7 +152,7 @@ impl Custodian {
                 _ => {}
             }
         }
-        for trade in venue.register().ids(Table::Bust).map(TrdMatchId) {
+        for trade in venue.reference_data().ids(Table::Bust).map(TrdMatchId) {
             for side in self.trades.remove(&trade).unwrap_or_default() {
                 self.settle(&side, -1);
                 sights.see("a fill is reversed");

@@ -34,7 +34,7 @@ pub(super) fn steer(venue: &Sessioned<Book>, now: Nanos, draft: &mut Draft, rand
     let state = book.symbol_state(symbol);
     let like = state.or(book.symbol_state(planned)).expect("it is planned").definition;
     let (definition, product) = specification(DefineSymbol { symbol, ..like }, now, random);
-    if state.is_none() || venue.register().listing(symbol) != Listing::Listed {
+    if state.is_none() || venue.reference_data().listing(symbol) != Listing::Listed {
         draft.specify(&definition, &product, true);
         draft.instrument(symbol, &instrument(symbol, Listing::Listed)).align(symbol, true);
         return;
@@ -46,7 +46,7 @@ pub(super) fn steer(venue: &Sessioned<Book>, now: Nanos, draft: &mut Draft, rand
     ]);
     match random.below(14) {
         0..3 => draft.specify(&definition, &product, !random.one_in(4)),
-        3 => draft.sift(&definition, &product),
+        3 => draft.pre_cancel(&definition, &product),
         4 => {
             let (new, old) = random.pick(&[(2, 1), (2, 3), (1_001, 1_000)]);
             draft.split(&Split { symbol, new, old })

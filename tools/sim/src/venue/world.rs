@@ -122,7 +122,7 @@ pub(crate) fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan 
         trusts_refusal: true,
         retain_bytes,
         rules_max: match profile.has(Class::Upgrade) {
-            // The feed came with the register.
+            // The feed came with the reference data.
             true if profile.has(Class::Feed) => RulesVersion(4),
             true => RulesVersion::FIRST,
             false => RulesVersion::CURRENT,

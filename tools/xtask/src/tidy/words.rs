@@ -44,7 +44,7 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("tools/fix-gateway/src/", "the periods of its housekeeping, and pauses between two requests"),
     ("tools/load/src/drive.rs", "an open loop waits for the time of its next message"),
     ("tools/load/src/recovery.rs", "the time from one storm of subscribers to the next"),
-    ("engine/io/src/peers/keeper/", "timers for dialling, handshakes and name lookups"),
+    ("engine/io/src/peers/connector/", "timers for dialling, handshakes and name lookups"),
     ("engine/io/src/storage/", "pacing, and a retry while the disk is full or a file is in use"),
     ("engine/io/src/xdp/loader.rs", "a retry while the kernel frees a queue"),
     ("engine/node/src/wait.rs", "hot threads wake no other thread, so their results are polled"),

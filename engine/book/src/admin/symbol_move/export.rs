@@ -8,7 +8,7 @@
 use super::rows::{
     DefinitionRow, HistoryRow, INSTRUCTIONS, MarketRow, OrderRow, PositionRow, SessionRow,
 };
-use super::{Custody, require};
+use super::{MoveState, require};
 use crate::book::Book;
 use crate::instrument::symbol_book::{BIDS, Bands, BookIndex, SymbolBook};
 use crate::risk::AccountIndex;
@@ -30,14 +30,14 @@ pub struct Export {
 enum Stage {
     Head,
     Positions(AccountIndex),
-    Orders(Walk),
+    Orders(Cursor),
     /// The next order; a frozen symbol's queues do not change.
     Queues(Slot),
 }
 
 /// A walk over one session's orders, of all symbols.
 #[derive(Clone, Copy, Debug, Default)]
-struct Walk {
+struct Cursor {
     session: SessionSlot,
     /// The order seen last, which may end between two calls.
     seen: OrderId,
@@ -70,7 +70,7 @@ impl Export {
     ) -> Result<bool, MoveRefusal> {
         let symbol = self.symbol;
         let place = book.book_of(symbol).ok_or(MoveRefusal::UnknownSymbol)?;
-        require(book.books[place.index()].custody == Custody::Frozen, MoveRefusal::Changed)?;
+        require(book.books[place.index()].move_state == MoveState::Frozen, MoveRefusal::Changed)?;
         let put: Put<'_> = &mut |step, owner, rank, bytes| {
             let mut row = MoveRow { symbol, step, owner, rank, bytes: [0; _] };
             row.bytes[..bytes.len()].copy_from_slice(bytes);
@@ -92,15 +92,17 @@ impl Export {
                     }
                     Stage::Positions(AccountIndex(at.0 + 1))
                 }
-                Stage::Positions(_) => Stage::Orders(Walk::default()),
-                Stage::Orders(mut walk) if walk.session.0 < book.session_orders.sessions_max() => {
-                    if !book.export_next(place, &mut walk, put)? {
-                        book.export_session(symbol, &walk, put);
-                        let session = SessionSlot(walk.session.0 + 1);
-                        self.stage = Stage::Orders(Walk { session, ..Walk::default() });
+                Stage::Positions(_) => Stage::Orders(Cursor::default()),
+                Stage::Orders(mut cursor)
+                    if cursor.session.0 < book.session_orders.sessions_max() =>
+                {
+                    if !book.export_next(place, &mut cursor, put)? {
+                        book.export_session(symbol, &cursor, put);
+                        let session = SessionSlot(cursor.session.0 + 1);
+                        self.stage = Stage::Orders(Cursor { session, ..Cursor::default() });
                         return Ok(false);
                     }
-                    Stage::Orders(walk)
+                    Stage::Orders(cursor)
                 }
                 Stage::Orders(_) => Stage::Queues(book.first_from(place, Some(BIDS))),
                 Stage::Queues(Slot::NIL) => return Ok(true),
@@ -151,22 +153,24 @@ impl Book {
     fn export_next(
         &self,
         place: BookIndex,
-        walk: &mut Walk,
+        cursor: &mut Cursor,
         put: Put<'_>,
     ) -> Result<bool, MoveRefusal> {
-        let slot = match self.orders.find(walk.seen).or_else(|| self.orders.find(walk.exported)) {
+        let slot = match self.orders.find(cursor.seen).or_else(|| self.orders.find(cursor.exported))
+        {
             Some(last) => self.session_orders.after(last),
-            None => self.session_orders.first(walk.session),
+            None => self.session_orders.first(cursor.session),
         };
         if slot == Slot::NIL {
             return Ok(false);
         }
-        walk.seen = self.orders.id(slot);
+        cursor.seen = self.orders.id(slot);
         let order = self.orders.order(slot);
         if order.book == place {
             require(!self.is_under_switch(order), MoveRefusal::Killed)?;
-            (walk.exported, walk.rank) = (walk.seen, walk.rank.max(self.orders.extra(slot).entry));
-            put(MoveStep::Order, walk.session, walk.rank, self.order_row(slot).as_bytes());
+            (cursor.exported, cursor.rank) =
+                (cursor.seen, cursor.rank.max(self.orders.extra(slot).entry));
+            put(MoveStep::Order, cursor.session, cursor.rank, self.order_row(slot).as_bytes());
         }
         Ok(true)
     }
@@ -198,8 +202,8 @@ impl Book {
     }
 
     /// Exports the session's history in the symbol, then a session row if it had orders or history.
-    fn export_session(&self, symbol: SymbolId, walk: &Walk, put: Put<'_>) {
-        let (session, has_orders) = (walk.session, walk.exported != OrderId(0));
+    fn export_session(&self, symbol: SymbolId, cursor: &Cursor, put: Put<'_>) {
+        let (session, has_orders) = (cursor.session, cursor.exported != OrderId(0));
         let mut has_rows = has_orders;
         let known = self.ended.known(session).filter(|order| order.symbol == symbol);
         for row in known.filter_map(|order| self.history_row(session, *order)) {

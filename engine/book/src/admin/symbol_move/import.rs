@@ -84,7 +84,7 @@ impl Book {
         let are_counters = row.exec.max(row.trd_match) <= COUNTER_MAX;
         require(book.live == 0 && are_prices && are_counters, No::Damaged)?;
         (book.phase, book.reference, book.last) = (row.phase, reference, last);
-        (book.bands, book.onsets.halt, book.onsets.call) = (bands, None, None);
+        (book.bands, book.interruptions.halt, book.interruptions.call) = (bands, None, None);
         self.set_guards(place, guards);
         // Advance the ExecID counter too: a snapshot is valid only with two ExecIDs per TrdMatchID.
         let skipped = row.trd_match.saturating_sub(self.counters.trd_match);

@@ -5,7 +5,7 @@
 //! Limits: a walk over one side's market orders for each bit of the price.
 //! Source: RULES.md, *Funds in an uncross*.
 
-use super::{Leaving, Stage};
+use super::{RunningChange, Stage};
 use crate::book::Book;
 use crate::instrument::symbol_book::BookIndex;
 use crate::reports::Emit;
@@ -46,12 +46,12 @@ impl Search {
 
 impl Book {
     /// The side that pays at the auction's first price, and that price's sign.
-    fn payer(&self, book: BookIndex, leaving: &Leaving) -> (Side, i64) {
+    fn payer(&self, book: BookIndex, leaving: &RunningChange) -> (Side, i64) {
         let price = self.books[book.index()].rules.price(leaving.ticks);
         if price < Price(0) { (Side::Sell, -1) } else { (Side::Buy, 1) }
     }
 
-    fn first_payer(&self, book: BookIndex, leaving: &Leaving) -> Slot {
+    fn first_payer(&self, book: BookIndex, leaving: &RunningChange) -> Slot {
         self.market_orders(book, self.payer(book, leaving).0).map_or(Slot::NIL, |it| it.head)
     }
 
@@ -59,7 +59,7 @@ impl Book {
     pub(super) fn begin_search(
         &self,
         book: BookIndex,
-        leaving: &mut Leaving,
+        leaving: &mut RunningChange,
         price: Price,
     ) -> bool {
         let (first, high) = (self.first_payer(book, leaving), price.0.abs());
@@ -76,7 +76,7 @@ impl Book {
     pub(super) fn search_next(
         &mut self,
         book: BookIndex,
-        leaving: &mut Leaving,
+        leaving: &mut RunningChange,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Stage {
         let (slot, trial) = (leaving.at, Price(self.payer(book, leaving).1 * leaving.search.trial));
@@ -100,7 +100,7 @@ impl Book {
         leaving.stage
     }
 
-    fn end_trial(&mut self, book: BookIndex, leaving: &mut Leaving) -> Stage {
+    fn end_trial(&mut self, book: BookIndex, leaving: &mut RunningChange) -> Stage {
         let ((side, sign), search) = (self.payer(book, leaving), &mut leaving.search);
         let short = core::mem::take(&mut search.short);
         if short == 0 && search.trial == search.high {

@@ -3,7 +3,7 @@
 //! Not here: asking for a change and beginning it (auction/phase_change.rs); the auction's price
 //! (auction/uncross.rs).
 
-use super::{Change, Leaving, Stage, phase_event};
+use super::{Change, RunningChange, Stage, phase_event};
 use crate::book::Book;
 use crate::instrument::symbol_book::{ASKS, BIDS, BookIndex};
 use crate::reports::{Emit, Steered};
@@ -22,7 +22,7 @@ impl Book {
         self.look(1);
         leaving.stage = match leaving.stage {
             // A band that has changed meanwhile could otherwise leave the book crossed.
-            Stage::Price => match self.first_stray(book) {
+            Stage::Price => match self.first_out_of_band(book) {
                 Some(slot) => {
                     let own_name = self.orders.order(slot).cl_ord_id;
                     self.cancel_resting(slot, CancelReason::PriceBand, own_name, emit);
@@ -65,7 +65,7 @@ impl Book {
         self.look(u64::from(levels[0] + levels[1]));
     }
 
-    fn find_price(&mut self, book: BookIndex, leaving: &mut Leaving) -> Stage {
+    fn find_price(&mut self, book: BookIndex, leaving: &mut RunningChange) -> Stage {
         self.look_at_levels(book);
         let Some(auction) = self.auction(book) else { return Stage::Move };
         (leaving.ticks, self.uncross_at) = (auction.ticks, [OrderId(0); 2]);
@@ -89,7 +89,7 @@ impl Book {
     fn vet_next(
         &mut self,
         book: BookIndex,
-        leaving: &mut Leaving,
+        leaving: &mut RunningChange,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Stage {
         let (mut slot, symbol) = (leaving.at, &self.books[book.index()]);
@@ -120,7 +120,7 @@ impl Book {
     fn clear_next(
         &mut self,
         book: BookIndex,
-        leaving: &mut Leaving,
+        leaving: &mut RunningChange,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Stage {
         let slot = core::mem::replace(&mut leaving.at, Slot::NIL);
@@ -139,7 +139,7 @@ impl Book {
     fn set_new_phase(
         &mut self,
         book: BookIndex,
-        leaving: &mut Leaving,
+        leaving: &mut RunningChange,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Stage {
         let phase = leaving.to();
@@ -170,11 +170,11 @@ impl Book {
     fn answer_change(
         &mut self,
         book: BookIndex,
-        leaving: &Leaving,
+        leaving: &RunningChange,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> bool {
         let Change { serial, request_id, answer_to: session, .. } = leaving.change;
-        self.backlog_mut(book).leaving = Leaving::NONE;
+        self.backlog_mut(book).leaving = RunningChange::NONE;
         self.work.owe(session, -1);
         self.work.finished(serial, leaving.ended);
         let steered = Steered { session, command: CommandKind::SetPhase, request_id };

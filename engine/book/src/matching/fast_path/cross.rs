@@ -137,7 +137,7 @@ impl Book {
         // Both orders are counted as live, so a position that either lacks would be listed.
         if is_tracked {
             cold_path();
-            if self.risk.is_involved || !self.risk.positions.uncounted.is_empty() {
+            if self.risk.is_involved || !self.risk.positions.pending.is_empty() {
                 self.count_positions([slot, maker], slot);
             }
         }

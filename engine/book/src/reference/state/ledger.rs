@@ -19,8 +19,11 @@ impl ReferenceBook {
         self.ranges.iter().for_each(|(firm, range)| put!(u64::from(firm.0), range));
         put!(funds.rates.len() as u64);
         funds.rates.iter().for_each(|(firm, rates)| put!(firm, rates));
-        put!(funds.claims.len() as u64);
-        funds.claims.iter().for_each(|(key, claim)| put!(key.0, key.1, claim.0, claim.1));
+        put!(funds.trial_reservations.len() as u64);
+        funds
+            .trial_reservations
+            .iter()
+            .for_each(|(key, claim)| put!(key.0, key.1, claim.0, claim.1));
         put!(funds.assets.len() as u64);
         funds.assets.iter().for_each(|(asset, supply)| put!(asset, supply));
         put!(funds.totals.len() as u64);
@@ -46,7 +49,9 @@ impl ReferenceBook {
             self.funds.rates.insert(row(from)?, rates(from)?);
         }
         for _ in 0..word(from)? {
-            self.funds.claims.insert((row(from)?, row(from)?), (row(from)?, row(from)?));
+            self.funds
+                .trial_reservations
+                .insert((row(from)?, row(from)?), (row(from)?, row(from)?));
         }
         for id in 1..=word(from)? {
             let asset: Asset = row(from)?;

@@ -9,11 +9,11 @@ use super::super::risk::{Likeness, Limits, Party};
 use super::super::symbols::{Bands, Symbol, Terms};
 use super::super::{ReferenceBook, field_combinations};
 use crate::Holder;
-use crate::admin::symbol_move::Custody;
+use crate::admin::symbol_move::MoveState;
 use crate::auction::auction_orders::Call;
 use crate::risk::duplicate_orders::Sender;
 use crate::tables::ended_orders::ENDED_MAX;
-use crate::tables::id_skip::LEAPT_MAX;
+use crate::tables::id_skip::SKIPPED_MAX;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX};
@@ -56,27 +56,27 @@ impl ReferenceBook {
             let order = self.take_order(from)?;
             self.live.push(order);
         }
-        self.take_shares(from)?;
+        self.set_firm_quotas(from)?;
         self.take_ledger(from)?;
-        self.take_leaps(from)?;
+        self.restore_skipped(from)?;
         self.check_slots()?;
         self.check_prices()
     }
 
-    fn take_shares(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+    fn set_firm_quotas(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         for _ in 0..word(from)? {
             let id = SymbolId(small(from)?);
-            let is_next = self.symbols.contains_key(&id) && self.shares.delisted.last() < Some(&id);
+            let is_next = self.symbols.contains_key(&id) && self.quotas.delisted.last() < Some(&id);
             check(is_next, "a delisted symbol is unknown or out of sequence")?;
-            self.shares.delisted.insert(id);
+            self.quotas.delisted.insert(id);
         }
         for order in &self.live {
             let firm = FirmId(small(from)?);
             check(firm.0 <= FIRMS_MAX, "an order is charged to an unknown firm")?;
-            self.shares.charges.extend((firm != FirmId::NONE).then_some((order.id, firm)));
+            self.quotas.charges.extend((firm != FirmId::NONE).then_some((order.id, firm)));
         }
         for key in self.positions.keys() {
-            self.shares.since.insert(*key, word(from)?);
+            self.quotas.since.insert(*key, word(from)?);
         }
         for _ in 0..word(from)? {
             let lost = (Account(small(from)?), FirmId(small(from)?));
@@ -86,12 +86,13 @@ impl ReferenceBook {
         Ok(())
     }
 
-    fn take_leaps(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
-        self.leapt = small(from)?;
+    fn restore_skipped(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        self.skipped = small(from)?;
         for order in &self.live {
             self.owed.insert(order.id.0 as u32, small(from)?);
         }
-        let fits = self.leapt <= LEAPT_MAX && self.owed.values().all(|owed| *owed <= self.leapt);
+        let fits =
+            self.skipped <= SKIPPED_MAX && self.owed.values().all(|owed| *owed <= self.skipped);
         check(fits, "a counter is out of range")
     }
 
@@ -153,7 +154,8 @@ impl ReferenceBook {
                 action: code(word(from)?, BandAction::from_code)?,
             },
             killed: flag(from)?,
-            custody: Custody::from_code(word(from)?).ok_or(BadState::new("an unknown custody"))?,
+            move_state: MoveState::from_code(word(from)?)
+                .ok_or(BadState::new("an unknown custody"))?,
             guards: row(from)?,
         };
         check(symbol.bands.are_correct(terms.is_signed()), "a symbol's bands are wrong")?;

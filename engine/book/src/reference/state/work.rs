@@ -1,9 +1,9 @@
 //! Saves and restores the naive book's unfinished work, such as mass cancels, as 64-bit words.
 
 use super::super::ReferenceBook;
-use super::super::fillable_quantity::Bounds;
+use super::super::fillable_quantity::PriceLimits;
 use super::super::mass_cancel::MassCancel;
-use super::super::phases::{Change, Leaving, Stage};
+use super::super::phases::{Change, RunningChange, Stage};
 use super::super::scheduler::{Backlog, Deferral};
 use super::restore::{check, code, flag, price, small, word};
 use alloc::vec::Vec;
@@ -35,8 +35,8 @@ impl ReferenceBook {
             words.extend([
                 mass.answer_to.0.into(),
                 mass.affected.into(),
-                mass.walk.0.into(),
-                mass.walk.1,
+                mass.cursor.0.into(),
+                mass.cursor.1,
             ]);
         }
         words.push(work.backlogs.len() as u64);
@@ -82,7 +82,7 @@ impl ReferenceBook {
                 request_id: word(from)?,
                 answer_to: SessionSlot(small(from)?),
                 affected: small(from)?,
-                walk: (small(from)?, word(from)?),
+                cursor: (small(from)?, word(from)?),
             };
             self.work.cancels.push(mass);
         }
@@ -140,7 +140,7 @@ fn take_backlog(from: &mut impl StateSource) -> Result<Backlog, BadState> {
     let waiting = (0..word(from)?).map(|_| take_change(from)).collect::<Result<_, _>>()?;
     let mut backlog = Backlog { cleaned, cleaning, leaving: None, waiting };
     if flag(from)? {
-        backlog.leaving = Some(Leaving {
+        backlog.leaving = Some(RunningChange {
             change: take_change(from)?,
             from: code(word(from)?, TradingPhase::from_code)?,
             stage: code(word(from)?, |code| Stage::ALL.get(usize::from(code)).copied())?,
@@ -175,8 +175,12 @@ pub(super) fn take_deferral(
     let mut deferral = Deferral { after: word(from)?, is_passive: flag(from)?, parked: None };
     if flag(from)? {
         let mut wide = || Ok(i128::from(word(from)?) | i128::from(word(from)? as i64) << 64);
-        let bounds =
-            Bounds { side, limit: wide()?, band: (wide()?, wide()?), risk: (wide()?, wide()?) };
+        let bounds = PriceLimits {
+            side,
+            limit: wide()?,
+            band: (wide()?, wide()?),
+            risk: (wide()?, wide()?),
+        };
         deferral.parked = Some((bounds, small(from)? as usize));
     }
     Ok(Some(deferral))

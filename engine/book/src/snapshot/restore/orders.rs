@@ -41,7 +41,7 @@ pub(super) fn take(
             let order =
                 order_of(book, row, is_deferred).map_err(|bad| bad.of(SLOT, row.slot.into()))?;
             *book.orders.order_mut(Slot(row.slot)) = order;
-            book.orders.carried.add(Slot(row.slot), order.account);
+            book.orders.account_tags.add(Slot(row.slot), order.account);
             if is_deferred {
                 book.link_deferred(Slot(row.slot), Deferral(0), false);
             }
@@ -162,7 +162,7 @@ fn take_extras(
             let extra = extra_of(book, (head, head2), row);
             let extra = extra.map_err(|bad| bad.of(SLOT, row.slot.into()))?;
             *book.orders.extra_mut(slot) = extra;
-            book.shares.charge(extra.charged);
+            book.quotas.charge(extra.charged);
             if extra.expire_time != Nanos(0) {
                 book.timers.insert(book.orders.order(slot).book, slot, &extra);
             }

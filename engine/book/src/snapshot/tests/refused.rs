@@ -120,7 +120,7 @@ refuses! {
         a_negative_dynamic_band: |parts| parts.symbols[0].dynamic = Price(-1);
         a_symbol_kill_flag_of_2: |parts| parts.symbols[2].is_killed = 2;
         a_reserved_byte_of_a_symbol: |parts| parts.symbols[2].reserved[2] = 1;
-        an_unknown_custody: |parts| parts.symbols[2].custody = 4;
+        an_unknown_custody: |parts| parts.symbols[2].move_state = 4;
     }
     "a configured symbol is marked to give up its place" {
         a_configured_symbol_that_gives_up_its_place: |parts| parts.symbols[0].is_delisted = 1;
@@ -366,10 +366,10 @@ fn an_absurd_position_is_refused_or_does_not_overflow() {
         parts.positions[0] = PositionRow { net_low, net_high, ..parts.positions[0] };
         let mut book = Book::new(&plan());
         if book.restore(&mut Left(&parts.bytes())).is_ok() {
-            let mut desk = Desk { book, index: 1_000_000 };
+            let mut harness = Harness { book, index: 1_000_000 };
             for side in [Side::Buy, Side::Sell] {
                 let order = NewOrder { account: Account(70), ..limit(50, side, 100) };
-                desk.run(Command::new_order(SessionSlot(2), SeqNo(1), &order));
+                harness.run(Command::new_order(SessionSlot(2), SeqNo(1), &order));
             }
         }
     }

@@ -3,17 +3,17 @@
 use super::{Orders, Slot};
 
 impl Orders {
-    /// The sum of all leaps.
-    pub(crate) fn leapt(&self) -> u32 {
-        self.leapt
+    /// The sum of all skips.
+    pub(crate) fn skipped(&self) -> u32 {
+        self.skipped
     }
 
     /// Lets free slots skip these generations now, and the others when their orders end.
-    pub(crate) fn leap(&mut self, generations: u32) {
+    pub(crate) fn skip_ids(&mut self, generations: u32) {
         if generations == 0 {
             return;
         }
-        (self.leapt, self.plain_below) = (self.leapt + generations, 0);
+        (self.skipped, self.plain_below) = (self.skipped + generations, 0);
         for (node, owed) in self.nodes.iter().zip(&mut self.owed) {
             *owed += if node.is_live() { generations } else { 0 };
         }
@@ -42,7 +42,7 @@ impl Orders {
     pub(crate) fn restore_owed(&mut self, slot: Slot, owed: u32) -> bool {
         let node = &self.nodes[slot.index()];
         self.owed[slot.index()] = owed;
-        let most = if node.is_live() { self.leapt } else { 0 };
-        owed <= most && node.generation > self.leapt - owed
+        let most = if node.is_live() { self.skipped } else { 0 };
+        owed <= most && node.generation > self.skipped - owed
     }
 }

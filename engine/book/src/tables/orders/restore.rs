@@ -18,7 +18,7 @@ impl Orders {
     /// Appends a used slot to the free list, after `freed_after` (NIL for the first slot).
     pub(crate) fn restore_free(&mut self, freed_after: Slot, slot: Slot) -> bool {
         let node = &mut self.nodes[slot.index()];
-        let was_freed = (self.leapt + 2..GENERATION_END).contains(&node.generation);
+        let was_freed = (self.skipped + 2..GENERATION_END).contains(&node.generation);
         if node.next != NOT_FREE || !was_freed {
             return false;
         }

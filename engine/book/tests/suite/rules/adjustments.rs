@@ -11,90 +11,98 @@ fn scope(symbol: SymbolId, currency: &str) -> ScopedLimits {
 }
 
 /// The first answer to a bid of the holder that does not rest.
-fn bid<M: Subject>(desk: &mut Desk<M>, qty: u64, price: i64) -> String {
-    desk.enter(A, of_account(ioc(buy(1, qty, price)), 7)).remove(0)
+fn bid<M: Subject>(harness: &mut Harness<M>, qty: u64, price: i64) -> String {
+    harness.enter(A, of_account(ioc(buy(1, qty, price)), 7)).remove(0)
 }
 
 fn the_tightest_limit_in_scope_holds<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.set(with_contract(Contract { currency: Name::cut("EUR"), ..<_>::default() }));
+    let mut harness = Harness::<M>::new();
+    harness.set(with_contract(Contract { currency: Name::cut("EUR"), ..<_>::default() }));
     for (currency, value_max) in [("", 900), ("EUR", 500), ("USD", 1)] {
-        desk.set(Amendment::Limit(ScopedLimits {
+        harness.set(Amendment::Limit(ScopedLimits {
             value_max,
             ..scope(ScopedLimits::ALL, currency)
         }));
     }
-    assert_eq!(bid(&mut desk, 5, 100), "A new 1 5@100");
-    assert_eq!(bid(&mut desk, 5, 101), "A rejected 1 RiskNotional");
-    desk.set(Amendment::Limit(scope(ScopedLimits::ALL, "EUR")));
-    assert_eq!(bid(&mut desk, 9, 100), "A new 1 9@100");
-    assert_eq!(bid(&mut desk, 9, 101), "A rejected 1 RiskNotional");
+    assert_eq!(bid(&mut harness, 5, 100), "A new 1 5@100");
+    assert_eq!(bid(&mut harness, 5, 101), "A rejected 1 RiskNotional");
+    harness.set(Amendment::Limit(scope(ScopedLimits::ALL, "EUR")));
+    assert_eq!(bid(&mut harness, 9, 100), "A new 1 9@100");
+    assert_eq!(bid(&mut harness, 9, 101), "A rejected 1 RiskNotional");
 }
 
 fn a_split_converts_the_reference_positions_and_limits<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.phase(TradingPhase::Continuous, Some(101));
-    desk.set(Amendment::Limit(ScopedLimits {
+    let mut harness = Harness::<M>::new();
+    harness.phase(TradingPhase::Continuous, Some(101));
+    harness.set(Amendment::Limit(ScopedLimits {
         position_max: Qty(10),
         collar_millionths: 100_000,
         ..scope(ONE, "")
     }));
-    desk.set(Amendment::Position(SetPosition { holder: HOLDER, net: 7, symbol: ONE, reserved: 0 }));
-    assert_eq!(bid(&mut desk, 4, 100), "A rejected 1 RiskPosition");
-    desk.rest(&[(B, sell(1, 1, 110))]);
+    harness.set(Amendment::Position(SetPosition {
+        holder: HOLDER,
+        net: 7,
+        symbol: ONE,
+        reserved: 0,
+    }));
+    assert_eq!(bid(&mut harness, 4, 100), "A rejected 1 RiskPosition");
+    harness.rest(&[(B, sell(1, 1, 110))]);
     assert_eq!(
-        desk.amend(Amendment::Split(Split { symbol: ONE, new: 2, old: 1 })),
+        harness.amend(Amendment::Split(Split { symbol: ONE, new: 2, old: 1 })),
         ["B canceled 1 Killed"]
     );
-    assert_eq!(bid(&mut desk, 6, 55), "A new 1 6@55");
-    assert_eq!(bid(&mut desk, 7, 55), "A rejected 1 RiskPosition");
-    assert_eq!(bid(&mut desk, 6, 56), "A rejected 1 RiskCollar");
+    assert_eq!(bid(&mut harness, 6, 55), "A new 1 6@55");
+    assert_eq!(bid(&mut harness, 7, 55), "A rejected 1 RiskPosition");
+    assert_eq!(bid(&mut harness, 6, 56), "A rejected 1 RiskCollar");
 }
 
 fn a_bust_takes_its_price_out_of_the_guards_and_elects_no_stop<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.set(Amendment::Limit(ScopedLimits { collar_millionths: 100_000, ..scope(ONE, "") }));
-    desk.rest(&[(B, sell(1, 1, 500)), (B, stop(sell(2, 1, 0), 200))]);
-    desk.enter(C, buy(1, 1, 500));
+    let mut harness = Harness::<M>::new();
+    harness.set(Amendment::Limit(ScopedLimits { collar_millionths: 100_000, ..scope(ONE, "") }));
+    harness.rest(&[(B, sell(1, 1, 500)), (B, stop(sell(2, 1, 0), 200))]);
+    harness.enter(C, buy(1, 1, 500));
     for (busted, answer) in [(499, "A rejected 1 RiskCollar"), (500, "A new 1 1@110")] {
         let (busted, instead) = (Price(busted), Price(100));
-        desk.set(Amendment::Reprice(Reprice::new(ONE, busted, instead)));
-        assert_eq!(bid(&mut desk, 1, 110), answer);
+        harness.set(Amendment::Reprice(Reprice::new(ONE, busted, instead)));
+        assert_eq!(bid(&mut harness, 1, 110), answer);
     }
-    assert_eq!(bid(&mut desk, 1, 111), "A rejected 1 RiskCollar");
-    assert_eq!(desk.live(), ["B2 sell 1 stop 200"]);
+    assert_eq!(bid(&mut harness, 1, 111), "A rejected 1 RiskCollar");
+    assert_eq!(harness.live(), ["B2 sell 1 stop 200"]);
 }
 
 fn removing_a_limit_needs_no_place<M: Subject>() {
-    let mut desk = Desk::<M>::of(BookPlan { accounts_max: 1, ..plan() });
-    desk.kill(KillScope::Account, 8, KillAction::Suspend);
+    let mut harness = Harness::<M>::of(BookPlan { accounts_max: 1, ..plan() });
+    harness.kill(KillScope::Account, 8, KillAction::Suspend);
     let limits = ScopedLimits { value_max: 1, ..scope(ONE, "") };
-    assert_eq!(desk.amend(Amendment::Limit(limits)), ["NoRoom"]);
-    desk.set(Amendment::Limit(scope(ONE, "")));
+    assert_eq!(harness.amend(Amendment::Limit(limits)), ["NoRoom"]);
+    harness.set(Amendment::Limit(scope(ONE, "")));
 }
 
 fn an_accounts_limits_end_when_its_firm_leaves<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.set(Amendment::Limit(ScopedLimits { value_max: 1, ..scope(ONE, "") }));
-    desk.set(Amendment::Close(gavel_types::AccountRange::only(HOLDER.account)));
-    assert_eq!(bid(&mut desk, 5, 100), "A new 1 5@100");
+    let mut harness = Harness::<M>::new();
+    harness.set(Amendment::Limit(ScopedLimits { value_max: 1, ..scope(ONE, "") }));
+    harness.set(Amendment::Close(gavel_types::AccountRange::only(HOLDER.account)));
+    assert_eq!(bid(&mut harness, 5, 100), "A new 1 5@100");
 }
 
 fn a_collar_in_percent_bounds_a_market_order_before_the_first_trade<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.set(Amendment::Limit(ScopedLimits { collar_millionths: 100_000, ..scope(ONE, "") }));
-    desk.rest(&[(B, sell(1, 1, 100)), (B, sell(2, 1, 110)), (B, sell(3, 1, 111))]);
-    assert_eq!(desk.enter(A, of_account(market(buy(1, 3, 0)), 7))[5..], ["A canceled 1 PriceBand"]);
+    let mut harness = Harness::<M>::new();
+    harness.set(Amendment::Limit(ScopedLimits { collar_millionths: 100_000, ..scope(ONE, "") }));
+    harness.rest(&[(B, sell(1, 1, 100)), (B, sell(2, 1, 110)), (B, sell(3, 1, 111))]);
+    assert_eq!(
+        harness.enter(A, of_account(market(buy(1, 3, 0)), 7))[5..],
+        ["A canceled 1 PriceBand"]
+    );
 }
 
 fn a_bust_after_a_split_unwinds_the_new_units<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.set(Amendment::Limit(ScopedLimits { position_max: Qty(10), ..scope(ONE, "") }));
-    desk.rest(&[(B, sell(1, 10, 100))]);
-    bid(&mut desk, 10, 100);
-    desk.set(Amendment::Split(Split { symbol: ONE, new: 4, old: 1 }));
+    let mut harness = Harness::<M>::new();
+    harness.set(Amendment::Limit(ScopedLimits { position_max: Qty(10), ..scope(ONE, "") }));
+    harness.rest(&[(B, sell(1, 10, 100))]);
+    bid(&mut harness, 10, 100);
+    harness.set(Amendment::Split(Split { symbol: ONE, new: 4, old: 1 }));
     let (HolderId { firm, account }, trade) = (HOLDER, TrdMatchId(1));
-    desk.set(Amendment::Unwind(gavel_contract::BustedFill {
+    harness.set(Amendment::Unwind(gavel_contract::BustedFill {
         trade,
         symbol: ONE,
         side: Side::Buy,
@@ -102,43 +110,43 @@ fn a_bust_after_a_split_unwinds_the_new_units<M: Subject>() {
         account,
         firm,
     }));
-    assert_eq!(bid(&mut desk, 40, 25), "A new 1 40@25");
-    assert_eq!(bid(&mut desk, 41, 25), "A rejected 1 RiskPosition");
+    assert_eq!(bid(&mut harness, 40, 25), "A new 1 40@25");
+    assert_eq!(bid(&mut harness, 41, 25), "A rejected 1 RiskPosition");
 }
 
 fn a_definition_alone_keeps_the_size_of_the_least_quantity<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.set(with_contract(Contract { qty_min: Qty(5), ..<_>::default() }));
+    let mut harness = Harness::<M>::new();
+    harness.set(with_contract(Contract { qty_min: Qty(5), ..<_>::default() }));
     let definition = DefineSymbol { qty_scale: 1, ..plan().symbols[0].definition() };
-    desk.set(Amendment::Define { definition, cancels: false });
-    assert_eq!(bid(&mut desk, 49, 25), "A rejected 1 IncorrectQuantity");
-    assert_eq!(bid(&mut desk, 50, 25), "A new 1 50@25");
+    harness.set(Amendment::Define { definition, cancels: false });
+    assert_eq!(bid(&mut harness, 49, 25), "A rejected 1 IncorrectQuantity");
+    assert_eq!(bid(&mut harness, 50, 25), "A new 1 50@25");
 }
 
 fn market_orders_alone_cross_at_the_last_price_on_its_new_tick<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.phase(TradingPhase::Continuous, Some(100));
-    desk.rest(&[(B, sell(1, 1, 111))]);
-    bid(&mut desk, 1, 111);
+    let mut harness = Harness::<M>::new();
+    harness.phase(TradingPhase::Continuous, Some(100));
+    harness.rest(&[(B, sell(1, 1, 111))]);
+    bid(&mut harness, 1, 111);
     let definition = DefineSymbol { tick: Price(2), ..plan().symbols[0].definition() };
-    desk.set(Amendment::Define { definition, cancels: false });
-    desk.phase(TradingPhase::ClosingAuction, None);
+    harness.set(Amendment::Define { definition, cancels: false });
+    harness.phase(TradingPhase::ClosingAuction, None);
     for (who, order) in [(A, buy(2, 5, 0)), (B, sell(2, 5, 0))] {
-        desk.enter(who, NewOrder { time_in_force: TimeInForce::Day, ..market(order) });
+        harness.enter(who, NewOrder { time_in_force: TimeInForce::Day, ..market(order) });
     }
-    let told = desk.phase(TradingPhase::Closed, None);
+    let told = harness.phase(TradingPhase::Closed, None);
     assert!(told[0].contains("5@110"), "{told:?}");
 }
 
 fn a_market_order_keeps_its_protection_in_an_auction<M: Subject>() {
     for (ask, first) in [(105, "5@105"), (106, "A canceled 1 PriceBand")] {
-        let mut desk = Desk::<M>::new();
+        let mut harness = Harness::<M>::new();
         let definition = DefineSymbol { protection: Price(5), ..plan().symbols[0].definition() };
-        desk.set(Amendment::Define { definition, cancels: false });
-        desk.phase(TradingPhase::OpeningAuction, Some(100));
-        desk.rest(&[(B, sell(1, 5, ask))]);
-        desk.enter(A, NewOrder { time_in_force: TimeInForce::Day, ..market(buy(1, 5, 0)) });
-        let told = desk.phase(TradingPhase::Continuous, None);
+        harness.set(Amendment::Define { definition, cancels: false });
+        harness.phase(TradingPhase::OpeningAuction, Some(100));
+        harness.rest(&[(B, sell(1, 5, ask))]);
+        harness.enter(A, NewOrder { time_in_force: TimeInForce::Day, ..market(buy(1, 5, 0)) });
+        let told = harness.phase(TradingPhase::Continuous, None);
         assert!(told[0].contains(first), "{told:?}");
     }
 }

@@ -17,20 +17,20 @@ fn by_id(order_id: u64, side: Side) -> OrderStatusQuery {
 }
 
 /// Sends a status query; returns the ClOrdID, status, and filled, total and open quantity.
-fn ask<M: Subject>(desk: &mut Desk<M>, session: u32, asked: OrderStatusQuery) -> String {
-    ask_under(desk, session, asked, RulesVersion::CURRENT)
+fn ask<M: Subject>(harness: &mut Harness<M>, session: u32, asked: OrderStatusQuery) -> String {
+    ask_under(harness, session, asked, RulesVersion::CURRENT)
 }
 
 fn ask_under<M: Subject>(
-    desk: &mut Desk<M>,
+    harness: &mut Harness<M>,
     session: u32,
     asked: OrderStatusQuery,
     rules: RulesVersion,
 ) -> String {
     let command = Command::order_status(SessionSlot(session), SeqNo(7), &asked);
-    under(desk, rules);
-    let reports = desk.reports(command);
-    under(desk, RulesVersion::CURRENT);
+    under(harness, rules);
+    let reports = harness.reports(command);
+    under(harness, RulesVersion::CURRENT);
     assert_eq!(reports.len(), 1);
     match reports[0].parse().unwrap() {
         ReportBody::Status(r) => {
@@ -51,20 +51,20 @@ fn ask_under<M: Subject>(
 }
 
 fn an_ended_order_reports_its_final_status<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.rest(&[(A, buy(1, 10, 100)), (A, buy(2, 10, 99)), (A, gtd(buy(3, 10, 98), 5_000))]);
-    desk.rest(&[(A, buy(4, 10, 97)), (A, iceberg(buy(5, 10, 96), 2))]);
+    let mut harness = Harness::<M>::new();
+    harness.rest(&[(A, buy(1, 10, 100)), (A, buy(2, 10, 99)), (A, gtd(buy(3, 10, 98), 5_000))]);
+    harness.rest(&[(A, buy(4, 10, 97)), (A, iceberg(buy(5, 10, 96), 2))]);
     // One order fills and another partly fills; then each of the rest ends in a different way.
-    desk.enter(B, sell(1, 13, 99));
-    assert_eq!(ask(&mut desk, A, status(1, Side::Buy)), "1 Filled 10/10 left 0");
-    assert_eq!(ask(&mut desk, A, by_id(1 << 32, Side::Buy)), "1 Filled 10/10 left 0");
-    assert_eq!(ask(&mut desk, B, status(1, Side::Sell)), "1 Filled 13/13 left 0");
-    desk.cancel(A, cancel_of(8, 2, Side::Buy));
-    assert_eq!(ask(&mut desk, A, status(2, Side::Buy)), "2 Canceled 3/10 left 0");
-    desk.now = 5_000;
-    desk.run(Command::tick());
-    assert_eq!(ask(&mut desk, A, status(4, Side::Buy)), "4 New 0/10 left 10".to_owned());
-    assert_eq!(ask(&mut desk, A, status(3, Side::Buy)), "3 Expired 0/10 left 0");
+    harness.enter(B, sell(1, 13, 99));
+    assert_eq!(ask(&mut harness, A, status(1, Side::Buy)), "1 Filled 10/10 left 0");
+    assert_eq!(ask(&mut harness, A, by_id(1 << 32, Side::Buy)), "1 Filled 10/10 left 0");
+    assert_eq!(ask(&mut harness, B, status(1, Side::Sell)), "1 Filled 13/13 left 0");
+    harness.cancel(A, cancel_of(8, 2, Side::Buy));
+    assert_eq!(ask(&mut harness, A, status(2, Side::Buy)), "2 Canceled 3/10 left 0");
+    harness.now = 5_000;
+    harness.run(Command::tick());
+    assert_eq!(ask(&mut harness, A, status(4, Side::Buy)), "4 New 0/10 left 10".to_owned());
+    assert_eq!(ask(&mut harness, A, status(3, Side::Buy)), "3 Expired 0/10 left 0");
     let all = MassAction {
         cl_ord_id: ClOrdId(9),
         symbol: SymbolId(0),
@@ -74,46 +74,49 @@ fn an_ended_order_reports_its_final_status<M: Subject>() {
         side: 0,
         reserved: [0; 5],
     };
-    desk.run(Command::mass_action(SessionSlot(A), SeqNo(1), &all));
-    assert_eq!(ask(&mut desk, A, status(5, Side::Buy)), "5 Canceled 0/10 left 0");
+    harness.run(Command::mass_action(SessionSlot(A), SeqNo(1), &all));
+    assert_eq!(ask(&mut harness, A, status(5, Side::Buy)), "5 Canceled 0/10 left 0");
     // An order that never rested.
-    desk.enter(A, ioc(buy(6, 10, 50)));
-    assert_eq!(ask(&mut desk, A, status(6, Side::Buy)), "6 Canceled 0/10 left 0");
+    harness.enter(A, ioc(buy(6, 10, 50)));
+    assert_eq!(ask(&mut harness, A, status(6, Side::Buy)), "6 Canceled 0/10 left 0");
 }
 
 fn an_order_that_never_existed_is_unknown<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.enter(A, ioc(buy(1, 5, 100)));
+    let mut harness = Harness::<M>::new();
+    harness.enter(A, ioc(buy(1, 5, 100)));
     let never = "Rejected 0/0 left 0";
-    assert_eq!(ask(&mut desk, B, status(1, Side::Buy)), format!("1 {never}"), "another's");
-    assert_eq!(ask(&mut desk, A, status(1, Side::Sell)), format!("1 {never}"), "another side");
-    assert_eq!(ask(&mut desk, A, status(2, Side::Buy)), format!("2 {never}"));
-    assert_eq!(ask(&mut desk, A, by_id(7 << 32, Side::Buy)), format!("99 {never}"));
+    assert_eq!(ask(&mut harness, B, status(1, Side::Buy)), format!("1 {never}"), "another's");
+    assert_eq!(ask(&mut harness, A, status(1, Side::Sell)), format!("1 {never}"), "another side");
+    assert_eq!(ask(&mut harness, A, status(2, Side::Buy)), format!("2 {never}"));
+    assert_eq!(ask(&mut harness, A, by_id(7 << 32, Side::Buy)), format!("99 {never}"));
 }
 
 fn a_replaced_cl_ord_id_still_finds_the_order<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.rest(&[(A, buy(1, 10, 100)), (B, buy(1, 1, 90))]);
+    let mut harness = Harness::<M>::new();
+    harness.rest(&[(A, buy(1, 10, 100)), (B, buy(1, 1, 90))]);
     // Two replaces change the ClOrdID: the first requeues the order, the second does not.
-    desk.replace(A, replace_of(2, 1, 10, 101));
-    desk.replace(A, replace_of(3, 2, 8, 101));
+    harness.replace(A, replace_of(2, 1, 10, 101));
+    harness.replace(A, replace_of(3, 2, 8, 101));
     for name in [1, 2, 3] {
-        assert_eq!(ask(&mut desk, A, status(name, Side::Buy)), format!("{name} New 0/8 left 8"));
+        assert_eq!(ask(&mut harness, A, status(name, Side::Buy)), format!("{name} New 0/8 left 8"));
     }
-    assert_eq!(desk.cancel(A, cancel_of(9, 1, Side::Buy)), ["A refused 9 UnknownOrder"]);
-    desk.enter(B, sell(2, 8, 101));
+    assert_eq!(harness.cancel(A, cancel_of(9, 1, Side::Buy)), ["A refused 9 UnknownOrder"]);
+    harness.enter(B, sell(2, 8, 101));
     for name in [1, 2, 3] {
-        assert_eq!(ask(&mut desk, A, status(name, Side::Buy)), format!("{name} Filled 8/8 left 0"));
+        assert_eq!(
+            ask(&mut harness, A, status(name, Side::Buy)),
+            format!("{name} Filled 8/8 left 0")
+        );
     }
     // A reused ClOrdID refers to the newest order that has it.
-    desk.rest(&[(A, buy(1, 4, 80))]);
-    assert_eq!(ask(&mut desk, A, status(1, Side::Buy)), "1 New 0/4 left 4");
+    harness.rest(&[(A, buy(1, 4, 80))]);
+    assert_eq!(ask(&mut harness, A, status(1, Side::Buy)), "1 New 0/4 left 4");
 }
 
 fn requests_for_an_ended_order_are_too_late<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.rest(&[(A, buy(1, 5, 100))]);
-    desk.enter(B, sell(1, 5, 100));
+    let mut harness = Harness::<M>::new();
+    harness.rest(&[(A, buy(1, 5, 100))]);
+    harness.enter(B, sell(1, 5, 100));
     let refused = |report: &Report| match report.parse().unwrap() {
         ReportBody::CancelReject(r) => (r.reason, r.ord_status, r.order_id),
         other => panic!("{other:?}"),
@@ -126,53 +129,60 @@ fn requests_for_an_ended_order_are_too_late<M: Subject>() {
         Command::replace(slot, seq, &replace_of(9, 1, 5, 101)),
     ];
     for command in commands {
-        assert_eq!(refused(&desk.reports(command)[0]), expected);
+        assert_eq!(refused(&harness.reports(command)[0]), expected);
     }
-    under(&mut desk, RulesVersion::FIRST);
+    under(&mut harness, RulesVersion::FIRST);
     for command in commands {
         let unknown = (CancelRejectReason::UnknownOrder, OrdStatus::Rejected, OrderId(0));
-        assert_eq!(refused(&desk.reports(command)[0]), unknown, "as logs of before were answered");
+        assert_eq!(
+            refused(&harness.reports(command)[0]),
+            unknown,
+            "as logs of before were answered"
+        );
     }
-    let then = ask_under(&mut desk, A, status(1, Side::Buy), RulesVersion::FIRST);
+    let then = ask_under(&mut harness, A, status(1, Side::Buy), RulesVersion::FIRST);
     assert_eq!(then, "1 Rejected 0/0 left 0", "as logs of before were answered");
 }
 
 fn a_query_beyond_the_history_gets_a_business_reject<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.is_restored = false;
+    let mut harness = Harness::<M>::new();
+    harness.is_restored = false;
     let most = gavel_book::ENDED_MAX as u64;
     for name in 1..=most {
-        desk.enter(A, ioc(buy(name, 5, 100)));
+        harness.enter(A, ioc(buy(name, 5, 100)));
     }
-    assert_eq!(ask(&mut desk, A, status(1, Side::Buy)), "1 Canceled 0/5 left 0");
-    assert_eq!(ask(&mut desk, A, status(9_999, Side::Buy)), "9999 Rejected 0/0 left 0");
-    desk.enter(A, ioc(buy(most + 1, 5, 100)));
-    desk.restore();
-    assert_eq!(ask(&mut desk, A, status(1, Side::Buy)), "Other 1 tag 11");
-    assert_eq!(ask(&mut desk, A, by_id(1 << 32, Side::Buy)), "Other 99 tag 37");
-    assert_eq!(ask(&mut desk, A, status(2, Side::Buy)), "2 Canceled 0/5 left 0");
-    assert_eq!(desk.cancel(A, cancel_of(9, 1, Side::Buy)), ["A refused 9 TooLateToCancel"]);
-    assert_eq!(ask(&mut desk, B, status(1, Side::Buy)), "1 Rejected 0/0 left 0", "each its own");
+    assert_eq!(ask(&mut harness, A, status(1, Side::Buy)), "1 Canceled 0/5 left 0");
+    assert_eq!(ask(&mut harness, A, status(9_999, Side::Buy)), "9999 Rejected 0/0 left 0");
+    harness.enter(A, ioc(buy(most + 1, 5, 100)));
+    harness.restore();
+    assert_eq!(ask(&mut harness, A, status(1, Side::Buy)), "Other 1 tag 11");
+    assert_eq!(ask(&mut harness, A, by_id(1 << 32, Side::Buy)), "Other 99 tag 37");
+    assert_eq!(ask(&mut harness, A, status(2, Side::Buy)), "2 Canceled 0/5 left 0");
+    assert_eq!(harness.cancel(A, cancel_of(9, 1, Side::Buy)), ["A refused 9 TooLateToCancel"]);
+    assert_eq!(ask(&mut harness, B, status(1, Side::Buy)), "1 Rejected 0/0 left 0", "each its own");
     // The next session in this slot starts with an empty history.
-    desk.machine.begin_session(SessionSlot(A));
-    assert_eq!(ask(&mut desk, A, status(most, Side::Buy)), format!("{most} Rejected 0/0 left 0"));
+    harness.machine.begin_session(SessionSlot(A));
+    assert_eq!(
+        ask(&mut harness, A, status(most, Side::Buy)),
+        format!("{most} Rejected 0/0 left 0")
+    );
 }
 
 /// Old rules keep no history, so that a full replay agrees with a start from an old snapshot.
 fn the_first_rules_version_keeps_no_history<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    under(&mut desk, RulesVersion::FIRST);
-    desk.enter(A, ioc(buy(1, 5, 100)));
+    let mut harness = Harness::<M>::new();
+    under(&mut harness, RulesVersion::FIRST);
+    harness.enter(A, ioc(buy(1, 5, 100)));
     let mut past = Held::default();
-    desk.machine.show_past(&mut past);
+    harness.machine.show_past(&mut past);
     assert!(past.0.is_empty(), "nor is there one in the digest of all state");
     for session in [A, B] {
-        assert_eq!(ask(&mut desk, session, status(1, Side::Buy)), "Other 1 tag 11");
+        assert_eq!(ask(&mut harness, session, status(1, Side::Buy)), "Other 1 tag 11");
     }
-    desk.machine.begin_session(SessionSlot(B));
-    assert_eq!(ask(&mut desk, B, status(1, Side::Buy)), "1 Rejected 0/0 left 0");
-    desk.enter(A, ioc(buy(2, 5, 100)));
-    assert_eq!(ask(&mut desk, A, status(2, Side::Buy)), "2 Canceled 0/5 left 0");
+    harness.machine.begin_session(SessionSlot(B));
+    assert_eq!(ask(&mut harness, B, status(1, Side::Buy)), "1 Rejected 0/0 left 0");
+    harness.enter(A, ioc(buy(2, 5, 100)));
+    assert_eq!(ask(&mut harness, A, status(2, Side::Buy)), "2 Canceled 0/5 left 0");
 }
 
 examples!(

@@ -21,12 +21,12 @@ fn table(unit: i64, rows: &[(i64, i64)]) -> TickTable {
 }
 
 /// The price, in cents, to which an order of `side` slides away from one at `cents`.
-fn slid<M: Subject>(desk: &mut Desk<M>, side: Side, cents: i64) -> i64 {
+fn slid<M: Subject>(harness: &mut Harness<M>, side: Side, cents: i64) -> i64 {
     let order = |side| NewOrder { side, ..buy(1, 1, cents * CENT) };
-    desk.rest(&[(A, order(side.opposite())), (B, sliding(order(side)))]);
-    let price = desk.machine.live().iter().find(|it| it.side == side).unwrap().price.0;
-    desk.cancel(A, cancel_of(2, 1, side.opposite()));
-    desk.cancel(B, cancel_of(2, 1, side));
+    harness.rest(&[(A, order(side.opposite())), (B, sliding(order(side)))]);
+    let price = harness.machine.live().iter().find(|it| it.side == side).unwrap().price.0;
+    harness.cancel(A, cancel_of(2, 1, side.opposite()));
+    harness.cancel(B, cancel_of(2, 1, side));
     assert_eq!(price % CENT, 0);
     price / CENT
 }
@@ -35,158 +35,162 @@ fn one_tick_of_rts_11_depends_on_the_direction<M: Subject>() {
     for (name, [below, at, above], refused) in
         [("rts11-6", [9_999, 10_000, 10_002], 10_001), ("rts11-1", [4_980, 5_000, 5_050], 5_020)]
     {
-        let mut desk = Desk::<M>::new();
-        desk.set(with_ticks(TickTable::built_in(name).unwrap(), false));
-        assert_eq!([Side::Buy, Side::Sell].map(|it| slid(&mut desk, it, at)), [below, above]);
+        let mut harness = Harness::<M>::new();
+        harness.set(with_ticks(TickTable::built_in(name).unwrap(), false));
+        assert_eq!([Side::Buy, Side::Sell].map(|it| slid(&mut harness, it, at)), [below, above]);
         assert_eq!(
-            desk.enter(A, buy(1, 1, refused * CENT)),
+            harness.enter(A, buy(1, 1, refused * CENT)),
             ["A rejected 1 InvalidPriceIncrement"]
         );
     }
 }
 
 fn in_hong_kong_24_ticks_above_19_90_is_20_28<M: Subject>() {
-    let mut desk = Desk::<M>::new();
+    let mut harness = Harness::<M>::new();
     let rows = [(0, 1), (250, 5), (500, 10), (20_000, 20), (50_000, 50), (100_000, 100)];
-    desk.set(with_ticks(table(CENT / 10, &rows), false));
-    assert_eq!((0..24).fold(1_990, |at, _| slid(&mut desk, Side::Sell, at)), 2_028);
+    harness.set(with_ticks(table(CENT / 10, &rows), false));
+    assert_eq!((0..24).fold(1_990, |at, _| slid(&mut harness, Side::Sell, at)), 2_028);
 }
 
 fn new_ticks_cancel_only_misfits_and_only_with_consent<M: Subject>() {
-    let (mut desk, ticks) = (Desk::<M>::new(), table(1, &[(0, 2), (100, 5)]));
-    desk.rest(&[(A, stop(buy(1, 1, 0), 111)), (A, buy(2, 1, 102)), (B, buy(1, 1, 98))]);
-    desk.rest(&[(A, buy(3, 1, 98)), (A, sell(4, 1, 105))]);
-    assert_eq!(desk.amend(with_ticks(ticks, false)), ["OrdersLive"]);
-    assert_eq!(desk.amend(with_ticks(ticks, true)), ["A canceled 2 Killed", "A canceled 1 Killed"]);
-    assert_eq!(desk.live(), ["B1 buy 1+0@98", "A3 buy 1+0@98", "A4 sell 1+0@105"]);
+    let (mut harness, ticks) = (Harness::<M>::new(), table(1, &[(0, 2), (100, 5)]));
+    harness.rest(&[(A, stop(buy(1, 1, 0), 111)), (A, buy(2, 1, 102)), (B, buy(1, 1, 98))]);
+    harness.rest(&[(A, buy(3, 1, 98)), (A, sell(4, 1, 105))]);
+    assert_eq!(harness.amend(with_ticks(ticks, false)), ["OrdersLive"]);
+    assert_eq!(
+        harness.amend(with_ticks(ticks, true)),
+        ["A canceled 2 Killed", "A canceled 1 Killed"]
+    );
+    assert_eq!(harness.live(), ["B1 buy 1+0@98", "A3 buy 1+0@98", "A4 sell 1+0@105"]);
 }
 
 fn a_sift_cancels_misfits_and_keeps_the_ticks<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.rest(&[(A, buy(1, 1, 101)), (A, buy(2, 1, 100))]);
-    let sift = Amendment::Sift(DefineSymbol { tick: Price(5), ..definition() }, Product::default());
-    assert_eq!(desk.amend(sift), ["A canceled 1 Killed"]);
-    desk.rest(&[(A, buy(1, 1, 101))]);
+    let mut harness = Harness::<M>::new();
+    harness.rest(&[(A, buy(1, 1, 101)), (A, buy(2, 1, 100))]);
+    let pre_cancel =
+        Amendment::PreCancel(DefineSymbol { tick: Price(5), ..definition() }, Product::default());
+    assert_eq!(harness.amend(pre_cancel), ["A canceled 1 Killed"]);
+    harness.rest(&[(A, buy(1, 1, 101))]);
 }
 
 fn finer_ticks_need_free_pages<M: Subject>() {
-    let mut desk = Desk::<M>::of(BookPlan { pages_max: 4, ..plan() });
-    desk.set(with_ticks(table(1, &[(0, 100)]), false));
-    desk.rest(&[1, 2, 3, 4].map(|nth| (A, buy(nth, 1, 100 * nth as i64))));
-    assert_eq!(desk.amend(with_ticks(table(1, &[(0, 1)]), true)), ["NoRoom"]);
-    desk.cancel(A, cancel_of(5, 4, Side::Buy));
-    desk.set(with_ticks(table(1, &[(0, 1)]), true));
+    let mut harness = Harness::<M>::of(BookPlan { pages_max: 4, ..plan() });
+    harness.set(with_ticks(table(1, &[(0, 100)]), false));
+    harness.rest(&[1, 2, 3, 4].map(|nth| (A, buy(nth, 1, 100 * nth as i64))));
+    assert_eq!(harness.amend(with_ticks(table(1, &[(0, 1)]), true)), ["NoRoom"]);
+    harness.cancel(A, cancel_of(5, 4, Side::Buy));
+    harness.set(with_ticks(table(1, &[(0, 1)]), true));
 }
 
 fn an_order_for_the_close_keeps_its_page_under_finer_ticks<M: Subject>() {
     for waiting in [buy(9, 1, 100), sell(9, 1, 500)] {
-        let mut desk = Desk::<M>::of(BookPlan { pages_max: 5, ..plan() });
-        desk.set(with_ticks(table(1, &[(0, 100)]), false));
-        desk.rest(&[(B, inst(day(waiting), exec_inst::AT_CLOSE))]);
-        desk.rest(&[1, 2, 3, 4].map(|nth| (A, buy(nth, 1, 100 * nth as i64))));
-        assert_eq!(desk.amend(with_ticks(table(1, &[(0, 1)]), true)), ["NoRoom"]);
-        desk.cancel(A, cancel_of(5, 4, Side::Buy));
-        desk.set(with_ticks(table(1, &[(0, 1)]), true));
+        let mut harness = Harness::<M>::of(BookPlan { pages_max: 5, ..plan() });
+        harness.set(with_ticks(table(1, &[(0, 100)]), false));
+        harness.rest(&[(B, inst(day(waiting), exec_inst::AT_CLOSE))]);
+        harness.rest(&[1, 2, 3, 4].map(|nth| (A, buy(nth, 1, 100 * nth as i64))));
+        assert_eq!(harness.amend(with_ticks(table(1, &[(0, 1)]), true)), ["NoRoom"]);
+        harness.cancel(A, cancel_of(5, 4, Side::Buy));
+        harness.set(with_ticks(table(1, &[(0, 1)]), true));
     }
 }
 
 fn values_include_the_multiplier<M: Subject>() {
-    let mut desk = Desk::<M>::new();
+    let mut harness = Harness::<M>::new();
     let (multiplier, qty_min) = (2_500_000_000, Qty(2));
-    desk.set(with_contract(Contract { multiplier, qty_min, value_min: 500, ..<_>::default() }));
-    desk.risk(SetRisk { notional_max: 1_000, ..limits_of(RiskScope::Session, A) });
-    assert_eq!(desk.enter(A, buy(1, 1, 300)), ["A rejected 1 IncorrectQuantity"]);
-    assert_eq!(desk.enter(A, buy(1, 2, 99)), ["A rejected 1 IncorrectQuantity"]);
-    assert_eq!(desk.enter(A, buy(1, 2, 201)), ["A rejected 1 RiskNotional"]);
-    desk.rest(&[(A, buy(1, 2, 100)), (A, buy(2, 2, 200))]);
-    assert_eq!(desk.replace(A, replace_of(3, 1, 2, 99)), ["A refused 3 IncorrectQuantity"]);
+    harness.set(with_contract(Contract { multiplier, qty_min, value_min: 500, ..<_>::default() }));
+    harness.risk(SetRisk { notional_max: 1_000, ..limits_of(RiskScope::Session, A) });
+    assert_eq!(harness.enter(A, buy(1, 1, 300)), ["A rejected 1 IncorrectQuantity"]);
+    assert_eq!(harness.enter(A, buy(1, 2, 99)), ["A rejected 1 IncorrectQuantity"]);
+    assert_eq!(harness.enter(A, buy(1, 2, 201)), ["A rejected 1 RiskNotional"]);
+    harness.rest(&[(A, buy(1, 2, 100)), (A, buy(2, 2, 200))]);
+    assert_eq!(harness.replace(A, replace_of(3, 1, 2, 99)), ["A refused 3 IncorrectQuantity"]);
 }
 
 fn an_expiry_ends_every_order_without_an_uncross<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.phase(TradingPhase::ClosingAuction, None);
-    desk.rest(&[(B, sell(1, 1, 100)), (A, buy(1, 1, 100))]);
+    let mut harness = Harness::<M>::new();
+    harness.phase(TradingPhase::ClosingAuction, None);
+    harness.rest(&[(B, sell(1, 1, 100)), (A, buy(1, 1, 100))]);
     assert_eq!(
-        desk.amend(Amendment::Expire(SymbolId(1))),
+        harness.amend(Amendment::Expire(SymbolId(1))),
         ["A canceled 1 Expired", "B canceled 1 Expired"]
     );
 }
 
 /// A desk whose symbol 1 is signed, and protects market orders by 10.
-fn signed<M: Subject>(plan: BookPlan) -> Desk<M> {
-    let mut desk = Desk::of(plan);
+fn signed<M: Subject>(plan: BookPlan) -> Harness<M> {
+    let mut harness = Harness::of(plan);
     let definition =
         DefineSymbol { price_min: Price(-5_000), protection: Price(10), ..definition() };
-    assert_eq!(desk.define(definition), ["J steered ValueIncorrect 0"]);
-    desk.set(Amendment::Specify { definition, product: Product::default(), cancels: false });
-    desk
+    assert_eq!(harness.define(definition), ["J steered ValueIncorrect 0"]);
+    harness.set(Amendment::Specify { definition, product: Product::default(), cancels: false });
+    harness
 }
 
 fn a_protected_market_sale_passes_zero_in_the_order_of_prices<M: Subject>() {
-    let mut desk = signed::<M>(plan());
-    desk.rest(&[-2, -6, -1, 5, 0, -5].map(|price| (A, buy((price + 10) as u64, 1, price))));
-    assert_eq!(desk.depth(), [5, 0, -1, -2, -5, -6].map(|price| (price, 1)));
-    desk.enter(B, market(sell(1, 6, 0)));
-    assert_eq!(desk.depth(), [(-6, 1)]);
+    let mut harness = signed::<M>(plan());
+    harness.rest(&[-2, -6, -1, 5, 0, -5].map(|price| (A, buy((price + 10) as u64, 1, price))));
+    assert_eq!(harness.depth(), [5, 0, -1, -2, -5, -6].map(|price| (price, 1)));
+    harness.enter(B, market(sell(1, 6, 0)));
+    assert_eq!(harness.depth(), [(-6, 1)]);
 }
 
 fn a_band_and_a_stop_can_be_at_zero<M: Subject>() {
-    let mut desk = signed::<M>(plan());
+    let mut harness = signed::<M>(plan());
     for (low, high) in [(-5, 0), (0, 5)] {
-        desk.bands(bands_of(Price(low).explicit().0, Some(high), 0, BandAction::Reject));
-        let lines = [low - 1, low, high, high + 1].map(|it| desk.enter(A, ioc(buy(1, 1, it))));
+        harness.bands(bands_of(Price(low).explicit().0, Some(high), 0, BandAction::Reject));
+        let lines = [low - 1, low, high, high + 1].map(|it| harness.enter(A, ioc(buy(1, 1, it))));
         assert_eq!(
             lines.map(|it| it == ["A rejected 1 PriceExceedsBand"]),
             [true, false, false, true]
         );
     }
-    desk.rest(&[(A, stop_limit(buy(1, 1, 4), 3))]);
-    desk.replace(A, ReplaceOrder { stop_px: Price(0).explicit(), ..replace_of(2, 1, 1, 4) });
-    assert_eq!(desk.live(), ["A2 buy 1@4 stop 0"]);
+    harness.rest(&[(A, stop_limit(buy(1, 1, 4), 3))]);
+    harness.replace(A, ReplaceOrder { stop_px: Price(0).explicit(), ..replace_of(2, 1, 1, 4) });
+    assert_eq!(harness.live(), ["A2 buy 1@4 stop 0"]);
 }
 
 fn a_value_is_absolute<M: Subject>() {
-    let mut desk = signed::<M>(plan());
-    desk.risk(SetRisk { notional_max: 3_763_000, ..limits_of(RiskScope::Session, A) });
-    assert_eq!(desk.enter(A, buy(1, 1_000, -3_764)), ["A rejected 1 RiskNotional"]);
-    desk.risk(SetRisk { notional_max: 1, ..limits_of(RiskScope::Session, B) });
-    desk.rest(&[(A, buy(1, 1_000, -3_763)), (B, buy(1, 1_000, 0))]);
+    let mut harness = signed::<M>(plan());
+    harness.risk(SetRisk { notional_max: 3_763_000, ..limits_of(RiskScope::Session, A) });
+    assert_eq!(harness.enter(A, buy(1, 1_000, -3_764)), ["A rejected 1 RiskNotional"]);
+    harness.risk(SetRisk { notional_max: 1, ..limits_of(RiskScope::Session, B) });
+    harness.rest(&[(A, buy(1, 1_000, -3_763)), (B, buy(1, 1_000, 0))]);
 }
 
 fn a_budget_is_compared_with_the_signed_sum<M: Subject>() {
-    let mut desk = signed::<M>(plan());
-    desk.rest(&[(A, sell(1, 10, -2)), (A, sell(2, 10, 3))]);
+    let mut harness = signed::<M>(plan());
+    harness.rest(&[(A, sell(1, 10, -2)), (A, sell(2, 10, 3))]);
     let spending = |budget| NewOrder { budget, ..fok(market(buy(1, 20, 0))) };
-    assert_eq!(desk.enter(B, spending(9)), ["B rejected 1 FillOrKill"]);
-    assert_eq!(desk.enter(B, spending(10))[3], "B trade 1 10@3 left 0 Y");
+    assert_eq!(harness.enter(B, spending(9)), ["B rejected 1 FillOrKill"]);
+    assert_eq!(harness.enter(B, spending(10))[3], "B trade 1 10@3 left 0 Y");
 }
 
 fn a_range_in_percent_holds_below_zero_and_is_at_least_a_tick<M: Subject>() {
     for (middle, distance) in [(-200, 20), (0, 1)] {
         for away in [-distance - 1, -distance, distance, distance + 1_i64] {
-            let mut desk = signed::<M>(plan());
+            let mut harness = signed::<M>(plan());
             let ranges = Ranges { dynamic_millionths: 100_000, ..Ranges::default() };
-            desk.set(Amendment::Bands(bands_of(0, None, 0, BandAction::Reject), ranges));
-            desk.phase(TradingPhase::Continuous, Some(middle));
-            desk.rest(&[(A, sell(1, 1, middle + away))]);
-            let lines = desk.enter(B, buy(1, 1, middle + away));
+            harness.set(Amendment::Bands(bands_of(0, None, 0, BandAction::Reject), ranges));
+            harness.phase(TradingPhase::Continuous, Some(middle));
+            harness.rest(&[(A, sell(1, 1, middle + away))]);
+            let lines = harness.enter(B, buy(1, 1, middle + away));
             assert_eq!(lines[1] == "B canceled 1 PriceBand", away.abs() > distance, "{lines:?}");
         }
     }
 }
 
 fn the_ticks_on_either_side_of_zero_are_in_different_pages<M: Subject>() {
-    let mut desk = signed::<M>(BookPlan { pages_max: 4, ..plan() });
-    desk.rest(&[(A, buy(1, 1, 1)), (A, buy(2, 1, 0)), (A, buy(3, 1, -1))]);
-    assert_eq!(desk.enter(A, buy(4, 1, 2)), ["A rejected 4 BookFull"]);
+    let mut harness = signed::<M>(BookPlan { pages_max: 4, ..plan() });
+    harness.rest(&[(A, buy(1, 1, 1)), (A, buy(2, 1, 0)), (A, buy(3, 1, -1))]);
+    assert_eq!(harness.enter(A, buy(4, 1, 2)), ["A rejected 4 BookFull"]);
 }
 
 fn a_limit_on_value_bounds_a_buy_that_meets_an_ask_far_below_zero<M: Subject>() {
     // A restore would take the buy off the fast path.
-    let mut desk = Desk { is_restored: false, ..signed::<M>(plan()) };
-    desk.risk(SetRisk { notional_max: 100, ..limits_of(RiskScope::Session, B) });
-    desk.rest(&[(A, sell(1, 1, -101)), (A, sell(2, 1, 5))]);
-    assert_eq!(desk.enter(B, buy(1, 1, 2)), ["B new 1 1@2", "B canceled 1 PriceBand"]);
+    let mut harness = Harness { is_restored: false, ..signed::<M>(plan()) };
+    harness.risk(SetRisk { notional_max: 100, ..limits_of(RiskScope::Session, B) });
+    harness.rest(&[(A, sell(1, 1, -101)), (A, sell(2, 1, 5))]);
+    assert_eq!(harness.enter(B, buy(1, 1, 2)), ["B new 1 1@2", "B canceled 1 PriceBand"]);
 }
 
 examples!(

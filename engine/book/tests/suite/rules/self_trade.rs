@@ -4,16 +4,16 @@ use super::*;
 use StpInstruction::{Allow, CancelAggressor, CancelBoth, CancelResting, Decrement, Default};
 
 /// A desk with two asks of 5@100: A's, then B's.
-fn desk_of_two<M: Subject>() -> Desk<M> {
-    let mut desk = Desk::<M>::new();
-    desk.rest(&[(A, sell(1, 5, 100)), (B, sell(1, 5, 100))]);
-    desk
+fn desk_of_two<M: Subject>() -> Harness<M> {
+    let mut harness = Harness::<M>::new();
+    harness.rest(&[(A, sell(1, 5, 100)), (B, sell(1, 5, 100))]);
+    harness
 }
 
 fn the_resting_order_is_cancelled<M: Subject>() {
-    let mut desk = desk_of_two::<M>();
+    let mut harness = desk_of_two::<M>();
     assert_eq!(
-        desk.enter(A, prevented(buy(2, 8, 100), CancelResting)),
+        harness.enter(A, prevented(buy(2, 8, 100), CancelResting)),
         [
             "A new 2 8@100",
             "A canceled 1 SelfTrade",
@@ -21,14 +21,14 @@ fn the_resting_order_is_cancelled<M: Subject>() {
             "B trade 1 5@100 left 0 N",
         ]
     );
-    assert_eq!(desk.live(), ["A2 buy 3+0@100"]);
+    assert_eq!(harness.live(), ["A2 buy 3+0@100"]);
 }
 
 fn the_aggressor_is_cancelled<M: Subject>() {
-    let mut desk = desk_of_two::<M>();
-    desk.rest(&[(B, sell(2, 1, 99))]);
+    let mut harness = desk_of_two::<M>();
+    harness.rest(&[(B, sell(2, 1, 99))]);
     assert_eq!(
-        desk.enter(A, prevented(buy(2, 8, 100), CancelAggressor)),
+        harness.enter(A, prevented(buy(2, 8, 100), CancelAggressor)),
         [
             "A new 2 8@100",
             "A trade 2 1@99 left 7 Y",
@@ -36,22 +36,22 @@ fn the_aggressor_is_cancelled<M: Subject>() {
             "A canceled 2 SelfTrade",
         ]
     );
-    assert_eq!(desk.live(), ["A1 sell 5+0@100", "B1 sell 5+0@100"]);
+    assert_eq!(harness.live(), ["A1 sell 5+0@100", "B1 sell 5+0@100"]);
 }
 
 fn both_are_cancelled<M: Subject>() {
-    let mut desk = desk_of_two::<M>();
+    let mut harness = desk_of_two::<M>();
     assert_eq!(
-        desk.enter(A, prevented(buy(2, 8, 100), CancelBoth)),
+        harness.enter(A, prevented(buy(2, 8, 100), CancelBoth)),
         ["A new 2 8@100", "A canceled 1 SelfTrade", "A canceled 2 SelfTrade",]
     );
-    assert_eq!(desk.live(), ["B1 sell 5+0@100"]);
+    assert_eq!(harness.live(), ["B1 sell 5+0@100"]);
 }
 
 fn both_are_made_smaller<M: Subject>() {
-    let mut desk = desk_of_two::<M>();
+    let mut harness = desk_of_two::<M>();
     assert_eq!(
-        desk.enter(A, prevented(buy(2, 8, 100), Decrement)),
+        harness.enter(A, prevented(buy(2, 8, 100), Decrement)),
         [
             "A new 2 8@100",
             "A canceled 1 SelfTrade",
@@ -60,24 +60,24 @@ fn both_are_made_smaller<M: Subject>() {
             "B trade 1 3@100 left 2 N",
         ]
     );
-    let mut desk = desk_of_two::<M>();
+    let mut harness = desk_of_two::<M>();
     assert_eq!(
-        desk.enter(A, prevented(buy(2, 2, 100), Decrement)),
+        harness.enter(A, prevented(buy(2, 2, 100), Decrement)),
         ["A new 2 2@100", "A restated 1 3@100 left 3", "A canceled 2 SelfTrade",]
     );
-    let mut desk = desk_of_two::<M>();
+    let mut harness = desk_of_two::<M>();
     assert_eq!(
-        desk.enter(A, prevented(buy(2, 5, 100), Decrement)),
+        harness.enter(A, prevented(buy(2, 5, 100), Decrement)),
         ["A new 2 5@100", "A canceled 1 SelfTrade", "A canceled 2 SelfTrade",]
     );
-    assert_eq!(desk.live(), ["B1 sell 5+0@100"]);
+    assert_eq!(harness.live(), ["B1 sell 5+0@100"]);
 }
 
 fn decrement_reduces_the_displayed_quantity_of_an_iceberg<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.rest(&[(A, iceberg(sell(1, 10, 100), 4)), (B, sell(1, 1, 100))]);
+    let mut harness = Harness::<M>::new();
+    harness.rest(&[(A, iceberg(sell(1, 10, 100), 4)), (B, sell(1, 1, 100))]);
     assert_eq!(
-        desk.enter(A, prevented(buy(2, 6, 100), Decrement)),
+        harness.enter(A, prevented(buy(2, 6, 100), Decrement)),
         [
             "A new 2 6@100",
             // The iceberg refills, behind B's order.
@@ -89,38 +89,38 @@ fn decrement_reduces_the_displayed_quantity_of_an_iceberg<M: Subject>() {
             "A canceled 2 SelfTrade",
         ]
     );
-    assert_eq!(desk.live(), ["A1 sell 3+2@100"]);
+    assert_eq!(harness.live(), ["A1 sell 3+2@100"]);
 }
 
 fn decrement_cancels_an_all_or_none_order<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.rest(&[(A, whole(sell(1, 5, 100)))]);
+    let mut harness = Harness::<M>::new();
+    harness.rest(&[(A, whole(sell(1, 5, 100)))]);
     assert_eq!(
-        desk.enter(A, prevented(buy(2, 8, 100), Decrement)),
+        harness.enter(A, prevented(buy(2, 8, 100), Decrement)),
         ["A new 2 8@100", "A canceled 1 SelfTrade", "A restated 2 3@100 left 3",]
     );
-    assert_eq!(desk.live(), ["A2 buy 3+0@100"]);
+    assert_eq!(harness.live(), ["A2 buy 3+0@100"]);
     // An all-or-none order larger than the aggressor is skipped, not cancelled.
-    desk.rest(&[(A, whole(buy(3, 9, 101)))]);
+    harness.rest(&[(A, whole(buy(3, 9, 101)))]);
     let order = prevented(ioc(sell(4, 3, 100)), Decrement);
     assert_eq!(
-        desk.enter(A, order),
+        harness.enter(A, order),
         ["A new 4 3@100", "A canceled 2 SelfTrade", "A canceled 4 SelfTrade",]
     );
 }
 
 fn allow_permits_a_self_trade<M: Subject>() {
-    let mut desk = desk_of_two::<M>();
+    let mut harness = desk_of_two::<M>();
     assert_eq!(
-        desk.enter(A, prevented(buy(2, 5, 100), Allow)),
+        harness.enter(A, prevented(buy(2, 5, 100), Allow)),
         ["A new 2 5@100", "A trade 2 5@100 left 0 Y", "A trade 1 5@100 left 0 N",]
     );
 }
 
 fn default_is_what_the_symbol_says<M: Subject>() {
-    let mut desk = desk_of_two::<M>();
-    desk.define(DefineSymbol { stp: CancelAggressor, ..definition() });
-    let lines = desk.enter(A, prevented(buy(2, 5, 100), Default));
+    let mut harness = desk_of_two::<M>();
+    harness.define(DefineSymbol { stp: CancelAggressor, ..definition() });
+    let lines = harness.enter(A, prevented(buy(2, 5, 100), Default));
     assert_eq!(lines, ["A new 2 5@100", "A canceled 2 SelfTrade"]);
 }
 
@@ -144,20 +144,20 @@ fn an_owner_is_an_smpid_or_an_account_or_a_session<M: Subject>() {
         ((A, 7, 0), (A, 0, 7), false),
     ];
     for (resting, aggressor, is_one) in cases {
-        let mut desk = Desk::<M>::new();
-        desk.rest(&[(resting.0, of(sell(1, 5, 100), resting.1, resting.2))]);
-        let lines = desk.enter(aggressor.0, of(buy(2, 5, 100), aggressor.1, aggressor.2));
+        let mut harness = Harness::<M>::new();
+        harness.rest(&[(resting.0, of(sell(1, 5, 100), resting.1, resting.2))]);
+        let lines = harness.enter(aggressor.0, of(buy(2, 5, 100), aggressor.1, aggressor.2));
         assert_eq!(lines[1].contains("SelfTrade"), is_one, "{lines:?}");
     }
 }
 
 /// With Decrement, a Canceled report keeps the order's quantity; a Restated one shows it reduced.
 fn an_order_cancelled_by_decrement_keeps_its_quantity<M: Subject>() {
-    let mut desk = Desk::<M>::new();
-    desk.rest(&[(A, sell(1, 5, 100)), (A, sell(2, 5, 100))]);
-    desk.enter(B, ioc(buy(1, 2, 100)));
+    let mut harness = Harness::<M>::new();
+    harness.rest(&[(A, sell(1, 5, 100)), (A, sell(2, 5, 100))]);
+    harness.enter(B, ioc(buy(1, 2, 100)));
     let order = prevented(buy(3, 4, 100), Decrement);
-    let reports = desk.reports(Command::new_order(SessionSlot(A), SeqNo(1), &order));
+    let reports = harness.reports(Command::new_order(SessionSlot(A), SeqNo(1), &order));
     let shown: Vec<_> = reports[1..]
         .iter()
         .map(|report| match report.parse().unwrap() {
@@ -174,10 +174,10 @@ fn an_order_cancelled_by_decrement_keeps_its_quantity<M: Subject>() {
 /// With `iceberg_keeps_place`, an iceberg that refills after a decrement stays at the front.
 fn an_iceberg_that_is_made_smaller_may_keep_its_place<M: Subject>() {
     let conventions = Conventions { iceberg_keeps_place: true, ..Conventions::default() };
-    let mut desk = Desk::<M>::with(conventions);
-    desk.rest(&[(A, iceberg(sell(1, 10, 100), 4)), (B, sell(1, 1, 100))]);
+    let mut harness = Harness::<M>::with(conventions);
+    harness.rest(&[(A, iceberg(sell(1, 10, 100), 4)), (B, sell(1, 1, 100))]);
     assert_eq!(
-        desk.enter(A, prevented(buy(2, 6, 100), Decrement)),
+        harness.enter(A, prevented(buy(2, 6, 100), Decrement)),
         [
             "A new 2 6@100",
             "A restated 1 6@100 left 6",
@@ -186,7 +186,7 @@ fn an_iceberg_that_is_made_smaller_may_keep_its_place<M: Subject>() {
             "A canceled 2 SelfTrade",
         ]
     );
-    assert_eq!(desk.live(), ["A1 sell 2+2@100", "B1 sell 1+0@100"]);
+    assert_eq!(harness.live(), ["A1 sell 2+2@100", "B1 sell 1+0@100"]);
 }
 
 examples!(

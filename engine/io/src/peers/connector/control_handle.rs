@@ -2,7 +2,7 @@
 //!
 //! Terms: the *hot half* is the latency-critical side, which only uses connected sockets; a *tick*
 //! is the periodic check of datagrams and keys.
-//! Not here: findings and events (the node).
+//! Not here: health issues and events (the node).
 
 use super::super::key::ClusterKey;
 use super::super::refusal::Refusal;
@@ -129,8 +129,8 @@ pub(super) fn tick(shared: &Shared) {
     while !shared.is_over() {
         std::thread::park_timeout(TICK);
         // Queue at most one tick, so that ticks do not pile up while the hot half is stalled.
-        if !shared.is_tick_due.swap(true, Ordering::AcqRel) && shared.tell(News::Tick).is_err() {
-            shared.is_tick_due.store(false, Ordering::Release);
+        if !shared.is_timer_due.swap(true, Ordering::AcqRel) && shared.tell(News::Tick).is_err() {
+            shared.is_timer_due.store(false, Ordering::Release);
         }
     }
 }

@@ -112,9 +112,9 @@ fn an_interface_whose_answers_would_not_reach_the_client_is_refused_with_the_cur
         ("lo", "lo", CARD, "not an Ethernet interface"),
         ("eth0", "eth0", Driver { channels: Some(129), ..CARD }, "`ethtool -L eth0`"),
     ];
-    for (named, holder, card, cure) in cases {
+    for (named, holder, card, remedy) in cases {
         let refusal = plan(named, holder, card, true).unwrap_err();
-        assert!(refusal.contains(cure), "{named} for {holder}: {refusal}");
+        assert!(refusal.contains(remedy), "{named} for {holder}: {refusal}");
     }
 }
 
@@ -148,9 +148,9 @@ fn the_cure_of_a_drivers_refusal_follows_its_reason_or_else_the_cards_settings()
         (&jumbo, "Invalid argument", "`ip link set eth0 mtu 1500`"),
         (&merging, "Invalid argument", "`ethtool -K eth0 lro off`"),
     ];
-    for (plan, reason, cure) in cases {
+    for (plan, reason, remedy) in cases {
         let drawback = plan.drawback("eth0", reason).unwrap();
-        assert!(drawback.contains(cure), "{drawback}");
+        assert!(drawback.contains(remedy), "{drawback}");
     }
     let no_xdp = "Underlying driver does not support XDP in native mode";
     assert_eq!(jumbo.drawback("eth0", no_xdp), None, "a lower MTU would not help");

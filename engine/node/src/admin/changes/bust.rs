@@ -1,8 +1,9 @@
-//! Busts a trade: finds it in the store, checks it, and logs its entry for the register.
+//! Busts a trade: finds it in the store, checks it, and logs its entry for the reference data.
 //!
-//! Invariants: the register lists each bust while its day takes busts, and the machine refuses to
-//! bust a listed trade again. A bust therefore needs no check of the register's revision.
-//! The entries of earlier days are removed with the next bust, or when the register is half full.
+//! Invariants: the reference data lists each bust while its day takes busts, and the machine
+//! refuses to bust a listed trade again. A bust therefore needs no check of the reference data's
+//! revision. The entries of earlier days are removed with the next bust, or when the reference data
+//! is half full.
 
 use super::bust_reference_prices::Centres;
 use crate::admin::service::Service;
@@ -27,13 +28,13 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.registrar.require_register()?;
-        self.registrar.catch_up(Consistency::Linearizable)?;
+        self.reference_handle.require_reference_data()?;
+        self.reference_handle.catch_up(Consistency::Linearizable)?;
         let trade = self.find_unbusted(TrdMatchId(id))?;
         let mut recent = lock(&self.busting);
         let now = self.clock.now().utc;
         let (draft, centres, stored, applied) =
-            self.registrar.ask_at_once(move |machine, stored| {
+            self.reference_handle.ask_at_once(move |machine, stored| {
                 let centres = machine
                     .has(Feature::Adjustments)
                     .then(|| Centres::of(machine.machine(), trade.symbol));
@@ -52,7 +53,9 @@ impl Service {
             summary +=
                 &centres.correct(&trade, (&mut self.trade_store(stored)?, &unseen), &mut draft);
         }
-        if self.start.settings.feed.is_some() && self.registrar.in_force().is_former(trade.symbol) {
+        if self.start.settings.feed.is_some()
+            && self.reference_handle.in_force().is_former(trade.symbol)
+        {
             summary += " The feed no longer knows its instrument: tell the subscribers yourself.";
         }
         if trade.has_money() {
@@ -61,17 +64,21 @@ impl Service {
         if dry_run {
             return Ok(Applied::new(true, summary));
         }
-        let receipt = self.registrar.commit(&draft, None, &caller.note(&summary))?;
+        let receipt = self.reference_handle.commit(&draft, None, &caller.note(&summary))?;
         receipt.outcome.map_err(refused)?;
         recent.push((trade.id, receipt.stamp.index));
         Ok(Applied { index: Some(receipt.stamp.index.0), ..Applied::new(true, summary) })
     }
 
     fn find_unbusted(&self, id: TrdMatchId) -> Result<Trade, Problem> {
-        let early = self.find_stored(id, self.registrar.ask_at_once(|_, stored| stored.cloned())?);
+        let early =
+            self.find_stored(id, self.reference_handle.ask_at_once(|_, stored| stored.cloned())?);
         // Try again after waiting for the shadow, which may not have stored the trade yet.
         early.or_else(|_| {
-            self.find_stored(id, self.registrar.ask_with_trades(|_, stored| stored.cloned())?)
+            self.find_stored(
+                id,
+                self.reference_handle.ask_with_trades(|_, stored| stored.cloned())?,
+            )
         })
     }
 
@@ -80,7 +87,7 @@ impl Service {
         if store.stored.busted_by(id).is_some() {
             return Err(busted_already(id));
         }
-        let cure = "`gavel status` shows whether this node is fetching it. Otherwise hand over \
+        let remedy = "`gavel status` shows whether this node is fetching it. Otherwise hand over \
                     to a node that has it: `gavel cluster transfer`. If the time for busts has \
                     ended, no node can bust it. Correct it in clearing then.";
         let found = store.stored.find(id, &mut store.files, &mut store.codec).map_err(|why| {
@@ -88,7 +95,10 @@ impl Service {
             if let Some(gap) = extents.find(|gap| gap.ids.contains(&id.0)) {
                 self.report_damage(&[Missing { gap, damage: Some(why.clone()) }]);
             }
-            Problem::conflict("trades_missing", format!("Trade {id} cannot be read: {why}. {cure}"))
+            Problem::conflict(
+                "trades_missing",
+                format!("Trade {id} cannot be read: {why}. {remedy}"),
+            )
         })?;
         if let Some(trade) = found {
             return Ok(trade);
@@ -99,18 +109,18 @@ impl Service {
         })?;
         let now = self.clock.now().utc;
         let day = gap.days[1];
-        if self.registrar.ask_at_once(move |it, _| BustDays::at(it, now).are_after(day))? {
+        if self.reference_handle.ask_at_once(move |it, _| BustDays::at(it, now).are_after(day))? {
             let detail =
                 format!("The trading day of trade {id} has ended. Correct it in clearing.");
             return Err(Problem::conflict("day_ended", detail));
         }
-        Err(lacks(&[Missing { gap, damage: None }], cure))
+        Err(lacks(&[Missing { gap, damage: None }], remedy))
     }
 }
 
 /// The change that busts a trade.
 fn draft(machine: &Sessioned<Book>, trade: &Trade, now: Nanos) -> Result<Draft, Problem> {
-    if machine.register().bust(trade.id).is_some() {
+    if machine.reference_data().bust(trade.id).is_some() {
         return Err(busted_already(trade.id));
     }
     let mut days = BustDays::at(machine, now);
@@ -149,7 +159,9 @@ fn refused(why: ChangeRefusal) -> Problem {
         ChangeRefusal::Moving(_) => {
             "Its instrument is moving to another cluster, or has left.".into()
         }
-        ChangeRefusal::RegisterFull => "The register has no room for more busts today.".into(),
+        ChangeRefusal::ReferenceDataFull => {
+            "The reference data has no room for more busts today.".into()
+        }
         ChangeRefusal::Refused { why: SteeringResult::NoRoom, .. } => {
             "The table of balances is full. Raise book.balances_max and restart.".into()
         }

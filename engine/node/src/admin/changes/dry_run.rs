@@ -20,10 +20,10 @@ impl Service {
     pub(super) fn orders_of(&self, scope: &Scope) -> Option<u64> {
         let (account, firm) = match scope {
             Scope::Member { target } => (Some(Account(target.get())), None),
-            Scope::Firm { target } => (None, self.registrar.firm_id(target).ok()),
+            Scope::Firm { target } => (None, self.reference_handle.firm_id(target).ok()),
             _ => return None,
         };
-        let counted = self.registrar.ask_within(PREVIEW_WAIT, move |machine, _| {
+        let counted = self.reference_handle.ask_within(PREVIEW_WAIT, move |machine, _| {
             let book = machine.machine();
             let is_own = |it: &Account| account == Some(*it) || firm == Some(book.firm_of(*it));
             book.accounts_of_orders().filter(is_own).count() as u64
@@ -47,10 +47,10 @@ impl Service {
         use TradingPhase::{Closed, Continuous, Halt};
         let (symbol, from) = (now.definition.symbol, now.phase.phase);
         let ends_call =
-            to == Closed || to == Halt && !self.registrar.has(Feature::SafePhaseChanges);
+            to == Closed || to == Halt && !self.reference_handle.has(Feature::SafePhaseChanges);
         let trades = to == Continuous && from != to || from.is_collecting() && ends_call;
         let ends_day = to == Closed || to == Halt && now.after_call == Some(Closed);
-        let counted = self.registrar.ask_within(PREVIEW_WAIT, move |machine, _| {
+        let counted = self.reference_handle.ask_within(PREVIEW_WAIT, move |machine, _| {
             let crossed = if trades { machine.machine().orders_in_uncross(symbol) } else { 0 };
             let ended = if ends_day { machine.machine().orders_of_day(symbol) } else { 0 };
             let called = if to == Halt { 0 } else { machine.machine().orders_of_call(symbol, to) };

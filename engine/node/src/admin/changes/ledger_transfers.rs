@@ -35,10 +35,11 @@ impl Service {
             };
             return Err(Problem::conflict("other_copy", detail));
         }
-        self.registrar.require_ledger()?;
+        self.reference_handle.require_ledger()?;
         let read = Vec::from_iter(asked.transfers.iter().map(|it| read(it, asked.reenter)));
         let valid = Vec::from_iter(read.iter().flatten().filter(|_| !dry_run));
-        let logged = (!valid.is_empty()).then(|| self.registrar.transfer(&valid)).transpose()?;
+        let logged =
+            (!valid.is_empty()).then(|| self.reference_handle.transfer(&valid)).transpose()?;
         let (index, outcomes) = logged.unzip();
         let mut outcomes = outcomes.into_iter().flatten();
         let unlogged =

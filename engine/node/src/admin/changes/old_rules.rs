@@ -1,6 +1,6 @@
-//! How the admin API logs changes under matching rules up to version 3, which have no register.
-//! A stop or a limit is one Operator record. A change of a symbol is a record of an operator's
-//! session, so that every build replays it.
+//! How the admin API logs changes under matching rules up to version 3, which have no reference
+//! data. A stop or a limit is one Operator record. A change of a symbol is a record of an
+//! operator's session, so that every build replays it.
 //!
 //! Invariants: the session has no connection, and its UUID is random, so no client has opened it.
 //! It is used again only while it is not about to expire or be evicted, because its slot could then
@@ -30,9 +30,9 @@ const MARGIN_NS: u64 = 2_000_000_000;
 impl Service {
     /// Refuses unless this node is the primary, and every member's build reads Operator records.
     pub(super) fn require_writable(&self) -> Result<(), Problem> {
-        self.registrar.require_primary()?;
-        if self.registrar.has_register() {
-            // Every build that has the register also reads Operator records.
+        self.reference_handle.require_primary()?;
+        if self.reference_handle.has_reference_data() {
+            // Every build that has the reference data also reads Operator records.
             return Ok(());
         }
         let sample = self.examiner.monitor().readers.replicator.last.counts;
@@ -51,12 +51,13 @@ impl Service {
         action: OperatorAction,
         limits: RiskLimits,
     ) -> Result<Receipt, Problem> {
-        let mut ring = lock(&self.registrar.commands);
+        let mut ring = lock(&self.reference_handle.commands);
         let (request_id, reserved) = (self.clock.now().utc.0, [0; 2]);
         let command = OperatorCommand { request_id, limits, target, scope, action, reserved };
-        let receipt = self.registrar.log(&mut ring, [Command::operator(&command)], |sample| {
-            sample.receipt.filter(|it| it.request_id == request_id).map(|it| (it.stamp, it))
-        })?;
+        let receipt =
+            self.reference_handle.log(&mut ring, [Command::operator(&command)], |sample| {
+                sample.receipt.filter(|it| it.request_id == request_id).map(|it| (it.stamp, it))
+            })?;
         match receipt.result {
             SteeringResult::Done => Ok(receipt),
             SteeringResult::NoRoom => Err(Problem::conflict(
@@ -81,7 +82,7 @@ impl Service {
         self.push(command(slot, seq))?;
         let is_applied = || {
             let (_, session) = self
-                .registrar
+                .reference_handle
                 .query(Query::Session(uuid), Consistency::Linearizable)
                 .ok()?
                 .session?;
@@ -96,7 +97,7 @@ impl Service {
         let slots = self.start.settings.plan.session.sessions_max as usize;
         let has_room = self.examiner.venue().ok()?.sessions.len() + FREE_SLOTS_MIN <= slots;
         let (slot, session) =
-            self.registrar.query(Query::Session(uuid), Consistency::Stale).ok()?.session?;
+            self.reference_handle.query(Query::Session(uuid), Consistency::Stale).ok()?.session?;
         let soon = Nanos(self.clock.now().utc.0 + MARGIN_NS);
         let is_protected = session.is_awaited && soon.since(session.away_since) < AWAITED_NS;
         let stays = (has_room || is_protected) && session.expire_at > soon;
@@ -116,8 +117,12 @@ impl Service {
             reserved: [0; 7],
         };
         self.push(Command::negotiate(SessionSlot::NONE, SeqNo(0), &body))?;
-        let committed =
-            || self.registrar.query(Query::Session(uuid), Consistency::Linearizable).ok()?.session;
+        let committed = || {
+            self.reference_handle
+                .query(Query::Session(uuid), Consistency::Linearizable)
+                .ok()?
+                .session
+        };
         let (slot, session) = wait(CHANGE_TIMEOUT, committed).ok_or_else(|| {
             let detail = "No session could be opened for the command: all slots are taken \
                           (sessions.sessions_max), the disk is full or the primary has changed.";
@@ -127,7 +132,7 @@ impl Service {
     }
 
     fn push(&self, command: Command) -> Result<(), Problem> {
-        let mut ring = lock(&self.registrar.commands);
+        let mut ring = lock(&self.reference_handle.commands);
         if !ring.has_room(1) {
             return Err(Problem::conflict("busy", "The log takes no records. See /healthz."));
         }

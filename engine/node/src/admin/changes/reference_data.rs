@@ -1,6 +1,6 @@
 //! Changes instruments, calendars, firms and keys. To *plan* a change is to work out its steps from
 //! a copy of the venue's state, normally the shadow's. A *stop*, or *quick stop*, is an emergency
-//! stop such as revoking a key; see [`VenueChange::is_quick_stop`].
+//! stop such as revoking a key; see [`VenueChange::is_quick_emergency`].
 //!
 //! Invariants: changes are planned one at a time, for the committed state; only a stop goes ahead
 //! while the shadow is behind. A change is planned again if something that it depends on has
@@ -19,9 +19,9 @@ use gavel_admin::access::Role;
 use gavel_api::model::{Applied, Consistency, Note, VenueChange};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
-use gavel_session::reference_data::{ChangeRefusal, Register};
+use gavel_session::reference_data::{ChangeRefusal, ReferenceData};
 use gavel_types::Feature;
-use gavel_venue::{InForce, Plan};
+use gavel_venue::{Plan, VenueState};
 use std::sync::{Arc, MutexGuard};
 
 /// Most times that one change is planned.
@@ -29,11 +29,11 @@ const ATTEMPTS_MAX: usize = 5;
 
 /// A change, the copy of the state that it was planned for, and the state after it.
 struct Planned<'a> {
-    venue: Arc<InForce>,
+    venue: Arc<VenueState>,
     plan: Plan,
-    after: InForce,
+    after: VenueState,
     /// For a stop planned without the shadow: the lock that makes such stops commit one at a time.
-    turn: Option<MutexGuard<'a, ()>>,
+    transition: Option<MutexGuard<'a, ()>>,
 }
 
 impl Service {
@@ -43,17 +43,17 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.registrar.require_register()?;
-        if self.registrar.in_force().settings.is_none() && !self.goes_ahead(change) {
-            self.registrar.keep(None)?;
+        self.reference_handle.require_reference_data()?;
+        if self.reference_handle.in_force().settings.is_none() && !self.goes_ahead(change) {
+            self.reference_handle.keep(None)?;
         }
         let (mut attempts, mut planning, mut cleared) = (1.., None, Some(0));
         loop {
             let attempt = attempts.next();
-            let Planned { venue, plan, mut after, turn } = if self.goes_ahead(change) {
+            let Planned { venue, plan, mut after, transition } = if self.goes_ahead(change) {
                 self.plan_unread(change)?
             } else {
-                planning.get_or_insert_with(|| lock(&self.registrar.planning));
+                planning.get_or_insert_with(|| lock(&self.reference_handle.planning));
                 self.plan_change(change)?
             };
             if plan.touches_risk {
@@ -62,16 +62,16 @@ impl Service {
             if plan.grants_admin {
                 caller.require(Role::Admin)?;
             }
-            if !change.is_quick_stop() {
+            if !change.is_quick_emergency() {
                 lock(&self.stops).check(&plan.draft, &after, caller.received())?;
             }
-            let (mut summary, is_read) = (summary(&plan, change, &venue), turn.is_none());
+            let (mut summary, is_read) = (summary(&plan, change, &venue), transition.is_none());
             if let Some(count @ 1..) = cleared {
                 summary += &format!(" Orders that were cancelled ahead of it: {count}.");
             }
             let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
             if !applied.changed || dry_run {
-                drop(turn);
+                drop(transition);
                 if is_read {
                     self.check_plan(&plan, &venue)?;
                 } else if let VenueChange::Instrument(word, _) = change {
@@ -79,7 +79,7 @@ impl Service {
                 }
                 return Ok(Applied { changes: Some(plan.changes), ..applied });
             }
-            if !plan.clearing.steps().is_empty() || !plan.sifts.is_empty() {
+            if !plan.cancel_first.steps().is_empty() || !plan.pre_cancels.is_empty() {
                 // Release the planning lock during the mass cancels, so that no stop waits for
                 // them. If a stop comes meanwhile, this change is planned again.
                 planning = None;
@@ -87,19 +87,19 @@ impl Service {
                 cleared = cleared.zip(more).map(|(earlier, more)| earlier + more);
             }
             let note = Note { changes: plan.changes.clone(), ..caller.note(summary) };
-            self.registrar.count_first(&plan.draft, venue.orders(), &note)?;
-            let receipt = self.registrar.commit(&plan.draft, Some(venue.revision), &note)?;
+            self.reference_handle.count_first(&plan.draft, venue.orders(), &note)?;
+            let receipt = self.reference_handle.commit(&plan.draft, Some(venue.revision), &note)?;
             match receipt.outcome {
                 Err(ChangeRefusal::Outdated) if attempt < Some(ATTEMPTS_MAX) => continue,
                 Err(why) => return Err(refusal(why, &venue)),
                 Ok(()) => {}
             }
             (after.revision, after.revised_at) = (receipt.revision, receipt.stamp.time);
-            self.registrar.take_in_force(Arc::new(after));
-            drop((turn, planning));
+            self.reference_handle.take_in_force(Arc::new(after));
+            drop((transition, planning));
             applied.index = Some(receipt.stamp.index.0);
             applied.cancelled =
-                self.registrar.finish(receipt).zip(cleared).map(|(own, more)| own + more);
+                self.reference_handle.finish(receipt).zip(cleared).map(|(own, more)| own + more);
             applied.summary.extend(applied.cancelled.is_none().then_some(UNFINISHED));
             self.follow(change, is_read);
             self.disconnect_fix(&plan.withdrawn_fix)?;
@@ -111,17 +111,18 @@ impl Service {
     /// timeout it is updated in the background. `is_read`: the change was planned with the shadow.
     fn follow(&self, change: &VenueChange, is_read: bool) {
         if is_read {
-            let _ = self.registrar.read_in_force(Consistency::Stale);
+            let _ = self.reference_handle.read_in_force(Consistency::Stale);
         }
         if is_read || matches!(change, VenueChange::Revoke(_)) {
-            let _ = self.registrar.keep(None);
+            let _ = self.reference_handle.keep(None);
         }
     }
 
     /// True if the change is a quick stop, and the shadow is too far behind to copy the committed
     /// state. Such a stop is planned without the shadow.
     fn goes_ahead(&self, change: &VenueChange) -> bool {
-        change.is_quick_stop() && self.registrar.ask_within(STOP_WAIT, |_, _| ()).is_err()
+        change.is_quick_emergency()
+            && self.reference_handle.ask_within(STOP_WAIT, |_, _| ()).is_err()
     }
 
     fn context(&self) -> gavel_venue::Context {
@@ -131,26 +132,26 @@ impl Service {
 
     /// Plans a change from a fresh copy of the committed state, for which it waits for the shadow.
     fn plan_change(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
-        let venue = self.registrar.read_register(Consistency::Linearizable)?;
+        let venue = self.reference_handle.read_reference_data(Consistency::Linearizable)?;
         require_founded(&venue)?;
         let (mut plan, after) = gavel_venue::plan_ahead(&venue, change, self.context())?;
         if plan.has_side_effects() {
-            plan = self.registrar.ask(|machine| plan.weigh(machine.machine()))??;
+            plan = self.reference_handle.ask(|machine| plan.weigh(machine.machine()))??;
         }
-        Ok(Planned { venue, plan, after, turn: None })
+        Ok(Planned { venue, plan, after, transition: None })
     }
 
-    /// Plans a quick stop without the shadow. The register, the matching rules and what the stop
-    /// overwrites are read from the executor, because another primary may have changed them.
+    /// Plans a quick stop without the shadow. The reference data, the matching rules and what the
+    /// stop overwrites are read from the executor, because another primary may have changed them.
     fn plan_unread(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
-        self.registrar.catch_up(Consistency::Linearizable)?;
-        let turn = Some(lock(&self.stopping));
-        let mut venue = InForce::clone(&self.registrar.in_force());
-        venue.take_entries(&self.executors_register()?);
-        venue.has_register = self.registrar.has_register();
-        venue.rules = self.registrar.rules();
+        self.reference_handle.catch_up(Consistency::Linearizable)?;
+        let transition = Some(lock(&self.stopping));
+        let mut venue = VenueState::clone(&self.reference_handle.in_force());
+        venue.take_entries(&self.executors_reference_data()?);
+        venue.has_reference_data = self.reference_handle.has_reference_data();
+        venue.rules = self.reference_handle.rules();
         require_founded(&venue)?;
-        let ask = |query| self.registrar.query(query, Consistency::Linearizable);
+        let ask = |query| self.reference_handle.query(query, Consistency::Linearizable);
         if let VenueChange::Instrument(word, _) = change {
             let symbol = venue.symbol(word)?;
             if let Some((settings, _)) = ask(Query::Symbol(symbol))?.symbol {
@@ -161,26 +162,26 @@ impl Service {
             let firm = venue.firm(name)?;
             venue.take_controls(firm, ask(Query::Firm(firm))?.firm.unwrap_or_default());
         }
-        let (plan, after) = gavel_venue::plan_stop(&venue, change, self.context())?;
-        Ok(Planned { venue: Arc::new(venue), plan, after, turn })
+        let (plan, after) = gavel_venue::plan_emergency(&venue, change, self.context())?;
+        Ok(Planned { venue: Arc::new(venue), plan, after, transition })
     }
 
-    /// Copies the register's entries from the executor. The caller must hold `self.stopping`.
-    fn executors_register(&self) -> Result<Register, Problem> {
-        let copy = Arc::clone(&lock(&self.registrar.queries).copy);
-        *lock(&copy) = Some(Register::for_copy());
-        let answer = self.registrar.query(Query::Register, Consistency::Linearizable);
-        let register = lock(&copy).take().expect("only the holder of `stopping` takes it");
-        answer.map(|_| register)
+    /// Copies the reference data's entries from the executor. The caller must hold `self.stopping`.
+    fn executors_reference_data(&self) -> Result<ReferenceData, Problem> {
+        let copy = Arc::clone(&lock(&self.reference_handle.queries).copy);
+        *lock(&copy) = Some(ReferenceData::for_copy());
+        let answer = self.reference_handle.query(Query::ReferenceData, Consistency::Linearizable);
+        let reference_data = lock(&copy).take().expect("only the holder of `stopping` takes it");
+        answer.map(|_| reference_data)
     }
 
     /// Fails if the shadow's machine would refuse the plan. Nothing is logged.
-    fn check_plan(&self, plan: &Plan, venue: &InForce) -> Result<(), Problem> {
+    fn check_plan(&self, plan: &Plan, venue: &VenueState) -> Result<(), Problem> {
         if plan.changes.is_empty() {
             return Ok(());
         }
         let steps = plan.draft.steps().to_vec();
-        self.registrar
+        self.reference_handle
             .ask(move |machine| machine.check_change(&steps))?
             .map_err(|why| refusal(why, venue))
     }
@@ -190,7 +191,7 @@ impl Service {
     fn clear_first(
         &self,
         plan: &Plan,
-        venue: &InForce,
+        venue: &VenueState,
         caller: &Caller,
     ) -> Result<Option<u64>, Problem> {
         self.check_plan(plan, venue)?;
@@ -198,26 +199,26 @@ impl Service {
         // Omit the request's Idempotency-Key, or a retry would take the whole change as done.
         let note = Note { idempotency: None, ..note };
         let mut sifted = 0;
-        for draft in &plan.sifts {
-            let receipt = self.registrar.sift(draft, &note)?;
+        for draft in &plan.pre_cancels {
+            let receipt = self.reference_handle.pre_cancel(draft, &note)?;
             receipt.outcome.map_err(|why| refusal(why, venue))?;
             sifted += u64::from(receipt.cancelled);
         }
-        if plan.clearing.steps().is_empty() {
+        if plan.cancel_first.steps().is_empty() {
             return Ok(Some(sifted));
         }
-        let receipt = self.registrar.commit(&plan.clearing, None, &note)?;
+        let receipt = self.reference_handle.commit(&plan.cancel_first, None, &note)?;
         receipt.outcome.map_err(|why| refusal(why, venue))?;
-        Ok(self.registrar.finish(receipt).map(|more| sifted + more))
+        Ok(self.reference_handle.finish(receipt).map(|more| sifted + more))
     }
 }
 
-fn require_founded(venue: &InForce) -> Result<(), Problem> {
+fn require_founded(venue: &VenueState) -> Result<(), Problem> {
     let detail = "The venue is not founded yet. See `gavel status`.";
     venue.settings.map(drop).ok_or_else(|| Problem::conflict("busy", detail))
 }
 
-fn summary(plan: &Plan, change: &VenueChange, venue: &InForce) -> String {
+fn summary(plan: &Plan, change: &VenueChange, venue: &VenueState) -> String {
     let mut summary = match &plan.changes[..] {
         [] => "The venue is as requested.".into(),
         [only] => only.clone(),

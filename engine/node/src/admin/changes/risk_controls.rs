@@ -2,7 +2,7 @@
 //!
 //! Invariants: success is reported only once the record is committed in the term that wrote it,
 //! whatever the acknowledgement rule; one command is under way at a time. None waits for the
-//! shadow, or is refused because the register has changed meanwhile.
+//! shadow, or is refused because the reference data has changed meanwhile.
 
 use super::dry_run::UNCOUNTED;
 use crate::admin::service::Service;
@@ -17,7 +17,7 @@ use gavel_types::{
     ConnId, Feature, FirmId, KillScope, OperatorAction, Price, Qty, RiskLimits, SessionSlot,
     SessionUuid, SymbolId,
 };
-use gavel_venue::{COUNTING, InForce};
+use gavel_venue::{COUNTING, VenueState};
 use std::sync::Arc;
 
 /// The venue, firm, account, session or symbol that a scope refers to, with its current state.
@@ -59,7 +59,7 @@ impl Service {
         if action == OperatorAction::Release {
             // Releasing a kill switch that is not active is skipped, so first make sure that this
             // node's view of the switches is current.
-            self.registrar.catch_up(gavel_api::model::Consistency::Linearizable)?;
+            self.reference_handle.catch_up(gavel_api::model::Consistency::Linearizable)?;
         }
         let venue = match scope {
             Scope::Session { target } => self.venue_expecting(&target.to_string())?,
@@ -102,7 +102,7 @@ impl Service {
         if limits == RiskLimits::default() {
             // Removing limits that do not exist is skipped, so first make sure that this node's
             // view of the limits is current.
-            self.registrar.catch_up(gavel_api::model::Consistency::Linearizable)?;
+            self.reference_handle.catch_up(gavel_api::model::Consistency::Linearizable)?;
         }
         let venue = self.venue_expecting(member)?;
         let (scope, before) = venue.limits(member)?;
@@ -130,7 +130,7 @@ impl Service {
         target: &Target,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.registrar.require_primary()?;
+        self.reference_handle.require_primary()?;
         let session = self.examiner.venue()?.session(target)?.clone();
         if let Some(connection) = session.connection.filter(|_| !dry_run) {
             {
@@ -151,14 +151,14 @@ impl Service {
     }
 
     /// The current state of the venue's symbols, accounts and sessions. If `word` is the UUID of a
-    /// session that the register names and that has not logged on, that session is added.
+    /// session that the reference data names and that has not logged on, that session is added.
     pub(in crate::admin) fn venue_expecting(&self, word: &str) -> Result<Arc<Venue>, Problem> {
         let mut venue = self.examiner.venue()?;
         let expected = self
-            .registrar
+            .reference_handle
             .in_force()
             .expected_session(word)
-            .filter(|_| self.registrar.has(Feature::EmergencyControls));
+            .filter(|_| self.reference_handle.has(Feature::EmergencyControls));
         if let Some(id) = expected.map(|uuid| uuid.to_string())
             && venue.sessions.iter().all(|it| it.id != id)
         {
@@ -176,17 +176,17 @@ impl Service {
         limits: RiskLimits,
         note: &Note,
     ) -> Result<Done, Problem> {
-        let done = if self.registrar.has_register() {
+        let done = if self.reference_handle.has_reference_data() {
             let mut draft = Draft::default();
             match found.session {
                 Some(session) => draft.session_control(session, action, limits),
                 None if found.is_firm => draft.firm_control(FirmId(found.target), action, limits),
                 None => draft.control((found.scope, found.target), action, limits),
             };
-            self.registrar.count_first(&draft, found.venue_orders, note)?;
-            let receipt = self.registrar.commit(&draft, None, note)?;
-            receipt.outcome.map_err(|why| refusal(why, &self.registrar.in_force()))?;
-            Done { index: receipt.stamp.index.0, cancelled: self.registrar.finish(receipt) }
+            self.reference_handle.count_first(&draft, found.venue_orders, note)?;
+            let receipt = self.reference_handle.commit(&draft, None, note)?;
+            receipt.outcome.map_err(|why| refusal(why, &self.reference_handle.in_force()))?;
+            Done { index: receipt.stamp.index.0, cancelled: self.reference_handle.finish(receipt) }
         } else {
             let receipt = self.log_control((found.scope, found.target), action, limits)?;
             Done { index: receipt.stamp.index.0, cancelled: Some(receipt.cancelled.into()) }
@@ -197,7 +197,7 @@ impl Service {
 
     fn remark_on(&self, scope: &Scope) -> Option<String> {
         let Scope::Member { target } = scope else { return None };
-        self.registrar.in_force().remark_on(gavel_types::Account(target.get()))
+        self.reference_handle.in_force().remark_on(gavel_types::Account(target.get()))
     }
 
     fn resolve(&self, venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {
@@ -206,13 +206,13 @@ impl Service {
         let (scope, target, is_killed, is_stopped, orders) = match scope {
             Scope::Venue {} => (KillScope::Venue, 0, venue.killed, Some(venue.stopped), Some(all)),
             Scope::Firm { target } => {
-                self.registrar.require_register()?;
+                self.reference_handle.require_reference_data()?;
                 let own = venue.blocked_firms.iter().find(|firm| firm.name == *target);
                 let (is_killed, is_stopped) =
                     own.map_or((false, false), |it| (it.killed, it.stopped));
                 (
                     KillScope::Account,
-                    self.registrar.firm_id(target)?.0,
+                    self.reference_handle.firm_id(target)?.0,
                     is_killed,
                     Some(is_stopped),
                     None,
@@ -228,7 +228,7 @@ impl Service {
                 let uuid = gavel_config::parse_sessions(std::slice::from_ref(&found.id)).ok();
                 session = uuid
                     .and_then(|mut it| it.pop())
-                    .filter(|_| self.registrar.has(Feature::EmergencyControls));
+                    .filter(|_| self.reference_handle.has(Feature::EmergencyControls));
                 (
                     KillScope::Session,
                     found.slot,
@@ -240,11 +240,11 @@ impl Service {
             Scope::Symbol { target } => {
                 let id = match target {
                     Target::Number(id) => SymbolId(*id),
-                    Target::Name(word) => self.registrar.symbol_id(word)?,
+                    Target::Name(word) => self.reference_handle.symbol_id(word)?,
                 };
                 let found = venue.symbols.iter().find(|symbol| symbol.id == id.0);
-                let found = found.ok_or_else(|| InForce::unknown_symbol(&target.to_string()))?;
-                label = format!("instrument {}", self.registrar.in_force().label(id));
+                let found = found.ok_or_else(|| VenueState::unknown_symbol(&target.to_string()))?;
+                label = format!("instrument {}", self.reference_handle.in_force().label(id));
                 (KillScope::Symbol, found.id, found.killed, None, Some(found.orders))
             }
         };

@@ -2,7 +2,7 @@
 //! clusters must agree on them, except on the *entry*: the symbol's name, calendar and state.
 //!
 //! Invariants: a symbol whose name and trading hours come from the configuration is sent without an
-//! entry, so it can move to and from clusters of older builds, which have no register.
+//! entry, so it can move to and from clusters of older builds, which have no reference data.
 
 use crate::admin::service::Service;
 use crate::observe::api_values::position_max;
@@ -40,7 +40,7 @@ impl Service {
         commands: &[MoveCommand],
         owners: &Owners,
     ) -> Result<BTreeMap<String, String>, Problem> {
-        let mut terms = self.registrar.in_force().scoped_terms(symbol, Some(owners));
+        let mut terms = self.reference_handle.in_force().scoped_terms(symbol, Some(owners));
         let own = self.own_settings(symbol)?;
         terms.extend(own.as_ref().and_then(product_terms).map(|text| (PRODUCT.into(), text)));
         if !terms.is_empty()
@@ -53,7 +53,11 @@ impl Service {
     }
 
     fn own_settings(&self, symbol: SymbolId) -> Result<Option<SymbolSettings>, Problem> {
-        Ok(self.registrar.query(Query::Symbol(symbol), Consistency::Stale)?.symbol.map(|it| it.0))
+        Ok(self
+            .reference_handle
+            .query(Query::Symbol(symbol), Consistency::Stale)?
+            .symbol
+            .map(|it| it.0))
     }
 
     /// Refuses a copy whose product is not that of this cluster's symbol, which it would take on.
@@ -76,7 +80,7 @@ impl Service {
         keys: &BTreeSet<u64>,
         owners: &Owners,
     ) -> impl Iterator<Item = (String, String)> {
-        let venue = self.registrar.in_force();
+        let venue = self.reference_handle.in_force();
         let is_named_by_file = Seed::new(&self.start.settings, &[]).has_entry_of(&venue, symbol);
         let calendar = venue.calendar_of(symbol).and_then(|it| it.name.clone());
         let mut names: Vec<_> = keys.iter().map(|id| format!("key {id}")).collect();
@@ -102,15 +106,15 @@ impl Service {
 
     /// Refuses a move that would let a firm's position limit begin again at 0.
     pub(in crate::admin) fn check_firm_positions(&self, symbol: SymbolId) -> Result<(), Problem> {
-        if self.registrar.in_force().firm_name(FirmId(1)).is_none() {
+        if self.reference_handle.in_force().firm_name(FirmId(1)).is_none() {
             return Ok(());
         }
-        let limited = self.registrar.ask(move |machine| {
+        let limited = self.reference_handle.ask(move |machine| {
             let book = machine.machine();
             let mut held = book.counted_positions().filter(|it| it.symbol == symbol && it.net != 0);
             held.find_map(|position| match position.holder {
                 Holder::Firm(firm) if position_max(book, firm, symbol) > 0 => {
-                    machine.register().firm(firm)
+                    machine.reference_data().firm(firm)
                 }
                 _ => None,
             })
@@ -130,13 +134,13 @@ impl Service {
         symbol: SymbolId,
         copy: &SymbolCopy,
     ) -> Result<(), Problem> {
-        if copy.settings.contains_key(RULES) && !self.registrar.has(Feature::Products) {
+        if copy.settings.contains_key(RULES) && !self.reference_handle.has(Feature::Products) {
             let detail =
                 format!("The instrument needs {RULES}. Run `gavel cluster upgrade` at the target.");
             return Err(Problem::conflict("old_rules", detail));
         }
         self.compare_product(symbol, copy)?;
-        let mut limits = self.registrar.in_force().scoped_terms(symbol, None);
+        let mut limits = self.reference_handle.in_force().scoped_terms(symbol, None);
         let is_left = |name: &str| ![ENTRY, PRODUCT, RULES].contains(&name);
         for (name, there) in copy.settings.iter().filter(|(name, _)| is_left(name)) {
             let here = limits.remove(name).unwrap_or_else(|| self.setting(symbol, name));
@@ -162,8 +166,8 @@ impl Service {
         };
         let entry = serde_json::from_str(text)
             .map_err(|_| Problem::invalid("copy has a damaged entry."))?;
-        let _planning = gavel_api::lock(&self.registrar.planning);
-        let venue = self.registrar.read_register(Consistency::Stale)?;
+        let _planning = gavel_api::lock(&self.reference_handle.planning);
+        let venue = self.reference_handle.read_reference_data(Consistency::Stale)?;
         let plan = gavel_venue::arrival(
             &venue,
             SymbolId(asked.symbol),
@@ -174,7 +178,7 @@ impl Service {
         if let Some(change) = plan.changes.first().filter(|_| !dry_run) {
             let note =
                 Note { changes: vec![text.clone()], idempotency: None, ..caller.note(change) };
-            let receipt = self.registrar.commit(&plan.draft, Some(venue.revision), &note)?;
+            let receipt = self.reference_handle.commit(&plan.draft, Some(venue.revision), &note)?;
             receipt.outcome.map_err(|why| refusal(why, &venue))?;
         }
         Ok(())
@@ -182,14 +186,15 @@ impl Service {
 
     /// True if the symbol has the hours that the configuration gives it.
     fn follows_hours(&self, symbol: SymbolId) -> bool {
-        let (venue, seed) = (self.registrar.in_force(), Seed::new(&self.start.settings, &[]));
+        let (venue, seed) =
+            (self.reference_handle.in_force(), Seed::new(&self.start.settings, &[]));
         venue.settings.is_none() || venue.calendar_of(symbol) == seed.calendar_of(symbol)
     }
 
     /// This cluster's value of the named setting, as text to compare with the other cluster's
     /// value.
     fn setting(&self, symbol: SymbolId, name: &str) -> String {
-        let (settings, venue) = (&self.start.settings, self.registrar.in_force());
+        let (settings, venue) = (&self.start.settings, self.reference_handle.in_force());
         let json = |calendar: &Calendar| serde_json::json!(calendar).to_string();
         let found = match (name, name.strip_prefix(CALENDAR)) {
             ("conventions", _) => {
@@ -213,7 +218,7 @@ impl Service {
     /// The value of the setting named `key ID`: a description of that client key and its firm.
     fn describe_key(&self, name: &str) -> Option<String> {
         let (admitted, venue) =
-            (Arc::clone(&lock(&self.examiner.admitted)), self.registrar.in_force());
+            (Arc::clone(&lock(&self.examiner.admitted)), self.reference_handle.in_force());
         if !admitted.is_required {
             return Some("not asked for".into());
         }

@@ -14,19 +14,19 @@ use gavel_api::model::{
     Scalar,
 };
 use gavel_book::SymbolSettings;
-use gavel_config::{Flaw, STP_NAMES, parse_decimal, parse_signed_decimal};
+use gavel_config::{InvalidField, STP_NAMES, parse_decimal, parse_signed_decimal};
 use gavel_session::reference_data::Draft;
 use gavel_session::symbol_move::MoveState;
 use gavel_types::{
     Command, DefineSymbol, Feature, Price, Product, Qty, SeqNo, SessionSlot, SetPhase,
     SteeringResult, StpInstruction, SymbolId, TickTable, TradingPhase,
 };
-use gavel_venue::{InForce, closed, is_signed, quantity, shown_product, snake_case};
+use gavel_venue::{VenueState, closed, is_signed, quantity, shown_product, snake_case};
 
 /// The largest quantity of one order in a new symbol, unless the request names one.
 const QTY_MAX: Qty = Qty(1_000_000_000);
 
-const MISFITS: &str = "The symbol has resting orders that the definition does not fit. Cancel them \
+const INVALID_ORDERS: &str = "The symbol has resting orders that the definition does not fit. Cancel them \
                        first, or use `gavel venue instrument change --cancel-orders`.";
 
 impl Service {
@@ -35,10 +35,10 @@ impl Service {
         name: &str,
         how: Consistency,
     ) -> Result<model::SymbolSettings, Problem> {
-        self.registrar.catch_up(how)?;
-        let symbol = self.registrar.symbol_id(name)?;
-        let found = self.registrar.query(Query::Symbol(symbol), how)?.symbol;
-        Ok(self.document(&found.ok_or_else(|| InForce::unknown_symbol(name))?.0))
+        self.reference_handle.catch_up(how)?;
+        let symbol = self.reference_handle.symbol_id(name)?;
+        let found = self.reference_handle.query(Query::Symbol(symbol), how)?.symbol;
+        Ok(self.document(&found.ok_or_else(|| VenueState::unknown_symbol(name))?.0))
     }
 
     pub(in crate::admin) fn define_symbol(
@@ -48,7 +48,7 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        let symbol = self.registrar.symbol_id(name).map_err(|mut unknown| {
+        let symbol = self.reference_handle.symbol_id(name).map_err(|mut unknown| {
             if unknown.status == 404 {
                 unknown.detail +=
                     " To add one, give it a number, or use `gavel venue instrument add`.";
@@ -61,7 +61,8 @@ impl Service {
         let was_signed = before.is_some_and(|it| is_signed(&it.definition));
         let named = [new.price_min.is_some() && !was_signed, new.price_max.is_some()];
         gavel_venue::check_definition(&definition, named).map_err(Problem::invalid)?;
-        let invalid = |Flaw { key, what, fix }| Problem::invalid(format!("{key} {what}. {fix}."));
+        let invalid =
+            |InvalidField { key, what, fix }| Problem::invalid(format!("{key} {what}. {fix}."));
         let mut product = base.product;
         let least = quantity(product.contract.qty_min.0, base.definition.qty_scale);
         product.contract.qty_min.0 =
@@ -88,9 +89,9 @@ impl Service {
         product: Product,
     ) -> Result<Draft, Problem> {
         let result =
-            self.registrar.query(Query::Define(definition), Consistency::Stale)?.definition;
+            self.reference_handle.query(Query::Define(definition), Consistency::Stale)?.definition;
         let mut draft = Draft::default();
-        if !self.registrar.has(Feature::Products) {
+        if !self.reference_handle.has(Feature::Products) {
             draft.define(&definition, false);
             return check(result).map(|()| draft);
         }
@@ -98,9 +99,14 @@ impl Service {
         if result != SteeringResult::OrdersLive {
             return check(result).map(|()| draft);
         }
-        match self.registrar.ask(move |it| it.machine().misfits(&definition, &product))? {
+        match self
+            .reference_handle
+            .ask(move |it| it.machine().invalid_orders(&definition, &product))?
+        {
             0 => Ok(draft),
-            count => Err(Problem::conflict("orders_live", format!("{MISFITS} They are {count}."))),
+            count => {
+                Err(Problem::conflict("orders_live", format!("{INVALID_ORDERS} They are {count}.")))
+            }
         }
     }
 
@@ -111,8 +117,8 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        let before = self.settings_to_change(self.registrar.symbol_id(name)?)?;
-        let before = before.ok_or_else(|| InForce::unknown_symbol(name))?;
+        let before = self.settings_to_change(self.reference_handle.symbol_id(name)?)?;
+        let before = before.ok_or_else(|| VenueState::unknown_symbol(name))?;
         let reference = decimal("reference", &new.reference)?;
         if reference.is_some_and(|it| it <= Price(0)) && !is_signed(&before.definition) {
             return Err(Problem::invalid("reference must be above 0."));
@@ -125,7 +131,7 @@ impl Service {
             Phase::Halt => TradingPhase::Halt,
             Phase::Closed => TradingPhase::Closed,
         };
-        let (symbol, venue) = (before.definition.symbol, self.registrar.in_force());
+        let (symbol, venue) = (before.definition.symbol, self.reference_handle.in_force());
         match (venue.listing(symbol), phase) {
             (Listing::Listed, _)
             | (_, TradingPhase::Closed)
@@ -162,20 +168,22 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        let before = self.settings_to_change(self.registrar.symbol_id(name)?)?;
-        let before = before.ok_or_else(|| InForce::unknown_symbol(name))?;
+        let before = self.settings_to_change(self.reference_handle.symbol_id(name)?)?;
+        let before = before.ok_or_else(|| VenueState::unknown_symbol(name))?;
         let after = gavel_venue::with_bands(
             before,
             &as_entry(new),
-            self.registrar.has(Feature::VolatilityAuctions),
+            self.reference_handle.has(Feature::VolatilityAuctions),
         );
-        let after = after.map_err(|Flaw { key, what, fix }| {
+        let after = after.map_err(|InvalidField { key, what, fix }| {
             Problem::invalid(format!("{key} {what}. {fix}.").replace("band_", ""))
         })?;
         let (old, SymbolSettings { bands, ranges, .. }) = (before.bands, after);
         let beyond = match (bands.low, bands.high) == (old.low, old.high) {
             true => 0,
-            false => self.registrar.query(Query::Bands(bands), Consistency::Stale)?.beyond_bands,
+            false => {
+                self.reference_handle.query(Query::Bands(bands), Consistency::Stale)?.beyond_bands
+            }
         };
         let effect = format!("The change cancels the orders beyond the band ({beyond}).");
         if beyond > 0 && new.cancel_orders != Some(true) {
@@ -199,13 +207,15 @@ impl Service {
 
     /// The committed settings of a symbol that may be changed here; `None` if it is not defined.
     fn settings_to_change(&self, symbol: SymbolId) -> Result<Option<SymbolSettings>, Problem> {
-        self.registrar.require_primary()?;
-        self.registrar.catch_up(Consistency::Linearizable)?;
-        match self.registrar.query(Query::Symbol(symbol), Consistency::Linearizable)?.symbol {
+        self.reference_handle.require_primary()?;
+        self.reference_handle.catch_up(Consistency::Linearizable)?;
+        match self.reference_handle.query(Query::Symbol(symbol), Consistency::Linearizable)?.symbol
+        {
             None => Ok(None),
             Some((settings, MoveState::Open)) => Ok(Some(settings)),
             Some((_, state)) => {
-                let (symbol, state) = (self.registrar.in_force().label(symbol), snake_case(&state));
+                let (symbol, state) =
+                    (self.reference_handle.in_force().label(symbol), snake_case(&state));
                 let detail = format!("Instrument {symbol} is {state} by a move between clusters.");
                 Err(Problem::conflict("symbol_moved", detail))
             }
@@ -213,7 +223,7 @@ impl Service {
     }
 
     /// Changes a symbol's settings from `before` to `after`, unless they are equal. Logs `draft`;
-    /// if the matching rules are too old to support the register, logs `command` instead.
+    /// if the matching rules are too old to support the reference data, logs `command` instead.
     /// `is_in_force` says whether the settings that are read back show the change.
     fn change_symbol(
         &self,
@@ -226,24 +236,25 @@ impl Service {
         let (symbol, changed, mut index) = (after.definition.symbol, before != Some(after), None);
         let mut is_finished = true;
         if changed && !dry_run {
-            if self.registrar.has_register() {
+            if self.reference_handle.has_reference_data() {
                 let asked = self.document(&after);
                 let note = Note {
                     changes: vec![serde_json::json!(asked).to_string()],
                     ..caller.note(summary(&asked))
                 };
-                let receipt = self.registrar.commit(draft, None, &note)?;
-                receipt.outcome.map_err(|why| refusal(why, &self.registrar.in_force()))?;
-                is_finished = self.registrar.finish(receipt).is_some();
+                let receipt = self.reference_handle.commit(draft, None, &note)?;
+                receipt.outcome.map_err(|why| refusal(why, &self.reference_handle.in_force()))?;
+                is_finished = self.reference_handle.finish(receipt).is_some();
             } else {
                 self.log_in_session(command)?;
             }
-            let answer = self.registrar.query(Query::Symbol(symbol), Consistency::Linearizable)?;
+            let answer =
+                self.reference_handle.query(Query::Symbol(symbol), Consistency::Linearizable)?;
             let now = answer.symbol.map(|(settings, _)| settings).filter(is_in_force);
             // If the book has not finished the change yet, the settings need not show it. Answer
             // with the requested settings then.
             after = now.or((!is_finished).then_some(after)).ok_or_else(|| {
-                let symbol = self.registrar.in_force().label(symbol);
+                let symbol = self.reference_handle.in_force().label(symbol);
                 Problem::unconfirmed(format!(
                     "The command is logged, but an order or another change came between, and it is \
                      not in force. See `gavel venue instrument show {symbol}`."
@@ -261,7 +272,7 @@ impl Service {
         let has_product = settings.product != Product::default();
         model::SymbolSettings {
             id: rules.symbol.0,
-            name: self.registrar.in_force().name(rules.symbol).map(String::from),
+            name: self.reference_handle.in_force().name(rules.symbol).map(String::from),
             phase: snake_case(&phase.phase),
             reference: (phase.reference != Price::NULL).then(|| price(phase.reference)),
             product: has_product.then(|| shown_product(settings).into()),
@@ -355,7 +366,7 @@ fn check(result: SteeringResult) -> Result<(), Problem> {
             "no_room",
             "The table of instruments is full. Raise book.symbols_max and restart.",
         ),
-        SteeringResult::OrdersLive => Problem::conflict("orders_live", MISFITS),
+        SteeringResult::OrdersLive => Problem::conflict("orders_live", INVALID_ORDERS),
         _ => Problem::invalid(
             "tick, price_min, lot and qty_max must be above 0, price_max at least price_min, \
              qty_scale at most 18, and qty_max times book.orders_max below 2^64.",

@@ -14,14 +14,19 @@ impl Service {
         after: Option<u64>,
         how: Consistency,
     ) -> Result<VenueAudit, Problem> {
-        let venue = self.registrar.read_register(how)?;
-        let (entries, first, last) = self.registrar.ask(move |machine| {
-            let (register, last) = (machine.register(), machine.register().revision());
+        let venue = self.reference_handle.read_reference_data(how)?;
+        let (entries, first, last) = self.reference_handle.ask(move |machine| {
+            let (reference_data, last) =
+                (machine.reference_data(), machine.reference_data().revision());
             // Dropped entries leave gaps in the numbers, so find the newest entries by counting.
-            let older = || register.audit(0).count().saturating_sub(ENTRIES_MAX);
+            let older = || reference_data.audit(0).count().saturating_sub(ENTRIES_MAX);
             let (after, skipped) = after.map_or_else(|| (0, older()), |after| (after, 0));
-            let first = register.audit(0).next().map_or(last + 1, |entry| entry.number);
-            (register.audit(after).skip(skipped).take(ENTRIES_MAX).collect::<Vec<_>>(), first, last)
+            let first = reference_data.audit(0).next().map_or(last + 1, |entry| entry.number);
+            (
+                reference_data.audit(after).skip(skipped).take(ENTRIES_MAX).collect::<Vec<_>>(),
+                first,
+                last,
+            )
         })?;
         let entries = entries.into_iter().map(|entry| document(entry, &venue)).collect();
         Ok(VenueAudit { entries, first, last })

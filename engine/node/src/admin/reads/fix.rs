@@ -27,7 +27,7 @@ use gavel_types::{
     CalendarId, ConnId, Feature, FeedChannel, FeedSession, FirmId, Index, Nanos, ReportNo,
     SessionUuid, Side, SymbolId, Table, Term, TradingDay,
 };
-use gavel_venue::InForce;
+use gavel_venue::VenueState;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
@@ -40,7 +40,7 @@ const PAGE_CHUNKS_MAX: usize = 256;
 const PAGE_BYTES_MAX: usize = 256 << 10;
 /// Longest wait for the shadow. A gateway then asks another node.
 const SHADOW_WAIT: Duration = Duration::from_secs(1);
-/// Longest wait for the shadow to tell the register's revision; then the executor's is used.
+/// Longest wait for the shadow to tell the reference data's revision; then the executor's is used.
 const REVISION_WAIT: Duration = Duration::from_millis(20);
 const DAY_NS: u64 = 86_400_000_000_000;
 /// Terms from this one on are times in microseconds. Older builds jumped to lower ones.
@@ -51,21 +51,21 @@ impl Service {
         &self,
         how: Consistency,
     ) -> Result<FixSessions, Problem> {
-        self.registrar.catch_up(how)?;
-        let (symbols, now) = (Arc::clone(&self.registrar.configured), self.clock.now().utc);
-        self.registrar.ask(move |machine| {
-            let venue = InForce::of(machine, &symbols);
+        self.reference_handle.catch_up(how)?;
+        let (symbols, now) = (Arc::clone(&self.reference_handle.configured), self.clock.now().utc);
+        self.reference_handle.ask(move |machine| {
+            let venue = VenueState::of(machine, &symbols);
             let known = machine.sessions().iter().filter_map(|it| it.uuid.fix_id());
             let ids: BTreeSet<_> = known.chain(venue.fix.keys().copied()).collect();
             let mut sessions: Vec<_> =
                 ids.into_iter().map(|id| state(machine, &venue, id, now)).collect();
             sessions.sort_by_cached_key(|it| it.definition.as_ref().map(|it| it.name.clone()));
-            venue.has_register.then_some(FixSessions { sessions }).ok_or_else(old_rules)
+            venue.has_reference_data.then_some(FixSessions { sessions }).ok_or_else(old_rules)
         })?
     }
 
     pub(in crate::admin) fn read_closed_fix_sessions(&self) -> Result<Vec<String>, Problem> {
-        let ids = self.registrar.closed_fix_sessions(CHANGE_TIMEOUT)?;
+        let ids = self.reference_handle.closed_fix_sessions(CHANGE_TIMEOUT)?;
         Ok(ids.into_iter().map(|id| SessionUuid::of_fix(id).to_string()).collect())
     }
 
@@ -74,15 +74,15 @@ impl Service {
         known: Option<u64>,
         how: Consistency,
     ) -> Result<FixTable, Problem> {
-        let mut venue = self.registrar.in_force();
+        let mut venue = self.reference_handle.in_force();
         if how != Consistency::Stale {
-            self.registrar.catch_up(how)?;
+            self.reference_handle.catch_up(how)?;
             if self.last_change().is_none_or(|it| it > venue.revision) {
-                venue = self.registrar.read_in_force(Consistency::Stale)?;
+                venue = self.reference_handle.read_in_force(Consistency::Stale)?;
             }
         }
         if venue.settings.is_none() {
-            self.registrar.read_register(Consistency::Linearizable)?;
+            self.reference_handle.read_reference_data(Consistency::Linearizable)?;
             return Err(Problem::conflict("busy", "The venue is not founded yet."));
         }
         // Until a rollback is noted, revisions are used again. Adding the revision's time keeps a
@@ -98,8 +98,8 @@ impl Service {
     }
 
     pub(in crate::admin) fn read_fix_feed(&self) -> Result<FixFeed, Problem> {
-        self.registrar.catch_up(Consistency::Linearizable)?;
-        self.registrar.ask_within(SHADOW_WAIT, |machine, _| {
+        self.reference_handle.catch_up(Consistency::Linearizable)?;
+        self.reference_handle.ask_within(SHADOW_WAIT, |machine, _| {
             let feed = machine.feed();
             let channels =
                 FeedChannel::BOTH.into_iter().filter(|_| feed.session != FeedSession::NONE);
@@ -116,7 +116,8 @@ impl Service {
     /// last answer is repeated. A restore restarts the node, so no answer is from before one.
     pub(in crate::admin) fn read_rollback(&self) -> Result<Option<FixRollback>, Problem> {
         let known = lock(&self.rollback).clone();
-        let asked = self.registrar.ask_within(REVISION_WAIT, |machine, _| newest_rollback(machine));
+        let asked =
+            self.reference_handle.ask_within(REVISION_WAIT, |machine, _| newest_rollback(machine));
         let newest = match (asked, known) {
             (Ok(newest), _) => newest,
             (Err(_), Some(known)) => return Ok(known),
@@ -128,20 +129,21 @@ impl Service {
     /// The newest rollback for the first request. A shadow that lags knows it too, unless the terms
     /// show one in the part of the log that it has yet to read.
     fn first_rollback(&self) -> Result<Option<FixRollback>, Problem> {
-        let term = Term(self.registrar.replication().term);
-        let older = self.registrar.ask_after(Index(0), SHADOW_WAIT, move |state| {
+        let term = Term(self.reference_handle.replication().term);
+        let older = self.reference_handle.ask_after(Index(0), SHADOW_WAIT, move |state| {
             let reached = state.machine().term_runs().last()?.term;
             (reached <= term && !term.is_of_other_history(reached))
                 .then(|| newest_rollback(state.machine()))
         })?;
-        let newest = || self.registrar.ask_within(SHADOW_WAIT, |it, _| newest_rollback(it));
+        let newest = || self.reference_handle.ask_within(SHADOW_WAIT, |it, _| newest_rollback(it));
         older.map_or_else(newest, Ok)
     }
 
-    /// A revision after which no entry of the register has changed. FIX logons wait for this, so if
-    /// the shadow is busy it is taken from the counters that the executor publishes next.
+    /// A revision after which no entry of the reference data has changed. FIX logons wait for this,
+    /// so if the shadow is busy it is taken from the counters that the executor publishes next.
     fn last_change(&self) -> Option<u64> {
-        let asked = self.registrar.ask_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
+        let asked =
+            self.reference_handle.ask_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
         asked.ok().or_else(|| {
             let (since, monitor) = (self.examiner.await_samples(false), self.examiner.monitor());
             monitor
@@ -187,20 +189,20 @@ impl Service {
         name: &str,
         from: &FillsFrom,
     ) -> Result<FixFills, Problem> {
-        self.registrar.refuse_if_superseded()?;
+        self.reference_handle.refuse_if_superseded()?;
         let (id, firm) =
-            self.registrar.in_force().fix_session(name).map(|(id, it)| (id, it.firm))?;
+            self.reference_handle.in_force().fix_session(name).map(|(id, it)| (id, it.firm))?;
         let at = if let FillsFrom::DayAt(at) = from { Nanos(*at) } else { self.clock.now().utc };
         // A drop copy without a firm covers the whole venue.
         let firm = (firm != FirmId::NONE).then_some(firm);
         let wants_day = !matches!(from, FillsFrom::After(..));
         let (until, (sessions, foreign), days, (stored, is_fetching)) = self
-            .registrar
+            .reference_handle
             .ask_stores(SHADOW_WAIT, move |state| {
                 let machine = state.machine();
                 // Refuse a disabled or removed session, whose gateway may not know of that yet.
                 machine
-                    .register()
+                    .reference_data()
                     .fix_session(&SessionUuid::of_fix(id))
                     .filter(|it| !it.is_disabled)?;
                 let sessions = trading_sessions(machine, firm);
@@ -277,7 +279,7 @@ impl Service {
         bytes: usize,
         wait: Duration,
     ) -> Result<Vec<u8>, Problem> {
-        self.registrar.ask_stores(wait, move |state| {
+        self.reference_handle.ask_stores(wait, move |state| {
             let (slot, mut frames) = (state.machine().slot(&uuid), vec![]);
             while frames.len() < bytes
                 && let Some(chunk) = slot.and_then(|slot| state.reports(slot, from))
@@ -294,7 +296,10 @@ impl Service {
 fn trading_sessions(machine: &Sessioned<Book>, firm: Option<FirmId>) -> Vec<([u8; 16], u64)> {
     let of_firm = machine.sessions().iter().filter(|it| {
         let is_copy = || {
-            machine.register().fix_session(&it.uuid).is_some_and(|entry| !entry.role.may_trade())
+            machine
+                .reference_data()
+                .fix_session(&it.uuid)
+                .is_some_and(|entry| !entry.role.may_trade())
         };
         it.is_negotiated() && firm.is_none_or(|firm| it.firm == firm) && !is_copy()
     });
@@ -322,7 +327,7 @@ fn newest_rollback(machine: &Sessioned<Book>) -> Option<FixRollback> {
     })
 }
 
-fn state(machine: &Sessioned<Book>, venue: &InForce, id: u64, now: Nanos) -> FixSessionState {
+fn state(machine: &Sessioned<Book>, venue: &VenueState, id: u64, now: Nanos) -> FixSessionState {
     let uuid = SessionUuid::of_fix(id);
     let slot = machine.slot(&uuid);
     let session = slot.map(|slot| &machine.sessions()[slot.0 as usize]).filter(|it| !it.is_dormant);
@@ -340,21 +345,21 @@ fn state(machine: &Sessioned<Book>, venue: &InForce, id: u64, now: Nanos) -> Fix
 
 /// The instruments' trading days at an instant; none in a venue without a calendar.
 fn days_at(machine: &Sessioned<Book>, at: Nanos) -> Vec<FixDay> {
-    let register = machine.register();
-    if register.ids(Table::Calendar).next().is_none() {
+    let reference_data = machine.reference_data();
+    if reference_data.ids(Table::Calendar).next().is_none() {
         return Vec::new();
     }
     let defined = (0..).map_while(|nth| machine.machine().nth_symbol(nth));
-    let registered = register.ids(Table::Instrument).map(|id| SymbolId(id as u32));
+    let registered = reference_data.ids(Table::Instrument).map(|id| SymbolId(id as u32));
     let mut followers = BTreeMap::<CalendarId, BTreeSet<u32>>::new();
     for symbol in defined.chain(registered) {
-        followers.entry(register.calendar_of(symbol)).or_default().insert(symbol.0);
+        followers.entry(reference_data.calendar_of(symbol)).or_default().insert(symbol.0);
     }
     let days = followers.into_iter().map(|(calendar, symbols)| {
-        let past = register.schedule(calendar).take_while(|turn| turn.at() <= at);
-        let first = past.filter(|turn| turn.begins_day).last();
+        let past = reference_data.schedule(calendar).take_while(|transition| transition.at() <= at);
+        let first = past.filter(|transition| transition.begins_day).last();
         FixDay {
-            day: register.trading_day(calendar, at).0,
+            day: reference_data.trading_day(calendar, at).0,
             begins_ns: first.map_or(at.0 - at.0 % DAY_NS, |it| it.at().0),
             symbols: symbols.into_iter().collect(),
         }

@@ -30,8 +30,9 @@ const NO_LEVEL: MdLevel = MdLevel { price: Price(0), qty: Qty(0) };
 impl Service {
     pub(in crate::admin) fn read_exposure(&self, query: &ListQuery) -> Result<Exposure, Problem> {
         let names = Arc::clone(&self.symbol_names);
-        let (index, mut firms) =
-            self.registrar.ask(move |machine| (machine.applied(), firms(machine, &names)))?;
+        let (index, mut firms) = self
+            .reference_handle
+            .ask(move |machine| (machine.applied(), firms(machine, &names)))?;
         firms.retain(|firm| query.matches(&firm.name));
         let is_blocked = |firm: &FirmExposure| firm.killed || firm.stopped;
         firms.sort_by(|a, b| {
@@ -69,7 +70,7 @@ fn reach(CountedPosition { net, open: [buys, sells], .. }: &CountedPosition) -> 
 
 /// Each firm's use of its limits, and its largest positions. Firms that have left are omitted.
 fn firms(machine: &Sessioned<Book>, names: &SymbolNames) -> Vec<FirmExposure> {
-    let (book, register) = (machine.machine(), machine.register());
+    let (book, reference_data) = (machine.machine(), machine.reference_data());
     let mut held = BTreeMap::<FirmId, Vec<CountedPosition>>::new();
     for position in book.counted_positions() {
         if let Holder::Firm(firm) = position.holder
@@ -79,7 +80,7 @@ fn firms(machine: &Sessioned<Book>, names: &SymbolNames) -> Vec<FirmExposure> {
         }
     }
     let exposure = |firm: FirmId| {
-        let entry = register.firm(firm).filter(|entry| !entry.has_left)?;
+        let entry = reference_data.firm(firm).filter(|entry| !entry.has_left)?;
         let (controls, orders) = book.firm_controls(firm);
         let (limits, mut held) = (controls.limits, held.remove(&firm).unwrap_or_default());
         let ratio = |used: u128, most: u64| (most > 0).then(|| used as f64 / most as f64);
@@ -110,5 +111,5 @@ fn firms(machine: &Sessioned<Book>, names: &SymbolNames) -> Vec<FirmExposure> {
             used_ratio: of_orders.unwrap_or(0.0).max(of_position.unwrap_or(0.0)),
         })
     };
-    register.ids(Table::Firm).map(|id| FirmId(id as u32)).filter_map(exposure).collect()
+    reference_data.ids(Table::Firm).map(|id| FirmId(id as u32)).filter_map(exposure).collect()
 }

@@ -7,7 +7,7 @@ use gavel_api::Problem;
 use gavel_api::model::{self, Consistency, Level, Sessions};
 use gavel_fix::number_of;
 use gavel_types::{ClOrdId, MdLevel, Price, Qty, SessionSlot, SymbolId};
-use gavel_venue::{InForce, quantity, snake_case};
+use gavel_venue::{VenueState, quantity, snake_case};
 
 impl Service {
     pub(in crate::admin) fn read_book(
@@ -16,18 +16,18 @@ impl Service {
         depth: u8,
         how: Consistency,
     ) -> Result<model::Book, Problem> {
-        self.registrar.catch_up(how)?;
-        let SymbolId(symbol) = self.registrar.symbol_id(name)?;
-        let answer = self.registrar.query(Query::Book(SymbolId(symbol), depth), how)?;
+        self.reference_handle.catch_up(how)?;
+        let SymbolId(symbol) = self.reference_handle.symbol_id(name)?;
+        let answer = self.reference_handle.query(Query::Book(SymbolId(symbol), depth), how)?;
         let qty_scale = self.qty_scale(SymbolId(symbol))?;
         let level = |level: &MdLevel| Level {
             price: price(level.price),
             qty: level.qty.0,
             qty_decimal: decimal(level.qty, qty_scale),
         };
-        let sides = answer.sides.ok_or_else(|| InForce::unknown_symbol(name))?;
+        let sides = answer.sides.ok_or_else(|| VenueState::unknown_symbol(name))?;
         let [bids, asks] = sides.map(|(levels, count)| levels[..count].iter().map(level).collect());
-        let name = self.registrar.in_force().name(SymbolId(symbol)).map(String::from);
+        let name = self.reference_handle.in_force().name(SymbolId(symbol)).map(String::from);
         Ok(model::Book { index: answer.index.0, symbol, name, qty_scale, bids, asks })
     }
 
@@ -48,13 +48,13 @@ impl Service {
             Ok(uuid) => Owner::Uuid(uuid),
             _ => Owner::Slot(SessionSlot(session.parse().map_err(|_| unknown())?)),
         };
-        self.registrar.catch_up(how)?;
+        self.reference_handle.catch_up(how)?;
         // Plain digits are the node's own number, also where that stands for a text.
         let digits = cl_ord_id.parse().ok().map(ClOrdId);
         let (of_text, is_plain) =
             (number_of(cl_ord_id.as_bytes()), digits.is_some_and(|it| it.to_string() == cl_ord_id));
         let is_text = digits != Some(of_text) && self.is_fix(owner)?;
-        let ask = |number| self.registrar.query(Query::Order(owner, number), how);
+        let ask = |number| self.reference_handle.query(Query::Order(owner, number), how);
         let no_text = || Problem::not_found("Only a FIX session's ClOrdID can be a text.");
         let mut answer = ask(if is_text { of_text } else { digits.ok_or_else(no_text)? })?;
         if let Some(number) = digits.filter(|_| is_text && is_plain && answer.order.is_none()) {
@@ -70,7 +70,7 @@ impl Service {
             cl_ord_id: order.cl_ord_id.0,
             fix_cl_ord_id: (is_text && order.cl_ord_id == of_text).then(|| cl_ord_id.into()),
             symbol: order.symbol.0,
-            name: self.registrar.in_force().name(order.symbol).map(String::from),
+            name: self.reference_handle.in_force().name(order.symbol).map(String::from),
             side: snake_case(&order.side),
             status: snake_case(&order.ord_status),
             price: (order.price != Price::NULL).then(|| price(order.price)),
@@ -85,15 +85,15 @@ impl Service {
     }
 
     pub(in crate::admin) fn read_sessions(&self, how: Consistency) -> Result<Sessions, Problem> {
-        self.registrar.catch_up(how)?;
+        self.reference_handle.catch_up(how)?;
         let sessions = self.examiner.venue()?.sessions.clone();
-        self.registrar.query(Query::Position, how).map(|_| Sessions { sessions })
+        self.reference_handle.query(Query::Position, how).map(|_| Sessions { sessions })
     }
 
     fn is_fix(&self, owner: Owner) -> Result<bool, Problem> {
         match owner {
             Owner::Uuid(uuid) => Ok(uuid.fix_id().is_some()),
-            Owner::Slot(slot) => self.registrar.ask(move |machine| {
+            Owner::Slot(slot) => self.reference_handle.ask(move |machine| {
                 machine.sessions().get(slot.0 as usize).is_some_and(|it| it.uuid.fix_id().is_some())
             }),
         }
@@ -101,7 +101,7 @@ impl Service {
 
     /// The decimals of an instrument's quantities; `None` if the book no longer defines it.
     fn qty_scale(&self, symbol: SymbolId) -> Result<Option<u8>, Problem> {
-        let found = self.registrar.query(Query::Symbol(symbol), Consistency::Stale)?.symbol;
+        let found = self.reference_handle.query(Query::Symbol(symbol), Consistency::Stale)?.symbol;
         Ok(found.map(|(settings, _)| settings.definition.qty_scale))
     }
 }

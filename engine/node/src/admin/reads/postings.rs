@@ -23,7 +23,7 @@ impl Service {
     ) -> Result<ExportPage, Problem> {
         let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
         let (selection, stored, rollbacks) =
-            self.registrar.ask_with_trades(move |machine, stored| {
+            self.reference_handle.ask_with_trades(move |machine, stored| {
                 (
                     select(machine, &names, &asked, now),
                     stored.cloned(),
@@ -46,9 +46,9 @@ impl Service {
         });
         self.report_damage(&scanned.missing);
         if !query.is_partial && !scanned.missing.is_empty() {
-            let cure =
+            let remedy =
                 "Ask another node or the archive, or accept that with partial=true (--partial).";
-            return Err(lacks(&scanned.missing, cure));
+            return Err(lacks(&scanned.missing, remedy));
         }
         let cursor = NamedCursor::new(scanned.cursor, &rollbacks).to_string();
         let next = (!scanned.is_finished).then(|| TradeQuery {

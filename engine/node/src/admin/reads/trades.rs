@@ -57,16 +57,16 @@ impl Service {
     pub(in crate::admin) fn report_damage(&self, missing: &[Missing]) {
         let damaged = missing.iter().filter(|it| it.damage.is_some());
         let places: Vec<Cursor> = damaged.map(|it| it.gap.from).collect();
-        if !places.is_empty() && self.registrar.replicator.is_some() {
+        if !places.is_empty() && self.reference_handle.replicator.is_some() {
             // The check begins a repair. If the shadow is busy, scrubbing does so later.
-            let _ = self.registrar.ask_stores(SHADOW_WAIT, move |state| {
+            let _ = self.reference_handle.ask_stores(SHADOW_WAIT, move |state| {
                 places.into_iter().for_each(|place| state.check_trades(place));
             });
         }
     }
 
     fn is_witness(&self) -> bool {
-        let status = self.registrar.replicator.as_ref().and_then(|it| it.status());
+        let status = self.reference_handle.replicator.as_ref().and_then(|it| it.status());
         status.is_some_and(|status| {
             status.members.iter().any(|it| it.node == status.node && it.role == Role::Witness)
         })
@@ -84,14 +84,14 @@ impl Service {
         let mut query = query.clone();
         let earlier = if query.from.is_some() { query.after.take() } else { None };
         let query = &query;
-        self.registrar.catch_up(query.consistency)?;
+        self.reference_handle.catch_up(query.consistency)?;
         let at = query.at_ns.map_or_else(|| self.clock.now().utc, Nanos);
         if export == Export::Postings {
             return self.export_postings(query, at);
         }
         let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
         let (selection, today, stored, rollbacks, is_fetching) =
-            self.registrar.ask_stores(CHANGE_TIMEOUT, move |state| {
+            self.reference_handle.ask_stores(CHANGE_TIMEOUT, move |state| {
                 let selection = select(state.machine(), &names, &asked, at);
                 let today = selection
                     .as_ref()
@@ -119,8 +119,8 @@ impl Service {
         let kept_from = today.map(|day| store.stored.kept_from(day, is_fetching));
         let is_expected = |it: &Missing| kept_from.is_some_and(|start| it.gap.to <= start);
         if !query.is_partial && !scanned.missing.iter().all(is_expected) {
-            let cure = "Ask another node, or accept that with partial=true (--partial).";
-            return Err(lacks(&scanned.missing, cure));
+            let remedy = "Ask another node, or accept that with partial=true (--partial).";
+            return Err(lacks(&scanned.missing, remedy));
         }
         let cursor = NamedCursor::new(scanned.cursor, &rollbacks).to_string();
         let start = kept_from.unwrap_or(selection.after);

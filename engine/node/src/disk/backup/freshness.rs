@@ -1,6 +1,6 @@
 //! Whether the node whose data directory is backed up holds its cluster's current state.
 //!
-//! Invariants: the answer comes from the node's own health findings and vote. An election that ends
+//! Invariants: the answer comes from the node's own health issues and vote. An election that ends
 //! within [`GRACE`] does not make a backup stale.
 
 use crate::control::{Answer, Request, ask};
@@ -32,7 +32,7 @@ pub fn why_stale(data: &Path) -> Option<String> {
 }
 
 /// Why a backup whose stored reports and trades were found so is not whole. A running member says
-/// by its findings whether others have older ones; a stopped one cannot.
+/// by its health issues whether others have older ones; a stopped one cannot.
 pub(super) fn why_incomplete(found: StoresFound, data: &Path, is_member: bool) -> Option<String> {
     match found {
         StoresFound::Damaged(what) => Some(format!("Its {what}.")),
@@ -46,15 +46,15 @@ pub(super) fn why_incomplete(found: StoresFound, data: &Path, is_member: bool) -
 
 fn doubt(data: &Path) -> Option<String> {
     let Answer::Status(status) = ask(data, Request::Status).ok()? else { return None };
-    let Ok(Answer::Findings(findings)) = ask(data, Request::Findings) else {
-        // An older build does not know `Findings`, so judge by its status alone.
+    let Ok(Answer::HealthIssues(issues)) = ask(data, Request::HealthIssues) else {
+        // An older build does not know `HealthIssues`, so judge by its status alone.
         return status.leader.is_none().then(|| "This node knows no primary.".into());
     };
-    let mut doubts = findings.into_iter().filter(|finding| match finding.code.as_str() {
+    let mut doubts = issues.into_iter().filter(|issue| match issue.code.as_str() {
         "joining" | "catching_up" | "history_fetching" | "history_missing" => true,
-        // On a leader these findings stop order entry, but its log is still current.
+        // On a leader these health issues stop order entry, but its log is still current.
         "disk_full" | "rule_unmet" if status.role == "leader" => false,
-        _ => finding.severity == gavel_api::model::Severity::Critical,
+        _ => issue.severity == gavel_api::model::Severity::Critical,
     });
-    doubts.next().map(|finding| finding.summary)
+    doubts.next().map(|issue| issue.summary)
 }

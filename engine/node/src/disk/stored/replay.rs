@@ -50,11 +50,12 @@ impl Replayed {
     /// True if the trading day `day` has not begun for any instrument. Calendars that no instrument
     /// follows count too, because a delisted one may have traded by them.
     pub(crate) fn is_before(&self, day: TradingDay) -> bool {
-        let (register, now) = (self.machine.register(), self.last.time);
+        let (reference_data, now) = (self.machine.reference_data(), self.last.time);
         let symbols = (0..).map_while(|nth| self.machine.machine().nth_symbol(nth));
-        let all = register.ids(Table::Calendar).filter_map(|id| id.try_into().ok()).map(CalendarId);
-        let calendars = symbols.map(|symbol| register.calendar_of(symbol)).chain(all);
-        let latest = calendars.map(|calendar| register.trading_day(calendar, now)).max();
+        let all =
+            reference_data.ids(Table::Calendar).filter_map(|id| id.try_into().ok()).map(CalendarId);
+        let calendars = symbols.map(|symbol| reference_data.calendar_of(symbol)).chain(all);
+        let latest = calendars.map(|calendar| reference_data.trading_day(calendar, now)).max();
         latest.unwrap_or(TradingDay::utc(now)) < day
     }
 }

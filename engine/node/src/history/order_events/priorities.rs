@@ -6,7 +6,7 @@
 
 use crate::disk::stored::{History, Moment, Player, Replayed, Span};
 use anyhow::Result;
-use gavel_book::{Book, OrderPlace};
+use gavel_book::{Book, QueuePosition};
 use gavel_contract::{ForEach, Machine};
 use gavel_session::Sessioned;
 use gavel_types::{
@@ -19,7 +19,7 @@ use rustc_hash::FxHashMap;
 pub(super) struct Priority {
     /// When the order last went to the end of a queue; `None` if that was before the replay.
     pub(super) time: Option<Nanos>,
-    pub(super) place: OrderPlace,
+    pub(super) place: QueuePosition,
     /// The most that the order displays at once.
     peak: Qty,
     price: Price,
@@ -28,7 +28,7 @@ pub(super) struct Priority {
 }
 
 impl Priority {
-    fn new(time: Option<Nanos>, place: OrderPlace, display_qty: Qty, price: Price) -> Self {
+    fn new(time: Option<Nanos>, place: QueuePosition, display_qty: Qty, price: Price) -> Self {
         let peak = if display_qty == Qty(0) { Qty(u64::MAX) } else { display_qty };
         Self { time, place, peak, price, is_repriced: false }
     }
@@ -116,7 +116,7 @@ impl Priorities {
         }
         let displayed = if left == 0 { open } else { open.min(Qty(left)) }.min(*peak);
         let awaits_trigger = place.awaits_trigger && effect != Effect::Triggers;
-        *place = OrderPlace { open, displayed, awaits_trigger };
+        *place = QueuePosition { open, displayed, awaits_trigger };
         Some(Priority { time: *time, place: *place, peak: *peak, price: *price, is_repriced })
     }
 
@@ -126,7 +126,7 @@ impl Priorities {
             ReportBody::New(body) => {
                 let Ok(Body::NewOrder(new)) = record.command.parse() else { return None };
                 let awaits_trigger = new.stop_px != Price::NULL;
-                let place = OrderPlace { open: new.qty, displayed: new.qty, awaits_trigger };
+                let place = QueuePosition { open: new.qty, displayed: new.qty, awaits_trigger };
                 self.live.insert(
                     body.order.order_id,
                     Priority::new(None, place, new.display_qty, new.price),
@@ -161,7 +161,8 @@ impl Priorities {
         let known = std::mem::take(&mut self.live);
         book.audit(0..u32::MAX, |order| {
             let time = known.get(&order.id).map_or(arrival, |it| it.time);
-            if let Some((place, terms)) = book.order_place(order.id).zip(book.order_terms(order.id))
+            if let Some((place, terms)) =
+                book.queue_position(order.id).zip(book.order_terms(order.id))
             {
                 self.live
                     .insert(order.id, Priority::new(time, place, terms.display_qty, order.price));

@@ -41,7 +41,7 @@ pub(super) struct Tracker<'a> {
     parties: HashMap<(u64, u64, Account), u32>,
     instruments: HashMap<SymbolId, u32>,
     names: SymbolNames,
-    /// The revision of the register from which the cached labels were made.
+    /// The revision of the reference data from which the cached labels were made.
     revision: u64,
     /// The newest trade that had an aggressor.
     aggressed: Option<TrdMatchId>,
@@ -102,7 +102,7 @@ impl Player for Tracker<'_> {
             symbol.filter(|_| before.is_some_and(|it| it.phase == TradingPhase::Continuous));
         machine.apply_whole(record, &mut reports);
         self.interrupted = symbol.filter(|it| machine.machine().is_interrupted(*it));
-        let revision = machine.register().revision();
+        let revision = machine.reference_data().revision();
         if std::mem::replace(&mut self.revision, revision) != revision {
             self.send(true)?;
         }
@@ -342,7 +342,7 @@ impl<'a> Tracker<'a> {
             *self.parties.entry((session.key, session.key_id, account)).or_insert_with(|| {
                 // An administrator's key has no firm, and may name any firm's account.
                 let firms = [session.firm, machine.machine().firm_of(account)];
-                let firm = firms.into_iter().find_map(|firm| machine.register().firm(firm));
+                let firm = firms.into_iter().find_map(|firm| machine.reference_data().firm(firm));
                 let firm = firm.as_ref().map_or("", |firm| firm.name.as_str());
                 let shown = |id: u64| if id == 0 { String::new() } else { id.to_string() };
                 let (account, key) = (shown(account.0.into()), shown(session.key_id));
@@ -365,7 +365,7 @@ fn cancel_code(reason: u8, is_own_request: bool) -> &'static [u8; 4] {
     use CancelReason as Why;
     match Why::from_code(reason) {
         Some(Why::Requested | Why::ReplacedToFilled) if is_own_request => b"CAME",
-        // A mass cancel is always asked for by the order's own firm, even if a later Tick
+        // A mass cancel is always asked for by the order's own firm, even if a later timer record
         // cancels the order.
         Some(Why::MassAction) => b"CAME",
         Some(Why::Expired | Why::ImmediateOrCancel | Why::FillOrKill) => b"EXPI",

@@ -1,7 +1,7 @@
 //! Credentials, roles, TLS, and requests that other web sites make a browser send.
 
 use super::{Api, configure, eventually, start, url};
-use crate::support::{Config, Place, node};
+use crate::support::{Config, NodeDir, node};
 use gavel_admin::client::{Client, Credentials};
 use gavel_admin::tls::Identity;
 use std::fs;
@@ -15,7 +15,7 @@ pub(super) const USER: &str =
 pub(super) const TOKEN: &str = "0123456789abcdef";
 const KILL: (&str, &str) = ("POST /admin/kill_switch", r#"{"scope":"venue"}"#);
 
-pub(super) fn write_token(place: &Place, text: &str, mode: u32) {
+pub(super) fn write_token(place: &NodeDir, text: &str, mode: u32) {
     let path = place.path().join("token");
     fs::write(&path, text).unwrap();
     fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
@@ -23,7 +23,7 @@ pub(super) fn write_token(place: &Place, text: &str, mode: u32) {
 
 /// Creates FILE.pem and FILE.key: a certificate signed by `issuer`, or a self-signed CA without
 /// one.
-pub(super) fn certify(place: &Place, file: &str, name: &str, issuer: Option<&str>) -> Identity {
+pub(super) fn certify(place: &NodeDir, file: &str, name: &str, issuer: Option<&str>) -> Identity {
     let mut line = format!(
         "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \
          -subj /O=Venue/CN={name} -keyout {file}.key -out {file}.pem"
@@ -42,7 +42,7 @@ pub(super) fn certify(place: &Place, file: &str, name: &str, issuer: Option<&str
 
 #[test]
 fn a_wrong_admin_section_stops_the_start_with_its_cause() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     certify(&place, "node", "node", None);
     certify(&place, "other", "other", None);
     let run = |more: &str, flag: &str| {
@@ -77,7 +77,7 @@ fn a_wrong_admin_section_stops_the_start_with_its_cause() {
 
 #[test]
 fn under_tls_every_route_needs_a_token_or_a_listed_certificate() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let ca = certify(&place, "ca", "ca", None).chain_pem;
     certify(&place, "rogue", "ca", None);
     certify(&place, "node", "node", Some("ca"));
@@ -134,7 +134,7 @@ fn under_tls_every_route_needs_a_token_or_a_listed_certificate() {
 }
 
 /// Revokes FILE.pem, and returns the authority's revocation list.
-pub(super) fn revoke(place: &Place, file: &str) -> String {
+pub(super) fn revoke(place: &NodeDir, file: &str) -> String {
     let settings = "[ca]\ndefault_ca = own\n[own]\ndatabase = index\ncrlnumber = number\n\
                     default_md = sha256\ncertificate = ca.pem\nprivate_key = ca.key\n";
     for (name, text) in [("ca.cnf", settings), ("index", ""), ("number", "01\n")] {
@@ -150,7 +150,7 @@ pub(super) fn revoke(place: &Place, file: &str) -> String {
 
 #[test]
 fn a_withdrawn_certificate_or_authority_is_refused_on_an_open_connection() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let [ca, other] = ["ca", "other"].map(|name| certify(&place, name, name, None).chain_pem);
     certify(&place, "node", "node", Some("ca"));
     certify(&place, "alice", "alice", Some("ca"));
@@ -189,7 +189,7 @@ fn a_withdrawn_certificate_or_authority_is_refused_on_an_open_connection() {
 
 #[test]
 fn a_token_that_is_withdrawn_while_its_request_arrives_changes_nothing() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     write_token(&place, TOKEN, 0o600);
     configure(&place, &format!("[admin]\n{USER}"));
     let _node = place.start();
@@ -208,7 +208,7 @@ fn a_token_that_is_withdrawn_while_its_request_arrives_changes_nothing() {
 
 #[test]
 fn a_token_is_replaced_without_a_restart_and_open_probes_tell_nothing_more() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     write_token(&place, TOKEN, 0o600);
     configure(&place, &format!("[admin]\nopen_probes = true\n{USER}"));
     let node = place.start();

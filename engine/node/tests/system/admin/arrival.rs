@@ -1,14 +1,14 @@
 //! Orders that reach a real node while it is paused, as during any long duty cycle.
 
 use super::{Api, eventually};
-use crate::support::{Client, Config, Node, Place, say};
+use crate::support::{Client, Config, Node, NodeDir, say};
 use gavel_types::Side;
 use gavel_wire::server::SequencedBody;
 use std::time::{Duration, Instant};
 
-fn start(receive: &str, split: bool) -> (Place, Node, Vec<Client>) {
+fn start(receive: &str, split: bool) -> (NodeDir, Node, Vec<Client>) {
     let config = Config { split, ..Config::default() };
-    let place = Place::new(&config);
+    let place = NodeDir::new(&config);
     // Loopback has no timestamps of a card, so the kernel's must count.
     let keys = format!("[orders]\nreceive = {receive:?}\ncard_timestamps = true\n");
     place.configure(&config.text().replace("[orders]\n", &keys));

@@ -2,7 +2,7 @@
 
 use super::arrival::while_paused;
 use super::{Api, configure, eventually};
-use crate::support::{Client, Config, Node, Place, say};
+use crate::support::{Client, Config, Node, NodeDir, say};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use std::io::Read;
 use std::os::fd::AsFd;
@@ -37,7 +37,7 @@ pub(super) fn enter(holder: &Process, script: &str) {
 
 /// Starts the XDP loader as systemd would: with few capabilities, and without the node's CPUs,
 /// environment variables and credentials.
-fn loader(place: &Place) -> Process {
+fn loader(place: &NodeDir) -> Process {
     let (path, socket) = (place.path().join("loader.toml"), place.path().join("socket"));
     let text = format!(
         "[node]\ntopology = \"pinned\"\ndata_dir = \"$GAVEL_UNSET\"\n\
@@ -69,8 +69,8 @@ fn network() -> Option<(Process, Process)> {
 }
 
 /// Starts a node with AF_XDP by a command that ends with the node's program.
-fn start(mut command: Command) -> (Place, Node) {
-    let place = Place::new(&Config::default());
+fn start(mut command: Command) -> (NodeDir, Node) {
+    let place = NodeDir::new(&Config::default());
     configure(&place, "[xdp]\norders = \"eth0\"\nloader = \"DIR/socket\"");
     let usual = place.command();
     command.args(usual.get_args().map(|it| if it == "127.0.0.1:0" { ORDERS.as_ref() } else { it }));
@@ -111,8 +111,8 @@ fn bypass_follows_its_loader_and_status_and_metrics_say_what_runs() {
     let metric =
         |name| api.metric("/metrics", &format!("gavel_bypass_{name}{{interface=\"eth0\"}}"));
     let has = |code| {
-        let findings = api.ok("GET /admin/status", "")["findings"].take();
-        findings.as_array().unwrap().iter().any(|finding| finding["code"] == code)
+        let issues = api.ok("GET /admin/status", "")["findings"].take();
+        issues.as_array().unwrap().iter().any(|issue| issue["code"] == code)
     };
     assert!(metric("active") == 0.0 && has("bypass_off"));
     let (mut early, _local) = (remote(1), Client::begin(node.address, 2));

@@ -2,24 +2,24 @@
 
 use super::access::{TLS, TOKEN, USER, certify, revoke, write_token};
 use super::{Api, configure, url};
-use crate::support::{Config, Node, Place, node};
+use crate::support::{Config, Node, NodeDir, node};
 use gavel_admin::client::Credentials;
 use std::fs;
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-fn openssl(place: &Place, line: &str) {
+fn openssl(place: &NodeDir, line: &str) {
     let ended = Command::new("openssl").current_dir(place.path()).args(line.split(' ')).output();
     assert!(ended.as_ref().is_ok_and(|it| it.status.success()), "openssl {line}: {ended:?}");
 }
 
-fn read(place: &Place, file: &str) -> String {
+fn read(place: &NodeDir, file: &str) -> String {
     fs::read_to_string(place.path().join(file)).unwrap()
 }
 
 /// Starts a node that trusts clients.pem, with users ann, bob and cy. The `Api` is an operator's.
-fn start() -> (Place, Node, Api) {
-    let place = Place::new(&Config::default());
+fn start() -> (NodeDir, Node, Api) {
+    let place = NodeDir::new(&Config::default());
     let ca = certify(&place, "ca", "ca", None).chain_pem;
     certify(&place, "node", "node", Some("ca"));
     write_token(&place, TOKEN, 0o600);
@@ -34,7 +34,7 @@ fn start() -> (Place, Node, Api) {
 }
 
 /// The HTTP response to `GET /version` with `headers`, sent by openssl with certificate `file`.pem.
-fn ask(place: &Place, file: &str, headers: &str) -> String {
+fn ask(place: &NodeDir, file: &str, headers: &str) -> String {
     let line =
         format!("s_client -quiet -cert {file}.pem -key {file}.key -connect {}", &url(place)[8..]);
     let mut openssl = Command::new("openssl");
@@ -44,7 +44,7 @@ fn ask(place: &Place, file: &str, headers: &str) -> String {
     String::from_utf8(client.wait_with_output().unwrap().stdout).unwrap()
 }
 
-fn reload(place: &Place, ops: &Api, clients: &str) -> (u16, String) {
+fn reload(place: &NodeDir, ops: &Api, clients: &str) -> (u16, String) {
     fs::write(place.path().join("clients.pem"), clients).unwrap();
     let (status, answer) = ops.send("POST /admin/config/reload", &[], "");
     (status, answer.to_string())

@@ -3,7 +3,7 @@
 use super::bypass::{enter, namespace};
 use super::{configure, eventually, start};
 use crate::support::node::run;
-use crate::support::{Client, Config, Place, say};
+use crate::support::{Client, Config, NodeDir, say};
 use gavel_wire::feed::soup::{ANY_SESSION, Packet};
 use std::io::Write;
 use std::net::{TcpListener, TcpStream, UdpSocket};
@@ -16,7 +16,7 @@ pub(super) const FEED: &str = "[feed]\nenabled = true\nhistory_messages = 4096\n
 
 #[test]
 fn the_limit_on_open_files_must_hold_the_feeds_clients_too() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     configure(&place, &format!("{FEED}a = []"));
     let mut command = Command::new("sh");
     command.args(["-c", "ulimit -n 1024 && exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_gaveld")]);
@@ -26,7 +26,7 @@ fn the_limit_on_open_files_must_hold_the_feeds_clients_too() {
 
 #[test]
 fn a_check_warns_of_a_feed_that_reaches_nobody() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     configure(&place, &format!("{FEED}a = []\nnetworks = []"));
     place.run(&["--check"]).assert(0, &["feed.a and feed.b are empty", "feed.networks names no"]);
 }
@@ -61,7 +61,7 @@ fn a_glimpse_client_that_leaves_early_has_not_failed() {
 #[test]
 fn a_port_that_is_still_in_use_ends_the_node_with_a_status_that_is_restarted() {
     let (place, holder) =
-        (Place::new(&Config::default()), TcpListener::bind("127.0.0.1:0").unwrap());
+        (NodeDir::new(&Config::default()), TcpListener::bind("127.0.0.1:0").unwrap());
     let taken = format!("wide_glimpse = '{}'", holder.local_addr().unwrap());
     configure(&place, &format!("{}a = []", FEED.replace("wide_glimpse = '127.0.0.1:0'", &taken)));
     place.run(&[]).assert(5, &["feed.wide_glimpse", "stop the program that has it"]);

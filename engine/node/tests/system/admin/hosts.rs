@@ -3,7 +3,7 @@
 use super::feed::FEED;
 use super::{Api, configure, eventually};
 use crate::support::node::run;
-use crate::support::{Config, Node, Place};
+use crate::support::{Config, Node, NodeDir};
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::process::Command;
@@ -11,7 +11,7 @@ use std::time::SystemTime;
 
 #[test]
 fn a_group_that_may_write_to_the_archive_can_continue_it_whatever_the_nodes_umask() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     configure(&place, "[archive]\ndir = 'DIR/archive'\ndelay_s = 1");
     let archive = place.path().join("archive");
     let subfolder = archive.join("000000000");
@@ -35,7 +35,7 @@ fn a_group_that_may_write_to_the_archive_can_continue_it_whatever_the_nodes_umas
 }
 
 /// Writes a zone with a constant offset from UTC into the node's tz database (RFC 8536, version 1).
-fn install_zone(place: &Place, name: &str, offset_s: i32) {
+fn install_zone(place: &NodeDir, name: &str, offset_s: i32) {
     let folder = place.path().join("zones");
     let counts = [0, 0, 0, 0, 1, 4].map(u32::to_be_bytes);
     let parts: [&[u8]; 5] =
@@ -44,7 +44,7 @@ fn install_zone(place: &Place, name: &str, offset_s: i32) {
     fs::write(folder.join(name), parts.concat()).unwrap();
 }
 
-fn start_with_zones(place: &Place) -> (Node, Api) {
+fn start_with_zones(place: &NodeDir) -> (Node, Api) {
     let mut command = place.command();
     command.env("TZDIR", place.path().join("zones"));
     (place.start_by(command), Api::of(place))
@@ -52,7 +52,7 @@ fn start_with_zones(place: &Place) -> (Node, Api) {
 
 #[test]
 fn a_tz_database_that_is_installed_after_the_start_is_found() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     let (_node, api) = start_with_zones(&place);
     let add = || api.status("PATCH /admin/calendars/day", r#"{"zone":"Atlantis","ends":"17:00"}"#);
     assert_eq!(add(), 422);
@@ -62,7 +62,7 @@ fn a_tz_database_that_is_installed_after_the_start_is_found() {
 
 #[test]
 fn a_check_warns_of_a_feed_in_the_hosts_own_zone() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     configure(&place, &format!("{FEED}a = []\nzone = 'localtime'"));
     install_zone(&place, "localtime", 0);
     let mut command = place.command();
@@ -72,7 +72,7 @@ fn a_check_warns_of_a_feed_in_the_hosts_own_zone() {
 
 #[test]
 fn another_tz_database_is_a_finding_and_changes_neither_the_hours_nor_the_feeds_session() {
-    let place = Place::new(&Config::default());
+    let place = NodeDir::new(&Config::default());
     configure(&place, &format!("{FEED}a = []\nzone = 'Atlantis'"));
     // It is noon in the zone, so neither a turn nor a midnight comes during the test.
     let offset_s = 43_200 - (SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs() % 86_400) as i32;

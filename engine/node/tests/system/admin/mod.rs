@@ -8,15 +8,15 @@ mod feed;
 mod foreign;
 mod hosts;
 mod market;
+mod quotas;
 mod requests;
 mod roles;
-mod shares;
 mod stops;
 mod symbols;
 mod trades;
 mod venue;
 
-use crate::support::{Config, Node, Place, WITHIN};
+use crate::support::{Config, Node, NodeDir, WITHIN};
 use gavel_admin::client::{Client, Credentials};
 use serde_json::Value;
 use std::time::{Duration, Instant};
@@ -28,11 +28,11 @@ const HOSTILE: &str = "<img src=x onerror=alert(1)>\"\\\u{1b}[2J";
 struct Api(Client);
 
 impl Api {
-    fn of(place: &Place) -> Self {
+    fn of(place: &NodeDir) -> Self {
         Self::with(place, &Credentials::default())
     }
 
-    fn with(place: &Place, credentials: &Credentials) -> Self {
+    fn with(place: &NodeDir, credentials: &Credentials) -> Self {
         Self(Client::new(&url(place), credentials).unwrap())
     }
 
@@ -72,18 +72,18 @@ impl Api {
     }
 }
 
-fn url(place: &Place) -> String {
+fn url(place: &NodeDir) -> String {
     std::fs::read_to_string(place.data().join(gavel_admin::URL_FILE)).unwrap().trim().into()
 }
 
 /// Appends `more` to the default configuration; `DIR` in it stands for the test directory.
-fn configure(place: &Place, more: &str) {
+fn configure(place: &NodeDir, more: &str) {
     let more = more.replace("DIR", place.path().to_str().unwrap());
     place.configure(&format!("{}{more}\n", Config::default().text()));
 }
 
-fn start(more: &str) -> (Place, Node, Api) {
-    let place = Place::new(&Config::default());
+fn start(more: &str) -> (NodeDir, Node, Api) {
+    let place = NodeDir::new(&Config::default());
     configure(&place, more);
     let (node, api) = (place.start(), Api::of(&place));
     (place, node, api)

@@ -2,7 +2,7 @@
 //! requests.
 
 use super::{Api, configure};
-use crate::support::{Config, Node, Place};
+use crate::support::{Config, Node, NodeDir};
 use gavel_admin::client::Credentials;
 use serde_json::json;
 use std::io::Write;
@@ -11,13 +11,13 @@ use std::os::unix::fs::OpenOptionsExt;
 const ROLES: [&str; 7] =
     ["viewer", "clearing", "gateway", "custodian", "risk", "operator", "admin"];
 
-fn holder(place: &Place, name: &str) -> Api {
+fn holder(place: &NodeDir, name: &str) -> Api {
     let token = Some(format!("the-token-of-{name}"));
     Api::with(place, &Credentials { token, ..Credentials::default() })
 }
 
-fn start() -> (Place, Node, [Api; 7]) {
-    let place = Place::new(&Config::default());
+fn start() -> (NodeDir, Node, [Api; 7]) {
+    let place = NodeDir::new(&Config::default());
     let users = ROLES.map(|role| {
         let mut options = std::fs::OpenOptions::new();
         let file = options.write(true).create(true).mode(0o600).open(place.path().join(role));

@@ -2,7 +2,7 @@
 
 use super::{Api, eventually, start, url};
 use crate::rules::{challenged, sign};
-use crate::support::{Config, Node, Place, say};
+use crate::support::{Config, Node, NodeDir, say};
 use ed25519_dalek::SigningKey;
 use gavel_types::NegotiationRejectCode::{Credentials, DuplicateId};
 use gavel_types::TerminationCode::ShuttingDown;
@@ -78,8 +78,8 @@ fn changes_of_a_firms_limits_add_up_while_the_shadow_stands_still() {
 
 /// Starts three members, the first as the primary. `started` is called with each node before the
 /// next one starts.
-fn cluster(config: &Config, mut started: impl FnMut(&Node)) -> [(Place, Node, Api); 3] {
-    let places = [(); 3].map(|()| Place::new(&Config::default()));
+fn cluster(config: &Config, mut started: impl FnMut(&Node)) -> [(NodeDir, Node, Api); 3] {
+    let places = [(); 3].map(|()| NodeDir::new(&Config::default()));
     let key = places[0].path().join("cluster.key");
     std::fs::write(&key, "5a".repeat(32)).unwrap();
     std::fs::set_permissions(&key, Permissions::from_mode(0o600)).unwrap();
@@ -98,7 +98,7 @@ fn cluster(config: &Config, mut started: impl FnMut(&Node)) -> [(Place, Node, Ap
 }
 
 /// Makes the member with this id the primary, and waits until it takes changes.
-fn hand_over(members: &[(Place, Node, Api); 3], to: usize) {
+fn hand_over(members: &[(NodeDir, Node, Api); 3], to: usize) {
     eventually("the member leads", || {
         for (.., api) in members {
             api.status("POST /admin/transfer_leadership", &json!({ "to": to }).to_string());

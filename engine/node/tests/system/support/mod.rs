@@ -4,7 +4,7 @@
 //! Inputs -> outputs: a [`Config`] -> running nodes and their output.
 //! Invariants: no wait is longer than [`WITHIN`]; tests wait for conditions, not for fixed times;
 //! the system chooses the ports.
-//! Limits: one directory for each [`Place`], removed when it is dropped.
+//! Limits: one directory for each [`NodeDir`], removed when it is dropped.
 //! Not here: the client library, whose bugs these tests must not share.
 
 pub(crate) mod client;
@@ -14,7 +14,7 @@ pub(crate) mod say;
 
 pub(crate) use client::{Client, Heard};
 pub(crate) use healthy::Healthy;
-pub(crate) use node::{Config, Node, Place, RINGS};
+pub(crate) use node::{Config, Node, NodeDir, RINGS};
 
 use gavel_types::SessionUuid;
 use std::time::Duration;

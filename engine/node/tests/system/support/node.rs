@@ -100,11 +100,11 @@ impl Config {
 }
 
 /// A directory with a configuration, in which nodes are started one after the other.
-pub(crate) struct Place {
+pub(crate) struct NodeDir {
     directory: TempDir,
 }
 
-impl Place {
+impl NodeDir {
     pub(crate) fn new(config: &Config) -> Self {
         let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
         let place = Self { directory };
@@ -203,7 +203,7 @@ pub(crate) fn run(mut command: Command) -> Ended {
 
 /// Runs a node until its standard error contains `part`, then kills it and returns `None`. If the
 /// node exits first, returns how it ended.
-pub(crate) fn run_until_said(mut command: Command, place: &Place, part: &str) -> Option<Ended> {
+pub(crate) fn run_until_said(mut command: Command, place: &NodeDir, part: &str) -> Option<Ended> {
     let stderr = place.path().join("stderr");
     let child = command
         .stdin(Stdio::null())

@@ -197,10 +197,10 @@ fn no_order_of_a_firm_within_its_quota_is_overtaken_in_random_flows() {
                 }
             }
             for command in bench.round(random.pick(&[1, 2, 2, 20])) {
-                let place = waiting.iter().position(|it| it.0 == command.session.0 as usize);
-                let place = place.expect("each order is logged once");
-                assert!(waiting[..place].iter().all(|it| it.0 == 0), "seed {seed}");
-                assert_eq!(command.received, waiting.remove(place).1);
+                let leader_state = waiting.iter().position(|it| it.0 == command.session.0 as usize);
+                let leader_state = leader_state.expect("each order is logged once");
+                assert!(waiting[..leader_state].iter().all(|it| it.0 == 0), "seed {seed}");
+                assert_eq!(command.received, waiting.remove(leader_state).1);
             }
             if step >= 60 && waiting.is_empty() {
                 break;

@@ -37,14 +37,14 @@ impl ReportStore {
                 files.remove(file.name)?;
                 continue;
             }
-            let (heads, flaw) = chunk_files::heads::<Chunk>(files, file.name, file.bytes);
+            let (heads, invalid) = chunk_files::heads::<Chunk>(files, file.name, file.bytes);
             if is_fetched && heads.iter().any(|(_, chunk)| chunk.last_index > applied) {
                 files.remove(file.name)?;
                 continue;
             }
             store.index_file(number, file.bytes, &heads);
-            store.was_torn |= flaw.is_some();
-            store.fault = flaw.or(store.fault.take());
+            store.was_torn |= invalid.is_some();
+            store.fault = invalid.or(store.fault.take());
         }
         store.arrange();
         store.evict(files);

@@ -1,12 +1,12 @@
-//! Compares a node's key file with the register's keys, and plans the file's changes.
+//! Compares a node's key file with the reference data's keys, and plans the file's changes.
 //!
 //! Invariants: a revoked or replaced key becomes valid again only if this node's file withdrew it,
-//! and an operator has just put it back. Only an entry's edited fields reach the register.
+//! and an operator has just put it back. Only an entry's edited fields reach the reference data.
 
 use super::{Planner, Seed};
 use crate::plan::keys::{fingerprint, replaced, unowned};
 use crate::show;
-use crate::state::{ClientKey, InForce, KeyOrigin};
+use crate::state::{ClientKey, KeyOrigin, VenueState};
 use gavel_api::model::Key;
 use gavel_contract::SessionKey;
 use gavel_types::{Feature, FirmId};
@@ -20,7 +20,7 @@ impl Seed {
     /// The names of the valid keys that came from some key file, and that `file` omits or gives
     /// other rights.
     #[must_use]
-    pub fn outlasting<'a>(venue: &'a InForce, file: &[SessionKey]) -> Vec<&'a str> {
+    pub fn outlasting<'a>(venue: &'a VenueState, file: &[SessionKey]) -> Vec<&'a str> {
         let listed: BTreeMap<_, _> = file.iter().map(|it| (it.public_key, unowned(it))).collect();
         let rights = |it: &ClientKey| {
             (it.key.identity.role, it.is_gateway, it.is_custodian, it.key.sessions.clone())
@@ -33,7 +33,7 @@ impl Seed {
 
     /// Says how a key file and the valid keys without a firm differ, if they do.
     #[must_use]
-    pub fn key_differences(venue: &InForce, file: &[SessionKey]) -> Vec<String> {
+    pub fn key_differences(venue: &VenueState, file: &[SessionKey]) -> Vec<String> {
         let valid: BTreeMap<_, _> = venue.valid_keys().map(|it| (it.key.public_key, it)).collect();
         let listed: BTreeSet<_> = file.iter().map(|it| it.public_key).collect();
         let own = venue.valid_keys().filter(|it| it.firm == FirmId::NONE).map(|it| &it.key);
@@ -65,7 +65,7 @@ impl Seed {
         &mut self,
         read: &mut Vec<SessionKey>,
         file: &[SessionKey],
-        venue: &InForce,
+        venue: &VenueState,
     ) {
         let Some(taken) = &mut self.keys else { return };
         let id = |key: &SessionKey| key.identity.key_id;
@@ -85,8 +85,8 @@ impl Seed {
         read.extend(logged.into_values().cloned());
     }
 
-    /// The register's valid keys that match their entries in this seed's key file.
-    fn agreeing<'a>(&self, venue: &'a InForce) -> impl Iterator<Item = &'a ClientKey> {
+    /// The reference data's valid keys that match their entries in this seed's key file.
+    fn agreeing<'a>(&self, venue: &'a VenueState) -> impl Iterator<Item = &'a ClientKey> {
         let entry = |it: &ClientKey| self.keys.as_ref()?.get(&it.key.identity.key_id);
         venue.valid_keys().filter(move |it| entry(it) == Some(&show::key(it, None)))
     }
@@ -98,14 +98,14 @@ impl Seed {
     }
 
     /// Adds to `self.replaced` the public keys of the `last` key file that the change replaces.
-    fn note_replaced(&mut self, last: &Self, before: &InForce, after: &InForce) {
+    fn note_replaced(&mut self, last: &Self, before: &VenueState, after: &VenueState) {
         let filed = before.valid_keys().filter(|it| last.has_public_key_of(it));
         self.replaced.extend(filed.map(|it| fingerprint(&it.key.public_key)));
         let replaced = replaced(after);
         self.replaced.retain(|it| replaced.contains_key(it));
     }
 
-    pub(super) fn note_agreement(&mut self, venue: &InForce) {
+    pub(super) fn note_agreement(&mut self, venue: &VenueState) {
         let agreeing = self.agreeing(venue).map(|it| (it.key.identity.key_id, it.origin.revision));
         let agreeing: Vec<_> = agreeing.collect();
         self.agreed.retain(|id, _| self.keys.as_ref().is_some_and(|keys| keys.contains_key(id)));
@@ -113,22 +113,22 @@ impl Seed {
     }
 }
 
-/// The valid keys for which the register does not say whether they came from a key file.
-pub(super) fn unclaimed(venue: &InForce) -> impl Iterator<Item = &ClientKey> {
+/// The valid keys for which the reference data does not say whether they came from a key file.
+pub(super) fn unclaimed(venue: &VenueState) -> impl Iterator<Item = &ClientKey> {
     venue.valid_keys().filter(|it| it.origin == KeyOrigin::default())
 }
 
-/// True if the register's key may have changed later than the file's entry, which was edited from
-/// `had` to `has`. `agreed` is the key's revision when file and register last matched; it reveals a
-/// change that was made and then undone.
+/// True if the reference data's key may have changed later than the file's entry, which was edited
+/// from `had` to `has`. `agreed` is the key's revision when file and register last matched; it
+/// reveals a change that was made and then undone.
 fn is_newer(stored: &ClientKey, (had, has, agreed): (Option<&Key>, &Key, Option<&u64>)) -> bool {
     let in_force = show::key(stored, None);
     let has_changed = agreed.is_some_and(|it| *it != stored.origin.revision);
     in_force != *has && (Some(&in_force) != had || has_changed)
 }
 
-/// Gives a file's key the register's values in the fields that the file's edit has not touched,
-/// because the file may be out of date in those.
+/// Gives a file's key the reference data's values in the fields that the file's edit has not
+/// touched, because the file may be out of date in those.
 fn keep_unedited(key: &mut ClientKey, stored: &ClientKey, (had, has): (&Key, &Key)) {
     if had.public_key == has.public_key {
         key.key.public_key = stored.key.public_key;
@@ -178,7 +178,8 @@ impl Planner<'_> {
         let had = last.keys.clone().unwrap_or_default();
         let is_from_file = |key: &ClientKey| last.has_public_key_of(key);
         let Some(has) = &new.keys else { return self.without_key_file(last, is_fresh) };
-        // Match by name too: after a restore, the register may have an entry's earlier public key.
+        // Match by name too: after a restore, the reference data may have an entry's earlier public
+        // key.
         let is_gone = |key: &&ClientKey| {
             let id = key.key.identity.key_id;
             let has_name = had.get(&id).is_some_and(|it| it.name.as_ref() == Some(&key.key.name));

@@ -4,7 +4,7 @@
 //! Invariants: a word that the parser did not consume is an error.
 
 use anyhow::{Context, Result, anyhow, bail};
-use gavel_text::{Marks, Whole, whole};
+use gavel_text::{Separators, Whole, whole};
 use gavel_types::Side;
 use std::str::FromStr;
 
@@ -88,5 +88,5 @@ impl<'a> Words<'a> {
 }
 
 pub(super) fn number<N: Whole>(word: &str, what: &str) -> Result<N> {
-    whole(word, Marks::Typed).with_context(|| format!("{what} is not {word:?}"))
+    whole(word, Separators::Typed).with_context(|| format!("{what} is not {word:?}"))
 }

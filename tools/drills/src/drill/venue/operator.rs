@@ -326,7 +326,7 @@ impl<'a> Operator<'a> {
         let voters = &status["nodes"][0]["voters"];
         ensure!(voters.as_u64() == Some(NODES.into()), "node {id} counts {voters} voters");
         for code in ["history_fetching", "history_missing"] {
-            ensure!(!text.contains(code), "node {id} has the finding {code}");
+            ensure!(!text.contains(code), "node {id} has the health issue {code}");
         }
         Ok(())
     }

@@ -313,7 +313,7 @@ impl Truth {
     }
 
     fn symbol_name(&self, symbol: SymbolId) -> String {
-        let instrument = self.machine.register().instrument(symbol);
+        let instrument = self.machine.reference_data().instrument(symbol);
         instrument.map(|it| it.name.as_str().into()).unwrap_or_default()
     }
 
@@ -322,7 +322,11 @@ impl Truth {
     }
 
     fn firm_name(&self, firm: FirmId) -> String {
-        self.machine.register().firm(firm).map(|it| it.name.as_str().into()).unwrap_or_default()
+        self.machine
+            .reference_data()
+            .firm(firm)
+            .map(|it| it.name.as_str().into())
+            .unwrap_or_default()
     }
 
     /// A quantity of this order, in its instrument's own units.

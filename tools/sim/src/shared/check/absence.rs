@@ -1,5 +1,5 @@
-//! Checks disconnected sessions. Cancel-on-disconnect fires on a Tick, never early, and cancels
-//! every order. Only a disconnected session without live orders expires or is evicted.
+//! Checks disconnected sessions. Cancel-on-disconnect fires on a timer record, never early, and
+//! cancels every order. Only a disconnected session without live orders expires or is evicted.
 //!
 //! A naive model of the session timers. It derives connections, cancel-on-disconnect types, windows
 //! and live orders from records and reports, and never reads the machine's deadlines.
@@ -9,8 +9,8 @@
 //! - AdminStart: the timer restarts, if it ran or the session was connected with type 1 or 3.
 //! - Tick: the orders of sessions that are due are condemned. They are cancelled within
 //!   [`TICKS_MAX`] Ticks, and no others. Until then they trade only in an uncross.
-//! - Negotiate into a used slot: a Tick must have found the old session expired, or all slots must
-//!   be taken and the old session be disconnected and without live orders.
+//! - Negotiate into a used slot: a timer record must have found the old session expired, or all
+//!   slots must be taken and the old session be disconnected and without live orders.
 //!
 //! Inputs -> outputs: records and their reports in log order -> verdicts.
 //! Source: SAFETY 21; the cancel-on-disconnect types are those of the B3 exchange.
@@ -26,9 +26,9 @@ const CHECKER: &str = "absence";
 
 /// A finished session expires after it has been disconnected this long.
 const LINGER_NS: u64 = 60_000_000_000;
-/// How late a Tick may be, since agents are paused and clocks step.
+/// How late a timer record may be, since agents are paused and clocks step.
 const LATE_NS: u64 = 20_000_000_000;
-/// The Ticks within which condemned orders end, however short the steps.
+/// The timer records within which condemned orders end, however short the steps.
 const TICKS_MAX: u64 = 5_000;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -39,7 +39,8 @@ struct Known {
     due: Option<Nanos>,
     away_since: Nanos,
     is_finished: bool,
-    /// A Tick found the session disconnected long enough and without live orders, so it may expire.
+    /// A timer record found the session disconnected long enough and without live orders, so it may
+    /// expire.
     may_be_gone: bool,
 }
 
@@ -55,7 +56,8 @@ pub struct Absence {
     /// The time of the record that is being applied.
     time: Nanos,
     asked: Option<EstablishSession>,
-    /// The live orders that were condemned: OrderID -> the count of Ticks then, and the time.
+    /// The live orders that were condemned: OrderID -> the count of timer records then, and the
+    /// time.
     condemned: BTreeMap<u64, (u64, Nanos)>,
     ticks: u64,
     /// The last trade that had an aggressor.
@@ -180,7 +182,7 @@ impl Absence {
         }
     }
 
-    /// After a Tick: marks the sessions that may now expire.
+    /// After a timer record: marks the sessions that may now expire.
     fn forget(&mut self) {
         let idle_ns = if self.idle_expiry_ns == 0 { u64::MAX } else { self.idle_expiry_ns };
         let live: BTreeSet<u32> = self.live.values().copied().collect();

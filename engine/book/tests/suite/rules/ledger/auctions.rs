@@ -2,33 +2,34 @@
 
 use super::*;
 
-/// Does the work that is left, and returns each Tick's lines.
-fn finish<M: Subject>(desk: &mut Desk<M>) -> Vec<Vec<String>> {
-    std::iter::from_fn(|| (desk.machine.due() == Nanos(0)).then(|| desk.run(Command::tick())))
+/// Does the work that is left, and returns each timer record's lines.
+fn finish<M: Subject>(harness: &mut Harness<M>) -> Vec<Vec<String>> {
+    std::iter::from_fn(|| (harness.machine.due() == Nanos(0)).then(|| harness.run(Command::tick())))
         .collect()
 }
 
 /// The lines of an uncross in which up to eight poor accounts have several market orders each.
 fn crowded_uncross<M: Subject>(seed: u64) -> Vec<Vec<String>> {
     let mut random = gavel_types::Random::new(seed);
-    let desk = Desk::<M>::of(BookPlan { orders_max: 80, levels_max: 24, ..plan() });
-    let mut desk = desk.with_funds(rates(0, PERCENT), 1);
+    let harness = Harness::<M>::of(BookPlan { orders_max: 80, levels_max: 24, ..plan() });
+    let mut harness = harness.with_funds(rates(0, PERCENT), 1);
     let protection = Price(random.pick(&[0, 0, 90]));
-    desk.set(funding(DefineSymbol { protection, ..wide() }, rates(0, PERCENT)));
+    harness.set(funding(DefineSymbol { protection, ..wide() }, rates(0, PERCENT)));
     let (accounts, sign) = (random.between(1, 8), random.pick(&[1, -1]));
     let [pays, gets] = if sign > 0 { [buy, sell] } else { [sell, buy] };
     for id in 100..100 + accounts as u32 {
         let deposit = cash(Deposit, &format!("d{id}"), random.between(1, 9_000).into());
-        desk.transfer(Transfer { account: Account(id), ..deposit });
-        desk.give_coins(id - 1, id.into());
+        harness.transfer(Transfer { account: Account(id), ..deposit });
+        harness.give_coins(id - 1, id.into());
     }
-    desk.phase(TradingPhase::OpeningAuction, Some(sign * 10));
+    harness.phase(TradingPhase::OpeningAuction, Some(sign * 10));
     for name in 1..40 {
-        desk.order(B, gets(name, random.between(1, 9), sign * random.between(1, 20).pow(2) as i64));
+        harness
+            .order(B, gets(name, random.between(1, 9), sign * random.between(1, 20).pow(2) as i64));
         let order = market(pays(name, random.between(1, 9), 0));
-        desk.enter(C, of_account(order, 100 + random.below(accounts) as u32));
+        harness.enter(C, of_account(order, 100 + random.below(accounts) as u32));
     }
-    [vec![desk.phase(TradingPhase::Continuous, None)], finish(&mut desk)].concat()
+    [vec![harness.phase(TradingPhase::Continuous, None)], finish(&mut harness)].concat()
 }
 
 #[test]
@@ -43,121 +44,121 @@ fn both_books_limit_the_same_orders_in_the_same_records() {
 }
 
 fn a_market_order_that_cannot_pay_an_auction_bids_what_it_can_pay<M: Subject>() {
-    let desk = Desk::<M>::of(BookPlan { orders_max: 200, levels_max: 200, ..plan() });
-    let mut desk = desk.with_funds(rates(0, 0), 10_000);
-    desk.phase(TradingPhase::OpeningAuction, Some(100));
-    desk.order(A, market(buy(1, 100, 0)));
+    let harness = Harness::<M>::of(BookPlan { orders_max: 200, levels_max: 200, ..plan() });
+    let mut harness = harness.with_funds(rates(0, 0), 10_000);
+    harness.phase(TradingPhase::OpeningAuction, Some(100));
+    harness.order(A, market(buy(1, 100, 0)));
     for nth in 1..=79 {
         let deposit = cash(Deposit, &format!("d{nth}"), 100 + i128::from(nth));
-        desk.transfer(Transfer { account: Account(100 + nth), ..deposit });
-        desk.order(B, sell(nth.into(), 1, 100 + i64::from(nth)));
-        desk.enter(C, of_account(market(buy(nth.into(), 1, 0)), 100 + nth));
+        harness.transfer(Transfer { account: Account(100 + nth), ..deposit });
+        harness.order(B, sell(nth.into(), 1, 100 + i64::from(nth)));
+        harness.enter(C, of_account(market(buy(nth.into(), 1, 0)), 100 + nth));
     }
-    desk.phase(TradingPhase::Continuous, None);
-    finish(&mut desk);
-    assert_eq!([desk.has(A)[1], desk.has(B)[1]], [(10_000, 0), (40 * 140, 0)]);
-    assert_eq!([desk.has(138), desk.has(139)], [[(0, 0), (139, 0)], [(1, 0), (0, 0)]]);
+    harness.phase(TradingPhase::Continuous, None);
+    finish(&mut harness);
+    assert_eq!([harness.has(A)[1], harness.has(B)[1]], [(10_000, 0), (40 * 140, 0)]);
+    assert_eq!([harness.has(138), harness.has(139)], [[(0, 0), (139, 0)], [(1, 0), (0, 0)]]);
 }
 
 fn a_market_sale_below_zero_offers_what_it_can_pay<M: Subject>() {
-    let mut desk = Desk::<M>::funded(rates(0, PERCENT), 100);
-    desk.give_coins(A, 2);
-    desk.phase(TradingPhase::OpeningAuction, Some(-10));
-    desk.order(A, market(sell(1, 2, 0)));
-    desk.order(B, buy(1, 1, -49));
-    desk.order(B, buy(2, 1, -50));
-    desk.phase(TradingPhase::Continuous, None);
-    assert_eq!(desk.has(A), [(1, 0), (51, 0)]);
+    let mut harness = Harness::<M>::funded(rates(0, PERCENT), 100);
+    harness.give_coins(A, 2);
+    harness.phase(TradingPhase::OpeningAuction, Some(-10));
+    harness.order(A, market(sell(1, 2, 0)));
+    harness.order(B, buy(1, 1, -49));
+    harness.order(B, buy(2, 1, -50));
+    harness.phase(TradingPhase::Continuous, None);
+    assert_eq!(harness.has(A), [(1, 0), (51, 0)]);
 }
 
 /// A call in which C, who can pay 10, would make the price 1,000. A can pay for two lots at 20.
 fn a_price_that_nobody_can_pay_takes_no_funds_and_trips_no_guard<M: Subject>() {
     for (units, protection) in [(40, 0), (1_010, 0), (5_000, 20)] {
-        let mut desk = Desk::<M>::funded(rates(0, 0), units);
-        desk.set(funding(DefineSymbol { protection: Price(protection), ..wide() }, rates(0, 0)));
-        desk.transfer(Transfer { account: Account(C + 1), ..cash(Deposit, "other", 100) });
-        desk.phase(TradingPhase::OpeningAuction, Some(10));
-        desk.order(B, sell(1, 5, 20));
-        desk.order(B, sell(2, 50, 1_000));
-        (1..=2).for_each(|name| _ = desk.order(A, market(buy(name, 1, 0))));
-        desk.order(C, market(buy(1, 10, 0)));
-        desk.phase(TradingPhase::Continuous, None);
-        assert_eq!(desk.has(A), [(2, 0), (units - 40, 0)]);
+        let mut harness = Harness::<M>::funded(rates(0, 0), units);
+        harness.set(funding(DefineSymbol { protection: Price(protection), ..wide() }, rates(0, 0)));
+        harness.transfer(Transfer { account: Account(C + 1), ..cash(Deposit, "other", 100) });
+        harness.phase(TradingPhase::OpeningAuction, Some(10));
+        harness.order(B, sell(1, 5, 20));
+        harness.order(B, sell(2, 50, 1_000));
+        (1..=2).for_each(|name| _ = harness.order(A, market(buy(name, 1, 0))));
+        harness.order(C, market(buy(1, 10, 0)));
+        harness.phase(TradingPhase::Continuous, None);
+        assert_eq!(harness.has(A), [(2, 0), (units - 40, 0)]);
     }
 }
 
 /// Each of A's 300 orders could pay 1,000 alone, and the oldest 250 can pay 12 together.
 fn a_trial_serves_the_oldest_orders_of_an_account_and_changes_no_hold<M: Subject>() {
-    let desk = Desk::<M>::of(BookPlan { orders_max: 302, ..plan() });
-    let mut desk = desk.with_funds(rates(0, 0), 3_500);
-    desk.phase(TradingPhase::OpeningAuction, Some(10));
-    desk.order(B, sell(1, 280, 12));
-    desk.order(B, sell(2, 50, 1_000));
-    (1..=300).for_each(|name| _ = desk.order(A, market(buy(name, 1, 0))));
-    desk.phase(TradingPhase::Continuous, None);
+    let harness = Harness::<M>::of(BookPlan { orders_max: 302, ..plan() });
+    let mut harness = harness.with_funds(rates(0, 0), 3_500);
+    harness.phase(TradingPhase::OpeningAuction, Some(10));
+    harness.order(B, sell(1, 280, 12));
+    harness.order(B, sell(2, 50, 1_000));
+    (1..=300).for_each(|name| _ = harness.order(A, market(buy(name, 1, 0))));
+    harness.phase(TradingPhase::Continuous, None);
     for _ in 0..20 {
-        assert_eq!(desk.has(A)[1], (500, 3_000));
-        desk.run(Command::tick());
+        assert_eq!(harness.has(A)[1], (500, 3_000));
+        harness.run(Command::tick());
     }
-    finish(&mut desk);
-    assert_eq!(desk.has(A), [(250, 0), (500, 0)]);
+    finish(&mut harness);
+    assert_eq!(harness.has(A), [(250, 0), (500, 0)]);
 }
 
 fn what_a_limited_order_leaves_to_a_younger_one_trips_no_guard<M: Subject>() {
-    let mut desk = Desk::<M>::funded(rates(0, 0), 999);
-    desk.set(funding(DefineSymbol { protection: Price(20), ..wide() }, rates(0, 0)));
-    desk.transfer(Transfer { account: Account(C + 1), ..cash(Deposit, "other", 10_150) });
-    desk.phase(TradingPhase::OpeningAuction, Some(100));
-    desk.order(C, market(buy(1, 100, 0)));
-    desk.order(C, market(buy(2, 1, 0)));
-    desk.order(A, market(buy(1, 1, 0)));
-    desk.order(B, sell(1, 1, 101));
-    desk.order(B, sell(2, 500, 200));
-    desk.phase(TradingPhase::Continuous, None);
-    assert_eq!(desk.has(A), [(1, 0), (898, 0)]);
+    let mut harness = Harness::<M>::funded(rates(0, 0), 999);
+    harness.set(funding(DefineSymbol { protection: Price(20), ..wide() }, rates(0, 0)));
+    harness.transfer(Transfer { account: Account(C + 1), ..cash(Deposit, "other", 10_150) });
+    harness.phase(TradingPhase::OpeningAuction, Some(100));
+    harness.order(C, market(buy(1, 100, 0)));
+    harness.order(C, market(buy(2, 1, 0)));
+    harness.order(A, market(buy(1, 1, 0)));
+    harness.order(B, sell(1, 1, 101));
+    harness.order(B, sell(2, 500, 200));
+    harness.phase(TradingPhase::Continuous, None);
+    assert_eq!(harness.has(A), [(1, 0), (898, 0)]);
 }
 
 fn a_limited_order_stays_within_its_guards<M: Subject>() {
     for (notional_max, ask, bought) in [(0, 120, 1), (0, 121, 0), (220, 110, 1), (220, 111, 0)] {
-        let mut desk = Desk::<M>::funded(rates(0, 0), 300);
-        desk.set(funding(DefineSymbol { protection: Price(20), ..wide() }, rates(0, 0)));
-        desk.phase(TradingPhase::OpeningAuction, Some(100));
-        desk.risk(SetRisk { notional_max, ..limits_of(RiskScope::Account, A + 1) });
-        desk.order(A, market(buy(1, 2, 0)));
-        desk.order(B, sell(1, 1, ask));
-        desk.order(B, sell(2, 1, 200));
-        desk.phase(TradingPhase::Continuous, None);
-        assert_eq!(desk.has(A)[0], (bought, 0));
+        let mut harness = Harness::<M>::funded(rates(0, 0), 300);
+        harness.set(funding(DefineSymbol { protection: Price(20), ..wide() }, rates(0, 0)));
+        harness.phase(TradingPhase::OpeningAuction, Some(100));
+        harness.risk(SetRisk { notional_max, ..limits_of(RiskScope::Account, A + 1) });
+        harness.order(A, market(buy(1, 2, 0)));
+        harness.order(B, sell(1, 1, ask));
+        harness.order(B, sell(2, 1, 200));
+        harness.phase(TradingPhase::Continuous, None);
+        assert_eq!(harness.has(A)[0], (bought, 0));
     }
 }
 
 fn a_market_sale_without_cash_trades_above_zero<M: Subject>() {
-    let mut desk = Desk::<M>::funded(rates(0, 0), 32);
-    desk.phase(TradingPhase::OpeningAuction, Some(10));
-    desk.order(A, buy(1, 4, 8));
-    desk.order(A, buy(2, 50, -40));
-    desk.order(B, market(sell(1, 10, 0)));
-    desk.phase(TradingPhase::Continuous, None);
-    assert_eq!(desk.has(B), [(1_996, 0), (32, 0)]);
+    let mut harness = Harness::<M>::funded(rates(0, 0), 32);
+    harness.phase(TradingPhase::OpeningAuction, Some(10));
+    harness.order(A, buy(1, 4, 8));
+    harness.order(A, buy(2, 50, -40));
+    harness.order(B, market(sell(1, 10, 0)));
+    harness.phase(TradingPhase::Continuous, None);
+    assert_eq!(harness.has(B), [(1_996, 0), (32, 0)]);
 }
 
 fn an_expiry_waits_for_room_for_the_funded_trades_of_an_uncross<M: Subject>() {
-    let desk = Desk::<M>::of(BookPlan { orders_max: 302, ..plan() });
-    let mut desk = Desk { is_restored: false, ..desk }.with_funds(rates(0, 0), 300);
-    desk.phase(TradingPhase::OpeningAuction, None);
-    (1..=300).for_each(|name| _ = desk.order(B, sell(name, 1, 1)));
-    desk.order(B, gtd(sell(301, 1, 9), desk.now + MS));
-    desk.order(A, buy(1, 300, 1));
-    desk.phase(TradingPhase::Continuous, None);
-    assert!(desk.has(A)[0].0 < 200, "the uncross is under way");
-    desk.now += MS;
-    while desk.machine.due() <= Nanos(desk.now) {
-        desk.record(Command::tick(), |machine, record, out| {
+    let harness = Harness::<M>::of(BookPlan { orders_max: 302, ..plan() });
+    let mut harness = Harness { is_restored: false, ..harness }.with_funds(rates(0, 0), 300);
+    harness.phase(TradingPhase::OpeningAuction, None);
+    (1..=300).for_each(|name| _ = harness.order(B, sell(name, 1, 1)));
+    harness.order(B, gtd(sell(301, 1, 9), harness.now + MS));
+    harness.order(A, buy(1, 300, 1));
+    harness.phase(TradingPhase::Continuous, None);
+    assert!(harness.has(A)[0].0 < 200, "the uncross is under way");
+    harness.now += MS;
+    while harness.machine.due() <= Nanos(harness.now) {
+        harness.record(Command::tick(), |machine, record, out| {
             out.free = BURST + 2;
             machine.apply(record, out)
         });
     }
-    assert_eq!(desk.has(B), [(1_700, 0), (300, 0)]);
+    assert_eq!(harness.has(B), [(1_700, 0), (300, 0)]);
 }
 
 examples!(

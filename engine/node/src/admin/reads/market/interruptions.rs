@@ -3,10 +3,10 @@
 //! Invariants: what this node does not know is null. The end of a timed call is never read.
 
 use gavel_api::model::{Interruption, Note};
-use gavel_book::{Book, Cause, Onset, SymbolSummary};
+use gavel_book::{Book, Cause, InterruptionStart, SymbolSummary};
 use gavel_contract::OrderMachine;
 use gavel_session::Sessioned;
-use gavel_session::reference_data::{AuditCause, Register};
+use gavel_session::reference_data::{AuditCause, ReferenceData};
 use gavel_session::symbol_move::MoveState;
 use gavel_types::{Index, Listing, TradingPhase};
 use gavel_venue::{instant, snake_case};
@@ -23,7 +23,7 @@ pub(super) enum Kind {
     Stopped,
 }
 
-pub(super) type Found = (Kind, Option<Onset>);
+pub(super) type Found = (Kind, Option<InterruptionStart>);
 
 pub(super) fn of_symbol(
     machine: &Sessioned<Book>,
@@ -31,16 +31,17 @@ pub(super) fn of_symbol(
     listing: Listing,
 ) -> Vec<Found> {
     let (book, symbol) = (machine.machine(), summary.symbol);
-    let (onsets, is_halted) = (book.symbol_onsets(symbol), summary.phase == TradingPhase::Halt);
+    let (interruptions, is_halted) =
+        (book.symbol_interruptions(symbol), summary.phase == TradingPhase::Halt);
     // The halt of a suspended instrument may be older, and then it is an interruption of its own.
-    let halt = onsets.halt.filter(|_| is_halted);
+    let halt = interruptions.halt.filter(|_| is_halted);
     let by_guard = halt.is_some_and(|it| !matches!(it.cause, Cause::Operator(_)));
     let has_call = summary.phase.is_collecting()
         && book.symbol_state(symbol).is_some_and(|it| it.has_timed_call);
     let all = [
         (is_halted && (listing == Listing::Listed || by_guard)).then_some((Kind::Halted, halt)),
-        summary.is_killed.then_some((Kind::Killed, onsets.kill)),
-        has_call.then_some((Kind::TimedCall, onsets.call)),
+        summary.is_killed.then_some((Kind::Killed, interruptions.kill)),
+        has_call.then_some((Kind::TimedCall, interruptions.call)),
         (machine.move_state(symbol).0 == MoveState::Frozen).then_some((Kind::Moving, None)),
         (listing == Listing::Suspended).then_some((Kind::Suspended, halt.filter(|_| !by_guard))),
     ];
@@ -48,9 +49,12 @@ pub(super) fn of_symbol(
 }
 
 pub(super) fn of_venue(book: &Book) -> Vec<Found> {
-    let (controls, onsets) = (book.venue_controls(), book.venue_onsets());
-    let killed = controls.is_killed.then_some((Kind::Killed, onsets.kill));
-    killed.into_iter().chain(controls.is_stopped.then_some((Kind::Stopped, onsets.halt))).collect()
+    let (controls, interruptions) = (book.venue_controls(), book.venue_interruptions());
+    let killed = controls.is_killed.then_some((Kind::Killed, interruptions.kill));
+    killed
+        .into_iter()
+        .chain(controls.is_stopped.then_some((Kind::Stopped, interruptions.halt)))
+        .collect()
 }
 
 /// The audit trail's notes of some records.
@@ -58,10 +62,13 @@ pub(super) struct Authors(BTreeMap<Index, Option<Note>>);
 
 impl Authors {
     /// Reads the trail once, and only if an operator has caused one of these interruptions.
-    pub(super) fn find<'a>(register: &Register, all: impl Iterator<Item = &'a Found>) -> Self {
+    pub(super) fn find<'a>(
+        reference_data: &ReferenceData,
+        all: impl Iterator<Item = &'a Found>,
+    ) -> Self {
         let mut notes: BTreeMap<_, _> = all.filter_map(|it| Some((record(it.1?)?, None))).collect();
         let last = notes.keys().next_back().copied();
-        for entry in register.audit(0).take_while(|it| Some(it.stamp.index) <= last) {
+        for entry in reference_data.audit(0).take_while(|it| Some(it.stamp.index) <= last) {
             let Some(note) = notes.get_mut(&entry.stamp.index) else { continue };
             *note = match entry.cause {
                 AuditCause::Change(bytes) => serde_json::from_slice(&bytes).ok(),
@@ -92,6 +99,6 @@ impl Authors {
     }
 }
 
-fn record(onset: Onset) -> Option<Index> {
+fn record(onset: InterruptionStart) -> Option<Index> {
     if let Cause::Operator(index) = onset.cause { Some(index) } else { None }
 }

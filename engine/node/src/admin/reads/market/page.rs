@@ -16,7 +16,7 @@ use gavel_book::{Book, SymbolSettings, SymbolSummary};
 use gavel_contract::{Clock, OrderMachine};
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
-use gavel_session::reference_data::Register;
+use gavel_session::reference_data::ReferenceData;
 use gavel_types::{
     CalendarId, Decimal, Imbalances, Listing, Name, Nanos, Price, Side, SymbolId, TradingPhase,
 };
@@ -49,7 +49,7 @@ impl Service {
     pub(in crate::admin) fn read_market(&self, query: &ListQuery) -> Result<Market, Problem> {
         let (now, names) = (self.clock.now().utc, Arc::clone(&self.symbol_names));
         let (index, all, days, stored) =
-            self.registrar.ask_with_trades(move |machine, stored| {
+            self.reference_handle.ask_with_trades(move |machine, stored| {
                 let all: Vec<_> =
                     (0..).map_while(|nth| Entry::read(machine, &names, nth)).collect();
                 (machine.applied(), all, current_days(machine, None, now), stored.cloned())
@@ -72,7 +72,8 @@ impl Service {
         let page = found.iter().skip(query.offset).take(query.limit).map(|it| it.nth).collect();
         let (names, depth_of) = (Arc::clone(&self.symbol_names), query.depth_of.clone());
         let wanted = Wanted { now, page, depth_of, calendars: calendars(&all) };
-        let mut market = self.registrar.ask(move |machine| wanted.read(machine, &names))??;
+        let mut market =
+            self.reference_handle.ask(move |machine| wanted.read(machine, &names))??;
 
         let volumes = lock(&self.volumes);
         let volume = |id| volumes.by_symbol.get(&id).filter(|it| is_current(id, it));
@@ -103,7 +104,7 @@ impl Service {
 impl Wanted {
     /// The parts of the answer that come from the books.
     fn read(&self, machine: &Sessioned<Book>, names: &SymbolNames) -> Result<Market, Problem> {
-        let (book, register) = (machine.machine(), machine.register());
+        let (book, reference_data) = (machine.machine(), machine.reference_data());
         let symbol =
             self.depth_of.as_ref().map(|it| find_symbol(machine, names, it)).transpose()?;
         let place = |id| (0..).map_while(|nth| book.nth_symbol(nth)).position(|it| it == id);
@@ -112,9 +113,9 @@ impl Wanted {
         let page: Vec<_> = self.page.iter().copied().filter_map(entry).collect();
         let of_venue = interruptions::of_venue(book);
         let of_symbols = page.iter().chain(&chosen).flat_map(|it| &it.interruptions);
-        let authors = Authors::find(register, of_symbols.chain(&of_venue));
+        let authors = Authors::find(reference_data, of_symbols.chain(&of_venue));
         let calendars: Vec<_> =
-            self.calendars.iter().map(|id| day(register, *id, self.now)).collect();
+            self.calendars.iter().map(|id| day(reference_data, *id, self.now)).collect();
         let line = |entry: &Entry| {
             let at = self.calendars.iter().position(|id| *id == entry.calendar);
             entry.line(machine, &authors, at.and_then(|at| calendars[at].calendar.clone()))
@@ -134,10 +135,12 @@ impl Wanted {
 
 impl Entry {
     fn read(machine: &Sessioned<Book>, names: &SymbolNames, nth: usize) -> Option<Self> {
-        let (summary, register) = (machine.machine().symbol_summary(nth)?, machine.register());
-        let (name, listing) = (names.of(machine, summary.symbol), register.listing(summary.symbol));
+        let (summary, reference_data) =
+            (machine.machine().symbol_summary(nth)?, machine.reference_data());
+        let (name, listing) =
+            (names.of(machine, summary.symbol), reference_data.listing(summary.symbol));
         let interruptions = interruptions::of_symbol(machine, &summary, listing);
-        let calendar = register.calendar_of(summary.symbol);
+        let calendar = reference_data.calendar_of(summary.symbol);
         Some(Self { nth, summary, name, listing, calendar, interruptions })
     }
 
@@ -152,7 +155,8 @@ impl Entry {
         authors: &Authors,
         calendar: Option<String>,
     ) -> Option<MarketLine> {
-        let (book, venue) = (machine.machine(), machine.register().settings().unwrap_or_default());
+        let (book, venue) =
+            (machine.machine(), machine.reference_data().settings().unwrap_or_default());
         let SymbolSummary { symbol, phase, is_killed, .. } = self.summary;
         let settings = book.symbol_settings(symbol)?;
         let (scale, currency) = (settings.definition.qty_scale, settings.product.contract.currency);
@@ -233,14 +237,14 @@ fn calendars(all: &[Entry]) -> Vec<CalendarId> {
     ids
 }
 
-fn day(register: &Register, id: CalendarId, now: Nanos) -> MarketDay {
-    let calendar = serde_json::from_str::<Calendar>(&register.calendar_text(id)).ok();
+fn day(reference_data: &ReferenceData, id: CalendarId, now: Nanos) -> MarketDay {
+    let calendar = serde_json::from_str::<Calendar>(&reference_data.calendar_text(id)).ok();
     let name = calendar.and_then(|it| it.name).unwrap_or_else(|| format!("id:{}", id.0));
-    let phase = register.turn_at(id, now).map_or(TradingPhase::Closed, |it| it.phase);
-    let next = register.schedule(id).find(|it| it.at() > now);
+    let phase = reference_data.transition_at(id, now).map_or(TradingPhase::Closed, |it| it.phase);
+    let next = reference_data.schedule(id).find(|it| it.at() > now);
     MarketDay {
         calendar: (id != CalendarId::NONE).then_some(name),
-        day: date(register.trading_day(id, now)),
+        day: date(reference_data.trading_day(id, now)),
         phase: (id != CalendarId::NONE).then(|| snake_case(&phase)),
         next_phase: next.map(|it| snake_case(&it.phase)),
         next_time: next.map(|it| instant(it.at())),

@@ -140,8 +140,8 @@ impl StoredArchive {
         // before the replay.
         let mut stops = Vec::new();
         self.list(Span::ALL, |head| {
-            let is_stop = head.header.kind == FileKind::Snapshot && *head != start;
-            stops.extend(is_stop.then_some(*head));
+            let is_emergency = head.header.kind == FileKind::Snapshot && *head != start;
+            stops.extend(is_emergency.then_some(*head));
             Ok(())
         })?;
         for stop in stops.iter().map(Some).chain([None]) {

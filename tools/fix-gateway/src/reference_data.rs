@@ -1,4 +1,4 @@
-//! The gateway's copy of the register's FIX sessions, and the thread that keeps it current.
+//! The gateway's copy of the reference data's FIX sessions, and the thread that keeps it current.
 //!
 //! Invariants: one request to the nodes runs at a time, however many firms log on. While no node
 //! answers, firms that are logged on keep trading under the last copy, and new Logons are refused.
@@ -28,7 +28,7 @@ pub(crate) const CONFIRM_WAIT: Duration = Duration::from_secs(5);
 pub(crate) struct Entry {
     pub(crate) id: u64,
     pub(crate) terms: FixTerms,
-    /// True for a session that is not in the register, and was admitted because of `--open`.
+    /// True for a session that is not in the reference data, and was admitted because of `--open`.
     pub(crate) is_open: bool,
 }
 
@@ -47,7 +47,7 @@ struct Refreshes {
 }
 
 #[derive(Default)]
-pub(crate) struct Register {
+pub(crate) struct ReferenceData {
     entries: Mutex<HashMap<[String; 3], Arc<Entry>>>,
     /// The password hashes, each by its [`hash_id`].
     hashes: Mutex<Arc<HashMap<u64, String>>>,
@@ -78,7 +78,7 @@ fn rollback_of(named: &FixRollback, id: u64) -> Rollback {
     }
 }
 
-impl Register {
+impl ReferenceData {
     pub(crate) fn version(&self) -> u64 {
         self.version.load(SeqCst)
     }
@@ -96,8 +96,8 @@ impl Register {
         Arc::clone(&lock(&self.hashes))
     }
 
-    /// Waits until the copy has every change of the register that was acknowledged before this
-    /// call. Returns false if no node has confirmed that in time.
+    /// Waits until the copy has every change of the reference data that was acknowledged before
+    /// this call. Returns false if no node has confirmed that in time.
     pub(crate) fn confirm(&self, within: Duration) -> bool {
         let (deadline, mut refreshes) = (Instant::now() + within, lock(&self.refreshes));
         let first = refreshes.asked + 1;
@@ -126,49 +126,50 @@ impl Register {
     }
 }
 
-/// Follows the register for as long as the process runs.
+/// Follows the reference data for as long as the process runs.
 pub(crate) fn follow(gateway: &Arc<Gateway>) {
-    let (register, mut revision, mut trouble) = (&gateway.register, None, Trouble::default());
+    let (reference_data, mut revision, mut trouble) =
+        (&gateway.reference_data, None, Trouble::default());
     loop {
-        let Refreshes { asked, tried, .. } = *lock(&register.refreshes);
+        let Refreshes { asked, tried, .. } = *lock(&reference_data.refreshes);
         // While firms are connected, allow no stale read: a cut-off node would serve it for ever.
         let is_current = asked > tried || gateway.connections.count() > 0;
         let known = revision.map(|it: u64| format!("&known={it}")).unwrap_or_default();
         let table = gateway.nodes.read_soon(&format!("fix/table?stale={}{known}", !is_current));
         let is_answered = table.is_ok();
-        register.is_reachable.store(is_answered, SeqCst);
+        reference_data.is_reachable.store(is_answered, SeqCst);
         match table {
             Ok(FixVenue {
                 table: FixTable { revision: new, requires_keys, sessions },
                 rollback,
             }) => {
                 if rollback.is_some() {
-                    *lock(&register.rollback) = rollback;
-                } else if is_current && let Some(old) = lock(&register.rollback).as_mut() {
+                    *lock(&reference_data.rollback) = rollback;
+                } else if is_current && let Some(old) = lock(&reference_data.rollback).as_mut() {
                     // These periods and confirmations belong to a history that is lost.
                     (old.void, old.closed) = (Vec::new(), None);
                 }
                 if let Some(sessions) = sessions.filter(|_| is_current || Some(new) > revision) {
-                    register.requires_keys.store(requires_keys, SeqCst);
-                    register.replace(sessions);
+                    reference_data.requires_keys.store(requires_keys, SeqCst);
+                    reference_data.replace(sessions);
                     revision = Some(new);
                 }
-                trouble.end("The FIX sessions are read from the register.");
+                trouble.end("The FIX sessions are read from the reference data.");
             }
             Err(problem) => trouble.begin(format!("The FIX sessions cannot be read. {problem}")),
         }
-        let mut refreshes = lock(&register.refreshes);
+        let mut refreshes = lock(&reference_data.refreshes);
         refreshes.tried = asked;
         if is_answered && is_current {
             refreshes.confirmed = asked;
         }
         drop(refreshes);
-        register.tried.notify_all();
+        reference_data.tried.notify_all();
         std::thread::sleep(if is_answered { PAUSE } else { 10 * PAUSE });
         let is_idle = |it: &mut Refreshes| it.asked == it.tried;
-        let refreshes = lock(&register.refreshes);
+        let refreshes = lock(&reference_data.refreshes);
         let every = if revision.is_some() { EVERY } else { EVERY / 5 };
-        let waited = register.asked.wait_timeout_while(refreshes, every, is_idle);
+        let waited = reference_data.asked.wait_timeout_while(refreshes, every, is_idle);
         drop(waited.unwrap_or_else(PoisonError::into_inner));
     }
 }

@@ -1,4 +1,4 @@
-//! Firms' shares in the venue file, and the limits of the register's tables.
+//! Firms' quotas in the venue file, and the limits of the reference data's tables.
 
 use super::*;
 
@@ -8,18 +8,18 @@ const FIRMS: &str = "[[firm]]\nname = 'a'\naccounts = [1]\n[[firm]]\nname = 'b'\
 fn shares_are_set_shown_and_removed() {
     let mut venue = Venue::founded("", "");
     venue.apply(FIRMS).unwrap();
-    assert!(venue.machine.register().has_default_shares());
+    assert!(venue.machine.reference_data().has_default_quotas());
     let changes = venue.apply("[[firm]]\nname = 'a'\nshares = { sessions = 5, orders = 7 }");
     assert_eq!(
         changes.unwrap(),
-        ["The shares of firm a change: orders none -> 7, sessions none -> 5."]
+        ["The quotas of firm a change: orders none -> 7, sessions none -> 5."]
     );
     venue
         .apply("[venue]\ndefault_shares = false\n[[firm]]\nname = 'a'\nshares = { orders = 0 }")
         .unwrap();
     let shown = venue.shown();
     assert!(shown.contains("default_shares = false") && shown.contains("sessions = 5"), "{shown}");
-    assert!(!shown.contains("orders") && !venue.machine.register().has_default_shares());
+    assert!(!shown.contains("orders") && !venue.machine.reference_data().has_default_quotas());
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn a_firm_gains_no_account_or_row_beyond_its_share_and_can_still_be_shut_out() {
         [("[[firm]]\nname = 'a'\nadd_accounts = [3]".into(), "2 accounts"), (session("B"), "rows")]
     {
         let refusal = planned(&venue, &text).unwrap_err();
-        assert!(refusal.detail.contains(&format!("{why}, and its share is 1")), "{refusal}");
+        assert!(refusal.detail.contains(&format!("{why}, and its quota is 1")), "{refusal}");
     }
     let disabling = "[[fix_session]]\nname = 'A'\ndisabled = true";
     assert_eq!(planned(&venue, disabling).unwrap().draft.steps().len(), 1);
@@ -70,9 +70,9 @@ fn a_venue_that_lists_and_delists_for_ever_fills_no_table_and_gives_no_id_twice(
     for ids in (0..12).map(|day| day * BATCH..(day + 1) * BATCH) {
         change(&mut venue, ids.clone(), Listing::Listed);
         change(&mut venue, ids, Listing::Delisted);
-        rows.push(venue.machine.register().rows());
+        rows.push(venue.machine.reference_data().rows());
     }
-    assert_eq!(rows[10], rows[11], "the register has stopped growing");
+    assert_eq!(rows[10], rows[11], "the reference data has stopped growing");
     let (now, last) = (venue.in_force(), 12 * BATCH - 1);
     assert_eq!(now.symbol(&format!("H{last}")).unwrap().0 as usize, first + last + 1);
     assert!(now.symbol("H0").is_err() && now.is_former(now.symbol("H10000").unwrap()));

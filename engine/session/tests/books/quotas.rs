@@ -8,7 +8,7 @@ use gavel_types::limits::{AUDIT_BYTES_MAX, AUDIT_ENTRIES_KEPT, NOTE_BYTES_MAX};
 use gavel_types::*;
 use gavel_wire::client::Application;
 
-/// A venue with 16 session slots and default shares. Each of its two firms has one session.
+/// A venue with 16 session slots and default quotas. Each of its two firms has one session.
 pub(crate) fn sharing(plan: BookPlan) -> Cluster {
     let mut venue = admit_firms(Cluster::with_slots(plan, 16));
     venue.must(|draft| draft.settings(&SettingsEntry { sharing: Sharing::On, ..zeroed() }));
@@ -58,7 +58,7 @@ fn a_firm_at_its_share_replaces_its_own_idle_sessions_and_not_those_of_others() 
 #[test]
 fn a_share_that_is_set_replaces_the_default_and_an_older_venue_has_none() {
     let mut venue = sharing(plan(&[SYMBOL, OTHER]));
-    venue.must(|draft| draft.shares(FirmId(1), &SharesEntry { sessions: 3, ..zeroed() }));
+    venue.must(|draft| draft.quotas(FirmId(1), &QuotaEntry { sessions: 3, ..zeroed() }));
     assert_eq!(scripts(&mut venue, 1, 10..20, true), 2);
     venue.must(|draft| draft.settings(&SettingsEntry::default()));
     assert_eq!(scripts(&mut venue, 2, 20..40, true), 12);
@@ -75,7 +75,7 @@ fn a_firm_leaves_connections_for_the_others() {
     };
     assert_eq!(connect(&mut venue, 1, 10..18), 5);
     venue.restart();
-    venue.must(|draft| draft.shares(FirmId(2), &SharesEntry { connections: 2, ..zeroed() }));
+    venue.must(|draft| draft.quotas(FirmId(2), &QuotaEntry { connections: 2, ..zeroed() }));
     assert_eq!(connect(&mut venue, 2, 20..23), 1);
 }
 
@@ -93,19 +93,20 @@ fn a_flood_of_requests_or_changes_pushes_only_its_own_entries_out_of_the_audit_t
         if round % 1_000 == 0 {
             venue.send(ADMIN, halt());
             venue.commit(&Draft::default().commands_by(7, 1, None, b"ann")).unwrap();
-            let last = venue.fast.register().revision();
+            let last = venue.fast.reference_data().revision();
             rare.extend([last - 1, last]);
         }
     }
     venue.restart();
-    let (register, last) = (venue.fast.register(), venue.fast.register().revision());
-    let kept: Vec<_> = register.audit(0).collect();
+    let (reference_data, last) =
+        (venue.fast.reference_data(), venue.fast.reference_data().revision());
+    let kept: Vec<_> = reference_data.audit(0).collect();
     let of_rare = kept.iter().filter(|it| match &it.cause {
         AuditCause::Change(note) => note == b"ann",
         cause => matches!(cause, AuditCause::Request { key_id: 0, .. }),
     });
     assert_eq!(of_rare.map(|it| it.number).collect::<Vec<_>>(), rare);
-    assert_eq!(register.audit(last - AUDIT_ENTRIES_KEPT).count() as u64, AUDIT_ENTRIES_KEPT);
+    assert_eq!(reference_data.audit(last - AUDIT_ENTRIES_KEPT).count() as u64, AUDIT_ENTRIES_KEPT);
     assert!(matches!(kept.last().unwrap().cause, AuditCause::Refused { key_id: 1, .. }));
     let large = kept.iter().filter(|it| it.cause == AuditCause::Change(vec![8; NOTE_BYTES_MAX]));
     let halves = large.count() * NOTE_BYTES_MAX * 10 / AUDIT_BYTES_MAX;
@@ -143,7 +144,7 @@ fn one_firms_orders_leave_room_for_the_others_whichever_sessions_have_them() {
         NewOrder { ord_type: OrdType::Market, price: Price::NULL, ..order(1, Side::Buy, 5, 0) };
     assert_eq!(venue.try_order(1, market), ["1: NoLiquidity"]);
     assert_eq!(bids(&mut venue, 2, [5; 30]), 12);
-    venue.must(|draft| draft.shares(FirmId(1), &SharesEntry { orders: 50, ..zeroed() }));
+    venue.must(|draft| draft.quotas(FirmId(1), &QuotaEntry { orders: 50, ..zeroed() }));
     assert_eq!(bids(&mut venue, 1, [5; 30]), 2);
 }
 
@@ -165,7 +166,7 @@ fn one_firm_cannot_take_all_places_of_all_or_none_orders() {
 #[test]
 fn orders_that_wait_behind_a_sweep_count_against_the_share_although_they_cannot_rest() {
     let mut venue = sharing(BookPlan { orders_max: 256, step_reports: 4, ..plan(&[SYMBOL]) });
-    venue.must(|draft| draft.shares(FirmId(2), &SharesEntry { orders: 3, ..zeroed() }));
+    venue.must(|draft| draft.quotas(FirmId(2), &QuotaEntry { orders: 3, ..zeroed() }));
     assert_eq!(bids(&mut venue, 1, [5; 60]), 60);
     venue.enter(2, NewOrder { qty: Qty(600), ..order(1, Side::Sell, 5, 0) });
     venue.heard();
@@ -187,7 +188,7 @@ fn one_firms_far_bids_leave_levels_for_the_others_however_it_keeps_them() {
     assert_eq!(bids(&mut venue, 1, [61]), 0);
     assert_eq!(bids(&mut venue, 2, 100..110), 3);
     venue.must(|draft| draft.firm_control(FirmId(1), OperatorAction::MassCancel, zeroed()));
-    venue.must(|draft| draft.shares(FirmId(1), &SharesEntry { levels: 2, ..zeroed() }));
+    venue.must(|draft| draft.quotas(FirmId(1), &QuotaEntry { levels: 2, ..zeroed() }));
     assert_eq!(bids(&mut venue, 1, 1..=70), 45 + 2);
 }
 
@@ -258,7 +259,7 @@ fn gateways_find_half_of_the_operators_slots_in_a_full_table() {
 #[test]
 fn a_firm_has_one_cancel_only_session_beside_its_share_and_gains_no_place_by_it() {
     let mut venue = sharing(plan(&[SYMBOL, OTHER]));
-    venue.must(|draft| draft.shares(FirmId(1), &SharesEntry { sessions: 3, ..zeroed() }));
+    venue.must(|draft| draft.quotas(FirmId(1), &QuotaEntry { sessions: 3, ..zeroed() }));
     assert_eq!(scripts(&mut venue, 1, 10..20, true), 2);
     let gets_in = |venue: &mut Cluster, key_id, nth: u8| {
         let (uuid, conn) = (SessionUuid([nth; 16]).cancel_only(), ConnId(nth.into()));
@@ -274,8 +275,8 @@ fn a_firm_has_one_cancel_only_session_beside_its_share_and_gains_no_place_by_it(
         venue.apply(Command::disconnect(SessionSlot::NONE, SeqNo(0), &gone));
         assert_eq!(scripts(&mut venue, 1, 20..21, true), 0);
     }
-    let full = SharesEntry { sessions: 3, connections: 1, ..zeroed() };
-    venue.must(|draft| draft.shares(FirmId(1), &full));
+    let full = QuotaEntry { sessions: 3, connections: 1, ..zeroed() };
+    venue.must(|draft| draft.quotas(FirmId(1), &full));
     assert!(is_connected(&venue, 1), "the firm has all its connections");
     assert!(gets_in(&mut venue, 1, 98) && gets_in(&mut venue, 2, 99));
 }

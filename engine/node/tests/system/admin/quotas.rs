@@ -1,11 +1,12 @@
-//! Emergency stops in a busy venue, limits set before a logon, and findings about shared tables.
+//! Emergency stops in a busy venue, limits set before a logon, and health issues about shared
+//! tables.
 
 use super::{Api, start};
 use crate::support::{Client, Config, Node, say};
 use serde_json::json;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
-fn findings(api: &Api) -> Vec<String> {
+fn issues(api: &Api) -> Vec<String> {
     let status = api.ok("GET /admin/status", "");
     let all = status["findings"].as_array().unwrap().iter();
     let shared = all.filter(|it| it["code"].as_str().unwrap().contains("nearly"));
@@ -66,11 +67,11 @@ fn a_table_that_fills_is_a_metric_and_a_finding() {
         assert!(metric("used", table) == 0.0 && metric("capacity", table) > 0.0, "{table}");
     }
     assert!(["instruments", "rows", "audit_trail"].iter().all(|table| metric("used", table) > 0.0));
-    assert!(findings(&api).is_empty());
+    assert!(issues(&api).is_empty());
     let most = metric("capacity", "accounts") as u32;
     let limited = (1..=most * 3 / 4).map(|id| json!({ "id": id, "limits": { "qty_max": 1 } }));
     api.ok("PATCH /admin/venue", &json!({ "account": limited.collect::<Vec<_>>() }).to_string());
-    assert_eq!(findings(&api), [format!("Nearly full: accounts ({} of {most}).", most * 3 / 4)]);
+    assert_eq!(issues(&api), [format!("Nearly full: accounts ({} of {most}).", most * 3 / 4)]);
 }
 
 #[test]
@@ -78,8 +79,8 @@ fn a_new_venue_has_default_shares() {
     let (_place, _node, api) = start("");
     api.ok("POST /admin/firms", r#"{"name":"alpha"}"#);
     api.ok("POST /admin/firms", r#"{"name":"beta"}"#);
-    let findings = api.ok("GET /admin/status", "")["findings"].to_string();
-    assert!(!findings.contains("shares_unlimited"), "{findings}");
+    let issues = api.ok("GET /admin/status", "")["findings"].to_string();
+    assert!(!issues.contains("shares_unlimited"), "{issues}");
 }
 
 fn rest_orders(node: &Node, orders: u64) -> Client {
