@@ -183,7 +183,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     ///
     /// # Panics
     /// If plan, start and links contradict each other, or the vote is not one that was written.
-    #[expect(clippy::too_many_lines, reason = "every field has its beginning here")]
     #[must_use]
     pub fn new(
         plan: &ClusterPlan,

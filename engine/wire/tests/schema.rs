@@ -214,7 +214,6 @@ macro_rules! values {
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "a table")]
 fn every_enumeration_has_the_values_of_ours() {
     let mut ours: BTreeMap<&str, Vec<(String, u8)>> = values! {
         "EstablishmentRejectCode" = EstablishmentRejectCode,

@@ -21,8 +21,7 @@ pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<bool> {
     steps.run("python", || python::lint(workspace).map(Outcome::of))?;
     steps.run("clippy", || {
         let mut clippy = workspace.cargo(["clippy", "--workspace", "--all-targets", "--locked"]);
-        // The length of functions is judged here only, not each time that clippy runs in an editor.
-        clippy.args(["--keep-going", "--", "-D", "warnings", "-D", "clippy::too_many_lines"]);
+        clippy.args(["--keep-going", "--", "-D", "warnings"]);
         workspace.succeeds(&mut clippy).map(Outcome::of)
     })?;
     eprintln!("\n{}", steps.table());

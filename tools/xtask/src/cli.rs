@@ -33,7 +33,7 @@ enum Command {
     Check,
     /// The house rules that clippy does not know.
     ///
-    /// Layers against `cargo metadata`, no_std and forbid(unsafe_code), sizes, words, module heads,
+    /// Layers against `cargo metadata`, no_std and forbid(unsafe_code), width, words, module heads,
     /// documents against the tree, banned crates and licences. Every finding names the file, the
     /// line, the rule, and how to fix it.
     Tidy,

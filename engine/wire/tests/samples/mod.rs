@@ -316,7 +316,6 @@ pub(crate) fn reports() -> Vec<(&'static str, Vec<Report>)> {
     older_reports().into_iter().chain(newer_reports()).collect()
 }
 
-#[expect(clippy::too_many_lines, reason = "a table")]
 fn older_reports() -> Vec<(&'static str, Vec<Report>)> {
     let (stamp, slot, exec_id) = (stamp(), SessionSlot(3), ExecId(17_000));
     let mut market_data = market_data_parts(

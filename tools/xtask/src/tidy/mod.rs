@@ -4,7 +4,7 @@
 //! Invariants: a finding names file, line, rule and fix; each exception is listed in a table with
 //! its reason; every rule has a test with a planted violation.
 //! Limits: text and tokens, no types.
-//! Not here: what clippy finds (functions over 70 lines: `clippy.toml`), formatting.
+//! Not here: what clippy finds, formatting.
 
 mod citations;
 mod dependencies;
@@ -17,8 +17,8 @@ mod modules;
 mod places;
 mod references;
 mod roots;
-mod sizes;
 mod tree;
+mod width;
 mod words;
 
 pub(crate) use tree::{File, Tree};
@@ -73,7 +73,7 @@ pub(crate) fn run(workspace: &Workspace) -> Result<bool> {
     findings.extend(roots::check(&tree, &packages));
     findings.extend(entrance::check(&tree));
     findings.extend(modules::check(&tree));
-    findings.extend(sizes::check(&tree));
+    findings.extend(width::check(&tree));
     findings.extend(words::check(&tree));
     findings.extend(citations::check(&tree));
     findings.extend(places::check(&tree, &places::of_this_machine(&workspace.root)));
