@@ -8,7 +8,7 @@
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use gavel_book::Book;
-use gavel_contract::{BookPlan, ForEach, Machine, StepResult, SymbolSpec};
+use gavel_contract::{BookPlan, Machine, Outbox, StepResult, SymbolSpec};
 use gavel_types::Random;
 use gavel_types::{
     CancelOrder, ClOrdId, Command, Index, LogRecord, Nanos, NewOrder, OrderId, Price, Qty, Report,
@@ -115,14 +115,27 @@ impl Venue {
 
     fn apply_all(&mut self) {
         self.book.prefetch(&self.waiting);
-        let mut out = ForEach(|report: Report| {
-            self.accepted += u64::from(report.kind == ReportKind::New.code());
-            assert!(report.kind != ReportKind::Rejected.code(), "{report:?}");
-        });
+        let mut out = CountAccepted(&mut self.accepted);
         for record in self.waiting.drain(..) {
             let progress = self.book.apply(&record, &mut out);
             assert!(progress == StepResult::Done, "there is room");
         }
+    }
+}
+
+/// Counts the accepted orders, and tolerates no rejected one.
+struct CountAccepted<'a>(&'a mut u64);
+
+impl Outbox for CountAccepted<'_> {
+    const IS_HOT: bool = true;
+
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, report: Report) {
+        *self.0 += u64::from(report.kind == ReportKind::New.code());
+        assert!(report.kind != ReportKind::Rejected.code(), "{report:?}");
     }
 }
 

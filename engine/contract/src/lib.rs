@@ -46,7 +46,7 @@ pub use gavel_types::AckRule;
 pub use ledger::{AssetTotals, Ledger, LedgerStatus, TransferOutcome};
 pub use machine::{AuditedOrder, BadState, Machine, StateSink, StateSource, StepResult};
 pub use order_machine::{Indicative, OrderMachine, WithoutOrders};
-pub use outbox::{Discard, EVENTS_PER_REPORT, ForEach, ForEachMessage, Outbox, Slots};
+pub use outbox::{Discard, DynOutbox, EVENTS_PER_REPORT, ForEach, ForEachMessage, Outbox, Slots};
 pub use peers::{
     DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive,
     VoteStore,

@@ -49,9 +49,73 @@ pub trait Outbox {
         self.message(&message);
     }
 
-    /// Whether every order of a running node passes through this outbox. The machine is then
-    /// compiled for it a second time, with the feed's events; other outboxes share that copy.
+    /// Whether every order of a running node passes through this outbox. A wrapper passes it on.
     const IS_HOT: bool = false;
+
+    /// Whether the machine is compiled anew for this outbox, which is faster to run and slow to
+    /// build. All other outboxes share the copy for [`DynOutbox`], and in a debug build all do.
+    const HAS_OWN_CODE: bool = Self::IS_HOT && !cfg!(debug_assertions);
+}
+
+/// Any outbox, behind dynamic dispatch. It passes on reports and events, but no feed messages.
+pub struct DynOutbox<'a>(&'a mut dyn Receiver);
+
+impl<'a> DynOutbox<'a> {
+    pub fn new(out: &'a mut impl Outbox) -> Self {
+        Self(out)
+    }
+}
+
+impl Outbox for DynOutbox<'_> {
+    const KEEPS_EVENTS: bool = true;
+
+    #[inline]
+    fn free(&self) -> usize {
+        self.0.free_slots()
+    }
+
+    #[inline]
+    fn push(&mut self, report: Report) {
+        self.0.take_report(report);
+    }
+
+    #[inline]
+    fn fill(&mut self, report: Report, account: Account) {
+        self.0.take_fill(report, account);
+    }
+
+    #[inline]
+    fn event(&mut self, event: &Event) {
+        self.0.take_event(event);
+    }
+}
+
+/// The part of [`Outbox`] that can be a trait object.
+trait Receiver {
+    fn free_slots(&self) -> usize;
+    fn take_report(&mut self, report: Report);
+    fn take_fill(&mut self, report: Report, account: Account);
+    fn take_event(&mut self, event: &Event);
+}
+
+impl<O: Outbox> Receiver for O {
+    fn free_slots(&self) -> usize {
+        self.free()
+    }
+
+    fn take_report(&mut self, report: Report) {
+        self.push(report);
+    }
+
+    fn take_fill(&mut self, report: Report, account: Account) {
+        self.fill(report, account);
+    }
+
+    fn take_event(&mut self, event: &Event) {
+        if O::KEEPS_EVENTS {
+            self.event(event);
+        }
+    }
 }
 
 /// The most events that a machine may produce per free slot of an [`Outbox`].

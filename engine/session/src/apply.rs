@@ -4,7 +4,8 @@ use super::sessions::report_numbering::Numbering;
 use super::sessions::timers::Pause;
 use super::{Sessioned, TERM_RUNS_MAX};
 use gavel_contract::{
-    BadState, CopyRuleAt, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult,
+    BadState, CopyRuleAt, DynOutbox, Machine, OrderMachine, Outbox, StateSink, StateSource,
+    StepResult,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
@@ -19,14 +20,14 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
         if M::HAS_VENUE && self.feed.is_on {
             return self.step_published(Some(record), out);
         }
-        self.apply_unpublished(record, out)
+        self.step_unpublished(Some(record), out)
     }
 
     fn resume(&mut self, out: &mut impl Outbox) -> StepResult {
         if M::HAS_VENUE && self.feed.is_on {
             return self.step_published(None, out);
         }
-        self.resume_unpublished(out)
+        self.step_unpublished(None, out)
     }
 
     /// # Panics
@@ -141,13 +142,36 @@ impl Right {
 }
 
 impl<M: OrderMachine> Sessioned<M> {
+    /// Applies `record`, or resumes the paused one, in the copy of the code that serves `out`.
+    #[inline(always)]
+    pub(crate) fn step_unpublished<O: Outbox>(
+        &mut self,
+        record: Option<&LogRecord>,
+        out: &mut O,
+    ) -> StepResult {
+        if O::HAS_OWN_CODE {
+            self.step_inlined(record, out)
+        } else {
+            self.step_shared(record, DynOutbox::new(out))
+        }
+    }
+
+    #[inline(never)]
+    fn step_shared(&mut self, record: Option<&LogRecord>, mut out: DynOutbox<'_>) -> StepResult {
+        self.step_inlined(record, &mut out)
+    }
+
+    #[inline(always)]
+    fn step_inlined(&mut self, record: Option<&LogRecord>, out: &mut impl Outbox) -> StepResult {
+        match record {
+            Some(record) => self.apply_unpublished(record, out),
+            None => self.resume_unpublished(out),
+        }
+    }
+
     /// Applies a record, apart from what the feed publishes of it.
     #[inline(always)]
-    pub(crate) fn apply_unpublished(
-        &mut self,
-        record: &LogRecord,
-        out: &mut impl Outbox,
-    ) -> StepResult {
+    fn apply_unpublished(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         assert!(record.stamp.index == self.applied.next(), "records are applied in log order");
         if self.term_runs.last().is_none_or(|run| run.term != record.stamp.term) {
             self.begin_term(record);
@@ -161,7 +185,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// Continues what [`Self::apply_unpublished`] has paused.
-    pub(crate) fn resume_unpublished(&mut self, out: &mut impl Outbox) -> StepResult {
+    fn resume_unpublished(&mut self, out: &mut impl Outbox) -> StepResult {
         let pause = self.pause.take().expect("only a paused record is resumed");
         let is_inside = match pause {
             Pause::Machine(..) | Pause::Ending(_) | Pause::Cancelling(_) => true,

@@ -148,6 +148,7 @@ impl Case {
 struct LastKind(u8);
 
 impl Outbox for LastKind {
+    const IS_HOT: bool = true;
     const KEEPS_EVENTS: bool = true;
 
     fn free(&self) -> usize {

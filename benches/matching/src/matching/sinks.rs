@@ -67,6 +67,8 @@ impl Count {
 }
 
 impl Outbox for Count {
+    const IS_HOT: bool = true;
+
     #[inline]
     fn free(&self) -> usize {
         usize::MAX
@@ -121,6 +123,8 @@ impl Ring {
 }
 
 impl Outbox for Ring {
+    const IS_HOT: bool = true;
+
     #[inline]
     fn free(&self) -> usize {
         self.slots.len() - (self.written - self.drained) as usize

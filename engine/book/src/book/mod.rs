@@ -6,6 +6,7 @@
 //! Not here: the rules themselves (one file each), the snapshot format (snapshot/mod.rs), adding
 //! and removing orders (order_lifecycle.rs).
 
+mod dispatch;
 mod order_machine;
 mod task;
 
@@ -34,6 +35,7 @@ use crate::tables::session_orders::SessionOrders;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::cell::Cell;
+use dispatch::Request;
 use gavel_contract::{
     AuditedOrder, BadState, BookPlan, Conventions, Machine, Outbox, StateSink, StateSource,
     StepResult,
@@ -373,17 +375,7 @@ fn parse(record: &LogRecord) -> Body<'_> {
 impl Machine for Book {
     #[inline(always)]
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
-        self.now = record.stamp.time;
-        if self.timers.due() > self.now && self.takes_fast_path {
-            self.begin_metering();
-            return self.apply_fast(record, out);
-        }
-        assert!(self.paused.is_none(), "a paused record is finished before another one enters");
-        if self.funds.is_on && self.is_idle && self.has_fast_path && self.timers.due() > self.now {
-            self.begin_metering();
-            return self.apply_by_kind::<true, true>(record, out);
-        }
-        self.apply_general(record, out)
+        self.dispatch(Request::Apply(record), out)
     }
 
     fn advance(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
@@ -393,15 +385,13 @@ impl Machine for Book {
             return StepResult::Done;
         }
         self.begin_call(stamp.index);
-        let mut emit = Emit::begin(out, &stamp);
         let step = self.continue_with(Task::Begin);
-        self.run(step, &mut emit)
+        self.dispatch(Request::Begin(stamp, step), out)
     }
 
     fn resume(&mut self, out: &mut impl Outbox) -> StepResult {
         let stamp = self.paused.take().expect("only a paused record is resumed");
-        let mut emit = Emit::resume(out, &stamp);
-        self.run(Step::Continue, &mut emit)
+        self.dispatch(Request::Resume(stamp, Step::Continue), out)
     }
 
     fn prefetch(&self, records: &[LogRecord]) {

@@ -5,7 +5,7 @@
 //! Not here: the dispatch of records (mod.rs), the rules themselves (one file each).
 
 use super::Book;
-use crate::reports::Emit;
+use super::dispatch::Request;
 use crate::scheduler::mass_cancel::MassCancel;
 use alloc::vec::Vec;
 use gavel_contract::{
@@ -52,10 +52,9 @@ impl OrderMachine for Book {
     ) -> StepResult {
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         self.recount();
-        let mut emit = Emit::resume(out, &stamp);
         self.begin_call(stamp.index);
         let step = self.begin_mass_cancel(MassCancel::of_session(session, why));
-        self.run(step, &mut emit)
+        self.dispatch(Request::Resume(stamp, step), out)
     }
 
     #[inline]
@@ -83,7 +82,7 @@ impl OrderMachine for Book {
         out: &mut impl Outbox,
     ) -> Result<StepResult, MoveRefusal> {
         self.begin_call(stamp.index);
-        self.move_step(row).map(|step| self.run(step, &mut Emit::resume(out, &stamp)))
+        self.move_step(row).map(|step| self.dispatch(Request::Resume(stamp, step), out))
     }
 
     fn check_amendment(
@@ -96,11 +95,8 @@ impl OrderMachine for Book {
 
     fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
-        let mut emit = Emit::begin(out, &stamp);
-        emit.rules = self.regime.rules;
         self.begin_call(stamp.index);
-        let step = self.apply_amendment(amendment, &mut emit);
-        self.run(step, &mut emit)
+        self.dispatch(Request::Amend(stamp, amendment), out)
     }
 
     fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {

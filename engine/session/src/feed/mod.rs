@@ -82,6 +82,7 @@ struct Staging<'a, O> {
 }
 
 impl<O: Outbox> Outbox for Staging<'_, O> {
+    const IS_HOT: bool = O::IS_HOT;
     const KEEPS_EVENTS: bool = true;
 
     #[inline]
@@ -104,23 +105,6 @@ impl<O: Outbox> Outbox for Staging<'_, O> {
     #[inline(always)]
     fn event(&mut self, event: &Event) {
         self.events.push(*event);
-    }
-}
-
-/// Stands for any outbox that is not hot. The function gets each report, and the account of a fill.
-struct Erased<'a>(&'a mut dyn FnMut(Report, Option<Account>));
-
-impl Outbox for Erased<'_> {
-    fn free(&self) -> usize {
-        usize::MAX
-    }
-
-    fn push(&mut self, report: Report) {
-        self.0(report, None);
-    }
-
-    fn fill(&mut self, report: Report, account: Account) {
-        self.0(report, Some(account));
     }
 }
 
@@ -192,17 +176,12 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         let is_applied = self.pause.take_if(|it| matches!(it, Pause::Publishing)).is_some();
         let mut staged = self.staged.take().expect("a machine with a feed stages events");
-        let (events, room) = (&mut staged.0, out.free());
+        let events = &mut staged.0;
+        let room = out.free();
         let progress = if is_applied {
             StepResult::Done
-        } else if O::IS_HOT {
-            self.stage(record, Staging { out, events, room })
         } else {
-            let mut pass = |report, account| match account {
-                Some(account) => out.fill(report, account),
-                None => out.push(report),
-            };
-            self.stage(record, Staging { out: &mut Erased(&mut pass), events, room })
+            self.stage(record, Staging { out, events, room })
         };
         let is_published = O::IS_HOT && matches!(&events[..], [it] if self.feed.on_plain(it, out));
         let mut keep = |write: Write<'_>| out.write_message(write);
@@ -226,10 +205,7 @@ impl<M: OrderMachine> Sessioned<M> {
         // next pause. With the least room, every node pauses at the same points.
         staging.room =
             staging.room.min(if self.feed.announcing.is_some() { BURST } else { STAGED_REPORTS });
-        match record {
-            Some(record) => self.apply_unpublished(record, &mut staging),
-            None => self.resume_unpublished(&mut staging),
-        }
+        self.step_unpublished(record, &mut staging)
     }
 
     #[inline(always)]

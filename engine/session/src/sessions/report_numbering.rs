@@ -13,6 +13,7 @@ pub(crate) struct Numbering<'a, O> {
 }
 
 impl<O: Outbox> Outbox for Numbering<'_, O> {
+    const IS_HOT: bool = O::IS_HOT;
     const KEEPS_EVENTS: bool = O::KEEPS_EVENTS;
 
     #[inline]
