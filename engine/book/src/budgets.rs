@@ -9,6 +9,9 @@ use gavel_types::{Feature, RulesVersion};
 /// The value of a bound that does not apply. It is low enough that adding to it cannot overflow.
 pub(crate) const ANY: u64 = 1 << 56;
 
+/// The looks that cost as much of a budget as one execution report.
+pub(crate) const LOOKS_PER_REPORT: u64 = 8;
+
 /// The bounds in force.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Budgets {

@@ -4,10 +4,10 @@
 //! Inputs -> outputs: a book between two records -> a panic that names any violated invariant.
 //! Not here: whether the state follows the matching rules (reference/mod.rs).
 
-use crate::auction::auction_orders::Call;
 use crate::book::Book;
-use crate::instrument::symbol_book::{BookIndex, LadderId, LadderIndex, resting, waiting};
 use crate::risk::AccountIndex;
+use crate::tables::auction_kind::Call;
+use crate::tables::indexes::{BookIndex, LadderId, LadderIndex, resting, waiting};
 use crate::tables::levels::{LevelId, Parts};
 use crate::tables::orders::{Extra, Node, Slot, flag};
 use alloc::collections::BTreeMap;
@@ -87,11 +87,7 @@ impl Book {
         }
         assert_eq!(backlog.tail, before, "the tail is the last deferred order");
         assert!(!self.has_forgotten_work(place), "no work is forgotten");
-        assert_eq!(
-            backlog.is_listed,
-            self.work.listed.contains(&place),
-            "a listed symbol knows it"
-        );
+        assert_eq!(backlog.is_listed, self.scheduler.is_listed(place), "a listed symbol knows it");
         self.deferred(place).count()
     }
 
@@ -264,7 +260,7 @@ impl Book {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::instrument::symbol_book::BIDS;
+    use crate::tables::indexes::BIDS;
     use crate::tables::orders::Order;
     use crate::testing::{order, plan};
     use gavel_types::ClOrdId;

@@ -47,22 +47,24 @@ mod reports;
 mod risk;
 mod scheduler;
 mod snapshot;
+mod snapshot_sections;
 mod tables;
 #[cfg(test)]
 mod testing;
 
 pub use admin::operator_commands::{
-    Controls, CountedPosition, Holder, Receipt, SymbolSettings, SymbolSummary,
+    Controls, CountedPosition, Receipt, SymbolSettings, SymbolSummary,
 };
 pub use admin::symbol_move::{Export, moves_guards, moving_account};
-pub use auction::volatility_auction::GuardNotes;
 pub use book::Book;
 pub use digest::LiveOrder;
+pub use instrument::interruptions::{Cause, InterruptionStart, Interruptions};
+pub use instrument::price_guards::GuardNotes;
 #[cfg(feature = "mutate")]
 pub use planted_bugs::Mutation;
-pub use queries::interruptions::{Cause, InterruptionStart, Interruptions};
 pub use queries::order_terms::{OrderTerms, QueuePosition};
 pub use queries::table_usage::Usage;
+pub use risk::positions::Holder;
 pub use tables::ended_orders::ENDED_MAX;
 
 /// The wire template id of OrderStatusRequest, quoted in a BusinessMessageReject.

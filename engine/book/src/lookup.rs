@@ -4,8 +4,8 @@
 //! Not here: how they are stored (instrument/symbol_book.rs, tables/orders.rs, tables/levels.rs).
 
 use crate::book::Book;
-use crate::instrument::symbol_book::{BookIndex, LadderIndex, resting, waiting};
-use crate::reports::OrderView;
+use crate::tables::indexes::{BookIndex, LadderIndex, resting, waiting};
+use crate::tables::orders::OrderView;
 use crate::tables::orders::{Order, Slot, flag};
 use alloc::vec::Vec;
 use gavel_types::{ClOrdId, OrderId, SessionSlot, SymbolId, TradingPhase};
@@ -20,7 +20,7 @@ impl Book {
     /// The index of a symbol's book.
     #[inline]
     pub(crate) fn book_of(&self, symbol: SymbolId) -> Option<BookIndex> {
-        self.places.find(symbol)
+        self.symbol_index.find(symbol)
     }
 
     /// All books, in the order in which they were defined.

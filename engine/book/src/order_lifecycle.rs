@@ -7,11 +7,12 @@
 //! Not here: the rules that cause these changes (one file each).
 
 use crate::book::Book;
-use crate::instrument::symbol_book::{BookIndex, LadderIndex, resting, waiting};
-use crate::reports::{Emit, OrderView, ended_by};
+use crate::reports::{Emit, ended_by};
 use crate::tables::cl_ord_ids::Vacancy;
 use crate::tables::ended_orders::EndedOrder;
+use crate::tables::indexes::{BookIndex, LadderIndex, resting, waiting};
 use crate::tables::levels::Parts;
+use crate::tables::orders::OrderView;
 use crate::tables::orders::{DEFERRED, Extra, Node, Order, Slot, flag};
 use crate::tables::session_orders::about;
 use gavel_contract::Outbox;
@@ -63,7 +64,7 @@ impl Book {
     /// Removes an order that is at no level from all lists, and frees its slot.
     #[inline(always)]
     pub(crate) fn remove_live(&mut self, slot: Slot) {
-        if !self.is_idle {
+        if !self.activity.is_idle() {
             self.step_walks_back(slot);
         }
         let order = self.orders.order(slot);
@@ -164,7 +165,7 @@ impl Book {
     /// leaves the backlog.
     #[inline]
     pub(crate) fn remove_from_level(&mut self, slot: Slot) -> Order {
-        if !self.is_idle {
+        if !self.activity.is_idle() {
             let node = self.orders.node(slot);
             if node.is_deferred() {
                 self.undefer(slot);
@@ -172,7 +173,7 @@ impl Book {
             }
             let book = node.order.book;
             if self.backlog(book).leaving.at == slot {
-                self.backlog_mut(book).leaving.at = self.next_of_symbol(slot);
+                self.scheduler.backlog_mut(book).leaving.at = self.next_of_symbol(slot);
             }
         }
         let (order, id, emptied) = self.levels.unlink(&mut self.orders, slot);

@@ -9,8 +9,9 @@
 //! advances all records by one step and prefetches the next, so their cache misses overlap.
 
 use crate::book::Book;
-use crate::instrument::symbol_book::{BookIndex, HOT_BYTES};
+use crate::instrument::symbol_book::HOT_BYTES;
 use crate::tables::cl_ord_ids::Key;
+use crate::tables::indexes::BookIndex;
 use crate::tables::levels::LevelId;
 use crate::tables::orders::Slot;
 use core::mem::offset_of;
@@ -112,7 +113,8 @@ impl Book {
         // A node's other work evicts even a thousand accounts from the cache.
         for LogRecord { command, .. } in select(records, Command::enters) {
             let field = |at: usize| u32::read_from_prefix(&command.body[at..]).map_or(0, |it| it.0);
-            let place = self.places.find_or_none(SymbolId(field(offset_of!(NewOrder, symbol))));
+            let place =
+                self.symbol_index.find_or_none(SymbolId(field(offset_of!(NewOrder, symbol))));
             self.prefetch_balances(Account(field(offset_of!(NewOrder, account))), place);
         }
         slots.iter().for_each(|slot| self.prefetch_rows(*slot));

@@ -7,7 +7,7 @@
 //! Not here: session sequence numbers (0 here; the session layer assigns them).
 
 use crate::tables::ended_orders::EndedOrder;
-use crate::tables::orders::Order;
+use crate::tables::orders::OrderView;
 use gavel_contract::Outbox;
 use gavel_types::limits::BURST;
 use gavel_types::{
@@ -58,16 +58,6 @@ pub(crate) struct Emit<'a, O> {
     /// Outbox slots known to be free. The outbox is queried only when they run out, because that
     /// may read a cache line that another core writes.
     room: usize,
-}
-
-/// An order with its OrderID and symbol, as reports show it.
-#[derive(Clone, Copy)]
-pub(crate) struct OrderView<'a> {
-    pub(crate) order: &'a Order,
-    pub(crate) id: OrderId,
-    pub(crate) symbol: SymbolId,
-    /// The open quantity, hidden part included.
-    pub(crate) open: Qty,
 }
 
 impl OrderView<'_> {

@@ -1,7 +1,7 @@
 //! Fixtures for unit tests of the book's internals.
 
 use crate::book::Book;
-use crate::instrument::symbol_book::BookIndex;
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::{Order, Slot};
 use alloc::vec;
 use gavel_contract::{BookPlan, SymbolSpec};

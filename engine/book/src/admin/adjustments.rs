@@ -4,8 +4,8 @@
 //! Source: RULES.md, *Adjustments*.
 
 use crate::book::{Book, Step};
-use crate::instrument::symbol_book::BookIndex;
 use crate::scheduler::mass_cancel::MassCancel;
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::Slot;
 use gavel_contract::Additions;
 use gavel_types::{Centre, Feature, Price, Reprice, SetPosition, Split, SteeringResult as No};

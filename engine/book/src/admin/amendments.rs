@@ -204,7 +204,7 @@ impl Book {
             Amendment::Reconcile => self.funds.is_unreconciled = false,
             Amendment::End => {
                 self.recount();
-                self.work.watch();
+                self.scheduler.watch();
             }
             Amendment::Define { .. }
             | Amendment::Specify { .. }
@@ -231,7 +231,7 @@ impl Book {
             Amendment::PreCancel(definition, product) => self.pre_cancel(definition, product),
             Amendment::Expire(symbol) => {
                 // The record that finds a contract expired has work of its own to do.
-                self.cut_budget(self.bounds.timer_step);
+                self.cut_budget(self.budgets.timer_step);
                 self.book_of(*symbol).map_or(Step::Done, |it| self.queue_change(it, Change::EXPIRY))
             }
             Amendment::Bands(asked, ranges) => self.set_bands(none, asked, *ranges, emit),

@@ -6,11 +6,13 @@
 //! Not here: kill switches and limits themselves (session_commands.rs), cancelling
 //! (scheduler/mass_cancel.rs).
 
+use crate::Holder;
 use crate::book::{Book, Step};
-use crate::instrument::symbol_book::{Bands, BookIndex, resting};
-use crate::queries::interruptions::throw;
+use crate::instrument::interruptions::throw;
+use crate::instrument::symbol_book::Bands;
 use crate::reports::Emit;
 use crate::risk::Party;
+use crate::tables::indexes::{BookIndex, resting};
 use gavel_contract::Outbox;
 use gavel_types::{
     Account, DefineSymbol, Feature, FirmId, Kill, KillAction, KillScope, OperatorAction,
@@ -40,13 +42,6 @@ pub struct Controls {
     pub is_killed: bool,
     /// True if order entry is stopped.
     pub is_stopped: bool,
-}
-
-/// An account or a firm, as the holder of a position.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Holder {
-    Account(Account),
-    Firm(FirmId),
 }
 
 /// A position as the risk checks count it: from the holder's first limit or kill switch on.
@@ -104,12 +99,13 @@ impl Book {
             OperatorAction::SetLimits => as_set_risk(command).and_then(|risk| self.limit(&risk)),
         };
         let result = outcome.err().unwrap_or(SteeringResult::Done);
-        self.receipt = Some(Receipt { request_id, stamp: emit.stamp(), result, cancelled: 0 });
-        self.receipt_waits = None;
+        self.admin.receipt =
+            Some(Receipt { request_id, stamp: emit.stamp(), result, cancelled: 0 });
+        self.admin.receipt_waits = None;
         if outcome.is_ok() && matches!(action, OperatorAction::Kill | OperatorAction::MassCancel) {
             self.recount();
             let step = self.begin_kill(&kill, SessionSlot::NONE);
-            self.receipt_waits = self.work.cancels.back().map(|mass| mass.serial);
+            self.admin.receipt_waits = self.scheduler.mass_cancels().back().map(|mass| mass.serial);
             return step;
         }
         Step::Done
@@ -117,8 +113,8 @@ impl Book {
 
     /// Completes the receipt if the mass cancel with this number was that of its command.
     pub(crate) fn count_cancelled(&mut self, serial: u64, cancelled: u32) {
-        if self.receipt_waits.take_if(|waits| *waits == serial).is_some() {
-            self.receipt.iter_mut().for_each(|receipt| receipt.cancelled = cancelled);
+        if self.admin.receipt_waits.take_if(|waits| *waits == serial).is_some() {
+            self.admin.receipt.iter_mut().for_each(|receipt| receipt.cancelled = cancelled);
         }
     }
 
@@ -164,8 +160,8 @@ impl Book {
     /// The outcome of the last operator's command; `None` until all its steps are done.
     #[must_use]
     pub fn receipt(&self) -> Option<Receipt> {
-        let is_done = self.receipt_waits.is_none() && !self.risk.is_recounting();
-        self.receipt.filter(|_| is_done && self.is_between_records())
+        let is_done = self.admin.receipt_waits.is_none() && !self.risk.is_recounting();
+        self.admin.receipt.filter(|_| is_done && self.is_between_records())
     }
 
     /// True while the live orders of newly tracked accounts or firms are being counted.

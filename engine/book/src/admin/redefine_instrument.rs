@@ -9,9 +9,10 @@
 
 use crate::book::{Book, Step, Task};
 use crate::instrument::definition::Rules;
-use crate::instrument::symbol_book::{ASKS, BIDS, BUY_STOPS, Bands, BookIndex, LadderIndex};
+use crate::instrument::symbol_book::Bands;
 use crate::reports::Emit;
 use crate::scheduler::steps::ACTIONS_PER_PAUSE;
+use crate::tables::indexes::{ASKS, BIDS, BUY_STOPS, BookIndex, LadderIndex};
 use crate::tables::levels::LevelId;
 use crate::tables::orders::{Slot, flag};
 use crate::tables::price_grid::{BOTTOM, Grid, TOP};
@@ -21,7 +22,7 @@ use gavel_types::{
     CancelReason, DefineSymbol, Feature, Price, Product, SteeringResult as No, TradingPhase,
 };
 
-/// The progress of a redefinition or a pre-cancel towards [`Book::coming_rules`].
+/// The progress of a redefinition or a pre-cancel towards `AdminState::coming_rules`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Redefinition {
     book: BookIndex,
@@ -97,7 +98,7 @@ impl Book {
         };
         if let Some(book) = self.narrowed_by(&rules) {
             self.lift_budget();
-            self.coming_rules = Some(rules);
+            self.admin.coming_rules = Some(rules);
             let continue_redefinition =
                 Redefinition { book, at: None, pre_cancels: None, ends_all: false };
             return self.first_then(Task::Work(book), Task::Redefinition(continue_redefinition));
@@ -112,8 +113,9 @@ impl Book {
     }
 
     pub(crate) fn pre_cancel(&mut self, asked: &DefineSymbol, product: &Product) -> Step {
-        (self.coming_rules, self.metered) = (self.specified(asked, product), None);
-        let book = self.coming_rules.as_ref().and_then(|rules| self.narrowed_by(rules));
+        self.admin.coming_rules = self.specified(asked, product);
+        self.scheduler.stop_metering();
+        let book = self.admin.coming_rules.as_ref().and_then(|rules| self.narrowed_by(rules));
         book.filter(|it| !self.backlog(*it).leaving.is_uncrossing()).map_or(Step::Done, |book| {
             let continue_redefinition = Redefinition {
                 book,
@@ -131,7 +133,8 @@ impl Book {
         mut task: Redefinition,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        let (book, rules) = (task.book, self.coming_rules.expect("a redefinition has its rules"));
+        let (book, rules) =
+            (task.book, self.admin.coming_rules.expect("a redefinition has its rules"));
         for _ in 0..ACTIONS_PER_PAUSE {
             if !emit.has_room(1) {
                 break;

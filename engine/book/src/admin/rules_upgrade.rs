@@ -8,7 +8,7 @@
 
 use crate::book::Book;
 use crate::budgets::Budgets;
-use crate::instrument::symbol_book::BookIndex;
+use crate::tables::indexes::BookIndex;
 use gavel_contract::BadState;
 use gavel_types::{Feature, Regime};
 
@@ -31,16 +31,16 @@ impl Book {
         // must not keep them either. Both then have the same digest and give the same replies.
         self.ended.keep(regime.rules.has(Feature::TradingDays), self.counters.exec > 0);
         let had_strict_bands = self.has(Feature::StrictBands);
-        self.bounds = Budgets::of(regime.rules, self.step_reports);
+        self.budgets = Budgets::of(regime.rules, self.step_reports);
         self.regime = Regime { limits, rules: regime.rules };
         self.bound_fast_path();
         if !had_strict_bands {
             (0..self.books.len() as u32)
                 .for_each(|place| self.schedule_out_of_band(BookIndex(place)));
             let symbol = |place: &BookIndex| self.books[place.index()].rules.symbol;
-            self.work.listed.make_contiguous().sort_unstable_by_key(symbol);
+            self.scheduler.sort_listed(symbol);
         }
-        self.grant(self.bounds.bulk_step);
+        self.grant(self.budgets.bulk_step);
         Ok(())
     }
 }

@@ -7,11 +7,11 @@
 //! Not here: phases (auction/phase_change.rs), risk checks (risk/mod.rs), cancelling
 //! (scheduler/mass_cancel.rs), permissions (the session layer).
 
-use crate::admin::symbol_move::MoveState;
 use crate::book::{Book, Step, Task};
 use crate::instrument::definition::{Rules, SCALE_MAX};
+use crate::instrument::interruptions::throw;
+use crate::instrument::move_state::MoveState;
 use crate::instrument::symbol_book::{Bands, SymbolBook};
-use crate::queries::interruptions::throw;
 use crate::reports::{Emit, Steered};
 use crate::risk::Limits;
 use crate::scheduler::mass_cancel::MassCancel;
@@ -53,7 +53,10 @@ impl Book {
         };
         self.lift_budget();
         _ = self.begin_mass_cancel(MassCancel::of_symbol(book));
-        self.first_then(Task::MassCancel(self.work.cancels.len() - 1), Task::Redefine(*asked))
+        self.first_then(
+            Task::MassCancel(self.scheduler.mass_cancels().len() - 1),
+            Task::Redefine(*asked),
+        )
     }
 
     fn define(&mut self, asked: &DefineSymbol) -> Result<(), SteeringResult> {
@@ -109,7 +112,7 @@ impl Book {
     /// Adds a symbol. The caller has checked that there is room.
     pub(crate) fn add_symbol(&mut self, rules: Rules, phase: TradingPhase) {
         let place = self.take_place();
-        self.places.insert(rules.symbol, place);
+        self.symbol_index.insert(rules.symbol, place);
         if place.index() < self.books.len() {
             self.drop_call(place);
         }

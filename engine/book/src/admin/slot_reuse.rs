@@ -8,11 +8,11 @@
 //! costs one per symbol. If the table of positions is shorter than that, it is scanned instead.
 //! Source: RULES.md, "What has ended".
 
-use crate::admin::symbol_move::MoveState;
 use crate::book::Book;
-use crate::instrument::symbol_book::BookIndex;
+use crate::instrument::move_state::MoveState;
 use crate::reports::Emit;
 use crate::risk::AccountIndex;
+use crate::tables::indexes::BookIndex;
 use alloc::collections::VecDeque;
 use gavel_contract::{Additions, Outbox};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
@@ -115,9 +115,9 @@ impl Book {
         self.risk.forget_last_orders(former);
         self.drop_scoped(|it| it.symbol == former);
         let backlog = *self.backlog(place);
-        backlog.changes().for_each(|(change, ended)| self.work.finished(change.serial, ended));
-        self.backlog_mut(place).drop_changes();
-        self.places.remove(former);
+        backlog.changes().for_each(|(change, ended)| self.scheduler.finished(change.serial, ended));
+        self.scheduler.backlog_mut(place).drop_changes();
+        self.symbol_index.remove(former);
         self.reusable.replaced = Some(former);
         place
     }

@@ -17,42 +17,14 @@ pub use export::Export;
 pub use rows::{moves_guards, moving_account};
 
 use crate::book::{Book, Step, Task};
-use crate::instrument::symbol_book::{BIDS, BookIndex};
+use crate::instrument::move_state::MoveState;
 use crate::reports::Emit;
 use crate::risk::{AccountIndex, Party};
+use crate::tables::indexes::{BIDS, BookIndex};
 use crate::tables::orders::{Order, Slot};
 use gavel_contract::{MoveRefusal, MoveRow, Outbox};
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, EventKind, MoveStep, SessionSlot, TradingPhase};
-
-/// Which cluster owns a symbol's orders. The values are stored in snapshots.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(u8)]
-pub(crate) enum MoveState {
-    /// This cluster owns the orders, and no move is in progress.
-    Own = 0,
-    /// This cluster owns the orders, and they are being copied to another.
-    Frozen = 1,
-    /// This cluster owns the orders, and a cancel has outdated the copy.
-    Changed = 2,
-    /// Another cluster owns the orders; this one holds the copy.
-    Staged = 3,
-}
-
-impl MoveState {
-    pub(crate) fn from_code(code: u64) -> Option<Self> {
-        [Self::Own, Self::Frozen, Self::Changed, Self::Staged].get(code as usize).copied()
-    }
-
-    /// True if a mass cancel may end an order of the symbol, which outdates any copy.
-    #[inline]
-    pub(crate) fn admit_cancel(&mut self) -> bool {
-        if *self == Self::Frozen {
-            *self = Self::Changed;
-        }
-        *self != Self::Staged
-    }
-}
 
 /// Progress of a move step that opens or deletes a symbol's state.
 #[derive(Clone, Copy, Debug)]
@@ -78,7 +50,7 @@ impl Book {
     pub(crate) fn move_step(&mut self, row: &MoveRow) -> Result<Step, MoveRefusal> {
         assert!(self.is_between_records(), "a paused record is finished before another one enters");
         // A step of a move reads the symbol's orders in one record.
-        self.metered = None;
+        self.scheduler.stop_metering();
         let is_funded = self.book_of(row.symbol).is_some_and(|it| self.is_funded(it));
         require(!is_funded, MoveRefusal::Funded)?;
         if row.step == MoveStep::Definition {
@@ -90,7 +62,8 @@ impl Book {
             book.for_each_of(place, |slot| is_any |= book.is_condemned(slot));
             is_any
         };
-        let is_outdated = row.step == MoveStep::Release && !self.is_idle && is_condemned(self);
+        let is_outdated =
+            row.step == MoveStep::Release && !self.activity.is_idle() && is_condemned(self);
         let book = &mut self.books[place.index()];
         let not_killed =
             require(!book.is_killed && !self.risk.is_venue_killed, MoveRefusal::Killed);
@@ -114,7 +87,7 @@ impl Book {
         };
         if row.step == MoveStep::Open {
             // Mass cancels that began before now have passed over the staged orders.
-            self.backlog_mut(place).cleaned = self.work.serial;
+            self.scheduler.exempt_from_mass_cancels(place);
         }
         self.timers.suspend(place, row.step == MoveStep::Definition);
         let stage = Stage::Orders(self.first_from(place, Some(BIDS)));

@@ -9,12 +9,11 @@
 mod market_order_funding;
 mod stages;
 
-use crate::book::{Book, Step, Task};
-use crate::instrument::symbol_book::BookIndex;
-use crate::queries::interruptions::InterruptionStart;
+use crate::book::{Book, Step};
+use crate::budgets::LOOKS_PER_REPORT;
+use crate::instrument::interruptions::InterruptionStart;
 use crate::reports::{Emit, Steered};
-use crate::scheduler::backlog::{ASKED_CHANGES_MAX, CHANGES_MAX, STEERED_CHANGES_MAX};
-use crate::scheduler::steps::LOOKS_PER_REPORT;
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::{Slot, flag};
 use crate::tables::session_orders::about;
 use alloc::vec;
@@ -26,6 +25,13 @@ use gavel_types::{
 };
 use market_order_funding::Search;
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
+
+/// Once this many phase changes wait, only a halt, a close and a calendar's transition are
+/// accepted.
+const ASKED_CHANGES_MAX: usize = 4;
+/// Once this many phase changes wait, those from the order port are refused. The remaining places
+/// are kept for the admin API and for calendars.
+const STEERED_CHANGES_MAX: usize = 6;
 
 /// A phase change that was asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
@@ -232,29 +238,12 @@ impl Book {
         self.book_of(symbol).map_or(Step::Done, |book| self.queue_change(book, change))
     }
 
-    /// Puts a phase change behind its symbol's work, and goes on with that work.
-    pub(crate) fn queue_change(&mut self, book: BookIndex, change: Change) -> Step {
-        let count = self.backlog(book).waiting().len();
-        self.work.awaits_halt = count == CHANGES_MAX && change.phase == TradingPhase::Halt;
-        if count == CHANGES_MAX {
-            self.lift_budget();
-            return self.first_then(Task::Work(book), Task::Change(book, change));
-        }
-        let serial = self.next_serial();
-        self.work.owe(change.answer_to, 1);
-        let backlog = &mut self.work.backlogs[book.index()];
-        backlog.waiting[count] = Change { serial, asked_at: self.now, ..change };
-        backlog.waiting_count += 1;
-        self.is_idle = false;
-        self.continue_with(Task::Work(book))
-    }
-
     /// The phase that a symbol has once the changes that were asked for are made. New requests are
     /// judged by it.
     #[inline]
     pub(crate) fn coming_phase(&self, book: BookIndex) -> TradingPhase {
         let phase = self.books[book.index()].phase;
-        if self.is_idle {
+        if self.activity.is_idle() {
             return phase;
         }
         let backlog = self.backlog(book);
@@ -272,18 +261,25 @@ impl Book {
     /// True if an uncross is under way at a price that this order reaches.
     pub(crate) fn is_in_uncross(&self, slot: Slot) -> bool {
         let node = self.orders.node(slot);
-        if self.is_idle || !node.is_at_level() || node.order.is(flag::ALL_OR_NONE) {
+        if self.activity.is_idle() || !node.is_at_level() || node.order.is(flag::ALL_OR_NONE) {
             return false;
         }
         let leaving = &self.backlog(node.order.book).leaving;
         self.reaches_auction(slot, leaving.ticks) && leaving.is_priced()
     }
 
+    /// Notes a halt that is about to be made. A repeated halt keeps the start of the first.
+    #[cold]
+    pub(crate) fn note_halt(&mut self, place: BookIndex, start: InterruptionStart) {
+        if self.coming_phase(place) != TradingPhase::Halt {
+            self.books[place.index()].interruptions.halt = Some(start);
+        }
+    }
+
     /// Begins the first phase change that waits.
     pub(crate) fn begin_change(&mut self, place: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
         self.look(LOOKS_PER_REPORT);
-        let (book, backlog) =
-            (&mut self.books[place.index()], &mut self.work.backlogs[place.index()]);
+        let (book, backlog) = (&mut self.books[place.index()], self.scheduler.backlog_mut(place));
         let next = &backlog.waiting[0];
         let keeps_call = next.phase == book.phase && !next.is_automatic();
         if book.guards.call_closes && next.phase != TradingPhase::Closed && !keeps_call {
@@ -320,7 +316,7 @@ impl Book {
         backlog.waiting.rotate_left(1);
         backlog.waiting_count -= 1;
         if change.passes_over(book.phase) {
-            return self.work.finished(change.serial, 0);
+            return self.scheduler.finished(change.serial, 0);
         }
         if change.reference != Price::NULL && book.rules.takes_reference(change.reference) {
             book.reference = change.reference;
@@ -351,7 +347,7 @@ impl Book {
         let is_by_hours =
             change.is_by_hours && !(uncrosses && change.phase == TradingPhase::Continuous);
         let change = Change { is_by_hours, ..change };
-        self.backlog_mut(place).leaving =
+        self.scheduler.backlog_mut(place).leaving =
             RunningChange { change, stage, from, ..RunningChange::NONE };
     }
 

@@ -11,9 +11,9 @@
 //! reference).
 
 use crate::book::Book;
-use crate::instrument::symbol_book::{ASKS, BIDS, BookIndex, LadderIndex};
 use crate::ledger::Roles;
 use crate::reports::{Aggressor, Emit, Match};
+use crate::tables::indexes::{ASKS, BIDS, BookIndex, LadderIndex};
 use crate::tables::levels::LevelId;
 use crate::tables::orders::{Slot, flag};
 use crate::tables::price_grid::TOP;
@@ -202,13 +202,13 @@ impl Book {
             if let Some(level) = self.market_orders(book, side) {
                 return level.head;
             }
-            let known = self.orders.find(self.uncross_at[ladder.index()]).filter(|slot| {
+            let known = self.orders.find(self.auctions.uncross_at[ladder.index()]).filter(|slot| {
                 let node = self.orders.node(*slot);
                 node.is_at_level() && node.order.book == book
             });
             self.regular(known.unwrap_or_else(|| self.first_in(book, ladder)))
         });
-        self.uncross_at = [OrderId(0); 2];
+        self.auctions.uncross_at = [OrderId(0); 2];
         if [bid, ask].iter().any(|it| *it == Slot::NIL || !self.reaches_auction(*it, at_ticks)) {
             return false;
         }
@@ -219,7 +219,7 @@ impl Book {
             false => slot,
         };
         let id = |slot| if slot == Slot::NIL { OrderId(0) } else { self.orders.id(slot) };
-        self.uncross_at = [id(next(bid)), id(next(ask))];
+        self.auctions.uncross_at = [id(next(bid)), id(next(ask))];
         self.mark_if_recounting([bid, ask]);
         let price = self.books[book.index()].rules.price(at_ticks);
         let symbol = &mut self.books[book.index()];

@@ -1,5 +1,5 @@
-//! The one way into the code that makes reports. That code is generic over the outbox, and each copy
-//! of it takes long to compile. So only hot outboxes get their own, and all others share one.
+//! The one way into the code that makes reports. That code is generic over the outbox, and each
+//! copy of it takes long to compile. So only hot outboxes get their own, and all others share one.
 
 use super::{Book, Step};
 use crate::reports::Emit;
@@ -52,12 +52,16 @@ impl Book {
     #[inline(always)]
     fn apply_record(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
         self.now = record.stamp.time;
-        if self.timers.due() > self.now && self.takes_fast_path {
+        if self.timers.due() > self.now && self.activity.takes_fast_path() {
             self.begin_metering();
             return self.apply_fast(record, out);
         }
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
-        if self.funds.is_on && self.is_idle && self.has_fast_path && self.timers.due() > self.now {
+        if self.funds.is_on
+            && self.activity.is_idle()
+            && self.activity.has_fast_path()
+            && self.timers.due() > self.now
+        {
             self.begin_metering();
             return self.apply_by_kind::<true, true>(record, out);
         }

@@ -12,27 +12,29 @@ mod task;
 
 pub(crate) use task::{Step, Task};
 
+use crate::admin::AdminState;
 use crate::admin::slot_reuse::Reusable;
+use crate::auction::Auctions;
 use crate::budgets::Budgets;
 use crate::digest::StateDigest;
-use crate::instrument::definition::Rules;
-use crate::instrument::symbol_book::{BookIndex, SymbolBook, SymbolIndex};
+use crate::instrument::interruptions::Interruptions;
+use crate::instrument::symbol_book::{SymbolBook, SymbolIndex};
 use crate::ledger::Funds;
 use crate::prefetch::PrefetchThresholds;
-use crate::queries::interruptions::Interruptions;
 use crate::reports::{Counters, Emit};
 use crate::risk::Risk;
 use crate::risk::quotas::Quotas;
-use crate::scheduler::steps::Work;
+use crate::scheduler::activity::Activity;
+use crate::scheduler::steps::Scheduler;
 use crate::tables::cl_ord_ids::ClOrdIds;
 use crate::tables::ended_orders::Ended;
 use crate::tables::expiry_timers::Timers;
 use crate::tables::id_skip;
+use crate::tables::indexes::BookIndex;
 use crate::tables::levels::Levels;
 use crate::tables::orders::Orders;
 use crate::tables::pages::Pages;
 use crate::tables::session_orders::SessionOrders;
-use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::cell::Cell;
 use dispatch::Request;
@@ -42,8 +44,8 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, ExecId, Feature, LogRecord, Nanos, OrderId, Participant, Price, Regime, RulesVersion,
-    SessionSlot, Stamp, SymbolId, VenueLimits,
+    Body, ExecId, Feature, LogRecord, Nanos, Participant, Price, Regime, RulesVersion, SessionSlot,
+    Stamp, SymbolId, VenueLimits,
 };
 
 /// The fast implementation of the matching state machine.
@@ -51,14 +53,14 @@ use gavel_types::{
 pub struct Book {
     /// One book per symbol, in order of definition.
     pub(crate) books: Vec<SymbolBook>,
-    pub(crate) places: SymbolIndex,
+    pub(crate) symbol_index: SymbolIndex,
     /// The limits and the rules version currently in force.
     pub(crate) regime: Regime,
     /// The limits for which memory was allocated.
     pub(crate) made_for: VenueLimits,
     pub(crate) conventions: Conventions,
     pub(crate) step_reports: u32,
-    pub(crate) bounds: Budgets,
+    pub(crate) budgets: Budgets,
     /// See [`Machine::effort`].
     effort: Cell<u64>,
     pub(crate) pages: Pages,
@@ -74,20 +76,14 @@ pub struct Book {
     pub(crate) funds: Funds,
     pub(crate) quotas: Quotas,
     pub(crate) reusable: Reusable,
-    pub(crate) work: Work,
-    pub(crate) receipt: Option<crate::Receipt>,
-    /// The number of the mass cancel that the receipt waits for.
-    pub(crate) receipt_waits: Option<u64>,
-    /// The next bid and ask of an uncross, if they are still there. It is not saved.
-    pub(crate) uncross_at: [OrderId; 2],
-    /// The ends of the timed calls, ascending.
-    pub(crate) calls: VecDeque<(Nanos, SymbolId)>,
+    pub(crate) scheduler: Scheduler,
+    pub(crate) activity: Activity,
+    pub(crate) auctions: Auctions,
+    pub(crate) admin: AdminState,
     /// The symbol whose phase a price guard changed last, until the session layer takes it. It is
     /// not saved.
     pub(crate) halted: Option<SymbolId>,
     pub(crate) interruptions: Interruptions,
-    /// The rules of the current record's redefinition or pre-cancel.
-    pub(crate) coming_rules: Option<Rules>,
     /// In a symbol with ranges, the last trade's price before the order on the fast path.
     pub(crate) last_before: Price,
     pub(crate) counters: Counters,
@@ -96,14 +92,6 @@ pub struct Book {
     /// Time of the last record.
     pub(crate) now: Nanos,
     pub(crate) prefetch_from: PrefetchThresholds,
-    /// False in tests that send every record through the general path.
-    pub(crate) has_fast_path: bool,
-    /// False if any work may be left for later records.
-    pub(crate) is_idle: bool,
-    /// True if the book has the fast path, is idle, and has neither a paused record nor an asset.
-    pub(crate) takes_fast_path: bool,
-    /// The reads and the ExecID when the present call began; `None` if its reads are not bounded.
-    pub(crate) metered: Option<(u64, u64)>,
     /// The next task of the current record.
     task: Task,
     /// The task that follows once that one, and all that it leads to, is complete.
@@ -127,12 +115,12 @@ impl Book {
         let limits = VenueLimits { symbols_max, ..plan.limits() };
         let mut book = Self {
             books: Vec::with_capacity(symbols_max as usize),
-            places: SymbolIndex::new(symbols_max),
+            symbol_index: SymbolIndex::new(symbols_max),
             regime: Regime { limits, rules: RulesVersion::CURRENT },
             made_for: limits,
             conventions: plan.conventions,
             step_reports: plan.step_reports,
-            bounds: Budgets::of(RulesVersion::CURRENT, plan.step_reports),
+            budgets: Budgets::of(RulesVersion::CURRENT, plan.step_reports),
             effort: Cell::new(0),
             pages: Pages::new(plan.pages_max),
             levels: Levels::new(plan.orders_max),
@@ -144,25 +132,19 @@ impl Book {
             timers: Timers::new(plan.orders_max, symbols_max),
             risk: Risk::new(&limits),
             funds: Funds::new(&limits),
-            work: Work::new(&limits),
+            scheduler: Scheduler::new(&limits),
+            activity: Activity::IDLE,
+            auctions: Auctions::new(plan.limits().symbols_max),
+            admin: AdminState::default(),
             quotas: Quotas::new(plan.levels_max, plan.accounts_max),
             reusable: Reusable::new(symbols_max, plan.accounts_max, plan.symbols.len()),
-            receipt: None,
-            receipt_waits: None,
-            uncross_at: [OrderId(0); 2],
-            calls: VecDeque::with_capacity(plan.limits().symbols_max as usize),
             halted: None,
             interruptions: Interruptions::default(),
-            coming_rules: None,
             last_before: Price::NULL,
             counters: Counters::default(),
             entries: 0,
             now: Nanos(0),
             prefetch_from: PrefetchThresholds::MEASURED,
-            has_fast_path: true,
-            is_idle: true,
-            takes_fast_path: true,
-            metered: None,
             task: Task::Begin,
             then: None,
             paused: None,
@@ -218,7 +200,7 @@ impl Book {
     /// Ends a command on a symbol, after the work that it may have caused or interrupted.
     #[inline]
     pub(crate) fn finish_symbol(&mut self, book: BookIndex) -> Step {
-        if self.books[book.index()].has_stops() || !self.is_idle {
+        if self.books[book.index()].has_stops() || !self.activity.is_idle() {
             self.continue_with(Task::Work(book))
         } else {
             Step::Done
@@ -234,8 +216,9 @@ impl Book {
     ) -> StepResult {
         let mut emit = Emit::begin(out, &record.stamp);
         self.begin_call(record.stamp.index);
-        let step = if self.timers.due() <= self.now || !self.is_idle {
-            (self.held, self.is_idle) = (Some(*record), false);
+        let step = if self.timers.due() <= self.now || !self.activity.is_idle() {
+            self.held = Some(*record);
+            self.activity.set_busy();
             self.continue_with(Task::Begin)
         } else {
             self.command(record, &mut emit)
@@ -256,7 +239,8 @@ impl Book {
             }
             step = self.step(emit);
         }
-        (self.paused, self.takes_fast_path) = (Some(emit.stamp()), false);
+        self.paused = Some(emit.stamp());
+        self.activity.pause();
         StepResult::Paused
     }
 
@@ -286,13 +270,13 @@ impl Book {
     }
 
     fn begin_record(&mut self, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        if !self.work.is_overdue && !self.expire(emit) {
+        if !self.scheduler.is_overdue() && !self.expire(emit) {
             return Step::Paused;
         }
         let Some(record) = &self.held else { return Step::Done };
         match self.traded_in(&parse(record)) {
             Some(book) => {
-                self.grant(self.bounds.aid_step);
+                self.grant(self.budgets.aid_step);
                 self.first_then(Task::Work(book), Task::Command)
             }
             None => self.continue_with(Task::Command),
@@ -321,8 +305,8 @@ impl Book {
             self.grant(match self.traded_in(&body) {
                 // A request for a busy symbol has done its share of that symbol's work.
                 Some(book) if self.is_busy(book) => 0,
-                Some(_) => self.bounds.step,
-                None => self.bounds.bulk_step,
+                Some(_) => self.budgets.step,
+                None => self.budgets.bulk_step,
             });
         }
         match body {
@@ -399,7 +383,7 @@ impl Machine for Book {
     }
 
     fn due(&self) -> Nanos {
-        if self.is_idle { self.timers.due().min(self.next_call_end()) } else { Nanos(0) }
+        if self.activity.is_idle() { self.timers.due().min(self.next_call_end()) } else { Nanos(0) }
     }
 
     #[inline]
@@ -440,8 +424,8 @@ impl Machine for Book {
     fn memory_bytes(&self) -> usize {
         size_of::<Self>()
             + self.books.capacity() * size_of::<SymbolBook>()
-            + self.calls.capacity() * size_of::<(Nanos, SymbolId)>()
-            + self.places.memory_bytes()
+            + self.auctions.memory_bytes()
+            + self.symbol_index.memory_bytes()
             + self.pages.memory_bytes()
             + self.levels.memory_bytes()
             + self.orders.memory_bytes()
@@ -454,6 +438,6 @@ impl Machine for Book {
             + self.funds.memory_bytes()
             + self.quotas.memory_bytes()
             + self.reusable.memory_bytes()
-            + self.work.memory_bytes()
+            + self.scheduler.memory_bytes()
     }
 }

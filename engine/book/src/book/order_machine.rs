@@ -59,20 +59,21 @@ impl OrderMachine for Book {
 
     #[inline]
     fn owes_answer(&self, session: SessionSlot) -> bool {
-        self.work.owed.get(session.0 as usize).is_some_and(|owed| *owed > 0)
+        self.scheduler.owes_answer(session)
     }
 
     fn has_deferred(&self, symbol: SymbolId) -> bool {
-        !self.is_idle && self.book_of(symbol).is_some_and(|it| self.deferred(it).next().is_some())
+        !self.activity.is_idle()
+            && self.book_of(symbol).is_some_and(|it| self.deferred(it).next().is_some())
     }
 
     #[inline]
     fn changing_since(&self) -> Option<Nanos> {
-        if self.work.listed.is_empty() { None } else { self.work.changing_since() }
+        self.scheduler.changing_since()
     }
 
     fn ended_later(&self) -> Option<u32> {
-        self.work.ended_later().filter(|_| !self.risk.is_recounting())
+        self.scheduler.ended_later().filter(|_| !self.risk.is_recounting())
     }
 
     fn move_symbol(

@@ -5,11 +5,11 @@ use super::Book;
 use crate::admin::redefine_instrument::Redefinition;
 use crate::admin::symbol_move::Handover;
 use crate::auction::phase_change::Change;
-use crate::instrument::symbol_book::BookIndex;
 use crate::matching::all_or_none::AonMatch;
 use crate::matching::all_or_none_retry::AonRetry;
 use crate::matching::sweep::Sweep;
 use crate::scheduler::steps::TimerStage;
+use crate::tables::indexes::BookIndex;
 use gavel_types::DefineSymbol;
 
 /// The unfinished work of the current record.

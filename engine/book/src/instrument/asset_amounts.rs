@@ -2,10 +2,15 @@
 //!
 //! Invariants: results are exact up to [`VALUE_MAX`], which no account can pay.
 
-use crate::ledger::LENT_MAX;
-use crate::ledger::fast_path::NARROW_MAX;
+use gavel_types::limits::AMOUNT_MAX;
 use gavel_types::{AssetId, Fees, Funding};
 use zerocopy::{FromBytes, Immutable, IntoBytes};
+
+/// The most that all busts and re-entered transfers together may take from accounts unchecked.
+pub(crate) const LENT_MAX: i128 = 1_000 * AMOUNT_MAX;
+
+/// The most that a narrow order's value may be, so that its cost has 63 bits.
+pub(crate) const NARROW_MAX: u64 = 1 << 61;
 
 const VALUE_MAX: u128 = 10 * LENT_MAX.unsigned_abs();
 

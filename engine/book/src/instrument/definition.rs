@@ -3,7 +3,7 @@
 //! Inputs -> outputs: prices and quantities -> whether they are legal, and their value.
 //! Not here: the numbering of prices (tables/price_grid.rs).
 
-use crate::ledger::Pair;
+use crate::instrument::asset_amounts::Pair;
 use crate::tables::price_grid::{Grid, TOP};
 use gavel_types::{Contract, DefineSymbol, Price, Product, Qty, StpInstruction, SymbolId};
 

@@ -4,11 +4,14 @@
 //! Not here: orders and levels themselves (tables/orders.rs, tables/levels.rs), which all symbols
 //! share.
 
-use crate::admin::symbol_move::MoveState;
-use crate::auction::volatility_auction::Guards;
 use crate::instrument::definition::Rules;
-use crate::matching::fast_path::Window;
-use crate::queries::interruptions::Interruptions;
+use crate::instrument::fast_path_window::Window;
+use crate::instrument::interruptions::Interruptions;
+use crate::instrument::move_state::MoveState;
+use crate::instrument::price_guards::Guards;
+use crate::tables::indexes::{
+    ASKS, BIDS, BUY_STOPS, BookIndex, LadderId, LadderIndex, SELL_STOPS, resting,
+};
 use crate::tables::ladder::{First, Ladder};
 use crate::tables::levels::{LevelId, Levels};
 use crate::tables::pages::Pages;
@@ -16,7 +19,6 @@ use crate::tables::price_grid::BOTTOM;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_types::{BandAction, Price, Side, SymbolId, TradingPhase};
-use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// A symbol's static and dynamic price bands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,58 +47,6 @@ impl Bands {
             && self.high >= self.lowest()
             && self.dynamic >= Price(0)
     }
-}
-
-/// The index of a symbol's book.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
-#[repr(transparent)]
-pub(crate) struct BookIndex(pub(crate) u32);
-
-impl BookIndex {
-    /// Stands for "no book".
-    pub(crate) const NONE: Self = Self(u32::MAX);
-
-    #[inline(always)]
-    pub(crate) const fn index(self) -> usize {
-        self.0 as usize
-    }
-}
-
-/// The index of a ladder within a symbol's book.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(transparent)]
-pub(crate) struct LadderIndex(u32);
-
-pub(crate) const BIDS: LadderIndex = LadderIndex(0);
-pub(crate) const ASKS: LadderIndex = LadderIndex(1);
-pub(crate) const BUY_STOPS: LadderIndex = LadderIndex(2);
-pub(crate) const SELL_STOPS: LadderIndex = LadderIndex(3);
-
-impl LadderIndex {
-    pub(crate) const ALL: [Self; 4] = [BIDS, ASKS, BUY_STOPS, SELL_STOPS];
-
-    #[inline(always)]
-    pub(crate) const fn index(self) -> usize {
-        self.0 as usize
-    }
-
-    /// The next ladder, if this is not the last.
-    pub(crate) fn next(self) -> Option<Self> {
-        Self::ALL.get(self.index() + 1).copied()
-    }
-}
-
-/// The ladder of a side's resting orders.
-#[inline]
-pub(crate) const fn resting(side: Side) -> LadderIndex {
-    // Branch-free: a branch on the side would be mispredicted half the time.
-    LadderIndex(BIDS.0 + side.code() as u32 - Side::Buy.code() as u32)
-}
-
-/// The ladder of a side's untriggered stop orders.
-#[inline]
-pub(crate) const fn waiting(side: Side) -> LadderIndex {
-    LadderIndex(BUY_STOPS.0 + resting(side).0)
 }
 
 /// One symbol's book. What the fast path reads comes first.
@@ -133,35 +83,6 @@ pub(crate) struct SymbolBook {
 
 /// The bytes at the start of a [`SymbolBook`] that the fast path reads.
 pub(crate) const HOT_BYTES: usize = core::mem::offset_of!(SymbolBook, rules.tick);
-
-/// Identifies a ladder across all symbols.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct LadderId(u32);
-
-impl LadderId {
-    #[inline(always)]
-    pub(crate) const fn of(place: BookIndex, which: LadderIndex) -> Self {
-        Self(place.0 * 4 + which.0)
-    }
-
-    /// The symbol's book.
-    #[inline(always)]
-    pub(crate) fn book(self) -> BookIndex {
-        BookIndex(self.0 / 4)
-    }
-
-    /// The ladder in that book.
-    #[inline(always)]
-    pub(crate) fn which(self) -> LadderIndex {
-        LadderIndex(self.0 % 4)
-    }
-
-    /// A number that is unique to this ladder.
-    #[inline(always)]
-    pub(crate) fn number(self) -> u32 {
-        self.0
-    }
-}
 
 impl SymbolBook {
     pub(crate) fn new(rules: Rules, phase: TradingPhase, place: BookIndex) -> Self {

@@ -8,16 +8,13 @@ use super::holds::Hold;
 use super::settlement::capped;
 use crate::book::Book;
 use crate::instrument::asset_amounts::{Leg, Pair, Stake, WHOLE};
-use crate::instrument::symbol_book::BookIndex;
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::{Order, Slot};
 use core::hint::select_unpredictable;
 use gavel_types::{
     Account, Fees, Funding, Money, NewOrder, Price, Qty, ReplaceOrder, Settlement, Side, planted,
 };
 use zerocopy::FromBytes;
-
-/// The most that a narrow order's value may be, so that its cost has 63 bits.
-pub(crate) const NARROW_MAX: u64 = 1 << 61;
 
 /// A live order's stake, and a copy of what follows from the order.
 #[derive(Clone, Copy, Debug, FromBytes)]

@@ -7,8 +7,8 @@
 use super::balances::Key;
 use crate::book::Book;
 use crate::instrument::asset_amounts::{Pair, Stake};
-use crate::instrument::symbol_book::BookIndex;
-use crate::matching::new_order::order_of;
+use crate::tables::indexes::BookIndex;
+use crate::tables::orders::order_of;
 use crate::tables::orders::{Order, Slot, flag};
 use core::hint::select_unpredictable;
 use gavel_simd::prefetch;

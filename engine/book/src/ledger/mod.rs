@@ -3,21 +3,20 @@
 //! Inputs -> outputs: transfers, busts, and the orders of funded symbols -> balances.
 //! Invariants: an asset's balances sum to its supply. What a balance holds is the sum over its live
 //! orders and reservations. No sum overflows, because supplies and loans are bounded.
-//! Limits: `balances_max`, `transfer_ids_max`, [`ASSETS_MAX`], [`LENT_MAX`].
+//! Limits: `balances_max`, `transfer_ids_max`, [`ASSETS_MAX`], `LENT_MAX`.
 //! Not here: who may move money or see it (the session layer).
 //! Source: RULES.md, *The ledger*.
 
 mod balances;
-pub(crate) mod fast_path;
+mod fast_path;
 pub(crate) mod holds;
 mod settlement;
-pub(crate) mod snapshot;
+mod snapshot;
 mod transfer_ids;
 mod transfers;
 mod trial_reservations;
 mod views;
 
-pub(crate) use crate::instrument::asset_amounts::Pair;
 pub(crate) use holds::paying;
 pub(crate) use settlement::Roles;
 
@@ -27,7 +26,7 @@ use alloc::vec::Vec;
 use balances::{Balances, Key};
 use fast_path::Pledge;
 use gavel_contract::{Additions, AssetTotals};
-use gavel_types::limits::{AMOUNT_MAX, ASSETS_MAX, FIRMS_MAX};
+use gavel_types::limits::{ASSETS_MAX, FIRMS_MAX};
 use gavel_types::{
     Account, Asset, AssetId, Feature, Fees, FirmId, Funding, Name, Price, SteeringResult as No,
     VenueLimits,
@@ -35,9 +34,6 @@ use gavel_types::{
 use transfer_ids::Ids;
 use transfers::Reservation;
 use trial_reservations::TrialReservation;
-
-/// The most that all busts and re-entered transfers together may take from accounts unchecked.
-pub(crate) const LENT_MAX: i128 = 1_000 * AMOUNT_MAX;
 
 #[derive(Debug)]
 pub(crate) struct Funds {
@@ -59,7 +55,7 @@ pub(crate) struct Funds {
     ids: Ids,
     reservations: Table<Reservation>,
     trial_reservations: Table<TrialReservation>,
-    /// See [`LENT_MAX`].
+    /// See `LENT_MAX`.
     lent: i128,
     #[cfg(feature = "mutate")]
     pub(crate) mutation: Option<crate::Mutation>,

@@ -3,9 +3,9 @@
 //! Invariants: the postings of either sum to zero in each asset. Only a bust, or a rebate from an
 //! empty fee account, makes a balance owe.
 
-use super::LENT_MAX;
 use super::balances::{Key, with_reserve};
 use crate::book::Book;
+use crate::instrument::asset_amounts::LENT_MAX;
 use crate::reports::Match;
 use crate::tables::orders::{Order, Slot};
 use core::hint::select_unpredictable;

@@ -4,9 +4,10 @@
 //! Invariants: a refused transfer changes no balance.
 //! The order of the checks is that of RULES.md, *Transfers*.
 
+use super::Funds;
 use super::balances::Key;
-use super::{Funds, LENT_MAX};
 use crate::book::Book;
+use crate::instrument::asset_amounts::LENT_MAX;
 use crate::tables::hash_table::{GOLDEN, Row};
 use gavel_contract::{AssetTotals, TransferOutcome};
 use gavel_types::limits::AMOUNT_MAX;

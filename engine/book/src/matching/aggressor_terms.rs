@@ -5,7 +5,8 @@
 //! Not here: the trading itself (sweep.rs, all_or_none.rs).
 
 use crate::book::Book;
-use crate::instrument::symbol_book::{BookIndex, LadderIndex, SymbolBook, resting};
+use crate::instrument::symbol_book::SymbolBook;
+use crate::tables::indexes::{BookIndex, LadderIndex, resting};
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_types::{Account, FirmId, Price, Side, StpInstruction};
 

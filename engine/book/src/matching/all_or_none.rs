@@ -78,7 +78,7 @@ impl Book {
         let wanted = self.orders.order(slot).leaves.0;
         let first = self.first_in(terms.book, terms.other());
         let most =
-            if retry.is_some() { self.bounds.retry_search_max } else { self.bounds.search_max };
+            if retry.is_some() { self.budgets.retry_search_max } else { self.budgets.search_max };
         let mut row = [Offer { qty: 0, is_whole: false }; ROW_MAX];
         let (mut at, mut sum, mut length) = (first, 0_u64, 0);
         for _ in 0..most {

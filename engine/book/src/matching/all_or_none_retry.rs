@@ -8,8 +8,8 @@
 
 use crate::book::{Book, Step, Task};
 use crate::budgets::Budgets;
-use crate::instrument::symbol_book::BookIndex;
 use crate::reports::Emit;
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::{Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::Side;
@@ -38,7 +38,7 @@ impl Book {
         let order = self.orders.order(slot);
         let (book, side) = (order.book, order.side.opposite());
         let ticks = self.levels.level(self.orders.node(slot).level).ticks;
-        let at = self.first_in(book, crate::instrument::symbol_book::resting(side));
+        let at = self.first_in(book, crate::tables::indexes::resting(side));
         self.continue_with(Task::AonRetry(AonRetry {
             book,
             side,
@@ -55,7 +55,7 @@ impl Book {
         let order = self.orders.order(slot);
         let (book, side) = (order.book, order.side);
         let ticks = self.levels.level(self.orders.node(slot).level).ticks;
-        let tried = self.bounds.retries_max - 1;
+        let tried = self.budgets.retries_max - 1;
         let retry = AonRetry { book, side, ticks, at: slot, read: 0, tried, then_others: false };
         self.continue_with(Task::AonRetry(retry))
     }
@@ -73,7 +73,7 @@ impl Book {
             AonRetry { book, side, ticks: 0, at: Slot::NIL, read: 0, tried: 0, then_others: false };
         best.map_or(none, |level| AonRetry {
             ticks: self.levels.level(level).ticks,
-            at: self.first_in(book, crate::instrument::symbol_book::resting(side)),
+            at: self.first_in(book, crate::tables::indexes::resting(side)),
             ..none
         })
     }
@@ -81,7 +81,7 @@ impl Book {
     /// Continues a retry pass until an order can be filled or the pass ends.
     pub(crate) fn retry_aon(&mut self, retry: AonRetry, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let AonRetry { book, side, ticks, mut at, mut read, mut tried, .. } = retry;
-        let Budgets { pass_max, retries_max, .. } = self.bounds;
+        let Budgets { pass_max, retries_max, .. } = self.budgets;
         while at != Slot::NIL
             && read < pass_max
             && tried < retries_max

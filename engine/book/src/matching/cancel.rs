@@ -7,8 +7,8 @@
 //! Not here: replaces (replace.rs), which identify their order in the same way.
 
 use crate::book::{Book, Step};
-use crate::queries::order_status::Past;
 use crate::reports::{Emit, Refused};
+use crate::tables::ended_orders::Past;
 use crate::tables::ended_orders::Sought;
 use crate::tables::orders::{Slot, flag};
 use gavel_contract::Outbox;

@@ -12,17 +12,17 @@
 
 mod cross;
 
-pub(crate) use crate::instrument::fast_path_window::Window;
-
 use crate::book::{Book, Step};
-use crate::instrument::symbol_book::{BookIndex, SymbolBook, resting};
+use crate::instrument::symbol_book::SymbolBook;
 use crate::matching::field_combinations::is_plain;
-use crate::matching::new_order::order_of;
-use crate::reports::{Emit, OrderView};
+use crate::reports::Emit;
 use crate::risk::order_exposure::Then;
 use crate::tables::cl_ord_ids::Vacancy;
 use crate::tables::ended_orders::EndedOrder;
+use crate::tables::indexes::{BookIndex, resting};
 use crate::tables::levels::LevelId;
+use crate::tables::orders::OrderView;
+use crate::tables::orders::order_of;
 use crate::tables::orders::{Node, Order, Slot, flag, handle};
 use crate::tables::session_orders::about;
 use core::hint::cold_path;
@@ -75,7 +75,7 @@ impl Book {
     /// For tests: from here on every record takes the general path.
     #[cfg(feature = "test-hooks")]
     pub fn take_general_path_always(&mut self) {
-        (self.has_fast_path, self.takes_fast_path) = (false, false);
+        self.activity.disable_fast_path();
     }
 
     /// Applies a record on the fast path. No order may be due to expire, and no work be left.
@@ -156,7 +156,7 @@ impl Book {
         asked: &NewOrder,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Option<Step> {
-        let place = self.places.find_or_none(asked.symbol);
+        let place = self.symbol_index.find_or_none(asked.symbol);
         let book = self.books.get(place.index())?;
         if !book.is_quiet() {
             return None;

@@ -46,7 +46,7 @@ impl Book {
     /// The cost of an order of `wanted`, if at least `needed` of it can trade now. See RULES.md,
     /// *Reach*.
     pub(crate) fn reach(&self, terms: &Terms, wanted: Qty, needed: Qty) -> Option<FillEstimate> {
-        let (book, most) = (&self.books[terms.book.index()], self.bounds.meetings_max);
+        let (book, most) = (&self.books[terms.book.index()], self.budgets.meetings_max);
         let start = FillEstimate {
             wanted: wanted.0,
             needed: needed.0,
@@ -86,7 +86,8 @@ impl Book {
     /// What an order would pay, and for how much of it, by the totals of the levels in reach.
     pub(crate) fn estimate(&self, terms: &Terms, wanted: Qty) -> (u128, Qty) {
         let (book, mut paid, mut left) = (&self.books[terms.book.index()], 0, wanted.0);
-        for id in book.other(terms.side).levels(&self.pages).take(self.bounds.meetings_max as usize)
+        for id in
+            book.other(terms.side).levels(&self.pages).take(self.budgets.meetings_max as usize)
         {
             let ticks = self.levels.level(id).ticks;
             if left == 0 || !terms.reaches(ticks) || !terms.allows(ticks) {
@@ -115,7 +116,7 @@ impl Book {
         // Hidden quantity refills behind the orders displayed now.
         let mut hidden = 0;
         for slot in self.levels.queue(&self.orders, id) {
-            if walk.needed == 0 || walk.meetings > self.bounds.meetings_max {
+            if walk.needed == 0 || walk.meetings > self.budgets.meetings_max {
                 return false;
             }
             walk.meetings += 1;

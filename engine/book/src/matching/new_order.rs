@@ -7,12 +7,13 @@
 //! The order of the checks is that of RULES.md, *A new order*.
 
 use crate::book::{Book, Step};
-use crate::instrument::symbol_book::{BookIndex, LadderIndex, resting, waiting};
+use crate::instrument::interruptions::{Cause, InterruptionStart};
 use crate::matching::field_combinations::is_supported;
-use crate::queries::interruptions::{Cause, InterruptionStart};
 use crate::reports::Emit;
 use crate::risk::order_exposure::Then;
 use crate::tables::cl_ord_ids::Vacancy;
+use crate::tables::indexes::{BookIndex, LadderIndex, resting, waiting};
+use crate::tables::orders::order_of;
 use crate::tables::orders::{Extra, Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{
@@ -178,7 +179,7 @@ impl Book {
     pub(crate) fn has_too_many_slices(&self, open: Qty, display: Qty) -> bool {
         display != Qty(0)
             && self.has(Feature::BoundedWork)
-            && open.0.div_ceil(display.0) > self.bounds.slices_max
+            && open.0.div_ceil(display.0) > self.budgets.slices_max
     }
 
     /// Runs the checks after that of the static band. May reprice a sliding order.
@@ -335,29 +336,6 @@ fn phase_takes(phase: TradingPhase, order: &Order) -> bool {
     let instructions = flag::POST_ONLY | flag::SLIDES | flag::ALL_OR_NONE;
     let may_collect = (order.may_rest() || order.is(flag::WAITS)) && !order.is(instructions);
     phase == TradingPhase::Continuous || phase.is_collecting() && may_collect
-}
-
-/// Builds the stored form of a new order.
-#[inline]
-pub(crate) fn order_of(
-    session: SessionSlot,
-    book: BookIndex,
-    asked: &NewOrder,
-    flags: u8,
-) -> Order {
-    Order {
-        cl_ord_id: asked.cl_ord_id,
-        price: asked.price,
-        qty: asked.qty,
-        leaves: asked.qty,
-        session,
-        account: asked.account,
-        book,
-        side: asked.side,
-        time_in_force: asked.time_in_force,
-        flags,
-        stp: asked.stp,
-    }
 }
 
 fn flags_of(asked: &NewOrder) -> u8 {

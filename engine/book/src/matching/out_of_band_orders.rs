@@ -7,9 +7,9 @@
 //! (aggressor_terms.rs).
 //! Source: RULES.md, *Price guards*.
 
-use crate::admin::symbol_move::MoveState;
 use crate::book::Book;
-use crate::instrument::symbol_book::{ASKS, BIDS, BookIndex};
+use crate::instrument::move_state::MoveState;
+use crate::tables::indexes::{ASKS, BIDS, BookIndex};
 use crate::tables::orders::{Order, Slot};
 use gavel_types::{Feature, Price, Side};
 
@@ -43,7 +43,7 @@ impl Book {
     pub(crate) fn schedule_out_of_band(&mut self, place: BookIndex) {
         if self.first_out_of_band(place).is_some() {
             _ = self.list(place);
-            (self.is_idle, self.takes_fast_path) = (false, false);
+            self.activity.set_busy();
         }
     }
 }

@@ -7,7 +7,7 @@ use crate::book::Book;
 use crate::ledger::holds::paying;
 use crate::matching::aggressor_terms::Terms;
 use crate::matching::field_combinations::is_supported;
-use crate::matching::new_order::order_of;
+use crate::tables::orders::order_of;
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_types::{
     Fees, NewOrder, OrderRejectReason as No, Price, Qty, SessionSlot, Side, StpInstruction,
@@ -65,7 +65,7 @@ impl Book {
         let (mut at, mut qty, mut is_spent) = (self.first_in(terms.book, terms.other()), 0, false);
         // `hidden` is the part of `qty` that trades only after the other orders of its price.
         let (mut most, mut hidden) = (rules.qty_max, (Price::NULL, 0));
-        for _ in 0..self.bounds.meetings_max {
+        for _ in 0..self.budgets.meetings_max {
             if at == Slot::NIL || is_spent {
                 break;
             }

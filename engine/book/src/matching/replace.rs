@@ -8,13 +8,13 @@
 //! Source: FIX's total OrderQty, which allows for fills in flight; CME's priority rule. The order
 //! of the checks is that of RULES.md, *Cancel, reduce, replace*.
 
-use crate::auction::auction_orders::Call;
 use crate::book::{Book, Step};
-use crate::instrument::symbol_book::waiting;
 use crate::matching::cancel::target;
 use crate::reports::Emit;
 use crate::risk::order_exposure::Then;
+use crate::tables::auction_kind::Call;
 use crate::tables::ended_orders::EndedOrder;
+use crate::tables::indexes::waiting;
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{

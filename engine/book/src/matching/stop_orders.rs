@@ -6,8 +6,8 @@
 //! Not here: going on with a cascade, in this record or a later one (scheduler/backlog.rs).
 
 use crate::book::{Book, Step, Task};
-use crate::instrument::symbol_book::{BUY_STOPS, BookIndex, LadderIndex, SELL_STOPS};
 use crate::reports::Emit;
+use crate::tables::indexes::{BUY_STOPS, BookIndex, LadderIndex, SELL_STOPS};
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{CancelReason, Price, TimeInForce};

@@ -26,10 +26,10 @@
 //! ```
 
 use crate::book::{Book, Step, Task};
-use crate::instrument::symbol_book::BookIndex;
 use crate::ledger::Roles;
 use crate::matching::aggressor_terms::Terms;
 use crate::reports::{Aggressor, Emit, Match};
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{CancelReason, Event, EventKind, Price, Qty, StpInstruction, TimeInForce};
@@ -146,7 +146,7 @@ impl Book {
             if !emit.has_room(self.trade_slots()) {
                 return self.pause(Task::Sweep(sweep));
             }
-            if u64::from(sweep.meetings) >= self.bounds.sweep_max {
+            if u64::from(sweep.meetings) >= self.budgets.sweep_max {
                 let own_name = self.orders.order(slot).cl_ord_id;
                 self.cancel_aggressor(slot, CancelReason::BookFull, own_name, emit);
                 return self.finish_symbol(book);

@@ -4,9 +4,9 @@
 //! Not here: events of orders and trades (order_lifecycle.rs, matching/sweep.rs), made where they
 //! happen.
 
-use crate::admin::symbol_move::MoveState;
 use crate::book::Book;
-use crate::instrument::symbol_book::{ASKS, BIDS, BookIndex};
+use crate::instrument::move_state::MoveState;
+use crate::tables::indexes::{ASKS, BIDS, BookIndex};
 use crate::tables::levels::LevelId;
 use crate::tables::orders::Slot;
 use gavel_contract::Indicative;

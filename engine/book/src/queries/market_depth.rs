@@ -8,8 +8,8 @@
 
 use crate::MARKET_DATA_REQUEST_TEMPLATE;
 use crate::book::Book;
-use crate::instrument::symbol_book::BookIndex;
 use crate::reports::Emit;
+use crate::tables::indexes::BookIndex;
 use gavel_contract::Outbox;
 use gavel_types::limits::{MD_DEPTH_MAX, MD_LEVELS_PER_PART};
 use gavel_types::{

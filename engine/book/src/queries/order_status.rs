@@ -8,8 +8,8 @@
 use crate::ORDER_STATUS_REQUEST_TEMPLATE;
 use crate::book::Book;
 use crate::reports::Emit;
-use crate::tables::ended_orders::{EndedOrder, Sought};
-use crate::tables::orders::Slot;
+use crate::tables::ended_orders::Past;
+use crate::tables::ended_orders::Sought;
 use gavel_contract::Outbox;
 use gavel_types::{
     BusinessReject, BusinessRejectReason, ClOrdId, Command, Feature, OrderId, OrderState,
@@ -20,18 +20,6 @@ use gavel_types::{
 const TAG_CL_ORD_ID: u32 = 11;
 /// The FIX tag of OrderID.
 const TAG_ORDER_ID: u32 = 37;
-
-/// The result of a history lookup for an id that no live order has.
-pub(crate) enum Past<'a> {
-    /// The order is live under a new ClOrdID.
-    Renamed(Slot),
-    /// The order has ended.
-    Ended(&'a EndedOrder),
-    /// The order was not found, but the history is incomplete, so it may have existed.
-    Forgotten,
-    /// The order never existed.
-    Never,
-}
 
 impl Book {
     /// The newest order of a session that has or had this ClOrdID, if it is live or remembered.

@@ -7,7 +7,7 @@ use super::ledger::Place;
 use super::order::Order;
 use super::symbols::Terms;
 use super::{ReferenceBook, ensure};
-use crate::auction::auction_orders::Call;
+use crate::tables::auction_kind::Call;
 use gavel_types::{
     Account, Fees, Funding, Money, OrdType, OrderRejectReason as No, Price, Settlement, Side,
     TimeInForce,

@@ -10,7 +10,7 @@ use super::capacity::Ladder;
 use super::fillable_quantity::PriceLimits;
 use super::order::Order;
 use super::self_trade::Aggressor;
-use crate::auction::auction_orders::Call;
+use crate::tables::auction_kind::Call;
 use gavel_types::{CancelReason, OrdType, OrderId, Side, TimeInForce};
 
 impl ReferenceBook {

@@ -5,7 +5,7 @@
 
 use super::holds::Stake;
 use super::scheduler::Deferral;
-use crate::auction::auction_orders::Call;
+use crate::tables::auction_kind::Call;
 use gavel_types::{
     Account, ClOrdId, FirmId, Nanos, NewOrder, OpenOrder, OrdStatus, OrdType, OrderId, Price, Qty,
     SessionSlot, Side, StpInstruction, SymbolId, TimeInForce, exec_inst,

@@ -5,7 +5,7 @@
 use super::ReferenceBook;
 use super::fillable_quantity::PriceLimits;
 use super::order::Order;
-use crate::admin::symbol_move::MoveState;
+use crate::instrument::move_state::MoveState;
 use gavel_types::{CancelReason, Feature, Price, Side, SymbolId};
 
 impl ReferenceBook {

@@ -10,7 +10,7 @@ use super::order::Order;
 use super::scheduler::{Backlog, Work};
 use super::symbols::Symbol;
 use crate::Holder;
-use crate::admin::symbol_move::MoveState;
+use crate::instrument::move_state::MoveState;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use gavel_types::{

@@ -10,11 +10,11 @@ use super::risk::Party;
 use super::symbols::{Bands, Symbol};
 use super::{ReferenceBook, ensure};
 use crate::Holder;
-use crate::admin::symbol_move::MoveState;
 use crate::admin::symbol_move::rows::{
     DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, SessionRow, read,
 };
-use crate::auction::auction_orders::Call;
+use crate::instrument::move_state::MoveState;
+use crate::tables::auction_kind::Call;
 use crate::tables::orders::flag;
 use alloc::vec::Vec;
 use gavel_contract::{MoveRefusal as No, MoveRow};

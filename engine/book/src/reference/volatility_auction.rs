@@ -5,7 +5,7 @@
 use super::ReferenceBook;
 use super::phases::Change;
 use super::symbols::Symbol;
-use crate::admin::symbol_move::MoveState;
+use crate::instrument::move_state::MoveState;
 use core::ops::RangeInclusive;
 use gavel_types::TradingPhase::{self, Closed, ClosingAuction, Continuous, Halt, OpeningAuction};
 use gavel_types::{BandAction, Nanos, Price, SessionSlot, SymbolId, Width};

@@ -7,6 +7,7 @@
 //! Not here: names and keys (the session layer's reference data), the checks (mod.rs).
 
 use crate::risk::{AccountIndex, Party, UNLIMITED};
+use crate::tables::linear_probing;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_types::limits::FIRMS_MAX;
@@ -123,20 +124,11 @@ impl Firms {
         self.owners[at] = [account.0, firm.0];
     }
 
-    /// Takes an account from its firm. Later entries of the hash table move into the hole, so that
-    /// linear probing still finds them.
+    /// Takes an account from its firm.
     pub(crate) fn disown(&mut self, account: Account) {
-        let (mask, mut hole) = (self.owners.len() - 1, self.seek(account));
-        let mut at = (hole + 1) & mask;
-        while self.owners[at][0] != 0 {
-            let distance = at.wrapping_sub(self.home(Account(self.owners[at][0]))) & mask;
-            if distance >= at.wrapping_sub(hole) & mask {
-                self.owners[hole] = self.owners[at];
-                hole = at;
-            }
-            at = (at + 1) & mask;
-        }
-        self.owners[hole] = [0; 2];
+        let at = self.seek(account);
+        let hash_of = |[listed, _]: &[u32; 2]| (*listed != 0).then(|| Self::hash(Account(*listed)));
+        linear_probing::remove(&mut self.owners, at, [0; 2], hash_of);
         self.owned -= 1;
     }
 
@@ -149,18 +141,14 @@ impl Firms {
     }
 
     #[inline(always)]
-    fn home(&self, account: Account) -> usize {
+    fn hash(account: Account) -> usize {
         (u64::from(account.0).wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 40) as usize
-            & (self.owners.len() - 1)
     }
 
     #[inline(always)]
     fn seek(&self, account: Account) -> usize {
-        let mut at = self.home(account);
-        while self.owners[at][0] != account.0 && self.owners[at][0] != 0 {
-            at = (at + 1) & (self.owners.len() - 1);
-        }
-        at
+        let ends_search = |[listed, _]: &[u32; 2]| *listed == account.0 || *listed == 0;
+        linear_probing::find(&self.owners, Self::hash(account), ends_search)
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {

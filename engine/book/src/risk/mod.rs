@@ -23,11 +23,11 @@ pub(crate) use limits::Limits;
 pub(crate) use party::{Memory, NO_ORDER, Party, UNLIMITED, Wish};
 
 use crate::Holder;
-use crate::instrument::symbol_book::BookIndex;
 use crate::risk::duplicate_orders::{Recent, Sender};
 use crate::risk::firms::Firms;
 use crate::risk::positions::{Key, Positions};
 use crate::tables::account_index::Sought;
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::Slot;
 use alloc::vec;
 use alloc::vec::Vec;

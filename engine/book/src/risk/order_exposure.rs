@@ -8,10 +8,11 @@
 
 use crate::book::Book;
 use crate::budgets::ANY;
-use crate::instrument::symbol_book::{BookIndex, SymbolBook, resting};
+use crate::instrument::symbol_book::SymbolBook;
 use crate::risk::duplicate_orders::{Fields, Hashed, Sender};
 use crate::risk::positions::{Key, Position};
 use crate::risk::{AccountIndex, Limits, Memory, Wish};
+use crate::tables::indexes::{BookIndex, resting};
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_types::{
     CancelRejectReason, Feature, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder, Side,
@@ -135,7 +136,7 @@ impl Book {
         let mut stale = parties.into_iter().flatten().filter(|of| self.risk.party(*of).is_stale);
         let needs_counts = |limits: Limits| limits.orders_max != 0 || limits.position_max != 0;
         if stale.any(|of| needs_counts(self.limits_in(of, book))) {
-            self.metered = None;
+            self.scheduler.stop_metering();
             self.recount_slots(ANY);
         }
     }

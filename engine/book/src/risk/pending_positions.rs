@@ -8,8 +8,9 @@
 //! Limits: `positions_max` entries, rounded up. After one overflow, every lookup returns `None`.
 
 use crate::Holder;
-use crate::instrument::symbol_book::BookIndex;
 use crate::risk::positions::Key;
+use crate::tables::indexes::BookIndex;
+use crate::tables::linear_probing;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_types::Account;
@@ -77,32 +78,15 @@ impl PendingPositions {
         }
     }
 
-    /// Empties an entry. Later entries move into the hole, so that linear probing still finds them.
-    fn remove(&mut self, mut hole: usize) {
-        let mask = self.entries.len() - 1;
-        let mut at = (hole + 1) & mask;
-        while self.entries[at].open != EMPTY.open {
-            let distance = at.wrapping_sub(self.home(self.entries[at].key)) & mask;
-            if distance >= at.wrapping_sub(hole) & mask {
-                self.entries[hole] = self.entries[at];
-                hole = at;
-            }
-            at = (at + 1) & mask;
-        }
-        self.entries[hole] = EMPTY;
+    fn remove(&mut self, at: usize) {
+        let hash_of = |entry: &Entry| (entry.open != EMPTY.open).then(|| entry.key.hash());
+        linear_probing::remove(&mut self.entries, at, EMPTY, hash_of);
         self.len -= 1;
     }
 
-    fn home(&self, key: Key) -> usize {
-        key.hash() & (self.entries.len() - 1)
-    }
-
     fn seek(&self, key: Key) -> usize {
-        let mut at = self.home(key);
-        while self.entries[at].open != EMPTY.open && self.entries[at].key != key {
-            at = (at + 1) & (self.entries.len() - 1);
-        }
-        at
+        let ends_search = |entry: &Entry| entry.open == EMPTY.open || entry.key == key;
+        linear_probing::find(&self.entries, key.hash(), ends_search)
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {

@@ -13,9 +13,9 @@
 //! Not here: the checks (mod.rs).
 
 use crate::book::Book;
-use crate::instrument::symbol_book::BookIndex;
 use crate::risk::positions::{Key, Position};
 use crate::risk::{AccountIndex, Party};
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::BustedFill;
 use gavel_types::{Account, Feature, FirmId, Qty, Side, SteeringResult};
@@ -79,7 +79,7 @@ impl Book {
     }
 
     pub(crate) fn recount_step(&mut self) {
-        self.recount_slots(self.bounds.recount_step);
+        self.recount_slots(self.budgets.recount_step);
     }
 
     /// Scans up to `slots` more order slots. Skipping a whole block that has no order to recount

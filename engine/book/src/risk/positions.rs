@@ -6,10 +6,10 @@
 //! Not here: which accounts are tracked (mod.rs), when a position begins to be counted
 //! (position_tracking.rs).
 
-use crate::Holder;
-use crate::instrument::symbol_book::BookIndex;
 use crate::risk::AccountIndex;
 use crate::risk::pending_positions::PendingPositions;
+use crate::tables::indexes::BookIndex;
+use crate::tables::linear_probing;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch_whole;
@@ -145,14 +145,10 @@ impl Positions {
     /// entry holds.
     #[inline(always)]
     fn seek(&self, key: Key) -> (usize, PositionIndex) {
-        let mut at = self.home(key);
-        loop {
-            let place = self.places[at];
-            if self.list.get(place.index()).is_none_or(|position| position.key == key) {
-                return (at, place);
-            }
-            at = (at + 1) & (self.places.len() - 1);
-        }
+        let at = linear_probing::find(&self.places, key.hash(), |place| {
+            self.list.get(place.index()).is_none_or(|position| position.key == key)
+        });
+        (at, self.places[at])
     }
 
     /// A position, if it is counted.
@@ -179,20 +175,12 @@ impl Positions {
 
     /// Ends a position; false if it is not tracked. The last position takes its index.
     pub(crate) fn remove(&mut self, key: Key) -> bool {
-        let (mask, (mut hole, place)) = (self.places.len() - 1, self.seek(key));
+        let (hole, place) = self.seek(key);
         if place == PositionIndex::NONE {
             return false;
         }
-        // Later entries of the hash table move up, so that no search is cut short.
-        let mut at = (hole + 1) & mask;
-        while let Some(other) = self.list.get(self.places[at].index()) {
-            let distance = at.wrapping_sub(self.home(other.key)) & mask;
-            if distance >= at.wrapping_sub(hole) & mask {
-                (self.places[hole], hole) = (self.places[at], at);
-            }
-            at = (at + 1) & mask;
-        }
-        self.places[hole] = PositionIndex::NONE;
+        let hash_of = |other: &PositionIndex| Some(self.list.get(other.index())?.key.hash());
+        linear_probing::remove(&mut self.places, hole, PositionIndex::NONE, hash_of);
         if let Some(last) = self.list[place.index() + 1..].last() {
             let (at, _) = self.seek(last.key);
             self.places[at] = place;
@@ -249,4 +237,11 @@ impl Positions {
             + self.pending.memory_bytes()
             + self.places.capacity() * size_of::<PositionIndex>()
     }
+}
+
+/// An account or a firm, as the holder of a position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Holder {
+    Account(Account),
+    Firm(FirmId),
 }

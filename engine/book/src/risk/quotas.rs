@@ -11,8 +11,8 @@
 //! Source: RULES.md, "Quotas".
 
 use crate::book::Book;
-use crate::instrument::symbol_book::LadderIndex;
 use crate::risk::AccountIndex;
+use crate::tables::indexes::LadderIndex;
 use crate::tables::ladder::Ladder;
 use crate::tables::orders::{Order, Slot, flag};
 use crate::tables::pages::PAGES_PER_KEY_MAX;
@@ -141,7 +141,7 @@ impl Book {
     /// As [`Book::crowding`], for the places of all-or-none orders in the order's symbol.
     fn all_or_none_crowding(&self, order: &Order) -> Option<(FirmId, u32)> {
         let used = self.books[order.book.index()].all_or_none;
-        let most = u32::try_from(self.bounds.all_or_none_max).ok()?;
+        let most = u32::try_from(self.budgets.all_or_none_max).ok()?;
         if !order.is(flag::ALL_OR_NONE) || used < Quota::crowded_from(most) {
             return None;
         }
@@ -151,7 +151,7 @@ impl Book {
     /// True if the symbol has room for another all-or-none order, within the quota of its firm.
     #[cold]
     pub(crate) fn has_all_or_none_place(&self, order: &Order) -> bool {
-        u64::from(self.books[order.book.index()].all_or_none) < self.bounds.all_or_none_max
+        u64::from(self.books[order.book.index()].all_or_none) < self.budgets.all_or_none_max
             && self.all_or_none_crowding(order).is_none_or(|(firm, free)| {
                 let held = self.quotas.levels[firm.0 as usize];
                 self.quotas.quota(firm, held).admits(held.count, free)

@@ -5,9 +5,9 @@
 //! Source: RULES.md, *Scoped limits*.
 
 use crate::book::Book;
-use crate::instrument::symbol_book::BookIndex;
 use crate::risk::firms::is_firm;
 use crate::risk::{AccountIndex, Limits, Wish};
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::Order;
 use gavel_contract::Additions;
 use gavel_types::{

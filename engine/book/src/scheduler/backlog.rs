@@ -11,11 +11,12 @@
 
 use crate::auction::phase_change::{Change, RunningChange, Stage};
 use crate::book::{Book, Step, Task};
-use crate::instrument::symbol_book::BookIndex;
+use crate::budgets::LOOKS_PER_REPORT;
 use crate::matching::sweep::{Parked, Sweep};
 use crate::reports::Emit;
 use crate::scheduler::mass_cancel::Cursor;
-use crate::scheduler::steps::{ACTIONS_PER_PAUSE, LOOKS_PER_REPORT};
+use crate::scheduler::steps::ACTIONS_PER_PAUSE;
+use crate::tables::indexes::BookIndex;
 use crate::tables::levels::LevelId;
 use crate::tables::orders::{DEFERRED, Slot, flag};
 use gavel_contract::Outbox;
@@ -25,11 +26,6 @@ use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 /// The most phase changes that may wait in one symbol. A record that brings one more finishes the
 /// symbol's backlog first.
 pub(crate) const CHANGES_MAX: usize = 8;
-/// Once this many phase changes wait, only a halt, a close and a calendar's turn are accepted.
-pub(crate) const ASKED_CHANGES_MAX: usize = 4;
-/// Once this many phase changes wait, those from the order port are refused. The remaining places
-/// are kept for the admin API and for calendars.
-pub(crate) const STEERED_CHANGES_MAX: usize = 6;
 
 /// A symbol's unfinished work. It is saved in snapshots byte for byte, so unused fields must have
 /// the values of [`Backlog::EMPTY`].
@@ -134,10 +130,28 @@ enum Action {
 }
 
 impl Book {
+    /// Puts a phase change behind its symbol's work, and goes on with that work.
+    pub(crate) fn queue_change(&mut self, book: BookIndex, mut change: Change) -> Step {
+        let count = self.backlog(book).waiting().len();
+        self.scheduler.awaits_halt = count == CHANGES_MAX && change.phase == TradingPhase::Halt;
+        if count == CHANGES_MAX {
+            self.lift_budget();
+            return self.first_then(Task::Work(book), Task::Change(book, change));
+        }
+        change.serial = self.next_serial();
+        change.asked_at = self.now;
+        self.scheduler.owe(change.answer_to, 1);
+        let backlog = &mut self.scheduler.backlogs[book.index()];
+        backlog.waiting[count] = change;
+        backlog.waiting_count += 1;
+        self.activity.set_busy();
+        self.continue_with(Task::Work(book))
+    }
+
     /// True if a request for the symbol must wait behind its work.
     #[inline]
     pub(crate) fn is_busy(&self, book: BookIndex) -> bool {
-        !self.is_idle && self.next_action(book).is_some()
+        !self.activity.is_idle() && self.next_action(book).is_some()
     }
 
     /// True if the symbol has no live order and no phase change to finish.
@@ -155,16 +169,12 @@ impl Book {
 
     #[inline]
     pub(crate) fn backlog(&self, book: BookIndex) -> &Backlog {
-        &self.work.backlogs[book.index()]
-    }
-
-    pub(crate) fn backlog_mut(&mut self, book: BookIndex) -> &mut Backlog {
-        &mut self.work.backlogs[book.index()]
+        &self.scheduler.backlogs[book.index()]
     }
 
     /// True if a halt of the symbol is pending. Meanwhile no order starts or resumes matching.
     fn is_halting(&self, book: BookIndex) -> bool {
-        self.work.awaits_halt
+        self.scheduler.awaits_halt
             || self.backlog(book).waiting().iter().any(|change| change.phase == TradingPhase::Halt)
     }
 
@@ -173,7 +183,7 @@ impl Book {
         if backlog.leaving.is_uncrossing() {
             return Some(Action::Leave);
         }
-        if self.work.cancels.back().is_some_and(|newest| newest.serial > backlog.cleaned) {
+        if self.scheduler.cancels.back().is_some_and(|newest| newest.serial > backlog.cleaned) {
             return Some(Action::Clean);
         }
         if let Some(slot) = self.timers.first_due_in(book, self.now) {
@@ -253,8 +263,8 @@ impl Book {
 
     /// Leaves the rest of a symbol's work to timer records.
     pub(crate) fn list(&mut self, book: BookIndex) -> Step {
-        if !core::mem::replace(&mut self.backlog_mut(book).is_listed, true) {
-            self.work.listed.push_back(book);
+        if !core::mem::replace(&mut self.scheduler.backlog_mut(book).is_listed, true) {
+            self.scheduler.listed.push_back(book);
         }
         Step::Done
     }
@@ -300,19 +310,19 @@ impl Book {
         let order = self.orders.order(slot);
         let is_passive = is_passive && !order.is(flag::WAITS) && order.price != Price::NULL;
         let book = order.book;
-        self.link_deferred(slot, Deferral::new(self.work.serial, is_passive), false);
+        self.link_deferred(slot, Deferral::new(self.scheduler.serial, is_passive), false);
         self.list(book)
     }
 
     /// Interrupts an order's matching, and makes it the first deferred order, to be resumed later.
     pub(crate) fn park(&mut self, sweep: &Sweep) -> Step {
-        self.link_deferred(sweep.slot, Deferral::new(self.work.serial, false), true);
-        self.backlog_mut(sweep.terms.book).parked = sweep.parked();
+        self.link_deferred(sweep.slot, Deferral::new(self.scheduler.serial, false), true);
+        self.scheduler.backlog_mut(sweep.terms.book).parked = sweep.parked();
         self.list(sweep.terms.book)
     }
 
     pub(crate) fn link_deferred(&mut self, slot: Slot, deferral: Deferral, is_first: bool) {
-        self.work.deferrals[slot.index()] = deferral.0;
+        self.scheduler.deferrals[slot.index()] = deferral.0;
         let Backlog { head, tail, .. } = *self.backlog(self.orders.order(slot).book);
         let (prev, next) = if is_first { (Slot::NIL, head) } else { (tail, Slot::NIL) };
         self.orders.node_mut(slot).level = DEFERRED;
@@ -327,13 +337,13 @@ impl Book {
         (node.level, node.prev, node.next) = (LevelId::NIL, Slot::NIL, Slot::NIL);
         self.join(slot, prev, next);
         if prev == Slot::NIL {
-            self.backlog_mut(book).parked = Parked::NONE;
+            self.scheduler.backlog_mut(book).parked = Parked::NONE;
         }
     }
 
     /// Makes `prev` and `next` neighbours among the deferred orders of `slot`'s symbol.
     fn join(&mut self, slot: Slot, prev: Slot, next: Slot) {
-        let backlog = &mut self.work.backlogs[self.orders.order(slot).book.index()];
+        let backlog = &mut self.scheduler.backlogs[self.orders.order(slot).book.index()];
         *if prev == Slot::NIL { &mut backlog.head } else { &mut self.orders.node_mut(prev).next } =
             next;
         *if next == Slot::NIL { &mut backlog.tail } else { &mut self.orders.node_mut(next).prev } =
@@ -341,7 +351,7 @@ impl Book {
     }
 
     pub(crate) fn deferral(&self, slot: Slot) -> Deferral {
-        Deferral(self.work.deferrals[slot.index()])
+        Deferral(self.scheduler.deferrals[slot.index()])
     }
 
     /// A symbol's deferred orders, in the order of their turns.

@@ -9,9 +9,10 @@
 //! (admin/session_commands.rs).
 
 use crate::book::{Book, Step, Task};
-use crate::instrument::symbol_book::BookIndex;
+use crate::budgets::LOOKS_PER_REPORT;
 use crate::reports::{Emit, Steered};
-use crate::scheduler::steps::{ACTIONS_PER_PAUSE, LOOKS_PER_REPORT, MASS_CANCELS_MAX};
+use crate::scheduler::steps::{ACTIONS_PER_PAUSE, MASS_CANCELS_MAX};
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::limits::firm_accounts_max;
@@ -174,10 +175,10 @@ impl Book {
 
     /// Condemns the orders in scope, and cancels as many as the budget allows.
     pub(crate) fn begin_mass_cancel(&mut self, mass: MassCancel) -> Step {
-        let (serial, at) = (self.next_serial(), self.work.cancels.len());
-        self.work.cancels.push_back(MassCancel { serial, cursor: mass.start(), ..mass });
-        self.work.owe(mass.answer_to, 1);
-        self.is_idle = false;
+        let (serial, at) = (self.next_serial(), self.scheduler.cancels.len());
+        self.scheduler.cancels.push_back(MassCancel { serial, cursor: mass.start(), ..mass });
+        self.scheduler.owe(mass.answer_to, 1);
+        self.activity.set_busy();
         if at == MASS_CANCELS_MAX {
             self.lift_budget();
         }
@@ -190,7 +191,7 @@ impl Book {
             if !self.has_budget() {
                 return Step::Done;
             }
-            let mass = self.work.cancels[at];
+            let mass = self.scheduler.cancels[at];
             let mut cursor = mass.cursor;
             let (slot, looks) = self.next_in_walk(&mass, mass.book, &mut cursor);
             let is_silent = slot == Slot::NIL && mass.answer_to == SessionSlot::NONE;
@@ -205,11 +206,11 @@ impl Book {
                 self.end_mass_cancel(at, emit);
                 return Step::Done;
             }
-            self.work.cancels[at].cursor = cursor;
+            self.scheduler.cancels[at].cursor = cursor;
             if let Some(book) = uncrossing.filter(|_| self.condemns(&mass, slot)) {
                 self.leave(book, emit);
             } else if !self.cancel_if_condemned(at, slot, emit) {
-                (self.work.cancels[at].cursor.kept, self.work.has_cursors) = (slot, true);
+                (self.scheduler.cancels[at].cursor.kept, self.scheduler.has_cursors) = (slot, true);
             }
         }
         self.pause(Task::MassCancel(at))
@@ -217,11 +218,11 @@ impl Book {
 
     /// Looks at one order of a symbol, for the oldest mass cancel that it is not clean of.
     pub(crate) fn clean(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
-        let (cancels, backlog) = (&self.work.cancels, self.backlog(book));
+        let (cancels, backlog) = (&self.scheduler.cancels, self.backlog(book));
         let first = cancels.partition_point(|it| it.serial <= backlog.cleaned);
         let passed = cancels.range(first..).take_while(|it| !it.covers(book)).count();
         let Some(&mass) = cancels.get(first + passed) else {
-            self.backlog_mut(book).cleaned = self.work.serial;
+            self.scheduler.backlog_mut(book).cleaned = self.scheduler.serial;
             return self.look(1 + (passed / PASSED_PER_LOOK) as u64);
         };
         let mut cursor =
@@ -231,7 +232,7 @@ impl Book {
         if slot != Slot::NIL && !self.cancel_if_condemned(first + passed, slot, emit) {
             cursor.kept = slot;
         }
-        let backlog = self.backlog_mut(book);
+        let backlog = self.scheduler.backlog_mut(book);
         (backlog.cleaned, backlog.cleaning, backlog.cursor) = match slot {
             Slot::NIL => (mass.serial, 0, Cursor::START),
             _ => (mass.serial - 1, mass.serial, cursor),
@@ -293,34 +294,37 @@ impl Book {
             && (!mass.has_account || mass.account == order.account)
             && (mass.firm == FirmId::NONE
                 || mass.firm == self.risk.firms.of(order.account)
-                || self.work.disowned.binary_search(&(order.account, mass.firm)).is_ok())
+                || self.scheduler.disowned.binary_search(&(order.account, mass.firm)).is_ok())
     }
 
     /// Keeps an account's orders condemned, if its firm loses it during a mass cancel.
     pub(crate) fn note_disowned(&mut self, account: Account, firm: FirmId) {
         let most = firm_accounts_max(self.regime.limits.accounts_max) as usize;
         if self.is_cancelling(firm)
-            && self.work.disowned.len() < most
-            && let Err(at) = self.work.disowned.binary_search(&(account, firm))
+            && self.scheduler.disowned.len() < most
+            && let Err(at) = self.scheduler.disowned.binary_search(&(account, firm))
         {
-            self.work.disowned.insert(at, (account, firm));
+            self.scheduler.disowned.insert(at, (account, firm));
         }
     }
 
     /// True if a mass cancel of this firm's orders is under way.
     pub(crate) fn is_cancelling(&self, firm: FirmId) -> bool {
-        firm != FirmId::NONE && self.work.cancels.iter().rev().any(|mass| mass.firm == firm)
+        firm != FirmId::NONE && self.scheduler.cancels.iter().rev().any(|mass| mass.firm == firm)
     }
 
     /// True if a session waits for the answer to a mass action that names this symbol.
     pub(crate) fn is_named_by_mass_action(&self, book: BookIndex) -> bool {
-        self.work.cancels.iter().any(|it| it.book == book && it.why == CancelReason::MassAction)
+        self.scheduler
+            .cancels
+            .iter()
+            .any(|it| it.book == book && it.why == CancelReason::MassAction)
     }
 
     /// True if any mass cancel is still to cancel the order.
     pub(crate) fn is_condemned(&self, slot: Slot) -> bool {
-        self.note_effort((self.work.cancels.len() / PASSED_PER_LOOK) as u64);
-        self.work.cancels.iter().any(|mass| self.condemns(mass, slot))
+        self.note_effort((self.scheduler.cancels.len() / PASSED_PER_LOOK) as u64);
+        self.scheduler.cancels.iter().any(|mass| self.condemns(mass, slot))
     }
 
     /// Cancels an order if the mass cancel at this place of the list condemns it. Returns whether.
@@ -330,29 +334,29 @@ impl Book {
         slot: Slot,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> bool {
-        let (mass, order) = (self.work.cancels[at], *self.orders.order(slot));
+        let (mass, order) = (self.scheduler.cancels[at], *self.orders.order(slot));
         let ends =
             self.condemns(&mass, slot) && self.books[order.book.index()].move_state.admit_cancel();
         if ends {
             let is_request = mass.why == CancelReason::MassAction && !mass.has_participant;
             let request = if is_request { ClOrdId(mass.request_id) } else { order.cl_ord_id };
             self.cancel_resting(slot, mass.why, request, emit);
-            self.work.cancels[at].affected += 1;
+            self.scheduler.cancels[at].affected += 1;
         }
         ends
     }
 
     /// Removes a mass cancel that is done, and sends its answer with the number of its orders.
     fn end_mass_cancel(&mut self, at: usize, emit: &mut Emit<'_, impl Outbox>) {
-        let mass = self.work.cancels.remove(at).expect("it is under way");
+        let mass = self.scheduler.cancels.remove(at).expect("it is under way");
         let MassCancel { serial, request_id, answer_to: session, affected, account, side, .. } =
             mass;
-        self.work.has_cursors &= !self.work.cancels.is_empty();
+        self.scheduler.has_cursors &= !self.scheduler.cancels.is_empty();
         if mass.firm != FirmId::NONE && !self.is_cancelling(mass.firm) {
-            self.work.disowned.retain(|(_, firm)| *firm != mass.firm);
+            self.scheduler.disowned.retain(|(_, firm)| *firm != mass.firm);
         }
-        self.work.owe(session, -1);
-        self.work.finished(serial, affected);
+        self.scheduler.owe(session, -1);
+        self.scheduler.finished(serial, affected);
         self.count_cancelled(serial, affected);
         self.look(LOOKS_PER_REPORT);
         if mass.why != CancelReason::MassAction || session == SessionSlot::NONE {
@@ -393,12 +397,12 @@ impl Book {
             }
             before
         };
-        let cursor = &mut self.work.backlogs[book.index()].cursor;
+        let cursor = &mut self.scheduler.backlogs[book.index()].cursor;
         if cursor.kept == slot {
             cursor.kept = before(book);
         }
-        if self.work.has_cursors {
-            for mass in self.work.cancels.iter_mut().filter(|mass| mass.cursor.kept == slot) {
+        if self.scheduler.has_cursors {
+            for mass in self.scheduler.cancels.iter_mut().filter(|mass| mass.cursor.kept == slot) {
                 mass.cursor.kept = before(mass.book);
             }
         }

@@ -5,6 +5,7 @@
 //! within one record, which RULES.md lists under *Steps*.
 //! Limits: it counts only with the feature `verify`, and costs nothing without.
 
+#[cfg(feature = "verify")]
 use crate::book::Book;
 #[cfg(feature = "verify")]
 use gavel_types::Feature;
@@ -13,21 +14,6 @@ use gavel_types::Feature;
 /// several times when it trades.
 #[cfg(feature = "verify")]
 const READS_PER_REPORT: u64 = 48;
-
-/// Counts the accesses to the table of orders, or to the table of price levels.
-#[derive(Debug, Default)]
-pub(crate) struct Meter {
-    #[cfg(feature = "verify")]
-    reads: core::cell::Cell<u64>,
-}
-
-impl Meter {
-    #[inline(always)]
-    pub(crate) fn read(&self) {
-        #[cfg(feature = "verify")]
-        self.reads.set(self.reads.get() + 1);
-    }
-}
 
 #[cfg(feature = "verify")]
 impl Book {
@@ -46,13 +32,14 @@ impl Book {
 
     /// Begins to count the reads of a call.
     pub(crate) fn begin_metering(&mut self) {
-        self.metered = self.has(Feature::BoundedWork).then(|| (self.reads(), self.counters.exec));
+        self.scheduler.metered =
+            self.has(Feature::BoundedWork).then(|| (self.reads(), self.counters.exec));
     }
 
     /// # Panics
     /// If the call has read more orders and levels since `begin_metering` than its bound allows.
     pub(crate) fn end_metering(&mut self) {
-        let Some((reads, exec)) = self.metered.take() else { return };
+        let Some((reads, exec)) = self.scheduler.metered.take() else { return };
         let (reads, reports) = (self.reads() - reads, self.counters.exec - exec);
         let most = self.reads_max().saturating_add(reports.saturating_mul(READS_PER_REPORT));
         assert!(reads <= most, "a record costs what it changes: {reads} reads, {reports} reports");

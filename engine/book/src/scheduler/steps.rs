@@ -13,20 +13,18 @@
 use crate::auction::phase_change::Change;
 use crate::book::{Book, Step, Task};
 use crate::budgets::ANY;
-use crate::instrument::symbol_book::BookIndex;
+use crate::budgets::LOOKS_PER_REPORT;
 use crate::reports::Emit;
 use crate::scheduler::backlog::Backlog;
 use crate::scheduler::mass_cancel::MassCancel;
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::Slot;
 use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;
 use gavel_types::limits::firm_accounts_max;
-use gavel_types::{Account, Feature, FirmId, Index, Nanos, SessionSlot, VenueLimits};
-
-/// The looks that cost as much of a budget as one execution report.
-pub(crate) const LOOKS_PER_REPORT: u64 = 8;
+use gavel_types::{Account, Feature, FirmId, Index, Nanos, SessionSlot, SymbolId, VenueLimits};
 
 /// The most unfinished mass cancels. A further one ignores the budget, and finishes in its record.
 pub(crate) const MASS_CANCELS_MAX: usize = 4_096;
@@ -36,38 +34,40 @@ pub(crate) const ACTIONS_PER_PAUSE: usize = 128;
 
 /// The work that records have left, and the budget of the present one.
 #[derive(Debug)]
-pub(crate) struct Work {
+pub(crate) struct Scheduler {
     /// The serial number of the newest mass cancel or phase change.
-    pub(crate) serial: u64,
+    pub(super) serial: u64,
     /// The unfinished mass cancels, oldest first.
-    pub(crate) cancels: VecDeque<MassCancel>,
+    pub(super) cancels: VecDeque<MassCancel>,
     /// The accounts that a firm has lost during a mass cancel of its orders, ascending.
-    pub(crate) disowned: Vec<(Account, FirmId)>,
+    pub(super) disowned: Vec<(Account, FirmId)>,
     /// The serial number of the mass cancel that a timer record worked on last.
-    pub(crate) served: u64,
+    pub(super) served: u64,
     /// True if an unfinished mass cancel may point at a live order, as the place at which to
     /// resume.
-    pub(crate) has_cursors: bool,
-    pub(crate) backlogs: Vec<Backlog>,
+    pub(super) has_cursors: bool,
+    pub(super) backlogs: Vec<Backlog>,
     /// The symbols whose work ran out of budget, in the order in which timer records serve them.
-    pub(crate) listed: VecDeque<BookIndex>,
+    pub(super) listed: VecDeque<BookIndex>,
     /// The [`crate::scheduler::backlog::Deferral`] of each order that waits in a backlog, by the
     /// order's slot.
-    pub(crate) deferrals: Vec<u64>,
+    pub(super) deferrals: Vec<u64>,
     /// For each session, how many of its requests are unanswered until later steps finish them.
-    pub(crate) owed: Vec<u32>,
+    pub(super) owed: Vec<u32>,
     /// True if the last call into the book left orders live that are past their expiry time.
-    pub(crate) is_overdue: bool,
+    pub(super) is_overdue: bool,
     /// True while a symbol's backlog is finished at once, to fit a halt into its full phase queue.
-    pub(crate) awaits_halt: bool,
+    pub(super) awaits_halt: bool,
     /// The index of the record that the budget is for, and the value of `serial` when it began.
     record: (Index, u64),
     looks: u64,
     /// The budget is used up once [`Book::spent`] has reached this.
-    stop: u64,
+    budget_end: u64,
     /// True if the budget has no end, because the record must finish its work.
     is_unlimited: bool,
     watch: Watch,
+    /// The reads and the ExecID when the present call began; `None` if its reads are not bounded.
+    pub(super) metered: Option<(u64, u64)>,
 }
 
 /// The mass cancels and phase changes that the operator's last change has left unfinished.
@@ -89,7 +89,7 @@ pub(crate) enum TimerStage {
     Symbols,
 }
 
-impl Work {
+impl Scheduler {
     pub(crate) fn new(limits: &VenueLimits) -> Self {
         Self {
             serial: 0,
@@ -105,9 +105,10 @@ impl Work {
             awaits_halt: false,
             record: (Index(u64::MAX), 0),
             looks: 0,
-            stop: 0,
+            budget_end: 0,
             is_unlimited: false,
             watch: Watch::default(),
+            metered: None,
         }
     }
 
@@ -124,6 +125,49 @@ impl Work {
         self.cancels.back().is_some_and(|newest| {
             backlogs.any(|it| it.head != Slot::NIL && it.cleaned < newest.serial)
         })
+    }
+
+    /// True if the last call into the book left orders live that are past their expiry time.
+    #[inline]
+    pub(crate) fn is_overdue(&self) -> bool {
+        self.is_overdue
+    }
+
+    /// True if timer records will go on with this symbol's work.
+    pub(crate) fn is_listed(&self, book: BookIndex) -> bool {
+        self.listed.contains(&book)
+    }
+
+    /// Has timer records serve the symbols with unfinished work in the order of their ids.
+    pub(crate) fn sort_listed(&mut self, id_of: impl Fn(&BookIndex) -> SymbolId) {
+        self.listed.make_contiguous().sort_unstable_by_key(id_of);
+    }
+
+    /// The unfinished mass cancels, oldest first.
+    pub(crate) fn mass_cancels(&self) -> &VecDeque<MassCancel> {
+        &self.cancels
+    }
+
+    /// Exempts a symbol's orders from all mass cancels that have begun so far.
+    pub(crate) fn exempt_from_mass_cancels(&mut self, book: BookIndex) {
+        self.backlogs[book.index()].cleaned = self.serial;
+    }
+
+    #[inline]
+    pub(crate) fn backlog_mut(&mut self, book: BookIndex) -> &mut Backlog {
+        &mut self.backlogs[book.index()]
+    }
+
+    /// Exempts the present call from the bound on its reads.
+    #[inline]
+    pub(crate) fn stop_metering(&mut self) {
+        self.metered = None;
+    }
+
+    /// True if a request of the session is unanswered until later steps finish it.
+    #[inline]
+    pub(crate) fn owes_answer(&self, session: SessionSlot) -> bool {
+        self.owed.get(session.0 as usize).is_some_and(|owed| *owed > 0)
     }
 
     /// Adds `by` to the number of answers that `session` is waiting for.
@@ -147,8 +191,13 @@ impl Work {
     }
 
     /// When the oldest unfinished phase change was asked for.
-    #[cold]
+    #[inline]
     pub(crate) fn changing_since(&self) -> Option<Nanos> {
+        if self.listed.is_empty() { None } else { self.oldest_change() }
+    }
+
+    #[cold]
+    fn oldest_change(&self) -> Option<Nanos> {
         self.changes().map(|(change, _)| change.asked_at).min()
     }
 
@@ -185,24 +234,24 @@ impl Book {
     /// Starts a call into the book for the record `index`. A record's first call sets its budget.
     pub(crate) fn begin_call(&mut self, index: Index) {
         self.begin_metering();
-        if self.work.record.0 != index {
-            self.work.record = (index, self.work.serial);
-            self.grant(self.bounds.bulk_step);
-        } else if self.work.is_unlimited {
-            self.metered = None;
+        if self.scheduler.record.0 != index {
+            self.scheduler.record = (index, self.scheduler.serial);
+            self.grant(self.budgets.bulk_step);
+        } else if self.scheduler.is_unlimited {
+            self.scheduler.stop_metering();
         }
     }
 
     /// Sets the rest of the record's budget, as a number of execution reports.
     #[inline]
     pub(crate) fn grant(&mut self, reports: u64) {
-        self.work.stop = self.spent().wrapping_add(reports * LOOKS_PER_REPORT);
-        self.work.is_unlimited = false;
+        self.scheduler.budget_end = self.spent().wrapping_add(reports * LOOKS_PER_REPORT);
+        self.scheduler.is_unlimited = false;
     }
 
     /// Cuts the rest of the record's budget to this, unless it is less already.
     pub(crate) fn cut_budget(&mut self, reports: u64) {
-        let left = self.work.stop.wrapping_sub(self.spent()).cast_signed();
+        let left = self.scheduler.budget_end.wrapping_sub(self.spent()).cast_signed();
         if left > (reports * LOOKS_PER_REPORT).cast_signed() {
             self.grant(reports);
         }
@@ -211,45 +260,46 @@ impl Book {
     /// Lets the record finish its work, whatever that costs.
     pub(crate) fn lift_budget(&mut self) {
         self.grant(ANY);
-        (self.work.is_unlimited, self.metered) = (true, None);
+        self.scheduler.is_unlimited = true;
+        self.scheduler.stop_metering();
     }
 
     /// Charges the budget a flat cost for searching the book for a fill-or-kill or all-or-none
     /// order.
     pub(crate) fn charge_search(&mut self) {
-        self.work.looks += u64::from(self.step_reports / 4);
+        self.scheduler.looks += u64::from(self.step_reports / 4);
     }
 
     #[inline]
     fn spent(&self) -> u64 {
-        self.counters.exec.wrapping_mul(LOOKS_PER_REPORT).wrapping_add(self.work.looks)
+        self.counters.exec.wrapping_mul(LOOKS_PER_REPORT).wrapping_add(self.scheduler.looks)
     }
 
     #[inline]
     pub(crate) fn has_budget(&self) -> bool {
-        self.work.stop.wrapping_sub(self.spent()).cast_signed() > 0
+        self.scheduler.budget_end.wrapping_sub(self.spent()).cast_signed() > 0
     }
 
     /// Charges work that makes no report to the budget.
     pub(crate) fn look(&mut self, looks: u64) {
-        self.work.looks += looks;
+        self.scheduler.looks += looks;
         self.note_effort(looks);
     }
 
     /// Takes the serial number for a new mass cancel or phase change. Before version 5 of the rules
     /// the counter does not advance, because each finishes within its record.
     pub(crate) fn next_serial(&mut self) -> u64 {
-        let serial = self.work.serial + 1;
-        self.work.serial += u64::from(self.has(Feature::BoundedWork));
+        let serial = self.scheduler.serial + 1;
+        self.scheduler.serial += u64::from(self.has(Feature::BoundedWork));
         serial
     }
 
     /// Notes whether work is left, at the end of a call on the general path.
     pub(crate) fn end_call(&mut self) {
         self.end_metering();
-        self.work.is_overdue = self.timers.first_due(self.now).is_some();
-        self.is_idle = !self.work.is_pending() && !self.risk.is_recounting();
-        self.takes_fast_path = self.is_idle && self.has_fast_path && !self.funds.is_on;
+        self.scheduler.is_overdue = self.timers.first_due(self.now).is_some();
+        let is_idle = !self.scheduler.is_pending() && !self.risk.is_recounting();
+        self.activity.update(is_idle, self.funds.is_on);
     }
 
     /// Ends a timed call, or else starts a timer record's three steps.
@@ -258,7 +308,7 @@ impl Book {
             return step;
         }
         self.halted = None;
-        if self.is_idle {
+        if self.activity.is_idle() {
             return Step::Done;
         }
         self.recount_step();
@@ -266,7 +316,7 @@ impl Book {
     }
 
     fn timer_stage(&mut self, stage: TimerStage) -> Step {
-        self.grant(self.bounds.timer_step);
+        self.grant(self.budgets.timer_step);
         self.continue_with(Task::Timer(stage))
     }
 
@@ -278,15 +328,15 @@ impl Book {
     ) -> Step {
         let next = match stage {
             TimerStage::Expiries if !self.expire(emit) => return self.pause(Task::Timer(stage)),
-            TimerStage::Expiries if self.work.holds_up_orders() => {
+            TimerStage::Expiries if self.scheduler.holds_up_orders() => {
                 return self.timer_stage(TimerStage::Symbols);
             }
             TimerStage::Expiries => return self.timer_stage(TimerStage::MassCancels),
-            TimerStage::MassCancels if !self.has_budget() || self.work.cancels.is_empty() => {
+            TimerStage::MassCancels if !self.has_budget() || self.scheduler.cancels.is_empty() => {
                 return self.timer_stage(TimerStage::Symbols);
             }
             TimerStage::MassCancels => {
-                let Work { cancels, served, .. } = &mut self.work;
+                let Scheduler { cancels, served, .. } = &mut self.scheduler;
                 let at = cancels.partition_point(|it| it.serial <= *served) % cancels.len();
                 *served = cancels[at].serial;
                 Task::MassCancel(at)
@@ -294,10 +344,10 @@ impl Book {
             TimerStage::Symbols => {
                 // The session layer tells of one changed phase after each record.
                 let has_budget = self.has_budget() && self.halted.is_none();
-                let Some(book) = self.work.listed.pop_front_if(|_| has_budget) else {
+                let Some(book) = self.scheduler.listed.pop_front_if(|_| has_budget) else {
                     return Step::Done;
                 };
-                self.work.backlogs[book.index()].is_listed = false;
+                self.scheduler.backlogs[book.index()].is_listed = false;
                 self.look(1);
                 Task::Work(book)
             }
@@ -307,7 +357,7 @@ impl Book {
 
     /// Cancels the answers that unfinished work owes to `session`, which has ended.
     pub(crate) fn drop_answers(&mut self, session: SessionSlot) {
-        let Work { cancels, listed, backlogs, owed, .. } = &mut self.work;
+        let Scheduler { cancels, listed, backlogs, owed, .. } = &mut self.scheduler;
         if core::mem::take(&mut owed[session.0 as usize]) == 0 {
             return;
         }

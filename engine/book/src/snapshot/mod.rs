@@ -32,7 +32,7 @@
 //!                          ascending; of each, the oldest first
 //! SectionHead forgetful    slots of sessions that had others before those, ascending
 //! SectionHead recent       only if there are any: the orders that the duplicate check remembers
-//! the sections of pending_work.rs, in version 4
+//! the sections of scheduler/snapshot.rs, in version 4
 //! ```
 //!
 //! Version 2 ends with positions, so its order history counts as forgotten. Version 1 has neither
@@ -40,16 +40,13 @@
 //! (checked by gavel-types). OrderIDs, queues, the ClOrdID table, levels, session lists, digests
 //! and open quantities are rebuilt from these sections.
 
-mod pending_work;
 mod restore;
 mod save;
-mod sections;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use restore::restore;
 pub(crate) use save::save;
-pub(crate) use sections::{put_rows, take_rows};
 
 use crate::book::Book;
 use crate::instrument::symbol_book::{Bands, SymbolBook};
@@ -57,7 +54,6 @@ use crate::risk::duplicate_orders::Fields;
 use crate::risk::firms::Firm;
 use crate::risk::{Limits, NO_ORDER, Party, UNLIMITED};
 use crate::tables::orders::{Extra, Slot};
-use gavel_contract::BadState;
 use gavel_types::{Account, ClOrdId, Nanos, Price, Qty, SessionSlot, Side, SymbolId};
 
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout};
@@ -68,11 +64,8 @@ const MAGIC: u32 = u32::from_le_bytes(*b"GVBK");
 /// read as well.
 const VERSION: u32 = 3;
 
-/// The version of any other book: it has the sections of pending_work.rs too.
+/// The version of any other book: it has the sections of scheduler/snapshot.rs too.
 const VERSION_WITH_WORK: u32 = 4;
-
-/// Rows that are read or written at a time.
-const CHUNK_ROWS: usize = 1_024;
 
 macro_rules! layout {
     ($(#[$doc:meta])* $name:ident = $bytes:literal {
@@ -106,15 +99,6 @@ layout! {
         exec: u64,
         trd_match: u64,
         mass: u64,
-    }
-}
-
-layout! {
-    /// The header of a section.
-    SectionHead = 16 {
-        kind: u32,
-        row_bytes: u32,
-        rows: u64,
     }
 }
 
@@ -292,52 +276,6 @@ layout! {
     }
 }
 
-/// The kinds of sections, with their stored codes.
-#[derive(Clone, Copy)]
-#[repr(u32)]
-pub(crate) enum Section {
-    Symbols = 1,
-    Generations = 2,
-    Freed = 3,
-    Orders = 4,
-    Entered = 5,
-    Extras = 6,
-    Sessions = 7,
-    Accounts = 8,
-    Positions = 9,
-    Ended = 10,
-    Forgetful = 11,
-    Since = 12,
-    Firms = 13,
-    Owners = 14,
-    Recent = 20,
-    MassCancels = 21,
-    Backlogs = 22,
-    Deferrals = 23,
-    Listed = 24,
-    Disowned = 25,
-    PositionsSince = 26,
-    Owed = 27,
-    Guards = 28,
-    Products = 29,
-    Scoped = 30,
-    Ranges = 31,
-    Fees = 32,
-    Assets = 33,
-    Balances = 34,
-    Stakes = 35,
-    Reservations = 36,
-    Ids = 37,
-    Numbers = 38,
-    Claims = 39,
-}
-
-impl SectionHead {
-    fn of<T>(section: Section, rows: u32) -> Self {
-        Self { kind: section as u32, row_bytes: size_of::<T>() as u32, rows: rows.into() }
-    }
-}
-
 impl SymbolRow {
     fn of(book: &SymbolBook, is_delisted: bool) -> Self {
         let SymbolBook { rules, bands: Bands { low, high, dynamic, action }, .. } = book;
@@ -484,8 +422,4 @@ fn planned(book: &Book) -> Head {
         trd_match: 0,
         mass: 0,
     }
-}
-
-fn check(holds: bool, what: &'static str) -> Result<(), BadState> {
-    if holds { Ok(()) } else { Err(BadState::new(what)) }
 }

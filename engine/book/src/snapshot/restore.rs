@@ -12,15 +12,18 @@ mod ended_orders;
 mod orders;
 mod parties;
 
-use super::pending_work::WorkHead;
-use super::{CHUNK_ROWS, Head, Head2, OrderRow, Section, SymbolRow, SymbolRow1};
-use super::{VERSION, VERSION_WITH_WORK, check, planned, take_rows};
-use crate::admin::symbol_move::MoveState;
-use crate::auction::volatility_auction::Guards;
+use super::{Head, Head2, OrderRow, SymbolRow, SymbolRow1};
+use super::{VERSION, VERSION_WITH_WORK, planned};
 use crate::book::Book;
 use crate::instrument::definition::Rules;
-use crate::instrument::symbol_book::{Bands, BookIndex, SymbolBook, SymbolIndex};
+use crate::instrument::move_state::MoveState;
+use crate::instrument::price_guards::Guards;
+use crate::instrument::symbol_book::{Bands, SymbolBook, SymbolIndex};
 use crate::reports::Counters;
+use crate::scheduler::snapshot::WorkHead;
+use crate::snapshot_sections::{CHUNK_ROWS, Section};
+use crate::snapshot_sections::{check, take_rows};
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::Slot;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
@@ -51,7 +54,7 @@ pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<()
         from.take(head2.as_mut_bytes())?;
         check_head2(&head, &head2)?;
         if head.version == VERSION_WITH_WORK {
-            work = Some(WorkHead::take(&head, from)?);
+            work = Some(WorkHead::take(head.live, from)?);
         }
         take_symbols(book, &head, from)?;
     } else {
@@ -141,7 +144,7 @@ fn take_symbols_1(
 /// Restores the symbols as they were saved. The plan's symbols must come first.
 fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Result<(), BadState> {
     let (mut taken, mut guarded, mut products) = (0, Vec::new(), Vec::new());
-    book.places = SymbolIndex::new(book.books.capacity() as u32);
+    book.symbol_index = SymbolIndex::new(book.books.capacity() as u32);
     take_rows(from, Section::Symbols, head.symbols, |rows: &[SymbolRow]| {
         for row in rows {
             let planned = book.books.get(taken).map(|book| book.rules.symbol);
@@ -153,7 +156,7 @@ fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Re
                 BadState::new("a symbol's definition, phase, prices or bands are invalid")
                     .of("symbol", row.symbol.0.into()),
             )?;
-            book.places.insert(row.symbol, BookIndex(taken as u32));
+            book.symbol_index.insert(row.symbol, BookIndex(taken as u32));
             book.timers.suspend(BookIndex(taken as u32), symbol.move_state != MoveState::Own);
             match book.books.get_mut(taken) {
                 Some(planned) => *planned = symbol,

@@ -6,14 +6,15 @@
 //! parallel. A book is still slow to save if all its orders are in one queue and one session, or if
 //! it has very many freed slots.
 
-use super::pending_work::WorkHead;
 use super::{
-    ExtraRow, FirmRow, FirmsHead, Head, Head2, OrderRow, PartyRow, PositionRow, Section, SymbolRow,
-    VERSION_WITH_WORK, planned, put_rows,
+    ExtraRow, FirmRow, FirmsHead, Head, Head2, OrderRow, PartyRow, PositionRow, SymbolRow,
+    VERSION_WITH_WORK, planned,
 };
 use crate::book::Book;
 use crate::risk::duplicate_orders::{Entry, Sender};
 use crate::risk::positions::Position;
+use crate::scheduler::snapshot::WorkHead;
+use crate::snapshot_sections::{Section, put_rows};
 use crate::tables::ended_orders::EndedRow;
 use crate::tables::orders::{Slot, flag};
 use alloc::vec;

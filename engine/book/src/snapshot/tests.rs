@@ -3,11 +3,13 @@
 mod refused;
 
 use super::*;
+use crate::snapshot_sections::{Section, SectionHead, put_rows, take_rows};
 use crate::tables::ended_orders::EndedRow;
 use crate::tables::orders::{Slot, flag};
 use crate::testing::limit;
 use alloc::vec;
 use alloc::vec::Vec;
+use gavel_contract::BadState;
 use gavel_contract::{
     BookPlan, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult, SymbolSpec,
 };

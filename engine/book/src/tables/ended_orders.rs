@@ -11,7 +11,8 @@
 //! ClOrdID and the OrderID. A search scans one array with SIMD, newest first. There is no index,
 //! because every ending order would have to update it although few are ever queried.
 
-use crate::reports::OrderView;
+use crate::tables::orders::OrderView;
+use crate::tables::orders::Slot;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::Isa;
@@ -279,6 +280,18 @@ pub(crate) struct EndedRow {
 }
 
 const _: () = assert!(size_of::<EndedRow>() == 56);
+
+/// The result of a history lookup for an id that no live order has.
+pub(crate) enum Past<'a> {
+    /// The order is live under a new ClOrdID.
+    Renamed(Slot),
+    /// The order has ended.
+    Ended(&'a EndedOrder),
+    /// The order was not found, but the history is incomplete, so it may have existed.
+    Forgotten,
+    /// The order never existed.
+    Never,
+}
 
 #[cfg(test)]
 mod tests {

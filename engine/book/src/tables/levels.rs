@@ -5,9 +5,9 @@
 //! Limits: as many levels as orders, since every level holds one: the slab is never full.
 //! Not here: which prices there are, and in which order (ladder.rs).
 
-use crate::instrument::symbol_book::{BIDS, BookIndex, LadderId};
-use crate::scheduler::read_meter::Meter;
+use crate::tables::indexes::{BIDS, BookIndex, LadderId};
 use crate::tables::orders::{Node, Order, Orders, Slot};
+use crate::tables::read_counter::Meter;
 use alloc::vec::Vec;
 use core::hint::select_unpredictable;
 use gavel_simd::prefetch;

@@ -11,17 +11,17 @@
 mod generations;
 mod restore;
 
-use crate::auction::auction_orders::Call;
-use crate::instrument::symbol_book::BookIndex;
-use crate::scheduler::read_meter::Meter;
 use crate::tables::account_index::AccountTags;
+use crate::tables::auction_kind::Call;
+use crate::tables::indexes::BookIndex;
 use crate::tables::levels::LevelId;
+use crate::tables::read_counter::Meter;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_simd::prefetch;
 use gavel_types::{
-    Account, ClOrdId, Nanos, OrdStatus, OrderId, Price, Qty, SessionSlot, Side, StpInstruction,
-    TimeInForce,
+    Account, ClOrdId, Nanos, NewOrder, OrdStatus, OrderId, Price, Qty, SessionSlot, Side,
+    StpInstruction, SymbolId, TimeInForce,
 };
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
@@ -563,5 +563,38 @@ pub(crate) mod tests {
         let slot = orders.take(&VACANT);
         orders.release(slot);
         orders.release(slot);
+    }
+}
+
+/// An order with its OrderID and symbol, as reports show it.
+#[derive(Clone, Copy)]
+pub(crate) struct OrderView<'a> {
+    pub(crate) order: &'a Order,
+    pub(crate) id: OrderId,
+    pub(crate) symbol: SymbolId,
+    /// The open quantity, hidden part included.
+    pub(crate) open: Qty,
+}
+
+/// Builds the stored form of a new order.
+#[inline]
+pub(crate) fn order_of(
+    session: SessionSlot,
+    book: BookIndex,
+    asked: &NewOrder,
+    flags: u8,
+) -> Order {
+    Order {
+        cl_ord_id: asked.cl_ord_id,
+        price: asked.price,
+        qty: asked.qty,
+        leaves: asked.qty,
+        session,
+        account: asked.account,
+        book,
+        side: asked.side,
+        time_in_force: asked.time_in_force,
+        flags,
+        stp: asked.stp,
     }
 }

@@ -1,5 +1,6 @@
 //! Rules about the module tree: every file must be declared by a `mod`, and in some crates the
-//! modules of one folder must not import each other in a circle.
+//! modules of one folder must not import each other in a circle. The folders of the book have an
+//! order, which their imports follow.
 //!
 //! Limits: only paths that begin with `crate::` or `super::` count as imports. A circle is missed
 //! if it runs through a method call, or a name that the parent module defines or re-exports.
@@ -13,12 +14,55 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The crates in which modules must not import each other in a circle.
 const WITHOUT_CIRCLES: &[&str] = &["engine/node/src/", "engine/admin/src/", "engine/api/src/"];
 
+const BOOK: &str = "engine/book/src/";
+
+/// The folders of the fast book. Each may import only those before it.
+const BOOK_FOLDERS: &[&str] = &[
+    "tables",
+    "instrument",
+    "risk",
+    "ledger",
+    "auction",
+    "matching",
+    "scheduler",
+    "admin",
+    "queries",
+    "snapshot",
+];
+
+/// The folders of plain data structures, which must not know `Book` either.
+const BOOK_DATA_FOLDERS: &[&str] = &["tables", "instrument"];
+
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let layered = tree.rust_files().map(|file| file.path.as_str());
     let layered = layered.filter(|path| WITHOUT_CIRCLES.iter().any(|it| path.starts_with(it)));
     let folders: BTreeSet<_> = layered.filter_map(|it| Some(&it[..=it.rfind('/')?])).collect();
     let circles = folders.into_iter().filter_map(|folder| circle(tree, folder));
-    undeclared(tree).into_iter().chain(circles).collect()
+    undeclared(tree).into_iter().chain(circles).chain(book_imports(tree)).collect()
+}
+
+/// Finds the imports that go against the order of [`BOOK_FOLDERS`].
+fn book_imports(tree: &Tree) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for file in tree.rust_files().filter(|file| !tree.is_test_file(file)) {
+        let Some(path) = file.path.strip_prefix(BOOK) else { continue };
+        let Some((folder, _)) = path.split_once('/') else { continue };
+        let Some(rank) = BOOK_FOLDERS.iter().position(|it| *it == folder) else { continue };
+        let mut forbidden = vec!["reference"];
+        forbidden.extend(&BOOK_FOLDERS[rank + 1..]);
+        if BOOK_DATA_FOLDERS.contains(&folder) {
+            forbidden.extend(["book", "Book"]);
+        }
+        let depth = path.trim_end_matches("/mod.rs").split('/').count();
+        for name in imported(file, "", depth) {
+            if forbidden.contains(&name.as_str()) {
+                let what = format!("{folder}/ must not import {name}");
+                let mend = "move the item into a lower folder (ARCHITECTURE.md, The book)";
+                findings.push(Finding::new("modules", &file.path, 0, what, mend));
+            }
+        }
+    }
+    findings
 }
 
 /// True if cargo takes the file for the root of a library, program, test or example.
@@ -150,6 +194,18 @@ mod tests {
         let found = circle_with("use crate::a::Z;\n");
         assert_eq!(found.as_deref(), Some("a circle of imports: a -> b -> c -> a"));
         assert_eq!(circle_with("#[cfg(test)]\nmod tests { use crate::a::Z; }\n"), None);
+    }
+
+    #[test]
+    fn a_folder_of_the_book_imports_only_lower_ones() {
+        let found = |path: &str, text: &str| {
+            let path = format!("{BOOK}{path}");
+            book_imports(&Tree::of(&[(&path, text)])).len()
+        };
+        assert_eq!(found("risk/a.rs", "use crate::{book::Book, tables::X};\n"), 0);
+        assert_eq!(found("risk/a.rs", "use crate::matching::X;\n"), 1);
+        assert_eq!(found("risk/mod.rs", "use super::reference::X;\n"), 1);
+        assert_eq!(found("tables/a.rs", "use crate::book::Book;\n"), 1);
     }
 
     #[test]

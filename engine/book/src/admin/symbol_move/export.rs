@@ -5,14 +5,16 @@
 //! the entry order of each session, and in the entry order of all that expire.
 //! Limits: [`Export::ROWS_MAX`] rows a call.
 
+use super::require;
 use super::rows::{
     DefinitionRow, HistoryRow, INSTRUCTIONS, MarketRow, OrderRow, PositionRow, SessionRow,
 };
-use super::{MoveState, require};
 use crate::book::Book;
-use crate::instrument::symbol_book::{BIDS, Bands, BookIndex, SymbolBook};
+use crate::instrument::move_state::MoveState;
+use crate::instrument::symbol_book::{Bands, SymbolBook};
 use crate::risk::AccountIndex;
 use crate::tables::ended_orders::{ENDED_MAX, EndedOrder, Sought};
+use crate::tables::indexes::{BIDS, BookIndex};
 use crate::tables::orders::{Extra, Order, Slot, flag};
 use gavel_contract::{MoveRefusal, MoveRow};
 use gavel_types::limits::BURST;

@@ -1,8 +1,8 @@
 //! The row layouts in which a moving symbol is copied. They are part of the log format.
 
-use crate::auction::auction_orders::Call;
-use crate::auction::volatility_auction::Guards;
 use crate::instrument::definition::Rules;
+use crate::instrument::price_guards::Guards;
+use crate::tables::auction_kind::Call;
 use crate::tables::ended_orders::EndedOrder;
 use crate::tables::orders::flag;
 use gavel_contract::{MoveRefusal, MoveRow};

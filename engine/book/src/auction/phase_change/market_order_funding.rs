@@ -7,8 +7,8 @@
 
 use super::{RunningChange, Stage};
 use crate::book::Book;
-use crate::instrument::symbol_book::BookIndex;
 use crate::reports::Emit;
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::{Price, Side};

@@ -5,8 +5,8 @@
 
 use super::{Change, RunningChange, Stage, phase_event};
 use crate::book::Book;
-use crate::instrument::symbol_book::{ASKS, BIDS, BookIndex};
 use crate::reports::{Emit, Steered};
+use crate::tables::indexes::{ASKS, BIDS, BookIndex};
 use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::{
@@ -55,7 +55,7 @@ impl Book {
             Stage::Answer | Stage::None => return self.answer_change(book, &leaving, emit),
         };
         leaving.ended += live - self.orders.live();
-        self.backlog_mut(book).leaving = leaving;
+        self.scheduler.backlog_mut(book).leaving = leaving;
         false
     }
 
@@ -68,7 +68,7 @@ impl Book {
     fn find_price(&mut self, book: BookIndex, leaving: &mut RunningChange) -> Stage {
         self.look_at_levels(book);
         let Some(auction) = self.auction(book) else { return Stage::Move };
-        (leaving.ticks, self.uncross_at) = (auction.ticks, [OrderId(0); 2]);
+        (leaving.ticks, self.auctions.uncross_at) = (auction.ticks, [OrderId(0); 2]);
         if !self.has(Feature::VolatilityAuctions) {
             return Stage::Trade;
         }
@@ -174,9 +174,9 @@ impl Book {
         emit: &mut Emit<'_, impl Outbox>,
     ) -> bool {
         let Change { serial, request_id, answer_to: session, .. } = leaving.change;
-        self.backlog_mut(book).leaving = RunningChange::NONE;
-        self.work.owe(session, -1);
-        self.work.finished(serial, leaving.ended);
+        self.scheduler.backlog_mut(book).leaving = RunningChange::NONE;
+        self.scheduler.owe(session, -1);
+        self.scheduler.finished(serial, leaving.ended);
         let steered = Steered { session, command: CommandKind::SetPhase, request_id };
         emit.steered(steered, SteeringResult::Done, leaving.expired.into());
         let begins = leaving.from != TradingPhase::Continuous && self.is_continuous(book);

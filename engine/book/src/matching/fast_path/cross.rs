@@ -4,11 +4,12 @@
 
 use super::Incoming;
 use crate::book::{Book, Step};
-use crate::instrument::symbol_book::BookIndex;
 use crate::ledger::Roles;
 use crate::matching::sweep::Sweep;
-use crate::reports::{Aggressor, Emit, Match, OrderView};
+use crate::reports::{Aggressor, Emit, Match};
 use crate::tables::ended_orders::EndedOrder;
+use crate::tables::indexes::BookIndex;
+use crate::tables::orders::OrderView;
 use crate::tables::orders::{Node, Order, Slot, flag, handle};
 use core::hint::cold_path;
 use gavel_contract::Outbox;
@@ -26,7 +27,7 @@ impl Book {
     ) -> Step {
         let Order { book, side, flags, mut leaves, .. } = *self.orders.order(incoming.slot);
         let stp = self.stp(self.orders.order(incoming.slot));
-        let step_end = self.counters.exec + self.bounds.step - 1;
+        let step_end = self.counters.exec + self.budgets.step - 1;
         // Risk tracking counts an account's live orders, so index this one before it trades.
         if flags & flag::RISK_TRACKED != 0 {
             cold_path();
@@ -105,11 +106,11 @@ impl Book {
         }
         let terms = self.terms(self.orders.order(incoming.slot), 0);
         self.books[place].last = last;
-        let trades = (self.counters.exec + self.bounds.step - 1 - step_end) / 2;
+        let trades = (self.counters.exec + self.budgets.step - 1 - step_end) / 2;
         self.grant(step_end.saturating_sub(self.counters.exec));
         let step = self.sweep(Sweep::begin(incoming.slot, terms, trades as u32), emit);
         // The fast path ends a record that is done without looking for work that is left.
-        if step == Step::Done && self.work.is_pending() {
+        if step == Step::Done && self.scheduler.is_pending() {
             self.end_call();
         }
         step

@@ -1,7 +1,8 @@
 //! Restores the history of ended orders.
 
-use super::super::{Head2, Section, check, take_rows};
+use super::super::Head2;
 use crate::book::Book;
+use crate::snapshot_sections::{Section, check, take_rows};
 use crate::tables::ended_orders::{ENDED_MAX, EndedRow};
 use gavel_contract::{BadState, StateSource};
 use gavel_types::SessionSlot;

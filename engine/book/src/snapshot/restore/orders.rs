@@ -1,9 +1,10 @@
 //! Restores live orders: their rows, their rare fields, and their entry order.
 
-use super::super::{CHUNK_ROWS, ExtraRow, Head, Head2, OrderRow, Section, check, take_rows};
-use crate::auction::auction_orders::Call;
+use super::super::{ExtraRow, Head, Head2, OrderRow};
 use crate::book::Book;
 use crate::scheduler::backlog::Deferral;
+use crate::snapshot_sections::{CHUNK_ROWS, Section, check, take_rows};
+use crate::tables::auction_kind::Call;
 use crate::tables::orders::{Extra, Order, Slot, flag};
 use crate::tables::session_orders::about;
 use alloc::vec::Vec;

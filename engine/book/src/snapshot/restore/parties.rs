@@ -1,12 +1,13 @@
 //! Restores risk limits, kill switches, firms and positions.
 
-use super::super::{FirmRow, FirmsHead, Head2, PartyRow, PositionRow, Section, check, take_rows};
+use super::super::{FirmRow, FirmsHead, Head2, PartyRow, PositionRow};
 use crate::book::Book;
-use crate::instrument::symbol_book::BookIndex;
 use crate::risk::duplicate_orders::{Entry, Sender};
 use crate::risk::firms::{Firm, is_firm};
 use crate::risk::positions::Position;
 use crate::risk::{AccountIndex, Party};
+use crate::snapshot_sections::{Section, check, take_rows};
+use crate::tables::indexes::BookIndex;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
 use gavel_types::{Account, FirmId, Nanos, StpInstruction};

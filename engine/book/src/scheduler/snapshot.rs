@@ -5,22 +5,22 @@
 //! SectionHead mass cancels  a MassCancel each, oldest first
 //! SectionHead backlogs      a BacklogRow for each symbol that has one, in the order of the symbols
 //! SectionHead deferrals     a Deferral for each deferred order, in the order of their rows
-//! SectionHead listed        the symbols with work left, in the order in which timer records resume
-//! it SectionHead disowned      each account that a firm lost during its mass cancel, and that firm
+//! SectionHead listed        the symbols with work left, in the order in which it is resumed
+//! SectionHead disowned      each account that a firm lost during its mass cancel, and that firm
 //! SectionHead since         for each position, the last TrdMatchID before it was counted
-//! SectionHead scoped        the scoped limits, ascending SectionHead owed          after a skip of
-//! ids: the generations that each used slot must skip
+//! SectionHead scoped        the scoped limits, ascending
+//! SectionHead owed          after an id skip: the generations that each used slot must skip
 //! ```
 //!
 //! Invariants: every order, symbol and session that a restored row names exists.
 
-use super::{Head, Section, check, put_rows, take_rows};
 use crate::book::Book;
-use crate::instrument::symbol_book::BookIndex;
 use crate::scheduler::backlog::{Backlog, CHANGES_MAX, Deferral};
 use crate::scheduler::mass_cancel::{Cursor, MassCancel};
 use crate::scheduler::steps::MASS_CANCELS_MAX;
+use crate::snapshot_sections::{Section, check, put_rows, take_rows};
 use crate::tables::id_skip::SKIPPED_MAX;
+use crate::tables::indexes::BookIndex;
 use crate::tables::orders::{Slot, flag};
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSink, StateSource};
@@ -30,22 +30,23 @@ use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
 /// The largest serial number of a mass cancel or phase change to restore. No real log reaches it.
 const SERIAL_MAX: u64 = 1 << 60;
 
-/// The serial numbers of [`crate::scheduler::steps::Work`], and the number of rows in each section.
+/// The serial numbers of [`crate::scheduler::steps::Scheduler`], and the number of rows in each
+/// section.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
 #[repr(C)]
-pub(super) struct WorkHead {
+pub(crate) struct WorkHead {
     serial: u64,
     served: u64,
     cancels: u32,
     backlogs: u32,
-    pub(super) deferred: u32,
+    pub(crate) deferred: u32,
     listed: u32,
     disowned: u32,
     /// The generations that every order slot has skipped.
-    pub(super) skipped: u32,
+    pub(crate) skipped: u32,
     scoped: u32,
     /// 1 if the snapshot has the sections of the ledger.
-    pub(super) has_ledger: u32,
+    pub(crate) has_ledger: u32,
 }
 
 #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]
@@ -61,8 +62,8 @@ const _: () = assert!(size_of::<MassCancel>() == 88 && size_of::<BacklogRow>() =
 
 impl WorkHead {
     /// The head for `book`; `None` if its snapshot needs none of these sections.
-    pub(super) fn of(book: &Book) -> Option<Self> {
-        let work = &book.work;
+    pub(crate) fn of(book: &Book) -> Option<Self> {
+        let work = &book.scheduler;
         let has_since = book.risk.positions.list().iter().any(|it| it.since != 0);
         let (skipped, scoped) = (book.orders.skipped(), book.risk.scoped.len() as u32);
         let has_ledger = u32::from(book.has_ledger());
@@ -81,13 +82,13 @@ impl WorkHead {
             })
     }
 
-    pub(super) fn save_sections(&self, book: &Book, out: &mut impl StateSink) {
-        put_rows(out, Section::MassCancels, self.cancels, book.work.cancels.iter().copied());
+    pub(crate) fn save_sections(&self, book: &Book, out: &mut impl StateSink) {
+        put_rows(out, Section::MassCancels, self.cancels, book.scheduler.cancels.iter().copied());
         put_rows(out, Section::Backlogs, self.backlogs, backlog_rows(book));
         let deferrals = deferred(book).map(|slot| book.deferral(slot).0);
         put_rows(out, Section::Deferrals, self.deferred, deferrals);
-        put_rows(out, Section::Listed, self.listed, book.work.listed.iter().copied());
-        let disowned = book.work.disowned.iter().map(|(account, firm)| [account.0, firm.0]);
+        put_rows(out, Section::Listed, self.listed, book.scheduler.listed.iter().copied());
+        let disowned = book.scheduler.disowned.iter().map(|(account, firm)| [account.0, firm.0]);
         put_rows(out, Section::Disowned, self.disowned, disowned);
         let since = book.risk.positions.list().iter().map(|position| position.since);
         put_rows(out, Section::PositionsSince, since.len() as u32, since);
@@ -98,26 +99,26 @@ impl WorkHead {
         }
     }
 
-    pub(super) fn take(head: &Head, from: &mut impl StateSource) -> Result<Self, BadState> {
+    pub(crate) fn take(live_orders: u32, from: &mut impl StateSource) -> Result<Self, BadState> {
         let mut work = Self::new_zeroed();
         from.take(work.as_mut_bytes())?;
         let fits = work.served <= work.serial
             && work.serial <= SERIAL_MAX
             && work.cancels as usize <= MASS_CANCELS_MAX
-            && work.deferred <= head.live
+            && work.deferred <= live_orders
             && work.skipped <= SKIPPED_MAX
             && work.has_ledger <= 1;
         check(fits, "a counter is out of range").map(|()| work)
     }
 
     /// Reads the sections into `book`, whose orders must be restored already.
-    pub(super) fn take_sections(
+    pub(crate) fn take_sections(
         &self,
         book: &mut Book,
         from: &mut impl StateSource,
     ) -> Result<(), BadState> {
         let bad = BadState::new("the work that is left to later records is invalid");
-        (book.work.serial, book.work.served) = (self.serial, self.served);
+        (book.scheduler.serial, book.scheduler.served) = (self.serial, self.served);
         take_rows(
             from,
             Section::MassCancels,
@@ -147,14 +148,14 @@ impl WorkHead {
         take_rows(from, Section::Deferrals, self.deferred, |rows: &[u64]| {
             rows.iter()
                 .zip(slots.by_ref())
-                .for_each(|(row, slot)| book.work.deferrals[slot.index()] = *row);
+                .for_each(|(row, slot)| book.scheduler.deferrals[slot.index()] = *row);
             rows.iter().all(|row| Deferral(*row).after() <= self.serial).then_some(()).ok_or(bad)
         })?;
         take_rows(from, Section::Listed, self.listed, |rows: &[u32]| {
             rows.iter().try_for_each(|row| {
-                let backlog = book.work.backlogs[..book.books.len()].get_mut(*row as usize);
+                let backlog = book.scheduler.backlogs[..book.books.len()].get_mut(*row as usize);
                 backlog.filter(|it| !it.is_listed).ok_or(bad)?.is_listed = true;
-                book.work.listed.push_back(BookIndex(*row));
+                book.scheduler.listed.push_back(BookIndex(*row));
                 Ok(())
             })
         })?;
@@ -166,9 +167,10 @@ impl WorkHead {
     fn take_parties(&self, book: &mut Book, from: &mut impl StateSource) -> Result<(), BadState> {
         take_rows(from, Section::Disowned, self.disowned, |rows: &[[u32; 2]]| {
             rows.iter().try_for_each(|&[account, firm]| {
-                let (row, before) = ((Account(account), FirmId(firm)), book.work.disowned.len());
+                let (row, before) =
+                    ((Account(account), FirmId(firm)), book.scheduler.disowned.len());
                 book.note_disowned(row.0, row.1);
-                let is_next = book.work.disowned.get(before) == Some(&row);
+                let is_next = book.scheduler.disowned.get(before) == Some(&row);
                 check(is_next, "an account is not one that a firm has lost during its mass cancel")
             })
         })?;
@@ -215,7 +217,7 @@ fn deferred(book: &Book) -> impl Iterator<Item = Slot> + '_ {
 /// The backlogs that are not empty, as snapshot rows. Fields that are obsolete, or that follow from
 /// other sections, are cleared.
 fn backlog_rows(book: &Book) -> impl Iterator<Item = BacklogRow> + '_ {
-    let cancels = &book.work.cancels;
+    let cancels = &book.scheduler.cancels;
     let rows = book.book_indices().map(|place| {
         let mut backlog = *book.backlog(place);
         (backlog.head, backlog.tail, backlog.is_listed) = (Slot::NIL, Slot::NIL, false);
@@ -248,17 +250,17 @@ fn is_walk(book: &Book, Cursor { session, kept }: Cursor, within: BookIndex) -> 
 }
 
 fn take_mass_cancel(book: &mut Book, mass: MassCancel) -> Option<()> {
-    let before = book.work.cancels.back().map_or(0, |it| it.serial);
-    let is_sound = (before + 1..=book.work.serial).contains(&mass.serial)
+    let before = book.scheduler.cancels.back().map_or(0, |it| it.serial);
+    let is_sound = (before + 1..=book.scheduler.serial).contains(&mass.serial)
         && (mass.book == BookIndex::NONE || mass.book.index() < book.books.len())
         && is_session_or_none(book, mass.session)
         && is_session_or_none(book, mass.answer_to)
         && mass.affected <= book.orders.capacity()
         && is_walk(book, mass.cursor, mass.book);
     is_sound.then(|| {
-        book.work.has_cursors = true;
-        book.work.owe(mass.answer_to, 1);
-        book.work.cancels.push_back(mass);
+        book.scheduler.has_cursors = true;
+        book.scheduler.owe(mass.answer_to, 1);
+        book.scheduler.cancels.push_back(mass);
     })
 }
 
@@ -278,7 +280,7 @@ fn take_backlog(
     let is_price = |price| price == Price::NULL || symbol.rules.is_legal_price(price);
     let is_aggressor = || !book.orders.order(head).is(flag::WAITS | flag::ALL_OR_NONE);
     let is_sound = usize::from(backlog.waiting_count) <= CHANGES_MAX
-        && backlog.cleaned <= book.work.serial
+        && backlog.cleaned <= book.scheduler.serial
         && is_walk(book, backlog.cursor, place)
         && leaving.search.is_sound()
         && (leaving.at == Slot::NIL || is_resting(leaving.at))
@@ -286,9 +288,9 @@ fn take_backlog(
         && (!parked.is_parked || head != Slot::NIL && is_aggressor() && is_price(parked.traded_at))
         && backlog.askers().all(|session| is_session_or_none(book, *session));
     is_sound.then(|| {
-        backlog.askers().for_each(|session| book.work.owe(*session, 1));
+        backlog.askers().for_each(|session| book.scheduler.owe(*session, 1));
         (backlog.head, backlog.tail, backlog.is_listed) = (head, tail, false);
-        *book.backlog_mut(place) = backlog;
+        *book.scheduler.backlog_mut(place) = backlog;
         place
     })
 }
