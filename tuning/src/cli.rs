@@ -16,7 +16,7 @@ use std::process::ExitCode;
 
 /// Sets a host up for low latency, and takes it back.
 #[derive(Debug, Parser)]
-#[command(name = "gavel-tune", version, after_help = AFTER_HELP)]
+#[command(name = "gavel-tune", version = gavel_text::version(), after_help = AFTER_HELP)]
 struct Cli {
     #[command(flatten)]
     asked: Asked,

@@ -3,6 +3,9 @@
 
 use std::process::ExitCode;
 
+const COMMIT: &str = git_version::git_version!(args = ["--always", "--exclude=*"], fallback = "");
+
 fn main() -> ExitCode {
+    gavel_text::set_commit(COMMIT);
     gavel_tuning::cli::run(std::env::args_os())
 }

@@ -67,7 +67,7 @@ pub(crate) fn page(_: &Api, _: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn version(_: &Api, _: &Call) -> Result<Reply, Problem> {
-    ok(&Version { version: env!("CARGO_PKG_VERSION") })
+    ok(&Version { version: gavel_text::version() })
 }
 
 pub(crate) fn latency(api: &Api, _: &Call) -> Result<Reply, Problem> {

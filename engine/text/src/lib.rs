@@ -22,6 +22,7 @@ mod source;
 mod table;
 #[cfg(feature = "times")]
 mod time;
+mod version;
 
 pub use encoding::{
     EncodingError, Error, FILE_BYTES_MAX, decode, read, read_at_most, read_table_or_text,
@@ -36,6 +37,7 @@ pub use source::Source;
 pub use table::{Row, Table};
 #[cfg(feature = "times")]
 pub use time::{parse_utc, utc, utc_now};
+pub use version::{set_commit, version};
 
 /// Most bytes of a line. A recorded trading day has an order's fills on one line, at 25 bytes each.
 pub const LINE_BYTES_MAX: usize = 1 << 20;

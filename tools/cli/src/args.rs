@@ -16,7 +16,7 @@ use clap::{ArgMatches, Parser, Subcommand};
 
 /// Operates, inspects and tests Gavel nodes.
 #[derive(Debug, Parser)]
-#[command(name = "gavel", version)]
+#[command(name = "gavel", version = gavel_text::version())]
 #[command(help_template = "{about}\n{usage-heading} {usage}\n\n{all-args}{after-help}")]
 #[command(after_help = "Also: `gavel completions SHELL`, and `gavel man DIR` for manual pages.\n\
     Exit status: 0 success, 1 failure or a missed figure, 2 could not run.")]

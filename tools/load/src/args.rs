@@ -16,7 +16,7 @@ pub(crate) const RATE_MAX: u64 = 10_000_000;
 /// Measures the latency of a running venue, or of a private node or cluster. Exit status: 0 valid,
 /// 1 invalid or short of its aim, 2 could not run.
 #[derive(Debug, clap::Parser)]
-#[command(name = "gavel-load", version)]
+#[command(name = "gavel-load", version = gavel_text::version())]
 pub(crate) struct Args {
     #[command(subcommand)]
     pub(crate) verb: Verb,

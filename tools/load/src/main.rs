@@ -8,6 +8,9 @@ use std::process::ExitCode;
 #[global_allocator]
 static ALLOCATOR: HotGuard = HotGuard;
 
+const COMMIT: &str = git_version::git_version!(args = ["--always", "--exclude=*"], fallback = "");
+
 fn main() -> ExitCode {
+    gavel_text::set_commit(COMMIT);
     gavel_load::run(std::env::args_os().collect())
 }

@@ -157,7 +157,7 @@ pub(crate) fn host() -> String {
         gavel_io::cpu::allowed_cpus().len(),
         model.map_or(std::env::consts::ARCH, |(_, name)| name),
         read("/proc/sys/kernel/osrelease").trim(),
-        env!("CARGO_PKG_VERSION"),
+        gavel_text::version(),
         if cfg!(debug_assertions) { ", UNOPTIMISED BUILD" } else { "" },
     )
 }

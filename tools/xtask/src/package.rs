@@ -123,7 +123,9 @@ fn version_of_checkout(workspace: &Workspace) -> String {
         "--date=format-local:%Y%m%d%H%M%S",
         "--format=+%cd.%h",
     ]);
-    format!("{}{}", env!("CARGO_PKG_VERSION"), output(&mut git).unwrap_or_default())
+    // For dpkg, 0.5.0~dev comes before 0.5.0, and 0.5.0-dev after it.
+    let version = env!("CARGO_PKG_VERSION").replace('-', "~");
+    format!("{version}{}", output(&mut git).unwrap_or_default())
 }
 
 /// The files as they are installed, under a temporary root.

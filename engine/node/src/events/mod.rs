@@ -63,7 +63,7 @@ pub(crate) fn record_in(directory: &Path) {
         Ok(sink) => drop(RECORDER.set(sink)),
         Err(error) => emit(Kind::HostLimit, &format!("no thread for the flight recorder: {error}")),
     }
-    let message = format!("Gavel {} on {}", env!("CARGO_PKG_VERSION"), directory.display());
+    let message = format!("Gavel {} on {}", gavel_text::version(), directory.display());
     let event = Event::now(Kind::Starting, &message);
     if is_json() {
         print(console().line(&event));

@@ -138,7 +138,7 @@ impl Examiner {
     pub(crate) fn figures(&self, asked: Nanos) -> Status {
         let mut status = self.monitor().status(&self.start, asked);
         let facts = self.diagnosis.facts();
-        status.version = env!("CARGO_PKG_VERSION").into();
+        status.version = gavel_text::version().into();
         status.time = unix_seconds(SystemTime::now());
         status.issues = facts.of_service;
         status.issues.extend(facts.of_history);

@@ -34,7 +34,7 @@ fn print(text: &str) {
 impl Banner {
     /// Prints the first line: recovery may take a while.
     pub(super) fn begin(start: &Start) -> Self {
-        print(&format!("Gavel {} is starting.", env!("CARGO_PKG_VERSION")));
+        print(&format!("Gavel {} is starting.", gavel_text::version()));
         let tiles = start.topology.tiles.iter().map(|tile| {
             let idle = match tile.idle {
                 Idle::Spin => "spins",

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 /// Runs one durable Gavel node.
 #[derive(Debug, Parser)]
-#[command(name = "gaveld", version, after_help = AFTER_HELP)]
+#[command(name = "gaveld", version = gavel_text::version(), after_help = AFTER_HELP)]
 pub(crate) struct Args {
     /// Configuration file; keys that it leaves out keep their defaults.
     #[arg(long, value_name = "FILE")]

@@ -127,7 +127,7 @@ fn attempt(
     files.push(target.pack(stored_config::NAME, |into| Ok(text.read(into)?))?);
     let mut manifest = Manifest {
         format: manifest::FORMAT,
-        version: env!("CARGO_PKG_VERSION").into(),
+        version: gavel_text::version().into(),
         created,
         stale,
         rehearsal: data.join(REHEARSAL).exists(),
