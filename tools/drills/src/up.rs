@@ -1,5 +1,6 @@
 //! `gavel cluster up`: a cluster on loopback, until Ctrl-C. A node that is killed is restarted.
 
+mod demo;
 pub(crate) mod feed;
 mod fix;
 
@@ -7,6 +8,7 @@ use crate::outcome::Outcome;
 use crate::pause::{pause, stop_flag};
 use crate::session::joined;
 use anyhow::{Context, Result, anyhow};
+use demo::DemoMarket;
 use gavel_api::client::Response;
 use gavel_api::model::Symbol;
 use gavel_contract::{BadCopyRule, CopyRule};
@@ -40,6 +42,9 @@ pub struct UpArgs {
     /// false in it, the venue begins without instruments.
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
+    /// Also send generated orders to the sample instruments, and say which node is the primary.
+    #[arg(long)]
+    pub demo: bool,
     /// Also publish the market data feed, on loopback.
     #[arg(long)]
     pub feed: bool,
@@ -66,6 +71,8 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
         let _ = std::fs::remove_file(path);
     }
     let UpArgs { nodes, ack, dir, config, .. } = args.clone();
+    let for_demo = args.demo.then(|| gavel_lab::config::temporary(demo::CONFIG)).transpose()?;
+    let config = config.or_else(|| for_demo.as_ref().map(|file| file.path().into()));
     let with_feed = args.feed.then(|| feed::configuration(config.as_deref())).transpose()?;
     let config = with_feed.as_ref().map(|file| file.path().into()).or(config);
     let with_room = fix::with_room(args, config.as_deref())?;
@@ -80,8 +87,16 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
         "{nodes} nodes run; one of them leads, and the others follow it. Ctrl-C stops them."
     );
     println!("{}", if nodes == 1 { "One node runs. Ctrl-C stops it." } else { &several });
-    print_next_commands(&cluster)?;
-    if nodes >= 3 {
+    if cfg!(debug_assertions) {
+        println!(
+            "This build is not optimised, and not for measuring: use `cargo build --release`."
+        );
+    }
+    print_next_commands(&cluster, args.demo)?;
+    let mut market = args.demo.then(|| DemoMarket::start(&cluster)).transpose()?;
+    if args.demo {
+        println!("Generated orders are trading. In `gavel trade`, try: buy 100 @ 101");
+    } else if nodes >= 3 {
         println!("Kill one of the processes (kill -9), and the others go on.");
     }
     if let Some(path) = &args.ready_file {
@@ -89,6 +104,10 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
     }
     while !is_over.load(Ordering::Acquire) {
         pause(Duration::from_millis(20));
+        if let Some(Err(error)) = market.as_mut().map(|market| market.step(&cluster)) {
+            println!("The generated orders have stopped: {error:#}");
+            market = None;
+        }
         let brought_back = cluster.bring_back()?;
         if let Some(what) = brought_back.map_or_else(|| gateways.bring_back(), |it| Ok(Some(it)))? {
             println!("{what}");
@@ -107,11 +126,15 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
 }
 
 /// Prints commands to paste into a shell. They name all nodes, so they work after a failover too.
-fn print_next_commands(cluster: &PrivateCluster) -> Result<()> {
-    let (has_feed, orders) = (feed::await_session(cluster)?, cluster.addrs());
+fn print_next_commands(cluster: &PrivateCluster, with_path: bool) -> Result<()> {
+    let has_feed = feed::await_session(cluster)?;
+    let orders = cluster.addrs();
     let urls: Result<Vec<_>> = orders.iter().map(|node| admin_url(cluster, *node)).collect();
     let admin = urls?.join(",");
     println!("Next, from another terminal:\n  export GAVEL_ADMIN={admin}");
+    if with_path && let Some(folder) = std::env::current_exe()?.parent() {
+        println!("  export PATH={}:\"$PATH\"", shell_word(&folder.to_string_lossy()));
+    }
     let mut trade = format!("gavel trade --connect {}", joined(&orders));
     // If the admin API needs a login, this request fails, and the commands name no instrument.
     if let Ok(all) = instruments(cluster) {

@@ -8,8 +8,8 @@ use std::process::ExitCode;
 
 /// Commands for developers of Gavel.
 ///
-/// A newcomer starts with `cargo xtask doctor` and then `cargo xtask test`. Before a commit:
-/// `cargo xtask check`. What CI runs: `cargo xtask ci`.
+/// A newcomer starts with `cargo xtask doctor` and then `cargo xtask test --quick`. Before a
+/// commit: `cargo xtask check`. What CI runs: `cargo xtask ci`.
 ///
 /// Exit status: 0 all is well, 1 something falls short, 2 it could not be tried.
 #[derive(Debug, Parser)]
@@ -88,6 +88,12 @@ enum Command {
 /// Options of `test`.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct TestArgs {
+    /// Only the tests of the core, and a crash and a failover of real nodes.
+    #[arg(long, conflicts_with_all = ["package", "names", "release", "rest"])]
+    pub(crate) quick: bool,
+    /// Only what --quick leaves out.
+    #[arg(long, conflicts_with = "package")]
+    pub(crate) rest: bool,
     /// With optimisations.
     #[arg(long)]
     pub(crate) release: bool,

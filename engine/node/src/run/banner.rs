@@ -35,6 +35,9 @@ impl Banner {
     /// Prints the first line: recovery may take a while.
     pub(super) fn begin(start: &Start) -> Self {
         print(&format!("Gavel {} is starting.", gavel_text::version()));
+        if cfg!(debug_assertions) {
+            print("This build is not optimised. It is slow, and not for measuring.");
+        }
         let tiles = start.topology.tiles.iter().map(|tile| {
             let idle = match tile.idle {
                 Idle::Spin => "spins",

@@ -68,6 +68,32 @@ fn hands_over(dir: &Path) {
 }
 
 #[test]
+fn the_demo_names_its_primary_and_trades_on_after_that_is_killed() {
+    let dir = place();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_gavel"));
+    command.args(["cluster", "up", "--demo", "--dir", "nodes"]);
+    let mut process = command.current_dir(dir.path()).stdout(Stdio::piped()).spawn().unwrap();
+    let said = BufReader::new(process.stdout.take().unwrap()).lines();
+    let mut up = Up(process, said, Vec::new());
+    let mut text_after = |start: &str| {
+        let mut lines = up.1.by_ref().map_while(Result::ok);
+        lines.find_map(|line| Some(line.split_once(start)?.1.to_owned())).unwrap()
+    };
+    let admin = text_after("GAVEL_ADMIN=");
+    let primary = text_after("kill -9 ");
+    assert!(Command::new("kill").args(["-9", &primary]).status().unwrap().success());
+    assert_ne!(text_after("kill -9 "), primary);
+    let rows = || {
+        let mut trades = Command::new(env!("CARGO_BIN_EXE_gavel"));
+        let output = trades.args(["venue", "trades", "--admin", &admin]).output().unwrap();
+        output.status.success().then(|| output.stdout.lines().count())
+    };
+    let mut counts = std::iter::repeat_with(rows).take(2_000).flatten();
+    let before = counts.next().unwrap();
+    assert!(counts.any(|count| count > before));
+}
+
+#[test]
 fn the_printed_commands_lead_from_a_venue_without_instruments_to_a_trade() {
     let place = place();
     let dir = place.path().join("Ann's venue");

@@ -7,6 +7,7 @@
 //! Limits: without `--long`, it takes up to 70 minutes on two slow cores, with a full build.
 //! Not here: the list of steps (runs.rs); what a host may lack (needs.rs).
 
+mod engine_copies;
 mod needs;
 mod runs;
 
@@ -43,7 +44,8 @@ pub(crate) fn run(workspace: &Workspace, args: &CiArgs) -> Result<bool> {
             ROUTINE.iter().chain(LONG).filter(|it| only.contains(&it.name.into())).collect()
         }
     };
-    let (mut steps, mut failed) = (Steps::default(), Vec::new());
+    let mut steps = Steps::default();
+    let mut failed = Vec::new();
     for run in chosen {
         if !steps.run(run.name, || Ok(outcome(workspace, run)))? {
             failed.push(run.name);
@@ -66,7 +68,9 @@ fn outcome(workspace: &Workspace, run: &Run) -> Outcome {
         return Outcome::Skipped(lack);
     }
     let passed = match run.work {
-        Work::Tests => tests(workspace),
+        Work::QuickTests => tests(workspace, &TestArgs { quick: true, ..TestArgs::default() }),
+        Work::OtherTests => tests(workspace, &TestArgs { rest: true, ..TestArgs::default() }),
+        Work::EngineCopies => engine_copies::check(workspace),
         Work::Command(line) => {
             command(workspace, line).and_then(|mut command| workspace.succeeds(&mut command))
         }
@@ -75,8 +79,10 @@ fn outcome(workspace: &Workspace, run: &Run) -> Outcome {
 }
 
 /// Runs what `cargo xtask test` runs. False also if a test skipped without an allowed cause.
-fn tests(workspace: &Workspace) -> Result<bool> {
-    let (mut passed, reasons) = test::run(workspace, &TestArgs::default())?;
+fn tests(workspace: &Workspace, args: &TestArgs) -> Result<bool> {
+    // A quick run would skip the tests that need Python, rather than install it.
+    test::python(workspace, &mut Vec::new())?;
+    let (mut passed, reasons) = test::run(workspace, args)?;
     for reason in reasons {
         if let Some(lack) = needs::cause_of_skip(needs::ALL, &reason) {
             eprintln!("ci: the skip {reason:?} is allowed: {lack}");

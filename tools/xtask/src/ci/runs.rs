@@ -15,8 +15,12 @@ pub(super) struct Run {
 
 #[derive(Clone, Copy)]
 pub(super) enum Work {
-    /// `cargo xtask test`, with a check of every skip.
-    Tests,
+    /// `cargo xtask test --quick`, with a check of every skip.
+    QuickTests,
+    /// `cargo xtask test --rest`, with the same check.
+    OtherTests,
+    /// Counts the copies of the matching engine in the release build of `gavel`.
+    EngineCopies,
     /// A command line, which must exit with status 0.
     Command(&'static str),
 }
@@ -74,10 +78,12 @@ macro_rules! readers {
 pub(super) const ROUTINE: &[Run] = &[
     run("doctor", "cargo xtask doctor"),
     run("check", "cargo xtask check"),
-    Run { name: "test", work: Work::Tests, needs: &[] },
+    Run { name: "test-quick", work: Work::QuickTests, needs: &[] },
+    Run { name: "test", work: Work::OtherTests, needs: &[] },
     run("ansible-lint", "cargo xtask ansible-lint"),
     run("diagrams", "cargo xtask diagrams --check"),
     run("build-gavel", "cargo build --release --locked"),
+    Run { name: "engine-copies", work: Work::EngineCopies, needs: &[] },
     run("python", "cargo xtask python --binaries {RELEASE}"),
     run("instructions", "cargo run --quiet --release -p gavel-matching --bin instructions")
         .needs(&[X86_64]),

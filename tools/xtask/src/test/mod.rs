@@ -5,6 +5,7 @@
 //! its reason.
 //! Limits: the tests share one Python environment, `.venv`, with the packages in [`REQUIREMENTS`].
 
+mod quick;
 mod report;
 
 use crate::cli::TestArgs;
@@ -22,6 +23,9 @@ const PACKAGES: &str = ".ci/packages";
 /// The Python packages of the tests that speak to Gavel from Python.
 const REQUIREMENTS: &str = "engine/wire/tests/foreign/requirements.txt";
 
+/// The folder of the tests' Python environment.
+const VENV: &str = ".venv";
+
 /// The environment variable that names the tests' Python interpreter.
 const PYTHON_VARIABLE: &str = "GAVEL_PYTHON";
 
@@ -35,7 +39,9 @@ pub(crate) const DATA_VARIABLE: &str = "GAVEL_DATA";
 pub(crate) fn run(workspace: &Workspace, args: &TestArgs) -> Result<(bool, Vec<String>)> {
     let start = Instant::now();
     let mut notes = Vec::new();
-    let python = python(workspace, &mut notes)?;
+    // A quick run installs nothing, but uses what is there.
+    let wants_python = !args.quick || workspace.root.join(VENV).is_dir();
+    let python = if wants_python { python(workspace, &mut notes)? } else { None };
     note_data(&mut notes)?;
     let has_nextest = on_path("cargo-nextest");
     let runner = if has_nextest { "nextest run" } else { "test --lib --bins" };
@@ -47,12 +53,17 @@ pub(crate) fn run(workspace: &Workspace, args: &TestArgs) -> Result<(bool, Vec<S
         false => run_cargo_test(cargo.args(["--", "--show-output"]).args(&args.names))?,
     };
     let passed = passed && run_doc_tests(workspace, args, &mut notes)?;
+    let passed = passed && (!args.quick || quick::run_drills(workspace)?);
     print_report(workspace, &report);
+    if args.quick {
+        quick::print_left_out(workspace)?;
+    }
     if !report.failures().is_empty() {
         eprintln!("test: what failed\n{}", report.failures());
     }
     let word = if passed { "passed" } else { "FAILED" };
-    let (seconds, skipped) = (start.elapsed().as_secs_f64(), report.skipped());
+    let seconds = start.elapsed().as_secs_f64();
+    let skipped = report.skipped();
     eprintln!("test: {word} in {seconds:.1} s; {skipped} tests SKIPPED ({})", notes.join("; "));
     Ok((passed, report.skip_reasons()))
 }
@@ -114,8 +125,16 @@ fn run_doc_tests(workspace: &Workspace, args: &TestArgs, notes: &mut Vec<String>
 }
 
 fn select(cargo: &mut Command, args: &TestArgs) {
-    if args.package.is_empty() {
+    let core = crate::tidy::core_packages();
+    if args.quick {
+        // In a whole run, other packages switch these features on.
+        cargo.arg("--all-features");
+        cargo.args(core.iter().flat_map(|name| ["--package", name]));
+    } else if args.package.is_empty() {
         cargo.arg("--workspace");
+    }
+    if args.rest {
+        cargo.args(core.iter().flat_map(|name| ["--exclude", name]));
     }
     for package in &args.package {
         cargo.args(["--package", package]);
@@ -139,12 +158,12 @@ fn note_data(notes: &mut Vec<String>) -> Result<()> {
 }
 
 /// The Python interpreter for tests. Creates its virtual environment if necessary.
-fn python(workspace: &Workspace, notes: &mut Vec<String>) -> Result<Option<PathBuf>> {
+pub(crate) fn python(workspace: &Workspace, notes: &mut Vec<String>) -> Result<Option<PathBuf>> {
     if let Some(python) = std::env::var_os(PYTHON_VARIABLE) {
         notes.push(format!("{PYTHON_VARIABLE} as set"));
         return Ok(Some(python.into()));
     }
-    let folder = workspace.root.join(".venv");
+    let folder = workspace.root.join(VENV);
     if let Err(error) = crate::venv::ensure(workspace, &folder, REQUIREMENTS) {
         eprintln!("test: no .venv, so the tests that need Python are skipped: {error:#}");
         notes.push(format!("Python SKIPPED: run {PACKAGES}, or set {PYTHON_VARIABLE}"));
@@ -159,6 +178,21 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_rest_excludes_exactly_what_a_quick_run_names() {
+        let packages = |args: TestArgs, flag: &str| {
+            let mut cargo = Command::new("cargo");
+            select(&mut cargo, &args);
+            let words: Vec<_> = cargo.get_args().map(ToOwned::to_owned).collect();
+            let pairs = words.windows(2).filter(|pair| pair[0] == flag);
+            pairs.map(|pair| pair[1].clone()).collect::<Vec<_>>()
+        };
+        let quick = packages(TestArgs { quick: true, ..TestArgs::default() }, "--package");
+        let excluded = packages(TestArgs { rest: true, ..TestArgs::default() }, "--exclude");
+        assert_eq!(quick, excluded);
+        assert!(quick.contains(&"gavel-book".into()) && !quick.contains(&"gavel-node".into()));
+    }
+
+    #[test]
     fn packages_are_named_or_all() {
         let mut all = Command::new("cargo");
         select(&mut all, &TestArgs::default());
@@ -166,7 +200,7 @@ mod tests {
         let args = TestArgs {
             release: true,
             package: vec![String::from("gavel-book")],
-            names: Vec::new(),
+            ..TestArgs::default()
         };
         let mut one = Command::new("cargo");
         select(&mut one, &args);

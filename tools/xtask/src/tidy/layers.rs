@@ -202,6 +202,12 @@ fn outside(from: Room, to: &str, arrow: Arrow) -> Option<(String, String)> {
     })
 }
 
+/// The names of the packages in the layers L0 to L3.
+pub(crate) fn core_packages() -> Vec<String> {
+    let core = ROOMS.iter().filter(|room| room.layer.is_core());
+    core.map(|room| format!("gavel-{}", room.folder.trim_start_matches("engine/"))).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::assert_one;

@@ -21,6 +21,7 @@ mod tree;
 mod width;
 mod words;
 
+pub(crate) use layers::core_packages;
 pub(crate) use tree::{File, Tree};
 
 use crate::workspace::Workspace;
