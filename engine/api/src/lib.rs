@@ -12,6 +12,7 @@ mod document_macro;
 
 pub mod client;
 pub mod failover_client;
+pub mod field;
 pub mod histogram;
 pub mod model;
 mod primitives;

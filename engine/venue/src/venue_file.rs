@@ -6,6 +6,7 @@
 
 use crate::calendar::parse_date;
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use gavel_api::field::{Field, Fields, Kind};
 use gavel_api::model::{Instrument, VenueFile};
 use gavel_config::{from_toml, line_of};
 use gavel_text::{Lines, Row, Separators, Source, Table, plain, shown, whole};
@@ -17,26 +18,6 @@ pub const FILE_BYTES_MAX: usize = 32 << 20;
 
 const MANUAL: &str = "docs/reference/venue-file.md explains every key";
 
-/// The columns of a table whose fields are decimal numbers.
-const DECIMALS: [&str; 11] = [
-    "tick",
-    "lot",
-    "price_min",
-    "price_max",
-    "qty_max",
-    "qty_min",
-    "value_min",
-    "multiplier",
-    "protection",
-    "band_low",
-    "band_high",
-];
-/// Those whose numbers may be percentages.
-const WIDTHS: [&str; 6] =
-    ["band_dynamic", "band_static", "band_extension", "maker_fee", "taker_fee", "auction_fee"];
-const WHOLES: [&str; 3] = ["id", "qty_scale", "call_seconds"];
-const WORDS: [&str; 3] = ["stp", "state", "band_action"];
-const NAMES: [&str; 7] = ["name", "calendar", "ticks", "currency", "expires", "base", "quote"];
 /// Alternative column titles, each with the standard title that it means.
 const ALIASES: [(&str, &str); 7] = [
     ("tick_table", "ticks"),
@@ -201,58 +182,64 @@ fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
 }
 
 /// The instrument field that each column sets; `None` for a column of remarks or without a title.
-fn columns(titles: &Row<'_>) -> Result<Vec<Option<&'static str>>> {
-    let known =
-        || NAMES.iter().chain(&WHOLES).chain(&DECIMALS).chain(&WIDTHS).chain(&WORDS).copied();
+fn columns(titles: &Row<'_>) -> Result<Vec<Option<Field>>> {
+    let known = Instrument::fields();
     // The error does not show a first row that has only one field: the user may have given a file
     // with a password or a token in place of the venue file.
     let quoted = |title| if titles.len() > 1 { shown(title) } else { "of that title".into() };
-    let mut columns = Vec::new();
+    let mut columns: Vec<Option<Field>> = Vec::new();
     for title in (0..titles.len()).filter_map(|at| titles.field(at)) {
         let word = title.to_lowercase().replace([' ', '-', '\u{A0}'], "_");
         let word =
             ALIASES.iter().find(|(alias, _)| *alias == word).map_or(word.as_str(), |it| it.1);
-        let key = known().find(|key| *key == word);
+        let field = known.iter().find(|field| field.key == word);
         ensure!(
-            key.is_some() || title.is_empty() || REMARKS.contains(&word),
+            field.is_some() || title.is_empty() || REMARKS.contains(&word),
             "there is no column {}. The first row has the titles: {}",
             quoted(title),
-            known().collect::<Vec<_>>().join(", ")
+            known.iter().map(|field| field.key).collect::<Vec<_>>().join(", ")
         );
-        ensure!(key.is_none() || !columns.contains(&key), "the column {word} is there twice");
-        columns.push(key);
+        let is_repeated = columns.iter().flatten().any(|earlier| earlier.key == word);
+        ensure!(!is_repeated, "the column {word} is there twice");
+        columns.push(field.copied());
     }
     Ok(columns)
 }
 
-fn instrument(columns: &[Option<&'static str>], row: &Row<'_>) -> Result<Instrument> {
+fn instrument(columns: &[Option<Field>], row: &Row<'_>) -> Result<Instrument> {
     ensure!(row.len() <= columns.len(), "the row has more fields than the first has titles: {row}");
     let is_unsplit = row.len() == 1 && row.field(0).is_some_and(|it| it.contains([',', ';', '\t']));
     ensure!(!is_unsplit || columns.len() == 1, "the row is not separated as the first is: {row}");
     let mut fields = Map::new();
-    for (at, key) in columns.iter().enumerate() {
-        let Some((key, text)) = key.zip(row.field(at).filter(|text| !text.is_empty())) else {
+    for (at, column) in columns.iter().enumerate() {
+        let Some((field, text)) = column.zip(row.field(at).filter(|text| !text.is_empty())) else {
             continue;
         };
-        fields.insert(key.into(), value(key, text, row.marks()).context(key)?);
+        let value = value(field.syntax.kind, text, row.marks()).context(field.key)?;
+        fields.insert(field.key.into(), value);
     }
     Ok(serde_json::from_value(fields.into())?)
 }
 
-fn value(key: &str, text: &str, marks: Separators) -> Result<Value> {
-    Ok(if let Some(percent) = text.strip_suffix('%').filter(|_| WIDTHS.contains(&key)) {
-        format!("{}%", plain(percent.trim_end(), marks)?).into()
-    } else if key.starts_with("band_") && crate::units::means_none(text) {
-        text.into()
-    } else if DECIMALS.contains(&key) || WIDTHS.contains(&key) {
-        plain(text, marks)?.into()
-    } else if WHOLES.contains(&key) {
-        whole::<u32>(text, marks)?.into()
-    } else if WORDS.contains(&key) {
-        text.to_lowercase().into()
-    } else {
-        let is_error = text.starts_with('#') && (text.ends_with(['!', '?']) || text == "#N/A");
-        ensure!(!is_error, "{} is a spreadsheet's error value", shown(text));
-        text.into()
+/// Converts a cell, as a spreadsheet writes it, to the JSON value of its field.
+fn value(kind: Kind, text: &str, separators: Separators) -> Result<Value> {
+    if let (Kind::Width | Kind::Rate, Some(percent)) = (kind, text.strip_suffix('%')) {
+        return Ok(format!("{}%", plain(percent.trim_end(), separators)?).into());
+    }
+    Ok(match kind {
+        Kind::PriceOrNone | Kind::Width if crate::units::means_none(text) => text.into(),
+        Kind::Decimal | Kind::Price | Kind::PriceOrNone | Kind::Width | Kind::Rate => {
+            plain(text, separators)?.into()
+        }
+        Kind::U8 | Kind::U16 | Kind::U32 => whole::<u32>(text, separators)?.into(),
+        Kind::U64 => whole::<u64>(text, separators)?.into(),
+        Kind::Bool => text.to_lowercase().parse::<bool>()?.into(),
+        Kind::OneOf(_) => text.to_lowercase().into(),
+        Kind::List => text.split(',').map(str::trim).collect(),
+        Kind::Text | Kind::TimeZone => {
+            let is_error = text.starts_with('#') && (text.ends_with(['!', '?']) || text == "#N/A");
+            ensure!(!is_error, "{} is a spreadsheet's error value", shown(text));
+            text.into()
+        }
     })
 }

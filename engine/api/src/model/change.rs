@@ -1,8 +1,9 @@
 //! Requests that change something, and their results.
 
 use super::digest_comparison::Verification;
+use super::instrument::Bands;
 use super::limits::Limits;
-use super::symbol::{Bands, Definition, PhaseChange, SymbolSettings};
+use super::symbol::{Definition, PhaseChange, SymbolSettings};
 use super::symbol_move::{MoveStatus, SymbolMove};
 use super::venue::{Scope, Target};
 use super::venue_file::VenueChange;

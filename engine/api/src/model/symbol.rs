@@ -1,15 +1,10 @@
 //! A symbol's definition, trading phase and price bands. Prices are decimal strings.
 
+use super::instrument::Bands;
 use super::scalar::{DECIMAL, Scalar};
 
 /// A decimal that may be negative.
 const PRICE: &str = r"^-?[0-9]{1,11}(\.[0-9]{1,9})?$";
-
-/// A price, or none.
-const EDGE: &str = r"^(-?[0-9]{1,11}(\.[0-9]{1,9})?|none)$";
-
-/// A distance, a percentage, or none.
-const WIDTH: &str = r"^([0-9]{1,11}(\.[0-9]{1,9})?%?|none)$";
 
 documents! {
     /// A symbol's definition. A field that is left out keeps its value. A new symbol needs `tick`
@@ -68,37 +63,6 @@ documents! {
         /// The reference price; it stays if left out.
         #[schemars(pattern(PRICE))]
         pub reference: Option<String>,
-    }
-
-    /// A symbol's price bands. A band that is left out stays; `none` removes one. So does 0,
-    /// except as `low` or `high` of a symbol whose `price_min` is 0 or less.
-    #[serde(deny_unknown_fields)]
-    pub struct Bands {
-        /// Lowest limit price accepted.
-        #[schemars(pattern(EDGE))]
-        pub low: Option<String>,
-        /// Highest limit price accepted.
-        #[schemars(pattern(EDGE))]
-        pub high: Option<String>,
-        /// Greatest distance of a trade from the last trade's price; a decimal, or one with %.
-        #[schemars(pattern(WIDTH))]
-        pub dynamic: Option<String>,
-        /// The same from the last auction's price, or else the reference price.
-        #[schemars(pattern(WIDTH))]
-        #[serde(skip_serializing_if = "Option::is_none")]
-        pub r#static: Option<String>,
-        /// An auction whose price is further than this from the last trade's is extended again.
-        #[schemars(pattern(WIDTH))]
-        #[serde(skip_serializing_if = "Option::is_none")]
-        pub extension: Option<String>,
-        /// The least length of a volatility auction or an extension; default: 120.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        pub call_seconds: Option<u16>,
-        /// What happens when an order breaches a band.
-        pub action: Option<BandAction>,
-        /// The change may cancel bids above and asks below the band. Without this, it is refused.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        pub cancel_orders: Option<bool>,
     }
 
     /// What happens when an order breaches a band.

@@ -1,26 +1,18 @@
 //! The venue as a document: instruments, calendars, firms, keys and limits. `gavel venue show`
 //! prints it as TOML. What a request leaves out stays as it is.
+//!
+//! Not here: the settings of an instrument (instrument.rs), how to read a row ([`crate::field`]).
 
+use super::instrument::Instrument;
 use super::limits::LimitChange;
 use super::scalar::Scalar;
-use super::symbol::BandAction;
+use crate::field::{Kind, flag};
 use std::collections::BTreeMap;
 
-/// Declares documents whose fields can all be left out.
-macro_rules! entries {
-    ($($(#[$doc:meta])* $name:ident { $($(#[$about:meta])* $field:ident: $type:ty,)+ })+) => {
-        documents! {$(
-            $(#[$doc])*
-            #[derive(Default)]
-            #[serde(deny_unknown_fields)]
-            pub struct $name {$(
-                $(#[$about])*
-                #[serde(skip_serializing_if = "Option::is_none")]
-                pub $field: Option<$type>,
-            )+}
-        )+}
-    };
-}
+/// The values of a FIX session's `cancel_on_disconnect`.
+pub const CANCEL_TYPES: [&str; 4] = ["never", "disconnect", "logout", "both"];
+
+const KEY_ROLES: [&str; 5] = ["trade", "read", "admin", "gateway", "custodian"];
 
 documents! {
     /// Instruments, calendars, firms, keys and limits.
@@ -93,77 +85,6 @@ entries! {
         decimals: u8,
     }
 
-    /// An instrument. Prices and quantities are decimals in its own units.
-    Instrument {
-        /// SecurityID (tag 48); a new instrument without one gets the next.
-        id: u32,
-        /// At most 32 bytes, and unique.
-        name: Scalar,
-        /// Smallest price step; a new instrument needs it, or `ticks`.
-        tick: Scalar,
-        /// The name of its tick table, in place of `tick`: rts11-1 to rts11-6, or the venue's own.
-        ticks: String,
-        /// Smallest quantity step; default: 1.
-        lot: Scalar,
-        /// Decimals of a quantity; default: those of the lot.
-        qty_scale: u8,
-        /// Lowest price accepted, which may be 0 or less; default: one tick.
-        price_min: Scalar,
-        /// Highest price accepted; default: 1,000,000,000.
-        price_max: Scalar,
-        /// Largest quantity of one order; default: 1,000,000,000, or the most that the book holds.
-        qty_max: Scalar,
-        /// Least quantity of one order; 0 for any.
-        qty_min: Scalar,
-        /// Least value of one order; 0 for any.
-        value_min: Scalar,
-        /// An order's value is its price times its quantity times this; default: 1.
-        multiplier: Scalar,
-        /// The currency of its prices, of at most 8 capital letters or digits; or none.
-        currency: String,
-        /// The asset that its quantities count, or none. With `quote` it makes it funded.
-        base: String,
-        /// The asset of its prices and fees, or none.
-        quote: String,
-        /// The resting side's fee, such as 0.1%; below 0 for a rebate; default: 0.
-        maker_fee: Scalar,
-        /// The aggressor's fee; default: 0.
-        taker_fee: Scalar,
-        /// Both sides' fee in an auction; by default the taker's, and at least 0.
-        auction_fee: Scalar,
-        /// When it closes and is delisted (RFC 3339); or none.
-        expires: Scalar,
-        /// Self-trade prevention for orders that name none: allow (the default), cancel-aggressor,
-        /// cancel-resting, cancel-both or decrement.
-        stp: String,
-        /// How far from the other side's best price a market order trades; 0 for any distance.
-        protection: Scalar,
-        /// The name of its calendar; empty for none.
-        calendar: String,
-        /// Whether it may trade; default: listed.
-        state: Listing,
-        /// Lowest limit price accepted, or none. 0 means none unless `price_min` is 0 or less.
-        band_low: Scalar,
-        /// Highest limit price accepted, or none. 0 means none unless `price_min` is 0 or less.
-        band_high: Scalar,
-        /// Greatest distance of a trade from the last one, which may end in %; 0 for none.
-        band_dynamic: Scalar,
-        /// The same from the last auction's price, or else the reference price.
-        band_static: Scalar,
-        /// An auction whose price is further than this from the last trade's is extended again.
-        band_extension: Scalar,
-        /// The least length of a volatility auction or an extension; default: 120.
-        call_seconds: u16,
-        /// What happens when an order breaches a band.
-        band_action: BandAction,
-        /// The change may cancel resting orders. Without this, it is refused if it would.
-        cancel_orders: bool,
-        /// The change may make an auction's trades. Without this, it is refused if it would.
-        uncross: bool,
-        /// If it becomes listed during continuous trading hours, it begins with an auction.
-        auction: bool,
-    }
-
     /// Ticks by price. A change of its rows changes every instrument that uses it.
     TickTable {
         /// At most 32 bytes, and unique.
@@ -204,32 +125,32 @@ entries! {
     Calendar {
         /// At most 32 bytes, and unique.
         name: String,
-        /// A zone of the tz database, or an offset such as +01:00; default: UTC.
-        zone: String,
+        /// A zone such as Europe/Berlin, or an offset such as +01:00; default: UTC.
+        zone: String = flag("ZONE", Kind::TimeZone),
         /// Whether a trading day has the date on which it ends, not the one on which it begins.
-        dated_by_end: bool,
+        dated_by_end: bool = flag("BOOL", Kind::Bool),
         /// The weekdays of the trading days' dates, mon to sun; default: mon to fri.
-        weekdays: Vec<String>,
+        weekdays: Vec<String> = flag("DAY,...", Kind::List),
         /// When orders are first collected.
-        pre_open: Scalar,
+        pre_open: Scalar = flag("HH:MM", Kind::Text),
         /// When the opening auction begins.
-        opening_auction: Scalar,
+        opening_auction: Scalar = flag("HH:MM", Kind::Text),
         /// When continuous trading begins; without it, when the day before ends.
-        begins: Scalar,
-        /// Pauses of continuous trading, each as HH:MM-HH:MM.
-        breaks: Vec<String>,
+        begins: Scalar = flag("HH:MM", Kind::Text),
+        /// All pauses of continuous trading, each as HH:MM-HH:MM.
+        breaks: Vec<String> = flag("HH:MM-HH:MM,...", Kind::List),
         /// When the closing auction begins.
-        closing_auction: Scalar,
+        closing_auction: Scalar = flag("HH:MM", Kind::Text),
         /// When the day ends; a new calendar needs it.
-        ends: Scalar,
+        ends: Scalar = flag("HH:MM", Kind::Text),
         /// A session after `ends` that counts for the next trading day, as HH:MM-HH:MM.
-        night: String,
+        night: String = flag("HH:MM-HH:MM", Kind::Text),
         /// When the night session's opening auction begins.
-        night_auction: Scalar,
-        /// Dates (YYYY-MM-DD) that have no trading day.
-        holidays: Vec<Scalar>,
+        night_auction: Scalar = flag("HH:MM", Kind::Text),
+        /// All dates (YYYY-MM-DD) that have no trading day.
+        holidays: Vec<Scalar> = flag("YYYY-MM-DD,...", Kind::List),
         /// Dates that are added to the holidays.
-        add_holidays: Vec<Scalar>,
+        add_holidays: Vec<Scalar> = flag("YYYY-MM-DD,...", Kind::List),
         /// Days that end early.
         half_days: Vec<HalfDay>,
         /// Days with hours of their own, on any weekday.
@@ -287,15 +208,16 @@ entries! {
         /// Accounts that it loses.
         remove_accounts: Vec<u32>,
         /// The account of orders that name none; default: its first account. 0 refuses them.
-        default_account: u32,
+        default_account: u32 = flag("ID", Kind::U32),
         /// Self-trade prevention between all its accounts; empty to leave it to each instrument.
-        stp: String,
-        /// Its own rate in all funded instruments, such as 0.1%; none removes its three rates.
-        maker_fee: Scalar,
+        stp: String = flag("NAME", Kind::Text),
+        /// Its own fee as the resting side in all funded instruments, such as 0.1%; below 0 for a
+        /// rebate. none removes its three rates.
+        maker_fee: Scalar = flag("PERCENT", Kind::Rate),
         /// The same as an aggressor. A firm has both rates or neither.
-        taker_fee: Scalar,
+        taker_fee: Scalar = flag("PERCENT", Kind::Rate),
         /// The same in an auction; by default the taker's, and at least 0.
-        auction_fee: Scalar,
+        auction_fee: Scalar = flag("PERCENT", Kind::Rate),
         /// The firm has left: it has no accounts and no orders, and its keys are revoked.
         removed: bool,
         /// The change may cancel the orders of lost accounts. Without this, it is refused then.
@@ -313,19 +235,27 @@ entries! {
     #[serde(rename = "Shares")]
     Quotas {
         /// Sessions, connected or not. FIX sessions count, and are never refused.
-        sessions: u32,
+        sessions: u32 = flag("N", Kind::U32).named("sessions-share")
+            .help("Most sessions, connected or not; 0 removes the quota"),
         /// Sessions with a connection.
-        connections: u32,
+        connections: u32 = flag("N", Kind::U32).named("connections-share")
+            .help("Most sessions with a connection; 0 removes the quota"),
         /// Live orders.
-        orders: u32,
+        orders: u32 = flag("N", Kind::U32).named("orders-share")
+            .help("Most live orders; 0 removes the quota"),
         /// Resting orders entered while their side's levels, or `book.pages_max`, were 3/4 used.
-        levels: u32,
+        levels: u32 = flag("N", Kind::U32).named("levels-share")
+            .help("Most resting orders where levels or pages are crowded; 0 removes the quota"),
         /// Positions that are tracked for risk limits, of the firm and of its accounts.
-        positions: u32,
+        positions: u32 = flag("N", Kind::U32).named("positions-share")
+            .help("Most counted positions, of the firm and of its accounts; 0 removes the quota"),
         /// Accounts that it owns.
-        accounts: u32,
+        accounts: u32 = flag("N", Kind::U32).named("accounts-share")
+            .help("Most accounts; 0 removes the quota"),
         /// Rows of the reference data that its accounts, keys and FIX sessions take.
-        rows: u32,
+        rows: u32 = flag("N", Kind::U32).named("rows-share")
+            .help("Most rows of the reference data for its accounts, keys and \
+                   FIX sessions; 0 removes the quota"),
     }
 
     /// The limits of one account.
@@ -342,13 +272,13 @@ entries! {
     Key {
         /// The key's number in the log; a new key without one gets the next.
         #[schemars(range(max = u64::MAX))]
-        id: u64,
+        id: u64 = flag("ID", Kind::U64),
         /// At most 32 bytes, and unique among the keys that are not revoked.
         name: String,
         /// The name of its firm; empty for none.
-        firm: String,
+        firm: String = flag("NAME", Kind::Text),
         /// trade (the default), read, admin, gateway for a FIX gateway, or custodian to move money.
-        role: String,
+        role: String = flag("ROLE", Kind::OneOf(&KEY_ROLES)),
         /// 64 hex digits, as `gaveld --make-key` prints them.
         public_key: String,
         /// The only sessions that it may open; empty for any.
@@ -373,21 +303,21 @@ entries! {
         /// What `gavel fix hash-password` prints. Viewers are not shown it.
         password_hash: String,
         /// The common name of its client certificate.
-        certificate: String,
+        certificate: String = flag("NAME", Kind::Text),
         /// When its sequence numbers begin at 1 again: a time of day as HH:MM, or logon.
-        reset: Scalar,
+        reset: Scalar = flag("HH:MM|logon", Kind::Text),
         /// The time zone of `reset`; by default UTC.
-        reset_zone: String,
+        reset_zone: String = flag("ZONE", Kind::Text),
         /// The weekdays on which `reset` applies, mon to sun; by default all.
-        reset_days: Vec<String>,
+        reset_days: Vec<String> = flag("DAY,...", Kind::List),
         /// Names that the firm may send in Account (tag 1), each with its account's number.
         accounts: BTreeMap<String, u32>,
         /// When its orders are cancelled: never (by default), disconnect, logout or both.
-        cancel_on_disconnect: String,
+        cancel_on_disconnect: String = flag("WHEN", Kind::OneOf(&CANCEL_TYPES)),
         /// The time to log on again before `cancel_on_disconnect` acts (ms); by default 2,000.
-        cancel_after_ms: u32,
+        cancel_after_ms: u32 = flag("MS", Kind::U32),
         /// Makes it a drop copy of its firm: fills (with busts), or all execution reports.
-        drop_copy: String,
+        drop_copy: String = flag("WHAT", Kind::OneOf(&["fills", "all"])),
         /// The session is logged out, and cannot log on. Its resting orders stay.
         disabled: bool,
         /// Removes the session. Refused while it has resting orders.

@@ -130,19 +130,3 @@ pub(crate) struct ConsentArgs {
     #[arg(long)]
     pub(super) uncross: bool,
 }
-
-#[derive(Debug, clap::Args, serde::Serialize)]
-pub(super) struct FeeArgs {
-    /// The resting side's fee, such as 0.1%; below 0 for a rebate. none removes a firm's rates.
-    #[arg(long, value_name = "PERCENT", allow_hyphen_values = true)]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    maker_fee: Option<String>,
-    /// The aggressor's fee.
-    #[arg(long, value_name = "PERCENT", allow_hyphen_values = true)]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    taker_fee: Option<String>,
-    /// The fee in an auction; by default the taker's, and at least 0.
-    #[arg(long, value_name = "PERCENT", allow_hyphen_values = true)]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    auction_fee: Option<String>,
-}

@@ -1,12 +1,14 @@
 //! The verbs of `gavel venue` for firms and clients' keys. The node checks the values.
 
-use super::args::{ChangeArgs, FeeArgs, ReadArgs};
+use super::args::{ChangeArgs, ReadArgs};
+use super::flags::Flags;
 use super::{call, post, print, print_register, send};
 use crate::limits::LimitArgs;
 use crate::outcome::Outcome;
 use anyhow::{Context, Result, bail, ensure};
 use gavel_api::Problem;
 use gavel_api::client::encode;
+use gavel_api::model::{Firm, Key, Quotas};
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -62,72 +64,32 @@ pub(crate) enum FirmVerb {
     },
 }
 
-#[derive(Debug, clap::Args, serde::Serialize)]
+#[derive(Debug, clap::Args)]
 pub(crate) struct FirmArgs {
     /// The firm's name, at most 32 bytes.
     name: String,
     /// All its accounts. One item may be a range of any size, such as 1000-1999999.
     #[arg(long, value_name = "ID,...", value_delimiter = ',')]
     accounts: Option<Vec<String>>,
-    /// The account of orders that name none; default: its first. 0 refuses such orders.
-    #[arg(long, value_name = "ID")]
-    default_account: Option<u32>,
-    /// Self-trade prevention between all its accounts; "" leaves it to each instrument.
-    #[arg(long, value_name = "NAME")]
-    stp: Option<String>,
     #[command(flatten)]
-    #[serde(rename = "shares", skip_serializing_if = "QuotaArgs::is_empty")]
-    quotas: QuotaArgs,
+    settings: Flags<Firm>,
     #[command(flatten)]
-    #[serde(flatten)]
-    fees: FeeArgs,
+    quotas: Flags<Quotas>,
 }
 
 impl FirmArgs {
-    fn body(&self) -> Result<Value> {
-        let mut body = json!(self);
-        let Some(accounts) = &self.accounts else { return Ok(body) };
+    fn document(&self) -> Result<Firm> {
+        let mut firm = self.settings.document();
+        firm.name = Some(self.name.clone());
+        // Older nodes refuse the key of the quotas, so it is sent only if one is given.
+        firm.quotas = Some(self.quotas.document()).filter(|it| *it != Quotas::default());
+        let Some(accounts) = &self.accounts else { return Ok(firm) };
         let (ranges, listed): (Vec<_>, Vec<_>) = accounts.iter().partition(|it| it.contains('-'));
         ensure!(ranges.len() <= 1, "a firm has one range of accounts at most: list the others");
         let number = |it: &String| it.parse().with_context(|| format!("{it:?} is no account"));
-        body["accounts"] = listed.into_iter().map(number).collect::<Result<Vec<u32>>>()?.into();
-        if let [range] = ranges[..] {
-            body["account_range"] = json!(range);
-        }
-        Ok(body)
-    }
-}
-
-#[derive(Debug, Default, PartialEq, clap::Args, serde::Serialize)]
-struct QuotaArgs {
-    /// Most sessions, connected or not; 0 removes the quota.
-    #[arg(long = "sessions-share", id = "sessions_share", value_name = "N")]
-    sessions: Option<u32>,
-    /// Most sessions with a connection; 0 removes the quota.
-    #[arg(long = "connections-share", id = "connections_share", value_name = "N")]
-    connections: Option<u32>,
-    /// Most live orders; 0 removes the quota.
-    #[arg(long = "orders-share", id = "orders_share", value_name = "N")]
-    orders: Option<u32>,
-    /// Most orders that it rests where levels or pages are crowded; 0 removes the quota.
-    #[arg(long = "levels-share", id = "levels_share", value_name = "N")]
-    levels: Option<u32>,
-    /// Most counted positions, of the firm and of its accounts; 0 removes the quota.
-    #[arg(long = "positions-share", id = "positions_share", value_name = "N")]
-    positions: Option<u32>,
-    /// Most accounts; 0 removes the quota.
-    #[arg(long = "accounts-share", id = "accounts_share", value_name = "N")]
-    accounts: Option<u32>,
-    /// Most rows of the reference data for its accounts, keys and FIX sessions; 0 removes the
-    /// quota.
-    #[arg(long = "rows-share", id = "rows_share", value_name = "N")]
-    rows: Option<u32>,
-}
-
-impl QuotaArgs {
-    /// True if no quota is given. The request then omits `shares`, which older nodes refuse.
-    fn is_empty(&self) -> bool {
-        *self == Self::default()
+        firm.accounts = Some(listed.into_iter().map(number).collect::<Result<Vec<u32>>>()?);
+        firm.account_range = ranges.into_iter().next().cloned();
+        Ok(firm)
     }
 }
 
@@ -151,25 +113,19 @@ pub(crate) enum KeyVerb {
     },
 }
 
-#[derive(Debug, clap::Args, serde::Serialize)]
+#[derive(Debug, clap::Args)]
 pub(crate) struct KeyArgs {
     /// The key's name, at most 32 bytes.
     name: String,
     /// The 64 hex digits that `gaveld --make-key` printed, or a file with all that it printed.
     #[arg(long, value_name = "HEX|FILE", value_parser = public_key)]
     public_key: String,
-    /// The firm for whose accounts it trades.
-    #[arg(long, value_name = "NAME")]
-    firm: Option<String>,
-    /// What it may do; by default trade.
-    #[arg(long, value_parser = ["trade", "read", "admin", "gateway", "custodian"])]
-    role: Option<String>,
+    #[command(flatten)]
+    settings: Flags<Key>,
+    // Not derived: a derived list takes "" for the empty list, which would allow every session.
     /// The only sessions that it may open.
     #[arg(long, value_name = "UUID,...", value_delimiter = ',')]
     sessions: Option<Vec<String>>,
-    /// The key's number; by default the next.
-    #[arg(long)]
-    id: Option<u64>,
 }
 
 /// The `public_key` value in the file `argument`, or `argument` itself if there is no such file.
@@ -203,14 +159,16 @@ pub(super) fn run(verb: &FirmVerb) -> Result<Outcome> {
             "PATCH /admin/venue",
             json!({ "venue": { "default_shares": state == "on" } }),
         ),
-        FirmVerb::Admit { firm, change } => post(change, "firms", firm.body()?),
+        FirmVerb::Admit { firm, change } => post(change, "firms", json!(firm.document()?)),
         FirmVerb::Change { firm, rename, add_accounts, remove_accounts, cancel_orders, change } => {
-            let mut body = firm.body()?;
-            body["rename"] = json!(rename);
-            body["cancel_orders"] = json!(cancel_orders.then_some(true));
-            (body["add_accounts"], body["remove_accounts"]) =
-                (json!(add_accounts), json!(remove_accounts));
-            amend(change, &firm.name, body)
+            let changed = Firm {
+                rename: rename.clone(),
+                add_accounts: add_accounts.clone(),
+                remove_accounts: remove_accounts.clone(),
+                cancel_orders: cancel_orders.then_some(true),
+                ..firm.document()?
+            };
+            amend(change, &firm.name, json!(changed))
         }
         FirmVerb::Remove { name, cancel_orders, change } => {
             amend(change, name, json!({ "removed": true, "cancel_orders": cancel_orders }))
@@ -221,7 +179,15 @@ pub(super) fn run(verb: &FirmVerb) -> Result<Outcome> {
 pub(super) fn run_key(verb: &KeyVerb) -> Result<Outcome> {
     match verb {
         KeyVerb::Show(args) => args.read("keys", print_register::keys),
-        KeyVerb::Add { key, change } => post(change, "keys", json!(key)),
+        KeyVerb::Add { key, change } => {
+            let key = Key {
+                name: Some(key.name.clone()),
+                public_key: Some(key.public_key.clone()),
+                sessions: key.sessions.clone(),
+                ..key.settings.document()
+            };
+            post(change, "keys", json!(key))
+        }
         KeyVerb::Revoke { name, change } => {
             send(change, &format!("DELETE /admin/keys/{}", encode(name)), json!({}))
         }

@@ -5,6 +5,7 @@
 
 use super::args::{ChangeArgs, Connection, ReadArgs};
 use super::client::Node;
+use super::flags::Flags;
 use super::print::{self, Lines, cells, table};
 use super::{call, post, send};
 use crate::outcome::Outcome;
@@ -14,7 +15,7 @@ use gavel_api::client::{Client, Credentials, encode};
 use gavel_api::model::{FixSession, FixSessionList, FixSessionState};
 use gavel_fix_gateway::{ServeArgs, read_numbers};
 use gavel_types::{FirmId, SessionUuid};
-use gavel_venue::fix::{CANCEL_TYPES, DEFAULT_TARGET, PasswordHash, VERSIONS, fix_id};
+use gavel_venue::fix::{DEFAULT_TARGET, PasswordHash, VERSIONS, fix_id};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::io::IsTerminal;
@@ -128,30 +129,11 @@ pub(crate) struct SessionArgs {
     /// A file with its password; - for standard input.
     #[arg(long, value_name = "FILE")]
     password_file: Option<String>,
-    /// The common name of its client certificate.
-    #[arg(long, value_name = "NAME")]
-    certificate: Option<String>,
-    /// When its sequence numbers begin at 1 again.
-    #[arg(long, value_name = "HH:MM|logon")]
-    reset: Option<String>,
-    /// The time zone of that time; by default UTC.
-    #[arg(long, value_name = "ZONE")]
-    reset_zone: Option<String>,
-    /// The weekdays of that time; by default all.
-    #[arg(long, value_name = "DAY,...", value_delimiter = ',')]
-    reset_days: Option<Vec<String>>,
     /// All accounts that Account (1) may name by a text.
     #[arg(long, value_name = "TEXT=ID,...", value_delimiter = ',')]
     accounts: Option<Vec<String>>,
-    /// When its orders are cancelled.
-    #[arg(long, value_name = "WHEN", value_parser = CANCEL_TYPES)]
-    cancel_on_disconnect: Option<String>,
-    /// How long it has to log on again before that; by default 2000.
-    #[arg(long, value_name = "MS")]
-    cancel_after_ms: Option<u32>,
-    /// Make it a drop copy of the firm's fills and busts, or of all its execution reports.
-    #[arg(long, value_name = "WHAT", value_parser = ["fills", "all"])]
-    drop_copy: Option<String>,
+    #[command(flatten)]
+    settings: Flags<FixSession>,
 }
 
 impl SessionArgs {
@@ -168,15 +150,8 @@ impl SessionArgs {
         Ok(FixSession {
             name: Some(self.name.clone()),
             password_hash: self.password_file.as_ref().map(hash).transpose()?,
-            certificate: self.certificate.clone(),
-            reset: self.reset.clone().map(Into::into),
-            reset_zone: self.reset_zone.clone(),
-            reset_days: self.reset_days.as_ref().map(named),
             accounts: accounts.map(|all| all.into_iter().map(account).collect()).transpose()?,
-            cancel_on_disconnect: self.cancel_on_disconnect.clone(),
-            cancel_after_ms: self.cancel_after_ms,
-            drop_copy: self.drop_copy.clone(),
-            ..FixSession::default()
+            ..self.settings.document()
         })
     }
 }

@@ -1,12 +1,13 @@
 //! The verbs of `gavel venue` for instruments and calendars. The node parses and checks the values.
 
-use super::args::{ChangeArgs, ConsentArgs, FeeArgs, ReadArgs};
+use super::args::{ChangeArgs, ConsentArgs, ReadArgs};
+use super::flags::Flags;
 use super::{post, print, print_register, send};
 use crate::outcome::Outcome;
 use anyhow::Result;
-use clap::builder::PossibleValuesParser;
 use gavel_api::client::encode;
-use serde_json::{Value, json};
+use gavel_api::model::{Calendar, HalfDay, Instrument, Listing, Scalar, SpecialDay, Split};
+use serde_json::json;
 use std::path::PathBuf;
 
 #[derive(Debug, clap::Subcommand)]
@@ -32,8 +33,8 @@ pub(crate) enum InstrumentVerb {
         /// Begin with an auction, until `gavel venue phase` or its calendar's next turn ends that.
         #[arg(long, conflicts_with = "suspended")]
         auction: bool,
-        #[command(flatten)]
-        values: InstrumentArgs,
+        #[command(flatten, next_help_heading = "Definition")]
+        values: Flags<Instrument>,
         #[command(flatten)]
         change: ChangeArgs,
     },
@@ -44,8 +45,8 @@ pub(crate) enum InstrumentVerb {
         /// The instrument's new name.
         #[arg(long)]
         name: Option<String>,
-        #[command(flatten)]
-        values: InstrumentArgs,
+        #[command(flatten, next_help_heading = "Definition")]
+        values: Flags<Instrument>,
         #[command(flatten)]
         consent: ConsentArgs,
     },
@@ -91,74 +92,6 @@ pub(crate) struct Named {
     change: ChangeArgs,
 }
 
-#[derive(Debug, clap::Args, serde::Serialize)]
-#[command(next_help_heading = "Definition")]
-pub(crate) struct InstrumentArgs {
-    /// Smallest price step; a new instrument needs it, or --ticks.
-    #[arg(long, value_name = "PRICE")]
-    tick: Option<String>,
-    /// A tick table: rts11-1 to rts11-6, or one of the venue file.
-    #[arg(long, value_name = "NAME", conflicts_with = "tick")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    ticks: Option<String>,
-    /// Smallest quantity step, such as 0.001; default: 1.
-    #[arg(long, value_name = "QTY")]
-    lot: Option<String>,
-    /// Decimals of a quantity; default: those of the lot.
-    #[arg(long, value_name = "N")]
-    qty_scale: Option<u8>,
-    /// Lowest price accepted, which may be 0 or less; default: one tick.
-    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
-    price_min: Option<String>,
-    /// Highest price accepted; default: 1000000000.
-    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
-    price_max: Option<String>,
-    /// Largest quantity of one order; default: 1000000000, or the most that the book holds.
-    #[arg(long, value_name = "QTY")]
-    qty_max: Option<String>,
-    /// Least quantity of one order; 0 for any.
-    #[arg(long, value_name = "QTY")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    qty_min: Option<String>,
-    /// Least value of one order; 0 for any.
-    #[arg(long, value_name = "AMOUNT")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    value_min: Option<String>,
-    /// An order's value is its price times its quantity times this; default: 1.
-    #[arg(long, value_name = "N")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    multiplier: Option<String>,
-    /// The currency of its prices, or none.
-    #[arg(long, value_name = "CODE")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    currency: Option<String>,
-    /// The asset that quantities count, or none. With --quote, orders need funds.
-    #[arg(long, value_name = "ASSET")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    base: Option<String>,
-    /// The asset of prices and fees, or none.
-    #[arg(long, value_name = "ASSET")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    quote: Option<String>,
-    #[command(flatten)]
-    #[serde(flatten)]
-    fees: FeeArgs,
-    /// When it closes and is delisted, as RFC 3339 with an offset; or none.
-    #[arg(long, value_name = "TIME")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    expires: Option<String>,
-    /// Self-trade prevention for orders that name none; default: allow.
-    #[arg(long, value_name = "NAME")]
-    #[arg(value_parser = PossibleValuesParser::new(gavel_config::STP_NAMES.map(|(name, _)| name)))]
-    stp: Option<String>,
-    /// How far from the other side's best price a market order trades; 0 for any distance.
-    #[arg(long, value_name = "PRICE")]
-    protection: Option<String>,
-    /// The instrument's calendar; "" for none. At first the venue's.
-    #[arg(long, value_name = "NAME")]
-    calendar: Option<String>,
-}
-
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum CalendarVerb {
     /// Show the calendars with their next turns, from any node.
@@ -188,57 +121,15 @@ pub(crate) enum CalendarVerb {
     AdoptTzdata(ChangeArgs),
 }
 
-#[derive(Debug, clap::Args, serde::Serialize)]
+#[derive(Debug, clap::Args)]
 pub(crate) struct CalendarArgs {
-    /// A zone such as Europe/Berlin, or an offset such as +01:00; default: UTC.
-    #[arg(long, allow_hyphen_values = true)]
-    zone: Option<String>,
-    /// Give a day that passes midnight the date on which it ends.
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
-    dated_by_end: Option<bool>,
-    /// The weekdays of the trading days' dates; default: mon,tue,wed,thu,fri.
-    #[arg(long, value_name = "DAY,...", value_delimiter = ',')]
-    weekdays: Option<Vec<String>>,
-    /// When orders are first collected.
-    #[arg(long, value_name = "HH:MM")]
-    pre_open: Option<String>,
-    /// When the opening auction begins.
-    #[arg(long, value_name = "HH:MM")]
-    opening_auction: Option<String>,
-    /// When continuous trading begins; without it, when the day before ends.
-    #[arg(long, value_name = "HH:MM")]
-    begins: Option<String>,
-    /// All pauses of continuous trading.
-    #[arg(long, value_name = "HH:MM-HH:MM,...", value_delimiter = ',')]
-    breaks: Option<Vec<String>>,
-    /// When the closing auction begins.
-    #[arg(long, value_name = "HH:MM")]
-    closing_auction: Option<String>,
-    /// When the day ends; a new calendar needs it.
-    #[arg(long, value_name = "HH:MM")]
-    ends: Option<String>,
-    /// A session after the day's end that counts for the next trading day.
-    #[arg(long, value_name = "HH:MM-HH:MM")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    night: Option<String>,
-    /// When the night session's opening auction begins.
-    #[arg(long, value_name = "HH:MM")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    night_auction: Option<String>,
-    /// All dates on which no trading day begins.
-    #[arg(long, value_name = "YYYY-MM-DD,...", value_delimiter = ',')]
-    holidays: Option<Vec<String>>,
-    /// Dates that are added to the holidays.
-    #[arg(long, value_name = "YYYY-MM-DD,...", value_delimiter = ',')]
-    #[serde(skip)]
-    add_holidays: Vec<String>,
+    #[command(flatten)]
+    settings: Flags<Calendar>,
     /// A table whose first column has dates that are added to the holidays.
     #[arg(long, value_name = "FILE")]
-    #[serde(skip)]
     holidays_file: Option<PathBuf>,
     /// All days with hours of their own. Only a venue file gives them auctions or breaks.
     #[arg(long, value_name = "YYYY-MM-DD=HH:MM-HH:MM,...", value_delimiter = ',')]
-    #[serde(skip_serializing_if = "Option::is_none")]
     special_days: Option<Vec<String>>,
     /// All days that end early, each with its end.
     #[arg(long, value_name = "YYYY-MM-DD=HH:MM,...", value_delimiter = ',')]
@@ -249,8 +140,13 @@ pub(super) fn run_calendar(verb: &CalendarVerb) -> Result<Outcome> {
     match verb {
         CalendarVerb::Show(args) => args.read("calendars", print_register::calendars),
         CalendarVerb::Set { name, values, consent, reopen, change } => {
-            let body = with_consent(flagged(calendar(values)?, "reopen", *reopen), consent);
-            send(change, &format!("PATCH /admin/calendars/{}", encode(name)), body)
+            let calendar = Calendar {
+                reopen: reopen.then_some(true),
+                cancel_orders: consent.cancel_orders.then_some(true),
+                uncross: consent.uncross.then_some(true),
+                ..calendar(values)?
+            };
+            send(change, &format!("PATCH /admin/calendars/{}", encode(name)), json!(calendar))
         }
         CalendarVerb::Remove { name, change } => {
             send(change, &format!("DELETE /admin/calendars/{}", encode(name)), json!({}))
@@ -260,39 +156,50 @@ pub(super) fn run_calendar(verb: &CalendarVerb) -> Result<Outcome> {
 }
 
 pub(super) fn run(verb: &InstrumentVerb) -> Result<Outcome> {
-    let (Named { symbol, change }, body) = match verb {
-        InstrumentVerb::Show { symbol: None, read: args } => {
-            return args.read("symbols", print::symbols);
-        }
-        InstrumentVerb::Show { symbol: Some(symbol), read: args } => {
-            return args.read(&format!("symbols/{}", encode(symbol)), print::symbol);
+    match verb {
+        InstrumentVerb::Show { symbol: None, read } => read.read("symbols", print::symbols),
+        InstrumentVerb::Show { symbol: Some(symbol), read } => {
+            read.read(&format!("symbols/{}", encode(symbol)), print::symbol)
         }
         InstrumentVerb::Add { name, id, suspended, auction, values, change } => {
-            let mut body = json!(values);
-            (body["name"], body["id"]) = (json!(name), json!(id));
-            body["state"] = json!(suspended.then_some("suspended"));
-            return post(change, "instruments", flagged(body, "auction", *auction));
+            let instrument = Instrument {
+                id: *id,
+                name: scalar(name),
+                state: suspended.then_some(Listing::Suspended),
+                auction: auction.then_some(true),
+                ..values.document()
+            };
+            post(change, "instruments", json!(instrument))
         }
         InstrumentVerb::Change { target, name, values, consent } => {
-            let mut body = json!(values);
-            body["name"] = json!(name);
-            (target, with_consent(body, consent))
+            let instrument = Instrument { name: name.clone().map(Scalar), ..values.document() };
+            amend(target, &with_consent(instrument, consent))
         }
         InstrumentVerb::Split { target, ratio: (new, old), cancel_orders } => {
-            let body = json!({ "new": new, "old": old, "cancel_orders": cancel_orders });
+            let split = Split { new: *new, old: *old, cancel_orders: *cancel_orders };
             let path = format!("instruments/{}/split", encode(&target.symbol));
-            return post(&target.change, &path, body);
+            post(&target.change, &path, json!(split))
         }
-        InstrumentVerb::Suspend(target) => (target, json!({ "state": "suspended" })),
+        InstrumentVerb::Suspend(target) => amend(target, &in_state(Listing::Suspended)),
         InstrumentVerb::Resume { target, auction, consent } => {
-            let body = flagged(json!({ "state": "listed" }), "auction", *auction);
-            (target, with_consent(body, consent))
+            let instrument =
+                Instrument { auction: auction.then_some(true), ..in_state(Listing::Listed) };
+            amend(target, &with_consent(instrument, consent))
         }
         InstrumentVerb::Delist { target, cancel_orders } => {
-            (target, json!({ "state": "delisted", "cancel_orders": cancel_orders }))
+            let cancel_orders = Some(*cancel_orders);
+            amend(target, &Instrument { cancel_orders, ..in_state(Listing::Delisted) })
         }
-    };
-    send(change, &format!("PATCH /admin/instruments/{}", encode(symbol)), body)
+    }
+}
+
+fn amend(target: &Named, instrument: &Instrument) -> Result<Outcome> {
+    let request = format!("PATCH /admin/instruments/{}", encode(&target.symbol));
+    send(&target.change, &request, json!(instrument))
+}
+
+fn in_state(state: Listing) -> Instrument {
+    Instrument { state: Some(state), ..Instrument::default() }
 }
 
 fn ratio(text: &str) -> Result<(u32, u32), &'static str> {
@@ -300,42 +207,49 @@ fn ratio(text: &str) -> Result<(u32, u32), &'static str> {
     both.ok_or("write two whole numbers, such as 4:1 or 3:2")
 }
 
-/// Adds a flag to a request only if it is set, because an older node refuses a key that it lacks.
-fn flagged(mut body: Value, key: &str, is_set: bool) -> Value {
-    if is_set {
-        body[key] = true.into();
+/// Adds only the flags that are set, because an older node refuses a key that it lacks.
+fn with_consent(instrument: Instrument, consent: &ConsentArgs) -> Instrument {
+    Instrument {
+        cancel_orders: consent.cancel_orders.then_some(true),
+        uncross: consent.uncross.then_some(true),
+        ..instrument
     }
-    body
 }
 
-fn with_consent(body: Value, consent: &ConsentArgs) -> Value {
-    flagged(flagged(body, "cancel_orders", consent.cancel_orders), "uncross", consent.uncross)
+fn calendar(args: &CalendarArgs) -> Result<Calendar> {
+    let mut calendar = args.settings.document();
+    if let Some(file) = &args.holidays_file {
+        let dates = gavel_venue::venue_file::dates(file)?;
+        calendar.add_holidays.get_or_insert_default().extend(dates.into_iter().map(Scalar));
+    }
+    calendar.half_days = args.half_days.as_ref().map(|days| parse_list(days, half_day));
+    calendar.special_days = args.special_days.as_ref().map(|days| parse_list(days, special_day));
+    Ok(calendar)
 }
 
-fn calendar(values: &CalendarArgs) -> Result<Value> {
-    let mut body = json!(values);
-    let of_file =
-        values.holidays_file.as_deref().map(gavel_venue::venue_file::dates).transpose()?;
-    let added = [values.add_holidays.clone(), of_file.unwrap_or_default()].concat();
-    if !added.is_empty() {
-        body["add_holidays"] = added.into();
+/// Parses each item of a flag's list. `""` is the empty list.
+fn parse_list<T>(items: &[String], parse: fn(&str) -> T) -> Vec<T> {
+    items.iter().filter(|item| !item.is_empty()).map(|item| parse(item)).collect()
+}
+
+/// Splits `YYYY-MM-DD=HH:MM`. The node checks the parts.
+fn half_day(text: &str) -> HalfDay {
+    let (date, ends) = text.split_once('=').unwrap_or((text, ""));
+    HalfDay { date: scalar(date), ends: scalar(ends), ..HalfDay::default() }
+}
+
+/// Splits `YYYY-MM-DD=HH:MM-HH:MM`. The node checks the parts.
+fn special_day(text: &str) -> SpecialDay {
+    let (date, hours) = text.split_once('=').unwrap_or((text, ""));
+    let (begins, ends) = hours.split_once('-').unwrap_or((hours, ""));
+    SpecialDay {
+        date: scalar(date),
+        begins: scalar(begins),
+        ends: scalar(ends),
+        ..SpecialDay::default()
     }
-    let lists = body
-        .as_object_mut()
-        .into_iter()
-        .flat_map(|it| it.values_mut())
-        .filter_map(Value::as_array_mut);
-    lists.for_each(|list| list.retain(|it| it != ""));
-    for half in body["half_days"].as_array_mut().into_iter().flatten() {
-        let text = half.as_str().unwrap_or_default();
-        let (date, ends) = text.split_once('=').unwrap_or((text, ""));
-        *half = json!({ "date": date, "ends": ends });
-    }
-    for day in body.get_mut("special_days").and_then(Value::as_array_mut).into_iter().flatten() {
-        let text = day.as_str().unwrap_or_default();
-        let (date, hours) = text.split_once('=').unwrap_or((text, ""));
-        let (begins, ends) = hours.split_once('-').unwrap_or((hours, ""));
-        *day = json!({ "date": date, "begins": begins, "ends": ends });
-    }
-    Ok(body)
+}
+
+fn scalar(text: &str) -> Option<Scalar> {
+    Some(Scalar(text.into()))
 }

@@ -10,6 +10,7 @@ pub(crate) mod cluster;
 pub(crate) mod feed;
 mod firm;
 pub(crate) mod fix;
+mod flags;
 mod instrument;
 pub(crate) mod ledger;
 mod market;

@@ -2,11 +2,13 @@
 //! quantities in its smallest units. The node parses and checks the values.
 
 use super::args::ChangeArgs;
+use super::flags::Flags;
 use super::send;
 use crate::outcome::Outcome;
 use anyhow::Result;
 use clap::builder::PossibleValuesParser;
 use gavel_api::client::encode;
+use gavel_api::model::Bands;
 use serde_json::json;
 
 const PHASES: [&str; 6] =
@@ -43,7 +45,10 @@ pub(crate) enum SymbolVerb {
         /// The instrument's name or id.
         symbol: String,
         #[command(flatten)]
-        bands: BandArgs,
+        bands: Flags<Bands>,
+        /// Cancel the bids above the band and the asks below it, instead of refusing the change.
+        #[arg(long)]
+        cancel_orders: bool,
         #[command(flatten)]
         change: ChangeArgs,
     },
@@ -78,38 +83,6 @@ pub(crate) struct DefinitionArgs {
     protection: Option<String>,
 }
 
-#[derive(Debug, clap::Args, serde::Serialize)]
-pub(crate) struct BandArgs {
-    /// Lowest limit price accepted.
-    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
-    low: Option<String>,
-    /// Highest limit price accepted.
-    #[arg(long, value_name = "PRICE", allow_negative_numbers = true)]
-    high: Option<String>,
-    /// Greatest distance of a trade from the last trade's price, such as 5 or 2%.
-    #[arg(long, value_name = "WIDTH")]
-    dynamic: Option<String>,
-    /// The same from the last auction's price, or else the reference price.
-    #[arg(long = "static", value_name = "WIDTH")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    r#static: Option<String>,
-    /// An auction whose price is further than this from the last trade's is extended again.
-    #[arg(long, value_name = "WIDTH")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    extension: Option<String>,
-    /// A volatility auction or an extension lasts between N and 2N seconds; default: 120.
-    #[arg(long, value_name = "N")]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    call_seconds: Option<u16>,
-    /// At a band: reject the order, also halt the instrument, or begin a volatility auction.
-    #[arg(long, value_parser = ["reject", "halt", "auction"])]
-    action: Option<String>,
-    /// Cancel the bids above the band and the asks below it, instead of refusing the change.
-    #[arg(long)]
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    cancel_orders: bool,
-}
-
 pub(super) fn run(verb: &SymbolVerb) -> Result<Outcome> {
     match verb {
         SymbolVerb::Define { symbol, definition, change } => {
@@ -119,7 +92,8 @@ pub(super) fn run(verb: &SymbolVerb) -> Result<Outcome> {
             let body = json!({ "phase": phase.replace('-', "_"), "reference": reference });
             send(change, &format!("POST /admin/symbols/{}/phase", encode(symbol)), body)
         }
-        SymbolVerb::Bands { symbol, bands, change } => {
+        SymbolVerb::Bands { symbol, bands, cancel_orders, change } => {
+            let bands = Bands { cancel_orders: cancel_orders.then_some(true), ..bands.document() };
             send(change, &format!("PATCH /admin/symbols/{}/bands", encode(symbol)), json!(bands))
         }
     }

@@ -11,7 +11,6 @@ use gavel_admin::Caller;
 use gavel_api::Problem;
 use gavel_api::model::{
     self, Applied, Bands, Consistency, Definition, Instrument, Listing, Note, Phase, PhaseChange,
-    Scalar,
 };
 use gavel_book::SymbolSettings;
 use gavel_config::{InvalidField, STP_NAMES, parse_decimal, parse_signed_decimal};
@@ -172,7 +171,7 @@ impl Service {
         let before = before.ok_or_else(|| VenueState::unknown_symbol(name))?;
         let after = gavel_venue::with_bands(
             before,
-            &as_entry(new),
+            &Instrument::from(new.clone()),
             self.reference_handle.has(Feature::VolatilityAuctions),
         );
         let after = after.map_err(|InvalidField { key, what, fix }| {
@@ -269,6 +268,8 @@ impl Service {
 
     fn document(&self, settings: &SymbolSettings) -> model::SymbolSettings {
         let SymbolSettings { definition: rules, phase, .. } = settings;
+        let mut bands = Bands::from(gavel_venue::shown_bands(settings));
+        bands.action.get_or_insert(model::BandAction::Reject);
         let has_product = settings.product != Product::default();
         model::SymbolSettings {
             id: rules.symbol.0,
@@ -279,37 +280,8 @@ impl Service {
             definition: definition(rules),
             lot_size: Some(quantity(rules.lot.0, rules.qty_scale)),
             qty_max_decimal: Some(quantity(rules.qty_max.0, rules.qty_scale)),
-            bands: of_entry(gavel_venue::shown_bands(settings)),
+            bands,
         }
-    }
-}
-
-/// A request's bands under the keys of a venue file.
-fn as_entry(bands: &Bands) -> Instrument {
-    let scalar = |text: &Option<String>| text.clone().map(Scalar);
-    Instrument {
-        band_low: scalar(&bands.low),
-        band_high: scalar(&bands.high),
-        band_dynamic: scalar(&bands.dynamic),
-        band_static: scalar(&bands.r#static),
-        band_extension: scalar(&bands.extension),
-        call_seconds: bands.call_seconds,
-        band_action: bands.action,
-        ..Instrument::default()
-    }
-}
-
-fn of_entry(entry: Instrument) -> Bands {
-    let text = |scalar: Option<Scalar>| scalar.map(|it| it.0);
-    Bands {
-        low: text(entry.band_low),
-        high: text(entry.band_high),
-        dynamic: text(entry.band_dynamic),
-        r#static: text(entry.band_static),
-        extension: text(entry.band_extension),
-        call_seconds: entry.call_seconds,
-        action: entry.band_action.or(Some(model::BandAction::Reject)),
-        cancel_orders: None,
     }
 }
 
