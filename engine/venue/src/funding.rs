@@ -109,7 +109,7 @@ pub fn shown_fees(fees: Option<Fees>) -> [Option<Scalar>; 3] {
 ///
 /// # Errors
 /// The value that is wrong, and one that would do.
-pub fn check_funding(new: &DefineSymbol, contract: &Contract) -> Result<(), InvalidField> {
+pub(crate) fn check_funding(new: &DefineSymbol, contract: &Contract) -> Result<(), InvalidField> {
     let Funding { base, quote, fees, .. } = &contract.funding;
     let codes = [contract.currency, parse_currency(quote.name.as_str()).unwrap_or_default()];
     let [currency, code] = codes.each_ref().map(|it| it.as_str());

@@ -37,13 +37,13 @@ pub mod venue_file;
 
 pub use amount::Amount;
 pub use feed_day::{feed_day, feed_zone};
-pub use funding::{check_funding, shown_fees};
+pub use funding::shown_fees;
 pub use plan::{
-    COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition, closed,
-    first_bust_day, plan, plan_ahead, plan_emergency, renewal, shared_connections,
+    COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition,
+    first_bust_day, plan, plan_ahead, plan_emergency, renewal, shared_connections, symbol_requests,
     tzdata_difference,
 };
-pub use price_ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands, with_bands};
+pub use price_ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands};
 pub use product::{is_signed, product_terms, shown_product};
 pub use show::{calendars, firms, keys, quotas, show};
 pub use state::{ClientKey, FixInForce, VenueState};

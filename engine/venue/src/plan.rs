@@ -21,10 +21,11 @@ mod quotas;
 mod schedules;
 mod scoped_limits;
 mod side_effects;
+pub mod symbol_requests;
 
 pub use bootstrap::{Seed, SeedPlan};
 pub use bust_hours::first_bust_day;
-pub use definitions::{check_definition, closed};
+pub use definitions::check_definition;
 pub use firms::COUNTING;
 pub use quotas::shared_connections;
 pub use schedules::{renewal, tzdata_difference};

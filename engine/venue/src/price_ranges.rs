@@ -47,7 +47,7 @@ pub fn parse_width(
 ///
 /// # Errors
 /// If a value is wrong, or needs newer rules.
-pub fn with_bands(
+pub(crate) fn with_bands(
     old: SymbolSettings,
     given: &Instrument,
     has_ranges: bool,

@@ -8,9 +8,10 @@ use crate::units::{digits, parse_price, parse_quantity, parse_signed, price, qua
 use gavel_api::model::Instrument;
 use gavel_book::SymbolSettings;
 use gavel_config::{InvalidField, QTY_SCALE_MAX, check_symbol, parse_stp, qty_most};
+use gavel_session::reference_data::Draft;
 use gavel_types::{
-    BandAction, Contract, DefineSymbol, FeedChannel, ITCH_PRICE_MAX, Price, Product, Qty, Ranges,
-    SetBands, SetPhase, StpInstruction, SymbolId, TickTable, TradingPhase,
+    BandAction, Contract, DefineSymbol, Feature, FeedChannel, ITCH_PRICE_MAX, Price, Product, Qty,
+    Ranges, RulesVersion, SetBands, SetPhase, StpInstruction, SymbolId, TickTable, TradingPhase,
 };
 
 /// The default `price_max` of a new instrument.
@@ -98,6 +99,20 @@ pub(super) fn definition(
         check(&new, ticks, orders_max, qty_scale)?;
     }
     Ok(new)
+}
+
+/// Drafts a definition, with its product if the matching rules have products.
+pub(super) fn draft_definition(
+    draft: &mut Draft,
+    settings: &SymbolSettings,
+    rules: RulesVersion,
+    may_cancel: bool,
+) {
+    if rules.has(Feature::Products) {
+        draft.specify(&settings.definition, &settings.product, may_cancel);
+    } else {
+        draft.define(&settings.definition, may_cancel);
+    }
 }
 
 /// Rounds a lower bound up and an upper bound down to their ticks.
@@ -219,7 +234,7 @@ fn quantities(
 
 /// The settings of a symbol that has just been defined: phase Closed, and no price bands.
 #[must_use]
-pub fn closed(definition: DefineSymbol) -> SymbolSettings {
+pub(super) fn closed(definition: DefineSymbol) -> SymbolSettings {
     let (request_id, symbol, reserved) = (0, definition.symbol, [0; 3]);
     let (zero, none, action) = (Price(0), Price::NULL, BandAction::Reject);
     let phase =

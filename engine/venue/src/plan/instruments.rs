@@ -4,7 +4,7 @@
 //! Not here: the values of a definition (definitions.rs).
 
 use super::calendars::phase_at;
-use super::definitions::{channel_words, closed, keeps_orders, keeps_quantities};
+use super::definitions::{channel_words, closed, draft_definition, keeps_orders, keeps_quantities};
 use super::side_effects::{Consent, Effect};
 use super::{EntryLocation, Planner, check_name, differences, would_cancel};
 use crate::show;
@@ -236,11 +236,9 @@ impl Planner<'_> {
     }
 
     fn put_definition(&mut self, old: &SymbolSettings, new: &SymbolSettings, may_cancel: bool) {
-        let (symbol, currency) = (new.definition.symbol, old.product.contract.currency);
-        match self.before.rules.has(Feature::Products) {
-            true => self.plan.draft.specify(&new.definition, &new.product, may_cancel),
-            false => self.plan.draft.define(&new.definition, may_cancel),
-        };
+        let symbol = new.definition.symbol;
+        let currency = old.product.contract.currency;
+        draft_definition(&mut self.plan.draft, new, self.before.rules, may_cancel);
         if new.definition.qty_scale != old.definition.qty_scale {
             self.convert_limits(
                 symbol,

@@ -7,10 +7,11 @@
 use super::definitions::{check_least_value, closed, definition, least_quantity, within_itch};
 use super::side_effects::Consent;
 use super::{EntryLocation, Expects, Planner, check_name};
+use crate::funding;
+use crate::price_ranges::with_bands;
 use crate::product::{is_signed, overlay, parse_expiry};
 use crate::state::{Entry, VenueState};
 use crate::units::{instant, parse_price, price};
-use crate::{funding, with_bands};
 use gavel_api::Problem;
 use gavel_api::model::{self, Instrument, Listing};
 use gavel_book::SymbolSettings;

@@ -16,8 +16,9 @@ use gavel_book::Receipt;
 use gavel_contract::Clock;
 use gavel_session::AWAITED_NS;
 use gavel_types::{
-    Command, ConnId, KeyRole, KillScope, Nanos, NegotiateSession, OperatorAction, OperatorCommand,
-    RiskLimits, SeqNo, SessionSlot, SessionUuid, SteeringResult,
+    Command, ConnId, DefineSymbol, KeyRole, KillScope, Nanos, NegotiateSession, OperatorAction,
+    OperatorCommand, RiskLimits, SeqNo, SessionSlot, SessionUuid, SetBands, SetPhase,
+    SteeringResult,
 };
 use std::hash::{BuildHasher, RandomState};
 
@@ -26,6 +27,14 @@ use std::hash::{BuildHasher, RandomState};
 const FREE_SLOTS_MIN: usize = 8;
 /// The time allowed for a command to reach the log. The session is reused only if it lasts so long.
 const MARGIN_NS: u64 = 2_000_000_000;
+
+/// A change of a symbol, as an operator's session sends it.
+#[derive(Clone, Copy)]
+pub(super) enum SymbolCommand {
+    Define(DefineSymbol),
+    Phase(SetPhase),
+    Bands(SetBands),
+}
 
 impl Service {
     /// Refuses unless this node is the primary, and every member's build reads Operator records.
@@ -66,6 +75,15 @@ impl Service {
             )),
             other => Err(Problem::invalid(format!("The engine refused it: {other:?}."))),
         }
+    }
+
+    /// Logs a change of a symbol, and waits until it is applied and committed.
+    pub(super) fn log_symbol_command(&self, command: SymbolCommand) -> Result<(), Problem> {
+        self.log_in_session(|slot, seq| match &command {
+            SymbolCommand::Define(definition) => Command::define_symbol(slot, seq, definition),
+            SymbolCommand::Phase(phase) => Command::set_phase(slot, seq, phase),
+            SymbolCommand::Bands(bands) => Command::set_bands(slot, seq, bands),
+        })
     }
 
     /// Logs a command in the operator's session, and waits until it is applied and committed.

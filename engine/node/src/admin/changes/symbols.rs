@@ -2,7 +2,9 @@
 //!
 //! Invariants: a setting that a request leaves out keeps its committed value. Success is reported
 //! only once the committed settings show the change.
+//! Not here: what a request for a definition or for bands means (gavel-venue).
 
+use super::old_rules::SymbolCommand;
 use crate::admin::service::Service;
 use crate::observe::api_values::{definition, price};
 use crate::observe::executor_queries::Query;
@@ -10,20 +12,14 @@ use crate::venue::commit_change::{UNFINISHED, not_listed, refusal};
 use gavel_admin::Caller;
 use gavel_api::Problem;
 use gavel_api::model::{
-    self, Applied, Bands, Consistency, Definition, Instrument, Listing, Note, Phase, PhaseChange,
+    self, Applied, Bands, Consistency, Definition, Listing, Note, Phase, PhaseChange,
 };
 use gavel_book::SymbolSettings;
-use gavel_config::{InvalidField, STP_NAMES, parse_decimal, parse_signed_decimal};
 use gavel_session::reference_data::Draft;
 use gavel_session::symbol_move::MoveState;
-use gavel_types::{
-    Command, DefineSymbol, Feature, Price, Product, Qty, SeqNo, SessionSlot, SetPhase,
-    SteeringResult, StpInstruction, SymbolId, TickTable, TradingPhase,
-};
-use gavel_venue::{VenueState, closed, is_signed, quantity, shown_product, snake_case};
-
-/// The largest quantity of one order in a new symbol, unless the request names one.
-const QTY_MAX: Qty = Qty(1_000_000_000);
+use gavel_types::{Feature, Price, Product, SetPhase, SteeringResult, SymbolId, TradingPhase};
+use gavel_venue::symbol_requests::{self, SymbolPlan};
+use gavel_venue::{VenueState, is_signed, quantity, shown_product, snake_case};
 
 const INVALID_ORDERS: &str = "The symbol has resting orders that the definition does not fit. Cancel them \
                        first, or use `gavel venue instrument change --cancel-orders`.";
@@ -55,54 +51,27 @@ impl Service {
             unknown
         })?;
         let before = self.settings_to_change(symbol)?;
-        let base = before.map_or_else(|| new_symbol(symbol, new), Ok)?;
-        let definition = overlay(base.definition, new)?;
-        let was_signed = before.is_some_and(|it| is_signed(&it.definition));
-        let named = [new.price_min.is_some() && !was_signed, new.price_max.is_some()];
-        gavel_venue::check_definition(&definition, named).map_err(Problem::invalid)?;
-        let invalid =
-            |InvalidField { key, what, fix }| Problem::invalid(format!("{key} {what}. {fix}."));
-        let mut product = base.product;
-        let least = quantity(product.contract.qty_min.0, base.definition.qty_scale);
-        product.contract.qty_min.0 =
-            gavel_venue::parse_quantity("qty_min", &least, definition.qty_scale)
-                .map_err(invalid)?;
-        if definition.tick != base.definition.tick {
-            product.ticks = TickTable::default();
-        }
-        gavel_venue::check_funding(&definition, &product.contract).map_err(invalid)?;
-        let draft = self.draft_definition(definition, product)?;
-        self.change_symbol(
-            (before, SymbolSettings { definition, product, ..base }),
-            (|slot, seq| Command::define_symbol(slot, seq, &definition), &draft),
-            |now| now.definition == definition,
-            caller,
-            dry_run,
-        )
+        let plan =
+            symbol_requests::plan_definition(symbol, before, new, self.reference_handle.rules())?;
+        self.check_against_book(&plan.after)?;
+        let definition = plan.after.definition;
+        let is_in_force = |now: &SymbolSettings| now.definition == definition;
+        self.change_symbol(&plan, SymbolCommand::Define(definition), is_in_force, caller, dry_run)
     }
 
-    /// Drafts a definition that cancels no order.
-    fn draft_definition(
-        &self,
-        definition: DefineSymbol,
-        product: Product,
-    ) -> Result<Draft, Problem> {
+    /// Fails if the book would refuse a definition, or if a resting order does not fit it.
+    fn check_against_book(&self, settings: &SymbolSettings) -> Result<(), Problem> {
+        let SymbolSettings { definition, product, .. } = *settings;
         let result =
             self.reference_handle.query(Query::Define(definition), Consistency::Stale)?.definition;
-        let mut draft = Draft::default();
-        if !self.reference_handle.has(Feature::Products) {
-            draft.define(&definition, false);
-            return check(result).map(|()| draft);
-        }
-        draft.specify(&definition, &product, false);
-        if result != SteeringResult::OrdersLive {
-            return check(result).map(|()| draft);
+        if result != SteeringResult::OrdersLive || !self.reference_handle.has(Feature::Products) {
+            return check(result);
         }
         match self
             .reference_handle
             .ask(move |it| it.machine().invalid_orders(&definition, &product))?
         {
-            0 => Ok(draft),
+            0 => Ok(()),
             count => {
                 Err(Problem::conflict("orders_live", format!("{INVALID_ORDERS} They are {count}.")))
             }
@@ -118,7 +87,7 @@ impl Service {
     ) -> Result<Applied, Problem> {
         let before = self.settings_to_change(self.reference_handle.symbol_id(name)?)?;
         let before = before.ok_or_else(|| VenueState::unknown_symbol(name))?;
-        let reference = decimal("reference", &new.reference)?;
+        let reference = symbol_requests::price_field("reference", &new.reference)?;
         if reference.is_some_and(|it| it <= Price(0)) && !is_signed(&before.definition) {
             return Err(Problem::invalid("reference must be above 0."));
         }
@@ -130,7 +99,8 @@ impl Service {
             Phase::Halt => TradingPhase::Halt,
             Phase::Closed => TradingPhase::Closed,
         };
-        let (symbol, venue) = (before.definition.symbol, self.reference_handle.in_force());
+        let symbol = before.definition.symbol;
+        let venue = self.reference_handle.in_force();
         match (venue.listing(symbol), phase) {
             (Listing::Listed, _)
             | (_, TradingPhase::Closed)
@@ -141,17 +111,18 @@ impl Service {
             SetPhase { phase, reference: reference.unwrap_or(Price::NULL), ..before.phase };
         let after = SetPhase { reference: reference.unwrap_or(before.phase.reference), ..command };
         // A reference price also supersedes the last trade, so it is logged even if it is the same.
-        let compared = reference.is_none().then_some(before);
+        let is_change = reference.is_some() || after != before.phase;
+        let mut draft = Draft::default();
+        draft.phase(symbol, phase, reference);
+        let plan =
+            SymbolPlan { after: SymbolSettings { phase: after, ..before }, is_change, draft };
         let mut remark = at_extended_close(&before, phase)?.to_owned();
         if dry_run {
             remark += &self.preview_phase(&before, phase)?;
         }
         let applied = self.change_symbol(
-            (compared, SymbolSettings { phase: after, ..before }),
-            (
-                |slot, seq| Command::set_phase(slot, seq, &command),
-                Draft::default().phase(symbol, phase, reference),
-            ),
+            &plan,
+            SymbolCommand::Phase(command),
             // The first trades may have begun a volatility auction.
             |now| now.phase.phase == phase || now.after_call == Some(phase),
             caller,
@@ -169,38 +140,21 @@ impl Service {
     ) -> Result<Applied, Problem> {
         let before = self.settings_to_change(self.reference_handle.symbol_id(name)?)?;
         let before = before.ok_or_else(|| VenueState::unknown_symbol(name))?;
-        let after = gavel_venue::with_bands(
-            before,
-            &Instrument::from(new.clone()),
-            self.reference_handle.has(Feature::VolatilityAuctions),
-        );
-        let after = after.map_err(|InvalidField { key, what, fix }| {
-            Problem::invalid(format!("{key} {what}. {fix}.").replace("band_", ""))
-        })?;
-        let (old, SymbolSettings { bands, ranges, .. }) = (before.bands, after);
-        let beyond = match (bands.low, bands.high) == (old.low, old.high) {
-            true => 0,
-            false => {
-                self.reference_handle.query(Query::Bands(bands), Consistency::Stale)?.beyond_bands
-            }
+        let plan = symbol_requests::plan_bands(before, new, self.reference_handle.rules())?;
+        let SymbolSettings { bands, ranges, .. } = plan.after;
+        // The executor counts the orders, so that bands can be set while the shadow is behind.
+        let orders_beyond = if bands.low == before.bands.low && bands.high == before.bands.high {
+            0
+        } else {
+            self.reference_handle.query(Query::Bands(bands), Consistency::Stale)?.beyond_bands
         };
-        let effect = format!("The change cancels the orders beyond the band ({beyond}).");
-        if beyond > 0 && new.cancel_orders != Some(true) {
-            let detail =
-                format!("{effect} Add --cancel-orders to allow it; their owners are told.");
-            return Err(Problem::conflict("orders_live", detail));
+        let effect = symbol_requests::effect_of_bands(new, orders_beyond)?;
+        let is_in_force = |now: &SymbolSettings| now.bands == bands && now.ranges == ranges;
+        let mut applied =
+            self.change_symbol(&plan, SymbolCommand::Bands(bands), is_in_force, caller, dry_run)?;
+        if orders_beyond > 0 || dry_run {
+            applied.summary += &format!(" {effect}");
         }
-        let mut applied = self.change_symbol(
-            (Some(before), after),
-            (
-                |slot, seq| Command::set_bands(slot, seq, &bands),
-                Draft::default().ranges(&bands, &ranges),
-            ),
-            |now| (now.bands, now.ranges) == (bands, ranges),
-            caller,
-            dry_run,
-        )?;
-        applied.summary.extend((beyond > 0 || dry_run).then(|| format!(" {effect}")));
         Ok(applied)
     }
 
@@ -213,39 +167,41 @@ impl Service {
             None => Ok(None),
             Some((settings, MoveState::Open)) => Ok(Some(settings)),
             Some((_, state)) => {
-                let (symbol, state) =
-                    (self.reference_handle.in_force().label(symbol), snake_case(&state));
+                let symbol = self.reference_handle.in_force().label(symbol);
+                let state = snake_case(&state);
                 let detail = format!("Instrument {symbol} is {state} by a move between clusters.");
                 Err(Problem::conflict("symbol_moved", detail))
             }
         }
     }
 
-    /// Changes a symbol's settings from `before` to `after`, unless they are equal. Logs `draft`;
-    /// if the matching rules are too old to support the reference data, logs `command` instead.
+    /// Logs the plan, if it changes anything. Under matching rules that are too old to support the
+    /// reference data, logs `command` instead.
     /// `is_in_force` says whether the settings that are read back show the change.
     fn change_symbol(
         &self,
-        (before, mut after): (Option<SymbolSettings>, SymbolSettings),
-        (command, draft): (impl FnOnce(SessionSlot, SeqNo) -> Command, &Draft),
+        plan: &SymbolPlan,
+        command: SymbolCommand,
         is_in_force: impl FnOnce(&SymbolSettings) -> bool,
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        let (symbol, changed, mut index) = (after.definition.symbol, before != Some(after), None);
+        let symbol = plan.after.definition.symbol;
+        let mut after = plan.after;
+        let mut index = None;
         let mut is_finished = true;
-        if changed && !dry_run {
+        if plan.is_change && !dry_run {
             if self.reference_handle.has_reference_data() {
                 let asked = self.document(&after);
                 let note = Note {
                     changes: vec![serde_json::json!(asked).to_string()],
                     ..caller.note(summary(&asked))
                 };
-                let receipt = self.reference_handle.commit(draft, None, &note)?;
+                let receipt = self.reference_handle.commit(&plan.draft, None, &note)?;
                 receipt.outcome.map_err(|why| refusal(why, &self.reference_handle.in_force()))?;
                 is_finished = self.reference_handle.finish(receipt).is_some();
             } else {
-                self.log_in_session(command)?;
+                self.log_symbol_command(command)?;
             }
             let answer =
                 self.reference_handle.query(Query::Symbol(symbol), Consistency::Linearizable)?;
@@ -263,7 +219,7 @@ impl Service {
         }
         let settings = self.document(&after);
         let summary = summary(&settings) + if is_finished { "" } else { UNFINISHED };
-        Ok(Applied { index, symbol: Some(settings), ..Applied::new(changed, summary) })
+        Ok(Applied { index, symbol: Some(settings), ..Applied::new(plan.is_change, summary) })
     }
 
     fn document(&self, settings: &SymbolSettings) -> model::SymbolSettings {
@@ -285,51 +241,6 @@ impl Service {
     }
 }
 
-/// The settings of a new symbol before the request's optional fields are applied.
-fn new_symbol(symbol: SymbolId, new: &Definition) -> Result<SymbolSettings, Problem> {
-    let required = decimal("tick", &new.tick)?.zip(decimal("price_max", &new.price_max)?);
-    let (tick, price_max) = required.ok_or_else(|| {
-        Problem::invalid(format!(
-            "There is no instrument {symbol}. A new one needs tick and price_max."
-        ))
-    })?;
-    Ok(closed(DefineSymbol {
-        request_id: 0,
-        tick,
-        price_min: tick,
-        price_max,
-        lot: Qty(1),
-        qty_max: QTY_MAX,
-        protection: Price(0),
-        symbol,
-        qty_scale: 0,
-        stp: StpInstruction::Allow,
-        reserved: [0; 2],
-    }))
-}
-
-fn overlay(old: DefineSymbol, new: &Definition) -> Result<DefineSymbol, Problem> {
-    if [new.lot, new.qty_max].contains(&Some(u64::MAX)) {
-        return Err(Problem::invalid("lot and qty_max must be below 2^64 - 1."));
-    }
-    let stp = new.stp.as_ref().map(|name| {
-        let found = STP_NAMES.iter().find(|(known, _)| known == name).map(|(_, stp)| *stp);
-        let names = STP_NAMES.map(|(name, _)| name).join(", ");
-        found.ok_or_else(|| Problem::invalid(format!("stp is one of {names}, not {name:?}.")))
-    });
-    Ok(DefineSymbol {
-        tick: decimal("tick", &new.tick)?.unwrap_or(old.tick),
-        price_min: decimal("price_min", &new.price_min)?.unwrap_or(old.price_min),
-        price_max: decimal("price_max", &new.price_max)?.unwrap_or(old.price_max),
-        protection: decimal("protection", &new.protection)?.unwrap_or(old.protection),
-        lot: new.lot.map_or(old.lot, Qty),
-        qty_max: new.qty_max.map_or(old.qty_max, Qty),
-        qty_scale: new.qty_scale.unwrap_or(old.qty_scale),
-        stp: stp.transpose()?.unwrap_or(old.stp),
-        ..old
-    })
-}
-
 /// Turns the book's refusal of a symbol's definition into an error for the operator.
 fn check(result: SteeringResult) -> Result<(), Problem> {
     Err(match result {
@@ -344,17 +255,6 @@ fn check(result: SteeringResult) -> Result<(), Problem> {
              qty_scale at most 18, and qty_max times book.orders_max below 2^64.",
         ),
     })
-}
-
-fn decimal(name: &str, text: &Option<String>) -> Result<Option<Price>, Problem> {
-    let is_distance = ["tick", "protection"].contains(&name);
-    let parse = if is_distance { parse_decimal } else { parse_signed_decimal };
-    let parsed = text.as_deref().map(parse).transpose();
-    match parsed.map_err(|why| Problem::invalid(format!("{name}: {why}.")))? {
-        // This value is reserved for "no price", so the order port cannot express it either.
-        Some(Price::NULL) => Err(Problem::invalid(format!("{name} is too large."))),
-        value => Ok(value),
-    }
 }
 
 fn summary(model::SymbolSettings { id, name, phase, .. }: &model::SymbolSettings) -> String {
