@@ -10,6 +10,7 @@ mod schedule;
 pub use schedule::resets;
 pub(crate) use schedule::{ResetSchedule, ResetTimes};
 
+pub use gavel_api::model::CANCEL_TYPES;
 use gavel_api::model::{FixSession, PASSWORD_HASH_PREFIX};
 use gavel_types::FirmId;
 use ring::rand::{SecureRandom, SystemRandom};
@@ -26,8 +27,6 @@ pub const ACCOUNT_NAMES_MAX: usize = 10_000;
 pub const DEFAULT_TARGET: &str = "GAVEL";
 /// The supported values of BeginString. The first is the default.
 pub const VERSIONS: [&str; 3] = ["FIX.4.4", "FIX.4.2", "FIXT.1.1"];
-/// The values of `cancel_on_disconnect`, in the order of CancelOnDisconnectType.
-pub const CANCEL_TYPES: [&str; 4] = gavel_api::model::CANCEL_TYPES;
 /// The `cancel_after_ms` of a session that names none. It outlasts a failover of the primary.
 pub const DEFAULT_CANCEL_AFTER_MS: u32 = 2_000;
 /// The value of `reset` for a session whose sequence numbers begin at 1 on every connection.

@@ -9,7 +9,7 @@ use super::scalar::Scalar;
 use crate::field::{Kind, flag};
 use std::collections::BTreeMap;
 
-/// The values of a FIX session's `cancel_on_disconnect`.
+/// The values of a FIX session's `cancel_on_disconnect`, in the order of CancelOnDisconnectType.
 pub const CANCEL_TYPES: [&str; 4] = ["never", "disconnect", "logout", "both"];
 
 const KEY_ROLES: [&str; 5] = ["trade", "read", "admin", "gateway", "custodian"];
