@@ -7,8 +7,8 @@ use crate::route::{Parameter, Values};
 use base64::Engine;
 use gavel_api::Problem;
 use gavel_api::model::{
-    Audit, Configuration, Consistency, DEPTH_MAX, Limits, MemberLimits, Probe, Scope, SnapshotFile,
-    StageLatency, Status, Symbol,
+    AllLimits, Audit, Configuration, Consistency, DEPTH_MAX, KillSwitches, Limits, MemberLimits,
+    Probe, SnapshotFile, StageLatency, Status, Symbols,
 };
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -29,9 +29,6 @@ macro_rules! envelopes {
 envelopes! {
     Version { version: &'static str }
     Latency { stages: Vec<StageLatency> }
-    Symbols { symbols: Vec<Symbol> }
-    KillSwitches { kill_switches: Vec<Scope> }
-    AllLimits { members: Vec<MemberLimits> }
     Snapshots { snapshots: Vec<SnapshotFile> }
 }
 

@@ -11,6 +11,7 @@ use gavel_api::model::{
     Join, Leave, Limits, Maintenance, MemberLimits, Operation, Order, PhaseChange, Replication,
     RoleChange, Scope, Sessions, Status, SymbolMove, SymbolSettings, Target, Transfer, Verify,
 };
+use gavel_api::model::{AllLimits, KillSwitches, Symbols};
 use gavel_api::model::{Asset, LedgerSummary, TRANSFERS_ROUTE, Transfers};
 use gavel_api::model::{
     Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueFile,
@@ -46,16 +47,11 @@ pub(crate) static ROUTES: &[Route] = &[
     read::<Sessions>(SESSIONS, "The sessions", reads::sessions).stale(),
     read::<Book>(BOOK, "The best price levels of a symbol", reads::book).stale(),
     read::<Order>(ORDER, "An order of a session", reads::order).role(Risk).stale(),
-    read::<reads::Symbols>("GET /admin/symbols", "The symbols", reads::symbols)
-        .query(reads::CONFIRM),
+    read::<Symbols>("GET /admin/symbols", "The symbols", reads::symbols).query(reads::CONFIRM),
     read::<SymbolSettings>(SYMBOL, "A symbol's definition, phase and bands", reads::symbol).stale(),
-    read::<reads::KillSwitches>(
-        "GET /admin/kill_switch",
-        "Active kill switches",
-        reads::kill_switches,
-    )
-    .query(reads::CONFIRM),
-    read::<reads::AllLimits>("GET /admin/limits", "All risk limits", reads::all_limits)
+    read::<KillSwitches>("GET /admin/kill_switch", "Active kill switches", reads::kill_switches)
+        .query(reads::CONFIRM),
+    read::<AllLimits>("GET /admin/limits", "All risk limits", reads::all_limits)
         .query(reads::CONFIRM),
     read::<MemberLimits>(
         "GET /admin/limits/{member}",

@@ -117,6 +117,21 @@ documents! {
         /// The name of its calendar.
         pub calendar: Option<String>,
     }
+
+    /// The symbols.
+    pub struct Symbols {
+        pub symbols: Vec<Symbol>,
+    }
+
+    /// The active kill switches.
+    pub struct KillSwitches {
+        pub kill_switches: Vec<Scope>,
+    }
+
+    /// The accounts and sessions that have limits.
+    pub struct AllLimits {
+        pub members: Vec<MemberLimits>,
+    }
 }
 
 /// An account that has, or had, limits or a kill switch.

@@ -164,6 +164,7 @@ impl Node {
             (answer, node) = (send(&next), next);
         }
         let mut answer = answer?;
+        // The operation stays JSON, because `--json` prints its result as the node has sent it.
         let Some(id) = answer["id"].as_u64() else { return Ok(answer) };
         eprintln!("Operation {id} has started. It continues if this command is interrupted.");
         while answer["state"] == "running" {

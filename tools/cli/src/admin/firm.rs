@@ -1,5 +1,6 @@
 //! The verbs of `gavel venue` for firms and clients' keys. The node checks the values.
 
+use super::answer::parse;
 use super::args::{ChangeArgs, ReadArgs};
 use super::flags::Flags;
 use super::{call, post, print, print_register, send};
@@ -8,7 +9,7 @@ use crate::outcome::Outcome;
 use anyhow::{Context, Result, bail, ensure};
 use gavel_api::Problem;
 use gavel_api::client::encode;
-use gavel_api::model::{Firm, Key, Quotas};
+use gavel_api::model::{Firm, Firms, Key, Quotas};
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -199,11 +200,14 @@ pub(super) fn all_limits(stale: bool, change: &ChangeArgs) -> Result<Outcome> {
     call(&change.connection, |node| {
         let mut all = node.read(&format!("limits?stale={stale}"))?;
         // A node without the reference data has no firms, and refuses to list them.
-        let firms = node.read("firms?stale=true").unwrap_or_default();
-        let firms = firms["firms"].as_array().into_iter().flatten().map(|it| &it["firm"]);
-        let limited = firms.filter(|it| it["limits"].is_object() || it["scoped_limits"].is_array());
+        let firms = match node.read("firms?stale=true") {
+            Ok(answer) => parse::<Firms>(&answer)?.firms,
+            Err(_) => Vec::new(),
+        };
+        let firms = firms.iter().map(|it| &it.firm);
+        let limited = firms.filter(|it| it.limits.is_some() || it.scoped_limits.is_some());
         all["firms"] = limited.map(|it| limits_of(it, "name")).collect();
-        Ok((all, print::limits))
+        Ok((all, print::all_limits))
     })
 }
 
@@ -219,22 +223,19 @@ pub(super) fn limits(
         return send(change, &format!("PATCH /admin/firms/{}/limits", encode(name)), body.into());
     }
     call(&change.connection, |node| {
-        let firms = node.read(&format!("firms?stale={stale}"))?;
-        let found =
-            firms["firms"].as_array().into_iter().flatten().find(|it| it["firm"]["name"] == name);
+        let Firms { firms } = parse(&node.read(&format!("firms?stale={stale}"))?)?;
+        let found = firms.iter().find(|it| it.firm.name.as_deref() == Some(name));
         let found =
             found.ok_or_else(|| Problem::not_found(format!("There is no firm {name:?}.")))?;
-        Ok((limits_of(&found["firm"], "member"), |firm| {
-            print::limits(&json!({ "members": [firm] }))
-        }))
+        Ok((limits_of(&found.firm, "member"), print::party_limits))
     })
 }
 
 /// A firm's limits, with its name under `key`.
-fn limits_of(firm: &Value, key: &str) -> Value {
-    let mut own = json!({ key: firm["name"], "limits": firm.get("limits").unwrap_or(&json!({})) });
-    if let Some(scoped) = firm.get("scoped_limits") {
-        own["scoped_limits"] = scoped.clone();
+fn limits_of(firm: &Firm, key: &str) -> Value {
+    let mut own = json!({ key: firm.name, "limits": firm.limits.clone().unwrap_or_default() });
+    if let Some(scoped) = &firm.scoped_limits {
+        own["scoped_limits"] = json!(scoped);
     }
     own
 }

@@ -1,8 +1,9 @@
 //! The verbs of `gavel ledger` that move no money.
 
+use super::answer::parse;
 use super::args::{ChangeArgs, Connection, ReadArgs};
 use super::client::{Node, TIMEOUT};
-use super::print::{self, Lines, cells, table};
+use super::print::{self, Lines, table_of};
 use super::transfers::account;
 use super::{post, read, refused};
 use crate::archive;
@@ -10,7 +11,7 @@ use crate::outcome::Outcome;
 use anyhow::Result;
 use gavel_api::Problem;
 use gavel_api::client::encode;
-use gavel_api::model::{BalanceFilter, RowFormat};
+use gavel_api::model::{BalanceFilter, LedgerSummary, RowFormat};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
@@ -74,9 +75,8 @@ pub(crate) fn asset(verb: &AssetVerb) -> Result<Outcome> {
 }
 
 fn assets(answer: &Value) -> Lines {
-    let fields = "name decimals supply fees reserved owed";
-    let rows = answer["assets"].as_array().into_iter().flatten().map(|it| cells(it, fields));
-    Ok(table(&fields.to_uppercase(), rows))
+    let ledger: LedgerSummary = parse(answer)?;
+    Ok(table_of("name decimals supply fees reserved owed", ledger.assets))
 }
 
 pub(crate) fn reconcile(change: &ChangeArgs) -> Result<Outcome> {

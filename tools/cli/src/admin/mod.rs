@@ -3,6 +3,7 @@
 //! Inputs -> outputs: a verb -> one request -> its answer as text, or unchanged as JSON.
 //! Invariants: exit status 1 if the node refuses, 2 if it cannot be reached or denies access.
 
+mod answer;
 mod args;
 pub(crate) mod batch;
 mod client;

@@ -2,14 +2,17 @@
 //!
 //! Invariants: text from a node passes [`printable`], so it cannot move the cursor or start a line.
 
+use super::answer::parse;
 use super::screen;
 use anyhow::Result;
+use gavel_api::field::{Fields, Section};
 use gavel_api::model::{
-    Applied, Audit, ConfigCheck, Configuration, Difference, Scope, Session, Status,
+    Applied, Audit, Bands, Book, ConfigCheck, Configuration, Difference, Instrument, KillSwitches,
+    Level, Limits, Order, Scope, ScopedLimit, Sessions, Status, SymbolSettings, Symbols,
 };
 use gavel_text::printable;
-use serde::Deserialize;
-use serde_json::Value;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 pub(super) type Lines = Result<Vec<String>>;
 
@@ -26,7 +29,7 @@ fn unstyled(lines: &[screen::Line]) -> Vec<String> {
 }
 
 pub(super) fn applied(answer: &Value) -> Lines {
-    let applied = Applied::deserialize(answer)?;
+    let applied = parse::<Applied>(answer)?;
     if let Some(found) = applied.verification {
         return Ok(found.to_string().lines().map(printable).collect());
     }
@@ -38,28 +41,60 @@ pub(super) fn applied(answer: &Value) -> Lines {
     let summary = format!("{prefix}{}", applied.summary);
     let mut lines = with_differences(&summary, &applied.differences.unwrap_or_default());
     lines.extend(super::print_register::parts(&summary, &applied.changes.unwrap_or_default()));
-    if applied.symbol.is_some() {
-        lines.extend(symbol(&answer["symbol"])?);
+    if let Some(settings) = &applied.symbol {
+        lines.extend(symbol_tables(settings));
     }
     Ok(lines)
 }
 
 pub(super) fn symbol(answer: &Value) -> Lines {
-    let rules = &answer["definition"];
-    let rules = in_units(rules, "lot qty_max", &rules["qty_scale"]);
-    let terms = "ticks qty_min value_min multiplier currency expires";
-    let product = answer.get("product").map(|it| (it, terms));
-    let funded = answer.get("product").filter(|it| it["base"].is_string());
-    let funding = funded.map(|it| (it, "base quote maker_fee taker_fee auction_fee"));
-    let parts = [
-        (answer, "id phase reference name"),
-        (&rules, "tick price_min price_max lot qty_max qty_scale stp protection"),
-        (&answer["bands"], "low high dynamic action static extension call_seconds"),
+    Ok(symbol_tables(&parse(answer)?))
+}
+
+/// An instrument's settings, as several tables of one row each.
+pub(super) fn symbol_tables(settings: &SymbolSettings) -> Vec<String> {
+    let mut lines = table_of("id phase reference name", [settings]);
+
+    let definition = &settings.definition;
+    let quantity = |qty: Option<u64>| cell(qty.map(|qty| in_units(qty, definition.qty_scale)));
+    let row = vec![
+        cell(definition.tick.as_ref()),
+        cell(definition.price_min.as_ref()),
+        cell(definition.price_max.as_ref()),
+        quantity(definition.lot),
+        quantity(definition.qty_max),
+        cell(definition.qty_scale),
+        cell(definition.stp.as_ref()),
+        cell(definition.protection.as_ref()),
     ];
-    let lines = |(part, fields): (&Value, &str)| {
-        table(&fields.to_uppercase(), std::iter::once(cells(part, fields)))
-    };
-    Ok(parts.into_iter().chain(product).chain(funding).flat_map(lines).collect())
+    let head = "TICK PRICE_MIN PRICE_MAX LOT QTY_MAX QTY_SCALE STP PROTECTION";
+    lines.extend(table(head, std::iter::once(row)));
+
+    lines.extend(table_of(&band_keys(), [&settings.bands]));
+    if let Some(product) = &settings.product {
+        lines.extend(table_of(&section_keys(Section::Contract), [product]));
+        if product.base.is_some() {
+            lines.extend(table_of(&section_keys(Section::Funding), [product]));
+        }
+    }
+    lines
+}
+
+/// The keys of the bands. The four oldest come first, where scripts expect their columns.
+fn band_keys() -> String {
+    let mut keys = vec!["low", "high", "dynamic", "action"];
+    for field in Bands::fields() {
+        if !keys.contains(&field.key) {
+            keys.push(field.key);
+        }
+    }
+    keys.join(" ")
+}
+
+fn section_keys(section: Section) -> String {
+    let fields = Instrument::fields();
+    let shown = fields.iter().filter(|field| field.syntax.section == Some(section));
+    shown.map(|field| field.key).collect::<Vec<_>>().join(" ")
 }
 
 pub(super) fn check(answer: &Value) -> Lines {
@@ -82,7 +117,7 @@ pub(super) fn configuration(answer: &Value) -> Lines {
 }
 
 pub(super) fn sessions(answer: &Value) -> Lines {
-    let rows = Vec::<Session>::deserialize(&answer["sessions"])?.into_iter().map(|session| {
+    let rows = parse::<Sessions>(answer)?.sessions.into_iter().map(|session| {
         vec![
             session.slot.to_string(),
             session.id.clone(),
@@ -97,78 +132,120 @@ pub(super) fn sessions(answer: &Value) -> Lines {
 }
 
 pub(super) fn book(answer: &Value) -> Lines {
-    let level = |side: &str, at: usize| in_units(&answer[side][at], "qty", &answer["qty_scale"]);
-    let levels = (0..).map(|at| (level("bids", at), level("asks", at)));
-    let levels = levels.take_while(|(bid, ask)| !bid.is_null() || !ask.is_null());
-    let rows =
-        levels.map(|(bid, ask)| [cells(&bid, "qty price"), cells(&ask, "price qty")].concat());
+    let book: Book = parse(answer)?;
+    let price = |level: Option<&Level>| cell(level.map(|it| &it.price));
+    let qty = |level: Option<&Level>| cell(level.map(|it| in_units(it.qty, book.qty_scale)));
+    let rows = (0..book.bids.len().max(book.asks.len())).map(|depth| {
+        let bid = book.bids.get(depth);
+        let ask = book.asks.get(depth);
+        vec![qty(bid), price(bid), price(ask), qty(ask)]
+    });
     let mut lines = table("QTY BID ASK QTY", rows);
-    let name = answer["name"].as_str().map(|name| format!(" Instrument: {}.", printable(name)));
-    lines.push(format!("As of record {}.{}", answer["index"], name.unwrap_or_default()));
+    let name = book.name.map(|name| format!(" Instrument: {}.", printable(&name)));
+    lines.push(format!("As of record {}.{}", book.index, name.unwrap_or_default()));
     Ok(lines)
 }
 
 pub(super) fn order(answer: &Value) -> Lines {
-    let fields = "cl_ord_id order_id symbol side status price qty cum_qty leaves_qty index name";
-    if answer["leaves_qty"] == 0 {
+    let order: Order = parse(answer)?;
+    if order.leaves_qty == 0 {
         eprintln!("An ended order counts smallest units. `gavel data trace` shows its own units.");
     }
-    let mut order = in_units(answer, "qty cum_qty leaves_qty", &answer["qty_scale"]);
-    if answer["fix_cl_ord_id"].is_string() {
-        order["cl_ord_id"] = answer["fix_cl_ord_id"].clone();
-    }
-    Ok(table(&fields.to_uppercase(), std::iter::once(cells(&order, fields))))
+    let row = vec![
+        order.fix_cl_ord_id.unwrap_or_else(|| order.cl_ord_id.to_string()),
+        order.order_id.to_string(),
+        order.symbol.to_string(),
+        order.side,
+        order.status,
+        cell(order.price),
+        in_units(order.qty, order.qty_scale),
+        in_units(order.cum_qty, order.qty_scale),
+        in_units(order.leaves_qty, order.qty_scale),
+        order.index.to_string(),
+        cell(order.name),
+    ];
+    let head = "CL_ORD_ID ORDER_ID SYMBOL SIDE STATUS PRICE QTY CUM_QTY LEAVES_QTY INDEX NAME";
+    Ok(table(head, std::iter::once(row)))
 }
 
 pub(super) fn symbols(answer: &Value) -> Lines {
-    let rows = answer["symbols"].as_array().into_iter().flatten().map(|symbol| {
-        let mut rules = cells(&symbol["definition"], "tick qty_scale");
-        if let Some(table) = symbol["ticks"].as_str() {
-            rules[0] = table.into();
-        }
-        [
-            cells(symbol, "id name phase orders levels"),
-            rules,
-            cells(symbol, "lot_size calendar state killed"),
+    // A text that an older node does not send is read as empty.
+    let if_sent = |text: String| cell(Some(text).filter(|text| !text.is_empty()));
+    let rows = parse::<Symbols>(answer)?.symbols.into_iter().map(|symbol| {
+        vec![
+            symbol.id.to_string(),
+            cell(symbol.name),
+            symbol.phase,
+            symbol.orders.to_string(),
+            symbol.levels.to_string(),
+            cell(symbol.ticks.or(symbol.definition.tick)),
+            cell(symbol.definition.qty_scale),
+            if_sent(symbol.lot_size),
+            cell(symbol.calendar),
+            if_sent(symbol.state),
+            symbol.killed.to_string(),
         ]
-        .concat()
     });
     Ok(table("ID NAME PHASE ORDERS LEVELS TICK SCALE LOT CALENDAR STATE KILLED", rows))
 }
 
-pub(super) fn limits(answer: &Value) -> Lines {
-    let fields =
+/// The limits of an account, a session or a firm, as `gavel venue limits --json` prints them.
+#[derive(Deserialize)]
+struct PartyLimits {
+    #[serde(alias = "member")]
+    name: String,
+    limits: Limits,
+    #[serde(default)]
+    scoped_limits: Vec<ScopedLimit>,
+}
+
+/// The node's list of limits, to which `gavel venue limits` has added those of the firms.
+#[derive(Deserialize)]
+struct AllPartyLimits {
+    members: Vec<PartyLimits>,
+    firms: Vec<PartyLimits>,
+}
+
+pub(super) fn all_limits(answer: &Value) -> Lines {
+    let AllPartyLimits { members: mut parties, firms } = parse(answer)?;
+    for firm in firms {
+        parties.push(PartyLimits { name: format!("firm {}", firm.name), ..firm });
+    }
+    Ok(limit_tables(&parties))
+}
+
+pub(super) fn party_limits(answer: &Value) -> Lines {
+    Ok(limit_tables(&[parse(answer)?]))
+}
+
+fn limit_tables(parties: &[PartyLimits]) -> Vec<String> {
+    let keys =
         "qty_max notional_max position_max collar orders_max rate_per_s rate_burst duplicate_ms";
-    let list = |field: &str| answer[field].as_array().into_iter().flatten();
-    let members = list("members").map(|it| (cells(it, "member"), it));
-    let firms = list("firms").map(|it| (vec![format!("firm {}", cells(it, "name")[0])], it));
-    let holders: Vec<_> = members.chain(firms).collect();
-    let rows = holders.iter().map(|(name, member)| {
-        let row = [name.clone(), cells(&member["limits"], fields)].concat();
-        row.into_iter().map(|cell| if cell == "0" { "-".into() } else { cell }).collect()
+    let rows = parties.iter().map(|party| {
+        let row = std::iter::once(party.name.clone()).chain(cells(&party.limits, keys));
+        row.map(|cell| if cell == "0" { "-".into() } else { cell }).collect()
     });
-    let mut lines = table(&format!("MEMBER {}", fields.to_uppercase()), rows);
-    let has_quantity = |it: &Value| {
-        ["qty_max", "position_max"].iter().any(|field| it["limits"][field].as_u64() > Some(0))
-    };
-    if list("members").chain(list("firms")).any(has_quantity) {
+    let mut lines = table(&format!("MEMBER {}", keys.to_uppercase()), rows);
+    if parties.iter().any(|party| party.limits.qty_max > 0 || party.limits.position_max > 0) {
         lines.push("QTY_MAX and POSITION_MAX count each instrument's smallest units.".into());
     }
-    let (fields, mut scoped) =
-        (format!("instrument currency {}", super::scoped::FIELDS), Vec::new());
-    for (name, holder) in &holders {
-        let own = holder["scoped_limits"].as_array().into_iter().flatten();
-        scoped.extend(own.map(|it| [name.clone(), cells(it, &fields)].concat()));
+
+    let keys = format!("instrument currency {}", super::scoped::FIELDS);
+    let mut scoped = Vec::new();
+    for party in parties {
+        for limit in &party.scoped_limits {
+            scoped.push([vec![party.name.clone()], cells(limit, &keys)].concat());
+        }
     }
     if !scoped.is_empty() {
         lines.push("\nScoped limits, in each instrument's own units:".into());
-        lines.extend(table(&format!("MEMBER {}", fields.to_uppercase()), scoped.into_iter()));
+        lines.extend(table(&format!("MEMBER {}", keys.to_uppercase()), scoped.into_iter()));
     }
-    Ok(lines)
+    lines
 }
 
 pub(super) fn kill_switches(answer: &Value) -> Lines {
-    let active = Vec::<Scope>::deserialize(&answer["kill_switches"])?;
+    let active = parse::<KillSwitches>(answer)?.kill_switches;
     if active.is_empty() {
         return Ok(vec!["No kill switch is active.".into()]);
     }
@@ -200,25 +277,30 @@ pub(super) fn audit(answer: &Value) -> Lines {
     Ok(lines)
 }
 
-/// A copy of `object` with these quantities in the instrument's own units. They stay whole numbers
-/// if the node has sent no scale.
-fn in_units(object: &Value, fields: &str, scale: &Value) -> Value {
-    let (mut shown, scale) = (object.clone(), u8::deserialize(scale).unwrap_or(0));
-    for field in fields.split(' ') {
-        if let Some(qty) = object[field].as_u64() {
-            shown[field] = gavel_venue::quantity(qty, scale).into();
-        }
-    }
-    shown
+/// A quantity in the instrument's own units. It stays a whole number if the node has sent no scale.
+fn in_units(qty: u64, scale: Option<u8>) -> String {
+    gavel_venue::quantity(qty, scale.unwrap_or(0))
 }
 
-pub(super) fn cells(object: &Value, fields: &str) -> Vec<String> {
-    let cell = |field| match &object[field] {
+/// A value as text, or `-` if there is none.
+fn cell(value: Option<impl ToString>) -> String {
+    value.map_or_else(|| "-".into(), |value| value.to_string())
+}
+
+/// A document's values under `keys`, which are separated by spaces.
+pub(super) fn cells(document: &impl Serialize, keys: &str) -> Vec<String> {
+    let object = json!(document);
+    let cell = |key| match &object[key] {
         Value::Null => "-".into(),
         Value::String(text) => text.clone(),
         other => other.to_string(),
     };
-    fields.split(' ').map(cell).collect()
+    keys.split(' ').map(cell).collect()
+}
+
+/// A table with a column for each of `keys`, and a row for each document.
+pub(super) fn table_of(keys: &str, documents: impl IntoIterator<Item: Serialize>) -> Vec<String> {
+    table(&keys.to_uppercase(), documents.into_iter().map(|document| cells(&document, keys)))
 }
 
 /// Aligned columns under the words of `head`.
@@ -234,4 +316,47 @@ pub(super) fn table(head: &str, rows: impl Iterator<Item = Vec<String>>) -> Vec<
     all.iter()
         .map(|row| row.iter().zip(&widths).map(pad).collect::<String>().trim_end().into())
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The lines with one space between columns.
+    fn unaligned(lines: Lines) -> Vec<String> {
+        let unalign = |line: &String| line.split_whitespace().collect::<Vec<_>>().join(" ");
+        lines.unwrap().iter().map(unalign).collect()
+    }
+
+    #[test]
+    fn what_an_older_node_does_not_send_is_a_dash() {
+        let old = json!({ "id": 1, "phase": "halt", "orders": 2, "levels": 3, "killed": false });
+        let lines = unaligned(symbols(&json!({ "symbols": [old] })));
+        assert_eq!(lines[1], "1 - halt 2 3 - - - - - false");
+    }
+
+    #[test]
+    fn an_instrument_of_a_newer_node_is_shown_in_the_released_columns() {
+        let lines = unaligned(symbol(&json!({
+            "id": 1,
+            "phase": "halt",
+            "definition": { "lot": 5, "qty_scale": 1, "unknown": 1 },
+            "bands": { "static": "2%", "action": "halt", "unknown": 1 },
+            "product": { "base": "BTC", "unknown": 1 },
+        })));
+        assert_eq!(lines[3], "- - - 0.5 - 1 - -");
+        assert!(lines[4].starts_with("LOW HIGH DYNAMIC ACTION STATIC EXTENSION CALL_SECONDS"));
+        assert!(lines[5].starts_with("- - - halt 2% - -"));
+        assert!(lines[6].starts_with("TICKS QTY_MIN VALUE_MIN MULTIPLIER CURRENCY EXPIRES"));
+        assert!(lines[8].starts_with("BASE QUOTE MAKER_FEE TAKER_FEE AUCTION_FEE"));
+    }
+
+    #[test]
+    fn the_limits_of_accounts_and_firms_share_a_table() {
+        let lines = unaligned(all_limits(&json!({
+            "members": [{ "member": "7", "version": "a", "limits": { "orders_max": 3 } }],
+            "firms": [{ "name": "acme", "limits": { "collar": "2" } }],
+        })));
+        assert_eq!(lines[1..], ["7 - - - - 3 - - -", "firm acme - - - 2 - - - -"]);
+    }
 }

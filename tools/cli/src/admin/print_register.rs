@@ -1,7 +1,8 @@
 //! The API's answers about calendars, firms, keys and the log's audit trail, as lines of text.
 
-use super::print::{Lines, cells, symbol, table};
-use gavel_api::model::{Calendars, Firms, VenueAudit, VenueFile};
+use super::answer::parse;
+use super::print::{Lines, symbol_tables, table, table_of};
+use gavel_api::model::{Calendars, Firms, Keys, VenueAudit, VenueFile};
 use gavel_text::printable;
 use serde::Deserialize;
 use serde_json::Value;
@@ -32,7 +33,8 @@ pub(super) fn calendars(answer: &Value) -> Lines {
 }
 
 pub(super) fn firms(answer: &Value) -> Lines {
-    let rows = Firms::deserialize(answer)?.firms.into_iter().map(|one| {
+    let Firms { firms } = parse(answer)?;
+    let rows = firms.iter().cloned().map(|one| {
         let all = one.firm.accounts.unwrap_or_default();
         let mut accounts: Vec<_> = all.iter().take(SHOWN_MAX).map(u32::to_string).collect();
         accounts.extend((all.len() > SHOWN_MAX).then(|| format!("...({})", all.len())));
@@ -54,22 +56,20 @@ pub(super) fn firms(answer: &Value) -> Lines {
         ]
     });
     let mut lines = table("NAME STATE KEYS STP DEFAULT ACCOUNTS", rows);
-    let fields = "name maker_fee taker_fee auction_fee";
-    let all = answer["firms"].as_array().into_iter().flatten().map(|it| &it["firm"]);
-    let mut rates = all.filter(|it| it["maker_fee"].is_string()).peekable();
+    let mut rates = firms.iter().map(|it| &it.firm).filter(|it| it.maker_fee.is_some()).peekable();
     if rates.peek().is_some() {
         lines.push("\nFirms with rates of their own:".into());
-        lines.extend(table(&fields.to_uppercase(), rates.map(|it| cells(it, fields))));
+        lines.extend(table_of("name maker_fee taker_fee auction_fee", rates));
     }
     Ok(lines)
 }
 
 pub(super) fn keys(answer: &Value) -> Lines {
-    let fields = "id name firm role revoked public_key";
-    let rows = answer["keys"].as_array().into_iter().flatten().map(|key| cells(key, fields));
-    let mut lines = table(&fields.to_uppercase(), rows);
-    let is_off = answer["requires_keys"] == false;
-    lines.extend(is_off.then(|| "Authentication is off: clients need no key.".into()));
+    let Keys { requires_keys, keys } = parse(answer)?;
+    let mut lines = table_of("id name firm role revoked public_key", keys);
+    if !requires_keys {
+        lines.push("Authentication is off: clients need no key.".into());
+    }
     Ok(lines)
 }
 
@@ -103,8 +103,8 @@ pub(super) fn audit(answer: &Value) -> Lines {
 /// of phase or bands is logged as the instrument's settings in JSON, which become tables.
 pub(crate) fn parts(summary: &str, changes: &[String]) -> Vec<String> {
     let lines = changes.iter().filter(|change| !summary.contains(*change)).flat_map(|change| {
-        let settings = change.parse::<Value>().ok().filter(|it| it["definition"].is_object());
-        settings.and_then(|it| symbol(&it).ok()).unwrap_or_else(|| vec![printable(change)])
+        let settings = change.parse::<Value>().ok().and_then(|json| parse(&json).ok());
+        settings.as_ref().map_or_else(|| vec![printable(change)], symbol_tables)
     });
     lines.map(|line| format!("  {line}")).collect()
 }

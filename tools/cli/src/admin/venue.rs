@@ -177,11 +177,13 @@ fn party_limits(
     // A change may start from a stale read: the primary refuses it if the limits have changed.
     let mut current = node.read(&format!("{path}?stale={}", stale || !named.is_empty()))?;
     if named.is_empty() {
-        return Ok((current, |member| print::limits(&json!({ "members": [member] }))));
+        return Ok((current, print::party_limits));
     }
+    // The limits stay JSON, so that one that only a newer node knows is sent back unchanged.
     for (name, value) in named {
         current["limits"][name] = value;
     }
-    let (request, version) = (format!("PUT /admin/{path}"), current["version"].as_str());
+    let request = format!("PUT /admin/{path}");
+    let version = current["version"].as_str();
     Ok((node.change(&request, &current["limits"], change, version)?, print::applied))
 }
