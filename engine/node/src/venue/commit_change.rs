@@ -83,11 +83,15 @@ impl ReferenceDataHandle {
         Ok(self.finish_within(FINISH_ALONE, receipt))
     }
 
-    /// Logs one of the many pre-cancels before a change. It asks the executor for the receipt, and
-    /// does not wait for its next figures. Other changes get their turn during the commit.
+    /// Logs one of the many pre-cancels before a change. Other changes may be logged while it
+    /// commits.
+    ///
+    /// Unlike [`Self::log`], it queries the executor for the receipt: the executor publishes its
+    /// figures only every 20 ms, and each pre-cancel would wait that long.
     pub(crate) fn pre_cancel(&self, draft: &Draft, note: &Note) -> Result<ChangeReceipt, Problem> {
         self.require_reference_data()?;
-        let (mut ring, request_id) = (lock(&self.commands), self.clock.now().utc.0);
+        let mut ring = lock(&self.commands);
+        let request_id = self.clock.now().utc.0;
         push(&mut ring, draft.commands_by(author(note), request_id, None, &encode(note)))?;
         let receipt = wait_closely(CHANGE_TIMEOUT, || {
             let last = self.query(Query::Change, Consistency::Stale).ok()?.change;
@@ -102,7 +106,8 @@ impl ReferenceDataHandle {
     /// machine's result), which `receipt_in` finds in the figures that the executor publishes.
     ///
     /// The node's status and its copy of the reference data follow those same figures, so neither
-    /// misses a change that has been answered.
+    /// misses a change that has been answered. A query would not do: the executor answers none
+    /// while a full ring pauses it within a record, and a kill switch must be confirmed under load.
     pub(crate) fn log<R>(
         &self,
         ring: &mut Writer<Command>,
