@@ -14,9 +14,10 @@ use gavel_types::{Account, Feature, Price, SetPosition, Split};
 
 impl Planner<'_> {
     pub(super) fn split(&mut self, word: &str, asked: &model::Split) -> Result<(), Problem> {
-        let (was, &model::Split { new, old, cancel_orders }) = (defined(self.before, word)?, asked);
-        let (symbol, place) =
-            (was.definition.symbol, EntryLocation::new("instrument", 0, Some(word)));
+        let model::Split { new, old, cancel_orders } = *asked;
+        let was = defined(self.before, word)?;
+        let symbol = was.definition.symbol;
+        let place = EntryLocation::new("instrument", 0, Some(word));
         self.require(Feature::Adjustments, "split").map_err(|invalid| place.refuse(invalid))?;
         if was.product.contract.funding.is_funded() {
             let what = "would leave the balances of a funded instrument in the old units";
@@ -47,21 +48,28 @@ impl Planner<'_> {
         self.after.take_symbol(symbol, then);
         let fields = differences(Some(&show::instrument(was)), &show::instrument(&then));
         let label = self.before.label(symbol);
-        self.plan.changes.extend([
-format!("Instrument {label} splits {new}:{old}. Its resting orders ({orders}) are cancelled."),
-format!("Its last price times {old}/{new}, made legal, becomes its reference price."),
-match fields.as_str() {
-"" => "Its bands and distances stay.".into(),
-_ => format!("Its bands and distances change: {fields}."),
-},
-format!("Its counted positions and its own limits on quantity are taken times {new}/{old}."),
-"Its tick, lot and bounds stay, and so do limits that hold in all instruments.".into(),
-]);
+        self.say(format!(
+            "Instrument {label} splits {new}:{old}. Its resting orders ({orders}) are cancelled."
+        ));
+        self.say(format!(
+            "Its last price times {old}/{new}, made legal, becomes its reference price."
+        ));
+        self.say(match fields.as_str() {
+            "" => "Its bands and distances stay.".into(),
+            _ => format!("Its bands and distances change: {fields}."),
+        });
+        self.say(format!(
+            "Its counted positions and its own limits on quantity are taken times {new}/{old}."
+        ));
+        self.say(
+            "Its tick, lot and bounds stay, and so do limits that hold in all instruments.".into(),
+        );
         Ok(())
     }
 
     pub(super) fn position(&mut self, word: &str, asked: &PositionChange) -> Result<(), Problem> {
-        let (venue, place) = (self.before, EntryLocation::new("instrument", 0, Some(word)));
+        let venue = self.before;
+        let place = EntryLocation::new("instrument", 0, Some(word));
         let symbol = defined(venue, word)?.definition.symbol;
         self.require(Feature::Adjustments, "position").map_err(|invalid| place.refuse(invalid))?;
         let holder = match (asked.account, &asked.firm) {
@@ -83,7 +91,8 @@ format!("Its counted positions and its own limits on quantity are taken times {n
             i64::try_from(size).map_err(|_| place.invalid("net", "is too large", "Lower it"))?;
         let net = if text.starts_with('-') { -size } else { size };
         self.plan.draft.position(&SetPosition { holder, net, symbol, reserved: 0 });
-        let (whose, label) = (venue.holder_words(holder), venue.label(symbol));
+        let whose = venue.holder_words(holder);
+        let label = venue.label(symbol);
         let net = Amount::new(net, scale);
         self.say(format!(
             "The counted position of {whose} in {label} is {net}. Resting orders stay."
@@ -95,7 +104,8 @@ format!("Its counted positions and its own limits on quantity are taken times {n
 /// The settings with their bands and distances in the new units, rounded outwards to the tick.
 /// `None` if one of them is too large then.
 fn converted(was: &SymbolSettings, Split { new, old, .. }: Split) -> Option<SymbolSettings> {
-    let (mut then, tick) = (*was, i128::from(was.definition.tick.0));
+    let mut then = *was;
+    let tick = i128::from(was.definition.tick.0);
     let down = |it: i64| {
         let ticks = (i128::from(it) * i128::from(old)).div_euclid(i128::from(new) * tick);
         i64::try_from(ticks * tick).ok().filter(|it| it.saturating_abs() < Price::NULL.0)

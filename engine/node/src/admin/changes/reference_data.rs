@@ -33,7 +33,7 @@ struct Planned<'a> {
     plan: Plan,
     after: VenueState,
     /// For a stop planned without the shadow: the lock that makes such stops commit one at a time.
-    transition: Option<MutexGuard<'a, ()>>,
+    emergency_lock: Option<MutexGuard<'a, ()>>,
 }
 
 impl Service {
@@ -47,15 +47,20 @@ impl Service {
         if self.reference_handle.in_force().settings.is_none() && !self.goes_ahead(change) {
             self.reference_handle.keep(None)?;
         }
-        let (mut attempts, mut planning, mut cleared) = (1.., None, Some(0));
+        let mut attempts = 0;
+        let mut planning_lock = None;
+        // The orders that were cancelled ahead of the change; `None` once their number is unknown.
+        let mut cancelled_ahead = Some(0);
         loop {
-            let attempt = attempts.next();
-            let Planned { venue, plan, mut after, transition } = if self.goes_ahead(change) {
-                self.plan_unread(change)?
+            attempts += 1;
+            let Planned { venue, plan, mut after, emergency_lock } = if self.goes_ahead(change) {
+                self.plan_without_shadow(change)?
             } else {
-                planning.get_or_insert_with(|| lock(&self.reference_handle.planning));
+                planning_lock.get_or_insert_with(|| lock(&self.reference_handle.planning));
                 self.plan_change(change)?
             };
+            let used_shadow = emergency_lock.is_none();
+
             if plan.touches_risk {
                 caller.require(Role::Risk)?;
             }
@@ -65,55 +70,64 @@ impl Service {
             if !change.is_quick_emergency() {
                 lock(&self.stops).check(&plan.draft, &after, caller.received())?;
             }
-            let (mut summary, is_read) = (summary(&plan, change, &venue), transition.is_none());
-            if let Some(count @ 1..) = cleared {
+
+            let mut summary = summary(&plan, change, &venue);
+            if let Some(count @ 1..) = cancelled_ahead {
                 summary += &format!(" Orders that were cancelled ahead of it: {count}.");
             }
             let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
             if !applied.changed || dry_run {
-                drop(transition);
-                if is_read {
+                drop(emergency_lock);
+                if used_shadow {
                     self.check_plan(&plan, &venue)?;
                 } else if let VenueChange::Instrument(word, _) = change {
                     applied.summary += &self.resting_in(venue.symbol(word)?)?;
                 }
                 return Ok(Applied { changes: Some(plan.changes), ..applied });
             }
+
             if !plan.cancel_first.steps().is_empty() || !plan.pre_cancels.is_empty() {
                 // Release the planning lock during the mass cancels, so that no stop waits for
                 // them. If a stop comes meanwhile, this change is planned again.
-                planning = None;
-                let more = self.clear_first(&plan, &venue, caller)?;
-                cleared = cleared.zip(more).map(|(earlier, more)| earlier + more);
+                planning_lock = None;
+                let more = self.cancel_ahead(&plan, &venue, caller)?;
+                cancelled_ahead = cancelled_ahead.zip(more).map(|(earlier, more)| earlier + more);
             }
             let note = Note { changes: plan.changes.clone(), ..caller.note(summary) };
             self.reference_handle.count_first(&plan.draft, venue.orders(), &note)?;
             let receipt = self.reference_handle.commit(&plan.draft, Some(venue.revision), &note)?;
             match receipt.outcome {
-                Err(ChangeRefusal::Outdated) if attempt < Some(ATTEMPTS_MAX) => continue,
+                Err(ChangeRefusal::Outdated) if attempts < ATTEMPTS_MAX => continue,
                 Err(why) => return Err(refusal(why, &venue)),
                 Ok(()) => {}
             }
-            (after.revision, after.revised_at) = (receipt.revision, receipt.stamp.time);
+
+            after.revision = receipt.revision;
+            after.revised_at = receipt.stamp.time;
             self.reference_handle.take_in_force(Arc::new(after));
-            drop((transition, planning));
+            // No lock is held while the book finishes the change, or a stop could be kept waiting.
+            drop(emergency_lock);
+            drop(planning_lock);
+            let cancelled = self.reference_handle.finish(receipt);
+
             applied.index = Some(receipt.stamp.index.0);
-            applied.cancelled =
-                self.reference_handle.finish(receipt).zip(cleared).map(|(own, more)| own + more);
-            applied.summary.extend(applied.cancelled.is_none().then_some(UNFINISHED));
-            self.follow(change, is_read);
+            applied.cancelled = cancelled.zip(cancelled_ahead).map(|(own, ahead)| own + ahead);
+            if applied.cancelled.is_none() {
+                applied.summary += UNFINISHED;
+            }
+            self.follow(change, used_shadow);
             self.disconnect_fix(&plan.withdrawn_fix)?;
             return Ok(Applied { changes: Some(plan.changes), ..applied });
         }
     }
 
     /// Waits until this node's copy of the names and keys includes a committed change. After a
-    /// timeout it is updated in the background. `is_read`: the change was planned with the shadow.
-    fn follow(&self, change: &VenueChange, is_read: bool) {
-        if is_read {
+    /// timeout it is updated in the background.
+    fn follow(&self, change: &VenueChange, used_shadow: bool) {
+        if used_shadow {
             let _ = self.reference_handle.read_in_force(Consistency::Stale);
         }
-        if is_read || matches!(change, VenueChange::Revoke(_)) {
+        if used_shadow || matches!(change, VenueChange::Revoke(_)) {
             let _ = self.reference_handle.keep(None);
         }
     }
@@ -138,14 +152,14 @@ impl Service {
         if plan.has_side_effects() {
             plan = self.reference_handle.ask(|machine| plan.weigh(machine.machine()))??;
         }
-        Ok(Planned { venue, plan, after, transition: None })
+        Ok(Planned { venue, plan, after, emergency_lock: None })
     }
 
     /// Plans a quick stop without the shadow. The reference data, the matching rules and what the
     /// stop overwrites are read from the executor, because another primary may have changed them.
-    fn plan_unread(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
+    fn plan_without_shadow(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
         self.reference_handle.catch_up(Consistency::Linearizable)?;
-        let transition = Some(lock(&self.stopping));
+        let emergency_lock = Some(lock(&self.stopping));
         let mut venue = VenueState::clone(&self.reference_handle.in_force());
         venue.take_entries(&self.executors_reference_data()?);
         venue.has_reference_data = self.reference_handle.has_reference_data();
@@ -163,7 +177,7 @@ impl Service {
             venue.take_controls(firm, ask(Query::Firm(firm))?.firm.unwrap_or_default());
         }
         let (plan, after) = gavel_venue::plan_emergency(&venue, change, self.context())?;
-        Ok(Planned { venue: Arc::new(venue), plan, after, transition })
+        Ok(Planned { venue: Arc::new(venue), plan, after, emergency_lock })
     }
 
     /// Copies the reference data's entries from the executor. The caller must hold `self.stopping`.
@@ -188,7 +202,7 @@ impl Service {
 
     /// Before a change is logged, cancels the orders that its new instrument definitions would not
     /// allow. Returns how many were cancelled; `None` if the cancels may be unfinished.
-    fn clear_first(
+    fn cancel_ahead(
         &self,
         plan: &Plan,
         venue: &VenueState,
@@ -198,18 +212,18 @@ impl Service {
         let note = caller.note("The orders that new definitions do not fit are cancelled.");
         // Omit the request's Idempotency-Key, or a retry would take the whole change as done.
         let note = Note { idempotency: None, ..note };
-        let mut sifted = 0;
+        let mut cancelled = 0;
         for draft in &plan.pre_cancels {
             let receipt = self.reference_handle.pre_cancel(draft, &note)?;
             receipt.outcome.map_err(|why| refusal(why, venue))?;
-            sifted += u64::from(receipt.cancelled);
+            cancelled += u64::from(receipt.cancelled);
         }
         if plan.cancel_first.steps().is_empty() {
-            return Ok(Some(sifted));
+            return Ok(Some(cancelled));
         }
         let receipt = self.reference_handle.commit(&plan.cancel_first, None, &note)?;
         receipt.outcome.map_err(|why| refusal(why, venue))?;
-        Ok(self.reference_handle.finish(receipt).map(|more| sifted + more))
+        Ok(self.reference_handle.finish(receipt).map(|more| cancelled + more))
     }
 }
 

@@ -39,6 +39,21 @@ pub(super) const PAGE_CHUNKS_MAX: usize = 512;
 const PAGE_TIME_MAX: Duration = Duration::from_secs(1);
 const PAGE_BYTES_MAX: usize = 16 << 20;
 
+/// What an export takes from the shadow, all as of one record.
+struct ExportSource {
+    selection: Selection,
+    /// The selected symbol by its id, so that later pages select it even if it is renamed.
+    symbol: Option<String>,
+    /// The selected firm, likewise.
+    firm: Option<String>,
+    /// See [`first_needed_day`].
+    whole_from_day: Option<TradingDay>,
+    stored: Option<StoredTrades>,
+    rollbacks: Vec<Rollback>,
+    /// The node lacks history that another member may still supply.
+    is_fetching: bool,
+}
+
 impl Service {
     /// A reader of the files that `stored` indexes.
     pub(in crate::admin) fn trade_store(
@@ -81,6 +96,7 @@ impl Service {
             let detail = "This node is a witness, which keeps no trades. Ask another node.";
             return Err(Problem::conflict("trades_missing", detail));
         }
+        // On a later page of sums, `after` is no cursor: it says where the earlier pages began.
         let mut query = query.clone();
         let earlier = if query.from.is_some() { query.after.take() } else { None };
         let query = &query;
@@ -89,47 +105,54 @@ impl Service {
         if export == Export::Postings {
             return self.export_postings(query, at);
         }
-        let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
-        let (selection, today, stored, rollbacks, is_fetching) =
-            self.reference_handle.ask_stores(CHANGE_TIMEOUT, move |state| {
-                let selection = select(state.machine(), &names, &asked, at);
-                let today = selection
-                    .as_ref()
-                    .ok()
-                    .and_then(|it| first_needed_day(state.machine(), it, &asked, at));
-                let selection = selection.map(|it| (id_words(state.machine(), &names, &it), it));
-                let rollbacks = state.machine().rollbacks().to_vec();
-                (selection, today, state.trades().cloned(), rollbacks, state.lacks_history())
-            })?;
-        let (([symbol, firm], mut selection), mut store) = (selection?, self.trade_store(stored)?);
+
+        let ExportSource {
+            mut selection,
+            symbol,
+            firm,
+            whole_from_day,
+            stored,
+            rollbacks,
+            is_fetching,
+        } = self.export_source(query.clone(), at)?;
+        let mut store = self.trade_store(stored)?;
         let end = NamedCursor::new(Cursor::end_of(selection.until), &rollbacks);
         if query.from.is_some() {
             selection.after = start_of_sums(earlier.as_deref(), end.history)?;
         }
-        let ((text, scanned, from), unidentified) = match export {
-            Export::Trades => {
-                let mut search = Search::new(self, end.history, is_fetching && !query.is_partial);
-                (trades(&selection, (&mut store, &mut search), query, &rollbacks)?, search.finish())
-            }
-            _ => (sums(export, &selection, &mut store, query)?, 0),
+        let mut unidentified = 0;
+        let ScannedPage { text, scanned, next_key } = if export == Export::Trades {
+            let mut search = Search::new(self, end.history, is_fetching && !query.is_partial);
+            let page = trades(&selection, &mut store, &mut search, query, &rollbacks)?;
+            unidentified = search.finish();
+            page
+        } else {
+            sums(export, &selection, &mut store, query)?
         };
         self.report_damage(&scanned.missing);
+
         // A request for all kept trades is not incomplete merely because the oldest were dropped.
         // It is if a member may still supply them, or if some of today's are among them.
-        let kept_from = today.map(|day| store.stored.kept_from(day, is_fetching));
+        let kept_from = whole_from_day.map(|day| store.stored.kept_from(day, is_fetching));
         let is_expected = |it: &Missing| kept_from.is_some_and(|start| it.gap.to <= start);
         if !query.is_partial && !scanned.missing.iter().all(is_expected) {
             let remedy = "Ask another node, or accept that with partial=true (--partial).";
             return Err(lacks(&scanned.missing, remedy));
         }
+
         let cursor = NamedCursor::new(scanned.cursor, &rollbacks).to_string();
         let start = kept_from.unwrap_or(selection.after);
-        let next = (!scanned.is_finished || from.is_some()).then(|| TradeQuery {
+        let has_next_page = !scanned.is_finished || next_key.is_some();
+        let next = has_next_page.then(|| TradeQuery {
             day: query.day.clone().or_else(|| query.after.is_none().then(|| "current".into())),
-            after: if from.is_some() { basis(end.history, start) } else { Some(cursor.clone()) },
+            after: if next_key.is_some() {
+                basis(end.history, start)
+            } else {
+                Some(cursor.clone())
+            },
             symbol: symbol.clone(),
             firm: firm.clone(),
-            from,
+            from: next_key,
             until: Some(selection.until.0),
             at_ns: Some(at.0),
             has_bust_rows: Some(selection.has_bust_rows).filter(|_| export == Export::Trades),
@@ -141,6 +164,26 @@ impl Service {
         let namesakes =
             Namesakes::of(query, &selection).map(|it| it?.search(&mut store, chunks_max));
         Ok(ExportPage { text, cursor, next, missing, unidentified, symbol, firm, namesakes })
+    }
+
+    /// Has the shadow resolve the query's names and days, and copy the trade store's index.
+    fn export_source(&self, query: TradeQuery, at: Nanos) -> Result<ExportSource, Problem> {
+        let names = Arc::clone(&self.symbol_names);
+        self.reference_handle.ask_stores(CHANGE_TIMEOUT, move |state| {
+            let machine = state.machine();
+            let selection = select(machine, &names, &query, at)?;
+            let whole_from_day = first_needed_day(machine, &selection, &query, at);
+            let [symbol, firm] = id_words(machine, &names, &selection);
+            Ok(ExportSource {
+                selection,
+                symbol,
+                firm,
+                whole_from_day,
+                rollbacks: machine.rollbacks().to_vec(),
+                stored: state.trades().cloned(),
+                is_fetching: state.lacks_history(),
+            })
+        })?
     }
 }
 
@@ -170,18 +213,26 @@ fn start_of_sums(earlier: Option<&str>, history: Option<u64>) -> Result<Cursor, 
     Ok(start)
 }
 
-/// A page's text, how far the trade store was read, and the sort key of the next page's first row
-/// (only for positions and summaries).
-type Answer = (String, Scanned, Option<u128>);
+/// One page of an export, as it was read from the trade store.
+struct ScannedPage {
+    text: String,
+    /// How far the store was read.
+    scanned: Scanned,
+    /// For positions and summaries: the sort key of the next page's first row.
+    next_key: Option<u128>,
+}
 
 fn trades(
     selection: &Selection,
-    (store, search): (&mut Store, &mut Search<'_>),
+    store: &mut Store,
+    search: &mut Search<'_>,
     query: &TradeQuery,
     rollbacks: &[Rollback],
-) -> Result<Answer, Problem> {
-    let (mut rows, mut room) = (Rows::new(query.format, TRADE_COLUMNS), query.limit);
-    let (began, mut failure) = (Instant::now(), None);
+) -> Result<ScannedPage, Problem> {
+    let mut rows = Rows::new(query.format, TRADE_COLUMNS);
+    let mut room = query.limit;
+    let began = Instant::now();
+    let mut failure = None;
     let scanned = selection.scan_with_origin(store, PAGE_CHUNKS_MAX, |trade, is_busted, origin| {
         let Ok(sides) = search.sides(trade, origin).map_err(|why| failure = Some(why)) else {
             return Break(());
@@ -192,7 +243,7 @@ fn trades(
             && (began.elapsed() > PAGE_TIME_MAX || rows.text.len() > PAGE_BYTES_MAX);
         if room == 0 || is_long { Break(()) } else { Continue(()) }
     });
-    failure.map_or(Ok((rows.text, scanned, None)), Err)
+    failure.map_or(Ok(ScannedPage { text: rows.text, scanned, next_key: None }), Err)
 }
 
 fn sums(
@@ -200,23 +251,25 @@ fn sums(
     selection: &Selection,
     store: &mut Store,
     query: &TradeQuery,
-) -> Result<Answer, Problem> {
+) -> Result<ScannedPage, Problem> {
     let mut scan = |add: &mut dyn FnMut(&Trade) -> Option<()>| {
         selection.scan(store, usize::MAX, |trade, is_busted| {
             if is_busted || add(trade).is_some() { Continue(()) } else { Break(()) }
         })
     };
     let from = query.from.unwrap_or(0);
-    let (scanned, text, next) = if export == Export::Positions {
+    let (scanned, text, next_key) = if export == Export::Positions {
         let mut page = Page::<Position>::new(from, query.limit);
         let scanned = scan(&mut |trade| page.add(trade, selection.firm, query.is_by_firm));
         (scanned, page.text(query.format), page.next)
     } else {
         let mut page = Page::<Summary>::new(from, query.limit);
-        (scan(&mut |trade| page.add(trade)), Some(page.text(query.format)), page.next)
+        let scanned = scan(&mut |trade| page.add(trade));
+        (scanned, Some(page.text(query.format)), page.next)
     };
     let too_large =
         "A sum has more digits than 128 bits hold. Add up `gavel venue trades` instead.";
     let text = text.filter(|_| scanned.is_finished);
-    Ok((text.ok_or_else(|| Problem::conflict("sum_too_large", too_large))?, scanned, next))
+    let text = text.ok_or_else(|| Problem::conflict("sum_too_large", too_large))?;
+    Ok(ScannedPage { text, scanned, next_key })
 }
