@@ -6,7 +6,8 @@
 //!
 //! There are two implementations of the same rules: the fast [`Book`] and the naive
 //! [`reference::ReferenceBook`]. Equal records give byte-identical reports and equal digests. The
-//! tests run one suite against both, and compare them on random commands (examples/argue).
+//! tests run one suite against both, and compare them on random commands
+//! (examples/differential).
 //!
 //! Invariants: apart from all-or-none orders, no book is crossed between records in continuous
 //! trading; a rejected command changes only what its rule says; [`Book`] allocates only when it is

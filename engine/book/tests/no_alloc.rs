@@ -3,14 +3,14 @@
 //! This test has its own binary because it replaces the global allocator. Allocations are counted
 //! per thread and only around the book's calls, so the generator and the harness may allocate.
 
-#[path = "../examples/argue/flow.rs"]
+#[path = "../examples/differential/admin_commands.rs"]
+mod admin_commands;
+#[path = "../examples/differential/flow.rs"]
 mod flow;
-#[path = "../examples/argue/funds.rs"]
+#[path = "../examples/differential/funds.rs"]
 mod funds;
-#[path = "../examples/argue/orders.rs"]
+#[path = "../examples/differential/orders.rs"]
 mod orders;
-#[path = "../examples/argue/steering.rs"]
-mod steering;
 
 use flow::Flow;
 use gavel_book::Book;

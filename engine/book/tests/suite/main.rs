@@ -2,10 +2,10 @@
 
 #![expect(clippy::unwrap_used, reason = "in a test, an unwrap that fails is a finding")]
 
-mod argue;
 mod cases;
 mod costs;
 mod day;
+mod differential;
 mod examples;
 mod golden;
 mod limits;

@@ -1,6 +1,6 @@
 //! Corrupted saved states: each is either refused or restores to a consistent book.
 
-use crate::argue::flow::{self, Flow};
+use crate::differential::flow::{self, Flow};
 use crate::support::*;
 use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;

@@ -2,20 +2,20 @@
 //! that break at any byte.
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
+#[path = "../../../../engine/book/examples/differential/admin_commands.rs"]
+mod admin_commands;
 mod client_side;
 mod cluster;
 mod engine;
 mod feed;
-#[path = "../../../../engine/book/examples/argue/flow.rs"]
+#[path = "../../../../engine/book/examples/differential/flow.rs"]
 mod flow;
 mod lossy;
-#[path = "../../../../engine/book/examples/argue/orders.rs"]
+#[path = "../../../../engine/book/examples/differential/orders.rs"]
 mod orders;
 mod receive_times;
 mod rollbacks;
 mod rules;
 mod scripted;
 mod shared;
-#[path = "../../../../engine/book/examples/argue/steering.rs"]
-mod steering;
 mod subscriber;

@@ -145,7 +145,7 @@ pub(super) const LONG: &[Run] = &[
     run("sim-fix", "cargo xtask sim --profile fix-all --from commit --seeds 200"),
     run("planted-bugs", "cargo xtask sim --mutate all --seeds 300"),
     run("no-alloc", "env GAVEL_LONG=1 cargo test --release -p gavel-book --test no_alloc"),
-    run("twin-books", "cargo run --release -p gavel-book --example argue"),
+    run("twin-books", "cargo run --release -p gavel-book --example differential"),
     run("fuzz-long", "cargo xtask fuzz"),
     // This step builds the programs that the next one runs.
     run("python-long", "cargo xtask python --failovers 100 --interrupts 2000"),

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// Queues of (OrderID, displayed quantity) by symbol, side and price.
 #[derive(Default)]
-pub(crate) struct Shadow {
+pub(crate) struct DisplayedBook {
     queues: BTreeMap<(SymbolId, u8, Price), Vec<(u64, u64)>>,
     phases: BTreeMap<SymbolId, TradingPhase>,
     last_match: u64,
@@ -19,7 +19,7 @@ pub(crate) fn displayed(order: &LiveOrder) -> u64 {
     order.leaves_qty.0 - order.hidden_qty.0
 }
 
-impl Shadow {
+impl DisplayedBook {
     pub(crate) fn take(&mut self, event: &Event) {
         let kind = EventKind::from_code(event.kind).expect("an event has a kind");
         let key = (event.symbol, event.side, event.price);

@@ -1,6 +1,6 @@
 //! Two invariants: no trade leaves the static band, and no continuous trade leaves a range.
 
-use super::met::Met;
+use super::coverage::Coverage;
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, SymbolSettings};
 use gavel_contract::{BookPlan, OrderMachine};
@@ -29,7 +29,13 @@ impl Guards {
     }
 
     /// Checks the trades of the input, which `book` has applied.
-    pub(crate) fn check(&self, book: &Book, plan: &BookPlan, reports: &[Report], met: &mut Met) {
+    pub(crate) fn check(
+        &self,
+        book: &Book,
+        plan: &BookPlan,
+        reports: &[Report],
+        coverage: &mut Coverage,
+    ) {
         let trades = reports.iter().filter_map(|report| match report.parse() {
             Ok(ReportBody::Trade(trade)) => Some(trade),
             _ => None,
@@ -64,14 +70,14 @@ impl Guards {
                         let is_inside = Some((price.0 - middle.0).abs())
                             <= width.around(middle).max(Some(least));
                         assert!(is_inside, "{trade:?} leaves {width:?} around {middle}");
-                        met.note("Trade in a range");
+                        coverage.note("Trade in a range");
                     }
                 }
                 if price <= Price(0) {
-                    met.note("Trade at 0 or less");
+                    coverage.note("Trade at 0 or less");
                 }
                 if !is_continuous && trade.order.price == Price::NULL {
-                    met.note("Trade of a market order in an auction");
+                    coverage.note("Trade of a market order in an auction");
                 }
             }
         }

@@ -1,18 +1,18 @@
 //! Differential test of the fast book against the naive one, with random commands of every kind.
 //!
-//! `argue [SEEDS] [FROM] [COMMANDS]` prints its progress, and a table of outcomes at the end. If
-//! the books disagree, it prints the seed and exits with status 1.
+//! `differential [SEEDS] [FROM] [COMMANDS]` prints its progress, and a table of outcomes at the
+//! end. If the books disagree, it prints the seed and exits with status 1.
 
+mod admin_commands;
+mod coverage;
+mod displayed_book;
 mod driver;
 mod flow;
 mod funds;
-mod guards;
 mod ledgers;
 mod market;
-mod met;
 mod orders;
-mod shadow;
-mod steering;
+mod price_guards;
 
 use std::io::IsTerminal;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ fn main() {
         None => default,
         Some(Ok(number)) => number,
         Some(Err(_)) => {
-            eprintln!("usage: argue [SEEDS] [FROM] [COMMANDS]");
+            eprintln!("usage: differential [SEEDS] [FROM] [COMMANDS]");
             std::process::exit(2);
         }
     };
@@ -35,17 +35,17 @@ fn main() {
     std::panic::set_hook(Box::new(move |panic| {
         say(panic);
         let seed = named.load(Ordering::Relaxed);
-        eprintln!("the books disagree at seed {seed}; again: argue 1 {seed} {commands}");
+        eprintln!("the books disagree at seed {seed}; again: differential 1 {seed} {commands}");
         std::process::exit(1);
     }));
     let started = Instant::now();
-    let mut met = met::Met::default();
+    let mut coverage = coverage::Coverage::default();
     for seed in from..from + seeds {
         running.store(seed, Ordering::Relaxed);
-        driver::run(seed, commands, None, &mut met);
+        driver::run(seed, commands, None, &mut coverage);
         let done = seed + 1 - from;
         if std::io::stderr().is_terminal() || done % 50 == 0 {
-            let rate = met.commands as f64 / started.elapsed().as_secs_f64();
+            let rate = coverage.commands as f64 / started.elapsed().as_secs_f64();
             eprint!("\r{done} of {seeds} seeds, {rate:.0} commands/s   ");
         }
     }
@@ -53,12 +53,12 @@ fn main() {
     println!(
         "{seeds} seeds from {from}: {} commands, {} pauses, {} with work left, {} restores, \
          no disagreement",
-        met.commands, met.pauses, met.unfinished, met.restores
+        coverage.commands, coverage.pauses, coverage.unfinished, coverage.restores
     );
-    let named = met.named();
-    for (outcome, count) in named.iter().chain(&met.noted) {
+    let named = coverage.named();
+    for (outcome, count) in named.iter().chain(&coverage.noted) {
         println!("  {outcome}: {count}");
     }
     let accepted = named.get("New").copied().unwrap_or(0);
-    println!("{accepted} of {} new orders were accepted", met.asked);
+    println!("{accepted} of {} new orders were accepted", coverage.asked);
 }

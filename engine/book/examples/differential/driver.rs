@@ -1,12 +1,12 @@
 //! Runs both books on one flow: reports, digests, market data events and saved state must agree.
 
+use super::coverage::Coverage;
+use super::displayed_book::{DisplayedBook, displayed};
 use super::flow::{Flow, plan};
 use super::funds::Funds;
-use super::guards::Guards;
 use super::ledgers::is_funded;
 use super::market::Market;
-use super::met::Met;
-use super::shadow::{Shadow, displayed};
+use super::price_guards::Guards;
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, Export, LiveOrder, Mutation};
 use gavel_contract::{
@@ -87,7 +87,7 @@ impl StateSource for Bytes {
 ///
 /// # Panics
 /// If the books disagree, with each other or with themselves.
-pub(crate) fn run(seed: u64, commands: u64, bug: Option<Mutation>, met: &mut Met) {
+pub(crate) fn run(seed: u64, commands: u64, bug: Option<Mutation>, coverage: &mut Coverage) {
     let mut random = Random::new(seed);
     // Small steps make small books leave work to later records.
     let step_reports = random.pick(&[2, 4, 8, 32, BookPlan::STEP_REPORTS]);
@@ -126,35 +126,35 @@ pub(crate) fn run(seed: u64, commands: u64, bug: Option<Mutation>, met: &mut Met
             Input::Record(&record)
         };
         let reports = match change.is_empty() {
-            true => pair.give(input, room, met),
-            false => pair.amend(stamp, &change, room, met),
+            true => pair.give(input, room, coverage),
+            false => pair.amend(stamp, &change, room, coverage),
         };
-        met.unfinished += u64::from(pair.naive.due() == Nanos(0));
-        met.answered(&record, &reports);
+        coverage.unfinished += u64::from(pair.naive.due() == Nanos(0));
+        coverage.answered(&record, &reports);
         reports.iter().for_each(|report| flow.saw(report));
         if let Some(funds) = &mut funds {
             funds.saw(&reports);
-            met.settled(&record, &reports);
-            pair.compare_ledgers(&(input, &change), met);
-            funds.transfer(&mut flow, &pair.fast).iter().for_each(|it| pair.transfer(it, met));
-            pair.disturb(stamp, &mut random, met);
+            coverage.settled(&record, &reports);
+            pair.compare_ledgers(&(input, &change), coverage);
+            funds.transfer(&mut flow, &pair.fast).iter().for_each(|it| pair.transfer(it, coverage));
+            pair.disturb(stamp, &mut random, coverage);
         }
         if n % every == 0 {
             pair.check(&record);
         }
         if pair.was_idle && random.one_in(300) {
-            pair.copy(stamp, flow.ticks[0].0, met);
-            pair.compare_ledgers(&"a move", met);
+            pair.copy(stamp, flow.ticks[0].0, coverage);
+            pair.compare_ledgers(&"a move", coverage);
         }
         if random.one_in(500) {
             pair.give_slot_away(SessionSlot(random.below(4) as u32));
         }
         if random.one_in(if pair.fast.due() == Nanos(0) { 100 } else { 500 }) {
             pair.restore();
-            met.restores += 1;
+            coverage.restores += 1;
         }
     }
-    met.commands += commands;
+    coverage.commands += commands;
 }
 
 /// The next command and its time. At times the clock jumps to when the book is `due`, or beyond.
@@ -203,7 +203,7 @@ pub(crate) struct Pair {
     /// The limits in force.
     pub(crate) limits: VenueLimits,
     pub(crate) is_watched: bool,
-    shadow: Shadow,
+    displayed: DisplayedBook,
     rules: RulesVersion,
     /// True if the last record has left no work.
     was_idle: bool,
@@ -213,9 +213,9 @@ impl Pair {
     fn new(seed: u64, plan: BookPlan, rules: RulesVersion, bug: Option<Mutation>) -> Self {
         let (fast, naive) = (fast_book(&plan, seed), ReferenceBook::new(&plan));
         let limits = VenueLimits { balances_max: 16, transfer_ids_max: 16, ..plan.limits() };
-        let (shadow, is_watched, was_idle) = (Shadow::default(), false, true);
+        let (displayed, is_watched, was_idle) = (DisplayedBook::default(), false, true);
         let mut pair =
-            Self { seed, bug, fast, naive, plan, limits, is_watched, shadow, rules, was_idle };
+            Self { seed, bug, fast, naive, plan, limits, is_watched, displayed, rules, was_idle };
         pair.govern();
         pair
     }
@@ -226,52 +226,52 @@ impl Pair {
         stamp: Stamp,
         change: &[Amendment],
         room: usize,
-        met: &mut Met,
+        coverage: &mut Coverage,
     ) -> Vec<Report> {
-        let mut reports = self.give(Input::Time(stamp), room, met);
+        let mut reports = self.give(Input::Time(stamp), room, coverage);
         let [mut fast, mut naive] = [Additions::default(); 2];
         for amendment in change {
             let result = self.fast.check_amendment(amendment, &mut fast);
             assert_eq!(result, self.naive.check_amendment(amendment, &mut naive), "{amendment:?}");
             let name: String =
                 format!("{amendment:?}").chars().take_while(char::is_ascii_alphabetic).collect();
-            met.note(&result.map_or_else(|why| format!("{name} {why:?}"), |()| name.clone()));
+            coverage.note(&result.map_or_else(|why| format!("{name} {why:?}"), |()| name.clone()));
             if result.is_err() {
                 return reports;
             }
         }
         for amendment in change.iter().chain([&Amendment::End]) {
-            reports.extend(self.give(Input::Amend(stamp, amendment), room, met));
+            reports.extend(self.give(Input::Amend(stamp, amendment), room, coverage));
         }
         reports
     }
 
     /// Copies a symbol into two new books, as a move does, and thaws it again.
-    fn copy(&mut self, stamp: Stamp, symbol: SymbolId, met: &mut Met) {
+    fn copy(&mut self, stamp: Stamp, symbol: SymbolId, coverage: &mut Coverage) {
         let step =
             |step| MoveRow { symbol, step, owner: SessionSlot::NONE, rank: 0, bytes: [0; _] };
-        self.give(Input::Time(stamp), BURST, met);
-        self.give(Input::Move(stamp, &step(MoveStep::Freeze)), BURST, met);
+        self.give(Input::Time(stamp), BURST, coverage);
+        self.give(Input::Move(stamp, &step(MoveStep::Freeze)), BURST, coverage);
         if self.fast.product(symbol).is_some_and(|it| it.contract.funding.is_funded()) {
-            return met.note("Move of a funded symbol");
+            return coverage.note("Move of a funded symbol");
         }
         let (mut export, mut rows) = (Export::new(symbol), Vec::new());
         while export.advance(&self.fast, &mut |row| rows.push(*row)) == Ok(false) {}
         rows.sort_by_key(|row| (row.step.code(), row.rank));
-        self.give(Input::Move(stamp, &step(MoveStep::Thaw)), BURST, met);
+        self.give(Input::Move(stamp, &step(MoveStep::Thaw)), BURST, coverage);
         let mut target = Self::new(self.seed, self.plan.clone(), self.rules, None);
         let it = self.fast.symbol_settings(symbol).expect("a symbol of the plan stays");
         let specify =
             Amendment::Specify { definition: it.definition, product: it.product, cancels: false };
         let change = (self.rules == RulesVersion::CURRENT).then_some(specify);
-        target.amend(stamp, change.as_slice(), BURST, &mut Met::default());
+        target.amend(stamp, change.as_slice(), BURST, &mut Coverage::default());
         rows.retain(|row| row.step != MoveStep::History);
         for row in rows.iter().chain([&step(MoveStep::Open)]) {
-            target.give(Input::Move(stamp, row), BURST, met);
+            target.give(Input::Move(stamp, row), BURST, coverage);
         }
         target.restore();
         target.check(&LogRecord { stamp, command: Command::tick() });
-        met.note("Move");
+        coverage.note("Move");
     }
 
     pub(crate) fn govern(&mut self) {
@@ -288,7 +288,7 @@ impl Pair {
 
     /// Gives an input to both books, and returns their reports. After each pause, the fast book
     /// gets room for `room` more reports.
-    fn give(&mut self, input: Input<'_>, room: usize, met: &mut Met) -> Vec<Report> {
+    fn give(&mut self, input: Input<'_>, room: usize, coverage: &mut Coverage) -> Vec<Report> {
         let first_room =
             if matches!(input, Input::SessionEnd(..)) { room } else { BURST.max(room) };
         let guards = Guards::of(&self.fast, &self.naive, self.was_idle);
@@ -296,7 +296,7 @@ impl Pair {
         let mut progress = input.begin(&mut self.fast, &mut fast);
         let mut turns = 0;
         while progress == StepResult::Paused {
-            met.pauses += 1;
+            coverage.pauses += 1;
             turns += 1;
             // After expiries, the record's own command needs room for a full burst.
             let needs_burst = matches!(input, Input::Record(_)) && turns % 4 == 0;
@@ -308,7 +308,7 @@ impl Pair {
         assert_eq!(input.begin(&mut self.naive, &mut naive), StepResult::Done);
         let reports = self.agree(input, fast, naive);
         if self.rules == RulesVersion::CURRENT {
-            guards.check(&self.fast, &self.plan, &reports, met);
+            guards.check(&self.fast, &self.plan, &reports, coverage);
         }
         reports
     }
@@ -338,11 +338,11 @@ impl Pair {
                 |body| matches!(body, Body::NewOrder(it) if it.exec_inst == exec_inst::AT_OPEN);
             let is_at_open =
                 matches!(input, Input::Record(it) if it.command.parse().is_ok_and(is_at_open));
-            fast.reports.iter().for_each(|report| self.shadow.check_phase(report, is_at_open));
+            fast.reports.iter().for_each(|report| self.displayed.check_phase(report, is_at_open));
         }
         self.was_idle = self.naive.due() != Nanos(0);
-        fast.events.iter().for_each(|event| self.shadow.take(event));
-        self.shadow.keep_symbols(|it| self.naive.product(it).is_some());
+        fast.events.iter().for_each(|event| self.displayed.take(event));
+        self.displayed.keep_symbols(|it| self.naive.product(it).is_some());
         assert_eq!(matches_told(&fast.events), matches_reported(&fast.reports), "{input:?}");
         fast.reports
     }
@@ -416,7 +416,7 @@ impl Pair {
             live.push((order.symbol, order.side.code(), order.price, displayed(order)));
         });
         live.sort_by_key(|(symbol, side, price, _)| (*symbol, *side, *price));
-        assert_eq!(self.shadow.orders(), live, "{record:?}");
+        assert_eq!(self.displayed.orders(), live, "{record:?}");
     }
 
     /// Saves both books, and continues with restored copies.

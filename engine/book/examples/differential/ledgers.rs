@@ -1,7 +1,7 @@
 //! Gives both ledgers the same transfers, rollbacks and limits, and compares all that they show.
 
+use super::coverage::Coverage;
 use super::driver::Pair;
-use super::met::Met;
 use gavel_contract::{AssetTotals, Ledger, LedgerStatus, Machine};
 use gavel_types::{
     AssetId, Balance, Body, LogRecord, OrderRejectReason, Qty, Random, Report, ReportBody, Stamp,
@@ -34,33 +34,33 @@ fn view(ledger: &mut dyn Ledger) -> View {
 }
 
 impl Pair {
-    pub(crate) fn compare_ledgers(&mut self, cause: &dyn std::fmt::Debug, met: &mut Met) {
+    pub(crate) fn compare_ledgers(&mut self, cause: &dyn std::fmt::Debug, coverage: &mut Coverage) {
         let (fast, naive) = (view(&mut self.fast), view(&mut self.naive));
         for (fast, naive) in fast.balances.iter().zip(&naive.balances) {
             assert_eq!(fast, naive, "{cause:?}");
         }
         assert_eq!(fast, naive, "{cause:?}");
-        met.note_if(fast.status.debts > 0, "Debt");
-        met.note_if(fast.status.balances > self.limits.balances_max, "Place of a bust");
-        met.note_if(fast.changed.iter().any(Balance::is_zero), "Change to zero");
+        coverage.note_if(fast.status.debts > 0, "Debt");
+        coverage.note_if(fast.status.balances > self.limits.balances_max, "Place of a bust");
+        coverage.note_if(fast.changed.iter().any(Balance::is_zero), "Change to zero");
     }
 
-    pub(crate) fn transfer(&mut self, asked: &Transfer, met: &mut Met) {
+    pub(crate) fn transfer(&mut self, asked: &Transfer, coverage: &mut Coverage) {
         let (debts, outcome) = (self.fast.status().debts, self.fast.transfer(asked));
         assert_eq!(outcome, self.naive.transfer(asked), "{asked:?}");
-        met.note(&format!("Transfer {:?}", outcome.result));
-        met.note_if(outcome.is_repeat, "Transfer repeated");
-        met.note_if(self.fast.status().debts > debts, "Transfer forced");
-        self.compare_ledgers(asked, met);
+        coverage.note(&format!("Transfer {:?}", outcome.result));
+        coverage.note_if(outcome.is_repeat, "Transfer repeated");
+        coverage.note_if(self.fast.status().debts > debts, "Transfer forced");
+        self.compare_ledgers(asked, coverage);
     }
 
     /// At times begins a history, a leader's term with higher limits, or a watch; or ends a watch.
-    pub(crate) fn disturb(&mut self, stamp: Stamp, random: &mut Random, met: &mut Met) {
+    pub(crate) fn disturb(&mut self, stamp: Stamp, random: &mut Random, coverage: &mut Coverage) {
         match random.below(1_500) {
             0..3 => {
                 self.fast.begin_history(stamp.time.0 / 1_000 + 1);
                 self.naive.begin_history(stamp.time.0 / 1_000 + 1);
-                return met.note("New history");
+                return coverage.note("New history");
             }
             3 => self.limits.balances_max = self.plan.balances_max,
             4 => self.limits.transfer_ids_max = self.plan.transfer_ids_max,
@@ -71,7 +71,7 @@ impl Pair {
     }
 }
 
-impl Met {
+impl Coverage {
     fn note_if(&mut self, is_met: bool, what: &str) {
         if is_met {
             self.note(what);

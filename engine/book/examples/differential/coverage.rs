@@ -7,7 +7,7 @@ use gavel_types::{
 use std::collections::BTreeMap;
 
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
-pub(crate) struct Met {
+pub(crate) struct Coverage {
     pub(crate) commands: u64,
     pub(crate) pauses: u64,
     /// The records after which work was left for later ones.
@@ -20,7 +20,7 @@ pub(crate) struct Met {
     pub(crate) noted: BTreeMap<String, u64>,
 }
 
-impl Met {
+impl Coverage {
     pub(crate) fn note(&mut self, what: &str) {
         *self.noted.entry(what.into()).or_default() += 1;
     }

@@ -1,33 +1,33 @@
-//! A short run of the differential test `examples/argue`, with a check of its coverage.
+//! A short run of the differential test `examples/differential`, with a check of its coverage.
 
-#[path = "../../examples/argue/driver.rs"]
+#[path = "../../examples/differential/admin_commands.rs"]
+mod admin_commands;
+#[path = "../../examples/differential/coverage.rs"]
+mod coverage;
+#[path = "../../examples/differential/displayed_book.rs"]
+mod displayed_book;
+#[path = "../../examples/differential/driver.rs"]
 mod driver;
-#[path = "../../examples/argue/flow.rs"]
+#[path = "../../examples/differential/flow.rs"]
 pub(crate) mod flow;
-#[path = "../../examples/argue/funds.rs"]
+#[path = "../../examples/differential/funds.rs"]
 mod funds;
-#[path = "../../examples/argue/guards.rs"]
-mod guards;
-#[path = "../../examples/argue/ledgers.rs"]
+#[path = "../../examples/differential/ledgers.rs"]
 mod ledgers;
-#[path = "../../examples/argue/market.rs"]
+#[path = "../../examples/differential/market.rs"]
 mod market;
-#[path = "../../examples/argue/met.rs"]
-mod met;
-#[path = "../../examples/argue/orders.rs"]
+#[path = "../../examples/differential/orders.rs"]
 mod orders;
-#[path = "../../examples/argue/shadow.rs"]
-mod shadow;
-#[path = "../../examples/argue/steering.rs"]
-mod steering;
+#[path = "../../examples/differential/price_guards.rs"]
+mod price_guards;
 
 #[test]
 fn the_books_agree_and_meet_every_outcome() {
-    let mut met = met::Met::default();
+    let mut coverage = coverage::Coverage::default();
     for seed in 1..=40 {
-        driver::run(seed, 2_000, None, &mut met);
+        driver::run(seed, 2_000, None, &mut coverage);
     }
-    let named = met.named();
+    let named = coverage.named();
     println!("{named:#?}");
     let of = |kind: &str, whys: &str| -> Vec<String> {
         whys.split_whitespace().map(|why| format!("{kind} {why}")).collect()
@@ -68,18 +68,27 @@ fn the_books_agree_and_meet_every_outcome() {
     assert!(strange.is_empty(), "met, though nothing gives it: {strange:?}");
     let noted = "Specify,Specify OrdersLive,PreCancel,Expire,Limit,Limit NoRoom,Position,Split,Reprice,\
                  Move,Trade in a range,Trade at 0 or less,Trade of a market order in an auction";
-    noted.split(',').for_each(|it| assert!(met.noted.contains_key(it), "never met: {it}"));
-    assert!(met.pauses > 20 && met.restores > 10, "{} {}", met.pauses, met.restores);
-    assert!(met.unfinished > 1_000, "records leave work to later ones: {}", met.unfinished);
-    assert!(2 * named["New"] > met.asked, "half of the new orders are accepted");
+    noted.split(',').for_each(|it| assert!(coverage.noted.contains_key(it), "never met: {it}"));
+    assert!(
+        coverage.pauses > 20 && coverage.restores > 10,
+        "{} {}",
+        coverage.pauses,
+        coverage.restores
+    );
+    assert!(
+        coverage.unfinished > 1_000,
+        "records leave work to later ones: {}",
+        coverage.unfinished
+    );
+    assert!(2 * named["New"] > coverage.asked, "half of the new orders are accepted");
     let requests = named["Replaced"] + named["Canceled Requested"];
     assert!(named["CancelReject UnknownOrder"] * 3 < requests, "most requests name a live order");
 }
 
 #[test]
 fn the_ledgers_agree_and_meet_every_outcome() {
-    let mut met = met::Met::default();
-    (50..90).for_each(|seed| driver::run(seed, 2_000, None, &mut met));
+    let mut coverage = coverage::Coverage::default();
+    (50..90).for_each(|seed| driver::run(seed, 2_000, None, &mut coverage));
     let noted = "Asset ValueIncorrect,Asset NoRoom,Fees,Range,Range ValueIncorrect,Reverse,\
         Reverse NoRoom,Debt,Place of a bust,Change to zero,New history,Move of a funded symbol,\
         Transfer repeated,Transfer forced,Amount accepted,Amount IncorrectQuantity,\
@@ -88,9 +97,9 @@ fn the_ledgers_agree_and_meet_every_outcome() {
         Settled beyond 64 bits";
     let results = gavel_types::TransferResult::ALL.iter().map(|it| format!("Transfer {it:?}"));
     for case in noted.split(',').map(String::from).chain(results) {
-        assert!(met.noted.contains_key(&case), "never met: {case}");
+        assert!(coverage.noted.contains_key(&case), "never met: {case}");
     }
-    let named = met.named();
+    let named = coverage.named();
     assert!(
         named["Settlement"] > 4_000 && named["Rejected OrderExceedsLimit"] > 1_000,
         "{named:?}"
@@ -99,23 +108,23 @@ fn the_ledgers_agree_and_meet_every_outcome() {
 
 #[test]
 fn a_band_that_changes_during_an_uncross_leaves_no_crossed_book() {
-    driver::run(44_100_618, 2_000, None, &mut met::Met::default());
+    driver::run(44_100_618, 2_000, None, &mut coverage::Coverage::default());
 }
 
 #[test]
 fn a_timed_call_ends_when_its_symbol_begins_to_resume() {
-    driver::run(44_200_736, 2_000, None, &mut met::Met::default());
+    driver::run(44_200_736, 2_000, None, &mut coverage::Coverage::default());
 }
 
 #[test]
 fn a_mass_cancel_waits_for_room_for_the_funded_trades_of_an_uncross() {
-    driver::run(44_302_297, 2_000, None, &mut met::Met::default());
+    driver::run(44_302_297, 2_000, None, &mut coverage::Coverage::default());
 }
 
 #[test]
 fn each_bug_that_is_planted_in_the_ledger_is_found() {
     let fails = |bug, seed| {
-        let run = || driver::run(seed, 2_000, bug, &mut met::Met::default());
+        let run = || driver::run(seed, 2_000, bug, &mut coverage::Coverage::default());
         std::panic::catch_unwind(run).is_err()
     };
     let mut missed = gavel_book::Mutation::ALL.to_vec();
@@ -131,16 +140,16 @@ fn each_bug_that_is_planted_in_the_ledger_is_found() {
 fn fuzz_books_agree() {
     let ms = std::env::var("BOLERO_RANDOM_TEST_TIME_MS").ok().and_then(|ms| ms.parse().ok());
     let time = std::time::Duration::from_millis(ms.unwrap_or(500));
-    let (started, mut met) = (std::time::Instant::now(), met::Met::default());
+    let (started, mut coverage) = (std::time::Instant::now(), coverage::Coverage::default());
     let first = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
     let first = first.expect("it is later than 1970").as_nanos() as u64;
     for seed in first.. {
         // Printed first, so that a failure shows its seed.
         println!("seed {seed}");
-        driver::run(seed, 2_000, None, &mut met);
+        driver::run(seed, 2_000, None, &mut coverage);
         if started.elapsed() >= time {
             break;
         }
     }
-    println!("{} commands in {:?}, no disagreement", met.commands, started.elapsed());
+    println!("{} commands in {:?}, no disagreement", coverage.commands, started.elapsed());
 }
