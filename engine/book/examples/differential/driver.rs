@@ -39,6 +39,13 @@ impl Room {
         room
     }
 
+    /// Begins to apply an input, and notes if it is refused.
+    fn begin(&mut self, input: Input<'_>, book: &mut impl OrderMachine) -> StepResult {
+        let result = input.begin(book, self);
+        self.refusal = result.err();
+        result.unwrap_or(StepResult::Done)
+    }
+
     /// Makes room for `free` reports and their events.
     fn promise(&mut self, free: usize) {
         self.free = free;
@@ -170,7 +177,7 @@ fn next(flow: &mut Flow, due: Nanos, ticks_one_in: u64, random: &mut Random) -> 
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Input<'a> {
+pub(crate) enum Input<'a> {
     Amend(Stamp, &'a Amendment),
     Move(Stamp, &'a MoveRow),
     Record(&'a LogRecord),
@@ -179,18 +186,24 @@ enum Input<'a> {
 }
 
 impl Input<'_> {
-    fn begin(self, book: &mut impl OrderMachine, out: &mut Room) -> StepResult {
+    pub(crate) fn begin(
+        self,
+        book: &mut impl OrderMachine,
+        out: &mut impl Outbox,
+    ) -> Result<StepResult, MoveRefusal> {
         let why = CancelReason::CancelOnDisconnect;
-        match self {
+        Ok(match self {
             Self::Record(record) => book.apply(record, out),
             Self::Amend(stamp, amendment) => book.amend(stamp, amendment, out),
-            Self::Move(stamp, row) => book.move_symbol(stamp, row, out).unwrap_or_else(|why| {
-                out.refusal = Some(why);
-                StepResult::Done
-            }),
+            Self::Move(stamp, row) => book.move_symbol(stamp, row, out)?,
             Self::Time(stamp) => book.advance(stamp, out),
             Self::SessionEnd(stamp, session) => book.cancel_session(stamp, session, why, out),
-        }
+        })
+    }
+
+    /// The outbox space at the start. The record that ends a session may have used up its burst.
+    pub(crate) fn first_room(self, room: usize) -> usize {
+        if matches!(self, Self::SessionEnd(..)) { room } else { BURST.max(room) }
     }
 }
 
@@ -210,12 +223,24 @@ pub(crate) struct Pair {
 }
 
 impl Pair {
-    fn new(seed: u64, plan: BookPlan, rules: RulesVersion, bug: Option<Mutation>) -> Self {
-        let (fast, naive) = (fast_book(&plan, seed), ReferenceBook::new(&plan));
-        let limits = VenueLimits { balances_max: 16, transfer_ids_max: 16, ..plan.limits() };
-        let (displayed, is_watched, was_idle) = (DisplayedBook::default(), false, true);
-        let mut pair =
-            Self { seed, bug, fast, naive, plan, limits, is_watched, displayed, rules, was_idle };
+    pub(crate) fn new(
+        seed: u64,
+        plan: BookPlan,
+        rules: RulesVersion,
+        bug: Option<Mutation>,
+    ) -> Self {
+        let mut pair = Self {
+            seed,
+            bug,
+            fast: fast_book(&plan, seed),
+            naive: ReferenceBook::new(&plan),
+            limits: VenueLimits { balances_max: 16, transfer_ids_max: 16, ..plan.limits() },
+            plan,
+            is_watched: false,
+            displayed: DisplayedBook::default(),
+            rules,
+            was_idle: true,
+        };
         pair.govern();
         pair
     }
@@ -288,12 +313,15 @@ impl Pair {
 
     /// Gives an input to both books, and returns their reports. After each pause, the fast book
     /// gets room for `room` more reports.
-    fn give(&mut self, input: Input<'_>, room: usize, coverage: &mut Coverage) -> Vec<Report> {
-        let first_room =
-            if matches!(input, Input::SessionEnd(..)) { room } else { BURST.max(room) };
+    pub(crate) fn give(
+        &mut self,
+        input: Input<'_>,
+        room: usize,
+        coverage: &mut Coverage,
+    ) -> Vec<Report> {
         let guards = Guards::of(&self.fast, &self.naive, self.was_idle);
-        let (mut fast, mut naive) = (Room::with(first_room), Room::with(usize::MAX));
-        let mut progress = input.begin(&mut self.fast, &mut fast);
+        let mut fast = Room::with(input.first_room(room));
+        let mut progress = fast.begin(input, &mut self.fast);
         let mut turns = 0;
         while progress == StepResult::Paused {
             coverage.pauses += 1;
@@ -305,7 +333,14 @@ impl Pair {
             fast.promise(if needs_burst { BURST } else { room });
             progress = self.fast.resume(&mut fast);
         }
-        assert_eq!(input.begin(&mut self.naive, &mut naive), StepResult::Done);
+        // The naive book gets a different outbox size: reports must not depend on it.
+        let mut naive = Room::with(input.first_room(room + 3));
+        let mut progress = naive.begin(input, &mut self.naive);
+        while progress == StepResult::Paused {
+            naive.promise(room + 3);
+            progress = self.naive.resume(&mut naive);
+            assert!(naive.free < room + 3, "a resumed book makes progress");
+        }
         let reports = self.agree(input, fast, naive);
         if self.rules == RulesVersion::CURRENT {
             guards.check(&self.fast, &self.plan, &reports, coverage);
@@ -347,7 +382,7 @@ impl Pair {
         fast.reports
     }
 
-    fn check(&mut self, record: &LogRecord) {
+    pub(crate) fn check(&mut self, record: &LogRecord) {
         self.fast.verify();
         self.naive.verify();
         let key = |session: SessionSlot| u64::from(session.0) + 100;
@@ -372,10 +407,11 @@ impl Pair {
             self.naive.show_past(&mut naive);
             assert!(fast.0 == naive.0, "both remember the same: {record:?}");
         }
-        let (used, all) = (self.naive.used_order_slots(), OrderSelection::default());
+        let used = self.naive.used_order_slots();
+        let all = OrderSelection::default();
         assert_eq!(self.fast.used_order_slots(), used, "{record:?}");
-        let (of, first) =
-            (participant(record.command.session), record.stamp.index.0 as u32 % used.max(1));
+        let of = participant(record.command.session);
+        let first = record.stamp.index.0 as u32 % used.max(1);
         let listed = self.naive.first_open_order(of, &all, first..used);
         assert_eq!(self.fast.first_open_order(of, &all, first..used), listed, "{record:?}");
         self.check_symbols(record);
@@ -420,7 +456,7 @@ impl Pair {
     }
 
     /// Saves both books, and continues with restored copies.
-    fn restore(&mut self) {
+    pub(crate) fn restore(&mut self) {
         let mut bytes = Bytes(Vec::new(), 0);
         self.fast.save(&mut bytes);
         let mut naive_bytes = Bytes(Vec::new(), 0);
@@ -435,6 +471,12 @@ impl Pair {
         assert!(again.0 == bytes.0, "a state that was restored is saved as it was");
         self.naive.restore(&mut naive_bytes).expect("a state that was saved is restored");
     }
+}
+
+pub(crate) fn saved(book: &Book) -> Vec<u8> {
+    let mut bytes = Bytes(Vec::new(), 0);
+    book.save(&mut bytes);
+    bytes.0
 }
 
 fn participant(session: SessionSlot) -> Participant {

@@ -4,6 +4,8 @@
 //! end. If the books disagree, it prints the seed and exits with status 1.
 
 mod admin_commands;
+mod both_paths;
+mod boundary_flow;
 mod coverage;
 mod displayed_book;
 mod driver;
@@ -13,6 +15,7 @@ mod ledgers;
 mod market;
 mod orders;
 mod price_guards;
+mod report_invariants;
 
 use std::io::IsTerminal;
 use std::sync::Arc;
@@ -29,9 +32,12 @@ fn main() {
             std::process::exit(2);
         }
     };
-    let (seeds, from, commands) = (number(100), number(1), number(20_000));
+    let seeds = number(100);
+    let from = number(1);
+    let commands = number(20_000);
     let running = Arc::new(AtomicU64::new(0));
-    let (named, say) = (running.clone(), std::panic::take_hook());
+    let named = running.clone();
+    let say = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         say(panic);
         let seed = named.load(Ordering::Relaxed);
@@ -43,6 +49,7 @@ fn main() {
     for seed in from..from + seeds {
         running.store(seed, Ordering::Relaxed);
         driver::run(seed, commands, None, &mut coverage);
+        both_paths::run(seed, commands / 20, &mut coverage);
         let done = seed + 1 - from;
         if std::io::stderr().is_terminal() || done % 50 == 0 {
             let rate = coverage.commands as f64 / started.elapsed().as_secs_f64();

@@ -9,9 +9,9 @@
 //! computing the fillable quantity in advance (fill_or_kill.rs).
 //!
 //! **Changing a rule**: change it in RULES.md, in the naive book (reference/), on the general path,
-//! and for plain orders on the fast path (fast_path.rs) as well. Tests are in tests/suite; twins.rs
-//! runs both paths against the naive book. docs/internals/matching-core.md also lists the rules
-//! that have no fast path.
+//! and for plain orders on the fast path (fast_path.rs) as well. Tests are in tests/suite;
+//! examples/differential runs both paths against the naive book. docs/internals/matching-core.md
+//! also lists the rules that have no fast path.
 //!
 //! ```text
 //! rule       RULES.md       reference/  general path       fast path               test in suite/

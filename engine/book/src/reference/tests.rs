@@ -1,12 +1,8 @@
 //! Tests that need access to the naive book's internals.
 
-mod noise;
-
 use super::*;
 use gavel_contract::SymbolSpec;
-use gavel_types::{
-    ClOrdId, NewOrder, OrdType, OrderRejectReason, ReportBody, SeqNo, StpInstruction, TimeInForce,
-};
+use gavel_types::{ClOrdId, NewOrder, ReportBody, SeqNo, StpInstruction, TimeInForce};
 
 fn symbol() -> SymbolSpec {
     SymbolSpec {

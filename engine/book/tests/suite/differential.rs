@@ -2,6 +2,10 @@
 
 #[path = "../../examples/differential/admin_commands.rs"]
 mod admin_commands;
+#[path = "../../examples/differential/both_paths.rs"]
+mod both_paths;
+#[path = "../../examples/differential/boundary_flow.rs"]
+mod boundary_flow;
 #[path = "../../examples/differential/coverage.rs"]
 mod coverage;
 #[path = "../../examples/differential/displayed_book.rs"]
@@ -20,6 +24,10 @@ mod market;
 mod orders;
 #[path = "../../examples/differential/price_guards.rs"]
 mod price_guards;
+#[path = "../../examples/differential/report_invariants.rs"]
+pub(crate) mod report_invariants;
+
+use gavel_types::OrderRejectReason;
 
 #[test]
 fn the_books_agree_and_meet_every_outcome() {
@@ -43,13 +51,10 @@ fn the_books_agree_and_meet_every_outcome() {
         "Requested ImmediateOrCancel ReplacedToFilled MassAction CancelOnDisconnect SelfTrade \
          Expired FillOrKill NoLiquidity PriceBand Killed BookFull",
     ));
-    expected.extend(of(
-        "Rejected",
-        "UnknownSymbol ExchangeClosed TooLateToEnter DuplicateOrder \
-         UnsupportedOrderCharacteristic IncorrectQuantity PriceExceedsBand InvalidPriceIncrement \
-         BookFull NoLiquidity FillOrKill PostOnly MinQty Killed RiskRate RiskQty RiskNotional \
-         RiskOpenOrders RiskPosition RiskCollar RiskDuplicate",
-    ));
+    // The first of these needs a ledger, and the second only answers a status request.
+    let absent = [OrderRejectReason::OrderExceedsLimit, OrderRejectReason::UnknownOrder];
+    let reasons = OrderRejectReason::ALL.iter().filter(|reason| !absent.contains(reason));
+    expected.extend(reasons.map(|reason| format!("Rejected {reason:?}")));
     expected.extend(of(
         "CancelReject",
         "TooLateToCancel UnknownOrder DuplicateClOrdId InvalidPriceIncrement IncorrectQuantity \
@@ -83,6 +88,28 @@ fn the_books_agree_and_meet_every_outcome() {
     assert!(2 * named["New"] > coverage.asked, "half of the new orders are accepted");
     let requests = named["Replaced"] + named["Canceled Requested"];
     assert!(named["CancelReject UnknownOrder"] * 3 < requests, "most requests name a live order");
+}
+
+#[test]
+fn both_paths_agree_on_boundary_values_and_meet_every_outcome() {
+    let mut coverage = coverage::Coverage::default();
+    for seed in 1..=400 {
+        let commands = if seed % 50 == 0 { 4_000 } else { 150 };
+        println!("seed {seed}");
+        both_paths::run(seed, commands, &mut coverage);
+    }
+    let outcomes = "New|Trade|Replaced|Requested|ImmediateOrCancel|ReplacedToFilled|UnknownSymbol|\
+        UnsupportedOrderCharacteristic|IncorrectQuantity|InvalidPriceIncrement|DuplicateOrder|\
+        BookFull|NoLiquidity|1 UnknownOrder|1 Mismatch|2 UnknownOrder|2 Mismatch|\
+        2 DuplicateClOrdId|2 IncorrectQuantity|2 InvalidPriceIncrement|2 BookFull|MassAction|\
+        CancelOnDisconnect|Completed None some|Completed None none|Rejected UnknownSecurity none|\
+        Status New|Status PartiallyFilled|Status Rejected";
+    for outcome in outcomes.split('|') {
+        let count = coverage.noted.get(&format!("Boundary {outcome}"));
+        assert!(count.is_some_and(|count| *count >= 5), "{outcome}: {:#?}", coverage.noted);
+    }
+    assert!(coverage.pauses > 5, "{}", coverage.pauses);
+    assert!(coverage.restores > 100, "{}", coverage.restores);
 }
 
 #[test]
@@ -140,13 +167,15 @@ fn each_bug_that_is_planted_in_the_ledger_is_found() {
 fn fuzz_books_agree() {
     let ms = std::env::var("BOLERO_RANDOM_TEST_TIME_MS").ok().and_then(|ms| ms.parse().ok());
     let time = std::time::Duration::from_millis(ms.unwrap_or(500));
-    let (started, mut coverage) = (std::time::Instant::now(), coverage::Coverage::default());
+    let started = std::time::Instant::now();
+    let mut coverage = coverage::Coverage::default();
     let first = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
     let first = first.expect("it is later than 1970").as_nanos() as u64;
     for seed in first.. {
         // Printed first, so that a failure shows its seed.
         println!("seed {seed}");
         driver::run(seed, 2_000, None, &mut coverage);
+        both_paths::run(seed, 150, &mut coverage);
         if started.elapsed() >= time {
             break;
         }

@@ -13,4 +13,3 @@ mod mass;
 mod rules;
 mod state;
 mod support;
-mod twins;

@@ -1,6 +1,7 @@
 //! A venue for tests: builds records, gives the book as little outbox space as allowed, and checks
 //! the invariants that hold for every report stream.
 
+use crate::differential::report_invariants::ReportInvariants;
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 pub(crate) use gavel_contract::Slots;
@@ -105,8 +106,7 @@ pub(crate) fn saved(machine: &impl Machine) -> Vec<u8> {
 pub(crate) struct Venue<M> {
     pub(crate) machine: M,
     index: u64,
-    execs: u64,
-    matches: u64,
+    invariants: ReportInvariants,
     /// The outbox space that a paused book gets when it resumes.
     pub(crate) room: usize,
     /// How often the machine paused.
@@ -115,7 +115,6 @@ pub(crate) struct Venue<M> {
     pub(crate) checked: bool,
     /// Check the reports' invariants, which assume that all counters started at 0.
     pub(crate) lawful: bool,
-    mass_reports: u64,
 }
 
 impl<M: Subject> Venue<M> {
@@ -128,13 +127,11 @@ impl<M: Subject> Venue<M> {
         Self {
             machine,
             index: 0,
-            execs: 0,
-            matches: 0,
+            invariants: ReportInvariants::default(),
             room: 2,
             pauses: 0,
             checked: true,
             lawful: true,
-            mass_reports: 0,
         }
     }
 
@@ -193,7 +190,8 @@ impl<M: Subject> Venue<M> {
         let stamp = Stamp { index: Index(self.index), term: Term(3), time };
         let mut out = Slots { reports: Vec::new(), free };
         let mut progress = begin(&mut self.machine, stamp, &mut out);
-        let (mut before, mut idle_turns) = (0, 0);
+        let mut before = 0;
+        let mut idle_turns = 0;
         while progress == StepResult::Paused {
             // A mass cancel may also pause because it examined enough orders for one step.
             assert!(out.free < 2 || is_mass, "a machine pauses when the next step has no room");
@@ -209,57 +207,9 @@ impl<M: Subject> Venue<M> {
             self.machine.check();
         }
         if self.lawful {
-            self.laws(stamp, &out.reports);
+            self.invariants.check(stamp, &out.reports);
         }
         out.reports
-    }
-
-    /// Checks the invariants of one record's reports.
-    fn laws(&mut self, stamp: Stamp, reports: &[Report]) {
-        let mut aggressor: Option<ExecTrade> = None;
-        for report in reports {
-            assert_eq!(report.stamp, stamp, "a report carries its record's stamp");
-            assert_eq!(report.number, ReportNo(0), "the session layer numbers reports");
-            let parsed = report.parse().unwrap();
-            let exec = match parsed {
-                ReportBody::New(r) => Some((r.exec_id, r.order)),
-                ReportBody::Trade(r) => Some((r.exec_id, r.order)),
-                ReportBody::Canceled(r) => Some((r.exec_id, r.order)),
-                ReportBody::Replaced(r) => Some((r.exec_id, r.order)),
-                ReportBody::Rejected(r) => Some((r.exec_id, r.order)),
-                _ => None,
-            };
-            if let Some((exec_id, order)) = exec {
-                self.execs += 1;
-                assert_eq!(exec_id, ExecId(self.execs), "ExecIDs count");
-                state_law(&order);
-            }
-            if let ReportBody::MassAction(mass) = parsed {
-                self.mass_reports += 1;
-                assert_eq!(mass.report_id, self.mass_reports, "mass action reports count");
-                assert!(core::ptr::eq(report, &reports[reports.len() - 1]), "it comes last");
-                assert_eq!(mass.total_affected as usize, reports.len() - 1);
-            }
-            if let ReportBody::Status(status) = parsed
-                && status.order.ord_status != OrdStatus::Rejected
-            {
-                state_law(&status.order);
-            }
-            if let ReportBody::Trade(trade) = parsed {
-                match aggressor.take() {
-                    None => {
-                        self.matches += 1;
-                        assert_eq!(trade.order.detail, b'Y', "the aggressor's report comes first");
-                        aggressor = Some(*trade);
-                    }
-                    Some(first) => pair_law(&first, trade),
-                }
-                assert_eq!(trade.trd_match_id, TrdMatchId(self.matches), "TrdMatchIDs count");
-            } else {
-                assert!(aggressor.is_none(), "a match's reports are adjacent");
-            }
-        }
-        assert!(aggressor.is_none(), "a match has two reports");
     }
 
     pub(crate) fn digest(&self) -> u64 {
@@ -289,32 +239,6 @@ impl<M: Subject> Venue<M> {
         let asks = levels.split_off(sides.0);
         (levels, asks)
     }
-}
-
-fn state_law(order: &OrderState) {
-    let (qty, leaves, cum) = (order.qty.0, order.leaves_qty.0, order.cum_qty.0);
-    match order.ord_status {
-        OrdStatus::New => assert_eq!((leaves, cum), (qty, 0)),
-        OrdStatus::PartiallyFilled => {
-            assert!(leaves > 0 && cum > 0);
-            assert_eq!(leaves + cum, qty, "what is left and what has filled make the whole");
-        }
-        OrdStatus::Filled => assert_eq!((leaves, cum), (0, qty)),
-        OrdStatus::Canceled => assert!(leaves == 0 && cum < qty),
-        OrdStatus::Rejected => assert_eq!((leaves, cum, order.order_id), (0, 0, OrderId(0))),
-        OrdStatus::Expired => panic!("nothing expires yet"),
-    }
-}
-
-fn pair_law(aggressor: &ExecTrade, maker: &ExecTrade) {
-    assert_eq!(maker.order.detail, b'N', "the maker's report comes second");
-    assert_eq!(aggressor.trd_match_id, maker.trd_match_id, "a match has one number");
-    assert_eq!(aggressor.last_px, maker.last_px);
-    assert_eq!(aggressor.last_qty, maker.last_qty);
-    assert_eq!(aggressor.order.side, maker.order.side.opposite());
-    assert_eq!(aggressor.order.symbol, maker.order.symbol);
-    assert_eq!(maker.last_px, maker.order.price, "a trade is at the maker's price");
-    assert!(maker.last_qty > Qty(0));
 }
 
 /// A Gtc limit order in symbol 1, for tests to adjust.
