@@ -2,7 +2,6 @@
 
 #![expect(clippy::unwrap_used, reason = "in a test, an unwrap that fails is a finding")]
 
-mod cases;
 mod costs;
 mod day;
 mod differential;

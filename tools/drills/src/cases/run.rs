@@ -171,20 +171,24 @@ impl Pair {
 
     /// Applies a record to both books. Returns their reports, or how they differ.
     fn apply(&mut self, record: &LogRecord) -> Result<Vec<Report>, String> {
-        let (mut fast, mut naive) = (Vec::new(), Vec::new());
+        let mut fast = Vec::new();
+        let mut naive = Vec::new();
         self.fast.apply_whole(record, &mut fast);
         self.naive.apply_whole(record, &mut naive);
         self.fast.verify();
+        self.naive.verify();
         if fast != naive {
             return Err(format!("Book: {fast:?} ; ReferenceBook: {naive:?}"));
         }
-        let (fast_live, mut naive_live) = (self.live(), Vec::new());
+        let fast_live = self.live();
+        let mut naive_live = Vec::new();
         self.naive.for_each_live(|order| naive_live.push(*order));
         if fast_live != naive_live {
             return Err(format!("Book holds {fast_live:?} ; ReferenceBook holds {naive_live:?}"));
         }
         let key = |session: gavel_types::SessionSlot| u64::from(session.0);
-        let (fast_digest, naive_digest) = (self.fast.digest(&key), self.naive.digest(&key));
+        let fast_digest = self.fast.digest(&key);
+        let naive_digest = self.naive.digest(&key);
         if fast_digest != naive_digest {
             return Err(format!("digests: {fast_digest:016x} ; {naive_digest:016x}"));
         }
