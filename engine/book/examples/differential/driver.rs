@@ -300,15 +300,21 @@ impl Pair {
     }
 
     pub(crate) fn govern(&mut self) {
+        self.govern_fast();
+        self.naive.watch(self.is_watched);
+        set_participants(&mut self.naive, &self.plan);
+        self.naive.govern(&self.regime()).expect("the limits fit");
+    }
+
+    fn govern_fast(&mut self) {
         self.fast.plant(self.bug);
         self.fast.watch(self.is_watched);
-        self.naive.watch(self.is_watched);
-        for session in (0..self.plan.sessions_max).map(SessionSlot) {
-            self.fast.set_participant(session, participant(session));
-            self.naive.set_participant(session, participant(session));
-        }
-        let regime = Regime { rules: self.rules, limits: self.limits };
-        self.fast.govern(&regime).and(self.naive.govern(&regime)).expect("the limits fit");
+        set_participants(&mut self.fast, &self.plan);
+        self.fast.govern(&self.regime()).expect("the limits fit");
+    }
+
+    fn regime(&self) -> Regime {
+        Regime { rules: self.rules, limits: self.limits }
     }
 
     /// Gives an input to both books, and returns their reports. After each pause, the fast book
@@ -455,21 +461,18 @@ impl Pair {
         assert_eq!(self.displayed.orders(), live, "{record:?}");
     }
 
-    /// Saves both books, and continues with restored copies.
+    /// Continues with a fast book that is restored from a snapshot. The naive book runs on, so
+    /// that anything which the snapshot loses shows as a difference.
     pub(crate) fn restore(&mut self) {
-        let mut bytes = Bytes(Vec::new(), 0);
-        self.fast.save(&mut bytes);
-        let mut naive_bytes = Bytes(Vec::new(), 0);
-        self.naive.save(&mut naive_bytes);
-        (self.fast, self.naive) =
-            (fast_book(&self.plan, self.seed), ReferenceBook::new(&self.plan));
-        self.govern();
-        self.fast.restore(&mut bytes).expect("a state that was saved is restored");
-        assert_eq!(bytes.1, bytes.0.len(), "all of it is read");
-        let mut again = Bytes(Vec::new(), 0);
-        self.fast.save(&mut again);
-        assert!(again.0 == bytes.0, "a state that was restored is saved as it was");
-        self.naive.restore(&mut naive_bytes).expect("a state that was saved is restored");
+        let bytes = saved(&self.fast);
+        self.fast = fast_book(&self.plan, self.seed);
+        self.govern_fast();
+        let mut unread = Bytes(bytes.clone(), 0);
+        self.fast.restore(&mut unread).expect("a state that was saved is restored");
+        assert_eq!(unread.1, bytes.len(), "all of it is read");
+        assert!(saved(&self.fast) == bytes, "a state that was restored is saved as it was");
+        self.fast.verify();
+        Ledger::check(&self.naive).expect("the naive ledger is consistent");
     }
 }
 
@@ -477,6 +480,12 @@ pub(crate) fn saved(book: &Book) -> Vec<u8> {
     let mut bytes = Bytes(Vec::new(), 0);
     book.save(&mut bytes);
     bytes.0
+}
+
+fn set_participants(book: &mut impl OrderMachine, plan: &BookPlan) {
+    for session in (0..plan.sessions_max).map(SessionSlot) {
+        book.set_participant(session, participant(session));
+    }
 }
 
 fn participant(session: SessionSlot) -> Participant {

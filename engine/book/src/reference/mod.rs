@@ -39,7 +39,6 @@ mod reports;
 mod risk;
 mod scheduler;
 mod self_trade;
-mod state;
 mod stop_orders;
 mod symbol_move;
 mod symbols;
@@ -78,7 +77,7 @@ pub struct ReferenceBook {
     /// Resting orders and untriggered stops. At one price of one ladder, earlier entries have
     /// priority.
     live: Vec<Order>,
-    /// Whose each session is. It is not saved.
+    /// Whose each session is.
     participants: BTreeMap<SessionSlot, Participant>,
     /// A stack of free order slots.
     free_slots: Vec<u32>,
@@ -363,12 +362,12 @@ impl Machine for ReferenceBook {
         if self.has_work() { Nanos(0) } else { next }
     }
 
-    fn save(&self, out: &mut impl StateSink) {
-        self.save_state(out);
+    fn save(&self, _out: &mut impl StateSink) {
+        panic!("the reference book has no snapshots");
     }
 
-    fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
-        self.restore_state(from)
+    fn restore(&mut self, _from: &mut impl StateSource) -> Result<(), BadState> {
+        Err(BadState::new("the reference book has no snapshots"))
     }
 
     fn digest(&self, session_key: &dyn Fn(SessionSlot) -> u64) -> u64 {

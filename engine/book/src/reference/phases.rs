@@ -62,22 +62,6 @@ pub(super) enum Stage {
     Wake,
 }
 
-impl Stage {
-    pub(super) const ALL: [Self; 11] = [
-        Self::Price,
-        Self::Trial,
-        Self::Limit,
-        Self::Vet,
-        Self::Trade,
-        Self::Move,
-        Self::DayEnd,
-        Self::Answer,
-        Self::Lapse,
-        Self::Lapsed,
-        Self::Wake,
-    ];
-}
-
 impl Change {
     /// "Trading hours open Closed symbols only", and "a calendar's transition passes over a symbol
     /// that is halted by then."

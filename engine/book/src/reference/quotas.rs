@@ -201,22 +201,4 @@ impl ReferenceBook {
         }
         has_room
     }
-
-    /// Encodes for a snapshot: the delisted symbols, each order's charged firm, `shares.since`,
-    /// and the accounts that firms lost during a mass cancel.
-    pub(super) fn quota_words(&self) -> Vec<u64> {
-        let mut words = Vec::from([self.quotas.delisted.len() as u64]);
-        words.extend(self.quotas.delisted.iter().map(|id| u64::from(id.0)));
-        words.extend(self.live.iter().map(|o| self.charged(o).map_or(0, |firm| u64::from(firm.0))));
-        words.extend(self.positions.keys().map(|key| self.quotas.since[key]));
-        words.push(self.work.disowned.len() as u64);
-        words.extend(
-            self.work
-                .disowned
-                .iter()
-                .flat_map(|(account, firm)| [account.0, firm.0])
-                .map(u64::from),
-        );
-        words
-    }
 }

@@ -255,22 +255,27 @@ fn larger_limits_hold_from_a_record_on<M: Subject>() {
         assert_eq!(raised.run(command), before.run(command), "{command:?}");
     }
     assert!(is_book_full(&raised.run(enter(0, limit(20, Side::Sell, 5, 104)))));
-    let mut restored = M::make(&large);
-    restored.govern(&old).unwrap();
-    restored.restore(&mut Left(&saved(&raised.machine))).unwrap();
-    assert_eq!(saved(&restored), saved(&raised.machine));
-    let mut restored = Venue::of(restored);
-    restored.lawful = false;
+    let mut restored = M::HAS_SNAPSHOTS.then(|| {
+        let mut book = M::make(&large);
+        book.govern(&old).unwrap();
+        book.restore(&mut Left(&saved(&raised.machine))).unwrap();
+        assert_eq!(saved(&book), saved(&raised.machine));
+        let mut venue = Venue::of(book);
+        venue.lawful = false;
+        venue
+    });
 
     assert!(before.machine.govern(&new).is_err(), "it was made for less");
-    for venue in [&mut raised, &mut restored] {
+    for venue in std::iter::once(&mut raised).chain(&mut restored) {
         venue.machine.govern(&new).unwrap();
         assert!(!is_book_full(&venue.run(enter(0, limit(20, Side::Sell, 5, 104)))));
         assert!(!is_book_full(&venue.run(enter(0, limit(21, Side::Sell, 5, 105)))));
         assert_eq!(results(&venue.run(limits_of_account(3))), [SteeringResult::Done]);
         assert_eq!(results(&venue.run(limits_of_account(4))), [SteeringResult::NoRoom]);
     }
-    assert_eq!(restored.digest(), raised.digest());
+    if let Some(restored) = restored {
+        assert_eq!(restored.digest(), raised.digest());
+    }
 }
 
 /// A kill switch works when the account table is full, and cancels work when the book is full.

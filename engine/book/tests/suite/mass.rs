@@ -167,7 +167,7 @@ fn a_long_mass_cancel_pauses_and_goes_on<M: Subject>() {
             venue.run(mass_action(1, MassAction { side: b'1', ..all_orders(9) }))
         };
         assert!(venue.pauses > 0);
-        (reports, venue.digest(), saved(&venue.machine))
+        (reports, venue.digest(), M::HAS_SNAPSHOTS.then(|| saved(&venue.machine)))
     };
     for ends in [false, true] {
         let expected = run(60, ends);

@@ -1,7 +1,7 @@
 //! Examples of the rules in RULES.md, with expected values worked out from its text.
 //!
 //! A `Desk` applies commands to one book and returns one line of text per report. After every other
-//! record the book is saved and restored, so the examples also show that snapshots lose nothing.
+//! record the fast book is saved and restored, which shows that snapshots lose nothing.
 
 mod adjustments;
 mod all_or_none;
@@ -162,7 +162,11 @@ impl<M: Subject> Harness<M> {
         out.reports
     }
 
+    /// Continues from a snapshot. The reference book has none, and runs on.
     fn restore(&mut self) {
+        if !M::HAS_SNAPSHOTS {
+            return;
+        }
         let mut held = Held::default();
         self.machine.save(&mut held);
         let mut machine = M::make(&self.plan);

@@ -3,7 +3,6 @@
 use crate::differential::flow::{self, Flow};
 use crate::support::*;
 use gavel_book::Book;
-use gavel_book::reference::ReferenceBook;
 use gavel_contract::{BadState, BookPlan, Machine, Outbox};
 use gavel_types::limits::BURST;
 use gavel_types::*;
@@ -15,8 +14,8 @@ fn sizes() -> BookPlan {
 }
 
 /// A venue with two symbols, three sessions, fills and freed slots.
-fn busy<M: Subject>(seed: u64) -> Venue<M> {
-    let mut venue = Venue::<M>::new(&sizes());
+fn busy(seed: u64) -> Venue<Book> {
+    let mut venue = Venue::<Book>::new(&sizes());
     let mut random = Random::new(seed);
     let mut dice = |bound| random.below(bound);
     for name in 1..=40 {
@@ -29,15 +28,15 @@ fn busy<M: Subject>(seed: u64) -> Venue<M> {
 }
 
 /// A book with all kinds of orders, limits and kill switches, and the generator that filled it.
-fn rich<M: Subject>(seed: u64, commands: u64) -> (BookPlan, Flow, M) {
+fn rich(seed: u64, commands: u64) -> (BookPlan, Flow, Book) {
     let plan = flow::plan(&mut Random::new(seed));
     let mut flow = Flow::new(seed, &plan);
-    let mut machine = M::make(&plan);
+    let mut machine = Book::make(&plan);
     play(&mut machine, &mut flow, 1..commands);
     (plan, flow, machine)
 }
 
-fn play<M: Subject>(machine: &mut M, flow: &mut Flow, indices: std::ops::Range<u64>) {
+fn play(machine: &mut Book, flow: &mut Flow, indices: std::ops::Range<u64>) {
     let mut out = Heap::default();
     for n in indices {
         let (command, time) = flow.next();
@@ -115,8 +114,8 @@ fn befall(bytes: &mut Vec<u8>, damage: Damage) {
 }
 
 /// Restores a book; if that succeeds, the book must be consistent and stay so in use.
-fn try_out<M: Subject>(bytes: &[u8]) -> Result<(), BadState> {
-    let mut machine = M::make(&sizes());
+fn try_out(bytes: &[u8]) -> Result<(), BadState> {
+    let mut machine = Book::make(&sizes());
     machine.restore(&mut Left(bytes))?;
     machine.check();
     let mut venue = Venue::of(machine);
@@ -142,11 +141,11 @@ fn try_out<M: Subject>(bytes: &[u8]) -> Result<(), BadState> {
 
 #[test]
 fn the_code_of_a_staged_symbol_in_any_word_makes_no_unsound_book() {
-    let sound = saved(&busy::<ReferenceBook>(35).machine);
+    let sound = saved(&busy(35).machine);
     let accepted = (0..sound.len() / 4).filter(|&word| {
         let mut bytes = sound.clone();
         befall(&mut bytes, Damage::Set { word, value: 3 });
-        try_out::<ReferenceBook>(&bytes).is_ok()
+        try_out(&bytes).is_ok()
     });
     assert!(accepted.count() > 0);
 }
@@ -164,19 +163,9 @@ proptest! {
         seed in 0..50_u64,
         damages in prop::collection::vec(damage(), 1..4),
     ) {
-        let mut bytes = saved(&busy::<Book>(seed).machine);
+        let mut bytes = saved(&busy(seed).machine);
         damages.iter().for_each(|&damage| befall(&mut bytes, damage));
-        let _ = try_out::<Book>(&bytes);
-    }
-
-    #[test]
-    fn damaged_bytes_never_make_an_unsound_naive_book(
-        seed in 0..50_u64,
-        damages in prop::collection::vec(damage(), 1..4),
-    ) {
-        let mut bytes = saved(&busy::<ReferenceBook>(seed).machine);
-        damages.iter().for_each(|&damage| befall(&mut bytes, damage));
-        let _ = try_out::<ReferenceBook>(&bytes);
+        let _ = try_out(&bytes);
     }
 
     #[test]
@@ -184,7 +173,7 @@ proptest! {
         seed in 0..1_000_u64,
         damages in prop::collection::vec(damage(), 1..3),
     ) {
-        let (plan, mut flow, book) = rich::<Book>(seed, 300);
+        let (plan, mut flow, book) = rich(seed, 300);
         let mut bytes = saved(&book);
         damages.iter().for_each(|&damage| befall(&mut bytes, damage));
         let mut book = Book::new(&plan);
@@ -197,8 +186,7 @@ proptest! {
 
     #[test]
     fn noise_is_refused(bytes in prop::collection::vec(any::<u8>(), 0..400)) {
-        prop_assert!(try_out::<Book>(&bytes).is_err());
-        prop_assert!(try_out::<ReferenceBook>(&bytes).is_err());
+        prop_assert!(try_out(&bytes).is_err());
     }
 }
 
@@ -210,11 +198,11 @@ fn damage_is_refused_for_many_reasons_and_sometimes_harmless() {
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
     let mut met = BTreeMap::<&str, u32>::new();
-    let sound: Vec<Vec<u8>> = (0..50).map(|seed| saved(&busy::<Book>(seed).machine)).collect();
+    let sound: Vec<Vec<u8>> = (0..50).map(|seed| saved(&busy(seed).machine)).collect();
     for round in 0..20_000 {
         let mut bytes = sound[round % sound.len()].clone();
         befall(&mut bytes, damage().new_tree(&mut runner).unwrap().current());
-        let outcome = try_out::<Book>(&bytes).map_or_else(|bad| bad.what, |()| "harmless");
+        let outcome = try_out(&bytes).map_or_else(|bad| bad.what, |()| "harmless");
         *met.entry(outcome).or_default() += 1;
     }
     assert!(met.len() >= 20, "{met:#?}");
@@ -225,7 +213,7 @@ fn damage_is_refused_for_many_reasons_and_sometimes_harmless() {
 /// ClOrdID lanes than the original, and must still save the same bytes.
 #[test]
 fn a_book_and_one_restored_from_it_are_saved_alike_ever_after() {
-    let mut venue = busy::<Book>(3);
+    let mut venue = busy(3);
     let mut twin = venue.fork(&sizes());
     for name in 100..140 {
         for venue in [&mut venue, &mut twin] {

@@ -16,6 +16,8 @@ pub(crate) type Shown = Vec<(i64, u64)>;
 
 /// What a test needs of either implementation.
 pub(crate) trait Subject: OrderMachine {
+    /// True if the book can be saved and restored.
+    const HAS_SNAPSHOTS: bool;
     fn make(plan: &BookPlan) -> Self;
     /// Checks the state's invariants.
     fn check(&self);
@@ -23,6 +25,7 @@ pub(crate) trait Subject: OrderMachine {
 }
 
 impl Subject for Book {
+    const HAS_SNAPSHOTS: bool = true;
     fn make(plan: &BookPlan) -> Self {
         let mut book = Self::new(plan);
         book.look_ahead_always();
@@ -39,6 +42,7 @@ impl Subject for Book {
 }
 
 impl Subject for ReferenceBook {
+    const HAS_SNAPSHOTS: bool = false;
     fn make(plan: &BookPlan) -> Self {
         Self::new(plan)
     }

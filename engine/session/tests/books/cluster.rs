@@ -211,13 +211,12 @@ impl Cluster {
         self.reports.extend(reports.into_iter().filter(Report::is_sequenced).map(client));
     }
 
-    /// Restarts from a snapshot of the current state.
+    /// Restarts the fast machine from a snapshot of its state. The naive one runs on.
     pub(crate) fn restart(&mut self) {
         self.fast.machine().verify();
         restart(&mut self.fast, &self.sessions, Book::new(&self.plan));
-        if let Some(naive) = &mut self.naive {
+        if let Some(naive) = &self.naive {
             naive.machine().verify();
-            restart(naive, &self.sessions, ReferenceBook::new(&self.plan));
             assert_eq!(naive.node_digest(), self.fast.node_digest());
         }
     }
