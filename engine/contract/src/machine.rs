@@ -1,6 +1,7 @@
 //! A deterministic state machine.
 
 use crate::Outbox;
+use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{ExecId, LogRecord, Nanos, OrderId, Price, SessionSlot, Stamp, SymbolId};
 
@@ -29,6 +30,21 @@ pub trait StateSource {
     /// # Errors
     /// [`BadState`] if too few bytes are left.
     fn take(&mut self, into: &mut [u8]) -> Result<(), BadState>;
+}
+
+impl StateSink for Vec<u8> {
+    fn put(&mut self, bytes: &[u8]) {
+        self.extend_from_slice(bytes);
+    }
+}
+
+/// Reads from the front of the slice, and leaves the unread rest in it.
+impl StateSource for &[u8] {
+    fn take(&mut self, into: &mut [u8]) -> Result<(), BadState> {
+        let bytes = self.split_off(..into.len()).ok_or(BadState::new("the state ends early"))?;
+        into.copy_from_slice(bytes);
+        Ok(())
+    }
 }
 
 /// The error for an invalid serialized state.

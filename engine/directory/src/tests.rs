@@ -9,26 +9,9 @@ use crate::random_calls::RandomCalls;
 use crate::reference::Reference;
 use crate::validate::puts_into_open_delete;
 use crate::{Bytes, Directory, Error, Quota};
-use gavel_contract::{BadState, Machine, Slots, StateSink, StateSource};
+use gavel_contract::{Machine, Slots};
 use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, LogRecord, Stamp, Term};
-use std::collections::VecDeque;
-use std::io::Read;
-
-#[derive(Default)]
-struct Tape(VecDeque<u8>);
-
-impl StateSink for Tape {
-    fn put(&mut self, bytes: &[u8]) {
-        self.0.extend(bytes);
-    }
-}
-
-impl StateSource for Tape {
-    fn take(&mut self, into: &mut [u8]) -> Result<(), BadState> {
-        self.0.read_exact(into).map_err(|_| BadState::new("too short"))
-    }
-}
 
 #[derive(Default)]
 struct Rig {
@@ -69,13 +52,13 @@ impl Rig {
 
     /// Goes on from a snapshot, and returns its size.
     fn restart(&mut self) -> usize {
-        let (old, mut tape) = (core::mem::take(&mut self.machine), Tape::default());
-        old.save(&mut tape);
-        let bytes = tape.0.len();
-        self.machine.restore(&mut tape).unwrap();
+        let old = core::mem::take(&mut self.machine);
+        let mut bytes = Vec::new();
+        old.save(&mut bytes);
+        self.machine.restore(&mut bytes.as_slice()).unwrap();
         assert_eq!((self.machine.usage(), self.machine.due_ms()), (old.usage(), old.due_ms()));
         assert_eq!(self.machine.digest(&|_| 0), old.digest(&|_| 0));
-        bytes
+        bytes.len()
     }
 }
 

@@ -17,7 +17,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use gavel_contract::{BadState, Machine, OrderMachine, StateSink, StateSource};
+use gavel_contract::{Machine, OrderMachine};
 use gavel_link::{Counter, Reader, Writer, ring};
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Report, ReportNo, SessionSlot};
@@ -132,31 +132,12 @@ impl<M: OrderMachine> Source<M> {
             return false;
         }
         self.stopped.pop();
-        let (mut saved, mut copy) = (Saved::default(), Box::new(new()));
+        let mut copy = Box::new(new());
+        let mut saved = Vec::new();
         machine.save(&mut saved);
         // A state saved under the first rules version does not record its limits.
-        let restored = copy.assume(machine.regime().limits).and_then(|()| copy.restore(&mut saved));
+        let restored =
+            copy.assume(machine.regime().limits).and_then(|()| copy.restore(&mut saved.as_slice()));
         restored.map(|()| self.copies.push(copy)).is_ok()
-    }
-}
-
-#[derive(Default)]
-struct Saved {
-    bytes: Vec<u8>,
-    taken: usize,
-}
-
-impl StateSink for Saved {
-    fn put(&mut self, bytes: &[u8]) {
-        self.bytes.extend_from_slice(bytes);
-    }
-}
-
-impl StateSource for Saved {
-    fn take(&mut self, into: &mut [u8]) -> Result<(), BadState> {
-        let bytes = self.bytes.get(self.taken..self.taken + into.len());
-        into.copy_from_slice(bytes.ok_or(BadState::new("the state ends early"))?);
-        self.taken += into.len();
-        Ok(())
     }
 }

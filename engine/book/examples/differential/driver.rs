@@ -10,8 +10,8 @@ use super::price_guards::Guards;
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, Export, LiveOrder, Mutation};
 use gavel_contract::{
-    Additions, Amendment, BadState, BookPlan, EVENTS_PER_REPORT, Indicative, Ledger, Machine,
-    MoveRefusal, MoveRow, OrderMachine, Outbox, StateSink, StateSource, StepResult,
+    Additions, Amendment, BookPlan, EVENTS_PER_REPORT, Indicative, Ledger, Machine, MoveRefusal,
+    MoveRow, OrderMachine, Outbox, StepResult,
 };
 use gavel_types::Random;
 use gavel_types::limits::BURST;
@@ -70,23 +70,6 @@ impl Outbox for Room {
         assert!(self.events_left > 0, "there are no more events than were promised");
         self.events_left -= 1;
         self.events.push(*event);
-    }
-}
-
-struct Bytes(Vec<u8>, usize);
-
-impl StateSink for Bytes {
-    fn put(&mut self, bytes: &[u8]) {
-        self.0.extend_from_slice(bytes);
-    }
-}
-
-impl StateSource for Bytes {
-    fn take(&mut self, into: &mut [u8]) -> Result<(), BadState> {
-        let end = self.1 + into.len();
-        into.copy_from_slice(self.0.get(self.1..end).ok_or(BadState::new("it ends"))?);
-        self.1 = end;
-        Ok(())
     }
 }
 
@@ -408,10 +391,11 @@ impl Pair {
         assert_eq!(self.fast.day_orders(before), self.naive.day_orders(before), "{record:?}");
         // Comparing the histories is slow, and a difference persists, so do it rarely.
         if record.stamp.index.0.is_multiple_of(128) {
-            let (mut fast, mut naive) = (Bytes(Vec::new(), 0), Bytes(Vec::new(), 0));
+            let mut fast = Vec::new();
+            let mut naive = Vec::new();
             self.fast.show_past(&mut fast);
             self.naive.show_past(&mut naive);
-            assert!(fast.0 == naive.0, "both remember the same: {record:?}");
+            assert!(fast == naive, "both remember the same: {record:?}");
         }
         let used = self.naive.used_order_slots();
         let all = OrderSelection::default();
@@ -467,9 +451,9 @@ impl Pair {
         let bytes = saved(&self.fast);
         self.fast = fast_book(&self.plan, self.seed);
         self.govern_fast();
-        let mut unread = Bytes(bytes.clone(), 0);
+        let mut unread = bytes.as_slice();
         self.fast.restore(&mut unread).expect("a state that was saved is restored");
-        assert_eq!(unread.1, bytes.len(), "all of it is read");
+        assert!(unread.is_empty(), "all of it is read");
         assert!(saved(&self.fast) == bytes, "a state that was restored is saved as it was");
         self.fast.verify();
         Ledger::check(&self.naive).expect("the naive ledger is consistent");
@@ -477,9 +461,9 @@ impl Pair {
 }
 
 pub(crate) fn saved(book: &Book) -> Vec<u8> {
-    let mut bytes = Bytes(Vec::new(), 0);
+    let mut bytes = Vec::new();
     book.save(&mut bytes);
-    bytes.0
+    bytes
 }
 
 fn set_participants(book: &mut impl OrderMachine, plan: &BookPlan) {

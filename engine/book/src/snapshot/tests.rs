@@ -20,26 +20,6 @@ use gavel_types::{
     Side, Stamp, StpInstruction, Term, TimeInForce, TradingPhase, exec_inst,
 };
 
-struct Held(Vec<u8>);
-
-impl StateSink for Held {
-    fn put(&mut self, bytes: &[u8]) {
-        self.0.extend_from_slice(bytes);
-    }
-}
-
-struct Left<'a>(&'a [u8]);
-
-impl StateSource for Left<'_> {
-    fn take(&mut self, into: &mut [u8]) -> Result<(), BadState> {
-        let parts = self.0.split_at_checked(into.len());
-        let (bytes, rest) = parts.ok_or(BadState::new("it ends too early"))?;
-        into.copy_from_slice(bytes);
-        self.0 = rest;
-        Ok(())
-    }
-}
-
 fn plan() -> BookPlan {
     let spec = |symbol| SymbolSpec {
         qty_scale: 0,
@@ -224,16 +204,16 @@ fn sound() -> Book {
 }
 
 fn saved(book: &Book) -> Vec<u8> {
-    let mut held = Held(Vec::new());
-    book.save(&mut held);
-    held.0
+    let mut bytes = Vec::new();
+    book.save(&mut bytes);
+    bytes
 }
 
 fn restored(plan: &BookPlan, bytes: &[u8]) -> Book {
     let mut book = Book::new(plan);
-    let mut left = Left(bytes);
+    let mut left = bytes;
     book.restore(&mut left).expect("what was saved is a state");
-    assert_eq!(left.0.len(), 0, "what was written is read");
+    assert_eq!(left.len(), 0, "what was written is read");
     book.verify();
     book
 }
@@ -256,14 +236,14 @@ struct Parts {
     forgetful: Vec<u32>,
 }
 
-fn put<T: IntoBytes + Immutable + Copy>(out: &mut Held, section: Section, rows: &[T]) {
+fn put<T: IntoBytes + Immutable + Copy>(out: &mut Vec<u8>, section: Section, rows: &[T]) {
     put_rows(out, section, rows.len() as u32, rows.iter().copied());
 }
 
 impl Parts {
     fn of(bytes: &[u8]) -> Self {
         fn rows<T: FromBytes + IntoBytes + Copy>(
-            from: &mut Left<'_>,
+            from: &mut &[u8],
             section: Section,
             count: u32,
         ) -> Vec<T> {
@@ -275,7 +255,7 @@ impl Parts {
             .expect("it is a section");
             rows
         }
-        let mut from = Left(bytes);
+        let mut from = bytes;
         let (mut head, mut head2) = (Head::new_zeroed(), Head2::new_zeroed());
         from.take(head.as_mut_bytes()).expect("there is a head");
         from.take(head2.as_mut_bytes()).expect("there is another");
@@ -294,12 +274,12 @@ impl Parts {
             ended: rows(&mut from, Section::Ended, head2.ended),
             forgetful: rows(&mut from, Section::Forgetful, head2.forgetful),
         };
-        assert_eq!(from.0.len(), 0, "there is nothing else");
+        assert_eq!(from.len(), 0, "there is nothing else");
         parts
     }
 
     fn bytes(&self) -> Vec<u8> {
-        let mut out = Held(self.head.as_bytes().to_vec());
+        let mut out = self.head.as_bytes().to_vec();
         out.put(self.head2.as_bytes());
         put(&mut out, Section::Symbols, &self.symbols);
         put(&mut out, Section::Generations, &self.generations);
@@ -312,7 +292,7 @@ impl Parts {
         put(&mut out, Section::Positions, &self.positions);
         put(&mut out, Section::Ended, &self.ended);
         put(&mut out, Section::Forgetful, &self.forgetful);
-        out.0
+        out
     }
 
     /// Clears the order history, and marks every session's history as incomplete.
@@ -436,13 +416,13 @@ fn a_state_of_version_1_is_read_and_saved_as_this_version() {
     parts.head.version = 1;
     let rows: Vec<SymbolRow1> = harness.book.books.iter().map(SymbolRow1::of).collect();
     parts.orders.swap(0, 1);
-    let mut bytes = Held(parts.head.as_bytes().to_vec());
+    let mut bytes = parts.head.as_bytes().to_vec();
     put(&mut bytes, Section::Symbols, &rows);
     put(&mut bytes, Section::Generations, &parts.generations);
     put(&mut bytes, Section::Freed, &parts.freed);
     put(&mut bytes, Section::Orders, &parts.orders);
     put(&mut bytes, Section::Entered, &parts.entered);
-    let book = restored(&plan(), &bytes.0);
+    let book = restored(&plan(), &bytes);
     let key = |session: SessionSlot| u64::from(session.0);
     assert_eq!(book.digest(&key), harness.book.digest(&key));
     // Version 1 did not store the time.
@@ -450,14 +430,14 @@ fn a_state_of_version_1_is_read_and_saved_as_this_version() {
     parts.head2.now = 0;
     parts.forget();
     assert_eq!(saved(&book), parts.bytes());
-    let mut changed = bytes.0.clone();
+    let mut changed = bytes.clone();
     // Corrupt the lot size of the first symbol.
     changed[size_of::<Head>() + size_of::<SectionHead>() + 16] ^= 1;
-    let refused = Book::new(&plan()).restore(&mut Left(&changed));
+    let refused = Book::new(&plan()).restore(&mut changed.as_slice());
     assert_eq!(refused, Err(BadState::new("the saved symbols do not match the configured ones")));
-    for end in 0..bytes.0.len() {
-        let refused = Book::new(&plan()).restore(&mut Left(&bytes.0[..end])).unwrap_err();
-        assert_eq!(refused.what, "it ends too early", "{end}");
+    for end in 0..bytes.len() {
+        let refused = Book::new(&plan()).restore(&mut &bytes[..end]).unwrap_err();
+        assert_eq!(refused.what, "the state ends early", "{end}");
     }
 }
 
@@ -477,14 +457,14 @@ fn a_state_of_version_2_is_read_without_order_history() {
     let mut parts = Parts::of(&now);
     parts.forget();
     assert_eq!(saved(&book), parts.bytes());
-    let mut past = Held(Vec::new());
+    let mut past = Vec::new();
     book.show_past(&mut past);
-    assert_eq!(past.0, [], "so that a digest of then is the digest now");
+    assert_eq!(past, [], "so that a digest of then is the digest now");
 }
 
 #[test]
 #[should_panic(expected = "a state is restored into a new book")]
 fn a_book_in_use_is_not_overwritten() {
     let bytes = saved(&sound());
-    let _ = sound().restore(&mut Left(&bytes));
+    let _ = sound().restore(&mut bytes.as_slice());
 }

@@ -258,7 +258,7 @@ fn larger_limits_hold_from_a_record_on<M: Subject>() {
     let mut restored = M::HAS_SNAPSHOTS.then(|| {
         let mut book = M::make(&large);
         book.govern(&old).unwrap();
-        book.restore(&mut Left(&saved(&raised.machine))).unwrap();
+        book.restore(&mut saved(&raised.machine).as_slice()).unwrap();
         assert_eq!(saved(&book), saved(&raised.machine));
         let mut venue = Venue::of(book);
         venue.lawful = false;

@@ -25,7 +25,7 @@ mod steering;
 mod steps;
 mod stops;
 
-use crate::support::{Held, Left, Subject, both as examples, limit};
+use crate::support::{Subject, both as examples, limit, saved};
 use gavel_contract::{Amendment, BookPlan, Conventions, Slots, StepResult, SymbolSpec};
 use gavel_types::limits::BURST;
 use gavel_types::*;
@@ -167,11 +167,9 @@ impl<M: Subject> Harness<M> {
         if !M::HAS_SNAPSHOTS {
             return;
         }
-        let mut held = Held::default();
-        self.machine.save(&mut held);
         let mut machine = M::make(&self.plan);
         govern(&mut machine, self.rules);
-        machine.restore(&mut Left(&held.0)).unwrap();
+        machine.restore(&mut saved(&self.machine).as_slice()).unwrap();
         machine.check();
         self.machine = machine;
     }

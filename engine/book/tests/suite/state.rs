@@ -114,9 +114,9 @@ fn befall(bytes: &mut Vec<u8>, damage: Damage) {
 }
 
 /// Restores a book; if that succeeds, the book must be consistent and stay so in use.
-fn try_out(bytes: &[u8]) -> Result<(), BadState> {
+fn try_out(mut bytes: &[u8]) -> Result<(), BadState> {
     let mut machine = Book::make(&sizes());
-    machine.restore(&mut Left(bytes))?;
+    machine.restore(&mut bytes)?;
     machine.check();
     let mut venue = Venue::of(machine);
     venue.lawful = false;
@@ -177,7 +177,7 @@ proptest! {
         let mut bytes = saved(&book);
         damages.iter().for_each(|&damage| befall(&mut bytes, damage));
         let mut book = Book::new(&plan);
-        if book.restore(&mut Left(&bytes)).is_ok() {
+        if book.restore(&mut bytes.as_slice()).is_ok() {
             book.check();
             play(&mut book, &mut flow, 300..400);
             book.check();

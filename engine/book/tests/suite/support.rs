@@ -5,9 +5,7 @@ use crate::differential::report_invariants::ReportInvariants;
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 pub(crate) use gavel_contract::Slots;
-use gavel_contract::{
-    BadState, BookPlan, Machine, OrderMachine, StateSink, StateSource, StepResult, SymbolSpec,
-};
+use gavel_contract::{BookPlan, Machine, OrderMachine, StepResult, SymbolSpec};
 use gavel_types::limits::BURST;
 use gavel_types::*;
 
@@ -76,34 +74,11 @@ pub(crate) fn plan(orders_max: u32, levels_max: u32) -> BookPlan {
     BookPlan { symbols, levels_max, ..BookPlan::for_orders(orders_max) }
 }
 
-/// A state that is held in memory.
-#[derive(Default)]
-pub(crate) struct Held(pub(crate) Vec<u8>);
-
-impl StateSink for Held {
-    fn put(&mut self, bytes: &[u8]) {
-        self.0.extend_from_slice(bytes);
-    }
-}
-
-/// The unread rest of a saved state.
-pub(crate) struct Left<'a>(pub(crate) &'a [u8]);
-
-impl StateSource for Left<'_> {
-    fn take(&mut self, into: &mut [u8]) -> Result<(), BadState> {
-        let (bytes, rest) =
-            self.0.split_at_checked(into.len()).ok_or(BadState::new("it ends too early"))?;
-        into.copy_from_slice(bytes);
-        self.0 = rest;
-        Ok(())
-    }
-}
-
 /// The saved state of a machine.
 pub(crate) fn saved(machine: &impl Machine) -> Vec<u8> {
-    let mut held = Held::default();
-    machine.save(&mut held);
-    held.0
+    let mut bytes = Vec::new();
+    machine.save(&mut bytes);
+    bytes
 }
 
 /// A book under test, and the counters of its log and reports.
@@ -143,9 +118,9 @@ impl<M: Subject> Venue<M> {
     pub(crate) fn fork(&self, plan: &BookPlan) -> Self {
         let bytes = saved(&self.machine);
         let mut machine = M::make(plan);
-        let mut left = Left(&bytes);
+        let mut left = bytes.as_slice();
         machine.restore(&mut left).unwrap();
-        assert_eq!(left.0.len(), 0, "what was written is read");
+        assert_eq!(left.len(), 0, "what was written is read");
         machine.check();
         assert!(saved(&machine) == bytes, "a state that was restored is the state that was saved");
         Self { machine, ..*self }

@@ -1,43 +1,22 @@
 //! Tests that a saved and restored machine behaves like the original.
 
 use super::*;
-use gavel_contract::{BadState, CopyRule, CopyRuleAt, Machine, StateSink, StateSource};
+use gavel_contract::{BadState, CopyRule, CopyRuleAt, Machine};
 use gavel_types::SetAck;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-#[derive(Default)]
-struct Bytes(Vec<u8>);
-
-impl StateSink for Bytes {
-    fn put(&mut self, bytes: &[u8]) {
-        self.0.extend_from_slice(bytes);
-    }
-}
-
-struct Rest<'a>(&'a [u8]);
-
-impl StateSource for Rest<'_> {
-    fn take(&mut self, into: &mut [u8]) -> Result<(), BadState> {
-        let (taken, rest) =
-            self.0.split_at_checked(into.len()).ok_or(BadState::new("it ends here"))?;
-        into.copy_from_slice(taken);
-        self.0 = rest;
-        Ok(())
-    }
-}
-
 pub(super) fn saved(bench: &Bench) -> Vec<u8> {
-    let mut bytes = Bytes::default();
+    let mut bytes = Vec::new();
     bench.machine.save(&mut bytes);
-    bytes.0
+    bytes
 }
 
 pub(super) fn restored(bytes: &[u8], sessions_max: u32) -> Result<Sessioned<Echo>, BadState> {
     let mut machine = Sessioned::new(&plan(sessions_max), Echo::default());
-    let mut rest = Rest(bytes);
+    let mut rest = bytes;
     machine.restore(&mut rest)?;
-    if rest.0.is_empty() { Ok(machine) } else { Err(BadState::new("it goes on")) }
+    if rest.is_empty() { Ok(machine) } else { Err(BadState::new("it goes on")) }
 }
 
 /// A random command, and the time since the previous one.
@@ -163,9 +142,9 @@ proptest! {
             bytes.truncate(usize::from(cut) % bytes.len());
         }
         if let Ok(machine) = restored(&bytes, room) {
-            let mut again = Bytes::default();
+            let mut again = Vec::new();
             machine.save(&mut again);
-            prop_assert_eq!(again.0, bytes);
+            prop_assert_eq!(again, bytes);
             let _ = machine.node_digest();
         }
     }

@@ -114,30 +114,6 @@ fn run(machine: &mut impl Machine, record: &LogRecord, feed: &mut Vec<FeedMessag
     out.0.reports
 }
 
-struct Snapshot(Vec<u8>, usize);
-
-impl StateSink for Snapshot {
-    fn put(&mut self, bytes: &[u8]) {
-        self.0.extend_from_slice(bytes);
-    }
-}
-
-impl StateSource for Snapshot {
-    fn take(&mut self, into: &mut [u8]) -> Result<(), BadState> {
-        into.copy_from_slice(&self.0[self.1..][..into.len()]);
-        self.1 += into.len();
-        Ok(())
-    }
-}
-
-fn restart<M: OrderMachine>(machine: &mut Sessioned<M>, sessions: &SessionPlan, new: M) {
-    let (mut snapshot, digest) = (Snapshot(Vec::new(), 0), machine.node_digest());
-    machine.save(&mut snapshot);
-    *machine = Sessioned::new(sessions, new);
-    machine.restore(&mut snapshot).unwrap();
-    assert_eq!(machine.node_digest(), digest);
-}
-
 /// A request for one order has one answer with its receive time. No unsolicited report has any.
 fn check_receive_times(command: &Command, reports: &[Report]) {
     let timed = reports.iter().filter(|it| it.received() != Nanos(0));
@@ -214,7 +190,12 @@ impl Cluster {
     /// Restarts the fast machine from a snapshot of its state. The naive one runs on.
     pub(crate) fn restart(&mut self) {
         self.fast.machine().verify();
-        restart(&mut self.fast, &self.sessions, Book::new(&self.plan));
+        let digest = self.fast.node_digest();
+        let mut snapshot = Vec::new();
+        self.fast.save(&mut snapshot);
+        self.fast = Sessioned::new(&self.sessions, Book::new(&self.plan));
+        self.fast.restore(&mut snapshot.as_slice()).unwrap();
+        assert_eq!(self.fast.node_digest(), digest);
         if let Some(naive) = &self.naive {
             naive.machine().verify();
             assert_eq!(naive.node_digest(), self.fast.node_digest());

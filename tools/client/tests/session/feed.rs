@@ -54,22 +54,6 @@ impl Outbox for Heard {
     }
 }
 
-struct Saved(Vec<u8>, usize);
-
-impl StateSink for Saved {
-    fn put(&mut self, bytes: &[u8]) {
-        self.0.extend_from_slice(bytes);
-    }
-}
-
-impl StateSource for Saved {
-    fn take(&mut self, into: &mut [u8]) -> Result<(), BadState> {
-        into.copy_from_slice(&self.0[self.1..][..into.len()]);
-        self.1 += into.len();
-        Ok(())
-    }
-}
-
 struct Venue {
     plan: BookPlan,
     /// A node that pauses often and restarts from snapshots, and one that does neither.
@@ -195,10 +179,10 @@ impl Venue {
 
     /// Saves and restores the first node. Its feed snapshot must equal the subscriber's books.
     fn restart(&mut self) {
-        let mut saved = Saved(Vec::new(), 0);
+        let mut saved = Vec::new();
         self.nodes[0].save(&mut saved);
         self.nodes[0] = Sessioned::new(&SESSION_PLAN, Book::new(&self.plan));
-        self.nodes[0].restore(&mut saved).unwrap();
+        self.nodes[0].restore(&mut saved.as_slice()).unwrap();
         for channel in FeedChannel::BOTH {
             let mut late = Books::default();
             self.nodes[0].feed_snapshot(channel, &mut |bytes| {

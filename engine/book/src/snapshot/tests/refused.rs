@@ -7,8 +7,8 @@ use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 fn a_state_that_is_cut_is_refused_wherever_it_is_cut() {
     let bytes = saved(&sound());
     for end in 0..bytes.len() {
-        let refused = Book::new(&plan()).restore(&mut Left(&bytes[..end])).unwrap_err();
-        assert_eq!(refused.what, "it ends too early", "{end}");
+        let refused = Book::new(&plan()).restore(&mut &bytes[..end]).unwrap_err();
+        assert_eq!(refused.what, "the state ends early", "{end}");
     }
 }
 
@@ -20,7 +20,7 @@ fn a_corrupt_section_header_is_refused() {
         for byte in 0..size_of::<SectionHead>() {
             let mut bytes = bytes.clone();
             bytes[at + byte] ^= 1;
-            let refused = Book::new(&plan()).restore(&mut Left(&bytes)).unwrap_err();
+            let refused = Book::new(&plan()).restore(&mut bytes.as_slice()).unwrap_err();
             assert_eq!(refused.what, "a section header has the wrong kind, row size or row count");
         }
         at += size_of::<SectionHead>() + section_bytes;
@@ -35,7 +35,7 @@ macro_rules! refuses {
             let mut parts = Parts::of(&saved(&sound()));
             let damage: fn(&mut Parts) = $damage;
             damage(&mut parts);
-            let refused = Book::new(&plan()).restore(&mut Left(&parts.bytes()));
+            let refused = Book::new(&plan()).restore(&mut parts.bytes().as_slice());
             assert_eq!(refused.map_err(|bad| bad.what), Err($what));
         }
     )+)+};
@@ -46,7 +46,7 @@ fn a_refusal_names_the_order_that_is_wrong() {
     let mut parts = Parts::of(&saved(&sound()));
     parts.orders[2].side = 9;
     let slot = parts.orders[2].slot;
-    let refused = Book::new(&plan()).restore(&mut Left(&parts.bytes())).unwrap_err();
+    let refused = Book::new(&plan()).restore(&mut parts.bytes().as_slice()).unwrap_err();
     assert_eq!(refused.to_string(), format!("an order's side is unknown (order slot {slot})"));
 }
 
@@ -365,7 +365,7 @@ fn an_absurd_position_is_refused_or_does_not_overflow() {
         let mut parts = Parts::of(&saved(&sound()));
         parts.positions[0] = PositionRow { net_low, net_high, ..parts.positions[0] };
         let mut book = Book::new(&plan());
-        if book.restore(&mut Left(&parts.bytes())).is_ok() {
+        if book.restore(&mut parts.bytes().as_slice()).is_ok() {
             let mut harness = Harness { book, index: 1_000_000 };
             for side in [Side::Buy, Side::Sell] {
                 let order = NewOrder { account: Account(70), ..limit(50, side, 100) };
@@ -384,6 +384,6 @@ fn absurd_numbers_of_a_head_are_refused() {
     for damage in damages {
         let mut parts = Parts::of(&saved(&sound()));
         damage(&mut parts.head2);
-        assert!(Book::new(&plan()).restore(&mut Left(&parts.bytes())).is_err());
+        assert!(Book::new(&plan()).restore(&mut parts.bytes().as_slice()).is_err());
     }
 }

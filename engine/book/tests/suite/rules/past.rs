@@ -173,9 +173,9 @@ fn the_first_rules_version_keeps_no_history<M: Subject>() {
     let mut harness = Harness::<M>::new();
     under(&mut harness, RulesVersion::FIRST);
     harness.enter(A, ioc(buy(1, 5, 100)));
-    let mut past = Held::default();
+    let mut past = Vec::new();
     harness.machine.show_past(&mut past);
-    assert!(past.0.is_empty(), "nor is there one in the digest of all state");
+    assert!(past.is_empty(), "nor is there one in the digest of all state");
     for session in [A, B] {
         assert_eq!(ask(&mut harness, session, status(1, Side::Buy)), "Other 1 tag 11");
     }
