@@ -5,10 +5,10 @@
 //! Source: RULES.md, "Steering".
 
 use super::mass_cancel::MassCancel;
+use super::risk::Sender;
 use super::risk::{Limits, Party};
 use super::symbols::{Bands, Terms};
 use super::{ReferenceBook, ensure};
-use crate::risk::duplicate_orders::Sender;
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;
 use gavel_types::{
     Account, CancelReason, CommandKind, DefineSymbol, Feature, Kill, KillAction, KillScope, Price,
@@ -71,7 +71,7 @@ impl ReferenceBook {
         ensure(is_correct, Outcome::ValueIncorrect)?;
         symbol.guards.ranges = ranges;
         let first = if symbol.reference.is_none() { symbol.last } else { None };
-        symbol.guards.anchor_at(symbol.guards.anchor().or(first));
+        symbol.guards.anchor_at(symbol.guards.anchor.or(first));
         symbol.bands = Bands::asked(asked);
         Ok(())
     }

@@ -4,11 +4,11 @@
 
 use super::mass_cancel::MassCancel;
 use super::phases::Change;
+use super::risk::Sender;
 use super::risk::{Limits, Party};
 use super::symbols::{Bands, Terms};
 use super::{ReferenceBook, ensure};
 use crate::Holder;
-use crate::risk::duplicate_orders::Sender;
 use gavel_contract::{Additions, Amendment, BustedFill};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX, firm_accounts_max};
 use gavel_types::{

@@ -4,7 +4,7 @@
 
 use super::ReferenceBook;
 use super::order::Order;
-use crate::tables::ended_orders::{ENDED_MAX, EndedOrder, EndedRow};
+use crate::tables::ended_orders::{EndedOrder, EndedRow};
 use alloc::collections::VecDeque;
 use gavel_contract::StateSink;
 use gavel_types::{
@@ -12,6 +12,9 @@ use gavel_types::{
     SymbolId,
 };
 use zerocopy::IntoBytes;
+
+/// The number of history entries that each session keeps.
+const ENDED_MAX: usize = 512;
 
 /// A history entry: an ended order, or a ClOrdID that a replace superseded.
 #[derive(Clone, Copy, Debug)]

@@ -237,7 +237,7 @@ impl ReferenceBook {
 
     fn cancel_if_condemned(&mut self, at: usize, order: &Order) {
         let mass = self.work.cancels[at];
-        if self.condemns(&mass, order) && self.symbol_mut(order.symbol).move_state.admit_cancel() {
+        if self.condemns(&mass, order) && self.admit_mass_cancel(order.symbol) {
             let is_request = mass.why == CancelReason::MassAction && mass.participant.is_none();
             self.live.remove(self.place(order.id));
             self.canceled(

@@ -4,7 +4,8 @@
 //! Invariants: the whole book is one list of live orders, in time priority within each price; every
 //! query scans the list. A record is applied at once; only its reports wait for outbox space.
 //! Limits: those of the plan; time is linear in the live orders; allocates as it goes.
-//! Not here: indexes, or any code of the fast book except the row formats of digests and moves.
+//! Not here: indexes, snapshots, or any logic of the fast book. The two share only plain data types
+//! and formats: the rows of moves and of the order history, and the encoding of the digest.
 //! Source: RULES.md, whose sentences the comments quote.
 
 mod adjustments;
@@ -21,6 +22,7 @@ mod expiry;
 mod field_combinations;
 mod fillable_quantity;
 mod holds;
+mod id_skip;
 mod invariants;
 mod ledger;
 mod market_order_funding;
@@ -49,8 +51,6 @@ mod volatility_auction;
 
 use crate::Holder;
 use crate::digest::{LiveOrder, StateDigest};
-use crate::risk::duplicate_orders::Sender;
-use crate::tables::id_skip;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use ended_orders::Memory;
@@ -61,7 +61,7 @@ use gavel_types::{
     ScopedLimits, SessionSlot, Side, Stamp, StpInstruction, SymbolId, Term, VenueLimits, exec_inst,
 };
 use order::Order;
-use risk::{Likeness, Party};
+use risk::{Likeness, Party, Sender};
 use scheduler::Work;
 use symbols::{Symbol, symbol_of};
 
@@ -383,18 +383,8 @@ impl Machine for ReferenceBook {
 
     fn begin_history(&mut self, began_us: u64) {
         self.funds.is_unreconciled = true;
-        [self.execs, self.matches, self.mass_reports] =
-            id_skip::counters([self.execs, self.matches, self.mass_reports], began_us);
-        let skipped = id_skip::generations(self.skipped, self.now, began_us);
-        self.skipped += skipped;
-        for order in &self.live {
-            *self.owed.entry(order.id.0 as u32).or_default() += skipped;
-        }
-        self.free_slots.retain(|&slot| {
-            let generation = &mut self.generations[slot as usize];
-            *generation = generation.saturating_add(skipped);
-            *generation < u32::MAX
-        });
+        self.skip_counters(began_us);
+        self.skip_generations(began_us);
     }
 
     fn memory_bytes(&self) -> usize {

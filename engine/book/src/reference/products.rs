@@ -201,7 +201,7 @@ impl ReferenceBook {
         if old.is_signed() && !terms.is_signed() {
             let kept = |price: Option<Price>| price.filter(|it| *it >= Price(1));
             (symbol.reference, symbol.last) = (kept(symbol.reference), kept(symbol.last));
-            symbol.guards.anchor_at(kept(symbol.guards.anchor()));
+            symbol.guards.anchor_at(kept(symbol.guards.anchor));
             symbol.bands.low = symbol.bands.low.max(Price(0));
             if symbol.bands.high < Price(0) {
                 symbol.bands.high = Price::NULL;

@@ -7,14 +7,22 @@ use super::order::Order;
 use super::symbols::Symbol;
 use super::{ReferenceBook, ensure};
 use crate::Holder;
-use crate::risk::duplicate_orders::{Sender, recent_max};
 use alloc::vec::Vec;
 use gavel_types::{
-    Account, Feature, Nanos, OrderRejectReason as No, Price, SetRisk, Side, SymbolId,
+    Account, Feature, FirmId, Nanos, OrderRejectReason as No, Price, SessionSlot, SetRisk, Side,
+    SymbolId,
 };
 
 /// The size of one token in bucket units; each order takes one token.
 const TOKEN: u128 = 1_000_000_000;
+
+/// Whose order the duplicate check remembers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Sender {
+    Session(SessionSlot),
+    Account(Account),
+    Firm(FirmId),
+}
 
 /// The risk state of a session, an account or a firm that has, or had, limits or a switch.
 #[derive(Clone, Copy, Debug)]
@@ -162,7 +170,8 @@ impl ReferenceBook {
                     Some((likeness_of(order), self.now));
             }
         }
-        let too_many = self.recent.len().saturating_sub(recent_max(self.plan.orders_max) as usize);
+        let remembered_max = (self.plan.orders_max as usize / 8).max(64);
+        let too_many = self.recent.len().saturating_sub(remembered_max);
         self.recent.drain(..too_many);
     }
 

@@ -8,10 +8,11 @@ use super::ended_orders::Remembered;
 use super::order::{Order, some_price};
 use super::risk::Party;
 use super::symbols::{Bands, Symbol};
+use super::volatility_auction::Guards;
 use super::{ReferenceBook, ensure};
 use crate::Holder;
 use crate::admin::symbol_move::rows::{
-    DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, SessionRow, read,
+    DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, SessionRow,
 };
 use crate::instrument::move_state::MoveState;
 use crate::tables::auction_kind::Call;
@@ -19,9 +20,10 @@ use crate::tables::orders::flag;
 use alloc::vec::Vec;
 use gavel_contract::{MoveRefusal as No, MoveRow};
 use gavel_types::{
-    CancelReason, Feature, MoveStep, Nanos, OrdType, OrderId, Side, SymbolId, TradingPhase,
-    exec_inst,
+    CancelReason, DefineSymbol, Feature, MoveStep, Nanos, OrdStatus, OrdType, OrderId, Price,
+    Ranges, Side, SymbolId, TimeInForce, TradingPhase, exec_inst,
 };
+use zerocopy::TryFromBytes;
 
 impl ReferenceBook {
     /// "No order of a frozen or staged symbol expires."
@@ -30,11 +32,23 @@ impl ReferenceBook {
         order.expire_time.filter(|_| self.symbols.get(&order.symbol).is_none_or(is_own))
     }
 
+    /// False for a staged symbol, whose orders no mass cancel ends. A cancel in a frozen symbol
+    /// outdates its copy.
+    pub(super) fn admit_mass_cancel(&mut self, id: SymbolId) -> bool {
+        let symbol = self.symbol_mut(id);
+        match symbol.move_state {
+            MoveState::Staged => return false,
+            MoveState::Frozen => symbol.move_state = MoveState::Changed,
+            MoveState::Own | MoveState::Changed => {}
+        }
+        true
+    }
+
     pub(super) fn move_step(&mut self, row: &MoveRow) -> Result<(), No> {
         let id = row.symbol;
         ensure(!self.is_funded(id), No::Funded)?;
         if row.step == MoveStep::Definition {
-            let terms = self.defined_terms(&read::<DefinitionRow>(row)?.command(id));
+            let terms = self.defined_terms(&definition(id, &read(row)?));
             ensure(self.has(Feature::Products) || !terms.is_signed(), No::Damaged)?;
             let has_room = self.has_places(1);
             ensure(
@@ -127,13 +141,17 @@ impl ReferenceBook {
             MoveStep::Market => {
                 let market @ MarketRow { low, high, dynamic, action, .. } = read(row)?;
                 ensure(self.orders_of(row.symbol).is_empty(), No::Damaged)?;
-                let guards = market.guards(self.has(Feature::VolatilityAuctions))?;
+                let guards = if self.has(Feature::VolatilityAuctions) {
+                    read_guards(&market.guards)?
+                } else {
+                    Guards::default()
+                };
                 let symbol = self.symbol_mut(row.symbol);
                 symbol.guards = guards;
-                (symbol.reference, symbol.last) =
-                    (some_price(market.reference), some_price(market.last));
-                (symbol.phase, symbol.bands) =
-                    (market.phase, Bands { low, high, dynamic: dynamic.0, action });
+                symbol.reference = some_price(market.reference);
+                symbol.last = some_price(market.last);
+                symbol.phase = market.phase;
+                symbol.bands = Bands { low, high, dynamic: dynamic.0, action };
                 let matches = self.matches.max(market.trd_match);
                 self.execs = market.exec.max(self.execs + 2 * (matches - self.matches));
                 self.matches = matches;
@@ -156,19 +174,16 @@ impl ReferenceBook {
             }
             MoveStep::History => {
                 let HistoryRow { order, live_as } = read(row)?;
+                let end = OrdStatus::from_code(order.status);
                 let remembered = Remembered {
-                    id: if order.end().is_some() {
-                        order.order_id
-                    } else {
-                        self.live[staged(live_as)?].id
-                    },
+                    id: if end.is_some() { order.order_id } else { self.live[staged(live_as)?].id },
                     name: order.cl_ord_id,
                     price: order.price,
                     qty: order.qty.0,
                     cum: order.cum_qty.0,
                     symbol: order.symbol,
                     side: Side::from_code(order.side).ok_or(No::Damaged)?,
-                    end: order.end(),
+                    end,
                 };
                 self.remember_row(row.owner, remembered);
             }
@@ -179,8 +194,9 @@ impl ReferenceBook {
 
     fn import_order(&mut self, head: &MoveRow, row: &OrderRow) -> Result<(), No> {
         // A row arrives in two halves; it is inconsistent if one was lost or repeated.
-        ensure(row.is_consistent(), No::Damaged)?;
-        let (price, stop_px) = (some_price(row.price), some_price(row.stop_px));
+        ensure(is_live_order(row), No::Damaged)?;
+        let price = some_price(row.price);
+        let stop_px = some_price(row.stop_px);
         let mut order = Order {
             id: OrderId(0),
             session: head.owner,
@@ -239,4 +255,62 @@ impl ReferenceBook {
         self.live.push(order);
         Ok(())
     }
+}
+
+fn read<T: TryFromBytes>(row: &MoveRow) -> Result<T, No> {
+    take(&mut row.bytes.as_slice())
+}
+
+/// Takes a value from the front of `bytes`.
+fn take<T: TryFromBytes>(bytes: &mut &[u8]) -> Result<T, No> {
+    let (value, rest) = T::try_read_from_prefix(bytes).map_err(|_| No::Damaged)?;
+    *bytes = rest;
+    Ok(value)
+}
+
+fn read_guards(mut bytes: &[u8]) -> Result<Guards, No> {
+    let ranges: Ranges = take(&mut bytes)?;
+    let anchor: Price = take(&mut bytes)?;
+    let call_ends: Nanos = take(&mut bytes)?;
+    let call_closes: bool = take(&mut bytes)?;
+    let has_anchor: bool = take(&mut bytes)?;
+    let anchor = has_anchor.then_some(anchor);
+    Ok(Guards { ranges, anchor, call_ends, call_closes, ..Guards::default() })
+}
+
+fn definition(symbol: SymbolId, row: &DefinitionRow) -> DefineSymbol {
+    DefineSymbol {
+        request_id: 0,
+        tick: row.tick,
+        price_min: row.price_min,
+        price_max: row.price_max,
+        lot: row.lot,
+        qty_max: row.qty_max,
+        protection: row.protection,
+        symbol,
+        qty_scale: row.qty_scale,
+        stp: row.stp,
+        reserved: [0; 2],
+    }
+}
+
+/// True if a live order can have these fields.
+fn is_live_order(row: &OrderRow) -> bool {
+    let is_stop = row.stop_px != Price::NULL;
+    let is_iceberg = row.display.0 > 0;
+    let is_all_or_none = row.instruction == flag::ALL_OR_NONE;
+    let must_be_unfilled = is_stop || is_all_or_none || row.call == Call::Dormant;
+    let faults = [
+        row.leaves.0 == 0,
+        u128::from(row.leaves.0) + u128::from(row.hidden.0) > u128::from(row.qty.0),
+        must_be_unfilled && row.leaves != row.qty,
+        row.hidden.0 > 0 && row.leaves > row.display,
+        is_iceberg && (is_all_or_none || row.price == Price::NULL),
+        ![0, flag::POST_ONLY, flag::SLIDES, flag::ALL_OR_NONE].contains(&row.instruction),
+        is_stop && row.instruction != 0,
+        !is_stop && row.price == Price::NULL && row.call == Call::None,
+        !is_stop && [TimeInForce::Ioc, TimeInForce::Fok].contains(&row.time_in_force),
+        (row.time_in_force == TimeInForce::Gtd) == (row.expire_time.0 == 0),
+    ];
+    !faults.contains(&true)
 }

@@ -1,7 +1,7 @@
 //! A symbol's definition and trading state.
 
+use super::volatility_auction::Guards;
 use crate::instrument::move_state::MoveState;
-use crate::instrument::price_guards::Guards;
 use gavel_contract::SymbolSpec;
 use gavel_types::{
     BandAction, Body, DefineSymbol, Price, Product, Qty, SetBands, StpInstruction, SymbolId,

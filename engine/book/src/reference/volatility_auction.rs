@@ -8,7 +8,29 @@ use super::symbols::Symbol;
 use crate::instrument::move_state::MoveState;
 use core::ops::RangeInclusive;
 use gavel_types::TradingPhase::{self, Closed, ClosingAuction, Continuous, Halt, OpeningAuction};
-use gavel_types::{BandAction, Nanos, Price, SessionSlot, SymbolId, Width};
+use gavel_types::{BandAction, Nanos, Price, Ranges, SessionSlot, SymbolId, Width};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// A symbol's price ranges and its timed call.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Guards {
+    pub(super) ranges: Ranges,
+    /// The middle of the static range, if that is not the reference price.
+    pub(super) anchor: Option<Price>,
+    /// When the timed call ends; 0 without one.
+    pub(super) call_ends: Nanos,
+    /// True if the timed call ends the trading day.
+    pub(super) call_closes: bool,
+    /// The last split or change of scale: the last TrdMatchID before it, and its new and old units.
+    pub(super) rescaled: [u64; 3],
+}
+
+impl Guards {
+    /// Sets the anchor. A symbol without a static range has none.
+    pub(super) fn anchor_at(&mut self, price: Option<Price>) {
+        self.anchor = if self.ranges.fixed == Width::ANY { None } else { price };
+    }
+}
 
 impl Symbol {
     /// "A distance, or millionths of its middle's absolute value, rounded down but at least the
@@ -28,7 +50,7 @@ impl Symbol {
     }
 
     pub(super) fn static_middle(&self) -> Option<Price> {
-        self.guards.anchor().or(self.reference)
+        self.guards.anchor.or(self.reference)
     }
 
     /// "What both the dynamic and the static range allow."
@@ -54,9 +76,19 @@ impl ReferenceBook {
             .map_or([None; 2], |it| [it.last_or_reference(), it.static_middle()])
     }
 
+    /// A call lasts its minimum length, plus a random time that is shorter than that length.
     fn time_call(&mut self, id: SymbolId, closes: bool) {
-        let (now, guards) = (self.now, &mut self.symbol_mut(id).guards);
-        (guards.call_ends, guards.call_closes) = (guards.draw_end(id, now), closes);
+        let now = self.now.0;
+        let guards = &mut self.symbol_mut(id).guards;
+        let length_s = match guards.ranges.call_s {
+            0 => Ranges::CALL_S,
+            seconds => seconds,
+        };
+        let length_ns = u64::from(length_s) * 1_000_000_000;
+        let hashed = [guards.ranges.seed, u64::from(id.0), now].map(u64::to_le_bytes);
+        let random_ns = xxh3_64(hashed.as_flattened()) % length_ns;
+        guards.call_ends = Nanos(now.saturating_add(length_ns).saturating_add(random_ns));
+        guards.call_closes = closes;
     }
 
     pub(super) fn first_call(&self) -> Option<(Nanos, SymbolId)> {
