@@ -1,7 +1,7 @@
 """Reads the golden frames, which Gavel's own encoders made, with the foreign codec.
 
 For every tests/golden/*.hex: the foreign codec decodes it to the values in expected.json (written
-by hand from the messages in tests/samples), and encodes those values to the same bytes. Exit status
+by hand from the messages in suite/samples), and encodes those values to the same bytes. Exit status
 0 if all agree.
 """
 

@@ -1,6 +1,5 @@
 //! Compares the schema, from which clients are generated, with the structs: every offset, length
 //! and enumeration value.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 use gavel_types::*;
 use gavel_wire::frame::{SCHEMA_ID, SCHEMA_VERSION};
@@ -9,7 +8,7 @@ use gavel_wire::numbers::{Numbered, Numbers};
 use roxmltree::{Document, Node, ParsingOptions};
 use std::collections::BTreeMap;
 
-const SCHEMA: &str = include_str!("../schema/gavel.xml");
+const SCHEMA: &str = include_str!("../../schema/gavel.xml");
 
 fn schema() -> Document<'static> {
     Document::parse_with_options(SCHEMA, ParsingOptions::default()).expect("the schema is XML")

@@ -1,8 +1,6 @@
 //! Session rules, as scripts of client messages, machine answers and expected verdicts.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
-mod samples;
-
+use crate::samples;
 use gavel_types::limits::GAP_MAX;
 use gavel_types::*;
 use gavel_wire::acceptor::{

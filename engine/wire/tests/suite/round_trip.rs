@@ -1,8 +1,6 @@
 //! Every message, with any valid values, is unchanged by encoding and decoding.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
-mod samples;
-
+use crate::samples;
 use gavel_types::*;
 use gavel_wire::client::{
     self, Application, ClientMessage, Credentials, DecodeFault, Establish, LastReport,

@@ -1,10 +1,8 @@
 //! Fuzzes bytes and message orders: nothing panics, and whatever decodes re-encodes identically.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
-#[path = "fuzz/feed.rs"]
 mod feed;
-mod samples;
 
+use crate::samples;
 use bolero::{TypeGenerator, check};
 use gavel_types::*;
 use gavel_wire::acceptor::{Acceptor, Close, Limits, REFUSALS_MAX, SEQ_MAX, Verdict};

@@ -1,12 +1,10 @@
 //! Golden bytes: the encoding of every frame must stay the same. The Python codec in tests/foreign
 //! reads the same files.
 //!
-//! After an intended change, `GAVEL_GOLDEN=write cargo test -p gavel-wire --test golden` rewrites
+//! After an intended change, `GAVEL_GOLDEN=write cargo test -p gavel-wire golden::` rewrites
 //! them; the difference is then reviewed like code.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
-mod samples;
-
+use crate::samples;
 use gavel_types::{
     AckRule, Index, InstrumentNotice, Nanos, Price, Product, TICK_ROWS_MAX, Term, TickRow,
     TickTable,

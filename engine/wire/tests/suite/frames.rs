@@ -1,8 +1,6 @@
 //! Frames that are split anywhere, concatenated or corrupted; blocks shorter and longer than ours.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
-mod samples;
-
+use crate::samples;
 use gavel_types::{
     BusinessRejectReason, Name, NewOrder, Price, RejectedMessage, ReplaceOrder, Transfer,
     TransferKind,

@@ -1,5 +1,4 @@
 //! A sample message for every template, their frames, and helpers to re-encode decoded messages.
-#![allow(dead_code, reason = "each test file uses its part")]
 
 pub(crate) mod ledger;
 pub(crate) mod notices;
