@@ -1,8 +1,6 @@
 //! io_uring on kernels that lack features or forbid it, and the affinity of its workers. Seccomp
 //! filters simulate those kernels, in child processes, because a filter cannot be removed.
 
-#![allow(clippy::unwrap_used)]
-
 use gavel_contract::{BufferId, LogDone, LogStore, LogWrite, SegmentNo};
 use gavel_io::cpu;
 use gavel_io::fast_exit::MemoryHolder;
@@ -107,7 +105,7 @@ fn the_log_is_written_on_old_kernels_and_on_those_that_forbid_io_uring() {
     }
     for kernel in ["old", "forbids", "lacks"] {
         let mut child = Command::new(std::env::current_exe().unwrap());
-        child.args(["--exact", "on_another_kernel", "--nocapture"]).env(KERNEL, kernel);
+        child.args(["--exact", "kernels::on_another_kernel", "--nocapture"]).env(KERNEL, kernel);
         let out = child.output().unwrap();
         let said = String::from_utf8_lossy(&out.stdout);
         assert!(out.status.success() && said.contains("written as expected"), "{kernel} {out:?}");

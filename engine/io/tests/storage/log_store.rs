@@ -1,8 +1,6 @@
 //! One suite for the log store port, run against every way of writing; and what only files have:
 //! locks, leftovers, full disks, limits.
 
-#![allow(clippy::unwrap_used)]
-
 use gavel_contract::{BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentNo, StoreFaultKind};
 use gavel_io::storage::{
     DurableMode, FileLogStore, LogDirectory, SegmentReader, StoreOptions, UringFlavour,

@@ -2,8 +2,6 @@
 //! file and mounted in a namespace of a thread's own, which takes root and the tools that make it;
 //! without them a test says SKIPPED.
 
-#![allow(clippy::unwrap_used)]
-
 use gavel_contract::{BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentNo, StoreFaultKind};
 use gavel_io::storage::{DurableMode, FileLogStore, Keeps, LogDirectory, StoreOptions};
 use std::io::Write;

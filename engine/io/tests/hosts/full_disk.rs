@@ -3,8 +3,6 @@
 //! Full and read-only disks are real ones: a small tmpfs in a mount namespace of a thread's own.
 //! That needs root; without it those tests print SKIPPED.
 
-#![allow(clippy::unwrap_used)]
-
 use gavel_contract::{BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentNo, StoreFaultKind};
 use gavel_io::storage::{DurableMode, FileLogStore, LogDirectory, StoreOptions};
 use std::ffi::CString;
@@ -260,7 +258,7 @@ fn a_short_write_is_a_failed_one_in_every_way() {
     }
     for mode in MODES {
         let mut child = Command::new(std::env::current_exe().unwrap());
-        child.args(["--exact", "limited", "--nocapture"]).env(WAY, format!("{mode:?}"));
+        child.args(["--exact", "full_disk::limited", "--nocapture"]).env(WAY, format!("{mode:?}"));
         let out = child.output().unwrap();
         let said = String::from_utf8_lossy(&out.stdout);
         assert!(out.status.success() && said.contains("limited as expected"), "{mode:?} {out:?}");

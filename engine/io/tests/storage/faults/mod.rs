@@ -2,8 +2,6 @@
 //! at a segment change, while recycling and while reading back. After each failure the next start
 //! must find all that was reported durable, and nothing that was never written.
 
-#![allow(clippy::unwrap_used)]
-
 mod life;
 
 use gavel_contract::{LogDone, LogStore, SegmentNo, StoreFaultKind};
