@@ -15,6 +15,7 @@ mod crash;
 mod fault;
 mod feed;
 mod fix_engine;
+mod fix_message;
 mod moves;
 mod race;
 mod report;

@@ -1,5 +1,6 @@
 //! A firm's FIX engine for tests: it tracks its own sequence numbers, and checks the gateway's.
 
+use crate::fix_message::{Message, frame};
 use crate::venue::WITHIN;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -9,21 +10,12 @@ use tokio_rustls::rustls::{ClientConfig, ClientConnection, StreamOwned};
 trait Socket: Read + Write {}
 impl<T: Read + Write> Socket for T {}
 
-/// A message with `|` after each field.
-#[derive(Clone, Debug)]
-pub(crate) struct Message(String);
-
 impl Message {
-    /// A field's value; empty if it is absent.
-    pub(crate) fn get(&self, tag: u32) -> &str {
-        self.0.split('|').find_map(|it| it.strip_prefix(&format!("{tag}="))).unwrap_or_default()
-    }
-
     /// Checks that the message has these fields.
     #[track_caller]
     pub(crate) fn has(self, fields: &str) -> Self {
         for field in fields.split('|') {
-            assert!(self.0.contains(&format!("|{field}|")), "{field} is not in {}", self.0);
+            assert!(self.to_string().contains(&format!("|{field}|")), "{field} is not in {self}");
         }
         self
     }
@@ -81,17 +73,10 @@ impl Firm {
     }
 
     pub(crate) fn send(&mut self, kind: &str, fields: &str) {
-        let (sender, number, now) = (self.sender, self.next_out, now());
-        let body = format!("35={kind}|34={number}|49={sender}|52={now}|56=GAVEL|{fields}");
-        let text = format!("8=FIX.4.4|9={}|{body}", body.len()).replace('|', "\x01");
-        let sum = text.bytes().fold(0_u8, u8::wrapping_add);
+        let header = format!("34={}|49={}|52={}|56=GAVEL|", self.next_out, self.sender, now());
+        let bytes = frame("FIX.4.4", &format!("35={kind}|{header}{fields}"));
         // A closed connection shows at the next read.
-        let _ = self
-            .socket
-            .as_mut()
-            .unwrap()
-            .get_mut()
-            .write_all(format!("{text}10={sum:03}\x01").as_bytes());
+        let _ = self.socket.as_mut().unwrap().get_mut().write_all(&bytes);
         self.next_out += 1;
     }
 
@@ -107,7 +92,8 @@ impl Firm {
             let begin = bytes.len();
             self.socket.as_mut()?.read_until(1, &mut bytes).ok().filter(|bytes| *bytes > 0)?;
             if bytes[begin..].starts_with(b"10=") {
-                return Some(Message(String::from_utf8(bytes).unwrap().replace('\x01', "|")));
+                assert!(str::from_utf8(&bytes).is_ok(), "{bytes:?}");
+                return Message::take(&mut bytes.as_slice());
             }
         }
     }

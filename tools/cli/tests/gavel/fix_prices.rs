@@ -2,7 +2,8 @@
 
 use crate::feed::{cluster, venue_with_a_feed};
 use crate::fix::{PASSWORD, one_node, run};
-use crate::fix_firm::{Firm, Message};
+use crate::fix_firm::Firm;
+use crate::fix_message::Message;
 use crate::venue::{GAVEL, Venue, trade};
 use gavel_lab::gateways::PrivateGateways;
 use gavel_types::FeedChannel;

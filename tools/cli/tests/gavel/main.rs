@@ -22,6 +22,8 @@ mod fix_firm;
 mod fix_identity;
 mod fix_lag;
 mod fix_ledger;
+#[path = "../../../drills/src/drill/fix_message.rs"]
+mod fix_message;
 mod fix_prices;
 mod fix_tls;
 mod funds;

@@ -2,6 +2,7 @@
 //! after another, asks for what it has missed, and resends on request. It resets its numbers at
 //! the scheduled time, at its firm's wish, and to confirm a rollback.
 
+use super::fix_message::{Message, frame};
 use anyhow::{Context, Result, ensure};
 use gavel_api::lock;
 use gavel_types::Random;
@@ -14,7 +15,6 @@ use std::time::{Duration, Instant, SystemTime};
 /// The password of every FIX session.
 pub(super) const PASSWORD: &str = "only for this drill";
 const RECONNECT: Duration = Duration::from_millis(100);
-const TRAILER: &str = "|10=000|";
 /// How the texts of the Logout and of the News begin that tell of a rollback.
 pub(super) const ROLLED_BACK: &str = "The venue was rolled back";
 /// How the text of the Logout at a scheduled reset begins.
@@ -23,18 +23,9 @@ const SESSION_ENDED: &str = "End of the session";
 /// The latest scheduled reset of each FIX session that has one, by the session's name.
 pub(super) type Resets = Arc<Mutex<HashMap<String, SystemTime>>>;
 
-/// A message with `|` after each field.
-pub(super) struct Message(pub(super) String);
-
 impl Message {
-    /// A field's value; empty if it is absent.
-    pub(super) fn get(&self, tag: u32) -> &str {
-        let rest = self.0.split_once(&format!("|{tag}=")).unwrap_or_default().1;
-        rest.split_once('|').unwrap_or_default().0
-    }
-
     fn number(&self, tag: u32) -> Result<usize> {
-        self.get(tag).parse().with_context(|| format!("tag {tag} of {}", self.0))
+        self.get(tag).parse().with_context(|| format!("tag {tag} of {self}"))
     }
 }
 
@@ -56,7 +47,7 @@ enum Reset {
 /// What ends with a connection.
 struct Connection {
     socket: TcpStream,
-    input: String,
+    input: Vec<u8>,
     output: Vec<u8>,
     is_logged_on: bool,
     has_sent_logout: bool,
@@ -178,10 +169,8 @@ impl Engine {
 
     fn write(&mut self, kind: &str, number: usize, fields: &str) {
         let body = format!("35={kind}|34={number}|49={}|56=GAVEL|{fields}", self.comp_id);
-        let text = format!("8=FIX.4.4|9={}|{body}", body.len()).replace('|', "\x01");
-        let sum = text.bytes().fold(0_u8, u8::wrapping_add);
         if let Some(connection) = &mut self.connection {
-            connection.output.extend(format!("{text}10={sum:03}\x01").bytes());
+            connection.output.extend(frame("FIX.4.4", &body));
         }
     }
 
@@ -203,19 +192,13 @@ impl Engine {
         if is_punctual && self.is_logged_on() && self.is_reset_due() {
             self.log_out();
         }
-        let (mut delivered, mut bytes) = (Vec::new(), Vec::new());
+        let mut delivered = Vec::new();
         let Some(connection) = &mut self.connection else { return Ok(delivered) };
         connection.flush();
-        let read = connection.socket.read_to_end(&mut bytes);
-        connection.input += &String::from_utf8_lossy(&bytes).replace('\x01', "|");
-        let (mut rest, mut messages) = (connection.input.as_str(), Vec::new());
-        while let Some((message, later)) =
-            rest.find("|10=").and_then(|at| rest.split_at_checked(at + TRAILER.len()))
-        {
-            messages.push(Message(message.into()));
-            rest = later;
-        }
-        connection.input = rest.into();
+        let read = connection.socket.read_to_end(&mut connection.input);
+        let mut rest = connection.input.as_slice();
+        let messages: Vec<_> = std::iter::from_fn(|| Message::take(&mut rest)).collect();
+        connection.input = rest.to_vec();
         for message in messages {
             if message.get(35) == "5" && message.get(58).starts_with(ROLLED_BACK) {
                 let code = message.get(58).rsplit(' ').next().and_then(|word| word.parse().ok());
@@ -314,10 +297,11 @@ impl Engine {
         let Some(Connection { early, is_logged_on, .. }) = &mut self.connection else {
             return Ok(());
         };
-        let (number, kind) = (message.number(34)?, message.get(35));
+        let number = message.number(34)?;
+        let kind = message.get(35);
         *is_logged_on = kind == "A" || *is_logged_on && kind != "5";
         let is_valid = number >= self.next_in || message.get(43) == "Y";
-        ensure!(is_valid, "expected MsgSeqNum {}, and got {}", self.next_in, message.0);
+        ensure!(is_valid, "expected MsgSeqNum {}, and got {message}", self.next_in);
         let opens_gap = *is_logged_on && number > self.next_in && early.is_empty();
         early.insert(number, message);
         let had = delivered.len();

@@ -7,7 +7,7 @@
 
 use super::cluster::Cluster;
 use super::desk::{ACCOUNT, Desk, Execution, executions};
-use super::wire::Message;
+use super::message::Message;
 use super::world::Turn;
 use crate::shared::check::{Verdict, Violation};
 use gavel_types::Side;

@@ -9,7 +9,7 @@
 //!
 //! After a News message about lost history, executions may be missing, but no order is doubled.
 
-use super::wire::Message;
+use super::message::Message;
 use super::world::Turn;
 use crate::shared::check::{Verdict, Violation};
 use gavel_fix::Report;

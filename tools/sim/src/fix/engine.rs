@@ -13,8 +13,9 @@
 
 use super::copies::Copies;
 use super::desk::{Desk, ROLLED_BACK, STALE};
+use super::message::{Message, frame};
 use super::prices::Screen;
-use super::wire::{Message, Socket, arriving, frame};
+use super::wire::{Socket, arriving};
 use super::world::Turn;
 use super::{DROP_COPY, MS};
 use crate::shared::check::{Verdict, Violation};
@@ -242,7 +243,7 @@ impl Engine {
         let Config { version, sender, target, .. } = &self.config;
         let now = self.time_text(time);
         let text = format!("35={kind}34={number}|49={sender}|52={now}|56={target}|{again}{rest}");
-        let mut bytes = frame(*version, &text);
+        let mut bytes = frame(version.begin_string(), &text);
         bytes[30] ^= u8::from(is_damaged);
         self.spoke = time;
         if let Some(mut wire) =

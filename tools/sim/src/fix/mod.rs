@@ -13,6 +13,8 @@ mod copies;
 mod desk;
 mod engine;
 mod gateway;
+#[path = "../../../drills/src/drill/fix_message.rs"]
+mod message;
 #[path = "../../../../engine/fix/src/tests/node.rs"]
 mod node;
 mod prices;

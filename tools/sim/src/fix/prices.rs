@@ -7,7 +7,7 @@
 //! | prices | no trade comes twice, and none is left out unless the next one says so |
 
 use super::MS;
-use super::wire::Message;
+use super::message::Message;
 use crate::shared::check::{Verdict, Violation};
 use gavel_fix::market_data::{Change, Level, Market, Proof, Trade, Update};
 use gavel_types::FeedChannel::Wide;

@@ -49,7 +49,7 @@ impl Session for FixSession {
                 ("8", "0") => self.place = message.get(17).parse().context("an ExecID")?,
                 ("8", "4") => self.answers += 1,
                 ("0" | "1", _) => {}
-                _ => bail!("the gateway answered an order with {}", message.0),
+                _ => bail!("the gateway answered an order with {message}"),
             }
         }
         ensure!(self.engine.is_logged_on(), "a FIX session lost its connection during the races");

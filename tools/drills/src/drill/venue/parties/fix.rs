@@ -6,7 +6,8 @@
 use super::fix_prices::Prices;
 use super::requests::{Requests, instrument, intent, units};
 use super::{ROLLBACK_NEWS, Session};
-use crate::drill::fix_engine::{Engine, Message, ROLLED_BACK, timestamp};
+use crate::drill::fix_engine::{Engine, ROLLED_BACK, timestamp};
+use crate::drill::fix_message::Message;
 use crate::drill::venue::intents::{Intent, Intents};
 use crate::drill::venue::site::{ACCOUNT_NAME, FIRMS, Site, account_of};
 use crate::drill::venue::statement::Statement;
@@ -103,7 +104,7 @@ impl Firm {
         // The log has a ClOrdID that is no number as a hash with the top bit set.
         let logged = ClOrdId(xxhash_rust::xxh3::xxh3_64(id.as_bytes()) | 1 << 63);
         self.intents.note(self.name(), logged, meant);
-        self.waiting.insert(id, Waiting { number, kind, fields: Message(fields.clone()) });
+        self.waiting.insert(id, Waiting { number, kind, fields: Message::from(fields.as_str()) });
         self.engine.send(kind, fields);
     }
 
@@ -113,7 +114,7 @@ impl Firm {
         waiting.sort_by_key(|(_, it)| it.number);
         for (id, request) in waiting {
             *self.repeats.entry(id.clone()).or_default() += 1;
-            self.engine.send(request.kind, format!("97=Y|{}", request.fields.0));
+            self.engine.send(request.kind, format!("97=Y|{}", request.fields));
         }
     }
 
@@ -121,7 +122,10 @@ impl Firm {
     fn take(&mut self, message: &Message) -> Option<&'static str> {
         let (kind, exec_type) = (message.get(35), message.get(150));
         let is_repeat = message.get(97) == "Y";
-        if kind == "B" && message.0.contains(ROLLED_BACK) && (self.expects_rollback || is_repeat) {
+        if kind == "B"
+            && message.to_string().contains(ROLLED_BACK)
+            && (self.expects_rollback || is_repeat)
+        {
             self.expects_rollback = false;
             return None;
         }
@@ -199,7 +203,7 @@ impl Session for Firm {
         }
         for message in messages {
             if let Some(what) = self.take(&message) {
-                self.complaint.get_or_insert_with(|| format!("got {what}: {}", message.0));
+                self.complaint.get_or_insert_with(|| format!("got {what}: {message}"));
             }
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! A FIX session's subscriptions to market data, and the levels and trades that they bring.
 
-use crate::drill::fix_engine::{Engine, Message};
+use crate::drill::fix_engine::Engine;
+use crate::drill::fix_message::Message;
 use crate::drill::venue::site::INSTRUMENTS;
 use crate::drill::venue::truth::{Levels, Truth};
 use gavel_client::feed::CROSS_NUMBERS;
@@ -73,8 +74,8 @@ impl Prices {
                 return;
             }
         };
-        for entry in message.0.split(first_tag).skip(1) {
-            let entry = Message(format!("{first_tag}{entry}|"));
+        for entry in message.to_string().split(first_tag).skip(1) {
+            let entry = Message::from(format!("{first_tag}{entry}|").as_str());
             let level = format!("269={}|270={}", entry.get(269), entry.get(270));
             if entry.get(269) == "2" {
                 it.gaps += usize::from(entry.get(58) == "Earlier trades may be missing");
