@@ -3,8 +3,8 @@
 //! A week leaves out its idle hours: all nodes stop, and start again with a clock that libfaketime
 //! has put forward. So the calendars are the examples' own. Berlin's clocks go back on its Sunday.
 
-use crate::month::{run_step, steps};
 use crate::rule::leader;
+use crate::transcript::{run_step, steps};
 use crate::venue::{GAVEL, Venue, trade_with, wait};
 use gavel_lab::cluster::PrivateCluster;
 use serde_json::Value;

@@ -2,8 +2,8 @@
 
 use crate::consent::{consents, run};
 use crate::gavel;
-use crate::month::{run_step, steps};
 use crate::rule::leader;
+use crate::transcript::{run_step, steps};
 use crate::venue::{CONFIG, GAVEL, Venue, trade_with, wait};
 use gavel_lab::Signal;
 use gavel_lab::node::PrivateNode;

@@ -51,6 +51,7 @@ mod steer;
 mod supervision;
 mod trade;
 mod trades;
+mod transcript;
 mod units;
 mod upgrade;
 mod venue;
