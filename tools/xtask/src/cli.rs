@@ -70,6 +70,14 @@ enum Command {
     OpsTest(ops_test::OpsTestArgs),
     /// Check the playbooks without hosts: ansible-lint, and the tests of their filters.
     AnsibleLint,
+    /// Build the manual with mdBook, and the API documentation with rustdoc.
+    ///
+    /// Fails at any warning, and at a link whose file or anchor does not exist.
+    Docs {
+        /// Build only the manual, which compiles nothing.
+        #[arg(long)]
+        book_only: bool,
+    },
     /// Render the manual's PlantUML diagrams.
     Diagrams {
         /// Change nothing, and fail if a picture is out of date.
@@ -153,6 +161,7 @@ fn run(command: Command) -> anyhow::Result<bool> {
         Command::Fuzz(args) => fuzz::run(&workspace, &args),
         Command::OpsTest(args) => ops_test::run(&workspace, &args),
         Command::Diagrams { check } => crate::diagrams::run(&workspace, check).map(|()| true),
+        Command::Docs { book_only } => crate::docs::run(&workspace, book_only),
         Command::AnsibleLint => crate::ansible::lint(&workspace),
         Command::Hosts(args) => hosts::run(&args),
         Command::Package(args) => package::run(&workspace, &args),

@@ -14,6 +14,7 @@ mod check;
 mod ci;
 mod cli;
 mod diagrams;
+mod docs;
 mod doctor;
 mod fuzz;
 mod hosts;

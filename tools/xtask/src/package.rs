@@ -34,6 +34,8 @@ const FILES: &[(&str, &str)] = &[
     ("docs", "usr/share/doc/gavel/docs"),
     // The manual links to these by their paths in the repository.
     ("ARCHITECTURE.md", "usr/share/doc/gavel/ARCHITECTURE.md"),
+    ("CONTRIBUTING.md", "usr/share/doc/gavel/CONTRIBUTING.md"),
+    ("SECURITY.md", "usr/share/doc/gavel/SECURITY.md"),
     ("engine/book/RULES.md", "usr/share/doc/gavel/engine/book/RULES.md"),
     ("replication/architecture.svg", "usr/share/doc/gavel/replication/architecture.svg"),
     ("replication/failover-sequence.svg", "usr/share/doc/gavel/replication/failover-sequence.svg"),

@@ -82,6 +82,7 @@ pub(super) const ROUTINE: &[Run] = &[
     Run { name: "test", work: Work::OtherTests, needs: &[] },
     run("ansible-lint", "cargo xtask ansible-lint"),
     run("diagrams", "cargo xtask diagrams --check"),
+    run("docs", "cargo xtask docs"),
     run("build-gavel", "cargo build --release --locked"),
     Run { name: "engine-copies", work: Work::EngineCopies, needs: &[] },
     run("python", "cargo xtask python --binaries {RELEASE}"),

@@ -27,7 +27,7 @@ fn is_top(first: &str) -> bool {
 }
 
 /// A link's target as a path from the repository's root: links count from the page's own folder.
-pub(super) fn resolved(page: &str, target: &str) -> String {
+pub(crate) fn resolved(page: &str, target: &str) -> String {
     let folder = page.rsplit_once('/').map_or("", |(folder, _)| folder);
     let mut parts: Vec<&str> = folder.split('/').filter(|part| !part.is_empty()).collect();
     for part in target.split('/') {

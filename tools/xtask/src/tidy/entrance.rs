@@ -9,13 +9,15 @@ const RULE: &str = "entrance";
 /// The allowed top-level folders.
 pub(super) const FOLDERS: [&str; 8] =
     ["engine", "replication", "raft", "tools", "tuning", "benches", "ansible", "docs"];
-const FILES: [&str; 9] = [
+const FILES: [&str; 11] = [
     "ARCHITECTURE.md",
     "CHANGELOG.md",
+    "CONTRIBUTING.md",
     "Cargo.lock",
     "Cargo.toml",
     "LICENSE",
     "README.md",
+    "SECURITY.md",
     "clippy.toml",
     "deny.toml",
     "rustfmt.toml",

@@ -1,10 +1,11 @@
 //! The manual says what is true today: no diary, and each measured figure once.
 //!
-//! Inputs -> outputs: README, ARCHITECTURE, CHANGELOG, RULES and the pages under docs/ -> findings.
+//! Inputs -> outputs: the pages at the root and under docs/, and RULES -> findings.
 //! Limits: words and figures as they are written; what stands between backticks is not prose.
 //! Not here: paths, links and commands (documents.rs); whether the prose is good.
 
 use super::{File, Finding, Tree};
+use crate::docs::{SUMMARY, linked_files};
 
 const RULE: &str = "manual";
 /// The only page that may state measured figures, apart from README's headlines.
@@ -33,6 +34,7 @@ const UNITS: &[&str] = &["ns", "us", "p50", "p99", "a second"];
 /// True for the pages of the manual.
 pub(super) fn is_page(path: &str) -> bool {
     matches!(path, README | "ARCHITECTURE.md" | "CHANGELOG.md" | "engine/book/RULES.md")
+        || matches!(path, "CONTRIBUTING.md" | "SECURITY.md")
         || path.starts_with("docs/") && path.ends_with(".md")
 }
 
@@ -43,10 +45,23 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
         check_diary(file, &mut findings);
         check_pronouns(file, &mut findings);
     }
+    check_summary(tree, &mut findings);
     let Some(figures) = tree.file(FIGURES) else { return findings };
     check_headlines(tree, figures, &mut findings);
     check_twice(tree, figures, &mut findings);
     findings
+}
+
+/// A page that the summary omits would be missing from the built manual and from its search.
+fn check_summary(tree: &Tree, findings: &mut Vec<Finding>) {
+    let Some(summary) = tree.file(SUMMARY) else { return };
+    let listed: Vec<String> = linked_files(SUMMARY, &summary.text).collect();
+    for file in tree.files().iter().filter(|file| is_page(&file.path)) {
+        if file.path != SUMMARY && !listed.contains(&file.path) {
+            let what = format!("is not listed in {SUMMARY}");
+            findings.push(Finding::new(RULE, &file.path, 0, what, "add it there"));
+        }
+    }
 }
 
 /// The line without what stands between backticks.
@@ -62,8 +77,9 @@ fn check_diary(file: &File, findings: &mut Vec<Finding>) {
             continue;
         }
         let prose = prose(line);
+        let is_release_heading = file.path == "CHANGELOG.md" && line.starts_with("## ");
         let found = match DIARY.iter().find(|words| prose.contains(**words)) {
-            _ if is_fenced => None,
+            _ if is_fenced || is_release_heading => None,
             Some(words) => Some((*words).to_owned()),
             None => date(&prose).or_else(|| issue(&prose)),
         };
@@ -174,6 +190,18 @@ mod tests {
         }
         let fine = "# P\n\nA file `day_2001-02-03.csv`, C# and 1-2-3.\n\n```\n2001-02-03\n```\n";
         assert_eq!(findings(&[("docs/a.md", fine), ("a/b.rs", "// 2001-02-03")]), []);
+    }
+
+    #[test]
+    fn the_changelog_has_dates_only_in_the_headings_of_releases() {
+        let text = "## 0.1.0 (2001-02-03)\n\nWritten on 2001-02-03.\n";
+        assert_one(&findings(&[("CHANGELOG.md", text)]), RULE, "CHANGELOG.md", 3);
+    }
+
+    #[test]
+    fn a_page_that_the_summary_omits_is_found() {
+        let files = [(SUMMARY, "- [A](a.md)"), ("docs/a.md", ""), ("docs/b.md", "")];
+        assert_one(&findings(&files), RULE, "docs/b.md", 0);
     }
 
     #[test]

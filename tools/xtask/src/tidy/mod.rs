@@ -22,6 +22,8 @@ mod width;
 mod words;
 
 pub(crate) use layers::core_packages;
+pub(crate) use documents::resolved;
+
 pub(crate) use tree::{File, Tree};
 
 use crate::workspace::Workspace;
