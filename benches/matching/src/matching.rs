@@ -22,6 +22,7 @@ use anyhow::{Result, bail, ensure};
 use gavel_book::Book;
 use gavel_contract::{
     Amendment, BookPlan, Discard, ForEach, Machine, OrderMachine, StepResult, SymbolSpec,
+    VenueMachine,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{

@@ -16,6 +16,7 @@ use flow::Flow;
 use gavel_book::Book;
 use gavel_contract::{
     Amendment, BookPlan, EVENTS_PER_REPORT, Ledger, Machine, OrderMachine, Outbox, StepResult,
+    VenueMachine,
 };
 use gavel_types::Random;
 use gavel_types::limits::BURST;

@@ -29,6 +29,7 @@ mod storage;
 mod symbol_move;
 mod transport;
 mod venue_amendment;
+mod without_venue;
 
 pub use ack_rule::{BadCopyRule, Copies, CopyRule, CopyRuleAt};
 pub use address::{Address, BadAddress, HOST_BYTES_MAX, HostName};
@@ -45,7 +46,7 @@ pub use files::{Codec, FileInfo, FileName, FileStore};
 pub use gavel_types::AckRule;
 pub use ledger::{AssetTotals, Ledger, LedgerStatus, TransferOutcome};
 pub use machine::{AuditedOrder, BadState, Machine, StateSink, StateSource, StepResult};
-pub use order_machine::{Indicative, OrderMachine, WithoutOrders};
+pub use order_machine::{FeedSource, Indicative, OrderMachine, SessionOrders, VenueMachine};
 pub use outbox::{Discard, DynOutbox, EVENTS_PER_REPORT, ForEach, ForEachMessage, Outbox, Slots};
 pub use peers::{
     DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive,
@@ -61,3 +62,4 @@ pub use transport::{
     BATCH_PACKETS_MAX, Deadline, Egress, Ingress, IngressEvent, Lines, Received, Sent,
 };
 pub use venue_amendment::{Additions, Amendment, BustedFill, SymbolState};
+pub use without_venue::{WithoutOrders, WithoutVenue};

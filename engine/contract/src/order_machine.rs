@@ -1,4 +1,6 @@
 //! What the session layer needs of a machine beyond [`Machine`]: its sessions' orders and symbols.
+//!
+//! No method has a default, so a wrapper that forgets one does not compile.
 
 use crate::{
     Additions, Amendment, BadState, Ledger, Machine, MoveRefusal, MoveRow, Outbox, StateSink,
@@ -28,30 +30,14 @@ pub struct Indicative {
 }
 
 /// A machine that keeps the orders of client sessions.
-pub trait OrderMachine: Machine {
-    /// False for a machine that has no use for a venue's reference data, which then takes no
-    /// memory.
-    const HAS_VENUE: bool = false;
+pub trait OrderMachine: Machine + SessionOrders + VenueMachine + FeedSource {
+    /// The machine's ledger, if it has one.
+    fn ledger(&self) -> Option<&dyn Ledger>;
 
-    /// A new session takes this slot: forget the previous session's state. The slot has no live
-    /// order.
-    fn begin_session(&mut self, session: SessionSlot) {
-        let _ = session;
-    }
+    fn ledger_mut(&mut self) -> Option<&mut dyn Ledger>;
 
-    /// Writes the history that the machine keeps to answer queries about finished orders. It is
-    /// part of the digest of the whole state. Writes nothing if there is no such history.
-    fn show_past(&self, out: &mut impl StateSink) {
-        let _ = out;
-    }
-
-    /// Counts the live Day orders entered before `before` (to about a second), per symbol,
-    /// ascending. Allocates, and takes time proportional to the live orders: for startup, not for a
-    /// hot thread.
-    fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
-        let _ = before;
-        Vec::new()
-    }
+    /// The highest TrdMatchID that was assigned or skipped; 0 if there is none.
+    fn last_trade(&self) -> TrdMatchId;
 
     /// The number of live orders of a session.
     fn live_orders(&self, session: SessionSlot) -> u32;
@@ -67,183 +53,6 @@ pub trait OrderMachine: Machine {
         out: &mut impl Outbox,
     ) -> StepResult;
 
-    /// True while a session's mass cancel, kill switch or phase change is unanswered, because later
-    /// records must finish its work.
-    #[inline]
-    fn owes_answer(&self, session: SessionSlot) -> bool {
-        let _ = session;
-        false
-    }
-
-    /// How many orders the operator's last change has cancelled in the records that followed it;
-    /// `None` while it is still cancelling. The count is no part of the state.
-    fn ended_later(&self) -> Option<u32> {
-        Some(0)
-    }
-
-    /// True if accepted orders, even IOC ones, wait for the symbol's unfinished work before
-    /// matching.
-    fn has_deferred(&self, symbol: SymbolId) -> bool {
-        let _ = symbol;
-        false
-    }
-
-    /// When the oldest phase change that is not finished was asked for, if there is one.
-    fn changing_since(&self) -> Option<Nanos> {
-        None
-    }
-
-    /// Applies one step of a symbol's move between clusters. The session layer has checked the
-    /// order of the steps. Pauses and resumes as [`Machine::apply`] does.
-    ///
-    /// # Errors
-    /// [`MoveRefusal`]: nothing has changed.
-    fn move_symbol(
-        &mut self,
-        stamp: Stamp,
-        row: &MoveRow,
-        out: &mut impl Outbox,
-    ) -> Result<StepResult, MoveRefusal> {
-        let _ = (stamp, row, out);
-        Err(MoveRefusal::Unsupported)
-    }
-
-    /// Checks an amendment against the present state. `additions` is the room in the tables that
-    /// the change's earlier amendments need; this amendment's needs are added to it.
-    ///
-    /// # Errors
-    /// Why the change must be refused.
-    fn check_amendment(
-        &self,
-        amendment: &Amendment,
-        additions: &mut Additions,
-    ) -> Result<(), SteeringResult> {
-        let _ = (amendment, additions);
-        Ok(())
-    }
-
-    /// Applies an amendment; one that would be refused does nothing. Needs as much room in `out` as
-    /// [`Machine::apply`], and pauses and resumes in the same way.
-    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
-        let _ = (stamp, amendment, out);
-        StepResult::Done
-    }
-
-    /// Replaces all firms' quotas of levels and positions. They follow from the reference data, so
-    /// the machine does not save them.
-    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
-        let _ = (has_default, set);
-    }
-
-    /// The machine's ledger, if it has one.
-    fn ledger(&self) -> Option<&dyn Ledger> {
-        None
-    }
-
-    fn ledger_mut(&mut self) -> Option<&mut dyn Ledger> {
-        None
-    }
-
-    /// The number of live orders of all sessions.
-    fn all_live_orders(&self) -> u32 {
-        0
-    }
-
-    /// Says whose a session is. That follows from the sessions, so the machine does not save it.
-    fn set_participant(&mut self, session: SessionSlot, participant: Participant) {
-        let _ = (session, participant);
-    }
-
-    /// The number of order slots that were ever used. The low 32 bits of an OrderID are its slot.
-    fn used_order_slots(&self) -> u32 {
-        0
-    }
-
-    /// The first live order in these used slots that is of the participant and fits `asked`, with
-    /// its session's slot. The caller fills in the session's id.
-    fn first_open_order(
-        &self,
-        of: Participant,
-        asked: &OrderSelection,
-        slots: Range<u32>,
-    ) -> Option<(SessionSlot, OpenOrder)> {
-        let _ = (of, asked, slots);
-        None
-    }
-
-    /// The account of the live order that a replace names.
-    fn account_of(&self, session: SessionSlot, replace: &ReplaceOrder) -> Option<Account> {
-        let _ = (session, replace);
-        None
-    }
-
-    /// The firm that owns an account, or [`FirmId::NONE`].
-    fn firm_of(&self, account: Account) -> FirmId {
-        let _ = account;
-        FirmId::NONE
-    }
-
-    /// The symbol at index `nth` of the table of symbols. They are in the order of definition,
-    /// except that a new symbol may reuse the index of a delisted one.
-    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
-        let _ = nth;
-        None
-    }
-
-    /// A symbol's contract and tick table, if it is defined.
-    fn product(&self, symbol: SymbolId) -> Option<Product> {
-        let _ = symbol;
-        None
-    }
-
-    /// A symbol's definition and phase, if it is defined.
-    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
-        let _ = symbol;
-        None
-    }
-
-    /// The limits for which memory was allocated. The low 32 bits of an OrderID are below
-    /// `orders_max`, and differ between live orders.
-    fn made_for(&self) -> VenueLimits {
-        VenueLimits::default()
-    }
-
-    /// Iterates over a symbol's resting orders: returns the one after the order `after` (0 for the
-    /// first), as an Add event. Bids come before asks, each in priority order. Returns `None` for a
-    /// symbol that is still arriving from another cluster.
-    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
-        let _ = (symbol, after);
-        None
-    }
-
-    /// What an uncross of the symbol would do now; `None` if nothing would trade.
-    /// Unless `counts_hidden`, the quantities are only those that are displayed at that price.
-    fn indicative(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative> {
-        let _ = (symbol, counts_hidden);
-        None
-    }
-
-    /// The symbol whose phase a price guard has changed since the last call.
-    fn take_halted(&mut self) -> Option<SymbolId> {
-        None
-    }
-
-    /// The highest TrdMatchID that was assigned or skipped; 0 if there is none.
-    fn last_trade(&self) -> TrdMatchId {
-        TrdMatchId(0)
-    }
-
-    /// Takes the next ExecID, for an execution report that the session layer makes.
-    fn take_exec_id(&mut self) -> ExecId {
-        ExecId(0)
-    }
-
-    /// True if the session has risk limits or an active kill switch, or its order entry is stopped.
-    fn has_controls(&self, session: SessionSlot) -> bool {
-        let _ = session;
-        false
-    }
-
     /// Sets the limits and matching rules for the following records. A new machine has the limits
     /// of its Plan and the newest rules. If `regime` has no limits, the current ones stay.
     ///
@@ -257,28 +66,130 @@ pub trait OrderMachine: Machine {
     fn forget_session(&mut self, session: SessionSlot);
 }
 
-/// Marks a machine that takes no orders, such as the directory. It runs in the same pipeline, where
-/// its sessions stay empty.
-pub trait WithoutOrders: Machine {}
+/// What sessions ask about their own and their firms' orders.
+pub trait SessionOrders {
+    /// A new session takes this slot: forget the previous session's state. The slot has no live
+    /// order.
+    fn begin_session(&mut self, session: SessionSlot);
 
-impl<M: WithoutOrders> OrderMachine for M {
-    fn live_orders(&self, _: SessionSlot) -> u32 {
-        0
-    }
+    /// Writes the history that the machine keeps to answer queries about finished orders. It is
+    /// part of the digest of the whole state. Writes nothing if there is no such history.
+    fn show_past(&self, out: &mut impl StateSink);
 
-    fn cancel_session(
+    /// Counts the live Day orders entered before `before` (to about a second), per symbol,
+    /// ascending. Allocates, and takes time proportional to the live orders: for startup, not for a
+    /// hot thread.
+    fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)>;
+
+    /// True while a session's mass cancel, kill switch or phase change is unanswered, because later
+    /// records must finish its work.
+    fn owes_answer(&self, session: SessionSlot) -> bool;
+
+    /// The number of live orders of all sessions.
+    fn all_live_orders(&self) -> u32;
+
+    /// Says whose a session is. That follows from the sessions, so the machine does not save it.
+    fn set_participant(&mut self, session: SessionSlot, participant: Participant);
+
+    /// The number of order slots that were ever used. The low 32 bits of an OrderID are its slot.
+    fn used_order_slots(&self) -> u32;
+
+    /// The first live order in these used slots that is of the participant and fits `asked`, with
+    /// its session's slot. The caller fills in the session's id.
+    fn first_open_order(
+        &self,
+        of: Participant,
+        asked: &OrderSelection,
+        slots: Range<u32>,
+    ) -> Option<(SessionSlot, OpenOrder)>;
+
+    /// The account of the live order that a replace names.
+    fn account_of(&self, session: SessionSlot, replace: &ReplaceOrder) -> Option<Account>;
+
+    /// True if the session has risk limits or an active kill switch, or its order entry is stopped.
+    fn has_controls(&self, session: SessionSlot) -> bool;
+}
+
+/// What the reference data asks of a machine: to show and change its instruments and firms.
+pub trait VenueMachine {
+    /// False for a machine that has no use for a venue's reference data, which then takes no
+    /// memory.
+    const HAS_VENUE: bool;
+
+    /// Checks an amendment against the present state. `additions` is the room in the tables that
+    /// the change's earlier amendments need; this amendment's needs are added to it.
+    ///
+    /// # Errors
+    /// Why the change must be refused.
+    fn check_amendment(
+        &self,
+        amendment: &Amendment,
+        additions: &mut Additions,
+    ) -> Result<(), SteeringResult>;
+
+    /// Applies an amendment; one that would be refused does nothing. Needs as much room in `out` as
+    /// [`Machine::apply`], and pauses and resumes in the same way.
+    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult;
+
+    /// Applies one step of a symbol's move between clusters. The session layer has checked the
+    /// order of the steps. Pauses and resumes as [`Machine::apply`] does.
+    ///
+    /// # Errors
+    /// [`MoveRefusal`]: nothing has changed.
+    fn move_symbol(
         &mut self,
-        _: Stamp,
-        _: SessionSlot,
-        _: CancelReason,
-        _: &mut impl Outbox,
-    ) -> StepResult {
-        StepResult::Done
-    }
+        stamp: Stamp,
+        row: &MoveRow,
+        out: &mut impl Outbox,
+    ) -> Result<StepResult, MoveRefusal>;
 
-    fn govern(&mut self, _: &Regime) -> Result<(), BadState> {
-        Ok(())
-    }
+    /// How many orders the operator's last change has cancelled in the records that followed it;
+    /// `None` while it is still cancelling. The count is no part of the state.
+    fn ended_later(&self) -> Option<u32>;
 
-    fn forget_session(&mut self, _: SessionSlot) {}
+    /// When the oldest phase change that is not finished was asked for, if there is one.
+    fn changing_since(&self) -> Option<Nanos>;
+
+    /// Replaces all firms' quotas of levels and positions. They follow from the reference data, so
+    /// the machine does not save them.
+    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>);
+
+    /// The firm that owns an account, or [`FirmId::NONE`].
+    fn firm_of(&self, account: Account) -> FirmId;
+
+    /// The symbol at index `nth` of the table of symbols. They are in the order of definition,
+    /// except that a new symbol may reuse the index of a delisted one.
+    fn nth_symbol(&self, nth: usize) -> Option<SymbolId>;
+
+    /// A symbol's contract and tick table, if it is defined.
+    fn product(&self, symbol: SymbolId) -> Option<Product>;
+
+    /// A symbol's definition and phase, if it is defined.
+    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState>;
+
+    /// The limits for which memory was allocated. The low 32 bits of an OrderID are below
+    /// `orders_max`, and differ between live orders.
+    fn made_for(&self) -> VenueLimits;
+
+    /// The symbol whose phase a price guard has changed since the last call.
+    fn take_halted(&mut self) -> Option<SymbolId>;
+
+    /// Takes the next ExecID, for an execution report that the session layer makes.
+    fn take_exec_id(&mut self) -> ExecId;
+
+    /// True if accepted orders, even IOC ones, wait for the symbol's unfinished work before
+    /// matching.
+    fn has_deferred(&self, symbol: SymbolId) -> bool;
+}
+
+/// What the feed reads of the books, apart from their events.
+pub trait FeedSource {
+    /// Iterates over a symbol's resting orders: returns the one after the order `after` (0 for the
+    /// first), as an Add event. Bids come before asks, each in priority order. Returns `None` for a
+    /// symbol that is still arriving from another cluster.
+    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event>;
+
+    /// What an uncross of the symbol would do now; `None` if nothing would trade.
+    /// Unless `counts_hidden`, the quantities are only those that are displayed at that price.
+    fn indicative(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative>;
 }

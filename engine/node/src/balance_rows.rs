@@ -8,7 +8,7 @@ use crate::history::Rows;
 use gavel_api::Problem;
 use gavel_api::model::{BalanceFilter, RowFormat};
 use gavel_book::Book;
-use gavel_contract::{Ledger, OrderMachine};
+use gavel_contract::{Ledger, VenueMachine};
 use gavel_session::Sessioned;
 use gavel_types::{Account, Asset, AssetId, Balance, FirmEntry, FirmId, Index, Money, Transfer};
 use std::collections::BTreeMap;

@@ -6,7 +6,7 @@
 #![forbid(unsafe_code)]
 
 use gavel_book::{Book, ENDED_MAX};
-use gavel_contract::{Machine, OrderMachine, Outbox};
+use gavel_contract::{FeedSource, Machine, OrderMachine, Outbox};
 use gavel_matching::figures::{mean_ns, median};
 use gavel_matching::matching::{Prepared, log_of, plan};
 use gavel_matching::workload::{Op, OpKind, OpSide, Workload};

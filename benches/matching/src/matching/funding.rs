@@ -1,7 +1,7 @@
 //! Makes the measured symbol a funded one, whose accounts can pay for every order.
 
 use gavel_book::Book;
-use gavel_contract::{Amendment, BookPlan, Discard, Ledger, OrderMachine};
+use gavel_contract::{Amendment, BookPlan, Discard, Ledger, VenueMachine};
 use gavel_types::{
     Account, Asset, AssetId, Fees, Funding, Product, Stamp, Transfer, TransferKind, TransferResult,
     VenueLimits,

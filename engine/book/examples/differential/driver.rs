@@ -10,8 +10,8 @@ use super::price_guards::Guards;
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, Export, LiveOrder, Mutation};
 use gavel_contract::{
-    Additions, Amendment, BookPlan, EVENTS_PER_REPORT, Indicative, Ledger, Machine, MoveRefusal,
-    MoveRow, OrderMachine, Outbox, StepResult,
+    Additions, Amendment, BookPlan, EVENTS_PER_REPORT, FeedSource, Indicative, Ledger, Machine,
+    MoveRefusal, MoveRow, OrderMachine, Outbox, SessionOrders, StepResult, VenueMachine,
 };
 use gavel_types::Random;
 use gavel_types::limits::BURST;

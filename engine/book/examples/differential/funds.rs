@@ -2,7 +2,7 @@
 
 use super::flow::Flow;
 use gavel_book::Book;
-use gavel_contract::{Amendment, BookPlan, Ledger, OrderMachine};
+use gavel_contract::{Amendment, BookPlan, Ledger, VenueMachine};
 use gavel_types::TransferKind::{Complete, Deposit, Move, Release, Reserve, Withdraw};
 use gavel_types::limits::AMOUNT_MAX;
 use gavel_types::{

@@ -2,7 +2,7 @@
 
 use super::flow::{ACCOUNTS, Flow};
 use gavel_book::Book;
-use gavel_contract::{Amendment, BookPlan, BustedFill, OrderMachine};
+use gavel_contract::{Amendment, BookPlan, BustedFill, OrderMachine, VenueMachine};
 use gavel_types::{
     Account, AccountRange, BandAction, Body, Centre, Command, DefineSymbol, FirmId, HolderId, Name,
     Nanos, NewOrder, OrdType, Price, Product, Qty, Random, Ranges, Reprice, ScopedLimits, SetBands,

@@ -3,7 +3,7 @@
 use super::coverage::Coverage;
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, SymbolSettings};
-use gavel_contract::{BookPlan, OrderMachine};
+use gavel_contract::{BookPlan, VenueMachine};
 use gavel_types::{ExecTrade, OrderId, Price, Report, ReportBody, SetBands, Width};
 
 /// The symbols' guards before an input.

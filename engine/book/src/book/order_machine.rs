@@ -9,8 +9,8 @@ use super::dispatch::Request;
 use crate::scheduler::mass_cancel::MassCancel;
 use alloc::vec::Vec;
 use gavel_contract::{
-    Additions, Amendment, BadState, Indicative, Ledger, MoveRefusal, MoveRow, OrderMachine, Outbox,
-    StateSink, StepResult, SymbolState,
+    Additions, Amendment, BadState, FeedSource, Indicative, Ledger, MoveRefusal, MoveRow,
+    OrderMachine, Outbox, SessionOrders, StateSink, StepResult, SymbolState, VenueMachine,
 };
 use gavel_types::{
     Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
@@ -20,21 +20,6 @@ use gavel_types::{
 use zerocopy::IntoBytes;
 
 impl OrderMachine for Book {
-    const HAS_VENUE: bool = true;
-
-    fn begin_session(&mut self, session: SessionSlot) {
-        self.ended.begin(session);
-        self.drop_answers(session);
-    }
-
-    fn show_past(&self, out: &mut impl StateSink) {
-        self.ended_rows().for_each(|row| out.put(row.as_bytes()));
-    }
-
-    fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
-        self.day_orders_before(before)
-    }
-
     fn live_orders(&self, session: SessionSlot) -> u32 {
         if session.0 < self.session_orders.sessions_max() {
             self.session_orders.count(session)
@@ -57,53 +42,6 @@ impl OrderMachine for Book {
         self.dispatch(Request::Resume(stamp, step), out)
     }
 
-    #[inline]
-    fn owes_answer(&self, session: SessionSlot) -> bool {
-        self.scheduler.owes_answer(session)
-    }
-
-    fn has_deferred(&self, symbol: SymbolId) -> bool {
-        !self.activity.is_idle()
-            && self.book_of(symbol).is_some_and(|it| self.deferred(it).next().is_some())
-    }
-
-    #[inline]
-    fn changing_since(&self) -> Option<Nanos> {
-        self.scheduler.changing_since()
-    }
-
-    fn ended_later(&self) -> Option<u32> {
-        self.scheduler.ended_later().filter(|_| !self.risk.is_recounting())
-    }
-
-    fn move_symbol(
-        &mut self,
-        stamp: Stamp,
-        row: &MoveRow,
-        out: &mut impl Outbox,
-    ) -> Result<StepResult, MoveRefusal> {
-        self.begin_call(stamp.index);
-        self.move_step(row).map(|step| self.dispatch(Request::Resume(stamp, step), out))
-    }
-
-    fn check_amendment(
-        &self,
-        amendment: &Amendment,
-        additions: &mut Additions,
-    ) -> Result<(), SteeringResult> {
-        self.vet(amendment, additions)
-    }
-
-    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
-        assert!(self.paused.is_none(), "a paused record is finished before another one enters");
-        self.begin_call(stamp.index);
-        self.dispatch(Request::Amend(stamp, amendment), out)
-    }
-
-    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
-        self.set_firm_quotas(has_default, set);
-    }
-
     fn ledger(&self) -> Option<&dyn Ledger> {
         Some(self)
     }
@@ -112,59 +50,42 @@ impl OrderMachine for Book {
         Some(self)
     }
 
-    fn all_live_orders(&self) -> u32 {
-        self.orders.live()
-    }
-
-    #[inline(always)]
-    fn firm_of(&self, account: Account) -> FirmId {
-        self.risk.firms.of(account)
-    }
-
-    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
-        self.books.get(nth).map(|book| book.rules.symbol)
-    }
-
-    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
-        let place = self.book_of(symbol)?;
-        let book = &self.books[place.index()];
-        let is_blocked = self.risk.is_venue_killed || self.risk.is_venue_stopped || book.is_killed;
-        Some(SymbolState {
-            definition: book.rules.definition(),
-            phase: self.coming_phase(place),
-            is_blocked,
-            has_timed_call: book.guards.after_call().is_some(),
-            expires: book.rules.contract.expires,
-        })
-    }
-
-    fn product(&self, symbol: SymbolId) -> Option<Product> {
-        Some(self.books[self.book_of(symbol)?.index()].rules.product())
-    }
-
-    fn made_for(&self) -> VenueLimits {
-        self.made_for
-    }
-
-    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
-        self.resting_after(self.book_of(symbol)?, after)
-    }
-
-    fn indicative(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative> {
-        self.indicative_of(self.book_of(symbol)?, counts_hidden)
-    }
-
-    #[inline]
-    fn take_halted(&mut self) -> Option<SymbolId> {
-        self.halted.take()
-    }
-
     fn last_trade(&self) -> TrdMatchId {
         TrdMatchId(self.counters.trd_match)
     }
 
-    fn take_exec_id(&mut self) -> ExecId {
-        self.counters.exec()
+    fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {
+        self.take_regime(regime)
+    }
+
+    fn forget_session(&mut self, session: SessionSlot) {
+        assert!(self.session_orders.count(session) == 0, "whoever is forgotten has no live order");
+        self.risk.forget_session(session);
+        self.drop_answers(session);
+    }
+}
+
+impl SessionOrders for Book {
+    fn begin_session(&mut self, session: SessionSlot) {
+        self.ended.begin(session);
+        self.drop_answers(session);
+    }
+
+    fn show_past(&self, out: &mut impl StateSink) {
+        self.ended_rows().for_each(|row| out.put(row.as_bytes()));
+    }
+
+    fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
+        self.day_orders_before(before)
+    }
+
+    #[inline]
+    fn owes_answer(&self, session: SessionSlot) -> bool {
+        self.scheduler.owes_answer(session)
+    }
+
+    fn all_live_orders(&self) -> u32 {
+        self.orders.live()
     }
 
     fn set_participant(&mut self, session: SessionSlot, participant: Participant) {
@@ -192,14 +113,99 @@ impl OrderMachine for Book {
     fn has_controls(&self, session: SessionSlot) -> bool {
         self.risk.sessions.get(session.0 as usize).is_some_and(crate::risk::Party::has_controls)
     }
+}
 
-    fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {
-        self.take_regime(regime)
+impl VenueMachine for Book {
+    const HAS_VENUE: bool = true;
+
+    fn check_amendment(
+        &self,
+        amendment: &Amendment,
+        additions: &mut Additions,
+    ) -> Result<(), SteeringResult> {
+        self.vet(amendment, additions)
     }
 
-    fn forget_session(&mut self, session: SessionSlot) {
-        assert!(self.session_orders.count(session) == 0, "whoever is forgotten has no live order");
-        self.risk.forget_session(session);
-        self.drop_answers(session);
+    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
+        assert!(self.paused.is_none(), "a paused record is finished before another one enters");
+        self.begin_call(stamp.index);
+        self.dispatch(Request::Amend(stamp, amendment), out)
+    }
+
+    fn move_symbol(
+        &mut self,
+        stamp: Stamp,
+        row: &MoveRow,
+        out: &mut impl Outbox,
+    ) -> Result<StepResult, MoveRefusal> {
+        self.begin_call(stamp.index);
+        self.move_step(row).map(|step| self.dispatch(Request::Resume(stamp, step), out))
+    }
+
+    fn ended_later(&self) -> Option<u32> {
+        self.scheduler.ended_later().filter(|_| !self.risk.is_recounting())
+    }
+
+    #[inline]
+    fn changing_since(&self) -> Option<Nanos> {
+        self.scheduler.changing_since()
+    }
+
+    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
+        self.set_firm_quotas(has_default, set);
+    }
+
+    #[inline(always)]
+    fn firm_of(&self, account: Account) -> FirmId {
+        self.risk.firms.of(account)
+    }
+
+    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
+        self.books.get(nth).map(|book| book.rules.symbol)
+    }
+
+    fn product(&self, symbol: SymbolId) -> Option<Product> {
+        Some(self.books[self.book_of(symbol)?.index()].rules.product())
+    }
+
+    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
+        let place = self.book_of(symbol)?;
+        let book = &self.books[place.index()];
+        let is_blocked = self.risk.is_venue_killed || self.risk.is_venue_stopped || book.is_killed;
+        Some(SymbolState {
+            definition: book.rules.definition(),
+            phase: self.coming_phase(place),
+            is_blocked,
+            has_timed_call: book.guards.after_call().is_some(),
+            expires: book.rules.contract.expires,
+        })
+    }
+
+    fn made_for(&self) -> VenueLimits {
+        self.made_for
+    }
+
+    #[inline]
+    fn take_halted(&mut self) -> Option<SymbolId> {
+        self.halted.take()
+    }
+
+    fn take_exec_id(&mut self) -> ExecId {
+        self.counters.exec()
+    }
+
+    fn has_deferred(&self, symbol: SymbolId) -> bool {
+        !self.activity.is_idle()
+            && self.book_of(symbol).is_some_and(|it| self.deferred(it).next().is_some())
+    }
+}
+
+impl FeedSource for Book {
+    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
+        self.resting_after(self.book_of(symbol)?, after)
+    }
+
+    fn indicative(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative> {
+        self.indicative_of(self.book_of(symbol)?, counts_hidden)
     }
 }

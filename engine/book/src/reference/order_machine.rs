@@ -6,8 +6,8 @@ use super::order::Order;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_contract::{
-    Additions, Amendment, BadState, Indicative, Ledger, MoveRefusal, MoveRow, OrderMachine, Outbox,
-    StateSink, StepResult, SymbolState,
+    Additions, Amendment, BadState, FeedSource, Indicative, Ledger, MoveRefusal, MoveRow,
+    OrderMachine, Outbox, SessionOrders, StateSink, StepResult, SymbolState, VenueMachine,
 };
 use gavel_types::{
     Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
@@ -16,8 +16,56 @@ use gavel_types::{
 };
 
 impl OrderMachine for ReferenceBook {
-    const HAS_VENUE: bool = true;
+    fn live_orders(&self, session: SessionSlot) -> u32 {
+        self.live.iter().filter(|order| order.session == session).count() as u32
+    }
 
+    fn cancel_session(
+        &mut self,
+        stamp: Stamp,
+        session: SessionSlot,
+        why: CancelReason,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        assert!(self.pending.is_empty(), "a paused record is finished before another one enters");
+        // This call is part of a record that has already advanced the time.
+        self.stamp = stamp;
+        self.begin_call();
+        self.begin_mass_cancel(MassCancel { session: Some(session), ..MassCancel::of_all(why) });
+        self.deliver(out)
+    }
+
+    fn ledger(&self) -> Option<&dyn Ledger> {
+        Some(self)
+    }
+
+    fn ledger_mut(&mut self) -> Option<&mut dyn Ledger> {
+        Some(self)
+    }
+
+    fn last_trade(&self) -> TrdMatchId {
+        TrdMatchId(self.matches)
+    }
+
+    fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {
+        let limits = if regime.has_limits() { regime.limits } else { self.plan.limits() };
+        let can_sum = self.symbols.values().all(|known| known.terms.are_correct(limits.orders_max));
+        if !limits.fit_in(&self.made_for) || !can_sum {
+            return Err(BadState::new("the limits do not go with the book"));
+        }
+        self.resize(&limits);
+        self.take_rules(regime.rules);
+        self.grant(4);
+        Ok(())
+    }
+
+    fn forget_session(&mut self, session: SessionSlot) {
+        self.sessions.remove(&session);
+        self.askers().filter(|to| **to == session).for_each(|to| *to = SessionSlot::NONE);
+    }
+}
+
+impl SessionOrders for ReferenceBook {
     fn begin_session(&mut self, session: SessionSlot) {
         self.past.remove(&session);
         self.askers().filter(|to| **to == session).for_each(|to| *to = SessionSlot::NONE);
@@ -40,25 +88,6 @@ impl OrderMachine for ReferenceBook {
         counts.into_iter().collect()
     }
 
-    fn live_orders(&self, session: SessionSlot) -> u32 {
-        self.live.iter().filter(|order| order.session == session).count() as u32
-    }
-
-    fn cancel_session(
-        &mut self,
-        stamp: Stamp,
-        session: SessionSlot,
-        why: CancelReason,
-        out: &mut impl Outbox,
-    ) -> StepResult {
-        assert!(self.pending.is_empty(), "a paused record is finished before another one enters");
-        // This call is part of a record that has already advanced the time.
-        self.stamp = stamp;
-        self.begin_call();
-        self.begin_mass_cancel(MassCancel { session: Some(session), ..MassCancel::of_all(why) });
-        self.deliver(out)
-    }
-
     fn owes_answer(&self, session: SessionSlot) -> bool {
         let mut changes = self.work.backlogs.values().flat_map(|backlog| {
             backlog.waiting.iter().chain(backlog.leaving.as_ref().map(|it| &it.change))
@@ -67,98 +96,8 @@ impl OrderMachine for ReferenceBook {
             || changes.any(|it| it.answer_to == session)
     }
 
-    fn has_deferred(&self, symbol: SymbolId) -> bool {
-        self.live.iter().any(|order| order.symbol == symbol && order.deferral.is_some())
-    }
-
-    fn move_symbol(
-        &mut self,
-        stamp: Stamp,
-        row: &MoveRow,
-        out: &mut impl Outbox,
-    ) -> Result<StepResult, MoveRefusal> {
-        self.stamp = stamp;
-        self.begin_call();
-        self.move_step(row).map(|()| self.deliver(out))
-    }
-
-    fn check_amendment(
-        &self,
-        amendment: &Amendment,
-        additions: &mut Additions,
-    ) -> Result<(), SteeringResult> {
-        self.vet(amendment, additions)
-    }
-
-    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
-        self.stamp = stamp;
-        self.begin_call();
-        self.apply_amendment(amendment);
-        self.deliver(out)
-    }
-
-    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
-        (self.quotas.has_default, self.quotas.set) = (has_default, set.collect());
-    }
-
-    fn ledger(&self) -> Option<&dyn Ledger> {
-        Some(self)
-    }
-
-    fn ledger_mut(&mut self) -> Option<&mut dyn Ledger> {
-        Some(self)
-    }
-
     fn all_live_orders(&self) -> u32 {
         self.live.len() as u32
-    }
-
-    fn firm_of(&self, account: Account) -> FirmId {
-        self.firm(account)
-    }
-
-    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
-        self.defined.get(nth).copied()
-    }
-
-    fn product(&self, symbol: SymbolId) -> Option<Product> {
-        self.symbols.get(&symbol).map(|it| it.terms.product)
-    }
-
-    fn indicative(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative> {
-        self.symbols.get(&symbol).and_then(|_| self.indicate(symbol, counts_hidden))
-    }
-
-    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
-        let known = self.symbols.get(&symbol)?;
-        Some(SymbolState {
-            expires: known.terms.product.contract.expires,
-            definition: known.terms.definition(symbol),
-            phase: self.coming_phase(symbol),
-            is_blocked: self.killed || self.stopped || known.killed,
-            has_timed_call: known.guards.call_ends.0 != 0,
-        })
-    }
-
-    fn made_for(&self) -> VenueLimits {
-        self.made_for
-    }
-
-    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
-        let mut rest = self.displayed(symbol).skip_while(|it| after.0 != 0 && it.order_id != after);
-        rest.nth(usize::from(after.0 != 0))
-    }
-
-    fn take_halted(&mut self) -> Option<SymbolId> {
-        self.halted.take()
-    }
-
-    fn last_trade(&self) -> TrdMatchId {
-        TrdMatchId(self.matches)
-    }
-
-    fn take_exec_id(&mut self) -> ExecId {
-        self.exec_id()
     }
 
     fn set_participant(&mut self, session: SessionSlot, participant: Participant) {
@@ -200,21 +139,98 @@ impl OrderMachine for ReferenceBook {
             .get(&session)
             .is_some_and(|it| it.killed || it.stopped || it.limits != Default::default())
     }
+}
 
-    fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {
-        let limits = if regime.has_limits() { regime.limits } else { self.plan.limits() };
-        let can_sum = self.symbols.values().all(|known| known.terms.are_correct(limits.orders_max));
-        if !limits.fit_in(&self.made_for) || !can_sum {
-            return Err(BadState::new("the limits do not go with the book"));
-        }
-        self.resize(&limits);
-        self.take_rules(regime.rules);
-        self.grant(4);
-        Ok(())
+impl VenueMachine for ReferenceBook {
+    const HAS_VENUE: bool = true;
+
+    fn check_amendment(
+        &self,
+        amendment: &Amendment,
+        additions: &mut Additions,
+    ) -> Result<(), SteeringResult> {
+        self.vet(amendment, additions)
     }
 
-    fn forget_session(&mut self, session: SessionSlot) {
-        self.sessions.remove(&session);
-        self.askers().filter(|to| **to == session).for_each(|to| *to = SessionSlot::NONE);
+    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
+        self.stamp = stamp;
+        self.begin_call();
+        self.apply_amendment(amendment);
+        self.deliver(out)
+    }
+
+    fn move_symbol(
+        &mut self,
+        stamp: Stamp,
+        row: &MoveRow,
+        out: &mut impl Outbox,
+    ) -> Result<StepResult, MoveRefusal> {
+        self.stamp = stamp;
+        self.begin_call();
+        self.move_step(row).map(|()| self.deliver(out))
+    }
+
+    /// Only a node's admin API asks this, and no node runs the naive book.
+    fn ended_later(&self) -> Option<u32> {
+        Some(0)
+    }
+
+    /// No report depends on this, so the naive book does not keep the time.
+    fn changing_since(&self) -> Option<Nanos> {
+        None
+    }
+
+    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
+        (self.quotas.has_default, self.quotas.set) = (has_default, set.collect());
+    }
+
+    fn firm_of(&self, account: Account) -> FirmId {
+        self.firm(account)
+    }
+
+    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
+        self.defined.get(nth).copied()
+    }
+
+    fn product(&self, symbol: SymbolId) -> Option<Product> {
+        self.symbols.get(&symbol).map(|it| it.terms.product)
+    }
+
+    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
+        let known = self.symbols.get(&symbol)?;
+        Some(SymbolState {
+            expires: known.terms.product.contract.expires,
+            definition: known.terms.definition(symbol),
+            phase: self.coming_phase(symbol),
+            is_blocked: self.killed || self.stopped || known.killed,
+            has_timed_call: known.guards.call_ends.0 != 0,
+        })
+    }
+
+    fn made_for(&self) -> VenueLimits {
+        self.made_for
+    }
+
+    fn take_halted(&mut self) -> Option<SymbolId> {
+        self.halted.take()
+    }
+
+    fn take_exec_id(&mut self) -> ExecId {
+        self.exec_id()
+    }
+
+    fn has_deferred(&self, symbol: SymbolId) -> bool {
+        self.live.iter().any(|order| order.symbol == symbol && order.deferral.is_some())
+    }
+}
+
+impl FeedSource for ReferenceBook {
+    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
+        let mut rest = self.displayed(symbol).skip_while(|it| after.0 != 0 && it.order_id != after);
+        rest.nth(usize::from(after.0 != 0))
+    }
+
+    fn indicative(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative> {
+        self.symbols.get(&symbol).and_then(|_| self.indicate(symbol, counts_hidden))
     }
 }

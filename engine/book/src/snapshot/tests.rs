@@ -11,7 +11,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::BadState;
 use gavel_contract::{
-    BookPlan, Machine, OrderMachine, Outbox, StateSink, StateSource, StepResult, SymbolSpec,
+    BookPlan, Machine, OrderMachine, Outbox, SessionOrders, StateSink, StateSource, StepResult,
+    SymbolSpec,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{

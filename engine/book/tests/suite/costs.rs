@@ -7,7 +7,7 @@
 use crate::rules::limits_of;
 use crate::support::{limit, spec};
 use gavel_book::Book;
-use gavel_contract::{BookPlan, Machine, OrderMachine};
+use gavel_contract::{BookPlan, Machine, OrderMachine, SessionOrders};
 use gavel_types::*;
 
 const STEP_REPORTS: u32 = 32;

@@ -5,7 +5,7 @@ use crate::differential::report_invariants::ReportInvariants;
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 pub(crate) use gavel_contract::Slots;
-use gavel_contract::{BookPlan, Machine, OrderMachine, StepResult, SymbolSpec};
+use gavel_contract::{BookPlan, Machine, OrderMachine, StepResult, SymbolSpec, VenueMachine};
 use gavel_types::limits::BURST;
 use gavel_types::*;
 

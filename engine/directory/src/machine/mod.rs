@@ -284,4 +284,6 @@ impl Machine for Directory {
     }
 }
 
+impl gavel_contract::WithoutVenue for Directory {}
+
 impl WithoutOrders for Directory {}

@@ -4,7 +4,7 @@ use super::identity::bust_all;
 use super::products::VERSIONS;
 use super::{Received, Rig};
 use crate::Version;
-use gavel_contract::OrderMachine;
+use gavel_contract::VenueMachine;
 use gavel_session::reference_data::Draft;
 use gavel_types::*;
 

@@ -2,7 +2,7 @@
 
 use super::{Rig, START_NS};
 use crate::{SECOND_NS, Version};
-use gavel_contract::OrderMachine;
+use gavel_contract::VenueMachine;
 use gavel_session::reference_data::Draft;
 use gavel_types::*;
 

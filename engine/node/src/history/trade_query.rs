@@ -8,7 +8,7 @@ use super::trade_filter::{Days, Missing, Selection};
 use gavel_api::Problem;
 use gavel_api::model::TradeQuery;
 use gavel_book::Book;
-use gavel_contract::OrderMachine;
+use gavel_contract::VenueMachine;
 use gavel_pipeline::trades::{Collector, SymbolNames};
 use gavel_session::Sessioned;
 use gavel_types::{CalendarId, FirmId, Index, Nanos, SymbolId, Table, TradingDay, Transition};

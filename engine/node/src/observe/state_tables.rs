@@ -8,7 +8,7 @@ use super::api_values::definition;
 use super::table_usage::{Counts, Tally};
 use gavel_api::model::{self, BlockedFirm, Limits, Member, Symbol, Venue};
 use gavel_book::{Book, Controls, GuardNotes, SymbolSummary};
-use gavel_contract::{AssetTotals, Ledger, OrderMachine};
+use gavel_contract::{AssetTotals, Ledger, OrderMachine, VenueMachine};
 use gavel_link::{Reader, Writer, touched_ring};
 use gavel_session::{Session, Sessioned};
 use gavel_types::{

@@ -7,7 +7,7 @@ use super::shadow_queries::SHADOW_WAIT;
 use gavel_api::Problem;
 use gavel_api::model::Note;
 use gavel_book::Book;
-use gavel_contract::{Clock, OrderMachine};
+use gavel_contract::{Clock, VenueMachine};
 use gavel_session::Sessioned;
 use gavel_session::reference_data::Draft;
 use gavel_types::limits::{AUCTION_DELAY_NS_MAX, REFERENCE_DATA_ROWS_MAX};

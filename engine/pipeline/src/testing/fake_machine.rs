@@ -128,7 +128,13 @@ impl Machine for Tally {
     }
 }
 
+impl gavel_contract::WithoutVenue for Tally {}
+
 impl OrderMachine for Tally {
+    fn ledger_mut(&mut self) -> Option<&mut dyn Ledger> {
+        None
+    }
+
     fn ledger(&self) -> Option<&dyn Ledger> {
         Some(self.ledger.as_ref()?)
     }

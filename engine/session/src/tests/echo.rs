@@ -182,7 +182,21 @@ impl Machine for Echo {
     }
 }
 
+impl gavel_contract::WithoutVenue for Echo {}
+
 impl OrderMachine for Echo {
+    fn ledger(&self) -> Option<&dyn gavel_contract::Ledger> {
+        None
+    }
+
+    fn ledger_mut(&mut self) -> Option<&mut dyn gavel_contract::Ledger> {
+        None
+    }
+
+    fn last_trade(&self) -> gavel_types::TrdMatchId {
+        gavel_types::TrdMatchId(0)
+    }
+
     fn live_orders(&self, session: SessionSlot) -> u32 {
         self.live.iter().filter(|live| live.session == session).count() as u32
     }

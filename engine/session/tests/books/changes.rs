@@ -2,7 +2,7 @@
 
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, plan, zeroed};
 use crate::venue::{entry, order, with_firms};
-use gavel_contract::{BookPlan, OrderMachine};
+use gavel_contract::{BookPlan, OrderMachine, VenueMachine};
 use gavel_session::reference_data::{AuditCause, ChangeRefusal, Draft};
 use gavel_types::Side::Buy;
 use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX};

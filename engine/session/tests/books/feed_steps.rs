@@ -3,7 +3,7 @@
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, zeroed};
 use crate::feed::{on_itch, order};
 use crate::venue::entry;
-use gavel_contract::{BookPlan, Conventions, Machine, OrderMachine};
+use gavel_contract::{BookPlan, Conventions, FeedSource, Machine, OrderMachine};
 use gavel_types::*;
 use gavel_wire::client::Application;
 use gavel_wire::feed::{Body, decode};

@@ -3,7 +3,7 @@
 use crate::cluster::{Cluster, OTHER, SYMBOL};
 use crate::feed::{UNIT, on_itch, order};
 use crate::venue::{SECOND, bust, days, entry};
-use gavel_contract::{BookPlan, Machine, OrderMachine};
+use gavel_contract::{BookPlan, Machine, OrderMachine, SessionOrders, VenueMachine};
 use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::TradingPhase::*;

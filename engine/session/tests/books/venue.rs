@@ -2,7 +2,7 @@
 //! it.
 
 use crate::cluster::{Cluster, OTHER, SYMBOL, limit, plan, zeroed};
-use gavel_contract::OrderMachine;
+use gavel_contract::{OrderMachine, VenueMachine};
 use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::*;
 use gavel_wire::client::Application;

@@ -74,7 +74,7 @@ fn revoked_keys_do_not_count_against_a_share_of_rows() {
 
 #[test]
 fn an_account_that_joins_a_killed_firm_loses_its_orders() {
-    use gavel_contract::OrderMachine;
+    use gavel_contract::{OrderMachine, SessionOrders};
     let mut venue = Venue::founded("", "");
     venue.apply("[[firm]]\nname = 'a'\naccounts = [1]").unwrap();
     negotiate(&mut venue, 0, KeyRole::Trade);

@@ -9,7 +9,7 @@ use crate::outcome::Outcome;
 use crate::{ladder, progress};
 use anyhow::{Context, Result, bail, ensure};
 use gavel_book::{Book, LiveOrder};
-use gavel_contract::{OrderMachine, Plan, SymbolState};
+use gavel_contract::{Plan, SymbolState, VenueMachine};
 use gavel_node::history::{Amount, FixOrders};
 use gavel_node::stored::{History, Moment, Played, Replayed, Span};
 use gavel_pipeline::archive::Gap;

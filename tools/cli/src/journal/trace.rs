@@ -13,7 +13,7 @@ use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Result, ensure};
 use gavel_book::Book;
-use gavel_contract::{FileName, ForEach, Machine, OrderMachine, Plan};
+use gavel_contract::{FileName, ForEach, Machine, Plan, VenueMachine};
 use gavel_fix::drop_copy::Stored;
 use gavel_fix::{Identified, Identity, number_of};
 use gavel_io::files::DataFiles;

@@ -6,8 +6,9 @@
 use crate::shared::mutation::Mutation;
 use gavel_book::Book;
 use gavel_contract::{
-    Additions, Amendment, AuditedOrder, BadState, Indicative, Ledger, Machine, OrderMachine,
-    Outbox, StateSink, StateSource, StepResult, SymbolState,
+    Additions, Amendment, AuditedOrder, BadState, FeedSource, Indicative, Ledger, Machine,
+    MoveRefusal, MoveRow, OrderMachine, Outbox, SessionOrders, StateSink, StateSource, StepResult,
+    SymbolState, VenueMachine,
 };
 use gavel_types::{
     Account, Body, CancelReason, Command, Event, ExecId, FirmId, LogRecord, Nanos, NewOrder,
@@ -193,22 +194,8 @@ impl Machine for SimBook {
 }
 
 impl OrderMachine for SimBook {
-    const HAS_VENUE: bool = true;
-
-    fn begin_session(&mut self, session: SessionSlot) {
-        self.book.begin_session(session);
-    }
-
     fn last_trade(&self) -> TrdMatchId {
         self.book.last_trade()
-    }
-
-    fn show_past(&self, out: &mut impl StateSink) {
-        self.book.show_past(out);
-    }
-
-    fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
-        self.book.day_orders(before)
     }
 
     fn live_orders(&self, session: SessionSlot) -> u32 {
@@ -225,42 +212,6 @@ impl OrderMachine for SimBook {
         self.book.cancel_session(stamp, session, why, out)
     }
 
-    fn check_amendment(
-        &self,
-        amendment: &Amendment,
-        additions: &mut Additions,
-    ) -> Result<(), SteeringResult> {
-        self.book.check_amendment(amendment, additions)
-    }
-
-    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
-        self.book.amend(stamp, amendment, out)
-    }
-
-    fn all_live_orders(&self) -> u32 {
-        self.book.all_live_orders()
-    }
-
-    fn firm_of(&self, account: Account) -> FirmId {
-        self.book.firm_of(account)
-    }
-
-    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
-        self.book.nth_symbol(nth)
-    }
-
-    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
-        self.book.set_quotas(has_default, set);
-    }
-
-    fn product(&self, symbol: SymbolId) -> Option<Product> {
-        self.book.product(symbol)
-    }
-
-    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
-        self.book.symbol_state(symbol)
-    }
-
     fn ledger(&self) -> Option<&dyn Ledger> {
         self.book.ledger()
     }
@@ -269,40 +220,34 @@ impl OrderMachine for SimBook {
         self.book.ledger_mut()
     }
 
-    fn made_for(&self) -> VenueLimits {
-        self.book.made_for()
+    fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {
+        self.book.govern(regime)
     }
 
-    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
-        self.book.next_resting(symbol, after)
+    fn forget_session(&mut self, session: SessionSlot) {
+        self.book.forget_session(session);
+    }
+}
+
+impl SessionOrders for SimBook {
+    fn begin_session(&mut self, session: SessionSlot) {
+        self.book.begin_session(session);
     }
 
-    fn indicative(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative> {
-        self.book.indicative(symbol, counts_hidden)
+    fn show_past(&self, out: &mut impl StateSink) {
+        self.book.show_past(out);
+    }
+
+    fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
+        self.book.day_orders(before)
     }
 
     fn owes_answer(&self, session: SessionSlot) -> bool {
         self.book.owes_answer(session)
     }
 
-    fn has_deferred(&self, symbol: SymbolId) -> bool {
-        self.book.has_deferred(symbol)
-    }
-
-    fn ended_later(&self) -> Option<u32> {
-        self.book.ended_later()
-    }
-
-    fn changing_since(&self) -> Option<Nanos> {
-        self.book.changing_since()
-    }
-
-    fn take_halted(&mut self) -> Option<SymbolId> {
-        self.book.take_halted()
-    }
-
-    fn take_exec_id(&mut self) -> ExecId {
-        self.book.take_exec_id()
+    fn all_live_orders(&self) -> u32 {
+        self.book.all_live_orders()
     }
 
     fn set_participant(&mut self, session: SessionSlot, participant: Participant) {
@@ -329,12 +274,83 @@ impl OrderMachine for SimBook {
     fn has_controls(&self, session: SessionSlot) -> bool {
         self.book.has_controls(session)
     }
+}
 
-    fn govern(&mut self, regime: &Regime) -> Result<(), BadState> {
-        self.book.govern(regime)
+impl VenueMachine for SimBook {
+    const HAS_VENUE: bool = true;
+
+    fn check_amendment(
+        &self,
+        amendment: &Amendment,
+        additions: &mut Additions,
+    ) -> Result<(), SteeringResult> {
+        self.book.check_amendment(amendment, additions)
     }
 
-    fn forget_session(&mut self, session: SessionSlot) {
-        self.book.forget_session(session);
+    fn amend(&mut self, stamp: Stamp, amendment: &Amendment, out: &mut impl Outbox) -> StepResult {
+        self.book.amend(stamp, amendment, out)
+    }
+
+    fn move_symbol(
+        &mut self,
+        stamp: Stamp,
+        row: &MoveRow,
+        out: &mut impl Outbox,
+    ) -> Result<StepResult, MoveRefusal> {
+        self.book.move_symbol(stamp, row, out)
+    }
+
+    fn ended_later(&self) -> Option<u32> {
+        self.book.ended_later()
+    }
+
+    fn changing_since(&self) -> Option<Nanos> {
+        self.book.changing_since()
+    }
+
+    fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
+        self.book.set_quotas(has_default, set);
+    }
+
+    fn firm_of(&self, account: Account) -> FirmId {
+        self.book.firm_of(account)
+    }
+
+    fn nth_symbol(&self, nth: usize) -> Option<SymbolId> {
+        self.book.nth_symbol(nth)
+    }
+
+    fn product(&self, symbol: SymbolId) -> Option<Product> {
+        self.book.product(symbol)
+    }
+
+    fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
+        self.book.symbol_state(symbol)
+    }
+
+    fn made_for(&self) -> VenueLimits {
+        self.book.made_for()
+    }
+
+    fn take_halted(&mut self) -> Option<SymbolId> {
+        self.book.take_halted()
+    }
+
+    fn take_exec_id(&mut self) -> ExecId {
+        self.book.take_exec_id()
+    }
+
+    fn has_deferred(&self, symbol: SymbolId) -> bool {
+        self.book.has_deferred(symbol)
+    }
+}
+
+impl FeedSource for SimBook {
+    fn next_resting(&self, symbol: SymbolId, after: OrderId) -> Option<Event> {
+        self.book.next_resting(symbol, after)
+    }
+
+    fn indicative(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative> {
+        self.book.indicative(symbol, counts_hidden)
     }
 }

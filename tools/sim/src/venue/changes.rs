@@ -15,7 +15,7 @@ use crate::shared::check::{Verdict, Violation};
 use crate::shared::flow::{Flow, SYMBOLS};
 use gavel_book::Book;
 use gavel_client::Application;
-use gavel_contract::{Ledger, Machine, OrderMachine, Outbox, Plan};
+use gavel_contract::{Ledger, Machine, Outbox, Plan, VenueMachine};
 use gavel_session::Sessioned;
 use gavel_session::reference_data::{AuditCause, Draft};
 use gavel_types::{

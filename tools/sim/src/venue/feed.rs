@@ -13,7 +13,7 @@ use crate::shared::check::{Sights, Verdict, Violation};
 use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;
 use gavel_client::feed::{Arbiter, Books, SessionName, Source, decode, decode_product};
-use gavel_contract::{FeedPlan, ForEachMessage, Lines, Machine, OrderMachine, Plan};
+use gavel_contract::{FeedPlan, ForEachMessage, Lines, Machine, Plan, VenueMachine};
 use gavel_pipeline::{FeedHistory, Rerequest};
 use gavel_session::{FeedCheck, Sessioned};
 use gavel_types::limits::FEED_BURST;

@@ -8,7 +8,7 @@ use super::changes::FIRMS;
 use super::variety::{FACTOR, ITCH_SYMBOL};
 use crate::shared::check::{Sights, Verdict, Violation};
 use gavel_book::Book;
-use gavel_contract::{Ledger, OrderMachine};
+use gavel_contract::{Ledger, VenueMachine};
 use gavel_session::Sessioned;
 use gavel_session::reference_data::Draft;
 use gavel_types::TransferKind::{Complete, Deposit, Move, Release, Reserve, Withdraw};

@@ -9,7 +9,7 @@ use super::world::MS;
 use crate::shared::flow::SYMBOLS;
 use gavel_book::Book;
 use gavel_client::Application;
-use gavel_contract::OrderMachine;
+use gavel_contract::VenueMachine;
 use gavel_session::Sessioned;
 use gavel_session::reference_data::Draft;
 use gavel_types::{

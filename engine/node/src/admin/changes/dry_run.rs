@@ -6,7 +6,7 @@ use crate::admin::service::Service;
 use gavel_api::Problem;
 use gavel_api::model::Scope;
 use gavel_book::SymbolSettings;
-use gavel_contract::OrderMachine;
+use gavel_contract::VenueMachine;
 use gavel_types::{Account, Feature, SymbolId, TradingPhase};
 use std::time::Duration;
 

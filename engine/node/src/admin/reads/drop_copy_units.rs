@@ -7,7 +7,7 @@ use crate::admin::export_caches::EndedUnits;
 use crate::admin::service::Service;
 use gavel_api::model::{Note, PastUnits};
 use gavel_api::{Problem, lock};
-use gavel_contract::OrderMachine;
+use gavel_contract::VenueMachine;
 use gavel_fix::drop_copy::Stored;
 use gavel_session::reference_data::AuditCause;
 use std::collections::BTreeSet;

@@ -20,7 +20,7 @@ use gavel_api::model::{
 };
 use gavel_api::{Problem, lock};
 use gavel_book::Book;
-use gavel_contract::{Clock, OrderMachine};
+use gavel_contract::{Clock, OrderMachine, VenueMachine};
 use gavel_pipeline::trades::{Cursor, Filter, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_types::{

@@ -13,7 +13,7 @@ use crate::observe::api_values::position_max;
 use gavel_api::Problem;
 use gavel_api::model::{Depth, Exposure, FirmExposure, FirmPosition, ListQuery, Quote};
 use gavel_book::{Book, CountedPosition, Holder};
-use gavel_contract::OrderMachine;
+use gavel_contract::VenueMachine;
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
 use gavel_types::{FirmId, MdLevel, Price, Qty, Side, SymbolId, Table};

@@ -3,7 +3,7 @@
 use super::{OTHER_CONFIGURATION, Replayed};
 use anyhow::{Result, anyhow};
 use gavel_book::Book;
-use gavel_contract::{Discard, Machine, OrderMachine, Plan};
+use gavel_contract::{Discard, Machine, Plan, VenueMachine};
 use gavel_pipeline::Given;
 use gavel_pipeline::archive::Gap;
 use gavel_session::Sessioned;

@@ -8,7 +8,7 @@ use crate::disk::stored::{History, Player, Replayed};
 use crate::history::{FixOrders, csv_name};
 use anyhow::{Result, anyhow};
 use gavel_book::{Book, OrderTerms};
-use gavel_contract::{ForEach, Machine, OrderMachine, Plan, SymbolState};
+use gavel_contract::{FeedSource, ForEach, Machine, Plan, SymbolState, VenueMachine};
 use gavel_fix::{Identified, Refused};
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;

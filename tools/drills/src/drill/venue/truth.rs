@@ -18,7 +18,7 @@ use anyhow::{Result, ensure};
 use gavel_book::Book;
 use gavel_book::reference::ReferenceBook;
 use gavel_client::feed::SessionName;
-use gavel_contract::{Machine, OrderMachine, Plan};
+use gavel_contract::{Machine, OrderMachine, Plan, VenueMachine};
 use gavel_node::history::Amount;
 use gavel_node::stored::{Moment, Span, StoredArchive};
 use gavel_session::{FeedCheck, Sessioned};

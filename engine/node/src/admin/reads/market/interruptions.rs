@@ -4,7 +4,7 @@
 
 use gavel_api::model::{Interruption, Note};
 use gavel_book::{Book, Cause, InterruptionStart, SymbolSummary};
-use gavel_contract::OrderMachine;
+use gavel_contract::VenueMachine;
 use gavel_session::Sessioned;
 use gavel_session::reference_data::{AuditCause, ReferenceData};
 use gavel_session::symbol_move::MoveState;

@@ -13,7 +13,7 @@ use gavel_api::model::{
 };
 use gavel_api::{Problem, lock};
 use gavel_book::{Book, SymbolSettings, SymbolSummary};
-use gavel_contract::{Clock, OrderMachine};
+use gavel_contract::{Clock, FeedSource, VenueMachine};
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
 use gavel_session::reference_data::ReferenceData;
