@@ -36,7 +36,8 @@ impl Comparison {
     /// Prints two rows of latencies, titled `quiet` and `busy`, then `work` and the p99 ratios.
     pub fn print(&self, [quiet, busy]: [&str; 2], work: &str) {
         println!("{}\n{}\n{}", Times::heading(), self.quiet.row(quiet), self.busy.row(busy));
-        let (ratio, rounds) = (self.p99_ratio_median, self.p99_ratios.len());
+        let ratio = self.p99_ratio_median;
+        let rounds = self.p99_ratios.len();
         let all = self.busy.us(99.0) / self.quiet.us(99.0);
         println!(
             "{work}; p99 with / without: {ratio:.2} (median of {rounds} rounds), {all:.2} over all"
@@ -58,7 +59,9 @@ pub fn compare(
     };
     let until = |end: Instant| move || Instant::now() < end;
     measure(&until(Instant::now() + FIRST_TURN))?;
-    let (mut found, mut lengths, mut turn) = (Comparison::default(), Vec::new(), FIRST_TURN);
+    let mut found = Comparison::default();
+    let mut lengths = Vec::new();
+    let mut turn = FIRST_TURN;
     for round in 1..=rounds {
         let without = measure(&until(Instant::now() + turn))?;
         let with = std::thread::scope(|scope| {
@@ -67,7 +70,8 @@ pub fn compare(
             turn = worker.join().ok().context("the background work panicked")??;
             times
         })?;
-        let (without_us, with_us) = (without.us(99.0), with.us(99.0));
+        let without_us = without.us(99.0);
+        let with_us = with.us(99.0);
         eprintln!(
             "round {round}/{rounds}: {turn:.2?}, p99 without {without_us:.1} us, \
              with {with_us:.1} us"
@@ -77,6 +81,7 @@ pub fn compare(
         found.quiet.add(&without);
         found.busy.add(&with);
     }
-    (found.p99_ratio_median, found.work_s) = (median(&mut found.p99_ratios), median(&mut lengths));
+    found.p99_ratio_median = median(&mut found.p99_ratios);
+    found.work_s = median(&mut lengths);
     Ok(found)
 }

@@ -48,8 +48,10 @@ pub fn serve(transport: &str, address: SocketAddr, socket: &Path) -> Result<()> 
     }
     let parent = std::thread::spawn(|| std::io::stdin().read_exact(&mut [0]));
     println!();
-    let (mut sleeper, mut bytes) = (Sleeper::new(&readiness)?, [0; 2 * MESSAGE_BYTES]);
-    let (mut busy_ns, mut worked_at) = (0_u64, clock.now().mono);
+    let mut sleeper = Sleeper::new(&readiness)?;
+    let mut bytes = [0; 2 * MESSAGE_BYTES];
+    let mut busy_ns = 0_u64;
+    let mut worked_at = clock.now().mono;
     while !parent.is_finished() {
         let now = clock.now();
         while let Some(event) = ingress.poll(now) {
@@ -84,7 +86,8 @@ impl Echo {
     /// # Errors
     /// If it does not serve.
     pub fn start(entrance: &[OsString], transport: &str, address: SocketAddr) -> Result<Self> {
-        let (mut command, folder) = (Command::new(&entrance[0]), tempfile::tempdir()?);
+        let mut command = Command::new(&entrance[0]);
+        let folder = tempfile::tempdir()?;
         command.args(&entrance[1..]).arg(std::env::current_exe()?);
         command.args([VERB, transport, &address.to_string()]).arg(folder.path().join("socket"));
         let mut server = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
@@ -106,7 +109,8 @@ impl Echo {
     /// If no whole answer comes.
     pub fn round_trip(&mut self, connections: usize) -> Result<u64> {
         self.next = (self.next + 1) % connections;
-        let (stream, mut message) = (&mut self.connections[self.next], [0; MESSAGE_BYTES]);
+        let stream = &mut self.connections[self.next];
+        let mut message = [0; MESSAGE_BYTES];
         let began = Instant::now();
         stream.write_all(&message)?;
         while let Err(error) = stream.read_exact(&mut message) {

@@ -57,7 +57,8 @@ impl Flow {
             client.poll(&mut |_| {}).context("establishing a session")?;
             anyhow::ensure!(began.elapsed() < TIMEOUT, "no session within {TIMEOUT:?}");
         }
-        let (scheduled, resting_levels) = (VecDeque::with_capacity(in_flight_max), None);
+        let scheduled = VecDeque::with_capacity(in_flight_max);
+        let resting_levels = None;
         Ok(Self {
             client,
             scheduled,
@@ -77,7 +78,8 @@ impl Flow {
     pub fn fetch_history(address: SocketAddr, number: u8, reports: u64) -> Result<u64> {
         let config = ClientConfig::new(address, SessionUuid([number; 16]));
         let mut client = Client::connect(config)?;
-        let (mut got, mut lost) = (0, 0);
+        let mut got = 0;
+        let mut lost = 0;
         let mut moved = (0, Instant::now());
         while got < reports {
             client.wait(Duration::from_millis(100))?;
@@ -264,7 +266,8 @@ impl Sessions for Flow {
     fn poll(&mut self, answer: &mut impl FnMut(Answer)) -> Result<usize> {
         let before = self.answered;
         self.receive()?;
-        let (count, answered) = ((self.answered - before) as usize, Instant::now());
+        let count = (self.answered - before) as usize;
+        let answered = Instant::now();
         for _ in 0..count {
             // Apart from fills each message has one report, and they come in order.
             let (due, submitted) =

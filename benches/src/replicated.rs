@@ -36,7 +36,8 @@ impl Bare {
     /// If the system gives no sockets, or the filesystem cannot write the files.
     pub fn new(directory: &Path) -> Result<Self> {
         let (stream, client) = pair()?;
-        let (mut threads, mut others) = (Vec::new(), Vec::new());
+        let mut threads = Vec::new();
+        let mut others = Vec::new();
         let disk = |name: &str| {
             let place = directory.join(name);
             std::fs::create_dir_all(&place)?;
@@ -94,7 +95,8 @@ fn follow(mut leader: TcpStream, mut disk: Disk) -> Result<()> {
 }
 
 fn lead(mut client: TcpStream, others: Vec<TcpStream>, mut disk: Disk) -> Result<()> {
-    let (mut poll, mut events) = (Poll::new()?, Events::with_capacity(2 * OTHERS));
+    let mut poll = Poll::new()?;
+    let mut events = Events::with_capacity(2 * OTHERS);
     let mut streams = Vec::new();
     for (place, stream) in others.into_iter().enumerate() {
         stream.set_nonblocking(true)?;
@@ -102,7 +104,8 @@ fn lead(mut client: TcpStream, others: Vec<TcpStream>, mut disk: Disk) -> Result
         poll.registry().register(&mut stream, Token(place), Interest::READABLE)?;
         streams.push(stream);
     }
-    let (mut written, mut sent) = ([0_u64; OTHERS], 0);
+    let mut written = [0_u64; OTHERS];
+    let mut sent = 0;
     let mut message = [0; MESSAGE_BYTES];
     while receive(&mut client, &mut message)? {
         sent += 1;

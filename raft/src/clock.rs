@@ -135,7 +135,8 @@ mod tests {
     // SAFETY 10: after a suspend one clock has moved and the other has not.
     #[test]
     fn holder_and_waiter_read_two_clocks_differently() {
-        let (then, later) = (now(100, 100), now(900, 150));
+        let then = now(100, 100);
+        let later = now(900, 150);
         assert_eq!(later.most_since(then), 800);
         assert_eq!(later.least_since(then), 50);
         assert!(later.is_past(then.after(500)));
@@ -148,7 +149,8 @@ mod tests {
             for drift_ppm in [0, 1, 500, 1_000, 50_000] {
                 let timing =
                     Timing { lease_ns, drift_ppm, election_ns: lease_ns, ..Timing::default() };
-                let (slow, fast) = (1_000_000 - drift_ppm, 1_000_000 + drift_ppm);
+                let slow = 1_000_000 - drift_ppm;
+                let fast = 1_000_000 + drift_ppm;
                 // True time is clock time divided by the clock's rate; cross-multiply to compare.
                 let held = u128::from(timing.held_ns()) * u128::from(fast);
                 let waited = u128::from(timing.waited_ns()) * u128::from(slow);

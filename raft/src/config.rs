@@ -220,7 +220,8 @@ impl Config {
     fn change_disks(&self, change: &Change, next: &mut Self) -> Result<(), ChangeRefusal> {
         for node in change.voters.or(change.witnesses).or(change.learners).iter() {
             let place = node.0 as usize;
-            let (old, new) = (self.disk_of(node), change.disks[place]);
+            let old = self.disk_of(node);
+            let new = change.disks[place];
             // SAFETY 15: a wiped voter has forgotten its votes, so it must not keep voting under a
             // new disk id.
             if self.voters.has(node) && next.voters.has(node) && new != DiskId::NONE && new != old {
@@ -307,7 +308,8 @@ fn majority_value(voters: NodeSet, value: &impl Fn(NodeId) -> u64) -> u64 {
 
 #[inline]
 fn majority_progress(voters: NodeSet, copy: &impl Fn(NodeId) -> Progress) -> Progress {
-    let (mut received, mut durable) = (Sorted::new(), Sorted::new());
+    let mut received = Sorted::new();
+    let mut durable = Sorted::new();
     for node in voters.iter() {
         let copy = copy(node);
         received.insert(copy.received.0);

@@ -151,7 +151,8 @@ mod tests {
                 election_max_ns: floor + random.below(900 * MS),
                 ..Timing::default()
             };
-            let (mut timeout, mut now) = (ElectionTimeout::default(), 0);
+            let mut timeout = ElectionTimeout::default();
+            let mut now = 0;
             let mut last: Option<Now> = None;
             for _ in 0..200 {
                 let most = 1 << random.below(34);

@@ -95,7 +95,8 @@ impl Raft {
             || (planted!(self, PrevUnchecked) && prev.index <= self.log.last().index);
         if !fits {
             let last = self.log.last().index;
-            let (runs, held) = (self.log.runs_below(prev.index), last.max(self.unsure.index));
+            let runs = self.log.runs_below(prev.index);
+            let held = last.max(self.unsure.index);
             self.say(from, Body::AppendReject { prev: prev.index, last, held, runs }, out);
             return Ok(());
         }
@@ -240,7 +241,8 @@ impl Raft {
         // next leader can detect if that disk is restored from an old copy.
         self.holder.kept = self.holder.kept.max(commit.min(durable));
         self.advance_commit(commit);
-        let (progress, last) = (self.progress(), self.log.last().index.max(self.unsure.index));
+        let progress = self.progress();
+        let last = self.log.last().index.max(self.unsure.index);
         self.say(from, Body::HeartbeatAck { round, progress, last }, out);
     }
 

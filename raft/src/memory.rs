@@ -307,7 +307,8 @@ impl Host {
             self.write(accept.generation, accept.keep, taken);
         }
         self.collect(out);
-        let (refused, want) = (out.refused, out.want);
+        let refused = out.refused;
+        let want = out.want;
         if let Some(want) = want {
             let payload = match want {
                 Want::Noop => Payload::Noop,

@@ -121,10 +121,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             has_diverged: self.has_diverged(),
             digest: self.verify.own,
         };
-        let (dialled, builds) = (self.dialled(), &mut self.builds);
+        let dialled = self.dialled();
+        let builds = &mut self.builds;
         let is_due = self.mono.since(builds.sent_at) >= REPEAT_HEARTBEATS * self.heartbeat_ns;
         if builds.sent != Some(advert) || is_due {
-            (builds.sent, builds.sent_at) = (Some(advert), self.mono);
+            builds.sent = Some(advert);
+            builds.sent_at = self.mono;
             builds.sent_to = NodeSet::EMPTY;
         }
         for node in dialled.without(builds.sent_to).iter() {
@@ -142,7 +144,8 @@ mod tests {
 
     #[test]
     fn an_advert_counts_from_its_arrival_until_the_connection_breaks() {
-        let (members, node) = (NodeSet::of(&[2, 3]), NodeId(2));
+        let members = NodeSet::of(&[2, 3]);
+        let node = NodeId(2);
         let mut builds = Builds::default();
         assert_eq!(builds.reading_less(members, READS), None, "absent nodes are not asked");
         builds.hear(node, Advert { reads: READS_RULES, ..Advert::default() });

@@ -159,7 +159,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[inline]
     pub(crate) fn drop_fetch(&mut self) {
         if self.catch_up.fetching.is_some() && !self.has_diverged() {
-            (self.catch_up.fetching, self.catch_up.fetch) = (None, None);
+            self.catch_up.fetching = None;
+            self.catch_up.fetch = None;
         }
     }
 
@@ -230,15 +231,18 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Asks for the next part, or for one that did not come.
     fn ask_on(&mut self) {
-        let (mono, own) = (self.mono, self.raft.id());
+        let mono = self.mono;
+        let own = self.raft.id();
         let Some(fetch) = &mut self.catch_up.fetch else { return };
         let wait_ns = if fetch.is_asked { ASK_AGAIN_NS } else { PART_EVERY_NS };
         let Some(next_bytes) = fetch.next_bytes else { return };
         if mono.since(fetch.asked_at) < wait_ns {
             return;
         }
-        (fetch.asked_at, fetch.is_asked) = (mono, true);
-        let (to, note) = (fetch.from, Note::Ask(fetch.mark, next_bytes));
+        fetch.asked_at = mono;
+        fetch.is_asked = true;
+        let to = fetch.from;
+        let note = Note::Ask(fetch.mark, next_bytes);
         self.peers.send(to, Lane::Stream, note.head(own, to).bytes(), &[]);
     }
 
@@ -249,7 +253,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.links.snapshots.asks.has_room(1)
             && let Some(mut part) = self.catch_up.serves.take()
         {
-            (part.mark, part.offset_bytes) = (mark, offset_bytes);
+            part.mark = mark;
+            part.offset_bytes = offset_bytes;
             self.links.snapshots.asks.push(SnapshotAsk::Read(from, part));
         }
     }
@@ -291,12 +296,16 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             && self.links.snapshots.asks.has_room(1)
             && let Some(mut part) = self.catch_up.takes.take()
         {
-            (part.mark, part.offset_bytes, part.file_bytes) = (mark, offset_bytes, file_bytes);
+            part.mark = mark;
+            part.offset_bytes = offset_bytes;
+            part.file_bytes = file_bytes;
             part.bytes.clear();
             part.bytes.extend_from_slice(bytes);
             self.links.snapshots.asks.push(SnapshotAsk::Write(part));
-            (fetch.next_bytes, fetch.is_asked) = (None, false);
-            (fetch.file_bytes, fetch.config) = (file_bytes, Some(config));
+            fetch.next_bytes = None;
+            fetch.is_asked = false;
+            fetch.file_bytes = file_bytes;
+            fetch.config = Some(config);
         }
     }
 
@@ -312,7 +321,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         if self.raft.log().term_at(last.index) == Some(last.term) {
             // The log already has the snapshot's records; only the commit index must advance.
-            (self.catch_up.whole, self.catch_up.fetching) = (None, None);
+            self.catch_up.whole = None;
+            self.catch_up.fetching = None;
             self.step(Input::Install(mark, &config));
             return;
         }

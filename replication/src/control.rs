@@ -200,7 +200,8 @@ pub struct ControlEnds {
 /// Creates the rings for control requests and answers.
 #[must_use]
 pub fn control_links() -> (ControlEnds, ControlLinks) {
-    let ((requests_in, requests), (answers_in, answers)) = (ring(REQUESTS_MAX), ring(REQUESTS_MAX));
+    let (requests_in, requests) = ring(REQUESTS_MAX);
+    let (answers_in, answers) = ring(REQUESTS_MAX);
     (ControlEnds { requests: requests_in, answers }, ControlLinks { requests, answers: answers_in })
 }
 

@@ -18,7 +18,8 @@ fn reached(nodes: NodeSet, count: usize, value: impl Fn(NodeId) -> Index) -> Ind
     // Insertion sort, descending: there are usually three or five nodes.
     let mut values = [Index(0); MEMBERS_MAX];
     for (len, node) in nodes.iter().enumerate() {
-        let (value, mut place) = (value(node), len);
+        let value = value(node);
+        let mut place = len;
         while place > 0 && values[place - 1] < value {
             values[place] = values[place - 1];
             place -= 1;
@@ -32,8 +33,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The last record that has the rule's number of copies, on disk and in memory. `majority` is
     /// the progress of a majority, which satisfies any count up to a majority.
     pub(crate) fn counted(&self, rule: CopyRule, majority: gavel_raft::Released) -> Index {
-        let (raft, config) = (&self.raft, self.raft.config());
-        let (own, last) = (raft.id(), raft.log().last().index);
+        let raft = &self.raft;
+        let config = self.raft.config();
+        let own = raft.id();
+        let last = raft.log().last().index;
         let durable = |node: NodeId| match node == own {
             true => raft.durable().index,
             false => raft.peer(node).map_or(Index(0), |peer| peer.durable),
@@ -45,7 +48,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let less = usize::from(planted!(self, OneCopyLess));
         let mut reach = LogPosition::INDEX_MAX;
         for half in [config.voters, config.outgoing].into_iter().filter(|half| !half.is_empty()) {
-            let (most, nodes) = (half.len() / 2 + 1, half.without(config.witnesses));
+            let most = half.len() / 2 + 1;
+            let nodes = half.without(config.witnesses);
             if let Copies::Of(count) = rule.durable {
                 let count = usize::from(count) - less;
                 let known = if count <= most { majority.quorum } else { Index(0) };

@@ -131,7 +131,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Checks for a stalled disk, a wrong clock and poor reachability, once per heartbeat interval.
     pub(crate) fn look_at_impairment(&mut self) {
         self.fitness.lacks_history = self.is_fetching_history();
-        let (config, durable) = (self.raft.config(), self.raft.durable().index);
+        let config = self.raft.config();
+        let durable = self.raft.durable().index;
         let is_clock_off = self.pings.is_clock_off(config) && !planted!(self, ClockTrusted);
         let trusts_disk = planted!(self, StallIgnored) || config.witnesses.has(self.raft.id());
         let fitness = &mut self.fitness;

@@ -284,14 +284,17 @@ impl Words<'_> {
             TIMEOUT_NOW => Body::TimeoutNow,
             LEASE_RELEASED => Body::LeaseReleased,
             READ => {
-                let (context, by_index) = (self.next()?, self.flag()?);
+                let context = self.next()?;
+                let by_index = self.flag()?;
                 Body::Read {
                     context,
                     kind: if by_index { ReadKind::Index } else { ReadKind::Lease },
                 }
             }
             READ_ANSWER => {
-                let (context, is_some, index) = (self.next()?, self.flag()?, self.index()?);
+                let context = self.next()?;
+                let is_some = self.flag()?;
+                let index = self.index()?;
                 if !is_some && index != Index(0) {
                     return Err(BadFrame::Value);
                 }
@@ -360,7 +363,8 @@ impl<'a> Frame<'a> {
     /// Checks that the records match the append's header, because they enter the log unchanged.
     /// Notes whether they include a configuration, and an acknowledgement rule.
     fn check_records(&mut self, Append { prev, runs, .. }: &Append) -> Result<(), BadFrame> {
-        let (mut runs, mut term) = (runs.as_slice().iter().peekable(), prev.term);
+        let mut runs = runs.as_slice().iter().peekable();
+        let mut term = prev.term;
         for (index, LogRecord { stamp, command }) in (prev.index.0 + 1..).zip(self.records) {
             if let Some(run) = runs.next_if(|run| run.first_index.0 == index) {
                 term = run.term;

@@ -13,7 +13,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// this node does not lead.
     pub fn transfer(&mut self, to: NodeId) {
         if self.raft.role() == Role::Leader && self.successor.is_none() {
-            (self.successor, self.is_drained) = (Some(to), false);
+            self.successor = Some(to);
+            self.is_drained = false;
         }
     }
 

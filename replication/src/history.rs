@@ -205,7 +205,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Compares a peer's history with this node's. True if they are the same, or may become so.
     pub(crate) fn compare_history(&mut self, from: NodeId, summary: &Summary) -> bool {
-        let (own, is_member) = (self.history_generation().0, !self.is_outside());
+        let own = self.history_generation().0;
+        let is_member = !self.is_outside();
         let is_over = (summary.generation > own && !summary.says(Fact::BeganEmpty))
             || (summary.generation == own && summary.says(Fact::IsSuperseded));
         if is_over {
@@ -258,7 +259,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     fn is_unknown_to_all(&self) -> bool {
-        let (config, disk) = (self.raft.config(), self.raft.disk());
+        let config = self.raft.config();
+        let disk = self.raft.disk();
         let generation = self.history_generation().0;
         let disowning = self.summaries.nodes(|_, it| {
             it.generation == generation && it.says(Fact::Leads) && it.your_disk != disk.0
@@ -271,8 +273,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// The nodes that believe they vote, although a newer configuration has another disk for them.
     fn replaced_disks(&self) -> NodeSet {
-        let (config, id) = (self.raft.config(), self.raft.id());
-        let (own, own_disk) = (self.raft.config_at().index.0, self.raft.disk().0);
+        let config = self.raft.config();
+        let id = self.raft.id();
+        let own = self.raft.config_at().index.0;
+        let own_disk = self.raft.disk().0;
         let is_other = |counted: u32, disk: u32| ![DiskId::NONE.0, disk].contains(&counted);
         let peers = self.summaries.nodes(|node, it| {
             it.says(Fact::Votes) && it.config < own && is_other(config.disk_of(node).0, it.disk)
@@ -288,7 +292,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     pub(crate) fn directories(&self) -> Directories {
         let id = self.raft.id();
-        let (own, dialled) = (self.summary_for(id), self.dialled());
+        let own = self.summary_for(id);
+        let dialled = self.dialled();
         let nodes = |matches: &dyn Fn(&Summary) -> bool| {
             let peers = self.summaries.nodes(|_, it| matches(it)).and(dialled);
             if matches(&own) { peers.or(NodeSet::one(id)) } else { peers }
@@ -352,8 +357,8 @@ mod tests {
 
     #[test]
     fn a_cluster_that_began_empty_is_known_by_its_terms_and_by_its_handshake() {
-        let (generation, counted) =
-            (ClusterGeneration(1_800_000_000), Term(TERMS_PER_GENERATION + 3));
+        let generation = ClusterGeneration(1_800_000_000);
+        let counted = Term(TERMS_PER_GENERATION + 3);
         assert!(began_empty(generation, counted));
         for utc in [NOW, Nanos(0)] {
             assert!(!began_empty(generation, first_term(counted, utc)));
@@ -365,7 +370,8 @@ mod tests {
 
     #[test]
     fn a_founding_is_a_rollback_unless_the_node_has_served_alone() {
-        let (single, alone) = (Term(1), first_term(Term(1), Nanos(NOW.0 / 2)));
+        let single = Term(1);
+        let alone = first_term(Term(1), Nanos(NOW.0 / 2));
         let restored = |last| Origin::new(ClusterGeneration(0), single, last);
         for (origin, last, is_rollback) in [
             (Origin::default(), single, false),
@@ -383,7 +389,8 @@ mod tests {
 
     #[test]
     fn a_directory_has_a_history_of_its_own_once_it_has_served() {
-        let (former, left) = (ClusterGeneration(1_700_000_000), Term(TERMS_PER_GENERATION + 3));
+        let former = ClusterGeneration(1_700_000_000);
+        let left = Term(TERMS_PER_GENERATION + 3);
         assert_eq!(
             Origin::new(former, left, left),
             Origin { generation: former, has_served: false, has_left: true }

@@ -230,11 +230,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// The first record that accepting an append would truncate, if any.
     fn first_cut(&self, append: &Append) -> Option<Index> {
-        let (log, prev) = (self.raft.log(), append.prev);
+        let log = self.raft.log();
+        let prev = append.prev;
         if log.term_at(prev.index) != Some(prev.term) && prev.index >= self.raft.commit() {
             return None;
         }
-        let (from, theirs) = (prev.index.max(log.base().index), append.runs.as_slice());
+        let from = prev.index.max(log.base().index);
+        let theirs = append.runs.as_slice();
         let mut runs = Runs::default();
         for (place, run) in theirs.iter().enumerate() {
             let last =
@@ -252,7 +254,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The first record from `first` on that may have been acknowledged to clients before its
     /// commit.
     pub(crate) fn first_exposed(&self, first: Index) -> Option<Index> {
-        let (runs, last) = (self.raft.log().runs(), self.raft.log().last().index);
+        let runs = self.raft.log().runs();
+        let last = self.raft.log().last().index;
         let ends =
             |place: usize| runs.get(place + 1).map_or(last, |next| Index(next.first_index.0 - 1));
         let mut behind = runs.iter().enumerate().filter(|(place, _)| ends(*place) >= first);
@@ -272,7 +275,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         let skip = (accept.keep.0 - append.prev.index.0) as usize;
         let count = (accept.last.0 - accept.keep.0) as usize;
-        let (records, mut time) = (&frame.records[skip..][..count], self.window.last_time());
+        let records = &frame.records[skip..][..count];
+        let mut time = self.window.last_time();
         let refused = records.iter().enumerate().find_map(|(nth, record)| {
             if core::mem::replace(&mut time, record.stamp.time) > record.stamp.time {
                 return Some((nth, ReplicatorFault::UnreadableRecord(record.stamp.index)));

@@ -112,7 +112,8 @@ impl Incarnations {
             let nodes = gavel_raft::NodeSet::from_word(stored.nodes.get());
             for (node, peer) in nodes.iter().zip(&stored.peers) {
                 let kept = peer.kept.iter().rev().fold(0, |all, byte| all << 8 | u64::from(*byte));
-                let (life, token) = (peer.life.get(), peer.token.get());
+                let life = peer.life.get();
+                let token = peer.token.get();
                 incarnations.known[usize::from(node.0)] =
                     Known { disk: config.disk_of(node), life, token, kept: Index(kept) };
             }
@@ -124,12 +125,14 @@ impl Incarnations {
     /// Encodes the tokens and peer data for a vote file with this configuration.
     pub(crate) fn stored(&self, config: &Config) -> StoredIncarnations {
         let mut stored = StoredIncarnations::new_zeroed();
-        (stored.incarnation, stored.tokens) = (self.incarnation.into(), self.tokens.map(U16::new));
+        stored.incarnation = self.incarnation.into();
+        stored.tokens = self.tokens.map(U16::new);
         let known = config.members().iter().map(|it| (it, self.of(it, config.disk_of(it))));
         let known = known.filter_map(|(node, known)| Some((node, known?)));
         for ((node, known), place) in known.zip(&mut stored.peers) {
             stored.nodes |= 1 << node.0;
-            (place.life, place.token) = (known.life.into(), known.token.into());
+            place.life = known.life.into();
+            place.token = known.token.into();
             place.kept.copy_from_slice(&known.kept.0.to_le_bytes()[..6]);
         }
         stored
@@ -161,7 +164,8 @@ impl Incarnations {
 
     /// Records a summary that passed the check for old copies. True if its incarnation is new.
     fn note(&mut self, node: NodeId, summary: &Summary) -> bool {
-        let (disk, life) = (DiskId(summary.disk), summary.incarnation as u16);
+        let disk = DiskId(summary.disk);
+        let life = summary.incarnation as u16;
         let before = self.of(node, disk).copied();
         let kept = before.map_or(Index(0), |it| it.kept).max(Index(summary.kept));
         let token = summary.tokens[usize::from(life) % INCARNATIONS_KEPT];
@@ -208,7 +212,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Takes a new disk id if the summary's sender bars the current one, or is a leader whose newer
     /// membership lists another disk id for this node.
     pub(crate) fn check_own_disk(&mut self, summary: &Summary) {
-        let (own, counted) = (self.raft.disk(), DiskId(summary.your_disk));
+        let own = self.raft.disk();
+        let counted = DiskId(summary.your_disk);
         let is_replaced = summary.says(Fact::Leads)
             && ![own, DiskId::NONE].contains(&counted)
             && self.raft.config().disk_of(self.raft.id()) == own
@@ -272,9 +277,11 @@ mod tests {
 
     fn summary(incarnations: &Incarnations, held: u64) -> Summary {
         let mut summary = Summary::default();
-        (summary.disk, summary.incarnation, summary.tokens) =
-            (7, incarnations.incarnation, incarnations.tokens);
-        (summary.held, summary.kept) = (held, held);
+        summary.disk = 7;
+        summary.incarnation = incarnations.incarnation;
+        summary.tokens = incarnations.tokens;
+        summary.held = held;
+        summary.kept = held;
         summary
     }
 

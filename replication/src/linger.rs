@@ -22,7 +22,8 @@ pub(crate) type Allowance = Option<(NodeId, Nanos)>;
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn publish_linger(&mut self) {
-        let (own, leader) = (self.raft.id(), self.raft.leader());
+        let own = self.raft.id();
+        let leader = self.raft.leader();
         let believed_ns = HEARTBEATS_BELIEVED * self.heartbeat_ns;
         self.linger.take_if(|(by, at)| Some(*by) != leader || self.mono.since(*at) > believed_ns);
         if leader == Some(own) {

@@ -92,7 +92,8 @@ pub(crate) fn hear(configs: impl Iterator<Item = ConfigAt>, into: &mut Vec<Confi
 
 /// A digest of the planned voters and copy holders.
 fn word_of(plan: &[MemberPlan]) -> u64 {
-    let (mut voters, mut copies) = (NodeSet::EMPTY, NodeSet::EMPTY);
+    let mut voters = NodeSet::EMPTY;
+    let mut copies = NodeSet::EMPTY;
     for member in plan {
         if member.role != MemberRole::Learner {
             voters.insert(member.node);
@@ -151,7 +152,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The number of voters that hold a copy of the log, including those still to join.
     pub(crate) fn copies_max(&self) -> usize {
         let config = self.raft.config();
-        let (roster, copies) = (&self.members.roster, config.voters.without(config.witnesses));
+        let roster = &self.members.roster;
+        let copies = config.voters.without(config.witnesses);
         let planned = roster.with_role(MemberRole::Voter);
         if roster.is_edited() { copies.and(planned).len() } else { planned.len().max(copies.len()) }
     }
@@ -257,7 +259,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let own = self.raft.id();
         let fresh_ns = 4 * HELLO_HEARTBEATS * self.heartbeat_ns;
         let has_log = self.raft.log().last().index > Index(0);
-        let (mut all, mut with_log) = (NodeSet::one(own), NodeSet::EMPTY);
+        let mut all = NodeSet::one(own);
+        let mut with_log = NodeSet::EMPTY;
         if has_log {
             with_log.insert(own);
         }
@@ -306,7 +309,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if is_news && !planted!(self, MembersNotKept) {
             self.votes.decide(*self.raft.config_at());
             self.votes.write_again(self.raft.hard_state(), self.exposed_terms);
-            (self.members.decided, self.members.is_unwritten) = (index, true);
+            self.members.decided = index;
+            self.members.is_unwritten = true;
         }
         if self.members.is_unwritten && self.votes.are_settled() {
             self.members.is_unwritten = false;
@@ -345,7 +349,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         };
         let planned = count(|member| member.role != MemberRole::Learner);
         let joining = count(|member| member.role == MemberRole::Voter);
-        let (at, commit) = (self.raft.config_at(), self.raft.commit());
+        let at = self.raft.config_at();
+        let commit = self.raft.commit();
         let voters = at.config.voters.len();
         // The current majority must be as large as the planned one: three voters commit on two
         // disks, but a planned cluster of five promises three.

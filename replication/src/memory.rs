@@ -212,7 +212,8 @@ impl Net {
 
     /// Time passes, and probes arrive.
     pub fn advance(&self, ns: u64) {
-        let (now, mut state) = (self.now.get() + ns, self.state.borrow_mut());
+        let now = self.now.get() + ns;
+        let mut state = self.state.borrow_mut();
         self.now.set(now);
         while let Some((_, asker, node, count)) = state.probing.pop_front_if(|it| it.0 <= now) {
             let is_blocked = state.blocked[asker][node].max(state.blocked[node][asker]) > now;
@@ -337,7 +338,8 @@ impl Peers for Wire {
     }
 
     fn probe(&mut self, node: NodeId) {
-        let (now, node) = (self.net.now.get(), usize::from(node.0));
+        let now = self.net.now.get();
+        let node = usize::from(node.0);
         let mut state = self.net.state.borrow_mut();
         state.probes[self.id][node] += 1;
         let count = state.probes[self.id][node];

@@ -181,7 +181,8 @@ impl<'a> Note<'a> {
     /// Decodes a note that `from` sent to `to`. None if it is malformed.
     pub(crate) fn read(frame: &'a [u8], from: NodeId, to: NodeId) -> Option<Self> {
         let (head, rest) = frame.split_at_checked(HEAD_BYTES)?;
-        let (&kind, ids) = (head.get(1)?, [head[2], head[3]]);
+        let &kind = head.get(1)?;
+        let ids = [head[2], head[3]];
         if head[0] != FRAME_VERSION || ids != [from.0, to.0] || head[4..WORDS_AT] != [0; 20] {
             return None;
         }
@@ -195,7 +196,8 @@ impl<'a> Note<'a> {
             ASK if rest.is_empty() && is_low => Some(Self::Ask(mark, word(2))),
             PART if is_low && word(3) <= NUMBER_MAX => {
                 let (config, bytes) = rest.split_at_checked(CONFIG_AT_BYTES)?;
-                let (offset_bytes, file_bytes) = (word(2), word(3));
+                let offset_bytes = word(2);
+                let file_bytes = word(3);
                 let is_gone = file_bytes == 0 && bytes.is_empty();
                 let fits = is_gone || offset_bytes + bytes.len() as u64 <= file_bytes;
                 let config = config_at(config).filter(|at| is_sound(&at.config))?;

@@ -202,7 +202,8 @@ impl Shelf {
         assert!(!self.is_busy(), "one question at a time");
         links.asks.push(Supply { from, count: (last.0 - from.0 + 1) as u32 });
         self.records.clear();
-        (self.next, self.ends) = (from, Some(last));
+        self.next = from;
+        self.ends = Some(last);
     }
 
     /// Collects records read from disk. True if the read has just completed or ended early.
@@ -229,7 +230,8 @@ mod tests {
     use gavel_raft::{DiskId, Incarnation, LogId, Runs};
 
     fn append(after: u64) -> Message {
-        let (term, last) = (Term(1), Index(after + 500));
+        let term = Term(1);
+        let last = Index(after + 500);
         let prev = LogId { term, index: Index(after) };
         Message {
             from: NodeId(1),
@@ -261,7 +263,8 @@ mod tests {
 
     #[test]
     fn appends_that_are_repeated_while_the_disk_is_read_wait_once_and_are_read_together() {
-        let (mut outbox, mut asks) = (Outbox::new(), gavel_link::ring(1));
+        let mut outbox = Outbox::new();
+        let mut asks = gavel_link::ring(1);
         [0, 500, 1_000, 0, 0, 500].map(append).into_iter().for_each(|msg| outbox.park(msg));
         assert_eq!(outbox.parked[2], [0, 500].map(append));
         let mut links = SupplyLinks { asks: asks.0, records: gavel_link::ring(1).1 };

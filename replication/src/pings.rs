@@ -84,7 +84,8 @@ impl Pings {
                 link.spoiled = link.spoiled << 1 | u16::from(is_spoiled);
             }
         }
-        (self.number, self.sent_utc) = (self.number + 1, utc);
+        self.number += 1;
+        self.sent_utc = utc;
     }
 
     pub(crate) fn hear(&mut self, from: NodeId, pong: Pong, utc: Nanos) {
@@ -101,7 +102,8 @@ impl Pings {
             _ => Ordering::Equal,
         };
         let before = link.clock.filter(|(before, _)| *before == side).map_or(0, |it| it.1);
-        (link.timely, link.clock) = (pong.number, Some((side, before.saturating_add(1))));
+        link.timely = pong.number;
+        link.clock = Some((side, before.saturating_add(1)));
         link.answered += 1;
     }
 
@@ -163,7 +165,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn on_ping(&mut self, from: NodeId, number: u64, durable: Index) {
         self.pings.durable[usize::from(from.0)] = durable;
         let (poor, clean) = self.pings.poor_and_clean(self.raft.config().voters);
-        let (rules_max, rules_next) = (self.versions.newest(), self.versions.next());
+        let rules_max = self.versions.newest();
+        let rules_next = self.versions.next();
         let pong = Pong { number, utc: self.utc, poor, clean, rules_max, rules_next };
         let head = Note::Pong(pong).head(self.raft.id(), from);
         self.peers.send(from, Lane::Datagram, head.bytes(), &[]);
@@ -185,7 +188,8 @@ mod tests {
         is_lost: impl Fn(u64, usize, usize) -> bool,
     ) -> [[bool; 3]; 2] {
         let config = Config::of_voters(NodeSet::of(&[1, 2, 3]), DiskId(1));
-        let (mut nodes, mut blamed) = ([SECOND / 2; 3].map(Pings::new), [[false; 3]; 2]);
+        let mut nodes = [SECOND / 2; 3].map(Pings::new);
+        let mut blamed = [[false; 3]; 2];
         let utc = |at: usize, later_s| Nanos((clocks_s[at] + later_s) * SECOND);
         for (number, at) in (1..600).flat_map(|number| [0, 1, 2].map(|at| (number, at))) {
             nodes[at].begin(utc(at, 0));
@@ -210,7 +214,8 @@ mod tests {
 
     #[test]
     fn a_late_pong_is_kept_and_a_disagreeing_peer_does_not_confirm_the_clock() {
-        let (mut pings, peer) = (Pings::new(SECOND), NodeId(2));
+        let mut pings = Pings::new(SECOND);
+        let peer = NodeId(2);
         let config = Config::of_voters(NodeSet::of(&[1, 2, 3]), DiskId(1));
         for (number, utc_s, is_right) in [(0, 0, false), (2, 9, false), (3, 0, true)] {
             pings.begin(Nanos(0));

@@ -33,7 +33,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let known = self.known().min(self.config_bound());
         let is_hasty = planted!(self, AppliesBeforeCommit) && self.leads.is_none();
         let commit = if is_hasty { self.raft.log().last().index } else { self.raft.commit() };
-        let (commit, at) = (commit.min(known), self.links.commit.at());
+        let commit = commit.min(known);
+        let at = self.links.commit.at();
         if commit > at.index {
             self.links.commit.raise(LogPosition { index: commit, ..at });
         }
@@ -42,7 +43,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.to_egress != self.standing() {
             return;
         }
-        let (release, held) = (self.release().min(known), self.held().min(self.known()));
+        let release = self.release().min(known);
+        let held = self.held().min(self.known());
         set(&mut self.links.held, held);
         set(&mut self.links.release, release);
         self.publish_linger();
@@ -83,7 +85,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         self.lease_until = until;
         let left_ns = until.map_or(0, |until| {
-            let (boot, raw) = (until.boot.since(self.now.boot), until.raw.since(self.now.raw));
+            let boot = until.boot.since(self.now.boot);
+            let raw = until.raw.since(self.now.raw);
             boot.min(raw)
         });
         match left_ns {
@@ -102,12 +105,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// a leader releases only committed records, like a follower. A leader never takes a release
     /// back, even if a member that held the record has died since.
     fn release(&mut self) -> Index {
-        let (may, commit) = (self.raft.released(), self.raft.commit());
+        let may = self.raft.released();
+        let commit = self.raft.commit();
         if may == Released::default() {
             self.released = commit;
             return commit;
         }
-        let (rule, promise) = (self.rules.now().rule, self.promise_now());
+        let rule = self.rules.now().rule;
+        let promise = self.promise_now();
         let counted = match rule {
             CopyRule::MEMORY | CopyRule::LOCAL | CopyRule::HELD | CopyRule::QUORUM => {
                 LogPosition::INDEX_MAX
@@ -143,7 +148,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     fn standing(&self) -> Standing {
-        let (term, leader) = (self.raft.term(), self.raft.leader());
+        let term = self.raft.term();
+        let leader = self.raft.leader();
         let leads_from = self.leads_from.filter(|_| self.leads == Some(term));
         let leader_orders = leader.and_then(|leader| self.orders_of(leader));
         Standing { term, leader, leader_orders, leads_from }

@@ -68,8 +68,12 @@ impl Default for Exposure {
 impl Exposure {
     /// Resets for a new term, whose records begin after `last`.
     pub fn begin(&mut self, last: Index) {
-        (self.first, self.len, self.committed) = (0, 0, last);
-        (self.is_fallen, self.calm_since, self.local) = (false, None, Index(0));
+        self.first = 0;
+        self.len = 0;
+        self.committed = last;
+        self.is_fallen = false;
+        self.calm_since = None;
+        self.local = Index(0);
     }
 
     /// Records up to `last` were appended.
@@ -122,7 +126,8 @@ impl Exposure {
         let limit_ns = bounds.age_ns - slow_ns;
         if records > bounds.records || age_ns >= limit_ns {
             self.falls += u64::from(!self.is_fallen);
-            (self.is_fallen, self.calm_since) = (true, None);
+            self.is_fallen = true;
+            self.calm_since = None;
         } else if self.is_fallen && records <= bounds.records / 2 && age_ns <= limit_ns / 2 {
             let since = *self.calm_since.get_or_insert(now);
             self.is_fallen = now.least_since(since) < CALM_NS;

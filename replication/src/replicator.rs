@@ -365,7 +365,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.publish();
         }
         self.answer_reads();
-        let (want, fetch) = (self.out.want.take(), self.out.fetch.take());
+        let want = self.out.want.take();
+        let fetch = self.out.fetch.take();
         self.out.clear();
         if let Some(want) = want {
             self.want(want);
@@ -424,7 +425,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         if self.catch_up.is_over() {
             return self.wait_for_truncation();
         }
-        (self.mono, self.utc) = (now.mono, now.utc);
+        self.mono = now.mono;
+        self.utc = now.utc;
         self.look_at_clocks();
         let before = (self.raft.term(), self.raft.log().last(), self.raft.commit());
         let mut work = self.take_stamped();

@@ -44,7 +44,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Publishes which records and snapshots must be kept. Called once per heartbeat interval.
     pub(crate) fn publish_needed(&mut self) {
-        let (raft, needed) = (&self.raft, &self.links.snapshots.needed);
+        let raft = &self.raft;
+        let needed = &self.links.snapshots.needed;
         let others = raft.config().replicas().without(NodeSet::one(raft.id()));
         // On a full disk, freeing space has priority over lagging members.
         let others = if self.fitness.is_disk_full { NodeSet::EMPTY } else { others };

@@ -100,7 +100,8 @@ impl Rules {
     #[inline]
     pub(crate) fn settle(&mut self, commit: Index) {
         if let Some(next) = self.next.filter(|next| next.index <= commit) {
-            (self.now, self.next) = (next, None);
+            self.now = next;
+            self.next = None;
         }
     }
 
@@ -115,7 +116,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The promise that is kept by the rule in force: in a joint configuration, in both halves.
     #[inline]
     pub(crate) fn promise(&self) -> AckRule {
-        let (config, rule) = (self.raft.config(), self.rules.now.rule);
+        let config = self.raft.config();
+        let rule = self.rules.now.rule;
         let promise = rule.promise(config.voters.len());
         match config.outgoing.len() {
             0 => promise,
@@ -164,7 +166,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// The terms in which uncommitted records may have been acknowledged, extended to `term`.
     pub(crate) fn exposed_through(&self, term: Term) -> ExposedTerms {
-        let (mut last, commit) = (self.raft.log().last().index, self.raft.commit());
+        let mut last = self.raft.log().last().index;
+        let commit = self.raft.commit();
         for run in self.raft.log().runs().iter().rev() {
             if last <= commit {
                 break;
@@ -179,7 +182,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Puts another rule into the log.
     pub(crate) fn propose_rule(&mut self, rule: CopyRule) -> Result<(), RuleRefusal> {
-        let (raft, term) = (&self.raft, self.raft.term());
+        let raft = &self.raft;
+        let term = self.raft.term();
         if raft.role() != Role::Leader {
             return Err(RuleRefusal::NotLeader(raft.leader()));
         }

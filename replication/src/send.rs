@@ -105,7 +105,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Sends the receiver of this message an empty append, so that its read does not wait for the
     /// next heartbeat to learn the commit index.
     fn announce_commit(&mut self, msg: &Message) {
-        let (commit, peer) = (self.raft.commit(), self.raft.peer(msg.to));
+        let commit = self.raft.commit();
+        let peer = self.raft.peer(msg.to);
         let was_sent = peer.is_some_and(|it| it.state == PeerState::Replicate && it.next > commit)
             && !self.outbox.parked_for().has(msg.to);
         if was_sent
@@ -146,7 +147,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Sends an append with its records. Several are packed, if the receiver can read that.
     fn ship(&mut self, msg: &Message, append: &Append) -> Shipped {
-        let (from, last) = (append.prev.index.next(), append.last);
+        let from = append.prev.index.next();
+        let last = append.last;
         let records: &[LogRecord] = match self.outbox.shelf.with(&self.window, from, last) {
             Some([all, [], []]) => all,
             Some(pieces) => {

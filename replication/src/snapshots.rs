@@ -156,7 +156,8 @@ pub struct SnapshotEnds {
 /// Creates the rings between the replicator and the supplier.
 #[must_use]
 pub fn snapshot_links() -> (SnapshotEnds, SnapshotLinks) {
-    let ((asks_in, asks), (news_in, news)) = (ring(SLOTS), ring(SLOTS));
+    let (asks_in, asks) = ring(SLOTS);
+    let (news_in, news) = ring(SLOTS);
     let needed = Needed::default();
     (
         SnapshotEnds { asks, news: news_in, needed: needed.clone() },

@@ -53,7 +53,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.cut(self.window.last(), self.generation());
         }
         if let Some(term) = leads {
-            (self.leads_from, self.session_edge) = (None, Index(0));
+            self.leads_from = None;
+            self.session_edge = Index(0);
             self.tail.changed();
             self.links.inputs.push(FromReplicator::Lead { term });
             // Raft 8: a leader learns the commit index by committing an entry of its own term.
@@ -111,7 +112,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.raft.role() != Role::Leader {
             return 0;
         }
-        let (term, uncommitted) = (self.raft.term(), self.window.last().0 - self.raft.commit().0);
+        let term = self.raft.term();
+        let uncommitted = self.window.last().0 - self.raft.commit().0;
         let most = most.min(self.uncommitted_max.saturating_sub(uncommitted) as usize);
         let is_plain = |it: &&LogRecord| it.stamp.term == term && !NOTED.contains(&it.command.kind);
         self.links.records.take_run(most, |run| {
@@ -126,7 +128,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// depends on.
     #[inline]
     fn takes_more(&self) -> bool {
-        let (last, known) = (self.window.last(), self.raft.log().last().index);
+        let last = self.window.last();
+        let known = self.raft.log().last().index;
         let begins = self.leads_from.is_none() && last == known;
         last.0 - self.raft.commit().0 < self.uncommitted_max
             || begins
@@ -135,7 +138,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Tells the core that the log has grown, if it has.
     fn appended(&mut self, config: Option<&ConfigAt>) {
-        let (before, last) = (self.raft.log().last().index, self.window.last());
+        let before = self.raft.log().last().index;
+        let last = self.window.last();
         if last == before {
             return;
         }

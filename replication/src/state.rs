@@ -148,7 +148,8 @@ pub fn membership(vote: &[u8]) -> Option<Membership> {
 /// A configuration and its place in the log, as bytes.
 #[must_use]
 pub fn config_at_bytes(at: &ConfigAt) -> [u8; CONFIG_AT_BYTES] {
-    let (mut bytes, mut body) = ([0; CONFIG_AT_BYTES], [0; COMMAND_BODY_BYTES]);
+    let mut bytes = [0; CONFIG_AT_BYTES];
+    let mut body = [0; COMMAND_BODY_BYTES];
     let _ = put_config(&at.config, &mut body);
     bytes[..8].copy_from_slice(&at.index.0.to_le_bytes());
     bytes[8] = u8::from(at.config.auto_leave);

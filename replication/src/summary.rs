@@ -177,7 +177,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     #[cold]
     pub(crate) fn summary_for(&self, node: NodeId) -> Summary {
-        let (raft, hard) = (&self.raft, self.raft.hard_state());
+        let raft = &self.raft;
+        let hard = self.raft.hard_state();
         let unsure = if raft.is_unsure() { self.unsure } else { Default::default() };
         let is_unbounded = unsure.index == gavel_raft::LogPosition::INDEX_MAX;
         let is_stale = hard.barred.has(raft.id());
@@ -239,7 +240,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Records the lease times in a summary. SAFETY 11: a new leader waits for the longest lease of
     /// any member. Peers relay these times, because a new leader may never have heard the old one.
     fn hear_lease(&mut self, from: NodeId, summary: &Summary) {
-        let (dialled, leases) = (self.dialled(), &mut self.summaries.leases_ns);
+        let dialled = self.dialled();
+        let leases = &mut self.summaries.leases_ns;
         leases[usize::from(from.0)] = (summary.lease_ns, summary.longest_lease_ns);
         let reported = dialled.iter().map(|node| leases[usize::from(node.0)]);
         let longest_ns = reported.map(|(own, heard)| own.max(heard)).max().unwrap_or(0);

@@ -125,9 +125,15 @@ pub struct VerifyEnds {
 /// Creates the links between the replicator, the executor and the shadow.
 #[must_use]
 pub fn verify_links() -> (VerifyEnds, VerifyLinks) {
-    let (slices, verdicts, asked, outvoted) = (ring(SLOTS), ring(SLOTS), counter(), ring(1));
-    let (repairs, own, peer) = (counter(), ring(SLOTS), ring(16 * SLOTS));
-    let (scrub, confirmed) = (scrub::links(), counter());
+    let slices = ring(SLOTS);
+    let verdicts = ring(SLOTS);
+    let asked = counter();
+    let outvoted = ring(1);
+    let repairs = counter();
+    let own = ring(SLOTS);
+    let peer = ring(16 * SLOTS);
+    let scrub = scrub::links();
+    let confirmed = counter();
     (
         VerifyEnds {
             slices: slices.0,
@@ -223,7 +229,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             let marker = Command { client_seq, ..Command::tick() };
             self.links.inputs.push(FromReplicator::Propose(marker));
             logging.next_slice += 1;
-            (logging.proposed_at, logging.awaited_after) = (self.mono, Some(self.window.last()));
+            logging.proposed_at = self.mono;
+            logging.awaited_after = Some(self.window.last());
         }
         Some(logging)
     }
@@ -231,7 +238,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn next_slice_done(&mut self) -> Option<SliceDone> {
         let done = self.links.verify.slices.pop()?;
         if done.is_last {
-            (self.verify.marked, self.verify.marked_at) = (done.index, Some(self.mono));
+            self.verify.marked = done.index;
+            self.verify.marked_at = Some(self.mono);
         }
         Some(done)
     }
@@ -297,14 +305,16 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// A peer advertised its newest digest and whether it knows that it is wrong.
     pub(crate) fn on_digest(&mut self, from: NodeId, advert: &Advert) {
-        let (verify, one) = (&mut self.verify, NodeSet::one(from));
+        let verify = &mut self.verify;
+        let one = NodeSet::one(from);
         let (index, digest) = advert.digest;
         if advert.has_diverged {
             verify.diverged.insert(from);
             verify.suspect(one);
         } else if verify.diverged.has(from) {
             // The peer was rebuilt: verify it now.
-            (verify.diverged, verify.is_asked) = (verify.diverged.without(one), true);
+            verify.diverged = verify.diverged.without(one);
+            verify.is_asked = true;
         }
         if index > Index(0) && self.raft.config().replicas().has(from) {
             self.compare(from, index, digest);
@@ -314,7 +324,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn compare(&mut self, node: NodeId, index: Index, digest: u64) {
         let Some(round) = self.verify.rounds.insert(node, index, digest) else { return };
         let Some(right) = round.majority(self.raft.config()) else { return };
-        let (verify, own) = (&mut self.verify, self.raft.id());
+        let verify = &mut self.verify;
+        let own = self.raft.id();
         let wrong = round.reporters().without(right);
         if round.index == verify.rounds.newest().index {
             verify.suspects = verify.suspects.without(right.without(verify.diverged));
@@ -331,7 +342,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     pub(crate) fn verify_status(&self) -> VerifyStatus {
-        let (round, config) = (*self.verify.rounds.newest(), self.raft.config());
+        let round = *self.verify.rounds.newest();
+        let config = self.raft.config();
         let mut differing = self.verify.suspects.and(config.members());
         if round.majority(config).is_none() && !round.is_unanimous() {
             differing = differing.or(round.reporters());

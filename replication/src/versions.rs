@@ -80,7 +80,8 @@ pub fn each_limit(
     other: &VenueLimits,
     pick: fn(u32, u32) -> u32,
 ) -> VenueLimits {
-    let (one, other) = (one.named(), other.named());
+    let one = one.named();
+    let other = other.named();
     VenueLimits::of(core::array::from_fn(|at| pick(one[at].1, other[at].1)))
 }
 
@@ -97,7 +98,8 @@ pub(crate) struct Versions {
 
 impl Versions {
     pub(crate) fn new(openings: &Arc<dyn Openings>, logged: Regime) -> Self {
-        let (openings, announced) = (Arc::clone(openings), RulesVersion::FIRST);
+        let openings = Arc::clone(openings);
+        let announced = RulesVersion::FIRST;
         Self { openings, logged: logged.rules, limits: logged.limits, announced }
     }
 
@@ -176,7 +178,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             true => self.versions.supported().limits,
             false => self.agreed_limits(),
         };
-        (self.versions.logged, self.versions.limits) = (rules, limits);
+        self.versions.logged = rules;
+        self.versions.limits = limits;
         let opening = self.versions.openings.opening(&Regime { limits, rules });
         if rules.has(Feature::MemoryAck)
             && self.rules.stays_quorum()
@@ -247,7 +250,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         let next = self.versions.next();
-        let (for_rules, for_limits) = (next != self.versions.logged, self.raises_limits());
+        let for_rules = next != self.versions.logged;
+        let for_limits = self.raises_limits();
         let in_doubt = self.summaries.saying(Fact::NeedsNewTerm).and(self.answering());
         // Wait some heartbeat rounds first, since a peer's summary may date from before this term.
         let for_repair = !in_doubt.is_empty() && self.raft.heartbeat_round() > SETTLED_ROUNDS;

@@ -103,7 +103,8 @@ impl<V: VoteStore> Votes<V> {
         hard: &HardState,
         exposed_terms: ExposedTerms,
     ) {
-        (self.membership.disk, self.identity_seq) = (disk, self.seq + 1);
+        self.membership.disk = disk;
+        self.identity_seq = self.seq + 1;
         self.write_again(hard, exposed_terms);
     }
 

@@ -90,7 +90,8 @@ impl Window {
         if from.0 < self.first || last.0 >= self.next || from > last {
             return None;
         }
-        let (begin, end) = (self.place(from.0), self.place(last.0));
+        let begin = self.place(from.0);
+        let end = self.place(last.0);
         Some(match begin <= end {
             true => [&self.slots[begin..=end], &[]],
             false => [&self.slots[begin..], &self.slots[..=end]],

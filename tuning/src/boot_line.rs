@@ -42,7 +42,8 @@ impl BootLine {
         let now = host.read(BOOTED_WITH)?.unwrap_or_default();
         let ours = host.read(DROP_IN)?.unwrap_or_default();
         let grub = host.read(GRUB)?;
-        let (has_grub, mut scripts) = (grub.is_some(), Vec::from_iter(grub));
+        let has_grub = grub.is_some();
+        let mut scripts = Vec::from_iter(grub);
         for path in host.names(GRUB_FOLDER).iter().map(|name| format!("{GRUB_FOLDER}/{name}")) {
             if path.ends_with(".cfg") && path != DROP_IN {
                 // An unreadable file is skipped: at worst, a remark on a conflict is missing.

@@ -45,7 +45,8 @@ pub(crate) fn judge(
     let last_cpu = all.iter().find_map(|path| CpuSet::from_list(&read(path)?)?.iter().last());
     let shown = knob.shown_in.as_deref().and_then(read);
     let parameter = Parameter { knob, name, want, line, shown, last_cpu: last_cpu.unwrap_or(0) };
-    let (is_in_order, word) = (parameter.is_in_order(), boot_line::word(name, want));
+    let is_in_order = parameter.is_in_order();
+    let word = boot_line::word(name, want);
     let (state, remark) = if is_in_order {
         (State::InOrder, String::new())
     } else if let Some(earlier) = parameter.earlier_word() {
@@ -77,7 +78,8 @@ impl Parameter<'_> {
 
     fn is_in_order(&self) -> bool {
         if self.knob.format != Format::List {
-            let (booted, shown) = (self.booted(), self.shown.as_deref().map(str::trim));
+            let booted = self.booted();
+            let shown = self.shown.as_deref().map(str::trim);
             // Of repeated numeric values the last counts, while flags such as those of `tsc=` add
             // up.
             let numeric = |want| {
@@ -85,7 +87,8 @@ impl Parameter<'_> {
             };
             return number(self.want).map_or_else(|| booted.contains(&self.want), numeric);
         }
-        let (want, now) = (self.cpus(self.want).unwrap_or_default(), self.in_force());
+        let want = self.cpus(self.want).unwrap_or_default();
+        let now = self.in_force();
         // An operator may set more CPUs aside, for other programs. A parameter that gavel-tune
         // wrote must match exactly.
         let has_cpus = match self.knob.rule {
@@ -150,8 +153,8 @@ fn region(part: &str, last_cpu: usize) -> Option<Vec<usize>> {
     let part = part.replace("all", "0-N").replace('N', &last_cpu.to_string());
     let (range, pattern) = part.split_once(':').unwrap_or((&part, "1/1"));
     let (used, group) = pattern.split_once('/')?;
-    let (used, group) =
-        (used.parse::<usize>().ok()?, group.parse::<usize>().ok().filter(|it| *it > 0)?);
+    let used = used.parse::<usize>().ok()?;
+    let group = group.parse::<usize>().ok().filter(|it| *it > 0)?;
     let range = CpuSet::from_list(range)?;
     Some(
         range

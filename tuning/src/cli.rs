@@ -174,7 +174,8 @@ fn looked(cli: &Cli, host: &Rooted) -> Result<(String, u8)> {
         _ => Vec::new(),
     };
     let status = status(&found);
-    let (rivals, remarks) = (rivals(host), locality::remarks(host, &cpus));
+    let rivals = rivals(host);
+    let remarks = locality::remarks(host, &cpus);
     let beside = (rivals.as_slice(), remarks.as_slice());
     if asked.json {
         return Ok((report::json(&cpus, &found, beside, &changes)?, status));

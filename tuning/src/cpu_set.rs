@@ -20,7 +20,8 @@ impl CpuSet {
         let mut cpus = BTreeSet::new();
         for part in text.trim().split(',').filter(|part| !part.is_empty()) {
             let (first, last) = part.split_once('-').unwrap_or((part, part));
-            let (first, last) = (first.trim().parse().ok()?, last.trim().parse::<usize>().ok()?);
+            let first = first.trim().parse().ok()?;
+            let last = last.trim().parse::<usize>().ok()?;
             if last >= CPUS_MAX || first > last {
                 return None;
             }

@@ -153,7 +153,8 @@ pub fn reverted(reverted: &Reverted, as_json: bool) -> Result<String> {
 /// # Errors
 /// If it cannot be written as JSON.
 pub fn explained(knob: &Knob, as_json: bool) -> Result<String> {
-    let (place, when) = (place(knob), knob.takes_effect());
+    let place = place(knob);
+    let when = knob.takes_effect();
     if as_json {
         return pretty(&json!({
             "version": VERSION, "name": knob.name, "place": place, "want": knob.want,

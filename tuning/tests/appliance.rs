@@ -130,7 +130,8 @@ fn tiles_take_whole_cores_on_the_numa_node_of_the_card() {
         host.net("eth0/device/numa_node", card_node);
         let case = format!("{cores} cores, {smt:?}, {numa_nodes} nodes, card on {card_node}");
         assert_eq!(host.cpus(), expected, "{case}");
-        let (topology, placement) = (host.topology().unwrap(), host.placement().unwrap());
+        let topology = host.topology().unwrap();
+        let placement = host.placement().unwrap();
         assert_eq!(placement.isolated, topology.isolated().collect(), "{case}");
         let remarks = locality::remarks(&host.files, &placement);
         assert_eq!(remarks.len(), usize::from(card_node == "2"), "{case}: {remarks:?}");

@@ -261,8 +261,8 @@ fn no_restart_is_promised_while_an_earlier_word_would_win() {
 #[test]
 fn a_default_apply_leaves_alone_what_the_kernel_lacks_and_what_hides_failing_memory() {
     const CLOCK: &str = "sys/devices/system/clocksource/clocksource0";
-    let (current, available) =
-        (format!("{CLOCK}/current_clocksource"), format!("{CLOCK}/available_clocksource"));
+    let current = format!("{CLOCK}/current_clocksource");
+    let available = format!("{CLOCK}/available_clocksource");
     let errors = "sys/devices/system/machinecheck/machinecheck0/ignore_ce";
     for (offered, after) in [("hpet acpi_pm \n", "hpet\n"), ("tsc hpet \n", "tsc\n")] {
         let folder = host();

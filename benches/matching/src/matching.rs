@@ -147,10 +147,17 @@ pub fn run_guarded(prepared: &Prepared, plan: &BookPlan, how: How, sink: impl Si
     let mut running = Running { clock: || 0, ..Running::new(plan, how, prepared.uid_max(), sink) };
     let rows = [(0, 1), (1 << 39, 2)].map(|it| TickRow { from: Price(it.0), tick: Price(it.1) });
     let ticks = TickTable::new("bench", &rows).map_err(anyhow::Error::msg)?;
-    let (definition, product) = (plan.symbols[0].definition(), Product { ticks, ..<_>::default() });
-    let (request_id, symbol, reserved, none) = (0, SYMBOL, [0; 3], Price(0));
-    let (reference, phase) = (Price(prepared.ending.bid), TradingPhase::Continuous);
-    let (high, action, fixed) = (Price::NULL, BandAction::Reject, Width::of_millionths(100_000));
+    let definition = plan.symbols[0].definition();
+    let product = Product { ticks, ..<_>::default() };
+    let request_id = 0;
+    let symbol = SYMBOL;
+    let reserved = [0; 3];
+    let none = Price(0);
+    let reference = Price(prepared.ending.bid);
+    let phase = TradingPhase::Continuous;
+    let high = Price::NULL;
+    let action = BandAction::Reject;
+    let fixed = Width::of_millionths(100_000);
     for amendment in [
         Amendment::Specify { definition, product, cancels: false },
         Amendment::Phase(SetPhase { request_id, reference, symbol, phase, reserved }),
@@ -196,7 +203,8 @@ pub fn log_of(prepared: &Prepared) -> Vec<LogRecord> {
 
 /// Runs the workload untimed, and stores each order's OrderID in the steps that refer to it.
 pub fn learn_handles(prepared: &mut Prepared, plan: &BookPlan) {
-    let (mut book, mut maker) = (Book::new(plan), Maker::new(false, false));
+    let mut book = Book::new(plan);
+    let mut maker = Maker::new(false, false);
     let mut handles = vec![OrderId(0); prepared.ids()];
     book.apply_whole(&maker.opening(), &mut Count::default());
     for step in &mut prepared.steps {
@@ -245,10 +253,8 @@ struct Place {
 
 impl<S: Sink> Running<S> {
     fn new(plan: &BookPlan, how: How, uid_max: u16, sink: S) -> Self {
-        let (machine, maker) = (
-            funding::book(plan, how.funded),
-            Maker::new(how.by_handle, how.checks).among(how.funded),
-        );
+        let machine = funding::book(plan, how.funded);
+        let maker = Maker::new(how.by_handle, how.checks).among(how.funded);
         let records = Vec::with_capacity(BLOCK);
         let mut running = Self { machine, maker, how, sink, clock: thread_cpu_ns, records };
         let opening = running.maker.opening();
@@ -331,7 +337,9 @@ impl<S: Sink, M: Machine> Running<S, M> {
     }
 
     fn ended_with(mut self, live: u32, cpu_ns: u64) -> Result<Run> {
-        let (tally, reports, live) = (self.sink.tally(), self.sink.reports(), live.into());
+        let tally = self.sink.tally();
+        let reports = self.sink.reports();
+        let live = live.into();
         let mut answer: Vec<Report> = Vec::new();
         self.machine.apply_whole(&self.maker.best_query(), &mut answer);
         let Some(Ok(ReportBody::MarketData(best))) = answer.last().map(Report::parse) else {

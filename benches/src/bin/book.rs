@@ -145,7 +145,8 @@ fn runs(
     for round in 1..=args.repeat {
         let counted = matching::run(prepared, plan, how, Count::default())?;
         let reported = matching::run(prepared, plan, how, Ring::new(args.ring))?;
-        let (count_ns, report_ns) = (each(&counted), each(&reported));
+        let count_ns = each(&counted);
+        let report_ns = each(&reported);
         eprintln!("book: run {round}/{}: {count_ns:.1} ns, {report_ns:.1} ns", args.repeat);
         found.counted.push(counted);
         found.reported.push(reported);

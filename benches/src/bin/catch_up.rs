@@ -50,10 +50,13 @@ fn measure(args: &Args) -> Result<()> {
     let mut away = Flow::open(node.addr(), AWAY, WINDOW)?;
     away.pipelined(args.reports.next_multiple_of(2))?;
     drop(away);
-    let (address, mut flow) = (node.addr(), Flow::open(node.addr(), 2, WINDOW)?);
+    let address = node.addr();
+    let mut flow = Flow::open(node.addr(), 2, WINDOW)?;
     let found = compare(&mut flow, args.rate, args.rounds, || fetch(address, args.reports))?;
     node.stop()?;
-    let (reports, rate, s) = (args.reports, args.rate, found.work_s);
+    let reports = args.reports;
+    let rate = args.rate;
+    let s = found.work_s;
     if args.json {
         found.print_json(json!({ "reports": reports, "rate_per_s": rate, "catch_up_s_median": s }));
     } else {

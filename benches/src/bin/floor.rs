@@ -73,7 +73,8 @@ fn measure(args: &Args) -> Result<bool> {
     let directory = node::folder(args.data.as_deref(), "floor-")?;
     let place = directory.path();
     let mut found = Found::default();
-    let (mut disk, mut bare_disk) = (Disk::new(place)?, Disk::new(place)?);
+    let mut disk = Disk::new(place)?;
+    let mut bare_disk = Disk::new(place)?;
     // Tracing costs time, so the node that is compared with the floor runs without it.
     let mut plain = start(&place.join("plain"), &args.node)?;
     let mut flow = Flow::open(plain.addr(), 1, args.window)?;
@@ -107,7 +108,8 @@ fn start(data: &std::path::Path, flags: &[OsString]) -> Result<PrivateNode> {
 }
 
 fn traced(args: &Args, place: &std::path::Path) -> Result<(Vec<Times>, Times)> {
-    let (trace, mut flags) = (place.join("trace.csv"), args.node.clone());
+    let trace = place.join("trace.csv");
+    let mut flags = args.node.clone();
     flags.extend([OsString::from("--trace"), trace.clone().into()]);
     let mut traced = start(&place.join("traced"), &flags)?;
     let mut flow = Flow::open(traced.addr(), 2, args.window)?;

@@ -106,7 +106,8 @@ impl Venue {
     /// Applies records in prefetched blocks, as a busy executor does.
     fn apply(&mut self, command: Command) {
         self.index += 1;
-        let (index, time) = (Index(self.index), Nanos(self.index));
+        let index = Index(self.index);
+        let time = Nanos(self.index);
         self.waiting.push(LogRecord { stamp: Stamp { index, term: Term(1), time }, command });
         if self.waiting.len() == BLOCK {
             self.apply_all();

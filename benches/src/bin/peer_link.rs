@@ -38,15 +38,19 @@ fn main() -> Result<()> {
     let args = Args::parse();
     let mut log = log_of(&Prepared::new(&generate(Shape::Moves, 1, args.records))?);
     log.iter_mut().for_each(|record| record.command.client_seq = SeqNo(record.stamp.index.0));
-    let (first, second) = (free_address()?, free_address()?);
-    let (mut sender, mut receiver) = (member(1, first, second)?, member(2, second, first)?);
-    let (mut bare, mut stream) = (Vec::new(), Vec::new());
+    let first = free_address()?;
+    let second = free_address()?;
+    let mut sender = member(1, first, second)?;
+    let mut receiver = member(2, second, first)?;
+    let mut bare = Vec::new();
+    let mut stream = Vec::new();
     let rate = |took: Duration| log.len() as f64 / took.as_secs_f64();
     for _ in 0..args.rounds {
         bare.push(rate(through_tcp(log.as_bytes())?));
         stream.push(rate(through_stream(&mut sender, &mut receiver, log.as_bytes())?));
     }
-    let (bare, stream) = (median(&mut bare), median(&mut stream));
+    let bare = median(&mut bare);
+    let stream = median(&mut stream);
     println!("records/s: bare TCP {bare:.0}, peer stream {stream:.0}, {:.2} times", stream / bare);
     Ok(())
 }
@@ -66,7 +70,8 @@ fn member(id: u8, listen: SocketAddr, other: SocketAddr) -> Result<PeerNet> {
 fn through_tcp(bytes: &[u8]) -> Result<Duration> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let mut near = TcpStream::connect(listener.local_addr()?)?;
-    let (mut far, began) = (listener.accept()?.0, Instant::now());
+    let mut far = listener.accept()?.0;
+    let began = Instant::now();
     let received = std::thread::scope(|scope| {
         scope.spawn(move || near.write_all(bytes));
         io::copy(&mut far, &mut io::sink())
@@ -76,8 +81,10 @@ fn through_tcp(bytes: &[u8]) -> Result<Duration> {
 }
 
 fn through_stream(sender: &mut PeerNet, receiver: &mut PeerNet, log: &[u8]) -> Result<Duration> {
-    let (mut frames, mut due) = (log.chunks(FRAME_BYTES).peekable(), log);
-    let (mut frame, began) = (vec![0; PEER_FRAME_BYTES_MAX], Instant::now());
+    let mut frames = log.chunks(FRAME_BYTES).peekable();
+    let mut due = log;
+    let mut frame = vec![0; PEER_FRAME_BYTES_MAX];
+    let began = Instant::now();
     while !due.is_empty() {
         ensure!(began.elapsed() < TURN_MAX, "the stream does not move");
         frames.next_if(|next| sender.send(NodeId(2), Lane::Stream, &[], next));

@@ -77,7 +77,8 @@ impl Venue {
     fn new(what: &'static str, mut flow: Flow, process: u32) -> Result<Self> {
         flow.sleep_from_now_on();
         flow.one_at_a_time(50, |_| {})?;
-        let (per_s, cpu_ns) = (Vec::new(), Vec::new());
+        let per_s = Vec::new();
+        let cpu_ns = Vec::new();
         Ok(Self { what, flow, process, one_at_a_time: Times::new(), per_s, cpu_ns })
     }
 
@@ -194,7 +195,8 @@ fn print(args: &Args, least: &Times, single: Venue, clusters: Vec<Venue>) {
     let mut found = serde_json::Map::new();
     for Venue { what, one_at_a_time, mut per_s, mut cpu_ns, .. } in venues {
         let ratio = one_at_a_time.us(50.0) / least.us(50.0);
-        let (per_s, cpu_ns) = (median(&mut per_s), median(&mut cpu_ns));
+        let per_s = median(&mut per_s);
+        let cpu_ns = median(&mut cpu_ns);
         if args.json {
             let figures = json!({
                 "order_us": one_at_a_time.json(), "to_bare_p50": ratio,

@@ -57,7 +57,9 @@ fn measure(args: &Args) -> Result<()> {
     let mut flow = Flow::open(node.addr(), 2, WINDOW)?;
     let found = compare(&mut flow, args.rate, args.rounds, || node.take_snapshot())?;
     node.stop()?;
-    let (orders, rate, s) = (args.orders, args.rate, found.work_s);
+    let orders = args.orders;
+    let rate = args.rate;
+    let s = found.work_s;
     if args.json {
         found.print_json(json!({ "orders": orders, "rate_per_s": rate, "snapshot_s_median": s }));
     } else {

@@ -71,7 +71,8 @@ fn measure(args: &Args) -> Result<()> {
 
 fn print_lag(flow: &mut Flow, primary: &Path, rate: f64, seconds: u64) -> Result<()> {
     let (served, mut lags) = beside(flow, rate, || {
-        let (began, mut lags) = (Instant::now(), Vec::new());
+        let began = Instant::now();
+        let mut lags = Vec::new();
         while began.elapsed().as_secs() < seconds {
             lags.extend(leader_status(primary)?.peers.iter().map(|peer| peer.behind));
             pause(SAMPLE_EVERY);
@@ -102,7 +103,9 @@ fn beside<T: Send>(
     work: impl FnOnce() -> Result<T> + Send,
 ) -> Result<(f64, T)> {
     std::thread::scope(|scope| {
-        let (work, began, mut answered) = (scope.spawn(work), Instant::now(), 0_u64);
+        let work = scope.spawn(work);
+        let began = Instant::now();
+        let mut answered = 0_u64;
         flow.at_rate((rate, SEND_EVERY), || !work.is_finished(), |_| answered += 1)?;
         let served = answered as f64 / began.elapsed().as_secs_f64();
         Ok((served, work.join().ok().context("the sampler panicked")??))

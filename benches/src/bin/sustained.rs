@@ -64,7 +64,8 @@ fn measure(args: &Args) -> Result<()> {
     let place = folder.path().canonicalize()?;
     let config = place.join("gavel.toml");
     std::fs::write(&config, args.set.join("\n") + "\n[admin]\nlisten = \"127.0.0.1:0\"\n")?;
-    let (dir, config) = (Some(place.join("nodes")), Some(config));
+    let dir = Some(place.join("nodes"));
+    let config = Some(config);
     let setup = ClusterSetup { nodes: args.nodes, ack: args.ack.clone(), dir, config };
     let mut cluster = PrivateCluster::start_venue(&own_binary()?, &setup, None, "")?;
     let mut flow = Flow::open_any(&cluster.addrs(), 1, IN_FLIGHT)?;
@@ -88,20 +89,23 @@ fn round(cluster: &PrivateCluster, flow: &mut Flow, messages: u64) -> Result<[f6
         let all = cluster.nodes().map(|(_, _, process)| node::cpu_ns(process, |_, _| true));
         Ok([all.sum::<Result<_>>()?, node::cpu_ns(primary, |_, name| name == "gavel-hot")?])
     };
-    let (before, began) = (spent()?, Instant::now());
+    let before = spent()?;
+    let began = Instant::now();
     let answered_after = flow.pipelined(messages)?;
     while lag(&statuses(cluster)?) > 0 {
         ensure!(began.elapsed() < answered_after + CATCH_UP_MAX, "a shadow does not catch up");
         pause(LOOK_EVERY);
     }
-    let (per_s, after) = (messages as f64 / began.elapsed().as_secs_f64(), spent()?);
+    let per_s = messages as f64 / began.elapsed().as_secs_f64();
+    let after = spent()?;
     let each = |at: usize| after[at].saturating_sub(before[at]) as f64 / messages as f64;
     Ok([per_s, each(0), each(1)])
 }
 
 fn soak(cluster: &PrivateCluster, flow: &mut Flow, rate: f64, time: Duration) -> Result<()> {
     for _ in 0..SOAK_PARTS {
-        let (began, mut answered) = (Instant::now(), 0_u64);
+        let began = Instant::now();
+        let mut answered = 0_u64;
         while began.elapsed() < time / SOAK_PARTS {
             pause(SEND_EVERY);
             // A second's messages at most, so that a part ends on time if the venue is too slow.
@@ -109,7 +113,8 @@ fn soak(cluster: &PrivateCluster, flow: &mut Flow, rate: f64, time: Duration) ->
             flow.pipelined(due)?;
             answered += due;
         }
-        let (per_s, nodes) = (answered as f64 / began.elapsed().as_secs_f64(), statuses(cluster)?);
+        let per_s = answered as f64 / began.elapsed().as_secs_f64();
+        let nodes = statuses(cluster)?;
         let line = json!({
             "per_s": per_s.round(),
             "lag_records": lag(&nodes),

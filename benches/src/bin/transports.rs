@@ -57,7 +57,8 @@ fn measure(args: &Args) -> Result<()> {
     hosts::move_in()?;
     let [client_cpu, .., server_cpu] = cpu::allowed_cpus()[..] else { bail!("it needs two CPUs") };
     gavel_io::open_files::raise_limit();
-    let (folder, mut hosts) = (node::folder(Some(&args.data), "transports-")?, Hosts::new(6)?);
+    let folder = node::folder(Some(&args.data), "transports-")?;
+    let mut hosts = Hosts::new(6)?;
     cpu::pin_current(server_cpu)?;
     let start = |(host, transport)| Side::start(&mut hosts, host, transport, folder.path());
     let mut sides = [1, 3, 5].into_iter().zip(TRANSPORTS).map(start).collect::<Result<Vec<_>>>()?;
@@ -81,7 +82,8 @@ fn measure(args: &Args) -> Result<()> {
 impl Side {
     /// The node runs on `host`, and the echo on the next one.
     fn start(hosts: &mut Hosts, host: u8, transport: &str, folder: &Path) -> Result<Self> {
-        let (binary, addresses) = (std::env::current_exe()?, hosts.addresses());
+        let binary = std::env::current_exe()?;
+        let addresses = hosts.addresses();
         let echo =
             Echo::start(&hosts.entrance(host + 1), transport, addresses[usize::from(host)].1)?;
         hosts.uses_xdp = transport == "xdp";
@@ -89,7 +91,8 @@ impl Side {
         let config = folder.join(format!("{transport}.toml"));
         std::fs::write(&config, format!("[orders]\nreceive = {receive:?}\n"))?;
         let prefix = hosts.prepare_node(host, &binary, &config)?;
-        let (data, address) = (Some(folder.join(transport)), addresses[usize::from(host) - 1].1);
+        let data = Some(folder.join(transport));
+        let address = addresses[usize::from(host) - 1].1;
         let setup = Setup { data, config: Some(config), prefix, ..Setup::default() };
         let mut node = PrivateNode::spawn_as(binary, &setup, Some(address))?;
         node.wait_ready()?;

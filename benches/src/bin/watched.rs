@@ -65,7 +65,8 @@ fn measure(args: Args) -> Result<()> {
     let mut report = json!({ "rounds": args.rounds, "seconds": args.seconds });
     for (mode, own) in MODES.into_iter().zip(&turns) {
         let middle = |of: fn(&Turn) -> f64| median(&mut own.iter().map(of).collect::<Vec<_>>());
-        let (rate, cpu) = (middle(|turn| turn.orders_per_s), middle(|turn| turn.cpu_ms_per_s));
+        let rate = middle(|turn| turn.orders_per_s);
+        let cpu = middle(|turn| turn.cpu_ms_per_s);
         let [low, ratio, high] = ratio_interval(own, &turns[0]);
         report[mode] = json!({
             "orders_per_s": rate, "ratio": ratio, "ratio_95": [low, high], "cpu_ms_per_s": cpu,
@@ -100,12 +101,15 @@ fn turn(args: &Args, mode: &str) -> Result<Turn> {
         }
         anyhow::Ok(())
     });
-    let (cpu_before, began, mut orders) = (housekeeping_ns(&node)?, Instant::now(), 0);
+    let cpu_before = housekeeping_ns(&node)?;
+    let began = Instant::now();
+    let mut orders = 0;
     while began.elapsed().as_secs() < args.seconds {
         flow.pipelined(BATCH)?;
         orders += BATCH;
     }
-    let (seconds, cpu_ns) = (began.elapsed().as_secs_f64(), housekeeping_ns(&node)? - cpu_before);
+    let seconds = began.elapsed().as_secs_f64();
+    let cpu_ns = housekeeping_ns(&node)? - cpu_before;
     drop(stop);
     watching.join().map_err(|_| anyhow!("the watcher panicked"))??;
     Ok(Turn { orders_per_s: orders as f64 / seconds, cpu_ms_per_s: cpu_ns as f64 / 1e6 / seconds })

@@ -88,7 +88,9 @@ impl User {
         if self.role == needed || is_included {
             return Ok(());
         }
-        let (name, role, needed) = (&self.name, self.role.name(), needed.name());
+        let name = &self.name;
+        let role = self.role.name();
+        let needed = needed.name();
         let other = if needed == Role::Admin.name() { "" } else { " or admin" };
         let detail = format!("User {name:?} has the role {role}; this needs {needed}{other}.");
         Err(Problem::new(403, "forbidden", detail))

@@ -53,7 +53,8 @@ impl AuditTrail {
     pub(crate) fn append(&self, record: &mut AuditRecord) -> io::Result<()> {
         let mut last = lock(&self.last);
         let (seq, previous) = last.take().unwrap_or_else(|| self.stored_last());
-        (record.seq, record.previous) = (seq.saturating_add(1), previous);
+        record.seq = seq.saturating_add(1);
+        record.previous = previous;
         record.time_ms = (unix_seconds(SystemTime::now()) * 1e3) as u64;
         record.hash = hash(record);
         *last = Some((record.seq, record.hash.clone()));
@@ -83,7 +84,9 @@ impl AuditTrail {
             let mut last = lock(&self.last);
             (last.get_or_insert_with(|| self.stored_last()).clone(), self.records())
         };
-        let (mut page, mut broken_at, mut last_seq) = (VecDeque::new(), None, 0_u64);
+        let mut page = VecDeque::new();
+        let mut broken_at = None;
+        let mut last_seq = 0_u64;
         // Only a trail that was rotated may begin in the middle of the chain.
         let mut previous = (!self.paths()[0].exists()).then(String::new);
         for record in records {
@@ -92,7 +95,8 @@ impl AuditTrail {
             } else if record.hash != hash(&record) {
                 broken_at.get_or_insert(record.seq);
             }
-            (last_seq, previous) = (record.seq, Some(record.hash.clone()));
+            last_seq = record.seq;
+            previous = Some(record.hash.clone());
             if after.is_none() && page.len() == PAGE_RECORDS_MAX {
                 page.pop_front();
             }
@@ -158,7 +162,8 @@ mod tests {
     #[test]
     fn a_password_that_an_earlier_build_stored_is_not_shown() {
         let dir = tempfile::tempdir().unwrap();
-        let (trail, body) = (AuditTrail::new(dir.path()), r#"{"password":"word"}"#.into());
+        let trail = AuditTrail::new(dir.path());
+        let body = r#"{"password":"word"}"#.into();
         trail.append(&mut AuditRecord { body, status: 400, ..AuditRecord::default() }).unwrap();
         let audit = trail.read(None);
         assert_eq!((audit.records[0].body.as_str(), audit.broken_at), (MASK, None));

@@ -37,7 +37,8 @@ mod tests {
 
     #[test]
     fn a_user_who_has_used_up_a_share_takes_nothing_from_another() {
-        let (mut quotas, now) = (Quotas::default(), Instant::now());
+        let mut quotas = Quotas::default();
+        let now = Instant::now();
         assert_eq!((0..1_000).filter_map(|_| quotas.take("eve", now)).count(), 100);
         assert_eq!(quotas.take("ann", now), Some(0));
         assert_eq!([(); 2].map(|()| quotas.take("eve", now + RECORD_EVERY)), [Some(900), None]);

@@ -75,7 +75,8 @@ impl Changes {
     /// Keeps the audit trail in `data_dir`, and calls `report` for each of its records.
     #[must_use]
     pub fn new(data_dir: &Path, report: Report) -> Arc<Self> {
-        let (audit, operations) = (AuditTrail::new(data_dir), Mutex::default());
+        let audit = AuditTrail::new(data_dir);
+        let operations = Mutex::default();
         Arc::new(Self {
             audit,
             transfers: AuditTrail::of_transfers(data_dir),
@@ -102,7 +103,8 @@ impl Changes {
         begin: &Begin,
         until: Until,
     ) -> Result<Outcome, Problem> {
-        let (parsed, dry_run) = (parse(call), call.is_dry_run()?);
+        let parsed = parse(call);
+        let dry_run = call.is_dry_run()?;
         let is_understood = parsed.is_ok();
         let body = |is_refused: bool| match gavel_text::decode(&call.body) {
             // Transfers have no secrets, and searching thousands of them takes long.
@@ -115,8 +117,10 @@ impl Changes {
             _ => NOT_UNDERSTOOD.into(),
         };
         let mut record = audit_record(call, &body(false))?;
-        let (request, reason) = (record.request.clone(), record.reason.clone());
-        let (user, idempotency) = (call.user().name.clone(), crate::idempotency::digests(call));
+        let request = record.request.clone();
+        let reason = record.reason.clone();
+        let user = call.user().name.clone();
+        let idempotency = crate::idempotency::digests(call);
         let note = Note { user, request, reason, idempotency, ..Note::default() };
         let caller = &Caller { user: call.user().clone(), note, received: call.received };
         let change = admit(call, role).and(parsed).and_then(check);
@@ -181,18 +185,17 @@ impl Changes {
     ) -> Result<Operation, Problem> {
         begin(&change, &caller, true)?;
         let mut operations = lock(&self.operations);
-        let (request, state) = (record.request.clone(), OperationState::Running);
+        let request = record.request.clone();
+        let state = OperationState::Running;
         if let Some(other) =
             operations.iter().find(|each| each.request == request && each.state == state)
         {
             return Err(Problem::conflict("busy", format!("Operation {} still runs.", other.id)));
         }
         let id = self.audit(record, 202, "Started.");
-        let (own, begin, record) = (
-            Arc::clone(self),
-            Arc::clone(begin),
-            AuditRecord { operation: Some(id), ..record.clone() },
-        );
+        let own = Arc::clone(self);
+        let begin = Arc::clone(begin);
+        let record = AuditRecord { operation: Some(id), ..record.clone() };
         let run = move || {
             own.conclude(&record, begin(&change, &caller, false).and_then(Progress::finish))
         };
@@ -237,7 +240,9 @@ impl Changes {
         next: impl FnOnce(&Self, AuditRecord) + Send + 'static,
     ) {
         let (stored, is_stored) = mpsc::channel::<()>();
-        let (own, copy, text) = (Arc::clone(self), record.clone(), result.to_owned());
+        let own = Arc::clone(self);
+        let copy = record.clone();
+        let text = result.to_owned();
         let spawned = operation_thread().spawn(move || {
             let operation = Some(own.audit(&copy, status, &text));
             drop(stored);
@@ -259,7 +264,9 @@ impl Changes {
         self.audit(record, status, result);
         let mut operations = lock(&self.operations);
         if let Some(own) = operations.iter_mut().find(|each| Some(each.id) == record.operation) {
-            (own.state, own.result, own.error) = (state, outcome.clone().ok(), outcome.err());
+            own.state = state;
+            own.result = outcome.clone().ok();
+            own.error = outcome.err();
         }
     }
 
@@ -324,7 +331,8 @@ mod tests {
     #[test]
     fn a_stalled_disk_delays_the_audit_record_and_not_the_control_sockets_answer() {
         let data = tempfile::tempdir().unwrap();
-        let (disk, (reported, statuses)) = (Arc::new(Mutex::new(())), mpsc::channel());
+        let disk = Arc::new(Mutex::new(()));
+        let (reported, statuses) = mpsc::channel();
         let (shared, stall) = (Arc::clone(&disk), lock(&disk));
         let report = move |record: &AuditRecord, _: Option<&std::io::Error>| {
             drop(lock(&shared));

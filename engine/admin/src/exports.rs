@@ -85,7 +85,8 @@ pub(crate) fn export(api: &Api, call: &Call, export: Export) -> Result<Reply, Pr
     let says = |name, word: &str| call.query::<String>(name).map(|it| it.as_deref() == Some(word));
     let from = call.query::<String>("from")?;
     let mut parts = from.iter().flat_map(|text| text.splitn(2, '_'));
-    let (from, history) = (parts.next().map(str::parse::<u128>).transpose(), parts.next());
+    let from = parts.next().map(str::parse::<u128>).transpose();
+    let history = parts.next();
     let query = TradeQuery {
         day: call.query("day")?,
         symbol: call.query("symbol")?,

@@ -44,7 +44,8 @@ pub(crate) fn balances(api: &Api, call: &Call, lists_reservations: bool) -> Resu
         is_owing: call.query("owing")? == Some(true),
         lists_reservations,
     };
-    let (limit, from) = (call.query("limit")?.unwrap_or(PAGE_ROWS_MAX), call.query("from")?);
+    let limit = call.query("limit")?.unwrap_or(PAGE_ROWS_MAX);
+    let from = call.query("from")?;
     let consistency = consistency(call)?;
     let page = api.node.balances(BalancePageQuery { filter, consistency, format, limit, from })?;
     let reply =

@@ -47,7 +47,8 @@ fn row(role: Role) -> String {
 
 #[test]
 fn the_manual_gives_each_role_the_rights_that_its_routes_do() {
-    let (page, rows) = (std::fs::read_to_string(PAGE).unwrap(), Role::ALL.map(row).concat());
+    let page = std::fs::read_to_string(PAGE).unwrap();
+    let rows = Role::ALL.map(row).concat();
     let (before, rest) = page.split_at(page.find(WHO).unwrap());
     let after: String = rest.split_inclusive('\n').skip(Role::ALL.len()).collect();
     let current = [before, &rows, &after].concat();

@@ -7,7 +7,8 @@ use gavel_text::{MASK, names_secret};
 /// Masks the secrets in `json`, which must be valid. If the request was refused, also masks every
 /// value that looks like a cryptographic key: it may be a secret key in the wrong field.
 pub(crate) fn without_secrets(mut json: &str, is_refused: bool) -> String {
-    let (mut kept, mut follows_secret_key) = (String::new(), false);
+    let mut kept = String::new();
+    let mut follows_secret_key = false;
     while let Some(begin) = json.find('"') {
         let (before, rest) = json.split_at(begin);
         let mut strings = serde_json::Deserializer::from_str(rest).into_iter::<String>();

@@ -66,7 +66,8 @@ impl Call {
     pub(crate) fn large_json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
         let text = gavel_text::decode(&self.body)
             .map_err(|why| Problem::malformed(format!("The body cannot be read: {why}.")))?;
-        let (values, objects) = (count_values(text.as_bytes()), text.matches('{').count());
+        let values = count_values(text.as_bytes());
+        let objects = text.matches('{').count();
         if values <= VALUES_MAX || !text.trim_start().starts_with('{') {
             return self.json();
         }
@@ -108,7 +109,9 @@ fn wrong_json(error: &serde_json::Error, body: &str) -> Problem {
 
 /// An upper bound of the values in a JSON text.
 fn count_values(text: &[u8]) -> usize {
-    let (mut count, mut is_string, mut bytes) = (1, false, text.iter());
+    let mut count = 1;
+    let mut is_string = false;
+    let mut bytes = text.iter();
     while let Some(byte) = bytes.next() {
         match byte {
             b'"' => is_string = !is_string,

@@ -242,7 +242,8 @@ async fn read(
     (route, connection): (&Route, &Connection),
     request: Request,
 ) -> Result<(Call, Option<OwnedSemaphorePermit>), Problem> {
-    let ((mut head, body), received) = (request.into_parts(), Instant::now());
+    let (mut head, body) = request.into_parts();
+    let received = Instant::now();
     access::check_origin(&head.headers, head.method == Method::GET)?;
     let user = identify(access, route, &head.headers, connection)?;
     if user.is_some() {

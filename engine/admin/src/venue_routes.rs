@@ -66,7 +66,8 @@ pub(crate) fn adopt_tzdata(call: &Call) -> Parsed {
 
 pub(crate) fn remove_calendar(call: &Call) -> Parsed {
     let Empty {} = call.json()?;
-    let (name, removed) = (Some(call.parameter.clone()), Some(true));
+    let name = Some(call.parameter.clone());
+    let removed = Some(true);
     let calendar = vec![Calendar { name, removed, ..Calendar::default() }];
     change(VenueChange::Amend(VenueFile { calendar, ..VenueFile::default() }))
 }

@@ -100,10 +100,12 @@ impl Response {
         let link = header("link");
         let next = link.and_then(|it| Some(it.strip_prefix('<')?.split_once('>')?.0.into()));
         let is_csv = header("content-type").is_some_and(|it| it.starts_with(crate::CSV));
-        let (symbol, firm) = (header(SYMBOL_HEADER), header(FIRM_HEADER));
+        let symbol = header(SYMBOL_HEADER);
+        let firm = header(FIRM_HEADER);
         let namesakes = NAMESAKES_HEADERS.map(header);
         let unidentified = header(UNIDENTIFIED_HEADER).and_then(|it| it.parse().ok()).unwrap_or(0);
-        let (missing, mut header) = (header(MISSING_HEADER), self.body);
+        let missing = header(MISSING_HEADER);
+        let mut header = self.body;
         let rows =
             header.split_off(if is_csv { header.find('\n').map_or(0, |at| at + 1) } else { 0 });
         Ok(Page { header, rows, cursor, next, missing, unidentified, symbol, firm, namesakes })

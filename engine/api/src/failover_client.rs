@@ -195,7 +195,8 @@ impl Nodes {
     /// at once, so that a frozen one does not delay an urgent change. A rehearsal counts only if
     /// no node of the venue answers.
     fn probe(&self) -> Result<(Arc<Client>, bool), Problem> {
-        let ((sender, answers), mut awaited) = (mpsc::channel(), Vec::new());
+        let (sender, answers) = mpsc::channel();
+        let mut awaited = Vec::new();
         let mut found: Vec<_> = self.each().map(|it| it.map(|client| (client, false))).collect();
         for (place, known) in found.iter_mut().enumerate() {
             let Ok((client, _)) = known.clone() else { continue };
@@ -215,7 +216,8 @@ impl Nodes {
         }
         drop(sender);
         let mut rehearsal = None;
-        let (began, mut patience) = (Instant::now(), self.timeout);
+        let began = Instant::now();
+        let mut patience = self.timeout;
         while let Some(left) = patience.checked_sub(began.elapsed())
             && let Ok((place, answer)) = answers.recv_timeout(left)
         {
@@ -351,10 +353,10 @@ mod tests {
     #[test]
     fn a_frozen_node_does_not_delay_the_search_for_the_primary() {
         let frozen = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (places, timeout) =
-            (vec![frozen.local_addr().unwrap().to_string(), server()], Duration::from_secs(60));
-        let (nodes, began) =
-            (Nodes::new(places.clone(), Credentials::default(), timeout), Instant::now());
+        let places = vec![frozen.local_addr().unwrap().to_string(), server()];
+        let timeout = Duration::from_secs(60);
+        let nodes = Nodes::new(places.clone(), Credentials::default(), timeout);
+        let began = Instant::now();
         assert_eq!(nodes.primary().unwrap().url(), places[1]);
         assert!(began.elapsed() < timeout);
     }

@@ -39,7 +39,8 @@ mod tests {
 
     #[test]
     fn a_flood_of_refusals_makes_few_events_and_is_counted() {
-        let (mut refusals, now) = (Refusals::default(), Instant::now());
+        let mut refusals = Refusals::default();
+        let now = Instant::now();
         assert_eq!((0..1_000).filter_map(|_| refusals.count(now)).count(), 20);
         assert_eq!(refusals.count(now + WINDOW).unwrap(), "; 980 refusals before it had no event");
     }

@@ -74,7 +74,8 @@ impl StateDigest {
 
     /// Adds the assets, balances and reservations of a ledger, if it has an asset.
     pub(crate) fn ledger(&mut self, ledger: &dyn Ledger) {
-        let (assets, mut sum) = (ledger.status().assets as u16, 0_u64);
+        let assets = ledger.status().assets as u16;
+        let mut sum = 0_u64;
         if assets == 0 {
             return;
         }

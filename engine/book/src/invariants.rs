@@ -20,7 +20,9 @@ impl Book {
     /// If an invariant is violated, which is a bug.
     pub fn verify(&self) {
         assert_eq!(gavel_contract::Ledger::check(self), Ok(()));
-        let (mut orders, mut levels, mut pages) = (0, 0, 0);
+        let mut orders = 0;
+        let mut levels = 0;
+        let mut pages = 0;
         for place in self.book_indices() {
             let book = &self.books[place.index()];
             assert_eq!(self.book_of(book.rules.symbol), Some(place), "a symbol is found");
@@ -57,7 +59,9 @@ impl Book {
     /// Checks a symbol's counts of all-or-none orders and icebergs against its orders.
     fn verify_sums(&self, place: BookIndex) {
         let book = &self.books[place.index()];
-        let (mut all_or_none, mut icebergs, mut called) = (0, 0, 0);
+        let mut all_or_none = 0;
+        let mut icebergs = 0;
+        let mut called = 0;
         for ladder in LadderIndex::ALL {
             self.for_each_in(place, ladder, |slot| {
                 let order = self.orders.order(slot);
@@ -73,7 +77,8 @@ impl Book {
 
     /// Checks a symbol's backlog, and returns the number of its deferred orders.
     fn verify_backlog(&self, place: BookIndex) -> usize {
-        let (backlog, mut before) = (self.backlog(place), Slot::NIL);
+        let backlog = self.backlog(place);
+        let mut before = Slot::NIL;
         for slot in self.deferred(place) {
             let node = self.orders.node(slot);
             assert!(node.is_deferred() && node.prev == before, "a backlog's links are sound");
@@ -95,7 +100,8 @@ impl Book {
     fn verify_ladder(&self, place: BookIndex, which: LadderIndex) -> usize {
         let book = &self.books[place.index()];
         let ladder = &book.ladders[which.index()];
-        let (mut orders, mut levels) = (0, 0);
+        let mut orders = 0;
+        let mut levels = 0;
         let mut before: Option<u64> = None;
         let mut level = ladder.first();
         let is_high_first = which == resting(Side::Buy) || which == waiting(Side::Sell);
@@ -120,7 +126,9 @@ impl Book {
         let level = self.levels.level(id);
         let rules = &self.books[book.index()].rules;
         assert_eq!(level.ladder, LadderId::of(book, which), "a level knows its ladder");
-        let (mut sum, mut count, mut before) = (0, 0, Slot::NIL);
+        let mut sum = 0;
+        let mut count = 0;
+        let mut before = Slot::NIL;
         let mut parts = Parts::default();
         for slot in self.levels.queue(&self.orders, id) {
             let node = self.orders.node(slot);
@@ -211,7 +219,8 @@ impl Book {
     fn verify_owners(&self) {
         let mut listed = 0;
         for session in (0..self.session_orders.sessions_max()).map(SessionSlot) {
-            let (mut count, mut before) = (0, Slot::NIL);
+            let mut count = 0;
+            let mut before = Slot::NIL;
             let mut slot = self.session_orders.first(session);
             while slot != Slot::NIL {
                 assert_eq!(self.session_orders.before(slot), before, "a session's links are sound");

@@ -68,7 +68,8 @@ impl Book {
             self.step_walks_back(slot);
         }
         let order = self.orders.order(slot);
-        let (session, flags) = (order.session, order.flags);
+        let session = order.session;
+        let flags = order.flags;
         let Order { cl_ord_id, book, .. } = *order;
         self.session_orders.remove(session, slot);
         self.books[book.index()].live -= 1;
@@ -210,7 +211,8 @@ impl Book {
         if order.is(flag::ICEBERG) {
             return self.cancel_aggressor(slot, why, request, emit);
         }
-        let (id, symbol) = (self.orders.id(slot), self.books[order.book.index()].rules.symbol);
+        let id = self.orders.id(slot);
+        let symbol = self.books[order.book.index()].rules.symbol;
         let shown = OrderView { order: &order, id, symbol, open: order.leaves };
         self.ended.push(order.session, EndedOrder::of(shown, Some(ended_by(why))));
         emit.canceled(self.counters.exec(), shown, why, request);
@@ -296,7 +298,8 @@ impl Book {
     pub(crate) fn publish_add_in_place<O: Outbox>(&mut self, slot: Slot, emit: &mut Emit<'_, O>) {
         if O::KEEPS_EVENTS {
             let order = self.orders.order(slot);
-            let (book, event) = (order.book, self.event_of(slot, EventKind::Add, order.leaves));
+            let book = order.book;
+            let event = self.event_of(slot, EventKind::Add, order.leaves);
             self.publish_event(book, emit, Event { other: self.handle_behind(slot), ..event });
         }
     }
@@ -347,7 +350,8 @@ impl Book {
     /// True if the book is crossed, ignoring all-or-none orders.
     pub(crate) fn is_crossed(&self, place: BookIndex) -> bool {
         let first = |side| self.regular(self.first_in(place, resting(side)));
-        let (bid, ask) = (first(Side::Buy), first(Side::Sell));
+        let bid = first(Side::Buy);
+        let ask = first(Side::Sell);
         let price = |slot: Slot| self.orders.order(slot).price;
         bid != Slot::NIL && ask != Slot::NIL && price(bid) >= price(ask)
     }

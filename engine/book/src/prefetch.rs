@@ -127,7 +127,8 @@ impl Book {
         records: &[LogRecord],
         slots: &'a mut [Slot; AHEAD],
     ) -> &'a [Slot] {
-        let (mut count, mut keys) = (0, [Key::default(); AHEAD]);
+        let mut count = 0;
+        let mut keys = [Key::default(); AHEAD];
         for LogRecord { command, .. } in select(records, Command::alters).take(AHEAD) {
             let opening = command.opening();
             keys[count] = self.cl_ord_ids.prefetch(command.session, opening.orig_cl_ord_id);
@@ -159,7 +160,9 @@ impl Book {
         }
         // The search for a level keeps the CPU busy, and the prefetches for a leaving order keep
         // the memory busy. In turns they overlap.
-        let (mut levels, mut count, mut leaving) = ([LevelId(0); AHEAD], 0, slots.iter());
+        let mut levels = [LevelId(0); AHEAD];
+        let mut count = 0;
+        let mut leaving = slots.iter();
         for (level, record) in levels.iter_mut().zip(select(records, Command::enters)) {
             count += 1;
             *level = self.level_of(record);
@@ -291,7 +294,8 @@ mod tests {
             body[8..16].copy_from_slice(&roll(80).to_le_bytes());
             body[16..24].copy_from_slice(&(roll(4) * roll(100)).to_le_bytes());
         }
-        let (session, client_seq) = (SessionSlot(roll(3) as u32), SeqNo(1));
+        let session = SessionSlot(roll(3) as u32);
+        let client_seq = SeqNo(1);
         Command { session, kind, reserved: 0, len: 0, client_seq, body, received: Nanos(0) }
     }
 }

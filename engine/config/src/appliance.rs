@@ -76,7 +76,8 @@ impl Appliance {
     pub fn named(name: &str, settings: &Settings) -> Option<Self> {
         let trial = TRIALS.into_iter().find(|trial| trial.0 == name);
         let name = trial.map(|trial| trial.0).or((name == NAME).then_some(NAME))?;
-        let (transport, is_member) = (&settings.transport, settings.cluster.is_some());
+        let transport = &settings.transport;
+        let is_member = settings.cluster.is_some();
         let shares_device = transport.peers_interface.is_some()
             && transport.peers_interface == transport.orders_interface;
         // The replicator is the first agent to get its own tile, because its system calls are the

@@ -22,7 +22,8 @@ impl Check<'_> {
         File { archive: raw, .. }: &File,
     ) -> Result<Option<ArchiveSettings>, ConfigError> {
         let key = |key| ("archive", key);
-        let (records, hours) = (raw.snapshot_records, raw.snapshot_hours);
+        let records = raw.snapshot_records;
+        let hours = raw.snapshot_hours;
         let settings = ArchiveSettings {
             dir: raw.dir.clone().into(),
             delay_s: self.range(key("delay_s"), raw.delay_s, (1, 3_600))?,

@@ -76,7 +76,8 @@ impl ClusterSettings {
     /// A warning for settings that are valid but probably unintended.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
-        let (nodes, ack) = (self.peers.len(), self.plan.ack);
+        let nodes = self.peers.len();
+        let ack = self.plan.ack;
         if nodes.is_multiple_of(2) {
             return Some(format!(
                 "{nodes} nodes vote: the cluster survives no more failures than with {}, and \

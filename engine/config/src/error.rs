@@ -91,7 +91,8 @@ fn hint(line: &str, said: &str) -> &'static str {
 /// parses but is invalid.
 #[must_use]
 pub fn line_of(text: &str, section: &str, nth: usize, key: &str) -> Option<usize> {
-    let (mut seen, mut inside) = (0, false);
+    let mut seen = 0;
+    let mut inside = false;
     for (number, line) in text.lines().enumerate() {
         let line = line.trim();
         if line.starts_with('[') {

@@ -247,7 +247,8 @@ impl Check<'_> {
         let range = |key, value, bounds| self.range(("sessions", key), value, bounds);
         let of_orders = |key, value, bounds| self.range(("orders", key), value, bounds);
         let least = range("keepalive_min_ms", raw.keepalive_min_ms, (10, 60_000))?;
-        let (establish_ms, expiry) = (orders.establish_timeout_ms, ("sessions", "idle_expiry_s"));
+        let establish_ms = orders.establish_timeout_ms;
+        let expiry = ("sessions", "idle_expiry_s");
         Ok(SessionPlan {
             sessions_max: range("sessions_max", raw.sessions_max, (1, 65_536))?,
             connections_max: of_orders("connections_max", orders.connections_max, (1, 65_536))?,

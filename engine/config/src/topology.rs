@@ -205,7 +205,8 @@ impl Check<'_> {
         }
         self.spinning(raw, &tiles)?;
         self.numa(raw, &tiles)?;
-        let (housekeeping, reserved) = (raw.housekeeping.cpus.clone(), raw.reserved.cpus.clone());
+        let housekeeping = raw.housekeeping.cpus.clone();
+        let reserved = raw.reserved.cpus.clone();
         let topology = Topology { name: raw.name.clone(), tiles, housekeeping, reserved };
         self.other_cpus(&topology)?;
         Ok(topology)
@@ -262,7 +263,8 @@ impl Check<'_> {
     }
 
     fn cpu(&self, raw: &RawTile, before: &[Tile]) -> Result<TileCpu, ConfigError> {
-        let (name, at) = (raw.name.get_ref(), raw.cpu.span().start);
+        let name = raw.name.get_ref();
+        let at = raw.cpu.span().start;
         let cpu = match raw.cpu.get_ref() {
             RawCpu::Word(word) if word == "any" => return Ok(TileCpu::Any),
             RawCpu::Word(word) => {
@@ -297,7 +299,8 @@ impl Check<'_> {
     /// one.
     fn spinning(&self, raw: &RawTopology, tiles: &[Tile]) -> Result<(), ConfigError> {
         let spins = |tile: &&Tile| tile.idle == Idle::Spin;
-        let (spinning, cpus) = (tiles.iter().filter(spins).count(), self.host.allowed_cpus.len());
+        let spinning = tiles.iter().filter(spins).count();
+        let cpus = self.host.allowed_cpus.len();
         let last = raw.tile.last().map_or(0, |tile| tile.name.span().start);
         if spinning > cpus {
             let what = format!("{spinning} tiles spin, and there are {cpus} CPUs");

@@ -24,7 +24,8 @@ pub struct TransportSettings {
 
 impl Check<'_> {
     pub(crate) fn transport(&self, raw: &File) -> Result<TransportSettings, ConfigError> {
-        let (receive, xdp) = (&raw.orders.receive, &raw.xdp);
+        let receive = &raw.orders.receive;
+        let xdp = &raw.xdp;
         if receive != "epoll" && receive != "io_uring" {
             let what = format!("is {receive:?}");
             return Err(self.refuse("orders", 0, "receive", what, "Choose epoll or io_uring"));

@@ -109,7 +109,8 @@ impl CopyRule {
     /// [`BadCopyRule::TooMany`].
     pub const fn check(self, voters: usize) -> Result<(), BadCopyRule> {
         // A durable copy also counts as held, so `held` is at least `durable`.
-        let (durable, held) = (self.durable.among(voters), self.held.among(voters));
+        let durable = self.durable.among(voters);
+        let held = self.held.among(voters);
         let asked = if durable > held { durable } else { held };
         if asked > voters { Err(BadCopyRule::TooMany { asked, voters }) } else { Ok(()) }
     }

@@ -118,7 +118,8 @@ impl Packer {
             && let Some(into) = rest.first_chunk_mut()
             && let Some(count) = picker.pick_bytes(self.isa, item, into)
         {
-            (*first, self.used) = (kind, self.used + 1 + usize::from(count));
+            *first = kind;
+            self.used = self.used + 1 + usize::from(count);
             return true;
         }
         false
@@ -142,7 +143,8 @@ impl Packer {
     /// Packs an item with more offsets. False if it must become the template instead.
     fn put_widening(&mut self, kind: u8, item: &[u8]) -> bool {
         let Some(Some(picker)) = self.kinds.get(kind) else { return false };
-        let ((head, rest), mut more) = (self.bytes[self.used..].split_at_mut(2), 0);
+        let (head, rest) = self.bytes[self.used..].split_at_mut(2);
+        let mut more = 0;
         picker.widen(item, |offset| (rest[more], more) = (offset, more + 1));
         head.copy_from_slice(&[kind | MORE, more as u8]);
         let count =

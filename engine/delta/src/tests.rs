@@ -6,7 +6,8 @@ type Items = Vec<(usize, Vec<u8>)>;
 
 /// The format, a byte at a time.
 fn pack_naively(items: &Items) -> Vec<u8> {
-    let (mut out, mut kinds) = (Vec::new(), vec![(&[][..], Vec::new()); KINDS]);
+    let mut out = Vec::new();
+    let mut kinds = vec![(&[][..], Vec::new()); KINDS];
     let parts = items.iter().flat_map(|(kind, it)| (*kind..).zip(it.chunks(ITEM_BYTES_MAX)));
     for (id, item) in parts.map(|(kind, item)| (kind % KINDS, item)) {
         let (template, offsets) = &mut kinds[id];
@@ -16,7 +17,8 @@ fn pack_naively(items: &Items) -> Vec<u8> {
         let least = (offsets.len() + 2 * more.len()).max(16);
         if template.len() != item.len() || item.len() < least {
             out.extend([id as u8 + MORE, 0, item.len() as u8].iter().chain(item));
-            (*template, *offsets) = (item, Vec::new());
+            *template = item;
+            *offsets = Vec::new();
         } else if more.is_empty() {
             out.push(id as u8);
         } else {
@@ -51,7 +53,8 @@ fn items() -> impl Strategy<Value = Items> {
 proptest! {
     #[test]
     fn packing_equals_its_naive_twin_and_is_undone(items in items(), flip in any::<usize>()) {
-        let (mut packer, mut packed) = (Packer::new(0), pack_naively(&items));
+        let mut packer = Packer::new(0);
+        let mut packed = pack_naively(&items);
         for isa in Isa::supported() {
             packer.isa = isa;
             packer.clear();
@@ -73,7 +76,8 @@ proptest! {
 #[test]
 fn an_unknown_kind_and_offsets_beyond_an_item_are_refused() {
     let unpack = |second: &[u8]| {
-        let (packed, mut raw) = ([&[MORE, 0, 2, 7, 8], second].concat(), [0; 4]);
+        let packed = [&[MORE, 0, 2, 7, 8], second].concat();
+        let mut raw = [0; 4];
         Unpacker::default().unpack(&packed, &mut raw).map(|()| raw)
     };
     assert_eq!(unpack(&[MORE, 1, 1, 9]), Some([7, 8, 7, 9]));

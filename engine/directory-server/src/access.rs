@@ -122,7 +122,8 @@ pub(crate) struct Access {
 
 impl Access {
     pub(crate) fn new(files: Loaded) -> Self {
-        let (mut by_secret, mut by_certificate) = (BTreeMap::new(), BTreeMap::new());
+        let mut by_secret = BTreeMap::new();
+        let mut by_certificate = BTreeMap::new();
         for (user, password) in files.settings.users.iter().zip(&files.passwords) {
             let role = Arc::new(Role::named(&user.role, &files.settings.roles));
             let Some(password) = password else {
@@ -133,8 +134,8 @@ impl Access {
                 by_secret.insert(sha256(secret.as_bytes()), Arc::clone(&role));
             }
         }
-        let (requires_user, admin) =
-            (!files.passwords.is_empty(), Role::named("admin", &[]).into());
+        let requires_user = !files.passwords.is_empty();
+        let admin = Role::named("admin", &[]).into();
         let refusals = RefCell::default();
         Self { files, requires_user, generation: 0, by_secret, by_certificate, admin, refusals }
     }
@@ -172,7 +173,8 @@ impl Access {
             Credential::Token(digest) => self.by_secret.get(digest).ok_or(Error::InvalidToken),
             Credential::Password(digest) => self.by_secret.get(digest).ok_or(Error::AuthFailed),
             Credential::Node(proof) => {
-                let (own, digests) = (self.proof(peer.binding), proof.chunks(32).take(2));
+                let own = self.proof(peer.binding);
+                let digests = proof.chunks(32).take(2);
                 let is_own = |it: Digest| own.chunks(32).any(|own| sha256(own) == it);
                 digests.map(sha256).any(is_own).then_some(&self.admin).ok_or(Error::AuthFailed)
             }
@@ -192,8 +194,8 @@ impl Access {
         let mut verified = peer.verified.borrow_mut();
         verified.take_if(|(generation, _)| *generation != self.generation);
         let verify = || {
-            let (name, address) =
-                (self.files.tls.as_ref()?.client_name(&peer.chain), peer.address?);
+            let name = self.files.tls.as_ref()?.client_name(&peer.chain);
+            let address = peer.address?;
             name.inspect_err(|why| self.log_refusal(address, why)).ok()
         };
         let (_, name) = verified.get_or_insert_with(|| (self.generation, verify()));

@@ -110,7 +110,9 @@ impl Filter {
             return Some(());
         }
         self.rewrite()?;
-        let (mut kind, mut flags, mut rest) = (HEADERS, self.open.take()?.0, &self.rewritten[..]);
+        let mut kind = HEADERS;
+        let mut flags = self.open.take()?.0;
+        let mut rest = &self.rewritten[..];
         while flags & END_HEADERS == 0 {
             let payload = rest.split_off(..rest.len().min(PAYLOAD_BYTES_MAX))?;
             flags |= if rest.is_empty() { END_HEADERS } else { 0 };
@@ -118,7 +120,8 @@ impl Filter {
             self.output.extend([a, b, c, kind, flags]);
             self.output.extend(stream);
             self.output.extend_from_slice(payload);
-            (kind, flags) = (CONTINUATION, flags & END_HEADERS);
+            kind = CONTINUATION;
+            flags &= END_HEADERS;
         }
         self.block.clear();
         Some(())

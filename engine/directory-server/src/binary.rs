@@ -36,7 +36,8 @@ async fn write(port: &Port, mut writer: Writer) -> io::Result<()> {
 }
 
 async fn read(port: &Port, mut reader: Reader) -> io::Result<()> {
-    let (mut buffer, partial) = (Vec::with_capacity(READ_BYTES), port.hub.partial());
+    let mut buffer = Vec::with_capacity(READ_BYTES);
+    let partial = port.hub.partial();
     let mut is_first = true;
     while port.backlog().0 < BACKLOG_BYTES_MAX && reader.read_buf(&mut buffer).await? > 0 {
         let was_full = buffer.len() >= READ_BYTES;

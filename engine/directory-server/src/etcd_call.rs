@@ -92,7 +92,8 @@ impl Exchange {
         }
         self.requests += 1;
         self.is_input_over = !self.takes_many();
-        let (request, port) = (call.into(), Rc::clone(&self.port));
+        let request = call.into();
+        let port = Rc::clone(&self.port);
         let Some(request) = port.admit(request) else { return };
         if !matches!(request.call, Call::MoveLeader(_) | Call::WatchHealth(_))
             && !locks_and_elections::handles(&request.call)

@@ -97,7 +97,8 @@ pub(crate) fn begin(
         let why = "the content-type must be application/grpc";
         return Err(http_refusal(StatusCode::UNSUPPORTED_MEDIA_TYPE, why));
     }
-    let (path, headers) = (head.uri.path(), &head.headers);
+    let path = head.uri.path();
+    let headers = &head.headers;
     let method = METHODS.iter().find(|it| it.grpc_path == path).ok_or_else(|| {
         let is_auth = path.starts_with("/etcdserverpb.Auth/");
         refusal(status_of(if is_auth { Error::UsersAreConfigured } else { Error::Unimplemented }))
@@ -112,7 +113,8 @@ pub(crate) fn begin(
     let decoder = Calls { tag: method.tag, partial: Arc::clone(&partial) };
     let body = Counted { body, partial };
     let requests = Streaming::new_request(decoder, body, encoding, Some(FRAME_BYTES_MAX));
-    let (requests, ready) = (Some(requests), Bytes::new());
+    let requests = Some(requests);
+    let ready = Bytes::new();
     Ok(Box::new(Responses { exchange, requests, only: None, first: None, ready }))
 }
 

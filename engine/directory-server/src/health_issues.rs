@@ -58,7 +58,8 @@ fn own(hub: &Hub) -> Vec<HealthIssue> {
     let mut add = |severity: Severity, code: &str, summary: String, action: &str| {
         found.push(HealthIssue::new(severity, code, summary, action));
     };
-    let (service, access) = (&mut *hub.service.borrow_mut(), hub.access.borrow());
+    let service = &mut *hub.service.borrow_mut();
+    let access = hub.access.borrow();
     let member = hub.member.borrow();
     let own = member.as_ref().and_then(|it| it.members.iter().find(|own| own.node == it.node));
     if own.is_some_and(|own| own.role == Role::Witness) {
@@ -71,7 +72,8 @@ fn own(hub: &Hub) -> Vec<HealthIssue> {
     }
     let machine = service.log().machine();
     if machine.is_full() {
-        let (used, quota) = (machine.usage().live_bytes, machine.quota().live_bytes);
+        let used = machine.usage().live_bytes;
+        let quota = machine.quota().live_bytes;
         let summary = format!(
             "The store is full, and refuses puts and new leases: keys and leases take {used} \
              bytes of a quota of {quota}."

@@ -53,7 +53,8 @@ pub(crate) async fn route<B: Input>(
     peer: &Rc<Peer>,
     request: Request<B>,
 ) -> Response<Output<B>> {
-    let (path, query) = (request.uri().path(), request.uri().query().unwrap_or_default());
+    let path = request.uri().path();
+    let query = request.uri().query().unwrap_or_default();
     let name = ["/v3/", "/v3beta/", "/v3alpha/"].iter().find_map(|it| path.strip_prefix(it));
     let name = name.map(|name| if name.starts_with("kv/lease/") { &name[3..] } else { name });
     let method = METHODS.iter().find(|method| Some(method.json_path) == name);

@@ -42,7 +42,8 @@ pub(crate) async fn serve(hub: &Rc<Hub>, connection: Connection) -> Result<(), h
         .handshake(tokio::io::join(WithoutAuthority::new(reader), writer));
     let handshake = tokio::time::timeout(GREETING, handshake).await;
     let mut connection = handshake.map_err(|_| Reason::SETTINGS_TIMEOUT)??;
-    let (mut stopping, mut has_sent_goaway) = (pin!(hub.stopping()), false);
+    let mut stopping = pin!(hub.stopping());
+    let mut has_sent_goaway = false;
     poll_fn(|cx| {
         if !has_sent_goaway && stopping.as_mut().poll(cx).is_ready() {
             connection.graceful_shutdown();
@@ -70,7 +71,9 @@ fn begin(
         spawn_local(reply(async { grpc::respond(call?).await }, discard, respond));
         return;
     }
-    let (hub, peer, is_head) = (Rc::clone(hub), Rc::clone(peer), request.method() == Method::HEAD);
+    let hub = Rc::clone(hub);
+    let peer = Rc::clone(peer);
+    let is_head = request.method() == Method::HEAD;
     let response = async move {
         let response = http::route(&hub, &peer, request).await;
         if is_head { Err(Box::new(response.map(drop))) } else { Ok(response) }

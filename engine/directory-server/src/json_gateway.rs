@@ -69,7 +69,8 @@ impl Refusal {
 
     /// This error as the JSON line that ends a streamed response.
     pub(crate) fn line(&self) -> String {
-        let (code, status) = (self.status().as_u16(), self.status().canonical_reason());
+        let code = self.status().as_u16();
+        let status = self.status().canonical_reason();
         let error = json!({
             "grpc_code": self.0, "http_code": code, "message": self.1, "http_status": status,
         });
@@ -98,7 +99,8 @@ impl JsonCall {
     ) -> Poll<Result<Option<String>, Refusal>> {
         if self.lines.is_empty() {
             let bytes = ready!(self.exchange.poll_output(cx))?.unwrap_or_default();
-            let (mut rest, fields) = (&bytes[..], json::fields_of(Reply::descriptors(), self.tag));
+            let mut rest = &bytes[..];
+            let fields = json::fields_of(Reply::descriptors(), self.tag);
             let around = if self.exchange.is_stream() { ["{\"result\":", "}\n"] } else { [""; 2] };
             while let Some(message) = take_frame(&mut rest) {
                 let mut line = around[0].into();

@@ -121,7 +121,8 @@ fn serve(start: &Start, flags: QuotaFlags) -> Result<(), Failure> {
         quota: Quota::DEFAULT,
     };
     let files = directory_files::read(start).map_err(|error| usage(&error.to_string()))?;
-    let (address, data) = (start.settings.listen, &start.settings.data_dir);
+    let address = start.settings.listen;
+    let data = &start.settings.data_dir;
     let service: directory_node::StartService<'_> = Box::new(|mut hosted| {
         let is_empty = hosted.replica.machine().usage().revision == 1;
         let joining_file =

@@ -88,7 +88,8 @@ pub(crate) fn start(
     socket.set_keepalive(true)?;
     socket.bind(address)?;
     let listener = runtime.block_on(async { socket.listen(BACKLOG) })?;
-    let (address, bell) = (listener.local_addr()?, Arc::new(Bell::default()));
+    let address = listener.local_addr()?;
+    let bell = Arc::new(Bell::default());
     let waker = Waker::from(Arc::clone(&bell));
     let (orders, ordered) = unbounded_channel();
     // Abort on any panic. Otherwise tokio would catch a task's panic, and the node would go on with
@@ -123,7 +124,8 @@ async fn obey(hub: Rc<Hub>, mut orders: UnboundedReceiver<(Order, mpsc::Sender<(
             Order::Reload(access) => hub.reload(*access),
             Order::Drain => {
                 hub.begin_to_stop();
-                let (began, mut ticks) = (Instant::now(), interval(Duration::from_millis(1)));
+                let began = Instant::now();
+                let mut ticks = interval(Duration::from_millis(1));
                 while hub.draining.get() > 0 && began.elapsed() < DRAIN {
                     ticks.tick().await;
                 }

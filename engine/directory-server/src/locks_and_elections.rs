@@ -97,7 +97,8 @@ async fn withdraw(hub: Rc<Hub>, candidate: LeaderKey, owns_lease: bool) -> Resul
     if rev == 0 {
         // This delete is never executed. It only makes the transaction a write, so that it is
         // ordered after the cancelled call's put in the log.
-        let (success, failure) = (vec![Op::Range(RangeRequest::key(&key))], vec![delete.clone()]);
+        let success = vec![Op::Range(RangeRequest::key(&key))];
+        let failure = vec![delete.clone()];
         let read = Call::Txn(TxnRequest { compare: Vec::new(), success, failure });
         let Some(own) = hub.call::<TxnResponse>(read).await?.into_kvs().pop() else {
             return Ok(());
@@ -199,7 +200,8 @@ async fn next_change(hub: &Rc<Hub>, watches: &[WatchCreate], after: i64) -> Resu
 
 /// Reports each leader and each of its proclamations. Ends only with an error.
 async fn observe(port: &Port, name: &[u8]) -> Result<Reply, Error> {
-    let (mut revision, mut told) = (0, None);
+    let mut revision = 0;
+    let mut told = None;
     while port.backlog().0 < 4 * FRAME_BYTES_MAX {
         let RangeResponse { header, mut kvs, .. } = first(&port.hub, name, revision).await?;
         let seen = if revision == 0 { header.revision } else { revision };

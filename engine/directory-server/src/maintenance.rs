@@ -48,7 +48,8 @@ pub(crate) fn answer(hub: &Hub, call: &Call) -> Option<Result<Reply, Error>> {
 }
 
 fn auth(hub: &Hub, call: &Call) -> Result<Reply, Error> {
-    let (header, access) = (done(hub).header, hub.access.borrow());
+    let header = done(hub).header;
+    let access = hub.access.borrow();
     let users = access.files.settings.users.iter();
     Ok(match call {
         Call::LogIn(AuthRequest { name, password }) => {
@@ -89,9 +90,11 @@ fn status(hub: &Hub) -> StatusResponse {
         .filter(|it| it.severity == Severity::Critical || it.code == health_issues::NOT_JOINED);
     errors.extend(issues.map(|it| format!("{}: {} {}", it.code, it.summary, it.action)));
     let mut service = hub.service.borrow_mut();
-    let (header, log) = (service.header(), service.log());
-    let (usage, leader, (_, applied)) =
-        (log.machine().usage(), log.leadership().leader, log.applied());
+    let header = service.header();
+    let log = service.log();
+    let usage = log.machine().usage();
+    let leader = log.leadership().leader;
+    let (_, applied) = log.applied();
     let db_size = gavel_contract::Machine::memory_bytes(log.machine()) as i64;
     StatusResponse {
         version: VERSION.into(),

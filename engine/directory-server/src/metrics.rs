@@ -64,10 +64,13 @@ pub(crate) fn render(hub: &Hub, shows_keys: bool) -> String {
 
 fn store(hub: &Hub, page: &mut Text) {
     let mut service = hub.service.borrow_mut();
-    let (counts, log) = (service.counts(), service.log());
-    let (quota, is_full) = (log.machine().quota(), log.machine().is_full());
-    let (usage, now, buffered) =
-        (log.machine().usage(), log.leadership(), hub.mailboxes.borrow().buffered);
+    let counts = service.counts();
+    let log = service.log();
+    let quota = log.machine().quota();
+    let is_full = log.machine().is_full();
+    let usage = log.machine().usage();
+    let now = log.leadership();
+    let buffered = hub.mailboxes.borrow().buffered;
     for (name, help, value) in [
         ("has_leader", "1 if a leader is known.", u64::from(now.leader.is_some())),
         ("is_leader", "1 on the leader.", now.leads.into()),

@@ -81,7 +81,8 @@ pub(crate) async fn checks(hub: &Rc<Hub>, path: &str, query: &str) -> Option<(St
         _ => return None,
     };
     (only.is_empty() || names.contains(&only)).then_some(())?;
-    let (mut report, mut passes) = (String::new(), true);
+    let mut report = String::new();
+    let mut passes = true;
     for name in names.iter().filter(|it| [**it, ""].contains(&only) && !is_excluded(query, it)) {
         let refusal = match *name {
             // Answering at all proves liveness: this thread also serves the reads.
@@ -117,7 +118,8 @@ pub(crate) fn serving_status(hub: &Hub, service: &str) -> HealthResponse {
 
 /// Reports the serving status and each change of it, until the call is dropped.
 pub(crate) async fn watch_health(port: &Port, service: &str) -> Result<Reply, Error> {
-    let (mut told, mut ticks) = (None, tokio::time::interval(WATCH_PERIOD));
+    let mut told = None;
+    let mut ticks = tokio::time::interval(WATCH_PERIOD);
     loop {
         ticks.tick().await;
         let now = serving_status(&port.hub, service);

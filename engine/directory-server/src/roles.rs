@@ -138,7 +138,8 @@ mod tests {
 
     #[test]
     fn a_right_to_a_prefix_reaches_no_key_beyond_it() {
-        let (read, write) = (vec!["map/".into()], vec!["own/".into()]);
+        let read = vec!["map/".into()];
+        let write = vec!["own/".into()];
         let role = Role::named("app", &[DirectoryRole { name: "app".into(), read, write }]);
         let allows = |call| role.allows(&call, |_| vec![Bytes::new("map/a")]);
         let watch = |key, end: &[u8]| {

@@ -197,7 +197,8 @@ impl Port {
     pub(crate) fn describe(&self, needs_leader: bool, may_last: bool) {
         let all = &mut *self.hub.mailboxes.borrow_mut();
         let mailbox = all.of(self.channel);
-        (mailbox.needs_leader, mailbox.may_last) = (needs_leader, may_last);
+        mailbox.needs_leader = needs_leader;
+        mailbox.may_last = may_last;
         mailbox.error = (may_last && self.hub.is_stopping()).then_some(Error::Stopping);
     }
 

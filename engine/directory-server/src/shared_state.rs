@@ -176,7 +176,8 @@ impl Hub {
     }
 
     fn poll(&self, led_at: &mut Instant) -> (usize, u64) {
-        let (mut service, mut mailboxes) = (self.service.borrow_mut(), self.mailboxes.borrow_mut());
+        let mut service = self.service.borrow_mut();
+        let mut mailboxes = self.mailboxes.borrow_mut();
         let work = service.poll(self.clock.now(), &mut *mailboxes);
         if work > 0 && service.log().outstanding() > 0 {
             gavel_io::doorbell::ring();
@@ -199,7 +200,8 @@ impl Hub {
 
 /// The result of the future that ends first.
 pub(crate) async fn race<T>(one: impl Future<Output = T>, other: impl Future<Output = T>) -> T {
-    let (mut one, mut other) = (pin!(one), pin!(other));
+    let mut one = pin!(one);
+    let mut other = pin!(other);
     poll_fn(|cx| match one.as_mut().poll(cx) {
         Poll::Pending => other.as_mut().poll(cx),
         ready => ready,

@@ -96,7 +96,8 @@ impl RandomCalls {
 
     fn compare(&mut self) -> Compare {
         let (key, range_end) = self.span();
-        let (result, target) = (CompareResult(self.below(4)), CompareTarget(self.below(5)));
+        let result = CompareResult(self.below(4));
+        let target = CompareTarget(self.below(5));
         let mut compare = Compare { result, target, key, range_end, ..Compare::default() };
         match target {
             CompareTarget::VERSION => compare.version = self.below(4) as i64,

@@ -84,7 +84,8 @@ fn append(id: u64) -> Request {
 #[test]
 fn random_calls_give_the_replies_and_events_of_the_naive_twin() {
     for seed in 0..200 {
-        let (mut rig, mut twin) = (Rig::default(), Reference::default());
+        let mut rig = Rig::default();
+        let mut twin = Reference::default();
         let mut random = RandomCalls { seed, revision: 1, leases: 3 };
         for step in 0..500 {
             let call = random.call();
@@ -93,7 +94,8 @@ fn random_calls_give_the_replies_and_events_of_the_naive_twin() {
             if random.below(25) == 0 {
                 rig.clock(step * 100);
                 rig.restart();
-                let (store, from) = (&rig.machine.store, rig.machine.store.compacted.max(1));
+                let store = &rig.machine.store;
+                let from = rig.machine.store.compacted.max(1);
                 let events = store.versions.changes(from).map(|it| store.versions.event(it, true));
                 let expected = (from..=twin.revision()).flat_map(|at| twin.events(at).to_vec());
                 assert!(events.eq(expected), "seed {seed}, step {step}");
@@ -104,7 +106,8 @@ fn random_calls_give_the_replies_and_events_of_the_naive_twin() {
 
 #[test]
 fn damaged_requests_are_applied_or_skipped_without_a_panic() {
-    let (mut rig, mut random) = (Rig::default(), RandomCalls { seed: 1, revision: 1, leases: 3 });
+    let mut rig = Rig::default();
+    let mut random = RandomCalls { seed: 1, revision: 1, leases: 3 };
     for _ in 0..50_000 {
         let mut bytes = framed(&entry(random.call()));
         let at = 5 + random.below(bytes.len() as u64 - 5) as usize;
@@ -128,7 +131,8 @@ fn the_log_format_is_fixed() {
 
 #[test]
 fn the_snapshot_format_is_fixed() {
-    let (mut rig, mut random) = (Rig::default(), RandomCalls { seed: 7, revision: 1, leases: 3 });
+    let mut rig = Rig::default();
+    let mut random = RandomCalls { seed: 7, revision: 1, leases: 3 };
     for id in 1..300 {
         rig.log(&entry(Request { id, session: 9, ..random.call().into() }));
     }
@@ -162,7 +166,8 @@ fn a_put_behind_a_delete_from_a_key_on_is_no_duplicate() {
 
 #[test]
 fn half_an_entry_survives_a_snapshot_but_not_a_new_term() {
-    let (mut rig, bytes) = (Rig::default(), framed(&entry(put("big", [7; 20_000]))));
+    let mut rig = Rig::default();
+    let bytes = framed(&entry(put("big", [7; 20_000])));
     rig.feed(&bytes[..500]);
     rig.term += 1;
     rig.feed(&bytes[..700]);
@@ -188,7 +193,8 @@ fn a_lease_ends_on_time_and_a_new_leader_restarts_it() {
 
 #[test]
 fn a_full_store_refuses_puts_until_a_delete_and_its_history_stays_bounded() {
-    let (mut rig, quota) = (Rig::default(), Quota { live_bytes: 3_000, history_bytes: 10_000 });
+    let mut rig = Rig::default();
+    let quota = Quota { live_bytes: 3_000, history_bytes: 10_000 };
     rig.log(&Entry { quota: Some(quota), ..Entry::default() });
     (0..1_000).for_each(|_| drop(rig.call(put("a", [1; 1_000])).unwrap()));
     assert!(rig.restart() < 13_000 && rig.machine.usage().compacted > 990);
@@ -204,7 +210,8 @@ fn a_full_store_refuses_puts_until_a_delete_and_its_history_stays_bounded() {
 
 #[test]
 fn a_repeated_append_counts_once_also_in_the_group_that_imports_its_session() {
-    let (mut rig, mut other) = (Rig::default(), Rig::default());
+    let mut rig = Rig::default();
+    let mut other = Rig::default();
     let replies: Vec<_> = (1..=5_000).map(|id| rig.call(append(id))).collect();
     rig.restart();
     let mut cursor = Some(SessionCursor::default());
@@ -253,7 +260,8 @@ fn a_write_does_not_overtake_an_earlier_one_of_its_session_that_waits_for_a_hold
 
 #[test]
 fn a_range_read_in_slices_is_of_one_revision_while_writes_go_on() {
-    let (mut rig, mut random) = (Rig::default(), RandomCalls { seed: 1, revision: 1, leases: 0 });
+    let mut rig = Rig::default();
+    let mut random = RandomCalls { seed: 1, revision: 1, leases: 0 };
     let mut compared = 0;
     while compared < 300 {
         let call = random.call();

@@ -77,7 +77,8 @@ impl Instruments {
     /// The instrument of a message: by Symbol (55), or else by SecurityID (48) of the exchange.
     /// `None` also if that id is not the Symbol's.
     pub(crate) fn named_by(&self, message: &Message<'_>) -> Option<&Instrument> {
-        let (id, source) = (message.get(tag::SECURITY_ID), message.get(tag::SECURITY_ID_SOURCE));
+        let id = message.get(tag::SECURITY_ID);
+        let source = message.get(tag::SECURITY_ID_SOURCE);
         let Some(name) = message.get(tag::SYMBOL).filter(|name| *name != b"[N/A]") else {
             return self
                 .by_digits(id.filter(|_| source.is_none_or(|source| source == EXCHANGE_SYMBOL))?);

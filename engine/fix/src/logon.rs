@@ -132,7 +132,8 @@ impl Logon {
     /// the Logout, and find the MsgSeqNum of the venue's next message too low.
     #[must_use]
     pub fn refusal(&self, text: &str, now: Now) -> Vec<u8> {
-        let (mut fields, mut out) = (Vec::new(), Vec::new());
+        let mut fields = Vec::new();
+        let mut out = Vec::new();
         if self.resets {
             fields
                 .code(tag::MSG_TYPE, b'5')

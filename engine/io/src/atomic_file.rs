@@ -49,7 +49,8 @@ mod tests {
     #[test]
     fn a_file_is_replaced_whole_and_a_failure_leaves_nothing_behind() {
         let dir = tempfile::tempdir().unwrap();
-        let (file, folder) = (dir.path().join("a.txt"), dir.path().join("b"));
+        let file = dir.path().join("a.txt");
+        let folder = dir.path().join("b");
         replace(&file, b"the first text", Care::Visible).unwrap();
         fs::write(dir.path().join("a.txt.tmp"), "left over").unwrap();
         replace(&file, b"another", Care::DurablePrivate).unwrap();

@@ -118,7 +118,8 @@ pub fn confine_current(cpus: &[usize]) -> Result<(), CpuFault> {
 /// [`CpuFault`] if the kernel refuses it for the calling thread.
 pub fn confine_process(cpus: &[usize]) -> Result<(), CpuFault> {
     confine_current(cpus)?;
-    let (set, mut done) = (set_of(cpus), BTreeSet::new());
+    let set = set_of(cpus);
+    let mut done = BTreeSet::new();
     // A thread may start another before it is confined, so list them until none is new.
     loop {
         let tasks = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();

@@ -152,7 +152,8 @@ mod tests {
 
     #[test]
     fn a_challenge_differs_by_connection_and_by_process() {
-        let (one, other) = (Ed25519::new().unwrap(), Ed25519::new().unwrap());
+        let one = Ed25519::new().unwrap();
+        let other = Ed25519::new().unwrap();
         assert_eq!(one.challenge(ConnId(1)), one.challenge(ConnId(1)));
         assert_ne!(one.challenge(ConnId(1)), one.challenge(ConnId(2)));
         assert_ne!(one.challenge(ConnId(1)), other.challenge(ConnId(1)));

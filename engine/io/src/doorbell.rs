@@ -51,9 +51,11 @@ impl Sleeper {
 
     /// Sleeps for `timeout` at most. False if nothing woke it.
     pub fn sleep(&mut self, timeout: Duration) -> bool {
-        let (tv_sec, tv_nsec) = (timeout.as_secs().cast_signed(), timeout.subsec_nanos().into());
+        let tv_sec = timeout.as_secs().cast_signed();
+        let tv_nsec = timeout.subsec_nanos().into();
         let timeout = libc::timespec { tv_sec, tv_nsec };
-        let (watched, count) = (self.watched.as_mut_ptr(), self.watched.len() as libc::nfds_t);
+        let watched = self.watched.as_mut_ptr();
+        let count = self.watched.len() as libc::nfds_t;
         // SAFETY: the list and the timeout are ours for the call; a null mask changes no signal.
         let ready = unsafe { libc::ppoll(watched, count, &raw const timeout, std::ptr::null()) };
         if self.watched[0].revents != 0 {

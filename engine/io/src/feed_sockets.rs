@@ -177,7 +177,8 @@ mod tests {
     #[test]
     fn a_subscriber_that_does_not_listen_costs_no_packet() {
         let port = crate::free_ports::free_address().unwrap().port();
-        let (mut lines, own) = (UdpLines::default(), Ipv4Addr::LOCALHOST);
+        let mut lines = UdpLines::default();
+        let own = Ipv4Addr::LOCALHOST;
         let counts = lines.add(FeedChannel::Itch, (own, SocketAddrV4::new(own, port)), 1).unwrap();
         assert!((0..2).all(|_| lines.send(FeedChannel::Itch, 0, b"packet")));
         assert_eq!((counts.packets.load(Relaxed), counts.errors.load(Relaxed)), (2, 0));
@@ -185,7 +186,8 @@ mod tests {
 
     #[test]
     fn a_batch_arrives_as_its_packets_whether_the_kernel_can_segment_or_not() {
-        let (mut lines, own) = (UdpLines::default(), Ipv4Addr::LOCALHOST);
+        let mut lines = UdpLines::default();
+        let own = Ipv4Addr::LOCALHOST;
         let reader = UdpSocket::bind((own, 0)).unwrap();
         reader.set_read_timeout(Some(std::time::Duration::from_secs(10))).unwrap();
         let to = SocketAddrV4::new(own, reader.local_addr().unwrap().port());
@@ -212,7 +214,8 @@ mod tests {
         let reader = UnixDatagram::bind(&path).unwrap();
         let socket = Socket::new(Domain::UNIX, Type::DGRAM, None).unwrap();
         socket.set_nonblocking(true).unwrap();
-        let (to, counts) = (SockAddr::unix(&path).unwrap(), Arc::<OutletCounts>::default());
+        let to = SockAddr::unix(&path).unwrap();
+        let counts = Arc::<OutletCounts>::default();
         let outlet = Outlet { socket, to, counts: Arc::clone(&counts) };
         let mut lines = UdpLines([vec![outlet], Vec::new()]);
         let mut send = || lines.send(FeedChannel::Itch, 0, b"packet");

@@ -40,8 +40,8 @@ pub(crate) fn serves(layout: Layout) -> bool {
 /// Zeroed memory, or null if there is none.
 pub(crate) fn take(layout: Layout) -> *mut u8 {
     let Some(bytes) = mapped(layout) else { return std::ptr::null_mut() };
-    let (protection, flags) =
-        (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
+    let protection = libc::PROT_READ | libc::PROT_WRITE;
+    let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS;
     // SAFETY: an anonymous mapping at an address that the kernel chooses overlaps no other memory.
     let at = unsafe { libc::mmap(std::ptr::null_mut(), bytes + PAGE, protection, flags, -1, 0) };
     if at == libc::MAP_FAILED {

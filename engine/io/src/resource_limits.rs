@@ -95,7 +95,8 @@ struct Machine {
 impl Machine {
     fn of(meminfo: &str) -> Self {
         let bytes = |name| number_of(meminfo, name).unwrap_or(0) << 10;
-        let (total_bytes, available_bytes) = (bytes("MemTotal"), bytes("MemAvailable"));
+        let total_bytes = bytes("MemTotal");
+        let available_bytes = bytes("MemAvailable");
         Self { total_bytes, available_bytes, swap_bytes: bytes("SwapFree") }
     }
 
@@ -130,7 +131,8 @@ impl Groups {
             })?;
             let (root, mount) = mountinfo.lines().find_map(|line| {
                 let (place, kind) = line.split_once(" - ")?;
-                let (mut place, mut kind) = (place.split(' ').skip(3), kind.split(' '));
+                let mut place = place.split(' ').skip(3);
+                let mut kind = kind.split(' ');
                 let is_it = match kind.next()? {
                     "cgroup2" => controller.is_empty(),
                     "cgroup" => kind.nth(1)?.split(',').any(|name| name == controller),
@@ -146,7 +148,8 @@ impl Groups {
             Some(above.map(Path::to_owned).collect())
         };
         let folders = |controller| folders(controller).unwrap_or_default();
-        let (unified, memory) = (folders(""), folders("memory"));
+        let unified = folders("");
+        let memory = folders("memory");
         Self { unified, memory, cpu: folders("cpu"), pids: folders("pids") }
     }
 
@@ -265,7 +268,8 @@ mod tests {
     #[test]
     fn bounds_of_the_first_version_are_found_by_their_controllers() {
         let place = tempfile::tempdir().unwrap();
-        let (memory, cpu) = (place.path().join("memory"), place.path().join("cpu"));
+        let memory = place.path().join("memory");
+        let cpu = place.path().join("cpu");
         let stat = "hierarchical_memory_limit 1000000\nhierarchical_memsw_limit 1500000\n\
                     total_active_file 100\ntotal_inactive_file 200";
         write(&memory, &[("memory.stat", stat), ("memory.usage_in_bytes", "1300")]);

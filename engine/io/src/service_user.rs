@@ -39,7 +39,8 @@ fn become_user(name: &str, users: &str, groups: &str) -> io::Result<()> {
     let is_member =
         |line: &&str| line.rsplit(':').take(1).any(|it| it.split(',').any(|it| it == name));
     let others = groups.lines().filter(is_member).filter_map(|line| id(line, 2));
-    let (user, group) = (Uid::from_raw(user), Gid::from_raw(group));
+    let user = Uid::from_raw(user);
+    let group = Gid::from_raw(group);
     set_thread_groups(&others.map(Gid::from_raw).collect::<Vec<_>>())?;
     set_thread_res_gid(group, group, group)?;
     Ok(set_thread_res_uid(user, user, user)?)

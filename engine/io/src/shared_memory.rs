@@ -26,7 +26,8 @@ impl Mapping {
     }
 
     fn new(bytes: usize, flags: i32, fd: RawFd, offset: i64) -> io::Result<Self> {
-        let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, flags | libc::MAP_POPULATE);
+        let access = libc::PROT_READ | libc::PROT_WRITE;
+        let flags = flags | libc::MAP_POPULATE;
         // SAFETY: a fresh mapping; no existing memory is named.
         let base = unsafe { libc::mmap(std::ptr::null_mut(), bytes, access, flags, fd, offset) };
         if base == libc::MAP_FAILED {

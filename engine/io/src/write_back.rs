@@ -54,7 +54,8 @@ impl WriteBack {
         const FINISH: u32 = libc::SYNC_FILE_RANGE_WAIT_BEFORE
             | libc::SYNC_FILE_RANGE_WRITE
             | libc::SYNC_FILE_RANGE_WAIT_AFTER;
-        let (settled, started) = (self.settled_bytes, self.started_bytes);
+        let settled = self.settled_bytes;
+        let started = self.started_bytes;
         self.range(started, self.bytes, START)?;
         if started > settled {
             self.range(settled, started, FINISH)?;

@@ -76,7 +76,8 @@ mod tests {
     #[test]
     fn what_is_packed_is_unpacked() {
         let mut codec = Zstd::new().unwrap();
-        let (mut packed, mut raw) = (Vec::new(), Vec::new());
+        let mut packed = Vec::new();
+        let mut raw = Vec::new();
         for bytes in [0, 1, 100, 65_536, 1 << 20] {
             let sample = sample(bytes);
             codec.pack(&sample, &mut packed);
@@ -101,7 +102,8 @@ mod tests {
     #[test]
     fn damaged_bytes_are_an_error_or_other_bytes_and_never_more() {
         let mut codec = Zstd::new().unwrap();
-        let (mut packed, mut raw) = (Vec::new(), Vec::new());
+        let mut packed = Vec::new();
+        let mut raw = Vec::new();
         codec.pack(&sample(10_000), &mut packed);
         for at in 0..packed.len() {
             let mut bad = packed.clone();

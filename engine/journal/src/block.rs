@@ -58,7 +58,8 @@ impl BlockBuilder {
         let bytes = HEADER_BYTES + record_room_bytes(block_bytes_max);
         let image = vec![0; bytes + size_of::<Command>()].into_boxed_slice();
         let packer = Packer::new(bytes + size_of::<LogRecord>() + GROWTH_BYTES_MAX);
-        let (limit, used) = (HEADER_BYTES, HEADER_BYTES);
+        let limit = HEADER_BYTES;
+        let used = HEADER_BYTES;
         Self {
             image,
             packer,
@@ -80,7 +81,8 @@ impl BlockBuilder {
         assert_eq!(self.count, 0, "a block is closed before the next begins");
         self.limit = HEADER_BYTES + record_room_bytes(block_bytes);
         assert!(self.limit <= self.image.len(), "a block is no larger than the largest");
-        (self.used, self.is_packed) = (HEADER_BYTES, false);
+        self.used = HEADER_BYTES;
+        self.is_packed = false;
     }
 
     /// As [`BlockBuilder::begin`], for a packed block.
@@ -173,7 +175,8 @@ impl BlockBuilder {
         into: &mut [u8],
     ) -> BlockFields {
         self.begin(UNIT_BYTES);
-        (self.first, self.last) = (last, last);
+        self.first = last;
+        self.last = last;
         self.used += TRUNCATION_BYTES;
         let bytes = TruncationBytes::from(truncation);
         self.image[HEADER_BYTES..self.used].copy_from_slice(bytes.as_bytes());

@@ -46,7 +46,8 @@ pub fn blocks<R: LogReader>(
     reader: &mut R,
     show: &mut impl FnMut(&BlockSeen, RecordsSeen<'_>),
 ) -> Result<(), StoreFault> {
-    let (mut room, mut decoder) = (room(), Decoder::default());
+    let mut room = room();
+    let mut decoder = Decoder::default();
     let mut window = Window::new(reader);
     for info in window.reader().segments()? {
         let segment = info.segment;

@@ -266,7 +266,8 @@ impl<S: LogStore> Journal<S> {
     pub fn point(&self) -> Option<LogPoint> {
         let (segment, offset_bytes) = self.segments.end();
         let last = self.builder.last();
-        let (block_seq, index) = (self.next.block_seq, last.index.next());
+        let block_seq = self.next.block_seq;
+        let index = last.index.next();
         let (marked, commit) = self.issued;
         let is_sure = !self.truncations.is_unsure();
         is_sure.then_some(LogPoint {
@@ -427,7 +428,8 @@ impl<S: LogStore> Journal<S> {
         make: impl FnOnce(&mut BlockBuilder, &BlockFrame, &mut [u8]) -> BlockFields,
     ) {
         let buffer = self.free.pop().expect("a block is begun only with a buffer free");
-        let (durable, commit) = (self.mark(), self.commit());
+        let durable = self.mark();
+        let commit = self.commit();
         let frame = BlockFrame { name: self.next, durable, commit, chain: self.chain };
         let fields = make(&mut self.builder, &frame, self.store.buffer(buffer));
         let len_bytes = fields.block_bytes();

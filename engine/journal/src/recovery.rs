@@ -292,8 +292,10 @@ impl<'r, R: LogReader> Scan<'r, R> {
         found.segments = layout.last.map_or(0, |last| last.0 - from.end.segment.0 + 1);
         found.unprepared = layout.unprepared.map(|info| info.segment);
         let last_segment = layout.last.unwrap_or(SegmentNo(0));
-        let (room, decoder) = (room(), Decoder::default());
-        let (unprepared, point) = (layout.unprepared, *from);
+        let room = room();
+        let decoder = Decoder::default();
+        let unprepared = layout.unprepared;
+        let point = *from;
         Ok(Self { window, room, decoder, segment_bytes, last_segment, unprepared, point, found })
     }
 

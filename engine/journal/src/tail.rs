@@ -113,8 +113,10 @@ impl<R: LogReader> Tail<R> {
             "segments are whole units"
         );
         assert!(from.end.offset_bytes <= segment_bytes, "a point lies in its segment");
-        let (window, decoder) = (Window::new(reader), Decoder::default());
-        let (recent, read_bytes_max) = (Recent::ONE_ORDER, READ_BYTES);
+        let window = Window::new(reader);
+        let decoder = Decoder::default();
+        let recent = Recent::ONE_ORDER;
+        let read_bytes_max = READ_BYTES;
         Self { window, room: room(), decoder, segment_bytes, recent, read_bytes_max, point: from }
     }
 
@@ -125,7 +127,8 @@ impl<R: LogReader> Tail<R> {
     pub fn seek(&mut self, to: LogPoint) {
         assert!(to.end.offset_bytes <= self.segment_bytes, "a point lies in its segment");
         self.window.forget();
-        (self.point, self.read_bytes_max) = (to, READ_BYTES);
+        self.point = to;
+        self.read_bytes_max = READ_BYTES;
     }
 
     /// As [`Tail::seek`], for a visit of about `bytes`: until the next seek, no read is larger

@@ -106,7 +106,8 @@ mod tests {
     fn a_reader_never_gets_parts_of_two_entries() {
         const LAST: u64 = 1_000_000;
         let mut writer = recent(2, 7);
-        let (reader, mut words) = (writer.reader().clone(), [[0; 8]; 7]);
+        let reader = writer.reader().clone();
+        let mut words = [[0; 8]; 7];
         assert_eq!(reader.read(0, &mut words), None);
         let writing = std::thread::spawn(move || {
             (1..=LAST).for_each(|tag| writer.put(tag, tag, core::iter::repeat(tag)));

@@ -16,7 +16,8 @@ pub fn ring<T>(depth_slots: usize) -> (Writer<T>, Reader<T>) {
     let (mut producer, consumer) = RingBuffer::new(depth_slots);
     let mut first = producer.write_chunk_uninit(1).expect("a new ring is empty");
     let first_address = first.as_mut_slices().0.as_ptr().addr();
-    let (mask, prefetched) = (depth_slots - 1, PREFETCH_SLOTS - 1);
+    let mask = depth_slots - 1;
+    let prefetched = PREFETCH_SLOTS - 1;
     (Writer { producer, first_address, mask, prefetched }, Reader { consumer })
 }
 
@@ -72,8 +73,9 @@ impl<T> Writer<T> {
     /// As [`Writer::push`].
     #[inline]
     pub fn extend(&mut self, values: impl ExactSizeIterator<Item = T>) {
-        let (first_address, mask, mut prefetched) =
-            (self.first_address, self.mask, self.prefetched);
+        let first_address = self.first_address;
+        let mask = self.mask;
+        let mut prefetched = self.prefetched;
         self.prefetched = (prefetched + values.len()) & mask;
         let slots = self.producer.write_chunk_uninit(values.len());
         let slots = slots.expect("a writer looks for room before it takes input");
@@ -212,7 +214,8 @@ mod tests {
     #[test]
     fn a_push_prefetches_the_slot_of_a_later_one() {
         let (mut writer, mut reader) = touched_ring(16, 0_u64);
-        let (mut prefetched, mut written) = (Vec::new(), Vec::new());
+        let mut prefetched = Vec::new();
+        let mut written = Vec::new();
         for value in 0..20 {
             if value % 3 == 0 {
                 writer.push(value)

@@ -73,7 +73,8 @@ impl Row {
 impl Sheet {
     /// Copies the rows in no order, so that the machine's thread need not sort them.
     pub(crate) fn of(machine: &Sessioned<Book>, filter: &BalanceFilter) -> Result<Self, Problem> {
-        let (reference_data, book) = (machine.reference_data(), machine.machine());
+        let reference_data = machine.reference_data();
+        let book = machine.machine();
         let assets = Vec::from_iter((1..).map_while(|id| reference_data.asset(AssetId(id))));
         let firms = Vec::from_iter((1..).map_while(|id| reference_data.firm(FirmId(id))));
         let of_asset =
@@ -90,7 +91,8 @@ impl Sheet {
                 && (!filter.is_owing || available.get() < 0);
             is_selected.then_some(Row { account, asset: asset.id, firm, available, held })
         };
-        let (mut balances, mut reservations) = (Vec::new(), Vec::new());
+        let mut balances = Vec::new();
+        let mut reservations = Vec::new();
         match filter.account.map(Account) {
             _ if filter.lists_reservations => {}
             Some(own) => {
@@ -122,7 +124,9 @@ impl Sheet {
         let Some(balances) = &self.balances else { return self.reservations_text(rows, format) };
         let mut out = Rows::new(format, BALANCE_COLUMNS);
         for row in &balances[rows] {
-            let (asset, available, held) = (self.asset(row), row.available.get(), row.held.get());
+            let asset = self.asset(row);
+            let available = row.available.get();
+            let held = row.held.get();
             let [available, held, reserved, total] =
                 [available, held, self.reserved(row), available + held]
                     .map(|it| Money::new(it).decimal(asset.decimals));
@@ -146,7 +150,8 @@ impl Sheet {
                 0 => [Name(it.id.as_str()), Empty, Empty],
                 _ => [Empty, Name(it.id.as_str()), Plain(&it.number)],
             };
-            let (asset, amount) = (Name(it.asset.as_str()), it.amount.decimal(it.decimals));
+            let asset = Name(it.asset.as_str());
+            let amount = it.amount.decimal(it.decimals);
             out.row(&[
                 Plain(&row.account),
                 asset,

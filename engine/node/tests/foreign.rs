@@ -72,8 +72,8 @@ fn foreign_clients_of_every_version_trade_over_the_wire() {
             .args([host, port])
             .output()
             .unwrap();
-        let (out, err) =
-            (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+        let out = String::from_utf8_lossy(&output.stdout);
+        let err = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "the session by {schema} failed: {out}\n{err}");
         assert_eq!(out.matches("ExecutionReportTrade").count(), 2, "{out}");
         assert!(out.contains("CancelOnDisconnect"), "{out}");

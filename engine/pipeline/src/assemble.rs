@@ -98,7 +98,8 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
     memory.extend(feed.as_ref().map(history));
     let mut journal = Journal::new(&plan.journal, store, start, wires.journal);
     marks.into_iter().for_each(|marks| journal.tell_marks(marks));
-    let ((applied_in, applied), (records, reports, ticks)) = (watermark(applied), wires.executor);
+    let (applied_in, applied) = watermark(applied);
+    let (records, reports, ticks) = wires.executor;
     let mut executor = Executor::new(machine, records, reports, applied_in, ticks);
     to_feed.into_iter().for_each(|ring| executor.publish_to(ring));
     let sessions = plan.session.places() as usize;
@@ -106,7 +107,8 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
     let shadow_ports = ShadowPorts { log: tailing, files, codec };
     let shadow = Shadow::new(plan, restart.snapshot, new_machine, shadow_ports, wires.shadow);
     journal.pack_while(shadow.may_pack());
-    let ([taken, given], worked) = (sequencer.counters(), executor.worked());
+    let [taken, given] = sequencer.counters();
+    let worked = executor.worked();
     let brake = Brake::new(wires.outside.shadowed.clone(), shadow.is_following());
     gateway.pace_by(Progress { taken, given, applied: applied.clone(), worked, brake });
     let handles = handles(wires.outside, applied, (restart, recovered), day_orders, memory);
@@ -282,7 +284,8 @@ fn memory(
     gateway_bytes: usize,
     store: &impl LogStore,
 ) -> Vec<MemoryLine> {
-    let (machine_bytes, (pool_bytes, conn_bytes)) = (machine.memory_bytes(), egress.memory_bytes());
+    let machine_bytes = machine.memory_bytes();
+    let (pool_bytes, conn_bytes) = egress.memory_bytes();
     let shadow_bytes = machine_bytes + plan.reports.memory_bytes() + 2 * CHUNK_BYTES;
     vec![
         MemoryLine { what: "machine (books, sessions)", bytes: machine_bytes },

@@ -101,7 +101,9 @@ impl<V: Verifier> Authenticator<V> {
     /// An authenticator that accepts these keys.
     #[must_use]
     pub fn new(keys: Vec<SessionKey>, links: AuthenticatorLinks, verifier: V) -> Self {
-        let (grants, withdrawn, refused) = (BTreeMap::new(), Vec::new(), Vec::new());
+        let grants = BTreeMap::new();
+        let withdrawn = Vec::new();
+        let refused = Vec::new();
         let mut authenticator = Self {
             links,
             keys: Vec::new(),
@@ -261,7 +263,8 @@ mod tests {
     }
 
     fn claim(byte: u8, uuid: SessionUuid, message: Signed) -> Claim {
-        let (public_key, timestamp) = ([byte; 32], Nanos(3));
+        let public_key = [byte; 32];
+        let timestamp = Nanos(3);
         let bytes = signed_bytes(&Sum.challenge(CONN), uuid, timestamp, message);
         let credentials = Credentials { public_key, signature: sign(&public_key, &bytes) };
         Claim { uuid, timestamp, message, credentials }

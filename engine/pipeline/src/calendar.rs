@@ -88,7 +88,8 @@ impl Calendar {
     /// Continues after records from another leader, which cover the phase changes up to `done`.
     /// Returns the time of the next check.
     pub(crate) fn go_on(&mut self, done: Nanos) -> Nanos {
-        (self.done, self.transition) = (self.done.max(done), None);
+        self.done = self.done.max(done);
+        self.transition = None;
         if self.hours.is_empty() { NEVER } else { self.done }
     }
 
@@ -113,7 +114,8 @@ impl Calendar {
                 return Ok(phase(hours, TradingPhase::Continuous));
             }
         }
-        (self.transition, self.done) = (None, transition.at);
+        self.transition = None;
+        self.done = transition.at;
         Err(self.next())
     }
 
@@ -127,7 +129,8 @@ impl Calendar {
 }
 
 fn phase(hours: &TradingHours, phase: TradingPhase) -> Command {
-    let (reference, symbol) = (Price::NULL, hours.symbol);
+    let reference = Price::NULL;
+    let symbol = hours.symbol;
     let request = SetPhase { request_id: 0, reference, symbol, phase, reserved: [0; 3] };
     Command::set_phase(SessionSlot::NONE, SeqNo(0), &request)
 }

@@ -71,7 +71,10 @@ pub(crate) fn heads<H: ChunkHead>(
     name: FileName,
     file_bytes: u64,
 ) -> (Vec<(u64, H)>, Option<String>) {
-    let (mut found, mut invalid, mut at, mut bytes) = (Vec::new(), None, 0, vec![0; H::BYTES]);
+    let mut found = Vec::new();
+    let mut invalid = None;
+    let mut at = 0;
+    let mut bytes = vec![0; H::BYTES];
     while at < file_bytes {
         let is_read = files.read(name, at, &mut bytes).is_ok_and(|there| there == H::BYTES);
         let end = |head: &H| at + (H::BYTES + head.body_bytes()) as u64;
@@ -126,7 +129,8 @@ pub(crate) fn load<H: ChunkHead>(
 /// Makes all files of reports *former* ones, before another member's snapshot is installed. Their
 /// reports may be those of an earlier session with the id of a present one, or of a wrong state.
 pub(crate) fn set_reports_aside(files: &mut impl FileStore) -> Result<(), StoreFault> {
-    let (mut numbers, mut first) = (Vec::new(), FileName::FORMER);
+    let mut numbers = Vec::new();
+    let mut first = FileName::FORMER;
     for file in files.list()? {
         match file.name {
             FileName::Reports(number @ FileName::FORMER..) => first = first.max(number + 1),
@@ -157,7 +161,8 @@ impl Inbox {
     /// Makes sure that no more is written to the file with this number, or to an earlier one.
     pub(crate) fn pass(&mut self, number: u64) {
         if number >= self.number {
-            (self.number, self.bytes) = (number.saturating_add(1), 0);
+            self.number = number.saturating_add(1);
+            self.bytes = 0;
         }
     }
 
@@ -167,7 +172,8 @@ impl Inbox {
         whole: &[u8],
         files: &mut impl FileStore,
     ) -> Result<u64, StoreFault> {
-        let (name, offset_bytes) = ((self.name)(self.number), self.bytes);
+        let name = (self.name)(self.number);
+        let offset_bytes = self.bytes;
         if offset_bytes == 0 {
             files.create(name)?;
         }

@@ -47,7 +47,8 @@ pub(crate) struct DecidedTail<R> {
 impl<R: LogReader> DecidedTail<R> {
     pub(crate) fn new(tail: Tail<R>, marks: Watermark, decided: Watermark) -> Self {
         let point = tail.point();
-        let (records, points) = (VecDeque::new(), VecDeque::new());
+        let records = VecDeque::new();
+        let points = VecDeque::new();
         Self { tail, marks, decided, records, block: None, points, point, is_over: false }
     }
 
@@ -71,7 +72,8 @@ impl<R: LogReader> DecidedTail<R> {
         self.tail.seek(to);
         self.records.clear();
         self.points.clear();
-        (self.point, self.is_over) = (to, false);
+        self.point = to;
+        self.is_over = false;
     }
 
     /// Moves to the end of the next fully committed block. False if there is no such block yet.
@@ -89,14 +91,16 @@ impl<R: LogReader> DecidedTail<R> {
             let is_alone = self.records.is_empty() && self.points == [self.tail.point()];
             if is_alone && self.is_front_decided() {
                 self.points.clear();
-                (self.point, self.block) = (self.tail.point(), None);
+                self.point = self.tail.point();
+                self.block = None;
                 return Ok(true);
             }
             self.records.extend(self.tail.block());
         }
         let Some(point) = self.points.pop_front() else { return Ok(false) };
         let count = self.records.partition_point(|it| it.stamp.index <= point.last.index);
-        (self.point, self.block) = (point, Some(self.records.drain(..count).collect()));
+        self.point = point;
+        self.block = Some(self.records.drain(..count).collect());
         Ok(true)
     }
 
@@ -107,7 +111,8 @@ impl<R: LogReader> DecidedTail<R> {
 
     fn is_front_decided(&self) -> bool {
         let Some(point) = self.points.front() else { return false };
-        let (read, decided) = (self.tail.point(), self.decided.read());
+        let read = self.tail.point();
+        let decided = self.decided.read();
         let is_of_what_was_read = decided.generation <= read.marked.generation;
         let limit = if is_of_what_was_read { decided.index.max(read.commit) } else { read.commit };
         point.last.index <= limit

@@ -103,7 +103,8 @@ fn later(into: &mut impl FnMut(&[u8]), place: u8, symbol: SymbolId, number: u64,
 impl Given {
     #[must_use]
     pub fn of(plan: &Plan) -> Self {
-        let (mut early, mut late) = (Vec::new(), Vec::new());
+        let mut early = Vec::new();
+        let mut late = Vec::new();
         for spec in &plan.book.symbols {
             early.extend(spec.symbol.0.to_le_bytes());
             for number in [spec.tick.0, spec.price_min.0, spec.price_max.0] {
@@ -218,7 +219,8 @@ impl Given {
                 logged => self.limits_of(logged, known).map(|_| ()),
             };
         }
-        let (logged, given) = (start.configuration, self.digest(&start.regime.get()));
+        let logged = start.configuration;
+        let given = self.digest(&start.regime.get());
         if logged != 0 && logged != given {
             return Err(Difference::Configuration { logged, given });
         }
@@ -466,7 +468,8 @@ mod tests {
     #[test]
     fn limits_are_recovered_from_their_digest() {
         let log = first_plan();
-        let (logged, limits) = (configuration(&log), Given::of(&log).limits());
+        let logged = configuration(&log);
+        let limits = Given::of(&log).limits();
         let found = |change: fn(&mut Plan)| {
             let mut plan = first_plan();
             change(&mut plan);

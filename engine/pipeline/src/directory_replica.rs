@@ -118,7 +118,8 @@ impl<M: OrderMachine> ReplicatedLog for Replica<M> {
         while self.commands.has_room(1)
             && let Some(standing) = self.speaker.standing.pop()
         {
-            let (term, leads) = (standing.term, standing.leads_from.is_some());
+            let term = standing.term;
+            let leads = standing.leads_from.is_some();
             if leads {
                 self.commands.push(speak_for(term));
             }

@@ -178,7 +178,8 @@ impl<M: OrderMachine> Executor<M> {
             } else if run.len() > 1 {
                 machine.prefetch(run);
             }
-            let (end, mut taken) = (work_of(machine, reports) + budget, 0);
+            let end = work_of(machine, reports) + budget;
+            let mut taken = 0;
             loop {
                 let record = &run[taken];
                 if may_take_steps(record.command.kind) {
@@ -199,7 +200,9 @@ impl<M: OrderMachine> Executor<M> {
 
     /// Applies records until the cycle's budget is spent, and returns the calls of the machine.
     fn apply_records(&mut self) -> usize {
-        let (mut calls, mut work, mut of_ticks) = (0, 0, 0);
+        let mut calls = 0;
+        let mut work = 0;
+        let mut of_ticks = 0;
         while work < WORK_PER_CYCLE && self.reports.fit_a_step() {
             let before = work_of(&self.machine, &self.reports);
             let made = if self.paused {
@@ -212,7 +215,8 @@ impl<M: OrderMachine> Executor<M> {
             };
             let of_calls = made as u64 + if self.paused { PAUSE_WORK - 1 } else { 0 };
             let cost = work_of(&self.machine, &self.reports) - before + of_calls;
-            (calls, work) = (calls + made, work + cost);
+            calls += made;
+            work += cost;
             if self.is_tick {
                 of_ticks += cost;
                 if let Some((slice, audit)) = self.marker.zip(self.audit.as_mut())

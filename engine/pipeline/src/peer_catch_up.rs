@@ -109,7 +109,8 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
                 self.points.push(point);
             }
         }
-        let (points, segment_bytes) = (&self.points, self.segment_bytes);
+        let points = &self.points;
+        let segment_bytes = self.segment_bytes;
         let segment_after = |index: Index| {
             let from = points.iter().rfind(|it| it.last.index <= index).or(points.first());
             from.map_or(SegmentNo(u64::MAX), |point| point.next_segment(segment_bytes))
@@ -174,7 +175,8 @@ impl<R: LogReader, F: FileStore, C: Codec> Supplier<R, F, C> {
         }
         // An unreadable block was most likely discarded meanwhile. The shadow checks for damage.
         read.unwrap_or_else(|_| {
-            let (broken, before) = (self.tail.blocks().point().last.index, self.points.len());
+            let broken = self.tail.blocks().point().last.index;
+            let before = self.points.len();
             self.points.retain(|point| point.last.index > broken);
             self.snapshots.is_suspect |= self.points.len() < before;
             false

@@ -31,7 +31,10 @@ const RESET_SLOTS: usize = 64;
 
 /// Creates the repair links for the executor, the shadow and egress.
 pub(crate) fn links<M>(asked: Counter) -> (Target<M>, Source<M>, Reader<Reset>) {
-    let (stopped, copies, spent, resets) = (ring(1), ring(1), ring(1), ring(RESET_SLOTS));
+    let stopped = ring(1);
+    let copies = ring(1);
+    let spent = ring(1);
+    let resets = ring(RESET_SLOTS);
     let target = Target {
         asked,
         done: 0,
@@ -104,7 +107,8 @@ impl<M: OrderMachine> Target<M> {
                     *taken = record.stamp.index;
                 }
                 if self.resets.has_room(RESET_SLOTS) {
-                    (self.step, self.done) = (Step::Stop, self.done + 1);
+                    self.step = Step::Stop;
+                    self.done += 1;
                 }
             }
         }

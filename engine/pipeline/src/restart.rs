@@ -306,7 +306,9 @@ mod tests {
 
     #[test]
     fn a_trial_of_new_limits_leaves_no_work_of_newer_rules() {
-        let (mut plan, symbol, zero) = (plan(), SymbolId(1), Price(0));
+        let mut plan = plan();
+        let symbol = SymbolId(1);
+        let zero = Price(0);
         plan.book.symbols = vec![SymbolSpec {
             symbol,
             name: "A".into(),
@@ -330,7 +332,9 @@ mod tests {
         };
         // Newer rules would cancel this bid, which lies above the band.
         let bid = NewOrder::limit(ClOrdId(1), symbol, Side::Buy, Qty(1), Price(9));
-        let (high, action, reserved) = (Price(5), BandAction::Reject, [0; 3]);
+        let high = Price(5);
+        let action = BandAction::Reject;
+        let reserved = [0; 3];
         let band =
             SetBands { request_id: 0, low: zero, high, dynamic: zero, symbol, action, reserved };
         let mut commands = vec![

@@ -142,20 +142,28 @@ impl Wires {
     /// The links of a cluster member: its replicator sets `commit`, `release` and leadership.
     pub(crate) fn member(plan: &Plan, verify: VerifyLinks) -> (Self, MemberWires) {
         let mark = || watermark(LogPosition::default());
-        let (durable, marks, (commit_in, commit_out)) = (mark(), mark(), mark());
+        let durable = mark();
+        let marks = mark();
+        let (commit_in, commit_out) = mark();
         // `release` and `held` start at zero in each process.
-        let ((release_in, release), (held_in, held)) = (mark(), mark());
-        let ((by_memory_in, by_memory), commit) = (counter(), commit_out.clone());
-        let ((needs_disk, disk_needed), may_linger) = (flag(), flag());
-        let ((points_in, points), (asks_in, asks)) = (ring(POINTS_DEPTH), ring(1));
-        let ((decided_in, decided), (lease_in, lease)) = (mark(), lease());
+        let (release_in, release) = mark();
+        let (held_in, held) = mark();
+        let (by_memory_in, by_memory) = counter();
+        let commit = commit_out.clone();
+        let (needs_disk, disk_needed) = flag();
+        let may_linger = flag();
+        let (points_in, points) = ring(POINTS_DEPTH);
+        let (asks_in, asks) = ring(1);
+        let (decided_in, decided) = mark();
+        let (lease_in, lease) = lease();
         let (must_restart_in, must_restart) = crate::RestartRequest::new();
         let (to_gateway_in, to_gateway) = ring(STANDINGS_DEPTH);
         let (to_egress_in, standing) = ring(STANDINGS_DEPTH);
         let (runs_in, runs) = ring(TRUNCATIONS_DEPTH);
         let (truncations_in, truncations) = ring(TRUNCATIONS_DEPTH);
         let (supplied_in, supplied) = touched_ring(SUPPLY_DEPTH, no_record());
-        let ((control_ends, control), (roster_ends, roster)) = (control_links(), roster_links());
+        let (control_ends, control) = control_links();
+        let (roster_ends, roster) = roster_links();
         let (snapshot_ends, snapshots) = snapshot_links();
         let stamped = touched_ring(REPLICATOR_SLOTS, no_record());
         let inputs = touched_ring(REPLICATOR_SLOTS, FromReplicator::Append(no_record()));

@@ -104,7 +104,9 @@ impl Sequencer {
     #[must_use]
     pub fn new(links: SequencerLinks, end: NextRecord) -> Self {
         let (calendar, calendar_at) = Calendar::new(&[], end.time);
-        let (time, mono, tick_at) = (end.time, None, NEVER);
+        let time = end.time;
+        let mono = None;
+        let tick_at = NEVER;
         Self {
             links,
             end,
@@ -313,7 +315,8 @@ impl Sequencer {
     /// Takes the executor's latest timer record request.
     fn look_at_ticks(&mut self) {
         while let Some(tick_at) = self.links.ticks.pop() {
-            (self.tick_at, self.has_ticked) = (tick_at, false);
+            self.tick_at = tick_at;
+            self.has_ticked = false;
         }
     }
 

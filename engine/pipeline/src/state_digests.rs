@@ -119,7 +119,8 @@ impl SliceDigest {
     }
 
     fn add(&mut self, order: &AuditedOrder) {
-        let ([sum, weighted], hash) = (&mut self.orders, mix(order.content, order.id.0));
+        let [sum, weighted] = &mut self.orders;
+        let hash = mix(order.content, order.id.0);
         *sum = sum.wrapping_add(hash);
         *weighted = weighted.wrapping_add(hash.wrapping_mul(order.slot.into()));
         self.queues = self.queues.wrapping_add(mix(order.queue, order.id.0));
@@ -134,7 +135,8 @@ impl SliceDigest {
     /// behind `self`.
     pub(crate) fn difference(&self, other: &Self, orders: &[AuditedOrder]) -> String {
         let [sum, weighted] = [0, 1].map(|at| self.orders[at].wrapping_sub(other.orders[at]));
-        let (first, last) = (self.slots().start, self.slots().end - 1);
+        let first = self.slots().start;
+        let last = self.slots().end - 1;
         let slot = self.slots().find(|slot| sum.wrapping_mul(u64::from(*slot)) == weighted);
         match (slot, orders.iter().find(|order| Some(order.slot) == slot)) {
             _ if sum == 0 && self.queues != other.queues => {

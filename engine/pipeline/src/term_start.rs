@@ -19,7 +19,8 @@ pub(crate) struct NodeOpenings {
 
 impl NodeOpenings {
     pub(crate) fn new(plan: &Plan, incarnation: u64, rules_max: RulesVersion) -> Self {
-        let (given, idle_expiry_ms) = (Given::of(plan), plan.session.idle_expiry_ms);
+        let given = Given::of(plan);
+        let idle_expiry_ms = plan.session.idle_expiry_ms;
         Self { given, rules_max, incarnation, idle_expiry_ms }
     }
 }

@@ -100,7 +100,8 @@ mod tests {
     }
 
     fn query(slot: SessionSlot) -> Command {
-        let (md_req_id, symbol) = (MdReqId(1), SymbolId(1));
+        let md_req_id = MdReqId(1);
+        let symbol = SymbolId(1);
         let body = MarketDataQuery { md_req_id, symbol, depth: 1, reserved: [0; 3] };
         Command::market_data(slot, SeqNo(1), &body)
     }

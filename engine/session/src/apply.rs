@@ -316,7 +316,8 @@ impl<M: OrderMachine> Sessioned<M> {
 
     #[inline]
     fn handle(&mut self, record: &LogRecord, body: &Body<'_>, out: &mut impl Outbox) -> StepResult {
-        let (stamp, slot) = (record.stamp, record.command.session);
+        let stamp = record.stamp;
+        let slot = record.command.session;
         match body {
             Body::AdminStart(start) => self.start(stamp, start, out),
             Body::Negotiate(negotiate) => self.negotiate(stamp, negotiate, out),
@@ -384,7 +385,8 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Notes the first record of a term.
     #[cold]
     fn begin_term(&mut self, record: &LogRecord) {
-        let (stamp, last) = (record.stamp, self.term_runs.last().map(|run| run.term));
+        let stamp = record.stamp;
+        let last = self.term_runs.last().map(|run| run.term);
         assert!(last.is_none_or(|term| term < stamp.term), "terms never fall along the log");
         if self.term_runs.len() == TERM_RUNS_MAX {
             self.term_runs.remove(0);
@@ -414,7 +416,8 @@ impl<M: OrderMachine> Sessioned<M> {
     /// duplicate, or if the client has finished sending.
     #[inline(always)]
     pub(super) fn take_seq(&mut self, record: &LogRecord, out: &mut impl Outbox) -> bool {
-        let (slot, seq) = (record.command.session, record.command.client_seq);
+        let slot = record.command.session;
+        let seq = record.command.client_seq;
         let Some(session) = self.sessions.get_mut(slot.0 as usize) else { return false };
         if seq == session.expected_seq && !session.is_finished {
             session.expected_seq = SeqNo(seq.0.saturating_add(1));

@@ -402,7 +402,8 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Plants a bug in the session rules.
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: Mutation) {
-        (self.mutation, self.feed.mutation) = (Some(mutation), Some(mutation));
+        self.mutation = Some(mutation);
+        self.feed.mutation = Some(mutation);
         if mutation == Mutation::SequencesForgotten {
             self.sessions.iter_mut().for_each(|session| session.expected_seq = SeqNo(1));
         }

@@ -298,7 +298,8 @@ impl<M: OrderMachine> Sessioned<M> {
                 is_away || away_since == 0 && is_awaited == 0,
                 "a connected session or a free slot is marked as disconnected",
             )?;
-            (session.away_since, session.is_awaited) = (Nanos(away_since), is_awaited == 1);
+            session.away_since = Nanos(away_since);
+            session.is_awaited = is_awaited == 1;
         }
         if self.has_moves() {
             self.moves.restore(self.sessions.len(), from)?;

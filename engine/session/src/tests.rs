@@ -309,7 +309,8 @@ fn a_sweep_longer_than_the_outbox_pauses_and_loses_no_report() {
 
 #[test]
 fn the_node_digest_covers_what_the_book_digest_does_not() {
-    let (mut one, mut other) = (established(), established());
+    let mut one = established();
+    let mut other = established();
     assert_eq!(one.machine.node_digest(), other.machine.node_digest());
     one.order(0, 1, 1);
     other.order(0, 1, 2);

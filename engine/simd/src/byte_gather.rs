@@ -112,7 +112,8 @@ impl BytePicker {
     ) -> Option<u8> {
         let last = item.last_chunk().filter(|_| item.len() == self.bytes)?;
         let before = item[..item.len() - 1].as_chunks().0;
-        let (mut at, mut changes) = (0, u8x16::ZERO);
+        let mut at = 0;
+        let mut changes = u8x16::ZERO;
         let mut pick = |block: &Block, &lanes: &[u8; LANES]| {
             changes |= block.changes(u8x16::new(lanes));
             into[usize::from(at)..][..LANES].copy_from_slice(&shuffle(lanes, block.picked));

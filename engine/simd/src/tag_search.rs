@@ -65,7 +65,8 @@ mod x86 {
         let splat = _mm256_set1_epi16(wanted.cast_signed());
         rposition_by(tags, wanted, |block| {
             let [low, high]: [__m256i; 2] = wide::bytemuck::cast(*block);
-            let (low, high) = (_mm256_cmpeq_epi16(low, splat), _mm256_cmpeq_epi16(high, splat));
+            let low = _mm256_cmpeq_epi16(low, splat);
+            let high = _mm256_cmpeq_epi16(high, splat);
             // Packing interleaves the 128-bit lanes of its inputs; the permutation undoes that.
             let bytes = _mm256_permute4x64_epi64::<0b11_01_10_00>(_mm256_packs_epi16(low, high));
             _mm256_movemask_epi8(bytes).cast_unsigned()

@@ -74,7 +74,8 @@ pub fn read_table_or_text(
     bytes_max: usize,
     is_table: fn(&str) -> bool,
 ) -> Result<String, Error> {
-    let (file, mut bytes) = (crate::shown_path(path), Zeroizing::new(Vec::new()));
+    let file = crate::shown_path(path);
+    let mut bytes = Zeroizing::new(Vec::new());
     let read =
         File::open(path).and_then(|it| it.take(bytes_max as u64 + 1).read_to_end(&mut bytes));
     match read {
@@ -185,7 +186,8 @@ fn encoding(head: &[u8]) -> Result<Option<&'static Encoding>, EncodingError> {
 /// Returns the first bytes, and a reader of the whole stream. Stops at a line end, so that a short
 /// first line typed by a person does not block.
 pub(crate) fn peek(mut from: impl Read) -> io::Result<(Vec<u8>, impl Read)> {
-    let (mut head, mut chunk) = (Vec::new(), [0; 8]);
+    let mut head = Vec::new();
+    let mut chunk = [0; 8];
     while head.len() < chunk.len() && !head.contains(&b'\n') {
         match from.read(&mut chunk) {
             Ok(0) => break,

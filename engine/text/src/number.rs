@@ -117,7 +117,9 @@ fn read(text: &str, marks: Separators, is_whole: bool) -> Result<Cow<'_, str>> {
 /// Splits a number at its decimal mark.
 fn divide(text: &str, marks: Separators, is_whole: bool) -> Result<(&str, &str)> {
     let Some(at) = text.rfind(['.', ',']) else { return Ok((text, "")) };
-    let (before, mark, behind) = (&text[..at], &text[at..=at], &text[at + 1..]);
+    let before = &text[..at];
+    let mark = &text[at..=at];
+    let behind = &text[at + 1..];
     if before.contains(mark) {
         return Ok((text, ""));
     }
@@ -172,7 +174,8 @@ fn shifted(digits: &str, decimals: &str, exponent: i32) -> String {
         let (whole, rest) = padded.split_at(point as usize);
         (whole.to_owned(), rest.to_owned())
     };
-    let (whole, rest) = (whole.trim_start_matches('0'), rest.trim_end_matches('0'));
+    let whole = whole.trim_start_matches('0');
+    let rest = rest.trim_end_matches('0');
     let whole = if whole.is_empty() { "0" } else { whole };
     if rest.is_empty() { whole.to_owned() } else { format!("{whole}.{rest}") }
 }

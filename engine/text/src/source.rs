@@ -108,7 +108,8 @@ mod tests {
     }
 
     fn read(source: &Source) -> Result<Vec<String>> {
-        let (mut lines, mut found) = (source.lines()?, Vec::new());
+        let mut lines = source.lines()?;
+        let mut found = Vec::new();
         while let Some(line) = lines.next_line()? {
             found.push(line.into_owned());
         }

@@ -169,7 +169,8 @@ mod tests {
         let dir = tempfile::tempdir()?;
         let path = dir.path().join("day.csv");
         std::fs::write(&path, text)?;
-        let (mut table, mut rows) = (Table::new(Source::open(&path)?.lines()?), Vec::new());
+        let mut table = Table::new(Source::open(&path)?.lines()?);
+        let mut rows = Vec::new();
         while let Some(row) = table.next_row()? {
             rows.push((0..row.len()).map(|at| row.at(at).to_owned()).collect());
         }

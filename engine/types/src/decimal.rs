@@ -35,7 +35,8 @@ fn unit(decimals: usize) -> i128 {
 impl fmt::Display for Decimal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let decimals = f.precision().unwrap_or(0).clamp(self.decimals(), DECIMALS);
-        let (whole, fraction) = ((self.0 / unit(0)).abs(), (self.0 % unit(0)).abs());
+        let whole = (self.0 / unit(0)).abs();
+        let fraction = (self.0 % unit(0)).abs();
         write!(f, "{}{whole}", if self.0 < 0 { "-" } else { "" })?;
         match decimals {
             0 => Ok(()),

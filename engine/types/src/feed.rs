@@ -134,7 +134,8 @@ impl FeedSession {
     /// `self`.
     #[must_use]
     pub const fn successor(self, day: u32, entropy: u64) -> Self {
-        let (day, tag) = ((day as u64) << 32, entropy % Self::TAGS);
+        let day = (day as u64) << 32;
+        let tag = entropy % Self::TAGS;
         Self(day | if day | tag == self.0 { (tag + 1) % Self::TAGS } else { tag })
     }
 

@@ -48,7 +48,8 @@ impl FeedZone {
 
 /// The date so many days after 1970-01-01, as YYMMDD.
 fn date(mut days: u32) -> u32 {
-    let (mut year, mut month) = (1970_u32, 1);
+    let mut year = 1970_u32;
+    let mut month = 1;
     loop {
         let is_leap = year.is_multiple_of(if year.is_multiple_of(100) { 400 } else { 4 });
         let length = match month {
@@ -59,6 +60,8 @@ fn date(mut days: u32) -> u32 {
         if days < length {
             return year % 100 * 10_000 + month * 100 + days + 1;
         }
-        (days, year, month) = (days - length, year + month / 12, month % 12 + 1);
+        days -= length;
+        year += month / 12;
+        month = month % 12 + 1;
     }
 }

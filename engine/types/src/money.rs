@@ -107,7 +107,8 @@ impl Money {
     #[must_use]
     pub fn decimal(self, decimals: u8) -> impl fmt::Display {
         let (digits, decimals) = self.shortest(decimals);
-        let (size, unit) = (digits.get().unsigned_abs(), 10_u128.saturating_pow(decimals.into()));
+        let size = digits.get().unsigned_abs();
+        let unit = 10_u128.saturating_pow(decimals.into());
         let sign = if digits.get() < 0 { "-" } else { "" };
         fmt::from_fn(move |f| match usize::from(decimals) {
             0 => write!(f, "{sign}{size}"),
@@ -119,7 +120,8 @@ impl Money {
     pub(crate) fn shortest(self, mut decimals: u8) -> (Self, u8) {
         let mut digits = self.get();
         while decimals > 0 && digits % 10 == 0 {
-            (digits, decimals) = (digits / 10, decimals - 1);
+            digits /= 10;
+            decimals -= 1;
         }
         (Self::new(digits), decimals)
     }
@@ -231,7 +233,8 @@ impl Contract {
             count.is_multiple_of(10_u128.saturating_pow(exponent.min(0).unsigned_abs()))
         };
         let are_assets = [base, quote].iter().all(|it| it.is_valid() && it.id != AssetId(0));
-        let (tick, lot) = (u128::from(asked.tick.0.unsigned_abs()), u128::from(asked.lot.0));
+        let tick = u128::from(asked.tick.0.unsigned_abs());
+        let lot = u128::from(asked.lot.0);
         if self.funding == Funding::default() {
             Ok(())
         } else if !are_assets || base.id == quote.id || reserved != 0 {
@@ -252,7 +255,9 @@ impl TradeFunds {
     /// What the trade with these two settlements has moved.
     #[must_use]
     pub fn of(buyer: &Settlement, seller: &Settlement) -> Self {
-        let (base, quote, fees) = (buyer.base.id, buyer.quote.id, [buyer.fee, seller.fee]);
+        let base = buyer.base.id;
+        let quote = buyer.quote.id;
+        let fees = [buyer.fee, seller.fee];
         Self { size: buyer.size, value: seller.value, fees, base, quote, reserved: 0 }
     }
 
@@ -269,14 +274,16 @@ impl TradeFunds {
     #[must_use]
     pub fn opposite(&self) -> Self {
         let minus = |it: Money| Money::new(-it.get());
-        let (size, value) = (minus(self.size), minus(self.value));
+        let size = minus(self.size);
+        let value = minus(self.value);
         Self { size, value, fees: self.fees.map(minus), ..*self }
     }
 
     /// One side's part of the trade.
     #[must_use]
     pub fn settlement(&self, side: Side, account: Account, assets: [Asset; 2]) -> Settlement {
-        let ([base, quote], opposite) = (assets, self.opposite());
+        let [base, quote] = assets;
+        let opposite = self.opposite();
         let (size, value, fee) = match side {
             Side::Buy => (self.size, opposite.value, self.fees[0]),
             Side::Sell => (opposite.size, self.value, self.fees[1]),

@@ -130,7 +130,8 @@ impl Term {
 /// GENERATION:NUMBER, or the number alone in generation 0. A width aligns it to the right.
 impl core::fmt::Display for Term {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        let (generation, number) = (self.0 >> 32, self.0 & u64::from(u32::MAX));
+        let generation = self.0 >> 32;
+        let number = self.0 & u64::from(u32::MAX);
         if generation == 0 {
             return core::fmt::Display::fmt(&number, f);
         }

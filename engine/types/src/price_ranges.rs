@@ -24,7 +24,8 @@ impl Width {
     #[must_use]
     #[inline]
     pub fn around(self, middle: Price) -> Option<i64> {
-        let (size, millionths) = (middle.0.unsigned_abs(), self.0.unsigned_abs());
+        let size = middle.0.unsigned_abs();
+        let millionths = self.0.unsigned_abs();
         // A division of 128 bits is a call, and takes as long as a whole order.
         let wide = || u128::from(size) * u128::from(millionths) / 1_000_000;
         let share = || size.checked_mul(millionths).map_or_else(wide, |it| (it / 1_000_000).into());

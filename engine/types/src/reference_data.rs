@@ -101,7 +101,8 @@ impl<const N: usize> Name<N> {
     /// As many whole characters of `text` as fit.
     #[must_use]
     pub fn cut(text: &str) -> Self {
-        let (mut bytes, end) = ([0; N], text.floor_char_boundary(N));
+        let mut bytes = [0; N];
+        let end = text.floor_char_boundary(N);
         bytes[..end].copy_from_slice(&text.as_bytes()[..end]);
         Self(bytes)
     }
@@ -302,7 +303,8 @@ impl SessionControl {
     /// This control as an operator's command for the session in `slot`.
     #[must_use]
     pub const fn command(&self, slot: SessionSlot) -> OperatorCommand {
-        let (Self { limits, action, .. }, scope) = (*self, KillScope::Session);
+        let Self { limits, action, .. } = *self;
+        let scope = KillScope::Session;
         OperatorCommand { request_id: 0, limits, target: slot.0, scope, action, reserved: [0; 2] }
     }
 }

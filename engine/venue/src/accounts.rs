@@ -43,7 +43,8 @@ impl FirmInForce {
 
     /// The spans of the accounts that this firm has and `other` lacks.
     pub(crate) fn without(&self, other: Option<&Self>) -> Vec<AccountRange> {
-        let (holes, mut left) = (other.map(Self::spans).unwrap_or_default(), Vec::new());
+        let holes = other.map(Self::spans).unwrap_or_default();
+        let mut left = Vec::new();
         for span in self.spans() {
             let mut next = Some(span.first);
             for hole in overlapping(&holes, span) {

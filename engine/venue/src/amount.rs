@@ -81,7 +81,8 @@ impl fmt::Display for Amount {
         if decimals == 0 {
             return write!(f, "{units}");
         }
-        let (sign, width) = (if units < 0 { "-" } else { "" }, usize::from(decimals));
+        let sign = if units < 0 { "-" } else { "" };
+        let width = usize::from(decimals);
         let digits = format!("{:01$}", units.unsigned_abs(), width + 1);
         let (whole, fraction) = digits.split_at(digits.len() - width);
         write!(f, "{sign}{whole}.{fraction}")
@@ -95,7 +96,8 @@ mod tests {
     #[test]
     fn sums_are_exact_across_scales_and_refuse_what_does_not_fit() {
         let text = |amount: Option<Amount>| amount.map(|it| it.to_string());
-        let (half, one) = (Amount::new(50_000_000, 8), Amount::new(1, 0));
+        let half = Amount::new(50_000_000, 8);
+        let one = Amount::new(1, 0);
         assert_eq!(text(half.plus(Amount::new(1, 18))).unwrap(), "0.500000000000000001");
         assert_eq!(text(half.minus(one)).unwrap(), "-0.5");
         assert_eq!(text(half.minus(half)).unwrap(), "0");

@@ -55,9 +55,11 @@ pub(crate) struct Rules {
 impl Rules {
     /// Validates a calendar's document, except for its time zone, which depends on the host.
     pub(crate) fn parse(given: &Calendar) -> Result<Self, InvalidField> {
-        let (weekdays, day) = (weekdays(given.weekdays.as_deref())?, day(given)?);
-        let (mut holidays, mut half_days, mut halves) =
-            (BTreeSet::new(), BTreeMap::new(), Vec::new());
+        let weekdays = weekdays(given.weekdays.as_deref())?;
+        let day = day(given)?;
+        let mut holidays = BTreeSet::new();
+        let mut half_days = BTreeMap::new();
+        let mut halves = Vec::new();
         for text in bounded("holidays", &given.holidays, DATES_MAX)? {
             holidays.insert(parse_date("holidays", text)?);
         }
@@ -70,7 +72,8 @@ impl Rules {
                     "Name a date once",
                 ));
             }
-            let (closing_auction, ends) = (spelt(&half.closing_auction), spelt(&half.ends));
+            let closing_auction = spelt(&half.closing_auction);
+            let ends = spelt(&half.ends);
             halves.push(HalfDay { date: Some(on.to_string().into()), closing_auction, ends });
         }
         halves.sort_by(|a, b| a.date.cmp(&b.date));
@@ -103,7 +106,8 @@ impl Rules {
     /// The transitions from [`PAST_DAYS`] before `now` to [`SCHEDULE_DAYS`] after it.
     pub(crate) fn transitions(&self, now: Nanos) -> Result<Vec<Transition>, InvalidField> {
         let zone = zone(self.document.zone.as_deref().unwrap_or_default())?;
-        let (today, mut transitions) = (u32::from(TradingDay::utc(now).0), Vec::new());
+        let today = u32::from(TradingDay::utc(now).0);
+        let mut transitions = Vec::new();
         for number in today.saturating_sub(PAST_DAYS)..=today + SCHEDULE_DAYS {
             if !self.trades_on(date_of(number)) {
                 continue;
@@ -239,8 +243,8 @@ fn next_after(before: u32, time: u32) -> u32 {
 /// The phases of a half day: those of the ordinary `day`, cut off at the earlier end.
 fn shorten(day: &Day, half: &HalfDay) -> Result<Day, InvalidField> {
     let start_of = |phase| day.iter().find(|(_, it)| *it == phase).map(|(at, _)| *at);
-    let (begins, usual_end) =
-        (start_of(TradingPhase::Continuous).unwrap_or(0), day[day.len() - 1].0);
+    let begins = start_of(TradingPhase::Continuous).unwrap_or(0);
+    let usual_end = day[day.len() - 1].0;
     let invalid = || {
         let what = format!(
             "has {}, whose times are missing or outside the usual day",

@@ -14,7 +14,8 @@ const HALF_DAY_NS: i128 = 12 * 3_600_000_000_000;
 pub fn feed_zone(zone_name: &str, now: Nanos) -> Result<FeedZone, InvalidField> {
     let zone = zone(zone_name)?;
     let now = Timestamp::from_nanosecond(now.0.into()).expect("64 bits end in 2554");
-    let (offset_s, next) = (zone.to_offset(now).seconds(), zone.following(now).next());
+    let offset_s = zone.to_offset(now).seconds();
+    let next = zone.following(now).next();
     let changes_at = next.as_ref().and_then(|it| it.timestamp().as_nanosecond().try_into().ok());
     let next_offset_s = next.map_or(offset_s, |it| it.offset().seconds());
     Ok(FeedZone { changes_at: Nanos(changes_at.unwrap_or(u64::MAX)), offset_s, next_offset_s })
@@ -47,7 +48,9 @@ mod tests {
     fn a_logged_zone_gives_the_wall_clock_of_every_hour() {
         const HOUR_NS: u64 = 3_600_000_000_000;
         for name in ["America/New_York", "America/Santiago", "+09:00"] {
-            let (mut day, mut midnight, mut ends_at) = (0, Nanos(0), Nanos(0));
+            let mut day = 0;
+            let mut midnight = Nanos(0);
+            let mut ends_at = Nanos(0);
             for hour in 0..400 * 24 {
                 let now = Nanos(at("2027-06-01T00:00:00Z").0 + hour * HOUR_NS);
                 if now >= ends_at {

@@ -73,11 +73,13 @@ impl PasswordHash {
     /// Hashes a password with a new salt; `None` if the system gives no randomness.
     #[must_use]
     pub fn new(password: &[u8]) -> Option<Self> {
-        let (mut salt, mut hash) = ([0; 16], [[0; 16]; 2]);
+        let mut salt = [0; 16];
+        let mut hash = [[0; 16]; 2];
         SystemRandom::new().fill(&mut salt).ok()?;
         let algorithm = pbkdf2::PBKDF2_HMAC_SHA256;
         pbkdf2::derive(algorithm, ITERATIONS, &salt, password, hash.as_flattened_mut());
-        let (salt, hash) = (u128::from_be_bytes(salt), hash.map(u128::from_be_bytes));
+        let salt = u128::from_be_bytes(salt);
+        let hash = hash.map(u128::from_be_bytes);
         Some(Self { iterations: ITERATIONS, salt, hash })
     }
 
@@ -96,7 +98,8 @@ impl PasswordHash {
     /// True if `password` is the one that was hashed. The comparison takes constant time.
     #[must_use]
     pub fn admits(&self, password: &[u8]) -> bool {
-        let (salt, hash) = (self.salt.to_be_bytes(), self.hash.map(u128::to_be_bytes));
+        let salt = self.salt.to_be_bytes();
+        let hash = self.hash.map(u128::to_be_bytes);
         let algorithm = pbkdf2::PBKDF2_HMAC_SHA256;
         pbkdf2::verify(algorithm, self.iterations, &salt, password, hash.as_flattened()).is_ok()
     }
@@ -155,7 +158,8 @@ mod tests {
         // Wednesday, 4 March 2026. The clocks change on the Sunday after it.
         let now = Nanos(1_772_625_600_000_000_000);
         let times = |reset_since_ns| {
-            let (definition, reset_times) = (definition.clone(), Vec::new());
+            let definition = definition.clone();
+            let reset_times = Vec::new();
             let terms = FixTerms { definition, reset_since_ns, reset_times, numbers: None };
             resets(&terms, now).unwrap().into_iter().map(instant).collect::<Vec<_>>()
         };

@@ -31,8 +31,8 @@ pub(crate) fn overlay(
         }),
     };
     let was = old.funding;
-    let (base, quote) =
-        (find("base", &given.base, was.base)?, find("quote", &given.quote, was.quote)?);
+    let base = find("base", &given.base, was.base)?;
+    let quote = find("quote", &given.quote, was.quote)?;
     let is_funded = [base, quote] != [Asset::default(); 2];
     let kept = if is_funded { was.fees } else { Fees::default() };
     let fees = overlay_fees(kept, [&given.maker_fee, &given.taker_fee, &given.auction_fee])?;
@@ -62,7 +62,8 @@ pub(crate) fn of_firm(old: Option<Fees>, given: &Firm) -> Result<Option<Fees>, I
 fn overlay_fees(old: Fees, given: [&Option<Scalar>; 3]) -> Result<Fees, InvalidField> {
     let rate =
         |at: usize, old| given[at].as_ref().map_or(Ok(old), |it| parse_rate(RATE_KEYS[at], &it.0));
-    let (maker, taker) = (rate(0, old.maker)?, rate(1, old.taker)?);
+    let maker = rate(0, old.maker)?;
+    let taker = rate(1, old.taker)?;
     let follows = given[2].as_ref().map_or(old.auction == old.taker.max(0), |it| means_none(&it.0));
     let auction = if follows { taker.max(0) } else { rate(2, old.auction)? };
     let fees = Fees { maker, taker, auction };
@@ -134,7 +135,8 @@ pub(crate) fn check_funding(new: &DefineSymbol, contract: &Contract) -> Result<(
             "Write 1, and choose a larger lot",
         ),
         Err(FundingFault::Lot) => {
-            let (lot, name) = (quantity(new.lot.0, new.qty_scale), base.name.as_str());
+            let lot = quantity(new.lot.0, new.qty_scale);
+            let name = base.name.as_str();
             let what = format!("is {lot}, and {name} has {} decimals", base.decimals);
             InvalidField::new(
                 "lot",
@@ -156,7 +158,8 @@ fn fraction_of_unit(new: &DefineSymbol, quote: &Asset) -> InvalidField {
     if needed <= Asset::DECIMALS_MAX {
         fix += &format!(", or a quote asset with {needed} decimals");
     }
-    let (name, decimals) = (quote.name.as_str(), quote.decimals);
+    let name = quote.name.as_str();
+    let decimals = quote.decimals;
     InvalidField::new(
         "tick",
         format!("times lot is {value}, and {name} has {decimals} decimals"),

@@ -249,7 +249,8 @@ impl<'a> Planner<'a> {
 
     /// Sets [`Plan::grants_admin`] and [`Plan::touches_risk`] for changes of keys and accounts.
     fn note_rights(&mut self) {
-        let (before, after) = (self.before, &self.after);
+        let before = self.before;
+        let after = &self.after;
         let is_controlled = |firm| {
             before.firms.get(&firm).is_some_and(|it| it.controls != Default::default())
                 || !before.scoped_of(crate::scoped_limits::of_firm(firm)).is_empty()
@@ -413,7 +414,9 @@ pub(crate) fn differences<T: serde::Serialize>(old: Option<&T>, new: &T) -> Stri
             None => text,
         }
     }
-    let (is_new, old, new) = (old.is_none(), serde_json::json!(old), serde_json::json!(new));
+    let is_new = old.is_none();
+    let old = serde_json::json!(old);
+    let new = serde_json::json!(new);
     let keys = [&old, &new].into_iter().filter_map(Value::as_object).flat_map(|it| it.keys());
     let keys: std::collections::BTreeSet<_> = keys.filter(|key| old[key] != new[key]).collect();
     let parts = keys.into_iter().filter(|key| !is_new || *key != "name").map(|key| match is_new {

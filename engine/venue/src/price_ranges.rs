@@ -72,7 +72,8 @@ pub(crate) fn with_bands(
         return Err(InvalidField::new("band_high", what, "Raise it, or write none"));
     }
     if let Some(Width(width)) = parse_width("band_dynamic", &given.band_dynamic)? {
-        (bands.dynamic, ranges.dynamic_millionths) = (Price(width.max(0)), (-width).max(0) as u32);
+        bands.dynamic = Price(width.max(0));
+        ranges.dynamic_millionths = (-width).max(0) as u32;
     }
     ranges.fixed = parse_width("band_static", &given.band_static)?.unwrap_or(ranges.fixed);
     ranges.extension =

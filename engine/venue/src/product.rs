@@ -71,7 +71,8 @@ pub fn shown_product(settings: &SymbolSettings) -> Instrument {
 }
 
 pub(crate) fn with_product(settings: &SymbolSettings, rest: Instrument) -> Instrument {
-    let (Product { contract, ticks }, scale) = (&settings.product, settings.definition.qty_scale);
+    let Product { contract, ticks } = &settings.product;
+    let scale = settings.definition.qty_scale;
     let funding = Some(&contract.funding).filter(|it| it.is_funded());
     let [maker_fee, taker_fee, auction_fee] = crate::shown_fees(funding.map(|it| it.fees));
     Instrument {
@@ -102,7 +103,8 @@ pub(crate) fn shown_table(table: &TickTable) -> model::TickTable {
 /// An instrument's product as text that two clusters compare; `None` if it has none.
 #[must_use]
 pub fn product_terms(settings: &SymbolSettings) -> Option<String> {
-    let (mut terms, table) = (shown_product(settings), &settings.product.ticks);
+    let mut terms = shown_product(settings);
+    let table = &settings.product.ticks;
     terms.qty_scale = terms.qty_min.as_ref().map(|_| settings.definition.qty_scale);
     let mut text = crate::plan::differences(None, &terms);
     for row in table.rows().iter().filter(|_| TickTable::built_in(table.name.as_str()).is_none()) {

@@ -25,7 +25,8 @@ impl VenueState {
     /// its first limit on orders or position. It is empty if the venue has few `orders`.
     #[must_use]
     pub fn counting(&self, draft: &Draft, orders: u64) -> Draft {
-        let (mut counting, none) = (Draft::default(), RiskLimits::default());
+        let mut counting = Draft::default();
+        let none = RiskLimits::default();
         let steps = draft
             .steps()
             .iter()

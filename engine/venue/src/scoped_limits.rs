@@ -34,7 +34,8 @@ impl VenueState {
     /// The limits of one scope, whose quantities have `scale` decimals.
     #[must_use]
     pub fn shown_scope(&self, limits: &ScopedLimits, scale: u8) -> ScopedLimit {
-        let (symbol, label) = (limits.symbol, self.label(limits.symbol));
+        let symbol = limits.symbol;
+        let label = self.label(limits.symbol);
         let word =
             if self.symbol(&label).ok() == Some(symbol) { label } else { format!("id:{symbol}") };
         ScopedLimit {

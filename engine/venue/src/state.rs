@@ -138,8 +138,10 @@ impl ClientKey {
     /// The text that the reference data keeps with the key.
     pub(crate) fn text(&self) -> String {
         let sessions = self.key.sessions.iter().map(ToString::to_string).collect();
-        let (at, file) = (Some(self.origin.revision).filter(|it| *it != 0), self.origin.is_file);
-        let (name, replaced) = (self.key.name.clone(), self.replaced.clone());
+        let at = Some(self.origin.revision).filter(|it| *it != 0);
+        let file = self.origin.is_file;
+        let name = self.key.name.clone();
+        let replaced = self.replaced.clone();
         let text = KeyText { name, sessions, at, file, replaced };
         serde_json::to_string(&text).expect("it is only text")
     }
@@ -156,7 +158,8 @@ impl VenueState {
     /// Copies the state. Until the venue is founded, symbols have the names of `configured`.
     #[must_use]
     pub fn of(machine: &Sessioned<Book>, configured: &[SymbolSpec]) -> Self {
-        let (reference_data, book) = (machine.reference_data(), machine.machine());
+        let reference_data = machine.reference_data();
+        let book = machine.machine();
         let summaries = (0..).map_while(|nth| book.symbol_summary(nth));
         let symbols = summaries
             .filter_map(|it| Some((it.symbol, (book.symbol_settings(it.symbol)?, it.orders))));
@@ -199,7 +202,8 @@ impl VenueState {
     /// and the sessions, such as limits and order counts, is not refreshed.
     pub fn take_entries(&mut self, reference_data: &ReferenceData) {
         let ids = |table| reference_data.ids(table);
-        (self.revision, self.rows) = (reference_data.revision(), reference_data.rows());
+        self.revision = reference_data.revision();
+        self.rows = reference_data.rows();
         self.settings = reference_data.settings();
         self.assets = (1..).map_while(|id| reference_data.asset(AssetId(id))).collect();
         self.keys = ids(Table::Key).filter_map(|id| Some((id, key(reference_data, id)?))).collect();
@@ -438,7 +442,8 @@ fn firm(
     older: &VenueState,
 ) -> Option<(FirmId, FirmInForce)> {
     let id = FirmId(id as u32);
-    let (stored, older) = (reference_data.firm(id)?, older.firms.get(&id));
+    let stored = reference_data.firm(id)?;
+    let older = older.firms.get(&id);
     let (controls, orders) = older.map(|it| (it.controls, it.orders)).unwrap_or_default();
     let mut accounts: Vec<_> = reference_data.accounts(id).collect();
     accounts.sort_unstable();
@@ -485,7 +490,8 @@ fn fix_session(
     id: u64,
     older: &VenueState,
 ) -> Option<(u64, FixInForce)> {
-    let (uuid, older) = (SessionUuid::of_fix(id), older.fix.get(&id));
+    let uuid = SessionUuid::of_fix(id);
+    let older = older.fix.get(&id);
     let mut terms: FixTerms = serde_json::from_str(&reference_data.fix_text(id)).ok()?;
     let entry = reference_data.fix_session(&uuid)?;
     // The stored JSON is not rewritten when a session is disabled, so take that from the entry.

@@ -279,7 +279,9 @@ fn hours_become_calendars_that_are_renewed_and_changed_by_the_file() {
 
 #[test]
 fn a_key_file_that_is_out_of_date_undoes_nothing() {
-    let (a, b, c) = (key(1, "a"), key(2, "b"), key(3, "c"));
+    let a = key(1, "a");
+    let b = key(2, "b");
+    let c = key(3, "c");
     let mut venue = Venue::founded("[sessions]\nkeys = 'keys.toml'\n", &format!("{a}{b}"));
     assert!(venue.in_force().requires_keys());
     venue

@@ -79,8 +79,8 @@ fn database(age_max: Duration) -> TimeZoneDatabase {
 /// clock change; one that occurs twice means its first occurrence.
 pub(crate) fn resolve(zone: &TimeZone, local: DateTime) -> Option<u32> {
     let found = zone.to_ambiguous_timestamp(local);
-    let (is_skipped, earlier) =
-        (matches!(found.offset(), AmbiguousOffset::Gap { .. }), found.earlier().ok()?);
+    let is_skipped = matches!(found.offset(), AmbiguousOffset::Gap { .. });
+    let earlier = found.earlier().ok()?;
     let at = if is_skipped { zone.following(earlier).next()?.timestamp() } else { earlier };
     at.as_second().try_into().ok()
 }

@@ -47,7 +47,8 @@ pub(crate) fn digits(key: &'static str, text: &str) -> Result<(String, String), 
 /// # Errors
 /// If the result is not a whole number that fits a `u64`. The error names the setting `key`.
 pub fn parse_quantity(key: &'static str, text: &str, scale: u8) -> Result<u64, InvalidField> {
-    let ((whole, fraction), width) = (digits(key, text)?, usize::from(scale));
+    let (whole, fraction) = digits(key, text)?;
+    let width = usize::from(scale);
     if fraction.len() > width {
         let what = format!("is {text}, and quantities have {scale} decimals");
         return Err(InvalidField::new(key, what, format!("Set qty_scale to {}", fraction.len())));

@@ -92,7 +92,8 @@ pub(crate) fn parse(name: &str, text: String) -> Result<Read> {
         ("firm", "cancel_orders", firm.iter().position(|it| it.cancel_orders.is_some())),
     ] {
         let Some(nth) = nth else { continue };
-        let (place, flag) = (read.place(&format!("/{section}/{nth}/{key}")), key.replace('_', "-"));
+        let place = read.place(&format!("/{section}/{nth}/{key}"));
+        let flag = key.replace('_', "-");
         bail!("{place}: {key} would hold every time that the file is applied. Use --{flag}.");
     }
     Ok(read)
@@ -134,7 +135,8 @@ impl Read {
 /// With file and line, if a field is no date; or if there is no date at all.
 pub fn dates(path: &Path) -> Result<Vec<String>> {
     let source = Source::open(path)?;
-    let (mut table, mut dates) = (Table::new(source.lines()?), Vec::new());
+    let mut table = Table::new(source.lines()?);
+    let mut dates = Vec::new();
     while let Some(row) = table.next_row()? {
         let text = row.field(0).unwrap_or_default().to_owned();
         let next = row.field(1).map(|it| parse_date("holidays", &it.to_owned().into()));
@@ -172,7 +174,8 @@ fn table(mut table: Table) -> Result<(Vec<Instrument>, Vec<String>)> {
     let columns = table.next_row()?.map_or(Ok(Vec::new()), |row| columns(&row));
     let columns = columns.map_err(|why| anyhow!("{}: {why:#}.", table.place()))?;
     table.keep_separator();
-    let (mut instruments, mut places) = (Vec::new(), Vec::new());
+    let mut instruments = Vec::new();
+    let mut places = Vec::new();
     while let Some(row) = table.next_row()? {
         let instrument = instrument(&columns, &row);
         instruments.push(instrument.map_err(|why| anyhow!("{}: {why:#}.", table.place()))?);

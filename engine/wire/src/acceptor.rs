@@ -429,7 +429,8 @@ impl Acceptor {
     pub fn on_gone(&mut self, close: Close) -> Option<Command> {
         self.state = State::Closing;
         self.bound.take().map(|slot| {
-            let (Close { cause, said, .. }, code) = (close, close.older_code());
+            let Close { cause, said, .. } = close;
+            let code = close.older_code();
             let body = DisconnectSession { conn: self.conn, cause, code, said, reserved: [0; 5] };
             Command::disconnect(slot, SeqNo(0), &body)
         })

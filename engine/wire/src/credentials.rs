@@ -81,7 +81,8 @@ mod tests {
         expected.extend([9; 16]);
         expected.extend([8, 7, 6, 5, 4, 3, 2, 1]);
         expected.extend([5, 0]);
-        let (uuid, timestamp) = (SessionUuid([9; 16]), Nanos(0x0102_0304_0506_0708));
+        let uuid = SessionUuid([9; 16]);
+        let timestamp = Nanos(0x0102_0304_0506_0708);
         assert_eq!(
             signed_bytes(&[0x5A; 32], uuid, timestamp, Signed::Establish).to_vec(),
             expected

@@ -54,8 +54,10 @@ fn a_conflict_is_where_terms_first_differ() {
     let mut random = Random::new(2);
     let mut found = 0;
     for _ in 0..2_000 {
-        let (ours, theirs) = (random_terms(&mut random, 12), random_terms(&mut random, 12));
-        let (our_log, their_log) = (log(&ours), log(&theirs));
+        let ours = random_terms(&mut random, 12);
+        let theirs = random_terms(&mut random, 12);
+        let our_log = log(&ours);
+        let their_log = log(&theirs);
         let prev = random.below(theirs.len().min(ours.len()) as u64 + 1);
         let (runs, last) = their_log.runs_between(at(prev), at(theirs.len() as u64));
         assert!(runs.are_sound(at(prev + 1), last, Term(0), Term(99)));
@@ -73,8 +75,10 @@ fn logs_diverge_after_the_highest_index_of_equal_term() {
     let mut random = Random::new(3);
     let mut exact = 0;
     for _ in 0..2_000 {
-        let (leader, follower) = (random_terms(&mut random, 12), random_terms(&mut random, 12));
-        let (leader_log, follower_log) = (log(&leader), log(&follower));
+        let leader = random_terms(&mut random, 12);
+        let follower = random_terms(&mut random, 12);
+        let leader_log = log(&leader);
+        let follower_log = log(&follower);
         let top = random.below(follower.len() as u64 + 1);
         let runs = follower_log.runs_below(at(top));
         let found = leader_log.parting(runs.as_slice(), at(top));

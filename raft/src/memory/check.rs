@@ -172,7 +172,8 @@ impl Checker {
             };
             match self.committed.get_mut(index as usize) {
                 Some(known) if known.entry != *entry => {
-                    let (a, b) = (entry.term, known.entry.term);
+                    let a = entry.term;
+                    let b = known.entry.term;
                     let what = format!("entry {} is of term {a} on node {id}, not {b}", index + 1);
                     return fail("state machine safety", what);
                 }
@@ -220,8 +221,10 @@ impl Checker {
             return Ok(());
         }
         let place = now.1.0 as usize - 1;
-        let (entry, seen) = (leader.entries.get(place), &leader.raft.hard_state().seen);
-        let (mut copies, mut disks) = (self.lost, self.lost);
+        let entry = leader.entries.get(place);
+        let seen = &leader.raft.hard_state().seen;
+        let mut copies = self.lost;
+        let mut disks = self.lost;
         for node in nodes {
             let is_unknown = match node.host {
                 None => true,
@@ -280,7 +283,8 @@ impl Checker {
 
     /// Checks that the core's term runs match the host's entries.
     fn core_agrees(&self, host: &Host) -> Result<(), Violation> {
-        let (id, log) = (host.raft.id(), host.raft.log());
+        let id = host.raft.id();
+        let log = host.raft.log();
         if log.last().index.0 != host.entries.len() as u64 {
             let what = format!("node {id} has {} entries", host.entries.len());
             return fail("log by runs", format!("{what}, and its core {}", log.last().index));
@@ -304,7 +308,9 @@ impl Checker {
                 let both = one.entries.iter().zip(&two.entries);
                 let equal = both.clone().take_while(|(a, b)| a == b).count();
                 if let Some(at) = both.skip(equal).position(|(a, b)| a.term == b.term) {
-                    let (a, b, index) = (one.raft.id(), two.raft.id(), equal + at + 1);
+                    let a = one.raft.id();
+                    let b = two.raft.id();
+                    let index = equal + at + 1;
                     let what = format!("nodes {a} and {b} agree at {index} and not before it");
                     return fail("log matching", what);
                 }
@@ -324,7 +330,8 @@ impl Checker {
         if newest.is_some_and(|entry| entry.term == host.raft.term()) {
             return Ok(());
         }
-        let (id, term) = (host.raft.id(), host.raft.term());
+        let id = host.raft.id();
+        let term = host.raft.term();
         fail("own term first", format!("node {id} releases in term {term}, and commits {commit}"))
     }
 

@@ -107,7 +107,8 @@ impl Trace {
             let node = self.node();
             self.change(leader, node);
         }
-        let (follower, appends) = (self.node(), self.draw.modulo(4));
+        let follower = self.node();
+        let appends = self.draw.modulo(4);
         self.send_appends(appends, leader, follower);
         if self.draw.modulo(2) == 0 {
             self.answer_appends(8, leader, follower);
@@ -129,7 +130,8 @@ impl Trace {
     /// After the old lease has expired, a new leader is elected that few nodes hear.
     fn slow_leadership(&mut self) {
         self.cluster.now.0 += TIMEOUT_NS;
-        let (candidate, voters) = (self.node(), self.some());
+        let candidate = self.node();
+        let voters = self.some();
         if self.draw.modulo(3) == 0 {
             // A slow disk: its writes are pending when the next leader overwrites the entries.
             let node = self.node();
@@ -211,7 +213,8 @@ impl Trace {
             return;
         }
         let among = voters.without(NodeSet::one(old)).or(NodeSet::one(candidate));
-        let (wait, rounds) = (self.draw.modulo(9), 9);
+        let wait = self.draw.modulo(9);
+        let rounds = 9;
         for round in 0..rounds {
             self.cluster.now.0 += 16 * MS;
             self.cluster.step(candidate, Input::Tick);

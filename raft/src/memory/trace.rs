@@ -154,7 +154,8 @@ impl Trace {
             return self.calm();
         }
         if self.kind.changes && self.draw.modulo(40) == 0 {
-            let (leader, node) = (self.leader_or_any(), self.node());
+            let leader = self.leader_or_any();
+            let node = self.node();
             return self.change(leader, node);
         }
         match self.draw.modulo(100) {
@@ -269,7 +270,8 @@ impl Trace {
             self.cluster.cuts.clear();
             return;
         }
-        let (from, to) = (self.node(), self.node());
+        let from = self.node();
+        let to = self.node();
         self.cluster.cuts.push((from, to));
         if self.draw.modulo(2) == 0 {
             self.cluster.cuts.push((to, from));
@@ -362,7 +364,8 @@ impl Trace {
 
     /// Gives a node true proof that an incarnation has ended, or only a suspicion.
     fn evidence(&mut self) {
-        let (node, other) = (self.node(), self.node());
+        let node = self.node();
+        let other = self.node();
         if self.draw.modulo(2) == 0 {
             self.cluster.step(node, Input::Suspect(other));
             return;
@@ -377,7 +380,8 @@ impl Trace {
     }
 
     fn wish(&mut self) {
-        let (node, other) = (self.leader_or_any(), self.node());
+        let node = self.leader_or_any();
+        let other = self.node();
         match self.draw.modulo(4) {
             0 => self.cluster.step(other, Input::Campaign),
             1 => self.cluster.step(node, Input::Transfer(other)),

@@ -107,7 +107,8 @@ impl Trio {
         for send in &leader.send {
             debug_assert_eq!(send.after, DurablePoint(0), "entries wait for nothing");
             let to = usize::from(send.msg.to.0) - 1;
-            let (node, out) = (&mut self.nodes[to], &mut followers[to - 1]);
+            let node = &mut self.nodes[to];
+            let out = &mut followers[to - 1];
             node.step(self.now, Input::Message(&send.msg, &[]), out);
             let accept = out.accept.expect("an append in its turn is taken");
             let at = LogPosition { generation: accept.generation, index: accept.last };

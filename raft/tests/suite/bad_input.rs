@@ -264,7 +264,8 @@ fn no_message_makes_a_core_panic() {
         let mut draw = Draw(seed);
         let mut cluster = cluster();
         for _ in 0..60 {
-            let (from, to) = (1 + draw.below(4) as u8, NodeId(1 + draw.below(3) as u8));
+            let from = 1 + draw.below(4) as u8;
+            let to = NodeId(1 + draw.below(3) as u8);
             let mut msg = message(from, to.0, draw.below(4), draw.body());
             msg.incarnation = Incarnation(1 + (draw.below(20) / 19) as u32);
             if matches!(msg.body, Body::Append(_)) && draw.below(2) == 0 {

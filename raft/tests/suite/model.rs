@@ -79,8 +79,8 @@ impl Small {
     fn settle(&self, state: &mut State, node: usize) {
         for envelope in std::mem::take(&mut state.hosts[node].sent) {
             // Logs do not depend on heartbeats, nor leases on entries.
-            let (is_beat, is_entry) =
-                (envelope.kind().starts_with("heartbeat"), envelope.kind().starts_with("append"));
+            let is_beat = envelope.kind().starts_with("heartbeat");
+            let is_entry = envelope.kind().starts_with("append");
             if (self.steps_max > 0 && !is_entry) || (self.steps_max == 0 && !is_beat) {
                 let mut hasher = DefaultHasher::new();
                 envelope.hash(&mut hasher);
@@ -111,7 +111,8 @@ fn is_dead(to: &Host, envelope: &Envelope) -> bool {
 
 fn look(state: &mut State, node: usize) -> Result<(), &'static str> {
     let host = &state.hosts[node];
-    let (term, commit) = (host.raft.term(), host.raft.commit().0 as usize);
+    let term = host.raft.term();
+    let commit = host.raft.commit().0 as usize;
     for (place, entry) in host.entries.iter().take(commit).enumerate() {
         match state.committed.get_mut(place) {
             Some((known, _)) if known != entry => return Err("state machine safety"),

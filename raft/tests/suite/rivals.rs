@@ -40,7 +40,8 @@ fn both_ask() -> Cluster {
 #[test]
 fn one_of_two_rivals_is_elected_in_any_message_order() {
     for order in 0..4_096_usize {
-        let (mut cluster, mut left) = (both_ask(), order);
+        let mut cluster = both_ask();
+        let mut left = order;
         while !cluster.wire.is_empty() {
             let count = cluster.wire.len();
             cluster.deliver(left % count);

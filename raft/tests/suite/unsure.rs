@@ -79,7 +79,8 @@ fn a_leader_sends_an_unsure_node_what_it_lost_and_counts_it_again() {
         assert!(cluster.stabilize(1_000));
     }
     assert!(!is_unsure(&cluster));
-    let (one, two) = (cluster.host(ONE), cluster.host(TWO));
+    let one = cluster.host(ONE);
+    let two = cluster.host(TWO);
     assert_eq!(two.map(|host| &host.entries), one.map(|host| &host.entries));
     let barred = one.map(|host| host.raft.hard_state().barred);
     assert_eq!(barred, Some(NodeSet::EMPTY), "it is not taken for wiped");

@@ -7,7 +7,8 @@ fn append() -> (Append, Vec<LogRecord>) {
     let prev = LogId { term: Term(2), index: Index(7) };
     let record = |(index, term)| {
         let mut record = END_OF_TERM;
-        (record.stamp.index, record.stamp.term) = (Index(index), Term(term));
+        record.stamp.index = Index(index);
+        record.stamp.term = Term(term);
         record
     };
     let records = [(8, 3), (9, 3), (10, 5)].map(record).to_vec();
@@ -96,7 +97,8 @@ fn every_message_round_trips_through_a_frame() {
 
 #[test]
 fn a_packed_append_is_shorter_and_has_the_same_records() {
-    let (mut with, mut room) = (Packed::new(), Unpacked::new());
+    let mut with = Packed::new();
+    let mut room = Unpacked::new();
     for count in [3, 3, 2, 3] {
         let bytes = packed(&mut with, count);
         assert!(bytes.len() < 2 * LogRecord::BASE_BYTES);

@@ -113,7 +113,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         voters: NodeSet,
         witnesses: NodeSet,
     ) -> Result<(), MemberRefusal> {
-        let (copies, rule) = (voters.without(witnesses), self.rules.now().rule);
+        let copies = voters.without(witnesses);
+        let rule = self.rules.now().rule;
         let live = copies.and(self.answering());
         if copies.is_empty() {
             return Err(MemberRefusal::LastVoter);
@@ -229,7 +230,8 @@ mod tests {
 
     #[test]
     fn an_invalid_change_is_refused_with_its_reason() {
-        let (taken, nowhere) = (entry(1).orders, "0.0.0.0:9020".parse().unwrap());
+        let taken = entry(1).orders;
+        let nowhere = "0.0.0.0:9020".parse().unwrap();
         for (change, refusal) in [
             (Add(entry(32)), BadId(NodeId(32))),
             (Add(entry(0)), BadId(NodeId(0))),

@@ -63,7 +63,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if !self.confirm_roster() {
             return;
         }
-        let (node, mut change) = (NodeSet::one(entry.node), Change::default());
+        let node = NodeSet::one(entry.node);
+        let mut change = Change::default();
         if let Step::AddLearner(disk) | Step::AddWitness(disk) = step {
             change.disks[usize::from(entry.node.0)] = disk;
         }
@@ -81,8 +82,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     fn step_for(&self, entry: &RosterEntry) -> Option<Step> {
-        let (config, node) = (self.raft.config(), entry.node);
-        let (role, one) = (role_in(config, node), NodeSet::one(node));
+        let config = self.raft.config();
+        let node = entry.node;
+        let role = role_in(config, node);
+        let one = NodeSet::one(node);
         let loses_vote = !entry.stays() || entry.role == MemberRole::Learner;
         if config.voters.has(node) && loses_vote {
             self.check_voters(config.voters.without(one), config.witnesses).ok()?;
@@ -115,8 +118,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// True if this member answers, and may have history that a staying member lacks.
     fn is_source(&self, entry: &RosterEntry) -> bool {
-        let (answering, mut lacking) =
-            (self.answering(), self.summaries.saying(Fact::LacksHistory));
+        let answering = self.answering();
+        let mut lacking = self.summaries.saying(Fact::LacksHistory);
         if self.is_lacking_history() {
             lacking.insert(self.raft.id());
         }

@@ -70,7 +70,8 @@ impl RosterEntry {
     /// An active voter, as the configuration file lists it.
     #[must_use]
     pub fn voter(node: NodeId, address: Address, orders: Address) -> Self {
-        let (role, stage) = (MemberRole::Voter, Stage::Active);
+        let role = MemberRole::Voter;
+        let stage = Stage::Active;
         Self { node, role, stage, replaces: None, address, orders }
     }
 
@@ -174,7 +175,8 @@ impl Roster {
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (term, rest) = bytes.split_first_chunk()?;
         let (edit, mut rest) = rest.split_first_chunk().map(|(edit, rest)| (*edit, rest))?;
-        let (term, edit) = (u64::from_le_bytes(*term), u64::from_le_bytes(edit));
+        let term = u64::from_le_bytes(*term);
+        let edit = u64::from_le_bytes(edit);
         let version = RosterVersion { term: Term(term), edit };
         let mut roster = Self { version, ..Self::default() };
         while !rest.is_empty() {

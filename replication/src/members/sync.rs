@@ -63,7 +63,8 @@ pub struct RosterEnds {
 /// Creates the rings between the replicator and the host that stores the roster.
 #[must_use]
 pub fn roster_links() -> (RosterEnds, RosterLinks) {
-    let ((updates_in, updates), (stored_in, stored)) = (ring(2), ring(2));
+    let (updates_in, updates) = ring(2);
+    let (stored_in, stored) = ring(2);
     let (resolved_in, resolved) = ring(NODES_MAX);
     let ends = RosterEnds { updates, stored: stored_in, resolved: resolved_in };
     (ends, RosterLinks { updates: updates_in, stored, resolved })
@@ -133,7 +134,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.mono >= self.members.sync.lingers_until {
             self.members.sync.lingering = NodeSet::EMPTY;
         }
-        let (version, dialled) = (self.members.roster.version, self.dialled());
+        let version = self.members.roster.version;
+        let dialled = self.dialled();
         let wanted = Some((version, dialled));
         if self.members.sync.handed != wanted && self.links.roster.updates.has_room(1) {
             self.links.roster.updates.push(RosterUpdate { roster: self.members.roster, dialled });
@@ -157,7 +159,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// The nodes that this node connects to: none once it is removed.
     pub(crate) fn dialled(&self) -> NodeSet {
-        let (roster, own) = (&self.members.roster, self.raft.id());
+        let roster = &self.members.roster;
+        let own = self.raft.id();
         let removed = roster.nodes(|entry| entry.stage == Stage::Removed);
         if removed.has(own) {
             return NodeSet::EMPTY;
@@ -167,7 +170,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     fn own_report(&self) -> Report {
-        let (term, disk) = (self.raft.term(), self.raft.disk());
+        let term = self.raft.term();
+        let disk = self.raft.disk();
         Report { term, disk, version: self.members.sync.stored }
     }
 
@@ -180,7 +184,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let sync = &mut self.members.sync;
         let is_due = self.mono.since(sync.sent_at) >= REPORT_HEARTBEATS * self.heartbeat_ns;
         if sync.sent != Some(report) || is_due {
-            (sync.sent, sync.sent_at, sync.sent_to) = (Some(report), self.mono, NodeSet::EMPTY);
+            sync.sent = Some(report);
+            sync.sent_at = self.mono;
+            sync.sent_to = NodeSet::EMPTY;
         }
         for node in dialled.without(sync.sent_to).iter() {
             let mut buffer = [0; ROSTER_BYTES_MAX];
@@ -204,7 +210,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.counts.malformed += 1;
             return;
         };
-        let (ours, version) = (self.members.roster, theirs.version);
+        let ours = self.members.roster;
+        let version = theirs.version;
         self.members.sync.reports[usize::from(from.0)] = Some(Report { term, disk, version });
         if version < ours.version {
             self.linger(NodeSet::one(from).and(ours.nodes(|entry| entry.stage == Stage::Removed)));
@@ -264,7 +271,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// True if a majority of the voters sent a matching report in this term.
     fn majority_reports(&self, matches: impl Fn(&Report) -> bool) -> bool {
-        let (config, mut nodes) = (self.raft.config(), NodeSet::EMPTY);
+        let config = self.raft.config();
+        let mut nodes = NodeSet::EMPTY;
         for node in config.all_voters().iter() {
             let report = match node == self.raft.id() {
                 true => Some(self.own_report()),

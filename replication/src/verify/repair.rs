@@ -198,7 +198,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.leads.is_none() || self.has_diverged() {
             return;
         }
-        let (mark, asked_at) = (self.raft.snapshot(), &mut self.verify.repair.snapshot_asked_at);
+        let mark = self.raft.snapshot();
+        let asked_at = &mut self.verify.repair.snapshot_asked_at;
         let may_ask = asked_at.is_none_or(|at| self.mono.since(at) >= SNAPSHOT_AGAIN_NS);
         if self.window.last() <= beyond {
             // The log is idle: a verification marker supplies a record beyond `beyond`.

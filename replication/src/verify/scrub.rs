@@ -48,8 +48,14 @@ pub(super) struct ScrubLinks {
 }
 
 pub(super) fn links() -> (ScrubEnds, ScrubLinks) {
-    let (asked, done, found, repaired) = (counter(), counter(), counter(), counter());
-    let (fetching, lacking, no_reports, no_trades) = (flag(), flag(), flag(), flag());
+    let asked = counter();
+    let done = counter();
+    let found = counter();
+    let repaired = counter();
+    let fetching = flag();
+    let lacking = flag();
+    let no_reports = flag();
+    let no_trades = flag();
     (
         ScrubEnds {
             asked: asked.1,
@@ -154,7 +160,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     pub(super) fn scrub_status(&self) -> ScrubStatus {
-        let (own, members) = (self.raft.id(), self.raft.config().replicas());
+        let own = self.raft.id();
+        let members = self.raft.config().replicas();
         let with_own = |peers: NodeSet, is: bool| match is {
             true => peers.or(NodeSet::one(own)).and(members),
             false => peers.and(members),

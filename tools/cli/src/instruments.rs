@@ -40,7 +40,8 @@ impl Listed {
             "the node has not listed its instruments within {within:?}"
         );
         // A resumed session may also receive the answers to earlier requests. Keep the last list.
-        let (mut gathered, mut newest) = (Vec::new(), None);
+        let mut gathered = Vec::new();
+        let mut newest = None;
         let notices = Vec::from_iter(std::iter::from_fn(|| client.take_notice()));
         for notice in &notices {
             match notice.body {
@@ -89,7 +90,8 @@ impl Listed {
 
     /// As [`Self::resolve`]. Also returns the instrument's name if `word` is that, and not its id.
     pub(crate) fn choose(&self, word: &str) -> Result<(SymbolId, Option<Name<32>>)> {
-        let (symbol, typed) = (self.resolve(word)?, word.strip_prefix("name:").unwrap_or(word));
+        let symbol = self.resolve(word)?;
+        let typed = word.strip_prefix("name:").unwrap_or(word);
         Ok((symbol, self.find(symbol).map(|it| it.name).filter(|name| name.as_str() == typed)))
     }
 

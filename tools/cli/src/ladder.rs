@@ -21,7 +21,8 @@ pub(crate) fn rungs(bids: &[MdLevel], asks: &[MdLevel], scale: u8) -> Vec<Rung> 
     let line =
         |bid: &str, at: &str, ask: &str| format!("{bid:>sizes$}  {at:>prices$}  {ask:sizes$}");
     let rung = |side, level: &MdLevel| {
-        let (qty, at) = (qty(level), price(level.price));
+        let qty = qty(level);
+        let at = price(level.price);
         let text = if side == Side::Buy { line(&qty, &at, "") } else { line("", &at, &qty) };
         Rung { level: Some((side, level.price)), text }
     };

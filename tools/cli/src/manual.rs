@@ -50,7 +50,8 @@ impl Program {
 /// Prints a completion script.
 pub(crate) fn completions(args: &CompletionsArgs) -> Result<Outcome> {
     let mut command = args.program.command().mut_subcommands(without_hidden_verbs);
-    let (name, mut script) = (command.get_name().to_owned(), Vec::new());
+    let name = command.get_name().to_owned();
+    let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut command, name, &mut script);
     // The generated bash script splits file names at spaces and inserts them unquoted. With that
     // code removed, bash completes file names itself, and quotes them.

@@ -164,7 +164,8 @@ fn best(book: &MarketDataSnapshot<'_>) -> (Option<Price>, Option<Price>) {
 
 /// A price inside the spread, so that the two orders trade only with each other.
 fn free_price(best: (Option<Price>, Option<Price>)) -> Outcome<Price> {
-    let (above, below) = (best.0.map(|bid| bid.0 + TICK), best.1.map(|ask| ask.0 - TICK));
+    let above = best.0.map(|bid| bid.0 + TICK);
+    let below = best.1.map(|ask| ask.0 - TICK);
     let price = USUAL.max(above.unwrap_or(USUAL)).min(below.unwrap_or(i64::MAX));
     if price < above.unwrap_or(TICK) {
         return Err("there is no price between the best bid and the best ask: others trade on \

@@ -211,7 +211,8 @@ pub(crate) fn answer_in(notice: &NoticeBody) -> Option<Answer> {
 }
 
 fn change(exec: &ExecReplaced) -> Answer {
-    let (cl_ord_id, order_id) = (exec.order.cl_ord_id, exec.order.order_id);
+    let cl_ord_id = exec.order.cl_ord_id;
+    let order_id = exec.order.order_id;
     Answer::ToChange { cl_ord_id, orig_cl_ord_id: exec.orig_cl_ord_id, order_id }
 }
 
@@ -300,7 +301,8 @@ mod tests {
     #[test]
     fn answers_shared_with_a_reduce_still_tell_cancels_from_replaces() {
         let request = |kind| Request { kind, name: 9 };
-        let (cancel, replace) = (request(RequestKind::Cancel), request(RequestKind::Replace));
+        let cancel = request(RequestKind::Cancel);
+        let replace = request(RequestKind::Replace);
         assert!(fits(&replaced(9, 1), replace) && !fits(&replaced(9, 1), cancel));
         assert!(fits(&refused(b'1'), cancel) && !fits(&refused(b'1'), replace));
         assert!(fits(&refused(b'2'), replace) && !fits(&refused(b'2'), cancel));

@@ -185,7 +185,8 @@ impl Inflow {
         }
         let early = &mut self.early;
         if early.bytes.is_empty() {
-            (early.first, early.next) = (report.number, report.number);
+            early.first = report.number;
+            early.next = report.number;
         }
         let fits = early.bytes.len() + frame.len() <= early.bytes.capacity();
         if report.number != early.next || !fits {
@@ -200,7 +201,8 @@ impl Inflow {
 
     fn deliver(&mut self, now: Nanos, report: &Sequenced<'_>) {
         self.next = ReportNo(report.number.0 + 1);
-        let (term, index) = (report.stamp.term, report.stamp.index);
+        let term = report.stamp.term;
+        let index = report.stamp.index;
         self.last = LastReport { term, index, number: report.number };
         if let Some(open) = &mut self.open {
             open.since = now;
@@ -259,7 +261,9 @@ impl Inflow {
         let until = from.0.checked_add(count).map(ReportNo);
         let asked = !open.granted && from == open.from && count > 0;
         let Some(until) = until.filter(|until| asked && *until <= open.until) else { return false };
-        (open.granted, open.until, open.since) = (true, until, now);
+        open.granted = true;
+        open.until = until;
+        open.since = now;
         if self.next >= until {
             self.open = None;
         }

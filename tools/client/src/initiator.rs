@@ -427,7 +427,8 @@ impl Initiator {
         if self.has_room(SESSION_BYTES / 2)
             && let Some((from, count)) = self.inflow.request(now.mono)
         {
-            let (uuid, timestamp) = (self.config.session, now.utc);
+            let uuid = self.config.session;
+            let timestamp = now.utc;
             self.requested_at = timestamp;
             let request = RetransmitRequest { uuid, timestamp, from, count };
             self.counters.retransmit_requests += 1;

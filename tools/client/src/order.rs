@@ -94,7 +94,8 @@ impl Order {
         price: Price,
     ) -> Self {
         Self::new(cl_ord_id, symbol, side, qty, OrdType::StopLimit).with(|order| {
-            (order.stop_px, order.price) = (stop_px, price);
+            order.stop_px = stop_px;
+            order.price = price;
         })
     }
 

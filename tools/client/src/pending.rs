@@ -100,7 +100,8 @@ impl Pending {
         encode: impl FnOnce(&mut [u8]) -> usize,
     ) -> SeqNo {
         assert!(!self.is_full(), "the window is checked before a message enters");
-        let (at, seq) = (self.place(self.len), self.next_seq());
+        let at = self.place(self.len);
+        let seq = self.next_seq();
         let slot = &mut self.slots[at];
         slot.len_bytes = encode(&mut slot.bytes) as u8;
         slot.request = request;
@@ -177,7 +178,8 @@ mod tests {
     use gavel_types::{MarketDataQuery, RejectedMessage};
 
     fn query(id: u64) -> Application {
-        let (md_req_id, symbol) = (MdReqId(id), SymbolId(1));
+        let md_req_id = MdReqId(id);
+        let symbol = SymbolId(1);
         Application::MarketData(MarketDataQuery { md_req_id, symbol, depth: 1, reserved: [0; 3] })
     }
 

@@ -125,7 +125,8 @@ impl Route {
         assert!(!config.addrs.is_empty(), "a client has somewhere to go");
         // The seed is new each time, so that no session is always the first to reconnect.
         let seed = RandomState::new().hash_one(config.session.0);
-        let (min_ms, max_ms) = (config.backoff_min_ms, config.backoff_max_ms);
+        let min_ms = config.backoff_min_ms;
+        let max_ms = config.backoff_max_ms;
         let mut nodes = Vec::with_capacity(NODES_MAX.max(config.addrs.len()));
         nodes.extend(config.addrs.iter().copied().map(Node::new));
         Self {
@@ -155,7 +156,8 @@ impl Route {
     /// The address to connect to now.
     pub(crate) fn next(&mut self, now: Instant) -> SocketAddr {
         let at = self.named.take().unwrap_or_else(|| {
-            let (turn, count) = (self.turn, self.nodes.len());
+            let turn = self.turn;
+            let count = self.nodes.len();
             let mut in_turn = (turn..turn + count).map(|n| n % count);
             let due = in_turn.find(|at| self.nodes[*at].is_due(now));
             let at = due.unwrap_or(turn % count);
@@ -212,7 +214,8 @@ impl Route {
 
     /// The next node to probe while the current one is silent: each of the others in turn.
     pub(crate) fn beside(&mut self) -> Option<SocketAddr> {
-        let (here, count) = (self.address()?, self.nodes.len());
+        let here = self.address()?;
+        let count = self.nodes.len();
         let mut in_turn = (self.beside..self.beside + count).map(|n| n % count);
         let at = in_turn.find(|at| self.nodes[*at].addr != here)?;
         self.beside = at + 1;

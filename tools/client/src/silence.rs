@@ -53,7 +53,9 @@ mod tests {
     #[test]
     fn probes_start_soon_and_then_become_less_frequent() {
         let start = Instant::now();
-        let (mut silence, mut now, mut asked) = (Silence::new(start), start, Vec::new());
+        let mut silence = Silence::new(start);
+        let mut now = start;
+        let mut asked = Vec::new();
         while now < start + Duration::from_secs(60) {
             now += silence.patience(now);
             assert_eq!(silence.patience(now), Duration::ZERO);

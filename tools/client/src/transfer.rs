@@ -18,7 +18,8 @@ impl Amount {
     /// `None` unless `decimal` is a number such as "0.25", and an asset's name can be that long.
     #[must_use]
     pub fn parse(decimal: &str, asset: &str) -> Option<Self> {
-        let ((digits, decimals), name) = (Money::parse(decimal)?, Name::cut(asset));
+        let (digits, decimals) = Money::parse(decimal)?;
+        let name = Name::cut(asset);
         (name.as_str() == asset).then_some(Self { digits, decimals, asset: name })
     }
 
@@ -90,7 +91,8 @@ impl TransferRequest {
     }
 
     fn new(kind: TransferKind, id: TransferId, account: Account, of: Amount, other: u64) -> Self {
-        let (TransferId(id, number), Amount { digits: amount, decimals, asset }) = (id, of);
+        let TransferId(id, number) = id;
+        let Amount { digits: amount, decimals, asset } = of;
         Self(Transfer {
             number,
             amount,

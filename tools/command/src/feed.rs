@@ -39,7 +39,8 @@ impl FeedArgs {
             Some((udp, tcp)) => FeedConfig::new(self.feed.clone(), resolve(udp)?, resolve(tcp)?),
             None => reported(&nodes()?, channel)?,
         };
-        (config.channel, config.interfaces) = (channel, self.interface.clone());
+        config.channel = channel;
+        config.interfaces = self.interface.clone();
         Ok(config)
     }
 

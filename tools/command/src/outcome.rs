@@ -104,7 +104,8 @@ mod tests {
         let fatal = ClientError::Fatal(DisconnectReason::Protocol("a rule"));
         assert_eq!(Outcome::of(&judge(fatal).context("polling")), Outcome::Failure);
         assert_eq!(Outcome::of(&Broken::RolledBack.into()), Outcome::Failure);
-        let (attempts, last) = (3, DisconnectReason::PeerClosed);
+        let attempts = 3;
+        let last = DisconnectReason::PeerClosed;
         let gone = ClientError::GaveUp { attempts, last };
         assert_eq!(Outcome::of(&judge(gone)), Outcome::CouldNotRun);
         let full = DisconnectReason::NegotiationRejected(NegotiationRejectCode::NoRoom);

@@ -30,7 +30,8 @@ impl Wait {
     /// As [`Wait::until`], but polls until `look` returns a value, and returns that value. The
     /// last look begins after the deadline, because a slow one reports an old state.
     pub fn find<T>(self, what: &str, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
-        let (began, mut is_late) = (Instant::now(), false);
+        let began = Instant::now();
+        let mut is_late = false;
         loop {
             if let Some(found) = look()? {
                 return Ok(found);

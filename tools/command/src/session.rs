@@ -36,7 +36,8 @@ pub fn new_operator_uuid() -> SessionUuid {
 /// Resolves `HOST:PORT`, or several separated by commas. A name that does not resolve is skipped if
 /// another does, because its node may be down.
 pub fn resolve(text: &str) -> Result<Vec<SocketAddr>> {
-    let (mut addrs, mut unknown) = (Vec::new(), Vec::new());
+    let mut addrs = Vec::new();
+    let mut unknown = Vec::new();
     for node in text.split(',').map(str::trim) {
         match node.to_socket_addrs() {
             Ok(found) => addrs.extend(found),

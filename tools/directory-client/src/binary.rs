@@ -39,9 +39,12 @@ impl BinaryLink {
             .as_ref()
             .map(|it| ClientConnection::new(it.config.clone(), it.name_of(address)));
         let tls = tls.transpose().map_err(io::Error::other)?;
-        let (mut stream, poll) = (mio::net::TcpStream::from_std(stream), Poll::new()?);
+        let mut stream = mio::net::TcpStream::from_std(stream);
+        let poll = Poll::new()?;
         poll.registry().register(&mut stream, Token(0), Interest::READABLE | Interest::WRITABLE)?;
-        let (events, mut output, input) = (Events::with_capacity(1), PREFACE.to_vec(), Vec::new());
+        let events = Events::with_capacity(1);
+        let mut output = PREFACE.to_vec();
+        let input = Vec::new();
         if let Some(user) = &config.user {
             Request { id: LOGIN_ID, ..user.call().into() }.frame(&mut output);
         }
@@ -79,7 +82,8 @@ impl Link for BinaryLink {
     }
 
     fn exchange(&mut self, wait: Duration, into: &mut Vec<Response>) -> io::Result<bool> {
-        let (stream, tls) = (&mut self.stream, &mut self.tls);
+        let stream = &mut self.stream;
+        let tls = &mut self.tls;
         while !self.output.is_empty()
             && let Some(written @ 1..) = transfer(stream, tls, |it| it.write(&self.output))?
         {

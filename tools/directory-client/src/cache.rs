@@ -40,7 +40,9 @@ pub(crate) struct Cache {
 
 impl Default for Cache {
     fn default() -> Self {
-        let (now, holder, entries) = (Instant::now(), crate::random_name(), BTreeMap::new());
+        let now = Instant::now();
+        let holder = crate::random_name();
+        let entries = BTreeMap::new();
         Self {
             holder,
             entries,

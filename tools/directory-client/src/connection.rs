@@ -200,7 +200,9 @@ impl Directory {
     }
 
     fn end_silence(&mut self, now: Instant) {
-        (self.heard_at, self.probes, self.probed_after) = (now, None, Duration::ZERO);
+        self.heard_at = now;
+        self.probes = None;
+        self.probed_after = Duration::ZERO;
     }
 
     /// The silence before a probe. It doubles with each failure, so that a request that stalls
@@ -212,13 +214,15 @@ impl Directory {
     /// Advances the probes. Returns an endpoint to switch to, if one answers while the current one
     /// is silent and all pending requests can be repeated safely.
     fn probe(&mut self) -> Option<usize> {
-        let (silent_for, probe_delay) = (self.heard_at.elapsed(), self.probe_delay());
+        let silent_for = self.heard_at.elapsed();
+        let probe_delay = self.probe_delay();
         if self.config.endpoints.len() < 2 || silent_for < probe_delay.max(self.probed_after * 2) {
             return None;
         }
         let begin = || Round::begin(&self.config, self.endpoint, probe_delay);
         let verdict = self.probes.get_or_insert_with(begin).poll(&self.config)?;
-        (self.probes, self.probed_after) = (None, silent_for);
+        self.probes = None;
+        self.probed_after = silent_for;
         let Verdict::Change(endpoint) = verdict else { return None };
         let mut requests = self.pending.values().map(|pending| &pending.request);
         requests.all(|it| probe::is_repeatable(it, self.config.api)).then_some(endpoint)

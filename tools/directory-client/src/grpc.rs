@@ -35,7 +35,8 @@ pub(crate) struct GrpcLink {
 impl GrpcLink {
     pub(crate) fn open(config: &Config, stream: TcpStream) -> io::Result<Box<dyn Link>> {
         let runtime = Builder::new_current_thread().enable_all().build()?;
-        let ((requests, queued), (sender, results)) = (unbounded_channel(), unbounded_channel());
+        let (requests, queued) = unbounded_channel();
+        let (sender, results) = unbounded_channel();
         let config = config.clone();
         runtime.spawn(async move {
             if let Err(error) = run(&config, stream, queued, sender.clone()).await {
@@ -53,7 +54,8 @@ async fn run(
     mut requests: UnboundedReceiver<Request>,
     results: Results,
 ) -> Result<(), Failure> {
-    let (address, stream) = (stream.peer_addr()?, tokio::net::TcpStream::from_std(stream)?);
+    let address = stream.peer_addr()?;
+    let stream = tokio::net::TcpStream::from_std(stream)?;
     let (scheme, sender) = match &config.tls {
         None => ("http", handshake(stream).await?),
         Some(tls) => {
@@ -133,7 +135,8 @@ impl Calls {
         }
         let (response, mut stream) = self.sender.clone().send_request(head, false)?;
         stream.send_data(message.into(), !is_watch)?;
-        let (id, results) = (if is_watch { 0 } else { request.id }, results.clone());
+        let id = if is_watch { 0 } else { request.id };
+        let results = results.clone();
         if is_watch {
             self.watch = Some(stream);
         }
@@ -160,7 +163,8 @@ async fn receive(
     (id, tag): (u64, u32),
     results: &Results,
 ) -> Result<(), Failure> {
-    let ((head, mut body), mut input) = (response.await?.into_parts(), Vec::new());
+    let (head, mut body) = response.await?.into_parts();
+    let mut input = Vec::new();
     while let Some(chunk) = body.data().await.transpose()? {
         body.flow_control().release_capacity(chunk.len())?;
         input.extend_from_slice(&chunk);

@@ -152,7 +152,8 @@ mod tests {
     use std::net::TcpListener;
 
     fn answer(node: &TcpListener) -> std::net::TcpStream {
-        let (mut stream, mut frame) = (node.accept().unwrap().0, Vec::new());
+        let mut stream = node.accept().unwrap().0;
+        let mut frame = Vec::new();
         Response::new(1, Ok(Reply::Range(Default::default()))).frame(&mut frame);
         stream.write_all(&frame).unwrap();
         stream

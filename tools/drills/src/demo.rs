@@ -188,7 +188,8 @@ impl Latencies {
 fn demo(args: &DemoArgs) -> Result<(DemoReport, Vec<String>)> {
     let bar = progress::bar(args.orders, "demo");
     let before = Histogram::new_with_bounds(1, LATENCY_MAX_NS, 3)?;
-    let (after, delayed) = (before.clone(), before.clone());
+    let after = before.clone();
+    let delayed = before.clone();
     let mut times = Latencies { before, after, delayed, killed: None, recovered: None };
     let DemoArgs { sessions, seed, rate, data, config, .. } = args.clone();
     let preset = Preset { sessions: sessions.into(), seed, rate, ..Preset::single(data, config) };

@@ -123,7 +123,8 @@ impl ClusterArgs {
         let default = gavel_lab::config::temporary(DEFAULT_CONFIG)?;
         let config = config.or_else(|| Some(default.path().into()));
         let setup = ClusterSetup { nodes, ack, dir: None, config };
-        let (keys, rate) = (self.keys() + keys, self.rate);
+        let keys = self.keys() + keys;
+        let rate = self.rate;
         Runner::start(Preset { hosts, keys, sessions: SESSIONS, rate, ..Preset::of(setup) })
     }
 
@@ -171,7 +172,8 @@ fn failover(args: &DrillArgs) -> Result<DrillReport> {
     } else {
         args.cluster.start(None, "")?
     };
-    let (mut trials, bar) = (Vec::new(), progress::bar(u64::from(args.trials), "drill"));
+    let mut trials = Vec::new();
+    let bar = progress::bar(u64::from(args.trials), "drill");
     for _ in 0..args.trials {
         fault::await_healthy(&mut runner)?;
         trials.push(trial(args.kill, &mut runner)?);
@@ -179,7 +181,8 @@ fn failover(args: &DrillArgs) -> Result<DrillReport> {
     }
     bar.finish_and_clear();
     let lost = runner.count_lost()?;
-    let (counts, timing) = (runner.fleet.counts(), runner.cluster.timing());
+    let counts = runner.fleet.counts();
+    let timing = runner.cluster.timing();
     let spread = |of: fn(&fault::Trial) -> Option<Duration>| {
         Spread::of(&trials.iter().filter_map(of).collect::<Vec<_>>())
     };

@@ -101,7 +101,8 @@ impl Runner {
 
     /// Sends the messages that are due and reads answers. Pauses briefly if nothing arrived.
     pub(crate) fn step(&mut self, answered: &mut impl FnMut(Answer)) -> Result<()> {
-        let (last, gap) = (&mut self.last_answer, &mut self.longest_gap);
+        let last = &mut self.last_answer;
+        let gap = &mut self.longest_gap;
         let step = self.load.step(Instant::now(), &mut self.fleet, &mut |answer| {
             *gap = (*gap).max(answer.answered.duration_since(*last));
             *last = answer.answered;

@@ -86,7 +86,8 @@ fn end(socket: &TcpStream) {
 
 /// Accepts connections for as long as the process runs.
 pub(crate) fn accept(gateway: &Arc<Gateway>, listener: &TcpListener) {
-    let (connections, most) = (&gateway.connections, gateway.settings.keys.connections_max);
+    let connections = &gateway.connections;
+    let most = gateway.settings.keys.connections_max;
     let mut trouble = Trouble::default();
     for number in 0.. {
         let (socket, peer) = match listener.accept() {

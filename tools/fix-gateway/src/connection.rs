@@ -177,7 +177,8 @@ impl Host for Firm<'_> {
     }
 
     fn follow_reference_data(&mut self, session: &mut Session) -> Option<Dismissal> {
-        let (reference_data, old) = (&self.gateway.reference_data, Arc::clone(&self.entry));
+        let reference_data = &self.gateway.reference_data;
+        let old = Arc::clone(&self.entry);
         let version = reference_data.version();
         if std::mem::replace(&mut self.reference_data_version, version) == version {
             return None;
@@ -189,8 +190,10 @@ impl Host for Firm<'_> {
             _ => return Some(Dismissal::SendAway("The session is removed or replaced")),
         };
         link::configure(session, self.gateway, &new);
-        (self.entry, self.schedule_due) = (new, Nanos(0));
-        let (old, new) = (&old.terms, &self.entry.terms);
+        self.entry = new;
+        self.schedule_due = Nanos(0);
+        let old = &old.terms;
+        let new = &self.entry.terms;
         if withdraws(&old.definition, &new.definition) {
             Some(Dismissal::Expel("The session's credentials have changed"))
         } else if new.definition.disabled.is_some() {
@@ -244,7 +247,8 @@ impl Host for Firm<'_> {
         } else if self.recall.is_none()
             && let Some(recall) = session.wanted_recall()
         {
-            let (gateway, id) = (Arc::clone(self.gateway), SessionUuid::of_fix(self.entry.id));
+            let gateway = Arc::clone(self.gateway);
+            let id = SessionUuid::of_fix(self.entry.id);
             let thread = std::thread::Builder::new().name("fix-recall".into());
             self.recall = thread.spawn(move || run_recall(&gateway, id, recall)).ok();
         }

@@ -43,7 +43,8 @@ pub(crate) struct ReaderThread {
 
 impl ReaderThread {
     pub(crate) fn new(gateway: &Arc<Gateway>, entry: &Entry) -> Self {
-        let (gateway, name) = (Arc::clone(gateway), entry.name().to_owned());
+        let gateway = Arc::clone(gateway);
+        let name = entry.name().to_owned();
         let session = SessionUuid::of_fix(entry.id);
         Self { gateway, name, session, batches: None, is_over: Arc::default() }
     }
@@ -53,9 +54,12 @@ impl Reading for ReaderThread {
     fn start(&mut self, task: Task) -> bool {
         let (batches, receiver) = sync_channel(BATCHES_MAX);
         self.batches = Some(receiver);
-        let (name, session, is_over) = (self.name.clone(), self.session, Arc::clone(&self.is_over));
+        let name = self.name.clone();
+        let session = self.session;
+        let is_over = Arc::clone(&self.is_over);
         let read = move |gateway: &Arc<Gateway>| {
-            let (stall, units) = (None, HashMap::new());
+            let stall = None;
+            let units = HashMap::new();
             let port = AdminApi { gateway, name, session, batches, is_over, stall, units };
             let reader = pin!(task.run(port));
             let polled = reader.poll(&mut Context::from_waker(Waker::noop()));
@@ -178,7 +182,8 @@ impl Port for AdminApi<'_> {
     }
 
     fn on_stall(&mut self, why: Option<&str>) {
-        let (name, stalled) = (&self.name, &self.gateway.counts.stalled_copies);
+        let name = &self.name;
+        let stalled = &self.gateway.counts.stalled_copies;
         if let Some(why) = why {
             stalled.fetch_add(self.stall.is_none().into(), SeqCst);
             let what = format!("The drop copy {name} is stalled. {why}");

@@ -35,7 +35,8 @@ pub(crate) fn run(gateway: &Arc<Gateway>) {
         let began = Instant::now();
         let mut busy = largest(gateway).unwrap_or_default();
         let every = (began.elapsed() * LIST_FACTOR).clamp(LIST_EVERY_MIN, LIST_EVERY_MAX);
-        let (until, mut is_listed_now) = (Instant::now() + every, true);
+        let until = Instant::now() + every;
+        let mut is_listed_now = true;
         while Instant::now() < until {
             let mut has_backlog = false;
             busy.retain(|session| {

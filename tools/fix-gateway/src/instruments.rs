@@ -69,7 +69,9 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
     while gateway.reference_data.version() == 0 || gateway.order_ports.addresses().is_empty() {
         std::thread::sleep(RETRY);
     }
-    let (mut known, mut trouble, mut nth) = (HashMap::new(), Trouble::default(), 0);
+    let mut known = HashMap::new();
+    let mut trouble = Trouble::default();
+    let mut nth = 0;
     await_keys(gateway, &mut trouble);
     loop {
         let mut session = SessionUuid::default();
@@ -116,10 +118,12 @@ fn subscribe(
     client.require_ack(AckRule::Quorum);
     client.read_notices();
     client.share_session();
-    let (mut lost_at, mut ports_seen) = (gateway.now().mono, 0);
+    let mut lost_at = gateway.now().mono;
+    let mut ports_seen = 0;
     loop {
         gateway.order_ports.update(&mut client, &mut ports_seen);
-        let (mut is_new, mut is_taken) = (false, false);
+        let mut is_new = false;
+        let mut is_taken = false;
         let polled = client.poll(&mut |event| match event {
             Event::Established(_) => is_new = true,
             Event::Disconnected(DisconnectReason::AlreadyEstablished) => is_taken = true,

@@ -69,8 +69,9 @@ pub(crate) fn finish(mut link: Link<Binary<'_>>, is_logout: bool) -> Option<Box<
 pub(crate) fn configure(session: &mut Session, gateway: &Gateway, entry: &Entry) {
     session.configure(config_of(gateway, entry));
     if let Some((numbers, at_ns)) = entry.terms.numbers {
-        let (at, next_in, next_out) =
-            (gavel_types::Nanos(at_ns), numbers.next_in, numbers.next_out);
+        let at = gavel_types::Nanos(at_ns);
+        let next_in = numbers.next_in;
+        let next_out = numbers.next_out;
         session.set_numbers(Numbers { at, next_in, next_out });
     }
 }

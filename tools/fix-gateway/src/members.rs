@@ -94,7 +94,8 @@ impl OrderPorts {
 /// Follows the members for as long as the process runs, and starts an exchange of password tickets
 /// with each.
 pub(crate) fn follow(gateway: &Arc<Gateway>) {
-    let (mut place, mut trouble) = (0, Trouble::default());
+    let mut place = 0;
+    let mut trouble = Trouble::default();
     let file = gateway.members_file.as_deref();
     let mut stored = file.and_then(|file| gavel_text::read(file).ok()).unwrap_or_default();
     loop {
@@ -128,7 +129,8 @@ fn store(path: &Path, text: &str) -> io::Result<()> {
 
 /// Keeps the order ports' addresses current for as long as the process runs.
 pub(crate) fn look_up(gateway: &Arc<Gateway>) {
-    let (mut known, mut since) = (Vec::<String>::new(), Instant::now());
+    let mut known = Vec::<String>::new();
+    let mut since = Instant::now();
     loop {
         std::thread::sleep(RETRY);
         let members = gateway.nodes.order_addresses();
@@ -137,7 +139,8 @@ pub(crate) fn look_up(gateway: &Arc<Gateway>) {
             gateway
                 .order_ports
                 .refresh(&members, |name| Some(name.to_socket_addrs().ok()?.collect()));
-            (known, since) = (members, Instant::now());
+            known = members;
+            since = Instant::now();
         }
     }
 }

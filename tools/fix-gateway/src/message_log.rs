@@ -77,11 +77,13 @@ impl MessageLog {
         let Some(dir) = &self.dir else { return };
         let (trouble, pruned_on) = &mut *lock(&self.writer);
         let Waiting { bytes, pieces, is_incomplete } = std::mem::take(&mut *lock(&self.waiting));
-        let (mut outcome, mut begin) = (Ok(()), 0);
+        let mut outcome = Ok(());
+        let mut begin = 0;
         for day in pieces.chunk_by(|a, b| a.0.0 / DAY_NS == b.0.0 / DAY_NS) {
             let mut text = String::new();
             for (at, session, direction, end) in day {
-                let (at, word) = (time(*at), ["in", "out"][*direction as usize]);
+                let at = time(*at);
+                let word = ["in", "out"][*direction as usize];
                 let line = |line: &str| _ = writeln!(text, "{at} {session} {word} {line}");
                 gavel_fix::for_log(&bytes[std::mem::replace(&mut begin, *end)..*end], line);
             }

@@ -164,13 +164,16 @@ impl Passwords {
 /// Exchanges tickets for ever with one node, whose index in `gateway.nodes` is `place`.
 /// A node that does not answer is reported by the thread that reads the reference data.
 pub(crate) fn share(gateway: &Gateway, place: usize) {
-    let (own, reference_data) = (&gateway.passwords, &gateway.reference_data);
-    let (mut last, mut given) = (FixTickets::default(), 0);
+    let own = &gateway.passwords;
+    let reference_data = &gateway.reference_data;
+    let mut last = FixTickets::default();
+    let mut given = 0;
     loop {
         let mut known = lock(&own.known);
         let hashes = reference_data.hashes();
         known.tickets.retain(|id, _| hashes.contains_key(id));
-        let (news, new) = (known.news, known.tickets.values().filter(|(at, _)| *at > given));
+        let news = known.news;
+        let new = known.tickets.values().filter(|(at, _)| *at > given);
         let request = FixTickets { tickets: new.map(|(_, it)| it.text()).collect(), ..last };
         drop(known);
         let answer =

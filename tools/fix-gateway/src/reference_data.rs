@@ -128,8 +128,9 @@ impl ReferenceData {
 
 /// Follows the reference data for as long as the process runs.
 pub(crate) fn follow(gateway: &Arc<Gateway>) {
-    let (reference_data, mut revision, mut trouble) =
-        (&gateway.reference_data, None, Trouble::default());
+    let reference_data = &gateway.reference_data;
+    let mut revision = None;
+    let mut trouble = Trouble::default();
     loop {
         let Refreshes { asked, tried, .. } = *lock(&reference_data.refreshes);
         // While firms are connected, allow no stale read: a cut-off node would serve it for ever.
@@ -147,7 +148,8 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
                     *lock(&reference_data.rollback) = rollback;
                 } else if is_current && let Some(old) = lock(&reference_data.rollback).as_mut() {
                     // These periods and confirmations belong to a history that is lost.
-                    (old.void, old.closed) = (Vec::new(), None);
+                    old.void = Vec::new();
+                    old.closed = None;
                 }
                 if let Some(sessions) = sessions.filter(|_| is_current || Some(new) > revision) {
                     reference_data.requires_keys.store(requires_keys, SeqCst);

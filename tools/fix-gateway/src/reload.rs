@@ -95,7 +95,8 @@ pub(crate) fn reload(gateway: &Gateway, args: &ServeArgs) -> String {
 
 fn replace_files(gateway: &Gateway, args: &ServeArgs) -> Result<String> {
     let settings = Settings::read(args)?;
-    let (tls, credentials) = (settings.tls()?, settings.credentials()?);
+    let tls = settings.tls()?;
+    let credentials = settings.credentials()?;
     if tls.is_some() != lock(&gateway.tls).is_some() {
         return Err(settings.refuse("tls_cert", "switches TLS on or off", "Restart the gateway"));
     }

@@ -24,7 +24,8 @@ pub(crate) fn decode(page: &ReportPage, from: u64) -> Option<Vec<Stored>> {
 /// A session's reports from number `from` on, or else from the oldest one that any node has. `None`
 /// if no node answers, or the one that does has no such report.
 pub(crate) fn read_page(gateway: &Gateway, session: SessionUuid, from: u64) -> Option<Vec<Stored>> {
-    let (nodes, path) = (&gateway.nodes, format!("session/{session}/reports?from={from}"));
+    let nodes = &gateway.nodes;
+    let path = format!("session/{session}/reports?from={from}");
     let page = decode(&nodes.read::<ReportPage>(&path).ok()?, from)?;
     if page.first()?.number == from {
         return Some(page);
@@ -59,7 +60,8 @@ pub fn read_numbers(
     state: &FixSessionState,
     read: impl Fn(&str) -> Result<serde_json::Value>,
 ) -> Result<Option<[u64; 2]>> {
-    let (now, instruments) = (Now { mono: Nanos(0), utc: Nanos(0) }, Instruments::default());
+    let now = Now { mono: Nanos(0), utc: Nanos(0) };
+    let instruments = Instruments::default();
     let mut session = Session::new(crate::link::config(definition));
     session.on_established(now, ReportNo(state.next_report));
     while let Some(ReportNo(mut next)) = session.take_replay() {

@@ -91,7 +91,8 @@ pub fn serve(args: &ServeArgs) -> Result<()> {
         println!("The configuration is valid.");
         return Ok(());
     }
-    let (listen, metrics) = (loaded.listen, loaded.metrics);
+    let listen = loaded.listen;
+    let metrics = loaded.metrics;
     let gateway = Arc::new(Gateway::new(settings, loaded));
     let refuse = |why| gateway.settings.refuse("log_dir", &format!("fails: {why}"), "Check it");
     gateway.log.check().map_err(refuse)?;

@@ -146,7 +146,8 @@ impl Settings {
     /// Checks the keys, resolves the addresses and reads the files.
     pub(crate) fn load(&self) -> Result<Loaded> {
         let keys = &self.keys;
-        let (listen, tls) = (self.address("listen", &keys.listen)?, self.tls()?);
+        let listen = self.address("listen", &keys.listen)?;
+        let tls = self.tls()?;
         let is_local = listen.ip().to_canonical().is_loopback();
         if keys.open && !is_local {
             let fix = "Listen on 127.0.0.1, or add the sessions with `gavel fix add`";
@@ -265,7 +266,8 @@ impl Settings {
 
     /// Resolves the nodes' names. One may have no address yet, since its host may be down.
     fn nodes(&self) -> Result<Resolved> {
-        let (mut all, fix) = (Vec::new(), "Name each node's order port as HOST:PORT");
+        let mut all = Vec::new();
+        let fix = "Name each node's order port as HOST:PORT";
         for node in &self.keys.nodes {
             let mut addresses = Vec::new();
             match node.trim().to_socket_addrs() {
@@ -317,7 +319,9 @@ impl Settings {
     pub(crate) fn refuse(&self, key: &str, what: &str, fix: &str) -> anyhow::Error {
         let names = |line: &str| line.split('=').next().is_some_and(|name| name.trim() == key);
         let line = self.text.lines().position(names).map(|at| at + 1);
-        let (file, what, fix) = (self.file.clone(), format!("{key} {what}"), fix.into());
+        let file = self.file.clone();
+        let what = format!("{key} {what}");
+        let fix = fix.into();
         anyhow!(ConfigError { file, line, what, fix })
     }
 }

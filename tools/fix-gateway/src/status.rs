@@ -58,7 +58,8 @@ impl Counts {
 }
 
 fn metrics(gateway: &Gateway) -> String {
-    let (mut page, counts) = (Text::with_prefix("gavel_fix_"), &gateway.counts);
+    let mut page = Text::with_prefix("gavel_fix_");
+    let counts = &gateway.counts;
     let mut sessions = gateway.sessions.shown();
     sessions.retain(|it| it.logged_on);
     page.gauge("connections", "Open connections of firms.").value(gateway.connections.count());

@@ -37,7 +37,9 @@ pub(crate) struct Turn<'a>(&'a Turns);
 impl Turns {
     pub(crate) fn new(at_once: usize) -> Self {
         let (waiting, wrong_by_address, wrong_by_session) = Default::default();
-        let (free, arrivals, counted_since) = (at_once, 0, Instant::now());
+        let free = at_once;
+        let arrivals = 0;
+        let counted_since = Instant::now();
         let state =
             State { free, arrivals, waiting, wrong_by_address, wrong_by_session, counted_since };
         Self(state.into())
@@ -106,13 +108,15 @@ mod tests {
     #[test]
     fn guesses_that_came_first_do_not_starve_another_session_or_another_address() {
         let [near, far] = [[127, 0, 0, 1], [127, 0, 0, 2]].map(IpAddr::from);
-        let (turns, served) = (Turns::new(1), Mutex::new(Vec::new()));
+        let turns = Turns::new(1);
+        let served = Mutex::new(Vec::new());
         let first = turns.take((near, 1), || false).unwrap();
         turns.count_wrong((near, 1));
         assert!(turns.take((far, 9), || true).is_none(), "a Logon that has ended leaves");
         thread::scope(|scope| {
             for (nth, who) in [(near, 1), (near, 1), (near, 2), (far, 1)].into_iter().enumerate() {
-                let (turns, served) = (&turns, &served);
+                let turns = &turns;
+                let served = &served;
                 scope.spawn(move || turns.take(who, || false).map(|_turn| lock(served).push(nth)));
                 while lock(&turns.0).waiting.len() <= nth {
                     thread::yield_now();

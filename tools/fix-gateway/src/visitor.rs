@@ -38,7 +38,8 @@ fn round(gateway: &Gateway) -> bool {
         return false;
     }
     sessions.sort_by_key(|it| std::cmp::Reverse(it.away_s));
-    let (began, mut has_visited) = (Instant::now(), false);
+    let began = Instant::now();
+    let mut has_visited = false;
     for definition in sessions.iter().filter_map(|it| it.definition.as_ref()) {
         if began.elapsed() > ROUND {
             return has_visited;

@@ -91,7 +91,9 @@ impl PrivateCluster {
             return Self::start_with(binary, setup, hosts, keys);
         }
         let addr = hosts.as_ref().map(|hosts| hosts.addresses()[0].1);
-        let (mut config, mut feed, mut scratch) = (setup.config.clone(), None, None);
+        let mut config = setup.config.clone();
+        let mut feed = None;
+        let mut scratch = None;
         let base = config.as_deref().map(gavel_text::read).transpose()?.unwrap_or_default();
         if Settings::parse("", &base).is_ok_and(|settings| settings.feed.is_some()) {
             let own = scratch.insert(scratch_dir()?).path().join("node.toml");
@@ -108,7 +110,8 @@ impl PrivateCluster {
         }
         let mut node = PrivateNode::spawn_as(binary.to_owned(), &single, addr)?;
         node.wait_ready()?;
-        let (dir, timing) = (node.data().to_owned(), ClusterTiming::default());
+        let dir = node.data().to_owned();
+        let timing = ClusterTiming::default();
         let members = vec![Member { id: 1, peers: None, node, feed }];
         Ok(Self { members, hosts, timing, dir, _scratch: scratch })
     }
@@ -170,7 +173,8 @@ impl PrivateCluster {
     /// Returns it and its peer address. The other methods do not know this node.
     pub fn spawn_spare(&self, binary: &Path) -> Result<(PrivateNode, SocketAddr)> {
         let id = self.members.len() as u8 + 1;
-        let (peers, orders) = (free_address()?, free_address()?);
+        let peers = free_address()?;
+        let orders = free_address()?;
         let first = gavel_text::read(&config_of(&self.dir, 1))?;
         let text = Localizer::default().localize(&first, orders.ip(), &config_of(&self.dir, id))?;
         let mut table: toml::Table = text.parse()?;

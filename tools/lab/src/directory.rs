@@ -40,10 +40,12 @@ impl PrivateDirectory {
     /// If one does not start; its own message is on standard error.
     pub fn start(binary: &Path, setup: &DirectorySetup) -> Result<Self> {
         let dir = &std::path::absolute(&setup.dir)?;
-        let (key, addresses) = (prepare(dir)?, choose_addresses(setup)?);
+        let key = prepare(dir)?;
+        let addresses = choose_addresses(setup)?;
         let mut line = vec![binary.into(), "directory".into(), "serve".into()];
         line.extend(setup.flags.iter().map(OsString::from));
-        let (mut nodes, is_founding) = (Vec::new(), is_new(dir));
+        let mut nodes = Vec::new();
+        let is_founding = is_new(dir);
         for (id, (_, clients)) in (1..).zip(&addresses) {
             let text = format!("{}\n{}", setup.config, section(id, "quorum", &key, &addresses));
             let node = write_node(dir, id, &text)?;
@@ -83,7 +85,8 @@ pub fn is_new(dir: &Path) -> bool {
 
 fn choose_addresses(setup: &DirectorySetup) -> Result<Vec<(SocketAddr, SocketAddr)>> {
     ensure!(setup.listen.len() <= setup.nodes.into(), "--listen names more addresses than nodes");
-    let (mut chosen, dir) = (addresses(&setup.dir, setup.nodes)?, setup.dir.display());
+    let mut chosen = addresses(&setup.dir, setup.nodes)?;
+    let dir = setup.dir.display();
     for ((_, clients), wanted) in chosen.iter_mut().zip(&setup.listen).filter(|it| it.1.port() != 0)
     {
         let is_free = is_new(&setup.dir) || clients == wanted;

@@ -18,7 +18,8 @@ const JOIN_WITHIN: Duration = Duration::from_secs(60);
 
 /// Subscribes to a channel, and waits until the subscriber knows its position in the feed.
 pub fn join(config: FeedConfig) -> Result<Subscriber> {
-    let (mut subscriber, began) = (Subscriber::join(config)?, Instant::now());
+    let mut subscriber = Subscriber::join(config)?;
+    let began = Instant::now();
     while subscriber.position().is_none() {
         // Ignoring events is safe with `is_whole`: message 1 is delivered only after this loop.
         subscriber.poll(Duration::from_millis(20), &mut |_, _| {})?;
@@ -99,7 +100,8 @@ mod tests {
 
     #[test]
     fn private_nodes_share_their_lines_and_keep_their_own_ports() {
-        let (dir, host) = (tempfile::tempdir().unwrap(), Ipv4Addr::LOCALHOST.into());
+        let dir = tempfile::tempdir().unwrap();
+        let host = Ipv4Addr::LOCALHOST.into();
         let base = "[feed]\nenabled = true\nzone = '+01:00'\ninterface = '10.0.0.1'\n";
         let run = || {
             let mut localizer = Localizer::default();

@@ -44,7 +44,8 @@ impl PrivateGateways {
     /// Runs `binary`, which is `gavel`, as each node's gateway, and waits until all take Logons.
     /// Without a `config`, they accept any SenderCompID.
     pub fn start(binary: &Path, cluster: &PrivateCluster, config: Option<&Path>) -> Result<Self> {
-        let (mut gateways, nodes) = (Self::default(), cluster.addrs());
+        let mut gateways = Self::default();
+        let nodes = cluster.addrs();
         let data = nodes.iter().filter_map(|node| cluster.data(*node)).map(std::path::absolute);
         let data: Vec<_> = data.collect::<Result<_, _>>()?;
         for (at, (id, node, _)) in cluster.nodes().enumerate() {
@@ -128,7 +129,8 @@ impl PrivateGateway {
     }
 
     fn wait_ready(&mut self) -> Result<()> {
-        let (ready, began) = (self.files.with_extension("ready"), Instant::now());
+        let ready = self.files.with_extension("ready");
+        let began = Instant::now();
         loop {
             if let Some(both) = addresses(&ready) {
                 [self.fix, self.metrics] = both;

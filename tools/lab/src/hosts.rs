@@ -159,7 +159,8 @@ impl Hosts {
         let mut hosts = Self { keepers: Vec::new(), uses_xdp: false, loaders: Vec::new() };
         let mut bridges = String::new();
         for net in Net::ALL {
-            let (name, address) = (net.name(), net.address(254));
+            let name = net.name();
+            let address = net.address(254);
             bridges +=
                 &format!("link add {name} type bridge\naddress add {address}/24 dev {name}\n");
             bridges += &format!("link set {name} up\n");
@@ -169,9 +170,11 @@ impl Hosts {
             let keeper = keeper()?;
             let process = keeper.id();
             hosts.keepers.push(keeper);
-            let (mut outside, mut inside) = (String::new(), "link set lo up\n".to_owned());
+            let mut outside = String::new();
+            let mut inside = "link set lo up\n".to_owned();
             for net in Net::ALL {
-                let (name, address) = (net.name(), net.address(host));
+                let name = net.name();
+                let address = net.address(host);
                 outside += &format!(
                     "link add {name}-{host} {queues} type veth \
                      peer name {name} {queues} netns {process}\n\

@@ -168,7 +168,8 @@ impl PrivateNode {
             let paths = fs::read_dir(&self.data)?.flatten().map(|entry| entry.path());
             Ok(paths.filter(|path| path.extension().is_some_and(|kind| kind == "gvs")).max())
         };
-        let (before, began) = (newest()?, Instant::now());
+        let before = newest()?;
+        let began = Instant::now();
         self.signal(Signal::USR1)?;
         SNAPSHOT.until("a snapshot", || Ok(newest()? > before))?;
         Ok(began.elapsed())

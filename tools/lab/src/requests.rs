@@ -6,7 +6,9 @@ use gavel_types::{CancelOrder, ClOrdId, MarketDataQuery, MdReqId, OrderId, Side,
 /// A request with the ClOrdID `name` to cancel the order `orig_cl_ord_id`.
 #[must_use]
 pub fn cancel(name: u64, orig_cl_ord_id: ClOrdId, symbol: SymbolId, side: Side) -> Application {
-    let (cl_ord_id, order_id, reserved) = (ClOrdId(name), OrderId(0), [0; 3]);
+    let cl_ord_id = ClOrdId(name);
+    let order_id = OrderId(0);
+    let reserved = [0; 3];
     Application::Cancel(CancelOrder { cl_ord_id, orig_cl_ord_id, order_id, symbol, side, reserved })
 }
 

@@ -69,11 +69,13 @@ pub(crate) fn run(args: &PlanArgs) -> Result<Verdict> {
     args.scenario.require_private("plan")?;
     results::prepare(&args.scenario)?;
     ensure!(args.peak >= args.rate, "--peak is below --rate");
-    let (scenario, top) = (&args.scenario, HEADROOM * args.peak);
+    let scenario = &args.scenario;
+    let top = HEADROOM * args.peak;
     check_count((top as f64 * (scenario.seconds + scenario.warmup)) as usize)?;
     let usual = measure_in("rate", scenario, args.rate)?;
     let sizes = size(args, &usual, measure_in("twice-the-peak", scenario, top)?)?;
-    let (p99, why) = (time(sizes.twice_the_peak.response.p99_us), sizes.shortfalls.join("; "));
+    let p99 = time(sizes.twice_the_peak.response.p99_us);
+    let why = sizes.shortfalls.join("; ");
     let headline = match sizes.holds_twice_the_peak {
         true => format!("This host holds {top} messages/s, p99 {p99}"),
         false => format!("This host was not shown to hold {top} messages/s: {why}"),

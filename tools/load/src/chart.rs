@@ -55,7 +55,8 @@ impl<'a> Axis<'a> {
 
     /// An axis of named rows; row n lies at -n.
     fn rows(names: Vec<&'a str>) -> Self {
-        let (range, ticks) = (0.4 - names.len() as f64..0.6, names.len().max(1));
+        let range = 0.4 - names.len() as f64..0.6;
+        let ticks = names.len().max(1);
         let label = move |y: &f64| names.get(-y as usize).copied().unwrap_or("").to_owned();
         Self { range, ticks, label: Box::new(label) }
     }
@@ -178,7 +179,8 @@ pub(crate) fn timeline(run: &Recording, stalls: &[Stall]) -> Result<String> {
         let rows = [(0.93, COLOURS[1]), (0.82, COLOURS[2]), (0.71, COLOURS[4])];
         for (cause, (height, colour)) in Cause::ALL.into_iter().zip(rows) {
             let mut stalls = stalls.iter().filter(|stall| stall.cause == cause).peekable();
-            let (y, name) = (height * top, Text::new(cause.name(), (6, -19), FONT));
+            let y = height * top;
+            let name = Text::new(cause.name(), (6, -19), FONT);
             chart.draw_series(stalls.peek().map(|_| EmptyElement::at((0.0, y)) + name))?;
             chart.draw_series(stalls.map(|it| Circle::new((it.at_s, y), 4, colour.filled())))?;
         }
@@ -197,7 +199,8 @@ pub(crate) fn waterfall(stages: &[Stage]) -> Result<String> {
     draw(x, Axis::rows(stages.iter().map(|stage| stage.name.as_str()).collect()), |chart| {
         let mut from = 0.0;
         for (row, stage) in stages.iter().enumerate() {
-            let (y, to) = (-(row as f64), from + stage.mean_us);
+            let y = -(row as f64);
+            let to = from + stage.mean_us;
             let colour = COLOURS[usize::from(row == 0 || row + 1 == stages.len())];
             let bar = [(from, y - 0.35), (to.max(from + total / 400.0), y + 0.35)];
             let label = Text::new(time(Some(stage.mean_us)), (8, -5), FONT);

@@ -78,7 +78,8 @@ pub(crate) fn run(args: &CompareArgs) -> Result<Verdict> {
         ..a.clone()
     };
     b.network.enter()?;
-    let (mut pairs, mut sides) = (Vec::new(), [String::new(), String::new()]);
+    let mut pairs = Vec::new();
+    let mut sides = [String::new(), String::new()];
     for pair in 1..=args.pairs {
         let measure = |name, side| measure_in(&format!("{name}-{pair}"), side, args.rate);
         let (of_a, of_b) = if pair % 2 == 1 {
@@ -91,8 +92,10 @@ pub(crate) fn run(args: &CompareArgs) -> Result<Verdict> {
         pairs.push([of_a.summary, of_b.summary]);
     }
     let comparison = Comparison::of(pairs);
-    let (headline, table) = (comparison.headline(), comparison.table());
-    let (is_good, runs) = (!comparison.ratios.is_empty(), comparison.runs());
+    let headline = comparison.headline();
+    let table = comparison.table();
+    let is_good = !comparison.ratios.is_empty();
+    let runs = comparison.runs();
     let mut page = Page::new(is_good, &headline, &[&sides[0], &sides[1], &results::host()]);
     let note = "Left of the line B is faster. An interval that crosses it shows no difference.";
     page.section("B / A", note, &(chart::forest(&comparison.ratios)? + &table.html()));
@@ -157,7 +160,8 @@ fn bootstrap(percentile: &'static str, ratios: Vec<f64>) -> Option<Ratio> {
     let resample = |_| median((0..count).map(|_| ratios[random.modulo(count) as usize]).collect());
     let mut medians: Vec<f64> = (0..RESAMPLES).map(resample).collect();
     medians.sort_by(f64::total_cmp);
-    let (low, high) = (medians[RESAMPLES / 40], medians[RESAMPLES - 1 - RESAMPLES / 40]);
+    let low = medians[RESAMPLES / 40];
+    let high = medians[RESAMPLES - 1 - RESAMPLES / 40];
     let verdict = match (high < 1.0, low > 1.0) {
         (true, _) => "B is faster",
         (_, true) => "B is slower",

@@ -130,7 +130,9 @@ impl Run<'_> {
         let Schedule { due_ns, closed, seconds, .. } = self.schedule;
         let give_up = nanos(*seconds) + DRAIN.as_nanos() as u64;
         let sends_until = if closed.is_some() { nanos(*seconds) } else { give_up };
-        let (mut sockets, mut sleeper, mut expected) = (Vec::new(), Sleeper::new(&[])?, 0);
+        let mut sockets = Vec::new();
+        let mut sleeper = Sleeper::new(&[])?;
+        let mut expected = 0;
         let mut open = OpenLoop::new(load::Schedule::Times(due_ns), self.start);
         open.in_flight_max = *closed;
         loop {
@@ -148,7 +150,8 @@ impl Run<'_> {
             }
             let moment = self.start + Duration::from_nanos(now);
             let Step { events, next } = open.step(moment, fleet, &mut |answer| {
-                let (intended, sent) = (self.at(answer.due), self.at(answer.submitted));
+                let intended = self.at(answer.due);
+                let sent = self.at(answer.submitted);
                 into.samples.push(Sample { intended, sent, answered: self.at(answer.answered) });
             })?;
             self.answered.store(into.samples.len(), Ordering::Relaxed);
@@ -181,7 +184,8 @@ impl Run<'_> {
 
     fn show_progress(&self, second: u32) {
         let Schedule { name, seconds, due_ns, .. } = self.schedule;
-        let (now, answered) = (self.now(), self.answered.load(Ordering::Relaxed));
+        let now = self.now();
+        let answered = self.answered.load(Ordering::Relaxed);
         let due = due_ns.partition_point(|due| *due <= now);
         let at_s = now as f64 / 1e9;
         let line = format!("{at_s:>6.1} of {seconds} s, {answered} of {due} answered ({name:.20})");
@@ -197,7 +201,8 @@ impl Run<'_> {
         let send = |signal| {
             anyhow::Ok(kill_process(primary.context("the primary does not run")?, signal)?)
         };
-        let (seconds, mut killed) = (self.schedule.seconds, None);
+        let seconds = self.schedule.seconds;
+        let mut killed = None;
         let mut kill_at = faults.kill_at.map(|percent| nanos(seconds) / 100 * percent);
         for second in 0.. {
             self.show_progress(second);

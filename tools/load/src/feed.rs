@@ -67,7 +67,8 @@ impl Listeners {
         messages: usize,
         work: impl FnOnce() -> Result<T>,
     ) -> Result<T> {
-        let (is_over, storm) = (&AtomicBool::new(false), &self.storm);
+        let is_over = &AtomicBool::new(false);
+        let storm = &self.storm;
         thread::scope(|scope| {
             let listen = |subscriber| scope.spawn(move || listen(subscriber, messages, is_over));
             let listeners: Vec<_> = self.subscribers.iter_mut().map(listen).collect();
@@ -99,8 +100,10 @@ impl Listeners {
 
 fn listen(subscriber: &mut Subscriber, messages: usize, is_over: &AtomicBool) -> Result<Heard> {
     gavel_io::cpu::shorten_slice();
-    let (mut heard, mut over) = (Heard::with_capacity(messages), None);
-    let (began, wall_ns) = (Instant::now(), SystemTime::UNIX_EPOCH.elapsed()?.as_nanos() as u64);
+    let mut heard = Heard::with_capacity(messages);
+    let mut over = None;
+    let began = Instant::now();
+    let wall_ns = SystemTime::UNIX_EPOCH.elapsed()?.as_nanos() as u64;
     loop {
         subscriber.poll(QUIET / 4, &mut |event, _| {
             let FeedEvent::Message { number: Some(_), message, .. } = event else { return };
@@ -152,7 +155,8 @@ mod tests {
 
     #[test]
     fn a_time_of_either_channel_becomes_the_logs_although_the_clocks_differ() {
-        let (midnight, of_day) = (29_000_010 * MINUTE_NS, 37_000_000_000_123);
+        let midnight = 29_000_010 * MINUTE_NS;
+        let of_day = 37_000_000_000_123;
         let logged = midnight + of_day;
         for now in [logged - 20_000_000_000, logged, logged + 20_000_000_000] {
             assert_eq!([of_day, logged].map(|time| in_utc(time, now)), [Nanos(logged); 2]);

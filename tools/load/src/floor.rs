@@ -63,7 +63,8 @@ pub(crate) fn measure(
 }
 
 fn handshakes(addr: SocketAddr, at_most: Duration) -> Result<Histogram<u64>> {
-    let (start, mut times) = (Instant::now(), Vec::new());
+    let start = Instant::now();
+    let mut times = Vec::new();
     while times.len() < HANDSHAKES && start.elapsed() < at_most {
         let began = Instant::now();
         let _open = TcpStream::connect_timeout(&addr, HANDSHAKE_TIMEOUT)?;
@@ -139,7 +140,8 @@ impl Sessions for BareClient {
             Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(0),
             read => read?,
         };
-        let (answers, now) = (self.received / MESSAGE_BYTES, Instant::now());
+        let answers = self.received / MESSAGE_BYTES;
+        let now = Instant::now();
         self.received %= MESSAGE_BYTES;
         for (due, submitted) in self.waiting.drain(..answers) {
             answered(Answer { due, submitted, answered: now });

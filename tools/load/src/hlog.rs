@@ -9,7 +9,8 @@ use std::time::{Duration, SystemTime};
 
 /// Response times have no tag, which is what tools read by default; service times have "service".
 pub(crate) fn encode(samples: &[Sample], began: SystemTime) -> Result<Vec<u8>> {
-    let (mut bytes, mut serializer) = (Vec::new(), V2DeflateSerializer::new());
+    let mut bytes = Vec::new();
+    let mut serializer = V2DeflateSerializer::new();
     let mut log = IntervalLogWriterBuilder::new()
         .with_start_time(began)
         .with_base_time(began)

@@ -106,7 +106,8 @@ mod tests {
 
     #[test]
     fn a_signal_that_is_sent_twice_at_once_does_not_cut_the_cleanup_short() {
-        let (mut deferred, start) = ([false; 2], Instant::now());
+        let mut deferred = [false; 2];
+        let start = Instant::now();
         let outcome = defer(|| {
             deferred = [is_deferred(SIGINT), is_deferred(SIGINT)];
             Ok(())

@@ -74,7 +74,9 @@ fn measure(scenario: &Scenario, schedule: &Schedule, faults: &Faults) -> Result<
     if observed.log_in_memory {
         words += &format!(", {IN_MEMORY}");
     }
-    let (recording, counters, usage) = (observed.recording, observed.counters, observed.usage);
+    let recording = observed.recording;
+    let counters = observed.counters;
+    let usage = observed.usage;
     let times = Histograms::of(&recording);
     let mut checks = validity::checks(scenario.host, schedule, &recording, &times);
     let achieved = validity::achieved(schedule, &recording);

@@ -96,7 +96,8 @@ impl Run<'_> {
         let accounts = (1..=self.scenario.funded.unwrap_or(0) as u32).map(Account).collect();
         let access = Access { addrs: venue.nodes.addrs(), accounts, ..Access::default() };
         let mut fleet = self.fleet(plan, &access)?;
-        let (process, counters) = (|addr| venue.process(addr), |addr| venue.counters(addr).ok());
+        let process = |addr| venue.process(addr);
+        let counters = |addr| venue.counters(addr).ok();
         let mut observed =
             Observed { floor, ..self.trade((&mut fleet, listeners), plan, process, counters)? };
         if fleet.waiting() == 0 {
@@ -153,7 +154,8 @@ impl Run<'_> {
 
     fn fleet(&self, plan: &Plan, access: &Access) -> Result<Fleet> {
         let Scenario { seed, zipf, mix, sessions, .. } = *self.scenario;
-        let (sessions, in_flight_max) = (sessions as usize, in_flight_max(self.scenario));
+        let sessions = sessions as usize;
+        let in_flight_max = in_flight_max(self.scenario);
         let shape = Shape { sessions, seed, in_flight_max, zipf, mix };
         let accepts_memory = access.is_deployed || self.scenario.ack == "memory";
         let mut fleet = Fleet::shaped(plan, &Access { accepts_memory, ..access.clone() }, shape)?;
@@ -188,8 +190,10 @@ impl Run<'_> {
             fleet.first_fault().map_or("", String::as_str)
         );
         let primary = fleet.address().context("no session is connected")?;
-        let (before, began) = (counters(primary), SystemTime::now());
-        let (pid, reconnections) = (process(primary), fleet.reconnections());
+        let before = counters(primary);
+        let began = SystemTime::now();
+        let pid = process(primary);
+        let reconnections = fleet.reconnections();
         let used = Usage::of(pid);
         let recording = send(fleet, self.schedule, (self.faults, pid))?;
         let feed = listeners.zip(fleet.stamped.take());

@@ -29,7 +29,8 @@ impl Storm {
     /// Lets all subscribers recover once a second until `is_over`, and returns the number of
     /// recoveries.
     pub(crate) fn run(&self, is_over: &AtomicBool) -> Result<u64> {
-        let (mut recovered, mut due) = (0, Instant::now());
+        let mut recovered = 0;
+        let mut due = Instant::now();
         gavel_io::cpu::shorten_slice();
         while self.subscribers > 0 && !is_over.load(Ordering::Relaxed) {
             if let Some(left) = due.checked_duration_since(Instant::now()) {
@@ -49,8 +50,8 @@ impl Storm {
 
     fn log_in(&self, nth: usize) -> Result<TcpStream> {
         let server = self.config.glimpse[nth % self.config.glimpse.len()];
-        let (mut stream, mut login) =
-            (TcpStream::connect_timeout(&server, ANSWER_WITHIN)?, Vec::new());
+        let mut stream = TcpStream::connect_timeout(&server, ANSWER_WITHIN)?;
+        let mut login = Vec::new();
         Packet::Login { session: soup::ANY_SESSION, next: 1 }.write(|part| login.extend(part));
         stream.set_read_timeout(Some(ANSWER_WITHIN))?;
         stream.write_all(&login)?;
@@ -59,9 +60,13 @@ impl Storm {
 
     /// Reads a snapshot. Returns the feed session's name, and the number of the next message.
     fn read_snapshot(&self, mut stream: TcpStream) -> Result<(SessionName, u64)> {
-        let (mut buffer, mut len, mut name) = (vec![0; 64 << 10], 0, soup::ANY_SESSION);
+        let mut buffer = vec![0; 64 << 10];
+        let mut len = 0;
+        let mut name = soup::ANY_SESSION;
         loop {
-            let (read, mut taken, mut last) = (stream.read(&mut buffer[len..])?, 0, None);
+            let read = stream.read(&mut buffer[len..])?;
+            let mut taken = 0;
+            let mut last = None;
             ensure!(read > 0, "GLIMPSE has closed the connection");
             len += read;
             while let Some((packet, bytes)) =
@@ -91,11 +96,12 @@ impl Storm {
         let server = self.config.rerequest[nth % self.config.rerequest.len()];
         let own =
             if server.ip().is_loopback() { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED };
-        let (socket, began) = (UdpSocket::bind((own, 0))?, Instant::now());
+        let socket = UdpSocket::bind((own, 0))?;
+        let began = Instant::now();
         socket.connect(server)?;
         socket.set_read_timeout(Some(Duration::from_millis(20)))?;
-        let (mut first, mut packet) =
-            (end.saturating_sub(LOST_MESSAGES).max(1), [0; mold::PACKET_BYTES_MAX]);
+        let mut first = end.saturating_sub(LOST_MESSAGES).max(1);
+        let mut packet = [0; mold::PACKET_BYTES_MAX];
         while first < end {
             ensure!(
                 began.elapsed() < ANSWER_WITHIN,

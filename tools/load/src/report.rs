@@ -83,7 +83,8 @@ fn findings(results: &Results) -> Vec<String> {
         lines.push(format!("The floor is {}.{}", floor.what, ratio.unwrap_or_default()));
     }
     if let Some(feed) = &results.summary.feed {
-        let ([low, median, high], share) = (feed.owner_lead_us, feed.owner_first_percent);
+        let [low, median, high] = feed.owner_lead_us;
+        let share = feed.owner_first_percent;
         lines.push(format!(
             "Of {} published messages, {share:.1} % were answered first. The sender's lead over the \
              feed: {median:.0} us (p1 {low:.0}, p99 {high:.0}).",
@@ -123,7 +124,8 @@ fn usage(Results { summary, throttled, .. }: &Results) -> String {
 
 fn headline(results: &Results) -> String {
     let run = &results.summary;
-    let (p50, p99) = (time(run.response.p50_us), time(run.response.p99_us));
+    let p50 = time(run.response.p50_us);
+    let p99 = time(run.response.p99_us);
     let kind = if run.closed_loop { ", closed loop" } else { "" };
     let log = if run.log_in_memory { ", log in memory" } else { "" };
     match run.valid {
@@ -245,7 +247,8 @@ impl Page {
 
     /// `markup` is a chart or a table.
     pub(crate) fn section(&mut self, title: &str, note: &str, markup: &str) {
-        let (title, note) = (element("h2", title), element("p", note));
+        let title = element("h2", title);
+        let note = element("p", note);
         self.0 += &format!("<section>{title}{note}{markup}</section>\n");
     }
 

@@ -43,7 +43,8 @@ pub(crate) struct Stall {
 
 /// Returns the stalls of a run, the longest first.
 pub(crate) fn find(recording: &Recording) -> Vec<Stall> {
-    let (mut stalls, mut last) = (Vec::new(), 0);
+    let mut stalls = Vec::new();
+    let mut last = 0;
     for sample in &recording.samples {
         let silence = sample.intended.max(last)..sample.answered;
         last = sample.answered;
@@ -57,7 +58,8 @@ pub(crate) fn find(recording: &Recording) -> Vec<Stall> {
                 (true, false) => Cause::Client,
                 (true, true) => Cause::Host,
             };
-        let (at_s, lasted_ms) = (silence.start as f64 / 1e9, lasted_ns as f64 / 1e6);
+        let at_s = silence.start as f64 / 1e9;
+        let lasted_ms = lasted_ns as f64 / 1e6;
         stalls.push(Stall { at_s, lasted_ms, cause });
     }
     stalls.sort_by(|a, b| b.lasted_ms.total_cmp(&a.lasted_ms));

@@ -42,7 +42,8 @@ pub(crate) fn run(args: &SweepArgs) -> Result<Verdict> {
     results::prepare(scenario)?;
     let seconds = scenario.seconds + scenario.warmup;
     args.rates.iter().try_for_each(|rate| check_count((*rate as f64 * seconds) as usize))?;
-    let (mut runs, mut about) = (Vec::new(), String::new());
+    let mut runs = Vec::new();
+    let mut about = String::new();
     let kept = search(&args.rates, args.refine, |rate| {
         let results = measure_in(&format!("rate-{rate}"), scenario, rate)?;
         let run = results.summary;
@@ -52,7 +53,8 @@ pub(crate) fn run(args: &SweepArgs) -> Result<Verdict> {
         Ok(keeps)
     })?;
     runs.sort_by_key(|run| run.rate);
-    let (knee, headline) = (knee(&kept), headline(&kept, args.p99_us));
+    let knee = knee(&kept);
+    let headline = headline(&kept, args.p99_us);
     let table = Table::of_runs("messages/s", runs.iter().map(|run| (run.rate.to_string(), run)));
     let mut page = Page::new(knee.is_some(), &headline, &[&about, &results::host()]);
     let note = "Valid runs only. The vertical line is the knee.";

@@ -79,7 +79,8 @@ pub(crate) fn checks(
     recording: &Recording,
     times: &Histograms,
 ) -> Vec<Check> {
-    let (limits, samples) = (host.thresholds(), &recording.samples);
+    let limits = host.thresholds();
+    let samples = &recording.samples;
     let mut checks = vec![
         Check::at_most("messages lost", (recording.sent - samples.len()) as f64, 0.0),
         Check::at_least("samples", samples.len() as f64, 100.0 * limits.beyond_min as f64),

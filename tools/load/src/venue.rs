@@ -45,7 +45,8 @@ impl Venue {
         let binary = scenario.binary.clone().map_or_else(own_binary, Ok)?;
         let data = Some(dir.path().join("data"));
         let hosts = scenario.network.hosts(scenario.nodes)?;
-        let (nodes, ack) = (scenario.nodes, scenario.ack.clone());
+        let nodes = scenario.nodes;
+        let ack = scenario.ack.clone();
         let setup = ClusterSetup { nodes, ack, dir: data, config: Some(config) };
         let nodes = PrivateCluster::start_venue(&binary, &setup, hosts, "")?;
         let venue = Self { cleanup, nodes, settings, _dir: dir };

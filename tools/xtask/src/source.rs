@@ -31,7 +31,9 @@ pub(crate) struct Token<'a> {
 
 impl Source {
     pub(crate) fn new(text: &str) -> Self {
-        let (mut code, mut comments, mut rest) = (String::new(), String::new(), text);
+        let mut code = String::new();
+        let mut comments = String::new();
+        let mut rest = text;
         for lexed in tokenize(text, FrontmatterAllowed::No) {
             let token;
             (token, rest) = rest.split_at(lexed.len as usize);

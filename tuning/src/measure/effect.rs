@@ -51,7 +51,8 @@ pub fn effects(
     let record = Record::read(host)?;
     ensure!(record.entries.is_empty(), "this host is tuned already: `gavel-tune revert` first");
     let site = Site::new(cpus, &args.dir)?;
-    let (mut rows, mut objects) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut objects = Vec::new();
     for finding in survey(host, knobs, cpus, &record)? {
         let knob = finding.knob;
         let measured = match (finding.state, &knob.place, knob.probe) {

@@ -81,7 +81,8 @@ fn spin(duration: Duration, threshold_ns: u64, gaps: &mut Histogram<u64>) -> (u6
     let clock = SystemClock::new();
     let begin = clock.mono().0;
     let end = begin + duration.as_nanos() as u64;
-    let (mut last, mut lost_ns) = (begin, 0);
+    let mut last = begin;
+    let mut lost_ns = 0;
     while last < end {
         let now = clock.mono().0;
         let gap = now - last;

@@ -171,7 +171,8 @@ mod tests {
     #[test]
     fn a_measurement_stands_beside_an_earlier_one() {
         let folder = tempfile::tempdir().unwrap();
-        let (old, svg) = (folder.path().join("old.json"), folder.path().join("map.svg"));
+        let old = folder.path().join("old.json");
+        let svg = folder.path().join("map.svg");
         let first: CpuSet = gavel_io::cpu::allowed_cpus().into_iter().take(1).collect();
         let mut asked = Asked {
             cpus: Some(first.clone()),

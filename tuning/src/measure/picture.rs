@@ -16,7 +16,8 @@ fn blue(dark: u64) -> String {
 
 /// The time between two CPUs, in either order; `None` if it was not measured.
 fn between(pairs: &[Between], a: usize, b: usize) -> Option<u64> {
-    let (first, second) = (a.min(b), a.max(b));
+    let first = a.min(b);
+    let second = a.max(b);
     let pair = pairs.iter().find(|pair| (pair.first, pair.second) == (first, second))?;
     Some(pair.one_way_ns)
 }
@@ -54,7 +55,8 @@ pub(super) fn text(pairs: &[Between]) -> String {
 pub(super) fn svg(pairs: &[Between]) -> String {
     let cpus = cpus(pairs);
     let times = || pairs.iter().map(|pair| pair.one_way_ns);
-    let (least, most) = (times().min().unwrap_or(0), times().max().unwrap_or(0));
+    let least = times().min().unwrap_or(0);
+    let most = times().max().unwrap_or(0);
     let side = MARGIN + CELL * cpus.len() + CELL / 2;
     let width = side.max(330);
     let mut svg = format!(
@@ -72,7 +74,8 @@ pub(super) fn svg(pairs: &[Between]) -> String {
             let Some(ns) = between(pairs, row, column) else { continue };
             let dark = (ns - least) * 100 / (most - least).max(1);
             let ink = if dark > 50 { "white" } else { "black" };
-            let (x, y) = (MARGIN + j * CELL, MARGIN + i * CELL);
+            let x = MARGIN + j * CELL;
+            let y = MARGIN + i * CELL;
             let _ = writeln!(
                 svg,
                 "<rect x=\"{x}\" y=\"{y}\" width=\"{CELL}\" height=\"{CELL}\" \

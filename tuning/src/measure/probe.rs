@@ -119,7 +119,8 @@ impl<'a> Site<'a> {
     }
 
     fn bulk_write(&self) -> Result<()> {
-        let (mut file, chunk) = (self.file()?, vec![1; 1 << 20]);
+        let mut file = self.file()?;
+        let chunk = vec![1; 1 << 20];
         (0..BULK_MIB).try_for_each(|_| file.write_all(&chunk))?;
         Ok(file.sync_data()?)
     }
@@ -130,7 +131,8 @@ impl<'a> Site<'a> {
         let mut sender = TcpStream::connect(listener.local_addr()?)?;
         sender.set_nodelay(true)?;
         let (mut receiver, _) = listener.accept()?;
-        let (burst, mut received) = (vec![1; 1 << 20], vec![0; 1 << 20]);
+        let burst = vec![1; 1 << 20];
+        let mut received = vec![0; 1 << 20];
         let acknowledge = move || {
             while receiver.read_exact(&mut received).is_ok() {
                 receiver.write_all(&[1])?;
@@ -152,7 +154,8 @@ fn random_reads() -> Result<Vec<u64>> {
     let mut bytes = vec![0_u8; BULK_MIB << 20];
     memory::advise_huge(&mut bytes)?;
     memory::prefault(&mut bytes)?;
-    let (bytes, mut state) = (black_box(bytes.as_slice()), 1_usize);
+    let bytes = black_box(bytes.as_slice());
+    let mut state = 1_usize;
     sample(|| {
         for _ in 0..1_000 {
             // Each address depends on the last read, so that reads cannot overlap.
@@ -165,7 +168,8 @@ fn random_reads() -> Result<Vec<u64>> {
 
 /// Repeats `operation` for [`WINDOW`], at least once. Returns its times in nanoseconds, sorted.
 fn sample(mut operation: impl FnMut() -> Result<()>) -> Result<Vec<u64>> {
-    let (window, mut times) = (Instant::now(), Vec::new());
+    let window = Instant::now();
+    let mut times = Vec::new();
     while times.is_empty() || window.elapsed() < WINDOW {
         let start = Instant::now();
         operation()?;

@@ -85,8 +85,10 @@ fn run(shape: Shape, &Args { checks, session, firms, ranges, funded, .. }: &Args
 
 fn compare(accepts: bool) -> Result<bool> {
     let baseline: Value = serde_json::from_slice(&fs::read(BASELINE).context(BASELINE)?)?;
-    let (mut found, mut is_good) = (json!({ "build": build()? }), true);
-    let (ours, wanted) = (&found["build"], &baseline["build"]);
+    let mut found = json!({ "build": build()? });
+    let mut is_good = true;
+    let ours = &found["build"];
+    let wanted = &baseline["build"];
     ensure!(
         accepts || ours == wanted,
         "the baseline is of {wanted}, and this build of {ours}: use that compiler and profile, or \
@@ -96,7 +98,8 @@ fn compare(accepts: bool) -> Result<bool> {
         let (each, calls) = count(case)?;
         let is_within = baseline[case].as_f64().is_some_and(|base| each <= base * GROWTH_MAX);
         let passes = calls == 0 && (is_within || accepts);
-        let (base, verdict) = (&baseline[case], if passes { "" } else { ": FAILED" });
+        let base = &baseline[case];
+        let verdict = if passes { "" } else { ": FAILED" };
         println!(
             "{case:<12} {each:.1} an operation (baseline {base}), {calls} system calls{verdict}"
         );
@@ -128,7 +131,8 @@ fn build() -> Result<String> {
 
 /// Returns the instructions per operation, and the total number of system calls.
 fn count(case: &str) -> Result<(f64, u64)> {
-    let (profile, mut command) = (tempfile::NamedTempFile::new()?, Command::new("valgrind"));
+    let profile = tempfile::NamedTempFile::new()?;
+    let mut command = Command::new("valgrind");
     command.args(["--tool=callgrind", "--collect-systime=yes", "--toggle-collect=*apply_block*"]);
     command.arg(format!("--callgrind-out-file={}", profile.path().display()));
     let ran = command.arg(std::env::current_exe()?).args(case.split(' ')).output();

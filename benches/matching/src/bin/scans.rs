@@ -6,7 +6,7 @@
 #![forbid(unsafe_code)]
 
 use gavel_book::{Book, ENDED_MAX};
-use gavel_contract::{FeedSource, Machine, OrderMachine, Outbox};
+use gavel_contract::{FeedSource, Machine, Outbox};
 use gavel_matching::figures::{mean_ns, median};
 use gavel_matching::matching::{Prepared, log_of, plan};
 use gavel_matching::workload::{Op, OpKind, OpSide, Workload};
@@ -74,9 +74,11 @@ struct Bench {
 impl Bench {
     fn new(case: Case) -> anyhow::Result<Self> {
         let op = |kind, side, id, qty, price| Op { kind, side, uid: 1, qty, id, price };
-        let (mut ops, shift) = (Vec::new(), if case == Case::Auction { LEVELS / 2 } else { 0 });
+        let mut ops = Vec::new();
+        let shift = if case == Case::Auction { LEVELS / 2 } else { 0 };
         for number in 0..LEVELS * ORDERS_PER_LEVEL {
-            let (away, id) = (1 + number % LEVELS, ops.len() as u64);
+            let away = 1 + number % LEVELS;
+            let id = ops.len() as u64;
             ops.push(op(OpKind::Gtc, OpSide::Buy, id + 1, 10, MIDDLE - away + shift));
             ops.push(op(OpKind::Gtc, OpSide::Sell, id + 2, 10, MIDDLE + away - shift));
         }
@@ -122,7 +124,8 @@ impl Case {
             Self::Auction => TradingPhase::OpeningAuction,
             _ => TradingPhase::Continuous,
         };
-        let (reference, reserved) = (Price::NULL, [0; 3]);
+        let reference = Price::NULL;
+        let reserved = [0; 3];
         let body = SetPhase { request_id: 1, reference, symbol: SYMBOL, phase, reserved };
         Command::set_phase(SESSION, SeqNo(0), &body)
     }
@@ -135,7 +138,8 @@ impl Case {
                 Command::new_order(SESSION, SeqNo(0), &order)
             }
             (Self::Depth(depth), _) => {
-                let (md_req_id, reserved) = (MdReqId(1), [0; 3]);
+                let md_req_id = MdReqId(1);
+                let reserved = [0; 3];
                 let query = MarketDataQuery { md_req_id, symbol: SYMBOL, depth, reserved };
                 Command::market_data(SESSION, SeqNo(0), &query)
             }

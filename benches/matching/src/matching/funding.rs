@@ -18,8 +18,8 @@ pub(super) fn book(plan: &BookPlan, accounts: u32) -> Book {
     let mut book = Book::new(&BookPlan { balances_max, ..plan.clone() });
     let assets @ [base, quote, _] = [(1, "BASE", 8), (2, "QUOTE", 9), (3, "OTHER", 18)]
         .map(|(id, name, decimals)| Asset::new(AssetId(id), name, decimals));
-    let (mut product, fees) =
-        (Product::default(), Fees { maker: 1_000_000, taker: 2_000_000, auction: 0 });
+    let mut product = Product::default();
+    let fees = Fees { maker: 1_000_000, taker: 2_000_000, auction: 0 };
     product.contract.funding = Funding { base, quote, fees, reserved: 0 };
     let specify =
         Amendment::Specify { definition: plan.symbols[0].definition(), product, cancels: false };

@@ -45,9 +45,13 @@ pub fn run_in_session(
 ) -> Result<Run> {
     let plan = BookPlan { accounts_max: 2 * FIRMS * ACCOUNTS_EACH, ..plan.clone() };
     let machine = Sessioned::new(&SESSIONS, Book::new(&plan));
-    let (maker, records) = (Maker::new(how.by_handle, how.checks), Vec::with_capacity(BLOCK));
+    let maker = Maker::new(how.by_handle, how.checks);
+    let records = Vec::with_capacity(BLOCK);
     let mut running = Running { machine, maker, how, sink, clock: || 0, records };
-    let (none, seq, key_id, uuid) = (SessionSlot::NONE, SeqNo(0), KEY.into(), SessionUuid([1; 16]));
+    let none = SessionSlot::NONE;
+    let seq = SeqNo(0);
+    let key_id = KEY.into();
+    let uuid = SessionUuid([1; 16]);
     let negotiate = NegotiateSession { uuid, key_id, role: KeyRole::Admin, ..zeroed() };
     let establish = EstablishSession { uuid, key_id, role: KeyRole::Admin, ..zeroed() };
     for command in

@@ -209,7 +209,8 @@ impl Making {
 
     fn add(&mut self, side: OpSide, width: i64) {
         let price = self.passive(side, width);
-        let (qty, id) = (1 + self.random.below(100), self.fresh_id());
+        let qty = 1 + self.random.below(100);
+        let id = self.fresh_id();
         self.put(OpKind::Gtc, side, qty, id, price);
     }
 
@@ -225,7 +226,8 @@ impl Making {
         let best = if best == 0 { self.middle } else { best };
         let further = i64::from(self.random.below(beyond));
         let price = if side == OpSide::Buy { best + further } else { (best - further).max(1) };
-        let (qty, id) = (1 + self.random.below(qty_max), self.fresh_id());
+        let qty = 1 + self.random.below(qty_max);
+        let id = self.fresh_id();
         self.put(OpKind::Ioc, side, qty, id, price);
     }
 
@@ -341,11 +343,13 @@ mod tests {
         let (book, _) = looked_at(&made);
         assert!(book.levels() > 800, "{} levels", book.levels());
         let mut again = TextBook::default();
-        let (mut low, mut high) = (i64::MAX, 0);
+        let mut low = i64::MAX;
+        let mut high = 0;
         for op in &made.ops {
             again.apply(op);
             let bid = again.best(OpSide::Buy);
-            (low, high) = (low.min(bid), high.max(bid));
+            low = low.min(bid);
+            high = high.max(bid);
         }
         assert!(high - low > 40_000, "the best bid was between {low} and {high}");
         assert!(again.tally().trades > 1_000);

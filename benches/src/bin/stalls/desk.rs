@@ -58,7 +58,8 @@ pub(crate) fn frame(encode: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
 
 /// The frames of application messages.
 pub(crate) fn frames(messages: impl IntoIterator<Item = Application>) -> Vec<u8> {
-    let (mut all, mut one) = (Vec::new(), [0; MAX_CLIENT_FRAME_BYTES]);
+    let mut all = Vec::new();
+    let mut one = [0; MAX_CLIENT_FRAME_BYTES];
     for message in messages {
         let length = client::encode_application(&message, Nanos(0), &mut one);
         all.extend_from_slice(&one[..length.unwrap_or(0)]);
@@ -73,7 +74,9 @@ impl Line {
         socket.set_nodelay(true)?;
         socket.set_read_timeout(Some(PATIENCE))?;
         socket.set_write_timeout(Some(PATIENCE))?;
-        let (uuid, timestamp, credentials) = (new_uuid(), Nanos(1), Credentials::NONE);
+        let uuid = new_uuid();
+        let timestamp = Nanos(1);
+        let credentials = Credentials::NONE;
         let negotiate =
             Negotiate { uuid, timestamp, client_flow: FlowType::Idempotent, credentials };
         let establish = Establish {
@@ -86,7 +89,8 @@ impl Line {
             last: LastReport::default(),
             credentials,
         };
-        let (heard, buffer) = (Heard::default(), vec![0; BUFFER_BYTES]);
+        let heard = Heard::default();
+        let buffer = vec![0; BUFFER_BYTES];
         let mut line = Self { socket, uuid, heard, buffer, held: 0 };
         line.socket.write_all(&frame(|out| client::encode_negotiate(&negotiate, out)))?;
         line.socket.write_all(&frame(|out| client::encode_establish(&establish, out)))?;
@@ -100,7 +104,8 @@ impl Line {
     pub(crate) fn read(&mut self) -> Result<()> {
         let bytes = self.socket.read(&mut self.buffer[self.held..])?;
         ensure!(bytes > 0, "the node has closed the connection");
-        let (mut rest, heard) = (&self.buffer[..self.held + bytes], &mut self.heard);
+        let mut rest = &self.buffer[..self.held + bytes];
+        let heard = &mut self.heard;
         while let Ok(Some(frame)) = split_server(rest) {
             rest = &rest[frame.whole_bytes..];
             match decode(&frame) {
@@ -116,7 +121,8 @@ impl Line {
                 other => bail!("the node has sent {other:?}"),
             }
         }
-        let (end, left) = (self.held + bytes, rest.len());
+        let end = self.held + bytes;
+        let left = rest.len();
         self.buffer.copy_within(end - left..end, 0);
         self.held = left;
         Ok(())

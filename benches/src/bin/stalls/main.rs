@@ -83,7 +83,8 @@ fn run() -> Result<bool> {
     ensure!(args.nodes >= 1, "--nodes is at least 1");
     let is_picked = |row: &&Row| args.rows.is_empty() || args.rows.iter().any(|it| it == row.name);
     let rows: Vec<&Row> = ROWS.iter().filter(is_picked).collect();
-    let (mut passes, mut results) = (true, Vec::new());
+    let mut passes = true;
+    let mut results = Vec::new();
     for shape in &args.books {
         let book = format!("{shape:?}").to_lowercase();
         let [tenth, full] = [args.orders / 10, args.orders].map(|orders| orders as u64);
@@ -102,7 +103,8 @@ fn run() -> Result<bool> {
         for (row, (tenth, full)) in rows.iter().zip(tenths.into_iter().zip(fulls)) {
             let verdict = verdict(args.nodes, tenth, full);
             passes &= verdict == "ok";
-            let (name, [small, large]) = (row.name, [tenth.cpu_ms, full.cpu_ms]);
+            let name = row.name;
+            let [small, large] = [tenth.cpu_ms, full.cpu_ms];
             if !args.json {
                 println!("{name:<18}{small:>9.2}{large:>9.2}  {verdict:<9}{}", row.about);
             }
@@ -157,7 +159,8 @@ fn measure<const N: usize>(
     for (nth, row) in rows.iter().enumerate() {
         let tries = if row.is_repeatable && args.nodes == 1 { args.tries } else { 1 };
         for at in (0..tries).flat_map(|_| 0..N) {
-            let (venue, figure) = (&mut venues[at], &mut figures[at][nth]);
+            let venue = &mut venues[at];
+            let figure = &mut figures[at][nth];
             if figure.cpu_ms <= GOAL_MS {
                 continue;
             }
@@ -171,7 +174,8 @@ fn measure<const N: usize>(
             }
             let cpu_ms = outcome.with_context(|| format!("row {}", row.name))?;
             eprintln!("{shape:?}, {} orders, {}: {cpu_ms:.2} ms", sizes[at], row.name);
-            (figure.cpu_ms, figure.tries) = (figure.cpu_ms.min(cpu_ms), figure.tries + 1);
+            figure.cpu_ms = figure.cpu_ms.min(cpu_ms);
+            figure.tries += 1;
         }
     }
     Ok(figures)

@@ -42,8 +42,8 @@ impl Quiet {
         let task = fs::read_dir(format!("/proc/{process}/task"))?.flatten().find(is_hot);
         let task = task.context("the node has no hot thread")?;
         let thread = task.file_name().to_string_lossy().parse().ok().and_then(Pid::from_raw);
-        let (cpu, mut cpus) =
-            (cpu::allowed_cpus().pop().context("no CPU is allowed")?, CpuSet::new());
+        let cpu = cpu::allowed_cpus().pop().context("no CPU is allowed")?;
+        let mut cpus = CpuSet::new();
         cpus.set(cpu);
         sched_setaffinity(Some(thread.context("a thread has a number")?), &cpus)?;
         let times =
@@ -53,7 +53,8 @@ impl Quiet {
 
     /// Sends orders while `work` runs. Returns the most CPU time during one wait (ms).
     pub(crate) fn during(&mut self, work: impl FnOnce() -> Result<()>) -> Result<f64> {
-        let (is_over, (begun, has_begun)) = (&AtomicBool::new(false), mpsc::channel());
+        let is_over = &AtomicBool::new(false);
+        let (begun, has_begun) = mpsc::channel();
         std::thread::scope(|scope| {
             let client = scope.spawn(move || {
                 cpu::pin_current(self.cpu).map_err(|fault| anyhow!("{fault}"))?;
@@ -89,7 +90,8 @@ impl Quiet {
         let ended = |line: &Line| line.heard.cancelled + line.heard.refused;
         let before = ended(&self.line);
         let new = order(before + 1, QUIET, Side::Buy, 1, 0).time_in_force(TimeInForce::Ioc);
-        let (bytes, began_ns) = (frames([new.into()]), self.cpu_ns()?);
+        let bytes = frames([new.into()]);
+        let began_ns = self.cpu_ns()?;
         if let Some(client) = &mut self.keyed {
             client.submit(&new.into())?;
             let is_answered = client.poll_until(PATIENCE, &mut |_| {}, |it| it.in_flight() == 0)?;

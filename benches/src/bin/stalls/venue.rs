@@ -112,7 +112,8 @@ impl Venue {
         let folder = gavel_benches::node::folder(Some(dir), "gavel-stalls-")?;
         let config = folder.path().join("gavel.toml");
         std::fs::write(&config, configuration(size))?;
-        let (dir, config) = (Some(folder.path().join("nodes")), Some(config));
+        let dir = Some(folder.path().join("nodes"));
+        let config = Some(config);
         let setup = ClusterSetup { nodes, ack: "quorum".into(), dir, config };
         let cluster = PrivateCluster::start_venue(&own_binary()?, &setup, None, "")?;
         let (node, term) = WAIT.find("a primary of all nodes", || {
@@ -209,13 +210,16 @@ impl Market {
         part: Used,
         vary: impl Fn(Order) -> Order,
     ) -> Result<()> {
-        let (Size { orders, instruments, large }, mut random) = (self.size, Random::new(1));
+        let Size { orders, instruments, large } = self.size;
+        let mut random = Random::new(1);
         let count = [0, large, orders][part as usize];
-        let (mut left, mut sides) = ([large, count.saturating_sub(large)], [0_u64; 2]);
+        let mut left = [large, count.saturating_sub(large)];
+        let mut sides = [0_u64; 2];
         let next = |_| {
             // Interleave the orders of `LARGE` with the others at random, as in a real venue.
             let is_other = random.below(left[0] + left[1]) >= left[0];
-            let (of, other) = (usize::from(is_other), random.between(1, (instruments - 1).into()));
+            let of = usize::from(is_other);
+            let other = random.between(1, (instruments - 1).into());
             (left[of], sides[of]) = (left[of] - 1, sides[of] + 1);
             let symbol = SymbolId(LARGE.0 + if is_other { other as u32 } else { 0 });
             let away = SPREAD_CENTS + random.below(LEVELS as u64) as i64;
@@ -263,7 +267,8 @@ pub(crate) fn offer(desk: &Desk, orders: impl IntoIterator<Item = Order>) -> Res
 
 /// Enters orders, all of which must be accepted.
 pub(crate) fn enter(desk: &Desk, orders: impl IntoIterator<Item = Order>) -> Result<()> {
-    let (mut orders, before) = (orders.into_iter().peekable(), desk.heard());
+    let mut orders = orders.into_iter().peekable();
+    let before = desk.heard();
     while orders.peek().is_some() {
         offer(desk, orders.by_ref().take(PIECE_ORDERS))?;
     }

@@ -45,7 +45,8 @@ fn membership(found: &mut HealthIssues, view: &Replication, lag_max_seconds: f64
     }
     if view.role == "follower" && view.leader.is_some() && (is_behind || view.catching_up) {
         let by = view.fetching.as_ref().map(|it| format!(" by a snapshot from node {}", it.from));
-        let (by, records) = (by.unwrap_or_default(), view.queue_entries);
+        let by = by.unwrap_or_default();
+        let records = view.queue_entries;
         let summary = format!("This standby is catching up{by}: {records} records.");
         let action = "Wait. If the number does not fall, compare its disk and CPU with the \
                       primary's in `gavel top`.";

@@ -232,7 +232,8 @@ mod tests {
     #[test]
     fn each_cause_of_no_primary_among_connected_nodes_is_named() {
         let none = Directories::default;
-        let (all, two) = (|| vec![1, 2, 3], || vec![2, 3]);
+        let all = || vec![1, 2, 3];
+        let two = || vec![2, 3];
         let causes = [
             ("several_logs", Directories { outside: all(), without_vote: all(), ..none() }),
             ("votes_lost", Directories { members: vec![1], without_vote: two(), ..none() }),

@@ -26,7 +26,8 @@ mod tests {
 
     #[test]
     fn a_failing_line_and_a_missing_session_are_found() {
-        let (to, error) = ("239.0.0.1:9".to_owned(), Some("Network is down".to_owned()));
+        let to = "239.0.0.1:9".to_owned();
+        let error = Some("Network is down".to_owned());
         let outlets =
             vec![FeedOutlet::default(), FeedOutlet { to, error, ..FeedOutlet::default() }];
         let channels = vec![FeedChannel { outlets, ..FeedChannel::default() }];

@@ -50,7 +50,8 @@ impl HealthIssues {
         let Self { mut all, causes } = self;
         let mut effects = Vec::new();
         for (at, general) in causes.into_iter().rev() {
-            let (advice, node) = (format!("See its cause, `{}`.", all[at].code), all[at].node);
+            let advice = format!("See its cause, `{}`.", all[at].code);
+            let node = all[at].node;
             let is_effect = |it: &&mut HealthIssue| {
                 it.code == general && it.node.is_none_or(|own| Some(own) == node)
             };

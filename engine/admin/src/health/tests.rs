@@ -21,11 +21,13 @@ fn each_probe_fails_for_its_own_reasons() {
     assert_eq!(passes(|status| status.maintenance = true), [true, false, true, true]);
     assert_eq!(passes(|status| status.stopping = true), [true, false, true, false]);
     assert_eq!(passes(|status| status.storage.intake_stopped = true), [true, false, false, false]);
-    let (agent, thread) = ("journal".into(), "main".into());
+    let agent = "journal".into();
+    let thread = "main".into();
     let stalled = AgentLoad { agent, thread, busy_ratio: 0.0, stalled: true };
     assert_eq!(passes(|status| status.agents.push(stalled)), [false; 4]);
     let standby = |leader, lag_seconds| {
-        let (cluster, role) = (Some("east".into()), "follower".into());
+        let cluster = Some("east".into());
+        let role = "follower".into();
         let view = Replication { cluster, role, leader, lag_seconds, ..Default::default() };
         passes(|status| status.replication = view)
     };
@@ -39,7 +41,8 @@ fn a_primary_says_that_it_slows_clients_down_and_what_a_full_disk_risks() {
     let said = |primary, ack: &str| {
         let replication = Replication { primary, ack: ack.into(), ..Replication::default() };
         let mut status = Status { replication, ..Status::default() };
-        (status.storage.shadow_lag_entries, status.storage.intake_stopped) = (1_990_000, true);
+        status.storage.shadow_lag_entries = 1_990_000;
+        status.storage.intake_stopped = true;
         assess(&mut status, 1.0);
         let has = |words| status.issues.iter().any(|it| it.summary.contains(words));
         [has("slowed down"), has("nothing acknowledged is at risk")]
@@ -139,7 +142,9 @@ fn a_primary_that_cannot_meet_its_rule_is_not_offered_to_clients() {
 
 #[test]
 fn a_peer_that_is_refused_is_named_with_the_cause_in_place_of_the_network() {
-    let (address, cause, remedy) = ("10.0.0.3".into(), "another key".into(), "Copy it".into());
+    let address = "10.0.0.3".into();
+    let cause = "another key".into();
+    let remedy = "Copy it".into();
     let refused = gavel_api::model::LinkTrouble::Refused { node: 3, address, cause, remedy };
     let with = |view| Replication { link_troubles: vec![refused.clone()], ..view };
     assert_eq!(action(with(primary(Link::NoHandshake)), "peer_refused"), "Copy it.");

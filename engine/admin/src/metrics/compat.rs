@@ -8,7 +8,9 @@ use gavel_api::{Problem, Text};
 
 pub(crate) fn compat(api: &Api, _: &Call) -> Result<Reply, Problem> {
     let status = api.node.status();
-    let (rates, view, totals) = (&status.rates, &status.replication, &status.totals);
+    let rates = &status.rates;
+    let view = &status.replication;
+    let totals = &status.totals;
     let latency = status.latency.first().cloned().unwrap_or_default();
     let ok: u64 = view.peers.iter().map(|peer| peer.appends_ok).sum();
     let failed: u64 = view.peers.iter().map(|peer| peer.appends_failed).sum();

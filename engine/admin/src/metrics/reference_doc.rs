@@ -26,7 +26,8 @@ fn full_status() -> Status {
     status.venue.tables = from_value(json!([{"table": "rows", "used": 0, "capacity": 1}])).unwrap();
     status.venue.ledger.assets.push(Default::default());
     status.replication.peers.push(Default::default());
-    (status.totals.accepted, status.totals.reject_reasons) = (one(), one());
+    status.totals.accepted = one();
+    status.totals.reject_reasons = one();
     status.host.clock_offset_seconds = Some(0.0);
     status
 }

@@ -61,7 +61,8 @@ impl Nodes {
         let ask = &|place: usize| {
             let client = self.client(place).ok()?;
             let view = self.read_at(place, "replication_status").ok()?;
-            let (has_tls, is_on_loopback) = (client.has_tls(), client.is_on_loopback());
+            let has_tls = client.has_tls();
+            let is_on_loopback = client.is_on_loopback();
             Some(Answer { place, has_tls, is_on_loopback, view })
         };
         let answers: Vec<Answer> = std::thread::scope(|scope| {
@@ -99,7 +100,8 @@ impl Nodes {
     #[must_use]
     pub fn places(&self) -> Vec<(usize, String)> {
         let known = lock(&self.known);
-        let (places, mut turns) = (&known.members.places, known.members.turns(0));
+        let places = &known.members.places;
+        let mut turns = known.members.turns(0);
         if turns.iter().any(|at| !places[*at].is_removed) {
             turns.retain(|at| !places[*at].is_removed);
         }
@@ -155,7 +157,8 @@ impl Members {
         let mut reached = Vec::new();
         for (at, place) in self.places[..self.given_count].iter_mut().enumerate() {
             if let Some(answer) = answers.iter().find(|it| it.place == at) {
-                (place.node, place.is_removed) = (Some(answer.view.node), answer.is_removed());
+                place.node = Some(answer.view.node);
+                place.is_removed = answer.is_removed();
                 reached.extend(place.node.filter(|_| !place.is_removed));
             }
             if let Some((node, answer)) = place.node.zip(newest) {
@@ -182,7 +185,8 @@ impl Members {
             };
             self.named.insert(member.node, Addresses { orders, admin_url });
         }
-        (self.cluster, self.commit_index) = (answer.view.cluster.clone(), answer.view.commit_index);
+        self.cluster = answer.view.cluster.clone();
+        self.commit_index = answer.view.commit_index;
     }
 
     /// Gives each member a place, unless a given one leads to it. `reached` has the ids of the
@@ -196,7 +200,8 @@ impl Members {
             if reached.contains(node) || given.any(|it| it.url() == url) {
                 continue;
             }
-            let (name, node) = (url.to_owned(), Some(*node));
+            let name = url.to_owned();
+            let node = Some(*node);
             match added.iter_mut().find(|it| it.node == node) {
                 Some(place) => (place.name, place.is_withdrawn) = (name, false),
                 None => added.push(Membership { name, node, ..Membership::default() }),
@@ -282,7 +287,8 @@ mod tests {
         ] {
             let mut told = answer(0, 1, &["active", "active"]);
             let second = &mut told.view.members[1];
-            (second.orders, second.admin_url) = (Some(orders.into()), Some(url.into()));
+            second.orders = Some(orders.into());
+            second.admin_url = Some(url.into());
             assert_eq!(after(&mut Members::new(vec!["given".into()]), told), "given", "{url}");
         }
     }

@@ -48,11 +48,13 @@ impl VenueChange {
     #[must_use]
     pub fn is_quick_emergency(&self) -> bool {
         let disables = |it: &&FixSession| {
-            let (name, disabled) = (it.name.clone(), Some(true));
+            let name = it.name.clone();
+            let disabled = Some(true);
             **it == FixSession { name, disabled, ..FixSession::default() }
         };
         let limits = |it: &&Firm| {
-            let (name, limits) = (it.name.clone(), it.limits.clone());
+            let name = it.name.clone();
+            let limits = it.limits.clone();
             limits.is_some() && **it == Firm { name, limits, ..Firm::default() }
         };
         match self {

@@ -60,8 +60,8 @@ impl Handshake {
             .with_client_cert_verifier(Arc::clone(&witness) as _)
             .with_cert_resolver(identity);
         config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().into()).collect();
-        (config.session_storage, config.send_tls13_tickets) =
-            (Arc::new(NoServerSessionStorage {}), 0);
+        config.session_storage = Arc::new(NoServerSessionStorage {});
+        config.send_tls13_tickets = 0;
         Self { config: config.into(), witness }
     }
 

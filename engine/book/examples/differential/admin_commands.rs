@@ -32,7 +32,8 @@ impl Flow {
         let account = 1 + self.random.below(ACCOUNTS) as u32;
         match OrderRejectReason::from_code(rejected.order.detail) {
             Some(No::ExchangeClosed) if self.random.one_in(6) => {
-                let (phase, reference) = (TradingPhase::Continuous, Price::NULL);
+                let phase = TradingPhase::Continuous;
+                let reference = Price::NULL;
                 let body = SetPhase { request_id, reference, symbol, phase, reserved: [0; 3] };
                 self.repairs.push(Command::set_phase(session, seq, &body));
             }
@@ -77,7 +78,8 @@ impl Flow {
                 }
             }
             Some(No::BookFull) if self.random.one_in(12) => {
-                let (name, scope) = (self.name(), MassActionScope::AllOrders);
+                let name = self.name();
+                let scope = MassActionScope::AllOrders;
                 let request = self.mass_cancel(name, scope, symbol, Account(0));
                 self.repairs.push(request);
             }
@@ -86,7 +88,8 @@ impl Flow {
     }
 
     pub(crate) fn steering_command(&mut self) -> Command {
-        let (session, seq) = (self.session(), self.seq());
+        let session = self.session();
+        let seq = self.seq();
         let (symbol, tick) = self.symbol();
         let request_id = seq.0;
         match self.random.below(12) {

@@ -263,7 +263,8 @@ impl Pair {
         if self.fast.product(symbol).is_some_and(|it| it.contract.funding.is_funded()) {
             return coverage.note("Move of a funded symbol");
         }
-        let (mut export, mut rows) = (Export::new(symbol), Vec::new());
+        let mut export = Export::new(symbol);
+        let mut rows = Vec::new();
         while export.advance(&self.fast, &mut |row| rows.push(*row)) == Ok(false) {}
         rows.sort_by_key(|row| (row.step.code(), row.rank));
         self.give(Input::Move(stamp, &step(MoveStep::Thaw)), BURST, coverage);
@@ -409,7 +410,8 @@ impl Pair {
     }
 
     fn check_symbols(&self, record: &LogRecord) {
-        let (fast, naive) = (&self.fast, &self.naive);
+        let fast = &self.fast;
+        let naive = &self.naive;
         let mut positions: Vec<_> =
             fast.counted_positions().map(|it| (it.holder, it.symbol, it.net)).collect();
         positions.sort_unstable();

@@ -233,7 +233,8 @@ impl Flow {
 
     fn was_refused(&mut self, session: SessionSlot, refused: &CancelReject) {
         if refused.reason == CancelRejectReason::UnknownOrder {
-            let (name, id) = (refused.orig_cl_ord_id, refused.order_id);
+            let name = refused.orig_cl_ord_id;
+            let id = refused.order_id;
             let is_it =
                 |known: &Known| known.id == id || (known.session == session && known.name == name);
             self.known.retain(|known| !is_it(known));
@@ -267,7 +268,8 @@ impl Flow {
     }
 
     fn known(&mut self) -> Option<Known> {
-        let (session, symbol) = (self.session(), self.symbol().0);
+        let session = self.session();
+        let symbol = self.symbol().0;
         if self.known.is_empty() {
             return None;
         }
@@ -363,7 +365,8 @@ impl Flow {
 
     fn any_mass_cancel(&mut self) -> Command {
         let scope = self.random.pick(MassActionScope::ALL);
-        let (name, symbol) = (self.name(), self.symbol().0);
+        let name = self.name();
+        let symbol = self.symbol().0;
         let account = Account(self.random.below(ACCOUNTS) as u32);
         self.mass_cancel(name, scope, symbol, account)
     }
@@ -377,7 +380,8 @@ impl Flow {
     ) -> Command {
         let side = self.random.pick(&[0, b'1', b'2']);
         if self.random.one_in(3) {
-            let (request_id, has_symbol) = (cl_ord_id.0, scope == MassActionScope::Security);
+            let request_id = cl_ord_id.0;
+            let has_symbol = scope == MassActionScope::Security;
             let all = OrderSelection { request_id, symbol, has_symbol, ..Default::default() };
             let request = match (self.random.below(3), self.known()) {
                 (0, Some(known)) => OrderSelection { order_id: known.id, ..all },
@@ -386,7 +390,8 @@ impl Flow {
             };
             return Command::firm_cancel(self.session(), self.seq(), &request);
         }
-        let (action, reserved) = (MassActionType::CancelOrders, [0; 5]);
+        let action = MassActionType::CancelOrders;
+        let reserved = [0; 5];
         let request = MassAction { cl_ord_id, symbol, account, action, scope, side, reserved };
         Command::mass_action(self.session(), self.seq(), &request)
     }

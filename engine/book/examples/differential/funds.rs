@@ -30,7 +30,8 @@ pub(crate) struct Funds {
 /// The quantity that would take all of an account's quote asset at the best price, if it is legal.
 fn all_in(order: &NewOrder, book: &Book) -> Option<Qty> {
     let funding = Some(book.product(order.symbol)?.contract.funding).filter(Funding::is_funded)?;
-    let (terms, mut best) = (book.symbol_state(order.symbol)?.definition, None);
+    let terms = book.symbol_state(order.symbol)?.definition;
+    let mut best = None;
     book.for_each_live(|it| {
         best = best.or((it.symbol == order.symbol && it.side != order.side).then_some(it.price));
     });
@@ -48,7 +49,8 @@ impl Funds {
         let mut random = Random::new(seed ^ 0xF0D5);
         let least = random.pick(&[0, 2, 10, 10]);
         for it in &mut plan.symbols {
-            let (old, new) = (it.tick.0, it.tick.0.min(5) * 10_i64.pow(10 - u32::from(least)));
+            let old = it.tick.0;
+            let new = it.tick.0.min(5) * 10_i64.pow(10 - u32::from(least));
             for price in [&mut it.tick, &mut it.price_min, &mut it.price_max, &mut it.protection] {
                 price.0 = price.0 / old * new;
             }
@@ -57,7 +59,8 @@ impl Funds {
         let assets = [1, 2, 3, 4].map(|id| {
             Asset::new(AssetId(id), &format!("A{id}"), random.pick(&decimals[usize::from(id) - 1]))
         });
-        let (accounts, wealth) = (random.pick(&[3, 3, 5]), random.pick(&[60, 300, 3_000]));
+        let accounts = random.pick(&[3, 3, 5]);
+        let wealth = random.pick(&[60, 300, 3_000]);
         let unpriced = random.pick(&[3, 10, 30]);
         Self {
             random,
@@ -81,7 +84,8 @@ impl Funds {
     fn rates(&mut self) -> Fees {
         let all = [0, 1, 1_000_000, 2_500_001, 77_777_777, 333_333_333, Fees::WHOLE];
         let [a, b, auction] = [(); 3].map(|()| self.random.pick(&all));
-        let (rebate, fee) = (-a.min(b), a.max(b));
+        let rebate = -a.min(b);
+        let fee = a.max(b);
         let (maker, taker) = self.random.pick(&[(a, b), (rebate, fee), (fee, rebate)]);
         Fees { maker, taker, auction }
     }
@@ -99,11 +103,13 @@ impl Funds {
             self.drained = self.random.one_in(4).then_some(order.account);
             let ord_type =
                 if order.stop_px == Price::NULL { OrdType::Market } else { OrdType::Stop };
-            (order.ord_type, order.price) = (ord_type, Price::NULL);
+            order.ord_type = ord_type;
+            order.price = Price::NULL;
         }
         if self.random.one_in(if order.ord_type == OrdType::Market { 4 } else { 300 }) {
             let lot = (flow.mid.unsigned_abs() + 5) * flow.ticks[0].1.unsigned_abs();
-            (order.budget, order.qty) = (self.random.below(1 + order.qty.0 * lot / 5), Qty(0));
+            order.budget = self.random.below(1 + order.qty.0 * lot / 5);
+            order.qty = Qty(0);
         } else if order.price == Price::NULL && self.random.one_in(2) {
             order.qty = all_in(&order, book).unwrap_or(order.qty);
         }
@@ -171,8 +177,8 @@ impl Funds {
 
     /// Gives a symbol new rates, and at times other assets or none.
     fn fund(&mut self, symbol: SymbolId, book: &Book) -> Option<Amendment> {
-        let (mut product, mut definition) =
-            (book.product(symbol)?, book.symbol_state(symbol)?.definition);
+        let mut product = book.product(symbol)?;
+        let mut definition = book.symbol_state(symbol)?.definition;
         let [base, quote] = match symbol.0 {
             _ if self.random.one_in(10) => [(); 2].map(|()| self.random.index(4)),
             1 => [2, 0],
@@ -183,17 +189,20 @@ impl Funds {
         let funding = Funding { base, quote, fees: self.rates(), reserved: 0 };
         product.contract.funding =
             if self.random.one_in(30) { Funding::default() } else { funding };
-        (product.contract.multiplier, definition.qty_scale) = (0, (symbol.0 % 3) as u8);
+        product.contract.multiplier = 0;
+        definition.qty_scale = (symbol.0 % 3) as u8;
         Some(Amendment::Specify { definition, product, cancels: !self.random.one_in(4) })
     }
 
     /// One of a symbol's assets, and about what some lots take of it.
     fn amount(&mut self, flow: &mut Flow, book: &Book) -> (Asset, i128) {
-        let ((symbol, tick), lots) = (flow.symbol(), i128::from(self.random.below(self.wealth)));
+        let (symbol, tick) = flow.symbol();
+        let lots = i128::from(self.random.below(self.wealth));
         let known =
             book.symbol_settings(symbol).filter(|it| it.product.contract.funding.is_funded());
         let Some(known) = known else { return (self.assets[0], lots) };
-        let (funding, nth) = (known.product.contract.funding, self.random.index(2));
+        let funding = known.product.contract.funding;
+        let nth = self.random.index(2);
         let each =
             i128::from([1, (flow.mid.abs() + 5) * tick][nth]) * i128::from(known.definition.lot.0);
         let exponent = funding.exponents(known.definition.qty_scale)[nth];
@@ -216,8 +225,10 @@ impl Funds {
         if !self.random.one_in(3) {
             return None;
         }
-        let ((asset, some), account) = (self.amount(flow, book), self.account());
-        let (other, random) = (self.account().0.into(), &mut self.random);
+        let (asset, some) = self.amount(flow, book);
+        let account = self.account();
+        let other = self.account().0.into();
+        let random = &mut self.random;
         let all =
             book.totals(asset.id).map_or(0, |_| book.balance(account, asset.id).available.get());
         let kind = [Deposit, Withdraw, Move, Reserve, Complete, Release]
@@ -239,7 +250,8 @@ impl Funds {
 
     /// Gives a transfer an id. At times it spoils it, or repeats an earlier one instead.
     fn identified(&mut self, mut asked: Transfer) -> Transfer {
-        let (random, count) = (&mut self.random, self.sent.len());
+        let random = &mut self.random;
+        let count = self.sent.len();
         (asked.id, asked.number) = match random.below(20) {
             0 | 1 => (Name::cut(&format!("text {count}")), 0),
             2 if count > 20 => (Name::cut(random.pick(&["b", "b", "c"])), random.below(60)),

@@ -23,7 +23,8 @@ struct View {
 }
 
 fn view(ledger: &mut dyn Ledger) -> View {
-    let (mut balances, mut reservations) = (Vec::new(), Vec::new());
+    let mut balances = Vec::new();
+    let mut reservations = Vec::new();
     ledger.for_each_balance(&mut |it| balances.push(*it));
     balances.sort_by_key(|it| (it.account, it.asset.id));
     ledger.for_each_reservation(&mut |it| reservations.push(*it));
@@ -35,7 +36,8 @@ fn view(ledger: &mut dyn Ledger) -> View {
 
 impl Pair {
     pub(crate) fn compare_ledgers(&mut self, cause: &dyn std::fmt::Debug, coverage: &mut Coverage) {
-        let (fast, naive) = (view(&mut self.fast), view(&mut self.naive));
+        let fast = view(&mut self.fast);
+        let naive = view(&mut self.naive);
         for (fast, naive) in fast.balances.iter().zip(&naive.balances) {
             assert_eq!(fast, naive, "{cause:?}");
         }
@@ -46,7 +48,8 @@ impl Pair {
     }
 
     pub(crate) fn transfer(&mut self, asked: &Transfer, coverage: &mut Coverage) {
-        let (debts, outcome) = (self.fast.status().debts, self.fast.transfer(asked));
+        let debts = self.fast.status().debts;
+        let outcome = self.fast.transfer(asked);
         assert_eq!(outcome, self.naive.transfer(asked), "{asked:?}");
         coverage.note(&format!("Transfer {:?}", outcome.result));
         coverage.note_if(outcome.is_repeat, "Transfer repeated");

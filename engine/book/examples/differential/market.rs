@@ -85,7 +85,8 @@ impl Market {
         let at_open = if is_call || !is_valid { exec_inst::AT_OPEN } else { exec_inst::AT_CLOSE };
         order.exec_inst |= self.random.pick(&[0, at_open, exec_inst::AT_CLOSE]);
         if order.exec_inst == 0 || order.price == Price::NULL || self.random.one_in(3) {
-            (order.ord_type, order.price) = (OrdType::Market, Price::NULL);
+            order.ord_type = OrdType::Market;
+            order.price = Price::NULL;
         }
     }
 
@@ -109,7 +110,8 @@ impl Market {
     }
 
     fn amendment(&mut self, flow: &mut Flow, book: &Book) -> Amendment {
-        let ((symbol, tick), holder) = (flow.symbol(), self.holder());
+        let (symbol, tick) = flow.symbol();
+        let holder = self.holder();
         let random = &mut self.random;
         let account = Account(random.between(1, ACCOUNTS) as u32);
         let firm = FirmId(random.between(1, 2) as u32);
@@ -140,7 +142,8 @@ impl Market {
             }
             35 => {
                 let trade = TrdMatchId(book.last_trade().0.saturating_sub(random.below(20)));
-                let (side, qty) = (random.pick(Side::ALL), Qty(3));
+                let side = random.pick(Side::ALL);
+                let qty = Qty(3);
                 Amendment::Unwind(BustedFill { trade, symbol, side, qty, account, firm })
             }
             36 | 37 => Amendment::Own(account, firm),
@@ -197,7 +200,8 @@ impl Market {
         let random = &mut self.random;
         let [fixed, extension] =
             [(); 2].map(|()| Width(random.pick(&[0, 0, 3, 40, -900, -20_000])));
-        let (dynamic_millionths, interrupts) = (random.pick(&[0, 500, 9_000]), !random.one_in(4));
+        let dynamic_millionths = random.pick(&[0, 500, 9_000]);
+        let interrupts = !random.one_in(4);
         Ranges { fixed, extension, seed: 7, dynamic_millionths, call_s: 1, interrupts, reserved: 0 }
     }
 
@@ -210,13 +214,17 @@ impl Market {
         if self.random.one_in(2) {
             ticks = self.table(tick, mid);
         }
-        let (random, lot) = (&mut self.random, if symbol == SymbolId(3) { 10 } else { 1 });
+        let random = &mut self.random;
+        let lot = if symbol == SymbolId(3) { 10 } else { 1 };
         let lowest = if self.signed_mid.is_some() { -4_000 } else { 1 };
         definition.tick = ticks.unit().unwrap_or(Price(tick));
-        (definition.price_min, definition.price_max) = (Price(lowest * tick), Price(4_000 * tick));
-        (definition.lot, definition.qty_max) = (Qty(lot), Qty(1_000 * lot));
+        definition.price_min = Price(lowest * tick);
+        definition.price_max = Price(4_000 * tick);
+        definition.lot = Qty(lot);
+        definition.qty_max = Qty(1_000 * lot);
         if random.one_in(2) {
-            (contract.qty_min, contract.value_min) = (Qty(0), 0);
+            contract.qty_min = Qty(0);
+            contract.value_min = 0;
         }
         match random.below(24) {
             0 | 1 => definition.price_min = Price(random.pick(&[0, 1, mid - 5]) * tick),
@@ -238,7 +246,8 @@ impl Market {
             16 => contract.expires = Nanos(random.word()),
             _ => {}
         }
-        let (product, cancels) = (Product { contract, ticks }, !random.one_in(4));
+        let product = Product { contract, ticks };
+        let cancels = !random.one_in(4);
         match random.below(10) {
             0 => Amendment::PreCancel(definition, product),
             1 => Amendment::Define { definition, cancels },
@@ -248,7 +257,8 @@ impl Market {
 
     /// No table, or one whose rows begin near the middle of the prices.
     fn table(&mut self, tick: i64, mid: i64) -> TickTable {
-        let (mut rows, mut from) = (Vec::new(), 0);
+        let mut rows = Vec::new();
+        let mut from = 0;
         let mut step = self.random.pick(&[1, 1, 2, 5, 20]);
         for _ in 0..self.random.below(5) {
             rows.push(TickRow { from: Price(from * tick), tick: Price(step * tick) });

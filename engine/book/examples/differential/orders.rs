@@ -102,7 +102,8 @@ impl Flow {
             }
             Kind::Budget => {
                 order.ord_type = OrdType::Market;
-                (order.price, order.time_in_force) = (Price::NULL, Fok);
+                order.price = Price::NULL;
+                order.time_in_force = Fok;
                 let each = (self.mid + self.random.below(9) as i64 - 4) * tick;
                 order.budget = order.qty.0 * each.unsigned_abs() / self.random.pick(&[1, 10, 100]);
             }

@@ -48,9 +48,11 @@ impl Guards {
             let has_middles = self.is_idle
                 && settings.phase.phase == after.phase.phase
                 && reports.iter().all(|it| !matches!(it.parse(), Ok(ReportBody::Steering(_))));
-            let ([mut dynamic, mut fixed], mut last) = (*middles, (OrderId(0), middles[0]));
+            let [mut dynamic, mut fixed] = *middles;
+            let mut last = (OrderId(0), middles[0]);
             for trade in trades.iter().filter(|it| it.order.symbol == definition.symbol) {
-                let (price, is_continuous) = (trade.last_px, trade.order.detail == b'Y');
+                let price = trade.last_px;
+                let is_continuous = trade.order.detail == b'Y';
                 if !plan.conventions.band_on_entry_only && (is_continuous || self.is_idle) {
                     let allows =
                         |it: &SetBands| it.low.optional() <= Some(price) && price <= it.high;
@@ -61,7 +63,8 @@ impl Guards {
                 }
                 last = (trade.order.order_id, Some(price));
                 if !is_continuous {
-                    (dynamic, fixed) = (Some(price), Some(price));
+                    dynamic = Some(price);
+                    fixed = Some(price);
                 }
                 let both = [(ranges.dynamic(bands.dynamic), dynamic), (ranges.fixed, fixed)];
                 for (width, middle) in both.into_iter().filter(|_| is_continuous && has_middles) {

@@ -32,7 +32,8 @@ impl Book {
             self.begin_position(of, book, Slot::NIL);
         }
         let position = self.risk.positions.find_mut(key).expect("it is counted");
-        (position.net, position.since) = (asked.net.into(), self.counters.trd_match);
+        position.net = asked.net.into();
+        position.since = self.counters.trd_match;
     }
 
     pub(crate) fn vet_split(&self, asked: &Split) -> Result<(), No> {
@@ -51,11 +52,12 @@ impl Book {
         let Some(place) = self.book_of(symbol) else { return Step::Done };
         let book = &mut self.books[place.index()];
         if let Some(Price(market)) = book.market() {
-            let (rules, exact) =
-                (&book.rules, (i128::from(market) * i128::from(old)).div_euclid(new.into()));
+            let rules = &book.rules;
+            let exact = (i128::from(market) * i128::from(old)).div_euclid(new.into());
             let within = exact.clamp(rules.price_min.into(), rules.price_max.into()) as i64;
             let ticks = rules.ticks(Price(within)).max(rules.grid.ticks_up(rules.price_min));
-            (book.reference, book.last) = (rules.price(ticks), Price::NULL);
+            book.reference = rules.price(ticks);
+            book.last = Price::NULL;
         }
         book.guards.anchor_at(None);
         self.note_given_reference(place);

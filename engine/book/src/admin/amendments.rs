@@ -301,7 +301,8 @@ impl Book {
     }
 
     fn control_firm(&mut self, command: &OperatorCommand) -> Step {
-        let (firm, now) = (FirmId(command.target), self.now);
+        let firm = FirmId(command.target);
+        let now = self.now;
         match command.action {
             OperatorAction::Stop => self.track_firm(firm).is_stopped = true,
             OperatorAction::Kill => self.track_firm(firm).is_killed = true,

@@ -173,7 +173,8 @@ impl Book {
     /// The controls of the whole venue.
     #[must_use]
     pub fn venue_controls(&self) -> Controls {
-        let (is_killed, is_stopped) = (self.risk.is_venue_killed, self.risk.is_venue_stopped);
+        let is_killed = self.risk.is_venue_killed;
+        let is_stopped = self.risk.is_venue_stopped;
         Controls { limits: RiskLimits::default(), is_killed, is_stopped }
     }
 
@@ -233,13 +234,18 @@ impl Book {
     pub fn symbol_settings(&self, symbol: SymbolId) -> Option<SymbolSettings> {
         let place = self.book_of(symbol)?;
         let book = &self.books[place.index()];
-        let (rules, Bands { low, high, dynamic, action }) = (&book.rules, book.bands);
-        let (request_id, reserved) = (0, [0; 3]);
-        let (definition, product) = (rules.definition(), rules.product());
-        let (reference, phase) = (book.reference, self.coming_phase(place));
+        let rules = &book.rules;
+        let Bands { low, high, dynamic, action } = book.bands;
+        let request_id = 0;
+        let reserved = [0; 3];
+        let definition = rules.definition();
+        let product = rules.product();
+        let reference = book.reference;
+        let phase = self.coming_phase(place);
         let phase = SetPhase { request_id, reference, symbol, phase, reserved };
         let bands = SetBands { request_id, low, high, dynamic, symbol, action, reserved };
-        let (ranges, after_call) = (book.guards.ranges, book.guards.after_call());
+        let ranges = book.guards.ranges;
+        let after_call = book.guards.after_call();
         Some(SymbolSettings { definition, product, phase, bands, ranges, after_call })
     }
 

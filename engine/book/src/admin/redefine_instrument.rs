@@ -133,8 +133,8 @@ impl Book {
         mut task: Redefinition,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        let (book, rules) =
-            (task.book, self.admin.coming_rules.expect("a redefinition has its rules"));
+        let book = task.book;
+        let rules = self.admin.coming_rules.expect("a redefinition has its rules");
         for _ in 0..ACTIONS_PER_PAUSE {
             if !emit.has_room(1) {
                 break;
@@ -147,7 +147,8 @@ impl Book {
             match (slot, task.pre_cancels) {
                 (Slot::NIL, Some(_)) | (_, Some(0)) => return Step::Done,
                 (Slot::NIL, None) if self.further_pages(book, &rules) > self.pages.free_count() => {
-                    (task.at, task.ends_all) = (Some(self.first_from(book, Some(BIDS))), true);
+                    task.at = Some(self.first_from(book, Some(BIDS)));
+                    task.ends_all = true;
                 }
                 (Slot::NIL, None) => {
                     self.renumber(book, &rules.grid);
@@ -155,8 +156,8 @@ impl Book {
                     return Step::Done;
                 }
                 _ => {
-                    (task.at, task.pre_cancels) =
-                        (Some(self.next_of_symbol(slot)), task.pre_cancels.map(|it| it - 1));
+                    task.at = Some(self.next_of_symbol(slot));
+                    task.pre_cancels = task.pre_cancels.map(|it| it - 1);
                     let name = self.orders.order(slot).cl_ord_id;
                     self.cancel_resting(slot, CancelReason::Killed, name, emit);
                 }
@@ -200,7 +201,9 @@ impl Book {
 
     /// How many more pages the symbol's levels with legal prices would take under these rules.
     fn further_pages(&self, place: BookIndex, rules: &Rules) -> u32 {
-        let (book, mut now, mut then) = (&self.books[place.index()], 0, 0_u32);
+        let book = &self.books[place.index()];
+        let mut now = 0;
+        let mut then = 0_u32;
         for ladder in book.ladders.iter().filter(|_| rules.keeps_quantities(&book.rules)) {
             let ticks = || ladder.levels(&self.pages).map(|id| self.levels.level(id).ticks);
             now += pages_for(ticks());
@@ -268,7 +271,9 @@ fn has_place(rules: &Rules, price: Price) -> bool {
 
 /// The pages of a ladder with these sorted ticks: its leaves, and the places where those part.
 fn pages_for(ticks: impl Iterator<Item = u64>) -> u32 {
-    let (mut last, mut forks, mut pages) = (None, [None; 10], 0);
+    let mut last = None;
+    let mut forks = [None; 10];
+    let mut pages = 0;
     for group in ticks.map(|it| it >> 6) {
         let before = last.replace(group);
         pages += u32::from(before != last);

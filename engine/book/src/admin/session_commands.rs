@@ -30,7 +30,8 @@ impl Book {
         asked: &DefineSymbol,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        let (command, request_id) = (CommandKind::DefineSymbol, asked.request_id);
+        let command = CommandKind::DefineSymbol;
+        let request_id = asked.request_id;
         let result = self.define(asked).err().unwrap_or(SteeringResult::Done);
         self.publish_replaced(emit);
         emit.steered(Steered { session, command, request_id }, result, 0);
@@ -89,8 +90,8 @@ impl Book {
     pub(crate) fn kept_product(&self, asked: &DefineSymbol) -> Product {
         let Some(place) = self.book_of(asked.symbol) else { return Product::default() };
         let rules = &self.books[place.index()].rules;
-        let (mut old, power) =
-            (rules.product(), |scale: u8| 10_u128.pow(scale.min(SCALE_MAX).into()));
+        let mut old = rules.product();
+        let power = |scale: u8| 10_u128.pow(scale.min(SCALE_MAX).into());
         let least = u128::from(old.contract.qty_min.0) * power(asked.qty_scale);
         old.contract.qty_min.0 =
             least.div_ceil(power(rules.qty_scale)).try_into().unwrap_or(u64::MAX);
@@ -130,7 +131,8 @@ impl Book {
         ranges: Ranges,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        let (command, request_id) = (CommandKind::SetBands, asked.request_id);
+        let command = CommandKind::SetBands;
+        let request_id = asked.request_id;
         let result = match self.book_of(asked.symbol) {
             None => SteeringResult::UnknownSymbol,
             Some(_) if !are_bands(asked, self.is_signed(asked.symbol)) => {
@@ -160,7 +162,8 @@ impl Book {
         asked: &SetRisk,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        let (command, request_id) = (CommandKind::SetRisk, asked.request_id);
+        let command = CommandKind::SetRisk;
+        let request_id = asked.request_id;
         let result = self.limit(asked).err().unwrap_or(SteeringResult::Done);
         self.recount();
         emit.steered(Steered { session, command, request_id }, result, 0);
@@ -197,7 +200,8 @@ impl Book {
         asked: &Kill,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        let (command, request_id) = (CommandKind::Kill, asked.request_id);
+        let command = CommandKind::Kill;
+        let request_id = asked.request_id;
         let steered = Steered { session, command, request_id };
         if let Err(result) = self.switch(asked, emit.stamp()) {
             emit.steered(steered, result, 0);

@@ -76,7 +76,8 @@ impl Book {
     /// change can undo that, so the result holds from the change's check until it is applied.
     fn is_vacant(&self, symbol: SymbolId) -> bool {
         self.book_of(symbol).is_some_and(|place| {
-            let (book, mut backlog) = (&self.books[place.index()], *self.backlog(place));
+            let book = &self.books[place.index()];
+            let mut backlog = *self.backlog(place);
             book.live == 0
                 && book.move_state == MoveState::Own
                 && !self.is_named_by_mass_action(place)
@@ -152,7 +153,8 @@ impl Book {
     /// Starts to track an account. In a full table it takes the place of one without controls.
     /// False if `accounts_max + spare` accounts hold a place already.
     pub(crate) fn name_account(&mut self, account: Account, spare: usize) -> bool {
-        let (most, held) = (self.regime.limits.accounts_max as usize, self.accounts_held());
+        let most = self.regime.limits.accounts_max as usize;
+        let held = self.accounts_held();
         if self.risk.accounts.len() < most
             || held == self.risk.accounts.len()
             || held >= most + spare
@@ -169,8 +171,8 @@ impl Book {
     }
 
     pub(crate) fn end_symbols_positions(&mut self, book: BookIndex) {
-        let (accounts, firms) =
-            (self.risk.accounts.len() as u32, self.risk.firms.list.len() as u32);
+        let accounts = self.risk.accounts.len() as u32;
+        let firms = self.risk.firms.list.len() as u32;
         let firms = (1..firms).map(|id| AccountIndex::of_firm(FirmId(id)));
         let keys = (0..accounts).map(AccountIndex).chain(firms).map(|of| (of, book));
         self.end_positions(keys, |(_, own)| own == book);

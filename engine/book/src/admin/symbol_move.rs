@@ -109,7 +109,8 @@ impl Book {
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
         self.publish_replaced(emit);
-        let (book, opens) = (task.book, matches!(task.step, MoveStep::Thaw | MoveStep::Open));
+        let book = task.book;
+        let opens = matches!(task.step, MoveStep::Thaw | MoveStep::Open);
         for _ in 0..BURST {
             if !emit.has_room(2) {
                 break;

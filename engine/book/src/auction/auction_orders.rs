@@ -137,6 +137,7 @@ impl Book {
         let order = self.orders.order_mut(slot);
         order.flags = order.flags & !flag::WAITS | call.flags(order.price);
         let extra = self.orders.extra_mut(slot);
-        (extra.call, extra.stop_px) = (call, Price::NULL);
+        extra.call = call;
+        extra.stop_px = Price::NULL;
     }
 }

@@ -279,7 +279,8 @@ impl Book {
     /// Begins the first phase change that waits.
     pub(crate) fn begin_change(&mut self, place: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
         self.look(LOOKS_PER_REPORT);
-        let (book, backlog) = (&mut self.books[place.index()], self.scheduler.backlog_mut(place));
+        let book = &mut self.books[place.index()];
+        let backlog = self.scheduler.backlog_mut(place);
         let next = &backlog.waiting[0];
         let keeps_call = next.phase == book.phase && !next.is_automatic();
         if book.guards.call_closes && next.phase != TradingPhase::Closed && !keeps_call {

@@ -75,7 +75,8 @@ impl Book {
         let lowest = if supply > 0 { 0 } else { asks.peek()?.0 };
         let mut levels = 0;
         for (_, qty) in asks {
-            (supply, levels) = (supply + qty, levels + 1);
+            supply += qty;
+            levels += 1;
         }
         let mut ask = self.ask_below(place, top + 1);
         let on_grid = |it| if has_market { book.rules.price(book.rules.ticks(it)) } else { it };
@@ -223,7 +224,8 @@ impl Book {
         self.mark_if_recounting([bid, ask]);
         let price = self.books[book.index()].rules.price(at_ticks);
         let symbol = &mut self.books[book.index()];
-        (symbol.last, symbol.uncrossed_in) = (price, symbol.phase);
+        symbol.last = price;
+        symbol.uncrossed_in = symbol.phase;
         symbol.guards.anchor_at(Some(price));
         self.count_positions([bid, ask], Slot::NIL);
         let matched = Match { id: self.counters.trd_match(), price, qty };
@@ -242,7 +244,8 @@ impl Book {
                 self.remove_filled(slot);
             }
         }
-        let (kind, other) = (EventKind::Trade.code(), matched.id.0);
+        let kind = EventKind::Trade.code();
+        let other = matched.id.0;
         self.publish_event(book, emit, Event { kind, price, qty, other, ..Event::default() });
         true
     }

@@ -65,8 +65,9 @@ impl Book {
         if self.has(Feature::Adjustments) {
             let SymbolBook { guards: Guards { notes, .. }, reference, .. } =
                 &mut self.books[place.index()];
-            (notes.given, notes.given_after, notes.has_given) =
-                (*reference, self.counters.trd_match, true);
+            notes.given = *reference;
+            notes.given_after = self.counters.trd_match;
+            notes.has_given = true;
         }
     }
 
@@ -95,8 +96,10 @@ impl Book {
 
     /// Begins a volatility auction.
     pub(crate) fn interrupt(&mut self, place: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
-        let (book, phase) = (&mut self.books[place.index()], TradingPhase::OpeningAuction);
-        (book.phase, self.halted) = (phase, Some(book.rules.symbol));
+        let book = &mut self.books[place.index()];
+        let phase = TradingPhase::OpeningAuction;
+        book.phase = phase;
+        self.halted = Some(book.rules.symbol);
         book.interruptions.call =
             Some(InterruptionStart { time: self.now, cause: Cause::OrderPrice });
         self.time_call(place, false);
@@ -108,8 +111,8 @@ impl Book {
         let (ends, symbol) = *self.auctions.calls.front().filter(|(ends, _)| *ends <= self.now)?;
         let place = self.book_of(symbol).expect("a symbol's call is dropped with it");
         let book = &self.books[place.index()];
-        let (closes, is_late) =
-            (book.guards.call_closes, self.now.since(ends) > AUCTION_DELAY_NS_MAX);
+        let closes = book.guards.call_closes;
+        let is_late = self.now.since(ends) > AUCTION_DELAY_NS_MAX;
         let is_changing = self.backlog(place).changes().next().is_some();
         if book.move_state != MoveState::Own || is_changing || is_late && !closes {
             self.time_call(place, closes);

@@ -32,7 +32,8 @@ pub(crate) struct Scale {
 
 impl Scale {
     fn new(exponent: i32) -> Self {
-        let (size, power) = (exponent.unsigned_abs(), 10_u128.pow(exponent.unsigned_abs()));
+        let size = exponent.unsigned_abs();
+        let power = 10_u128.pow(exponent.unsigned_abs());
         if exponent >= 0 {
             return Self {
                 factor: power,
@@ -95,7 +96,8 @@ pub(crate) struct Pair {
 
 impl Pair {
     pub(crate) fn new(funding: &Funding, qty_scale: u8) -> Self {
-        let (assets, fees) = ([funding.base.id, funding.quote.id], funding.fees);
+        let assets = [funding.base.id, funding.quote.id];
+        let fees = funding.fees;
         let legs = [0, 1].map(|nth| Leg {
             scale: Scale::new(funding.exponents(qty_scale)[nth]),
             pays: (nth as u64).wrapping_neg(),
@@ -170,7 +172,8 @@ mod tests {
     proptest! {
         #[test]
         fn scaling_down_is_a_division(count: u128, size in 0..=27_u32) {
-            let (count, scale) = (count / 2, Scale::new(-(size as i32)));
+            let count = count / 2;
+            let scale = Scale::new(-(size as i32));
             let wanted = count.div_ceil(10_u128.pow(size)).min(VALUE_MAX);
             prop_assert_eq!(scale.up(count) as u128, wanted);
         }
@@ -180,11 +183,13 @@ mod tests {
             fills in prop::collection::vec((any::<u128>(), 40..128, RATES), 1..20),
         ) {
             let mut stake = Stake { fees: Fees::default(), credit: 0 };
-            let (mut paid, mut exact) = (0, 0);
+            let mut paid = 0;
+            let mut exact = 0;
             for (bits, shift, rate) in fills {
                 let value = (bits >> shift) as i128;
                 let (fee, credit) = stake.fee(value, rate);
-                (stake.credit, paid) = (credit, paid + fee);
+                stake.credit = credit;
+                paid += fee;
                 exact += value * i128::from(rate);
                 prop_assert_eq!(paid, -i128::div_euclid(-exact, WHOLE.into()));
             }

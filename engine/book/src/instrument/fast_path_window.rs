@@ -69,21 +69,23 @@ impl SymbolBook {
 
     #[cold]
     fn window_at(&self, Price(price): Price) -> Window {
-        let (rules, size) = (&self.rules, price.abs());
+        let rules = &self.rules;
+        let size = price.abs();
         let (mut near, mut far, tick) = rules.grid.stretch(size);
         near = near.max(rules.pair.is_funded().into());
         let mut qty_min = rules.contract.qty_min.0.max(1);
         if rules.contract.value_min != 0 {
             // The least quantity is that of the lowest price, so the window must be narrow.
-            (near, far) =
-                (near.max(size - size / 4).max(1), far.min(size.saturating_add(size / 4)));
+            near = near.max(size - size / 4).max(1);
+            far = far.min(size.saturating_add(size / 4));
             let least = u128::from(rules.contract.value_min) * rules.units();
             let needed = least.div_ceil(rules.value(Price(near), Qty(1)));
             qty_min = qty_min.max(needed.try_into().unwrap_or(u64::MAX));
         }
         let (low, high) = if price < 0 { (-far, -near) } else { (near, far) };
         let first = rules.grid.ticks_up(low.max(rules.price_min).max(self.bands.lowest().0));
-        let (low, high) = (rules.price(first).0, high.min(rules.price_max).min(self.bands.high.0));
+        let low = rules.price(first).0;
+        let high = high.min(rules.price_max).min(self.bands.high.0);
         let width = if low <= high { high.abs_diff(low) + 1 } else { 0 };
         let quantities = rules.qty_max.saturating_sub(qty_min - 1);
         Window { low, width, first, tick, per_tick: Divisor::new(tick), qty_min, quantities }

@@ -59,7 +59,8 @@ impl Guards {
     /// Sets the anchor, which only a symbol with a static range keeps.
     pub(crate) fn anchor_at(&mut self, price: Option<Price>) {
         let price = price.filter(|_| self.ranges.fixed != Width::ANY);
-        (self.anchor, self.has_anchor) = (price.unwrap_or(Price(0)), price.is_some());
+        self.anchor = price.unwrap_or(Price(0));
+        self.has_anchor = price.is_some();
     }
 
     /// The phase that follows the timed call, if there is one.
@@ -94,7 +95,8 @@ impl SymbolBook {
     }
 
     pub(crate) fn set_bands(&mut self, bands: Bands, ranges: Ranges) {
-        (self.bands, self.guards.ranges) = (bands, ranges);
+        self.bands = bands;
+        self.guards.ranges = ranges;
         self.has_range = [ranges.dynamic(bands.dynamic), ranges.fixed] != [Width::ANY; 2];
         (self.window, self.former_window) = <_>::default();
     }

@@ -270,9 +270,11 @@ impl SymbolIndex {
     /// The book of the last other symbol that precedes this one, or the end, in its chain.
     #[inline]
     fn before(&self, symbol: SymbolId) -> Option<BookIndex> {
-        let (mut before, mut entry) = (None, self.slots[symbol.0 as usize & self.mask]);
+        let mut before = None;
+        let mut entry = self.slots[symbol.0 as usize & self.mask];
         while entry.1 != BookIndex::NONE && entry.0 != symbol {
-            (before, entry) = (Some(entry.1), self.next[entry.1.index()]);
+            before = Some(entry.1);
+            entry = self.next[entry.1.index()];
         }
         before
     }

@@ -67,7 +67,8 @@ impl Entry {
 
     #[inline(always)]
     fn add(&mut self, total: i128, held: i128) {
-        (self.total, self.held) = (self.total + total, self.held + held);
+        self.total += total;
+        self.held += held;
     }
 
     pub(super) fn digest(&self) -> u64 {

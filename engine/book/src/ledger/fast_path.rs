@@ -86,13 +86,16 @@ impl Book {
 
     /// Renews an order's pledge after the general path has changed its hold.
     pub(super) fn renew_pledge(&mut self, slot: Slot, order: &Order, hold: Hold) {
-        let (keys, gives) = (self.pair(order.book).keys(order.account), given(order.side));
+        let keys = self.pair(order.book).keys(order.account);
+        let gives = given(order.side);
         let row =
             |nth: usize| self.funds.balances.table.seek(keys[nth]).expect("it is pinned") as u32;
         let is_narrow = Price(0) < order.price && order.price != Price::NULL;
         let held = i64::try_from(hold[gives]).ok().filter(|_| is_narrow).unwrap_or(-1);
-        let (rows, pledge) = ([row(gives), row(1 - gives)], &mut self.funds.pledges[slot.index()]);
-        (pledge.rows, pledge.held) = (rows, held);
+        let rows = [row(gives), row(1 - gives)];
+        let pledge = &mut self.funds.pledges[slot.index()];
+        pledge.rows = rows;
+        pledge.held = held;
     }
 
     /// Takes the hold of the plain order that gets the next slot. `None` if nothing has changed.
@@ -102,7 +105,8 @@ impl Book {
         if price <= Price(0) || account == Account::FEES {
             return None;
         }
-        let (pair, table) = (&self.books[book.index()].rules.pair, &self.funds.balances.table);
+        let pair = &self.books[book.index()].rules.pair;
+        let table = &self.funds.balances.table;
         let leg = &pair.legs[given(side)];
         let (&fees, rate) = self.rates(account, pair, leg);
         let pledge = &mut self.funds.pledges[self.orders.next_slot().index()];
@@ -127,7 +131,8 @@ impl Book {
         asked: &ReplaceOrder,
         open: Qty,
     ) -> Option<()> {
-        let (order, old) = (self.orders.order(slot), &self.funds.pledges[slot.index()]);
+        let order = self.orders.order(slot);
+        let old = &self.funds.pledges[slot.index()];
         if asked.price <= Price(0) || old.held < 0 {
             return None;
         }
@@ -138,14 +143,16 @@ impl Book {
         let held = leg.hold(asked.price, open, rate, old.stake.credit)?;
         let pledge = &mut self.funds.pledges[slot.index()];
         self.funds.balances.try_hold(pledge.rows[0] as usize, (held - pledge.held).into())?;
-        (pledge.stake.fees, pledge.held) = (fees, held);
+        pledge.stake.fees = fees;
+        pledge.held = held;
         Some(())
     }
 
     /// Lowers an order's hold to that of a smaller open quantity. `None` if nothing has changed.
     #[inline]
     pub(super) fn lessen_narrow(&mut self, slot: Slot, open: Qty) -> Option<()> {
-        let (order, pledge) = (self.orders.order(slot), &mut self.funds.pledges[slot.index()]);
+        let order = self.orders.order(slot);
+        let pledge = &mut self.funds.pledges[slot.index()];
         (pledge.held >= 0).then_some(())?;
         let leg = &self.books[order.book.index()].rules.pair.legs[given(order.side)];
         let rate = pledge.stake.highest_rate() as u64 & leg.pays;
@@ -158,8 +165,8 @@ impl Book {
     /// Releases all that an order of a funded symbol holds. It is about to end.
     #[inline(always)]
     pub(crate) fn release_hold(&mut self, slot: Slot) {
-        let (Pledge { rows, held, .. }, balances) =
-            (self.funds.pledges[slot.index()], &mut self.funds.balances);
+        let Pledge { rows, held, .. } = self.funds.pledges[slot.index()];
+        let balances = &mut self.funds.balances;
         if held < 0 {
             core::hint::cold_path();
             return self.release_wide(slot);
@@ -179,7 +186,8 @@ impl Book {
         let takes_offer = self.orders.order(taker).side == Side::Buy;
         let swaps = planted!(self.funds, FastTradeSwapsRates);
         let pledges = &mut self.funds.pledges[..];
-        let (one, other) = (&pledges[taker.index()], &pledges[maker.index()]);
+        let one = &pledges[taker.index()];
+        let other = &pledges[maker.index()];
         if one.held | other.held < 0 {
             return None;
         }
@@ -193,17 +201,21 @@ impl Book {
         let fees =
             [one.stake.narrow_fee(value, rates[0])?, other.stake.narrow_fee(value, rates[1])?];
         let earned = u64::try_from(fees[0].0 + fees[1].0).ok()?;
-        let (of_buy, of_sale) = (fees[usize::from(!takes_offer)], fees[usize::from(takes_offer)]);
+        let of_buy = fees[usize::from(!takes_offer)];
+        let of_sale = fees[usize::from(takes_offer)];
         let buy = &mut pledges[buyer.index()];
-        let (open, rate) = (Qty(order.leaves.0 - qty.0), buy.stake.highest_rate() as u64);
+        let open = Qty(order.leaves.0 - qty.0);
+        let rate = buy.stake.highest_rate() as u64;
         let held = pair.legs[1].hold(order.price, open, rate, of_buy.1)?;
         self.funds.balances.post_pinned([
             (buy.rows[0], -wide(value + of_buy.0), -wide(buy.held - held)),
             (buy.rows[1], wide(size), 0),
         ]);
-        (buy.stake.credit, buy.held) = (of_buy.1, held);
+        buy.stake.credit = of_buy.1;
+        buy.held = held;
         let sale = &mut pledges[(taker.0 ^ maker.0 ^ buyer.0) as usize];
-        (sale.stake.credit, sale.held) = (of_sale.1, sale.held - size);
+        sale.stake.credit = of_sale.1;
+        sale.held -= size;
         self.funds.balances.post_pinned([
             (sale.rows[0], -wide(size), -wide(size)),
             (sale.rows[1], wide(value - of_sale.0), 0),
@@ -218,9 +230,11 @@ impl Moved {
     /// The part of the taker (0) or of the maker (1).
     #[inline(always)]
     pub(crate) fn settlement(&self, nth: usize, account: Account, funding: &Funding) -> Settlement {
-        let (Funding { base, quote, .. }, sign) = (*funding, if nth == 0 { 1 } else { -1 });
+        let Funding { base, quote, .. } = *funding;
+        let sign = if nth == 0 { 1 } else { -1 };
         let money = |units: i64| Money::new(units.into());
-        let (size, value) = (money(self.0[0] * sign), money(self.0[1] * sign));
+        let size = money(self.0[0] * sign);
+        let value = money(self.0[1] * sign);
         Settlement { size, value, fee: money(self.0[2 + nth]), base, quote, account, reserved: 0 }
     }
 }

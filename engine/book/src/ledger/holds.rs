@@ -61,8 +61,8 @@ impl Book {
 
     /// What the order in a slot holds while this much of it is open.
     pub(super) fn hold_of(&self, slot: Slot, order: &Order, open: Qty) -> Hold {
-        let (stake, basis) =
-            (&self.funds.pledges[slot.index()].stake, || self.funds.bases[slot.index()]);
+        let stake = &self.funds.pledges[slot.index()].stake;
+        let basis = || self.funds.bases[slot.index()];
         self.pair(order.book).hold(order, open, stake, basis)
     }
 
@@ -90,7 +90,8 @@ impl Book {
     /// The price at which an order without one is held, if it enters now.
     fn basis_for(&self, order: &Order, stop_px: Price) -> Price {
         let book = &self.books[order.book.index()];
-        let (best, market) = (self.best_against(book, order.side), book.market());
+        let best = self.best_against(book, order.side);
+        let market = book.market();
         let waits = order.is(flag::WAITS) && !planted!(self.funds, AuctionBasisIsTheBestPrice);
         let known = if waits { market.or(best) } else { best.or(market) };
         if stop_px == Price::NULL { known.unwrap_or(Price(book.rules.tick)) } else { stop_px }
@@ -110,7 +111,8 @@ impl Book {
 
     /// True if an order's account may hold so much more.
     fn may_hold(&self, order: &Order, more: Hold) -> bool {
-        let (keys, balances) = (self.pair(order.book).keys(order.account), &self.funds.balances);
+        let keys = self.pair(order.book).keys(order.account);
+        let balances = &self.funds.balances;
         ![Account(0), Account::FEES].contains(&order.account)
             && (!balances.owes(order.account) || planted!(self.funds, DebtorMayTrade))
             && (0..2).all(|nth| balances.get(keys[nth]).available() >= more[nth])
@@ -119,15 +121,16 @@ impl Book {
     /// True if an account can pay for what a replace would turn its order into.
     #[inline(never)]
     pub(crate) fn can_replace(&self, slot: Slot, new: &Order, stop_px: Price) -> bool {
-        let ((_, to), from) = (self.claim(new, stop_px, Some(slot)), self.held_by(slot));
+        let (_, to) = self.claim(new, stop_px, Some(slot));
+        let from = self.held_by(slot);
         self.may_hold(new, [to[0] - from[0], to[1] - from[1]])
     }
 
     /// Checks that a new order of a funded symbol can be paid for, and that its rows have room.
     #[inline(never)]
     pub(crate) fn check_funds(&self, order: &Order, asked: &NewOrder) -> Result<(), No> {
-        let (pair, (stake, mut needed)) =
-            (self.pair(order.book), self.claim(order, asked.stop_px, None));
+        let pair = self.pair(order.book);
+        let (stake, mut needed) = self.claim(order, asked.stop_px, None);
         if order.price == Price::NULL && !order.is(flag::WAITS) && !self.is_busy(order.book) {
             let outlay = self.outlay(
                 order,
@@ -162,8 +165,8 @@ impl Book {
     #[inline(never)]
     pub(crate) fn hold(&mut self, slot: Slot, order: &Order, stop_px: Price, is_new: bool) {
         let old = (!is_new).then_some(slot);
-        let (from, (stake, to)) =
-            (old.map_or([0; 2], |it| self.held_by(it)), self.claim(order, stop_px, old));
+        let from = old.map_or([0; 2], |it| self.held_by(it));
+        let (stake, to) = self.claim(order, stop_px, old);
         self.funds.pledges[slot.index()].stake = stake;
         self.post_hold(order, [from, to], is_new.into());
         self.renew_pledge(slot, order, to);
@@ -254,7 +257,8 @@ impl Book {
     /// What this outlay costs a live order beyond its hold, and what is available for that.
     pub(super) fn need(&self, slot: Slot, outlay: u128) -> (i128, i128) {
         let order = self.orders.order(slot);
-        let (pair, stake) = (self.pair(order.book), &self.funds.pledges[slot.index()].stake);
+        let pair = self.pair(order.book);
+        let stake = &self.funds.pledges[slot.index()].stake;
         let available = self.funds.balances.get(pair.keys(order.account)[1]).available();
         (stake.with_fee(pair.value().up(outlay)) - self.held_by(slot)[1], available.max(0))
     }
@@ -281,7 +285,8 @@ impl Book {
     pub(crate) fn dearest_price(&self, slot: Slot, beyond: Price) -> Option<Price> {
         let Order { book, side, leaves, .. } = *self.orders.order(slot);
         let rules = &self.books[book.index()].rules;
-        let (mut within, mut beyond) = (rules.ticks(Price(0)), rules.ticks(beyond));
+        let mut within = rules.ticks(Price(0));
+        let mut beyond = rules.ticks(beyond);
         while within.abs_diff(beyond) > 1 && !planted!(self.funds, UncrossLimitsNoOrder) {
             let middle = within.midpoint(beyond);
             let can_pay = self.covers(slot, paying(side, rules.price(middle), leaves))

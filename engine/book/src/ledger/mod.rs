@@ -132,7 +132,8 @@ impl Funds {
 
 impl Book {
     pub(crate) fn vet_asset(&self, asset: &Asset, more: &mut Additions) -> Result<(), No> {
-        (more.assets, more.balances) = (more.assets + 1, more.balances + 1);
+        more.assets += 1;
+        more.balances += 1;
         let id = self.funds.assets.len() as u32 + more.assets;
         let is_next = u32::from(asset.id.0) == id && self.funds.named(&asset.name).is_none();
         if !is_next || !asset.is_valid() || !self.has(Feature::Ledger) {

@@ -69,7 +69,8 @@ impl Book {
     }
 
     fn settle_side(&mut self, slot: Slot, qty: Qty, moved: (i128, i128), rate: i32) -> Settlement {
-        let (order, open) = (*self.orders.order(slot), self.orders.open(slot));
+        let order = *self.orders.order(slot);
+        let open = self.orders.open(slot);
         let Order { account, book, side, .. } = order;
         let before = self.hold_of(slot, &order, open)[1];
         let stake = &mut self.funds.pledges[slot.index()].stake;
@@ -83,7 +84,9 @@ impl Book {
         self.funds.balances.post(keys[0], (size, size.min(0)), 0);
         self.funds.balances.post(keys[1], (value - fee, after[1] - before), 0);
         let Funding { base, quote, .. } = self.books[book.index()].rules.contract.funding;
-        let (size, value, fee) = (Money::new(size), Money::new(value), Money::new(fee));
+        let size = Money::new(size);
+        let value = Money::new(value);
+        let fee = Money::new(fee);
         Settlement { size, value, fee, base, quote, account, reserved: 0 }
     }
 
@@ -98,14 +101,17 @@ impl Book {
             return Err(No::ValueIncorrect);
         }
         // An earlier bust of the same change may remove any of the four rows.
-        (more.balances, more.lent) = (more.balances + 4, more.lent + lent_by(funds));
+        more.balances += 4;
+        more.lent += lent_by(funds);
         let rows = self.funds.balances.table.len() + more.balances;
         let fits = rows <= with_reserve(self.regime.limits.balances_max);
         (fits && self.funds.lent + more.lent <= LENT_MAX).then_some(()).ok_or(No::NoRoom)
     }
 
     pub(crate) fn reverse(&mut self, funds: &TradeFunds, [buyer, seller]: [Account; 2]) {
-        let (size, value, fees) = (funds.size.get(), funds.value.get(), funds.fees.map(Money::get));
+        let size = funds.size.get();
+        let value = funds.value.get();
+        let fees = funds.fees.map(Money::get);
         let fees = if planted!(self.funds, BustKeepsFees) { [0; 2] } else { fees };
         for (account, asset, amount) in [
             (buyer, funds.base, -size),

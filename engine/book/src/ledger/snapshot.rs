@@ -87,7 +87,9 @@ impl Book {
     }
 
     pub(crate) fn save_ledger(&self, out: &mut impl StateSink) {
-        let (funds, status, ranges) = (&self.funds, self.status(), &self.risk.firms.ranges);
+        let funds = &self.funds;
+        let status = self.status();
+        let ranges = &self.risk.firms.ranges;
         let head = Head {
             lent: Money::new(funds.lent),
             ranges: ranges.len() as u32,
@@ -134,7 +136,8 @@ impl Book {
 
     /// Restores the ledger of a book that has its symbols and orders.
     pub(crate) fn take_ledger(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
-        let (mut head, limits) = (Head::new_zeroed(), self.regime.limits);
+        let mut head = Head::new_zeroed();
+        let limits = self.regime.limits;
         from.take(head.as_mut_bytes())?;
         let fits = (0..=LENT_MAX).contains(&head.lent.get())
             && head.reservations <= limits.reservations_max()
@@ -142,8 +145,8 @@ impl Book {
             && head.trial_reservations <= limits.claims_max().into()
             && head.is_unreconciled <= 1;
         fits.then_some(()).ok_or(BAD)?;
-        (self.funds.lent, self.funds.is_unreconciled) =
-            (head.lent.get(), head.is_unreconciled == 1);
+        self.funds.lent = head.lent.get();
+        self.funds.is_unreconciled = head.is_unreconciled == 1;
         take_each(from, (Section::Ranges, head.ranges), |RangeRow(firm, range)| {
             let firms = &mut self.risk.firms;
             firms.takes_range(firm, Some(range)).then(|| firms.set_range(firm, Some(range)))
@@ -175,8 +178,10 @@ impl Book {
 
     /// `Some` if a restored balance can have a row, and gain this much.
     fn fits_balance(&self, key: Key, units: i128) -> Option<()> {
-        let (balances, asset) = (&self.funds.balances, self.funds.totals(key.asset())?);
-        let (entry, rows) = (balances.get(key), balances.table.len() + balances.missing(&[key]));
+        let balances = &self.funds.balances;
+        let asset = self.funds.totals(key.asset())?;
+        let entry = balances.get(key);
+        let rows = balances.table.len() + balances.missing(&[key]);
         let sums = [units, entry.total, entry.held, asset.reserved];
         let fits = key.account() != Account(0)
             && key == Key::of(key.account(), key.asset())
@@ -196,13 +201,15 @@ impl Book {
         })?;
         let mut slots = self.funded_slots().collect::<Vec<Slot>>().into_iter();
         take_each(from, (Section::Stakes, slots.len() as u32), |StakeRow(stake, basis)| {
-            let (slot, Fees { maker, taker, auction }) = (slots.next()?, stake.fees);
+            let slot = slots.next()?;
+            let Fees { maker, taker, auction } = stake.fees;
             let most = [maker, taker, auction].map(i32::unsigned_abs).into_iter().max()?;
             let is_sound = most.max(stake.credit.checked_add(1)?) <= Fees::WHOLE.unsigned_abs();
             (is_sound && auction >= 0).then_some(())?;
             (self.funds.pledges[slot.index()].stake, self.funds.bases[slot.index()]) =
                 (stake, basis);
-            let (order, hold) = (*self.orders.order(slot), self.held_by(slot));
+            let order = *self.orders.order(slot);
+            let hold = self.held_by(slot);
             for (key, held) in self.pair(order.book).keys(order.account).into_iter().zip(hold) {
                 self.fits_balance(key, held)?;
                 self.funds.balances.post(key, (0, held), 1);
@@ -221,7 +228,8 @@ impl Book {
     }
 
     fn take_ids(&mut self, head: &Head, from: &mut impl StateSource) -> Result<(), BadState> {
-        let (ids, limits) = (&mut self.funds.ids, &self.regime.limits);
+        let ids = &mut self.funds.ids;
+        let limits = &self.regime.limits;
         take_each(from, (Section::Ids, head.ids), |text: Text| {
             text.kept
                 .result()
@@ -235,7 +243,8 @@ impl Book {
             let is_next = row.name.0[0] != 0 && ids.place_of(&row.name, limits) == Some(place);
             (is_next && row.numbers <= limits.transfer_window()).then_some(()).ok_or(BAD)?;
             let sender = &mut ids.senders[place];
-            (sender.name, sender.floor) = (row.name, row.floor);
+            sender.name = row.name;
+            sender.floor = row.floor;
             take_each(from, (Section::Numbers, row.numbers), |next: Numbered| {
                 let last = sender.window.back().map_or(row.floor, |it| it.number);
                 next.kept.result()?;

@@ -119,7 +119,8 @@ impl Ids {
 
     /// Keeps the result of a transfer for which [`Self::answer`] had none.
     pub(super) fn keep(&mut self, asked: &Transfer, result: TransferResult, limits: &VenueLimits) {
-        let (kept, number) = (Kept::of(asked, result), asked.number);
+        let kept = Kept::of(asked, result);
+        let number = asked.number;
         if number == 0 {
             self.texts.insert(Text { hash: hash_of(&asked.id), kept });
             return;

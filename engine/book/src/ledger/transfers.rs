@@ -111,9 +111,10 @@ impl Book {
     }
 
     fn try_reserve(&mut self, asked: &Transfer, balance: Key, units: i128) -> Result<(), No> {
-        let (lent, Transfer { id, number, .. }) =
-            (self.check_debit(asked, units, &[balance])?, *asked);
-        let (key, open) = (Transfer::key(&id, number), &self.funds.reservations);
+        let lent = self.check_debit(asked, units, &[balance])?;
+        let Transfer { id, number, .. } = *asked;
+        let key = Transfer::key(&id, number);
+        let open = &self.funds.reservations;
         need(open.len() < self.regime.limits.reservations_max(), No::ReservationsFull)?;
         need(open.get(key).is_none(), No::IdReused)?;
         let amount = Money::new(units);

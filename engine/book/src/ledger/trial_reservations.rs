@@ -40,7 +40,8 @@ impl Book {
 
     /// Claims what an order needs beyond its hold. False if the whole claim is not available.
     pub(crate) fn claim_at(&mut self, slot: Slot, trial: Price) -> bool {
-        let (Order { side, leaves, .. }, key) = (*self.orders.order(slot), self.claim_key(slot));
+        let Order { side, leaves, .. } = *self.orders.order(slot);
+        let key = self.claim_key(slot);
         let (more, available) = self.need(slot, paying(side, trial, leaves));
         if more <= 0 {
             return true;

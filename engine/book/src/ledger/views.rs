@@ -41,7 +41,8 @@ impl Book {
     /// Each reason for which a balance holds something or is pinned, ascending by key.
     fn reasons(&self) -> Vec<(Key, i128, i64)> {
         let of_orders = self.funded_slots().flat_map(|slot| {
-            let (order, held) = (self.orders.order(slot), self.held_by(slot));
+            let order = self.orders.order(slot);
+            let held = self.held_by(slot);
             let keys = self.pair(order.book).keys(order.account);
             [0, 1].map(|nth| (keys[nth], held[nth], 1))
         });
@@ -87,7 +88,8 @@ impl Ledger for Book {
 
     fn for_each_reservation(&self, visit: &mut dyn FnMut(&Transfer)) {
         for it in self.funds.reservations.iter() {
-            let (account, asset) = (it.balance.account(), self.asset_of(it.balance));
+            let account = it.balance.account();
+            let asset = self.asset_of(it.balance);
             let unnamed =
                 Transfer::new(TransferKind::Reserve, "", account, it.amount.get(), &asset);
             visit(&Transfer { id: it.id, number: it.number, ..unnamed });
@@ -114,7 +116,8 @@ impl Ledger for Book {
         if !self.funds.is_on {
             return Ok(());
         }
-        let (balances, mut holders) = (&self.funds.balances, 0_i64);
+        let balances = &self.funds.balances;
+        let mut holders = 0_i64;
         let differs = BadState::new("a hold differs from the sum over orders and reservations");
         for own in self.reasons().chunk_by(|a, b| a.0 == b.0) {
             let sums = own.iter().fold((0, 0), |sums, it| (sums.0 + it.1, sums.1 + it.2));
@@ -124,7 +127,8 @@ impl Ledger for Book {
             }
             holders += 1;
         }
-        let (mut assets, mut debts) = (self.funds.assets.clone(), Vec::new());
+        let mut assets = self.funds.assets.clone();
+        let mut debts = Vec::new();
         for entry in balances.table.iter() {
             let rest = &mut assets[usize::from(entry.key.asset().0) - 1].supply;
             *rest = rest.wrapping_sub(entry.total);

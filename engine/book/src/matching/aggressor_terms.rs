@@ -95,7 +95,8 @@ impl Book {
             book.rules.ticks(order.price)
         };
         let (low, high) = if book.has_range { ranges(book) } else { (0, u64::MAX) };
-        let (stp, owner) = (self.stp(order), self.owner(order, smp_id));
+        let stp = self.stp(order);
+        let owner = self.owner(order, smp_id);
         let (floor, cap) = self.risk_band(book, order);
         let band = if self.band_guards_trades() { static_band(book) } else { (0, u64::MAX) };
         Terms { book: order.book, side: order.side, stp, owner, limit, low, high, band, floor, cap }
@@ -105,7 +106,8 @@ impl Book {
     /// value; for an order without a price, also within its collar.
     fn risk_band(&self, book: &SymbolBook, order: &Order) -> (u64, u64) {
         let limits = self.limits_of(order);
-        let (mut floor, mut cap) = (i64::MIN, i64::MAX);
+        let mut floor = i64::MIN;
+        let mut cap = i64::MAX;
         if limits.notional_max != 0 {
             let value = u128::from(limits.notional_max) * book.rules.units();
             cap = i64::try_from(value / book.rules.value(Price(1), order.leaves)).unwrap_or(cap);

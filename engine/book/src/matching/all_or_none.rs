@@ -80,7 +80,9 @@ impl Book {
         let most =
             if retry.is_some() { self.budgets.retry_search_max } else { self.budgets.search_max };
         let mut row = [Offer { qty: 0, is_whole: false }; ROW_MAX];
-        let (mut at, mut sum, mut length) = (first, 0_u64, 0);
+        let mut at = first;
+        let mut sum = 0_u64;
+        let mut length = 0;
         for _ in 0..most {
             if at == Slot::NIL {
                 break;
@@ -97,7 +99,9 @@ impl Book {
                     let given =
                         left - row[..length].iter().fold(left, |left, it| left - it.share(left));
                     if given == left || !is_whole && given + qty >= wanted {
-                        let (terms, closer, at) = (*terms, at, first);
+                        let terms = *terms;
+                        let closer = at;
+                        let at = first;
                         let level_end = self.level_end(first);
                         return Some(AonMatch { slot, terms, closer, left, at, level_end, retry });
                     }
@@ -139,7 +143,8 @@ impl Book {
         let ladder = self.books[row.terms.book.index()].side(other);
         let after = ladder.after(&self.pages, level.ticks);
         let after = after.expect("the closing order is still ahead");
-        (row.at, row.level_end) = (self.levels.level(after).head, self.levels.level(after).tail);
+        row.at = self.levels.level(after).head;
+        row.level_end = self.levels.level(after).tail;
     }
 
     /// Trades with the counterparties; pauses when the outbox is full.

@@ -36,7 +36,8 @@ impl Book {
     /// Retries the opposite side's all-or-none orders after the order in `slot` came to rest.
     pub(crate) fn retry_aon_after_rest(&mut self, slot: Slot) -> Step {
         let order = self.orders.order(slot);
-        let (book, side) = (order.book, order.side.opposite());
+        let book = order.book;
+        let side = order.side.opposite();
         let ticks = self.levels.level(self.orders.node(slot).level).ticks;
         let at = self.first_in(book, crate::tables::indexes::resting(side));
         self.continue_with(Task::AonRetry(AonRetry {
@@ -53,7 +54,8 @@ impl Book {
     /// Retries a single all-or-none order after its quantity was reduced.
     pub(crate) fn retry_one_aon(&mut self, slot: Slot) -> Step {
         let order = self.orders.order(slot);
-        let (book, side) = (order.book, order.side);
+        let book = order.book;
+        let side = order.side;
         let ticks = self.levels.level(self.orders.node(slot).level).ticks;
         let tried = self.budgets.retries_max - 1;
         let retry = AonRetry { book, side, ticks, at: slot, read: 0, tried, then_others: false };

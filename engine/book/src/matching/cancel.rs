@@ -158,7 +158,8 @@ impl Book {
             Past::Forgotten => (TooLateToCancel, order_id, OrdStatus::Rejected),
             Past::Never => (UnknownOrder, order_id, OrdStatus::Rejected),
         };
-        let (cl_ord_id, response_to) = (target.cl_ord_id, target.response_to);
+        let cl_ord_id = target.cl_ord_id;
+        let response_to = target.response_to;
         let refused = Refused { cl_ord_id, orig_cl_ord_id, order_id, ord_status, response_to };
         emit.cancel_reject(session, refused, reason);
     }

@@ -198,7 +198,8 @@ impl Book {
             return Some(emit.lend(|emit| self.cross::<FUNDS>(&mut incoming, emit)));
         }
         // This does the work of `index_live` and `rest_fast`, but stores the order only once.
-        let (book, ladder) = (&mut self.books[place.index()], resting(asked.side));
+        let book = &mut self.books[place.index()];
+        let ladder = resting(asked.side);
         self.cl_ord_ids.insert(vacancy, slot);
         book.live += 1;
         let level = book.open_level(&mut self.levels, &mut self.pages, ladder, ticks, place);
@@ -332,7 +333,8 @@ impl Book {
             true => None,
             false => Some(self.cl_ord_ids.vacancy_at_home(session, asked.cl_ord_id)?),
         };
-        let (open, is_funded) = (Qty(asked.qty.0 - filled), FUNDS && book.rules.pair.is_funded());
+        let open = Qty(asked.qty.0 - filled);
+        let is_funded = FUNDS && book.rules.pair.is_funded();
         if RISK && (!FUNDS || self.risk.is_armed)
             || is_funded && self.rehold_narrow(slot, asked, open).is_none()
         {
@@ -386,8 +388,11 @@ impl Book {
         self.publish_order(slot, EventKind::Replace, before, emit);
         let leaves = Qty(asked.qty.0 - (qty.0 - before.0));
         let Node { order, generation, .. } = self.orders.node_mut(slot);
-        (order.cl_ord_id, order.price, order.qty) = (asked.cl_ord_id, asked.price, asked.qty);
-        (order.leaves, order.time_in_force) = (leaves, asked.time_in_force);
+        order.cl_ord_id = asked.cl_ord_id;
+        order.price = asked.price;
+        order.qty = asked.qty;
+        order.leaves = leaves;
+        order.time_in_force = asked.time_in_force;
         let id = handle(*generation, slot);
         let shown = OrderView { order, id, symbol: asked.symbol, open: leaves };
         emit.replaced(self.counters.exec(), shown, cl_ord_id);

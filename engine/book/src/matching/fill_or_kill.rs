@@ -37,7 +37,8 @@ impl FillEstimate {
             self.paid +=
                 paying(self.side, price, Qty(if qty < self.needed { qty } else { self.wanted }));
         }
-        (self.wanted, self.needed) = (self.wanted - qty, self.needed.saturating_sub(qty));
+        self.wanted -= qty;
+        self.needed = self.needed.saturating_sub(qty);
         self.cost += i128::from(price.0) * i128::from(qty);
     }
 }
@@ -46,7 +47,8 @@ impl Book {
     /// The cost of an order of `wanted`, if at least `needed` of it can trade now. See RULES.md,
     /// *Reach*.
     pub(crate) fn reach(&self, terms: &Terms, wanted: Qty, needed: Qty) -> Option<FillEstimate> {
-        let (book, most) = (&self.books[terms.book.index()], self.budgets.meetings_max);
+        let book = &self.books[terms.book.index()];
+        let most = self.budgets.meetings_max;
         let start = FillEstimate {
             wanted: wanted.0,
             needed: needed.0,
@@ -85,7 +87,9 @@ impl Book {
 
     /// What an order would pay, and for how much of it, by the totals of the levels in reach.
     pub(crate) fn estimate(&self, terms: &Terms, wanted: Qty) -> (u128, Qty) {
-        let (book, mut paid, mut left) = (&self.books[terms.book.index()], 0, wanted.0);
+        let book = &self.books[terms.book.index()];
+        let mut paid = 0;
+        let mut left = wanted.0;
         for id in
             book.other(terms.side).levels(&self.pages).take(self.budgets.meetings_max as usize)
         {
@@ -95,8 +99,8 @@ impl Book {
             }
             self.note_effort(1);
             let qty = self.seen(terms.book, id).min(left);
-            (paid, left) =
-                (paid + paying(terms.side, book.rules.price(ticks), Qty(qty)), left - qty);
+            paid += paying(terms.side, book.rules.price(ticks), Qty(qty));
+            left -= qty;
         }
         (paid, Qty(wanted.0 - left))
     }

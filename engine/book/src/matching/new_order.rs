@@ -167,7 +167,8 @@ impl Book {
         }
         let vacancy = self.cl_ord_ids.vacancy(&self.orders, session, asked.cl_ord_id);
         let vacancy = vacancy.ok_or(No::DuplicateOrder)?;
-        let (call, phase) = (self.call_for(place, asked), self.coming_phase(place));
+        let call = self.call_for(place, asked);
+        let phase = self.coming_phase(place);
         let order = order_of(session, place, asked, flags_of(asked) | call.flags(asked.price));
         if !phase_takes(phase, &order) || !call.suits(phase) {
             return Err(No::ExchangeClosed);

@@ -51,8 +51,8 @@ impl Book {
     /// The value that costs a buyer `amount` with its fee, or brings a seller that after its fee.
     fn value_of_amount(&self, order: &Order, amount: u64) -> i128 {
         let quote = self.books[order.book.index()].rules.contract.funding.quote;
-        let (whole, rate) =
-            (i128::from(Fees::WHOLE), i128::from(self.fees_for(order).taker.max(0)));
+        let whole = i128::from(Fees::WHOLE);
+        let rate = i128::from(self.fees_for(order).taker.max(0));
         let units = i128::from(amount) * 10_i128.pow(quote.decimals.into()) / whole;
         let rate = if planted!(self.funds, AmountIgnoresItsFee) { 0 } else { rate };
         let share = if order.side == Side::Buy { whole + rate } else { whole - rate };
@@ -62,15 +62,19 @@ impl Book {
     /// The quantity that is reached within `value`, and whether that is used up.
     fn quantity_for(&self, terms: &Terms, mut value: i128) -> (Qty, bool) {
         let rules = &self.books[terms.book.index()].rules;
-        let (mut at, mut qty, mut is_spent) = (self.first_in(terms.book, terms.other()), 0, false);
+        let mut at = self.first_in(terms.book, terms.other());
+        let mut qty = 0;
+        let mut is_spent = false;
         // `hidden` is the part of `qty` that trades only after the other orders of its price.
-        let (mut most, mut hidden) = (rules.qty_max, (Price::NULL, 0));
+        let mut most = rules.qty_max;
+        let mut hidden = (Price::NULL, 0);
         for _ in 0..self.budgets.meetings_max {
             if at == Slot::NIL || is_spent {
                 break;
             }
             self.note_effort(1);
-            let (order, is_own) = (self.orders.order(at), self.prevents(terms, at));
+            let order = self.orders.order(at);
+            let is_own = self.prevents(terms, at);
             let ticks = rules.ticks(order.price);
             let ends = is_own && terms.stp != StpInstruction::CancelResting;
             if ends || order.price < Price(0) || !terms.reaches(ticks) || !terms.allows(ticks) {
@@ -87,7 +91,8 @@ impl Book {
                 if order.is(flag::ALL_OR_NONE) && taken < open {
                     most = most.min(qty - hidden.1 + open - 1).max(qty);
                 } else {
-                    (value, qty) = (value - lots * each, qty + taken);
+                    value -= lots * each;
+                    qty += taken;
                     hidden.1 += taken.saturating_sub(order.leaves.0);
                     is_spent = value < each;
                 }

@@ -125,7 +125,9 @@ impl Book {
             extra.stop_px = asked.stop_px.optional().unwrap_or(extra.stop_px);
             self.keep_time(slot, asked.time_in_force);
         }
-        let (cl_ord_id, price, qty) = (asked.cl_ord_id, asked.price, asked.qty);
+        let cl_ord_id = asked.cl_ord_id;
+        let price = asked.price;
+        let qty = asked.qty;
         let time_in_force = asked.time_in_force;
         *self.orders.order_mut(slot) =
             Order { cl_ord_id, price, qty, leaves, time_in_force, ..old };
@@ -140,7 +142,8 @@ impl Book {
     #[inline]
     fn rename(&mut self, slot: Slot, asked: &ReplaceOrder) {
         let order = self.orders.order(slot);
-        let (session, old) = (order.session, order.cl_ord_id);
+        let session = order.session;
+        let old = order.cl_ord_id;
         if old != asked.cl_ord_id {
             self.ended.push(session, EndedOrder::of(self.view(slot), None));
             self.cl_ord_ids.remove(session, old, slot);
@@ -193,7 +196,8 @@ impl Book {
         if self.keeps_place(slot, &order, asked) {
             return Ok(Effect::Stays);
         }
-        let (price, time_in_force) = (asked.price, asked.time_in_force);
+        let price = asked.price;
+        let time_in_force = asked.time_in_force;
         let leaves = Qty(asked.qty.0 - cum.0);
         let new = Order { price, time_in_force, leaves, qty: asked.qty, ..order };
         self.may_move(slot, &new, asked)

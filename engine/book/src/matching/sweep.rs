@@ -81,7 +81,8 @@ impl Parked {
 impl Sweep {
     /// Starts a sweep for a limit order, which may have made some trades already.
     pub(crate) fn begin(slot: Slot, terms: Terms, meetings: u32) -> Self {
-        let (at, traded_at) = (Slot::NIL, Price::NULL);
+        let at = Slot::NIL;
+        let traded_at = Price::NULL;
         Self { slot, terms, at, traded_at, rests_at_last: false, meetings, was_parked: false }
     }
 
@@ -132,7 +133,8 @@ impl Book {
 
     /// Continues a sweep until it is done, out of budget, or the outbox has no room for a trade.
     pub(crate) fn sweep(&mut self, mut sweep: Sweep, emit: &mut Emit<'_, impl Outbox>) -> Step {
-        let (slot, book) = (sweep.slot, sweep.terms.book);
+        let slot = sweep.slot;
+        let book = sweep.terms.book;
         loop {
             if self.orders.order(slot).leaves == Qty(0) {
                 self.remove_filled(slot);
@@ -314,7 +316,8 @@ impl Book {
     /// Ends a sweep whose next trade, at `ticks`, would breach a price guard or its risk limits.
     /// A guard may halt or interrupt trading, but only if those limits allow the trade.
     fn leave_band(&mut self, sweep: &Sweep, ticks: u64, emit: &mut Emit<'_, impl Outbox>) {
-        let (slot, is_within_risk) = (sweep.slot, sweep.terms.is_within_risk(ticks));
+        let slot = sweep.slot;
+        let is_within_risk = sweep.terms.is_within_risk(ticks);
         let order @ Order { cl_ord_id, book, .. } = *self.orders.order(slot);
         let symbol = &self.books[book.index()];
         let may_trade = is_within_risk && symbol.is_within_band(symbol.rules.price(ticks));
@@ -344,7 +347,8 @@ impl Book {
     fn prevent(&mut self, sweep: &Sweep, maker: Slot, emit: &mut Emit<'_, impl Outbox>) -> bool {
         use StpInstruction as Stp;
         let why = CancelReason::SelfTrade;
-        let (slot, stp) = (sweep.slot, sweep.terms.stp);
+        let slot = sweep.slot;
+        let stp = sweep.terms.stp;
         let own = |order: &Order| order.cl_ord_id;
         if stp == Stp::Decrement {
             return self.decrement(slot, maker, emit);
@@ -365,7 +369,8 @@ impl Book {
     /// aggressor was cancelled.
     fn decrement(&mut self, slot: Slot, maker: Slot, emit: &mut Emit<'_, impl Outbox>) -> bool {
         let why = CancelReason::SelfTrade;
-        let (aggressor, resting) = (*self.orders.order(slot), *self.orders.order(maker));
+        let aggressor = *self.orders.order(slot);
+        let resting = *self.orders.order(maker);
         let by = aggressor.leaves.min(resting.leaves);
         let is_gone = resting.leaves == by && self.orders.hidden(maker) == Qty(0);
         if is_gone || resting.is(flag::ALL_OR_NONE) {

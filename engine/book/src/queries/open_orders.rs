@@ -36,7 +36,8 @@ impl Book {
     }
 
     fn listed_order(&self, slot: Slot) -> OpenOrder {
-        let (order, extra) = (self.orders.order(slot), self.orders.extra(slot));
+        let order = self.orders.order(slot);
+        let extra = self.orders.extra(slot);
         let rules = &self.books[order.book.index()].rules;
         let bit = |flag, instruction| if order.is(flag) { instruction } else { 0 };
         OpenOrder {

@@ -30,7 +30,8 @@ impl Book {
             return Some(self.view(slot).now(0));
         }
         let known = self.ended.known(session).filter(|it| it.cl_ord_id == cl_ord_id).last()?;
-        let (symbol, side) = (known.symbol, Side::from_code(known.side)?);
+        let symbol = known.symbol;
+        let side = Side::from_code(known.side)?;
         match self.past(session, &Sought { order_id, cl_ord_id, symbol, side }) {
             Past::Renamed(slot) => Some(self.view(slot).now(0)),
             Past::Ended(order) => Some(order.state(order.cl_ord_id)),

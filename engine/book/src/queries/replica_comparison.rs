@@ -40,7 +40,8 @@ impl crate::Book {
             if !node.is_live() {
                 continue;
             }
-            let (order, symbol) = (&node.order, self.books[node.order.book.index()].rules.symbol);
+            let order = &node.order;
+            let symbol = self.books[node.order.book.index()].rules.symbol;
             let codes = [
                 order.time_in_force.code(),
                 order.stp.code(),

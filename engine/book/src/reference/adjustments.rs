@@ -53,7 +53,8 @@ impl ReferenceBook {
         holder: Holder,
     ) -> Result<(), OrderRejectReason> {
         use OrderRejectReason::{RiskCollar, RiskNotional, RiskPosition, RiskQty};
-        let (symbol, limits) = (self.symbol(order.symbol), || self.scoped_limits(holder, order));
+        let symbol = self.symbol(order.symbol);
+        let limits = || self.scoped_limits(holder, order);
         ensure(limits().all(|it| it.qty_max == 0 || order.qty <= it.qty_max), RiskQty)?;
         ensure(!limits().any(|it| self.is_worth_more(order, it.notional_max)), RiskNotional)?;
         ensure(
@@ -143,7 +144,8 @@ impl ReferenceBook {
     }
 
     pub(super) fn split(&mut self, asked: Split) {
-        let (new, old) = (i128::from(asked.new), i128::from(asked.old));
+        let new = i128::from(asked.new);
+        let old = i128::from(asked.old);
         let symbol = self.symbol_mut(asked.symbol);
         let terms = symbol.terms;
         symbol.reference = symbol.last_or_reference().map(|price| {

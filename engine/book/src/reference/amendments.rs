@@ -114,7 +114,8 @@ impl ReferenceBook {
         more.symbols +=
             u32::from(more.defined != Some(id) && (is_new || self.spare_symbols().contains(&id)));
         if let Some(terms) = terms {
-            (more.defined, more.is_signed) = (Some(id), terms.is_signed());
+            more.defined = Some(id);
+            more.is_signed = terms.is_signed();
         }
         ensure(self.has_places(more.symbols), No::NoRoom)
     }
@@ -235,7 +236,8 @@ impl ReferenceBook {
     /// Defines or changes a symbol. "A definition may say that it cancels the symbol's orders first
     /// if they cannot stay. That has no budget." So all are cancelled in this record.
     fn redefine(&mut self, definition: &DefineSymbol, cancels: bool) {
-        let (symbol, terms) = (definition.symbol, self.defined_terms(definition));
+        let symbol = definition.symbol;
+        let terms = self.defined_terms(definition);
         if cancels && !self.keeps_orders(symbol, &terms) {
             self.work.stop = None;
             self.begin_mass_cancel(MassCancel {
@@ -249,10 +251,8 @@ impl ReferenceBook {
     /// Applies a command of the admin API. A refused one does nothing.
     pub(super) fn operate(&mut self, command: &OperatorCommand) {
         let OperatorCommand { scope, target, action, reserved, .. } = *command;
-        let (kill, now) = (
-            Kill { request_id: 0, target, scope, action: KillAction::Suspend, reserved },
-            self.now,
-        );
+        let kill = Kill { request_id: 0, target, scope, action: KillAction::Suspend, reserved };
+        let now = self.now;
         match (action, scope) {
             (Action::Stop | Action::Start, KillScope::Venue) => {
                 self.stopped = action == Action::Stop
@@ -286,7 +286,8 @@ impl ReferenceBook {
     }
 
     fn control_firm(&mut self, command: &OperatorCommand) {
-        let (firm, now) = (FirmId(command.target), self.now);
+        let firm = FirmId(command.target);
+        let now = self.now;
         let limits = Limits::asked(&risk_of(command, RiskScope::Account));
         let begins = match command.action {
             Action::Stop | Action::Kill => true,
@@ -342,7 +343,8 @@ fn check_limits(command: &OperatorCommand) -> Result<(), No> {
 }
 
 fn risk_of(command: &OperatorCommand, scope: RiskScope) -> SetRisk {
-    let (limits, target) = (command.limits, command.target);
+    let limits = command.limits;
+    let target = command.target;
     let gavel_types::RiskLimits { qty_max, notional_max, position_max, collar, .. } = limits;
     let gavel_types::RiskLimits { orders_max, rate_per_s, rate_burst, duplicate_ms, .. } = limits;
     SetRisk {

@@ -50,7 +50,8 @@ impl ReferenceBook {
             all.saturating_sub(if side == less.0 { less.1.into() } else { 0 })
         };
         let chosen = prices.into_iter().map(|price| {
-            let (demand, supply) = (open_of(Side::Buy, price), open_of(Side::Sell, price));
+            let demand = open_of(Side::Buy, price);
+            let supply = open_of(Side::Sell, price);
             (Reverse(demand.min(supply)), demand.abs_diff(supply), demand > supply, price)
         });
         let chosen: Vec<_> = chosen.collect();
@@ -81,7 +82,8 @@ impl ReferenceBook {
                 .map(|o| if with_hidden { o.open() } else { o.displayed })
                 .sum()
         };
-        let (demand, supply) = (sum(Side::Buy, counts_hidden), sum(Side::Sell, counts_hidden));
+        let demand = sum(Side::Buy, counts_hidden);
+        let supply = sum(Side::Sell, counts_hidden);
         let side = if demand > supply { Side::Buy } else { Side::Sell };
         let surplus = Qty(demand.abs_diff(supply).min(sum(side, false)));
         Some(Indicative { price, paired: Qty(demand.min(supply)), side, surplus, levels: 0 })

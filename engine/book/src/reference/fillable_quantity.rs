@@ -182,7 +182,8 @@ impl Reach {
     }
 
     fn count(&mut self, qty: u64, price: Price) {
-        (self.qty, self.last) = (self.qty + qty, price.0);
+        self.qty += qty;
+        self.last = price.0;
         self.above_zero += i128::from(price.0.max(0)) * i128::from(qty);
         self.cost += i128::from(price.0) * i128::from(qty);
     }

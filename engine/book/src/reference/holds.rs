@@ -30,7 +30,8 @@ pub(super) struct Stake {
 impl Stake {
     /// Adds a fill to the exact fees, and returns what that adds to them when rounded up.
     fn charge(&mut self, value: i128, rate: i32) -> i128 {
-        let (rate, before) = (i128::from(rate), i128::from(self.fraction));
+        let rate = i128::from(rate);
+        let before = i128::from(self.fraction);
         let billionths = before + value % BILLION * rate;
         let after = billionths.rem_euclid(BILLION);
         self.fraction = after as u32;
@@ -87,11 +88,12 @@ impl ReferenceBook {
         let funding = Some(symbol.terms.funding()).filter(|it| it.is_funded())?;
         let mut rates = *self.funds.rates.get(&self.firm(order.account)).unwrap_or(&funding.fees);
         if (order.ord_type, order.time_in_force) == (OrdType::Market, TimeInForce::Fok) {
-            (rates.maker, rates.auction) = (0, 0);
+            rates.maker = 0;
+            rates.auction = 0;
         }
         let basis = order.price.or(order.stop_px).or_else(|| {
-            let (best, last) =
-                (self.best(order.symbol, order.side.opposite()), symbol.last_or_reference());
+            let best = self.best(order.symbol, order.side.opposite());
+            let last = symbol.last_or_reference();
             if order.call == Call::None { best.or(last) } else { last.or(best) }
         });
         let fraction = order.stake.map_or(0, |it| it.fraction);
@@ -137,9 +139,10 @@ impl ReferenceBook {
         if order.time_in_force == TimeInForce::Fok {
             return self.pays_along_reach(order, order.open());
         }
-        let (bounds, others) =
-            (self.bounds(order), self.resting(order.symbol, order.side.opposite()));
-        let (mut left, mut sum) = (order.open(), 0);
+        let bounds = self.bounds(order);
+        let others = self.resting(order.symbol, order.side.opposite());
+        let mut left = order.open();
+        let mut sum = 0;
         for level in others
             .chunk_by(|a, b| self.live[*a].price == self.live[*b].price)
             .take(self.bound(self.plan.step_reports / 2))
@@ -150,7 +153,8 @@ impl ReferenceBook {
             }
             let plain = level.iter().map(|at| &self.live[*at]).filter(|it| !it.is_all_or_none());
             let qty = left.min(plain.map(Order::open).sum());
-            (left, sum) = (left - qty, sum + order.pays(qty, price));
+            left -= qty;
+            sum += order.pays(qty, price);
         }
         (sum + order.pays_as_held(left)).max(self.pays_along_reach(order, order.min_qty))
     }

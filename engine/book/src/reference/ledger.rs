@@ -109,7 +109,8 @@ impl ReferenceBook {
 
     /// True if each of these balances has a place, or finds one.
     pub(super) fn finds_places(&self, places: &[Place]) -> bool {
-        let (funds, most) = (&self.funds, self.plan.balances_max as usize);
+        let funds = &self.funds;
+        let most = self.plan.balances_max as usize;
         let stored = funds.totals.len() + funds.assets.len() + funds.reservations.len();
         if stored + 2 * self.live.len() + places.len() <= most {
             return true;
@@ -120,7 +121,8 @@ impl ReferenceBook {
     }
 
     pub(super) fn check_asset(&self, asset: &Asset, more: &mut Additions) -> Result<(), No> {
-        (more.assets, more.balances) = (more.assets + 1, more.balances + 1);
+        more.assets += 1;
+        more.balances += 1;
         let next = self.funds.assets.len() as u32 + more.assets;
         let is_new = self.funds.assets.iter().all(|it| it.0.name != asset.name);
         ensure(asset.is_valid() && is_new && u32::from(asset.id.0) == next, No::ValueIncorrect)?;
@@ -139,7 +141,8 @@ impl ReferenceBook {
             trade.is_valid() && are_known && !accounts.contains(&Account(0)),
             No::ValueIncorrect,
         )?;
-        (more.balances, more.lent) = (more.balances + 4, more.lent + taken_by(trade));
+        more.balances += 4;
+        more.lent += taken_by(trade);
         let most = self.plan.balances_max + self.plan.balances_max / 8 + 4;
         ensure(self.status().balances + more.balances <= most, No::NoRoom)?;
         ensure(self.funds.unchecked + more.lent <= UNCHECKED_MAX, No::NoRoom)
@@ -152,7 +155,8 @@ impl Ledger for ReferenceBook {
     }
 
     fn status(&self) -> LedgerStatus {
-        let (funds, sheet) = (&self.funds, self.sheet(EVERYBODY));
+        let funds = &self.funds;
+        let sheet = self.sheet(EVERYBODY);
         LedgerStatus {
             assets: funds.assets.len() as u32,
             balances: sheet.len() as u32,
@@ -191,7 +195,8 @@ impl Ledger for ReferenceBook {
     }
 
     fn next_changed(&mut self) -> Option<Balance> {
-        let (known, now) = (self.funds.watched.as_ref()?, self.sheet(EVERYBODY));
+        let known = self.funds.watched.as_ref()?;
+        let now = self.sheet(EVERYBODY);
         let places = known.keys().chain(now.keys()).copied();
         let place = places.filter(|it| parts(known, *it) != parts(&now, *it)).min()?;
         self.funds.watched.as_mut()?.insert(place, parts(&now, place));

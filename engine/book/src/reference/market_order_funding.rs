@@ -24,8 +24,8 @@ impl ReferenceBook {
     }
 
     pub(super) fn try_funds(&mut self, order: &Order, leaving: &mut RunningChange) -> Stage {
-        let (at, trial) =
-            (self.place(order.id), Price(leaving.price.0.signum() * leaving.search[1]));
+        let at = self.place(order.id);
+        let trial = Price(leaving.price.0.signum() * leaving.search[1]);
         self.work.looks += REPORT - 1;
         let key = (order.symbol, order.account);
         let claim = self.funds.trial_reservations.remove(&key);
@@ -50,7 +50,8 @@ impl ReferenceBook {
     }
 
     pub(super) fn end_trial(&mut self, symbol: SymbolId, leaving: &mut RunningChange) -> Stage {
-        let ([low, trial, high], short) = (leaving.search, core::mem::take(&mut leaving.ended));
+        let [low, trial, high] = leaving.search;
+        let short = core::mem::take(&mut leaving.ended);
         if leaving.stage == Stage::Limit {
             return Stage::Price;
         }
@@ -76,7 +77,8 @@ impl ReferenceBook {
 
     /// Gives an order that cannot pay `beyond` "the dearest price that it can pay".
     pub(super) fn limit_or_evict(&mut self, order: &Order, beyond: Price) {
-        let (terms, sign) = (&self.symbol(order.symbol).terms, beyond.0.signum());
+        let terms = &self.symbol(order.symbol).terms;
+        let sign = beyond.0.signum();
         let size = (0..63).rev().fold(0, |size: i64, bit| {
             let more = size | 1 << bit;
             if more > beyond.0.abs()

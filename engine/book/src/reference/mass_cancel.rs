@@ -174,8 +174,8 @@ impl ReferenceBook {
             return self.backlog_mut(symbol).cleaned = mass.serial;
         };
         let backlog = self.backlog_mut(symbol);
-        (backlog.cleaned, backlog.cleaning) =
-            (mass.serial - 1, (mass.serial, (order.session.0, order.entered)));
+        backlog.cleaned = mass.serial - 1;
+        backlog.cleaning = (mass.serial, (order.session.0, order.entered));
         let at = self.work.cancels.iter().position(|it| it.serial == mass.serial);
         self.cancel_if_condemned(at.expect("it is under way"), &order);
     }

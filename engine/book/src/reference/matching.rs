@@ -87,7 +87,8 @@ impl ReferenceBook {
                 continue;
             }
             let is_better = best.is_none_or(|best| {
-                let (price, best) = (other.price, self.live[best].price);
+                let price = other.price;
+                let best = self.live[best].price;
                 if order.side == Side::Buy { price < best } else { price > best }
             });
             if is_better {
@@ -161,14 +162,17 @@ impl ReferenceBook {
         }
         // The order has just traded, so the symbol's last trade is its own.
         let price = self.symbol(order.symbol).last.expect("it traded");
-        let (ord_type, price_of) = (OrdType::Limit, Some(price));
+        let ord_type = OrdType::Limit;
+        let price_of = Some(price);
         let limit = Order { ord_type, price: price_of, min_qty: 0, ..order.clone() };
         let has_room = self.has_room_for(&limit, (Ladder::of_orders(&limit), price), None);
         (has_room && self.can_pay(order, || order.pays(order.open(), price))).then_some(limit)
     }
 
     fn rest_and_look(&mut self, order: Order) {
-        let (symbol, side, price) = (order.symbol, order.side, order.resting_price());
+        let symbol = order.symbol;
+        let side = order.side;
+        let price = order.resting_price();
         self.rest(order);
         self.second_chance(symbol, side, price);
     }

@@ -295,7 +295,8 @@ impl ReferenceBook {
 
     /// Applies new limits. Added slots are taken last, the lowest first.
     fn resize(&mut self, limits: &VenueLimits) {
-        let (before, after) = (self.plan.orders_max, limits.orders_max);
+        let before = self.plan.orders_max;
+        let after = limits.orders_max;
         self.free_slots.retain(|&slot| slot < after);
         let fresh: Vec<u32> = (before..after).rev().collect();
         self.free_slots.splice(0..0, fresh);

@@ -181,7 +181,8 @@ impl VenueMachine for ReferenceBook {
     }
 
     fn set_quotas(&mut self, has_default: bool, set: impl Iterator<Item = (FirmId, QuotaEntry)>) {
-        (self.quotas.has_default, self.quotas.set) = (has_default, set.collect());
+        self.quotas.has_default = has_default;
+        self.quotas.set = set.collect();
     }
 
     fn firm_of(&self, account: Account) -> FirmId {

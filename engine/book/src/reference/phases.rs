@@ -132,7 +132,8 @@ impl ReferenceBook {
 
     pub(super) fn queue_change(&mut self, symbol: SymbolId, change: Change) {
         if self.backlog(symbol).waiting.len() == 8 {
-            (self.work.stop, self.work.awaits_halt) = (None, change.phase == TradingPhase::Halt);
+            self.work.stop = None;
+            self.work.awaits_halt = change.phase == TradingPhase::Halt;
             self.work_on(symbol);
             self.work.awaits_halt = false;
         }
@@ -184,7 +185,8 @@ impl ReferenceBook {
             false if resumes && self.has_called(id) => Change::to(TradingPhase::OpeningAuction),
             false => self.backlog_mut(id).waiting.pop_front().expect("a change waits"),
         };
-        let (rules, symbol) = (self.rules, self.symbol_mut(id));
+        let rules = self.rules;
+        let symbol = self.symbol_mut(id);
         let mut from = symbol.phase;
         if change.passes_over(from) {
             return;
@@ -204,7 +206,8 @@ impl ReferenceBook {
         // "A crossed book passes through OpeningAuction on its way to Continuous."
         let is_stopped = [TradingPhase::Halt, TradingPhase::Closed].contains(&from);
         if is_stopped && change.phase == TradingPhase::Continuous && self.is_crossed(id) {
-            (from, change.by_hours) = (TradingPhase::OpeningAuction, false);
+            from = TradingPhase::OpeningAuction;
+            change.by_hours = false;
             self.symbol_mut(id).phase = from;
         }
         let trades = match change.phase {
@@ -216,7 +219,8 @@ impl ReferenceBook {
             _ => false,
         };
         let stage = if from.is_collecting() && trades { Stage::Price } else { Stage::Move };
-        let (price, orders) = (Price::NULL, VecDeque::new());
+        let price = Price::NULL;
+        let orders = VecDeque::new();
         self.backlog_mut(id).leaving = Some(RunningChange {
             change,
             from,
@@ -281,7 +285,8 @@ impl ReferenceBook {
             }
             (Stage::DayEnd, None) => Stage::Answer,
             (Stage::Answer, _) => {
-                let (change, outcome) = (leaving.change, (SteeringResult::Done, leaving.ended));
+                let change = leaving.change;
+                let outcome = (SteeringResult::Done, leaving.ended);
                 self.steered(change.answer_to, change.request_id, CommandKind::SetPhase, outcome);
                 if leaving.from != TradingPhase::Continuous && self.symbol(symbol).is_continuous() {
                     self.charge_search(symbol, false);
@@ -342,7 +347,8 @@ impl ReferenceBook {
     }
 
     fn set_new_phase(&mut self, id: SymbolId, leaving: &mut RunningChange) -> Stage {
-        let (rules, symbol) = (self.rules, self.symbol_mut(id));
+        let rules = self.rules;
+        let symbol = self.symbol_mut(id);
         symbol.phase = leaving.to();
         if !leaving.ends_day() {
             let wakes =

@@ -40,7 +40,8 @@ impl Terms {
 
     /// "For pages, a price's ticks count those prices from 0", which has 2^62 in a signed symbol.
     pub(super) fn ticks(&self, price: Price) -> i64 {
-        let (mut left, mut ticks) = (price.0.abs(), 0);
+        let mut left = price.0.abs();
+        let mut ticks = 0;
         for row in self.product.ticks.rows().iter().rev() {
             if left > row.from.0 {
                 ticks += (left - row.from.0) / row.tick.0;
@@ -200,7 +201,8 @@ impl ReferenceBook {
         let old = core::mem::replace(&mut symbol.terms, *terms);
         if old.is_signed() && !terms.is_signed() {
             let kept = |price: Option<Price>| price.filter(|it| *it >= Price(1));
-            (symbol.reference, symbol.last) = (kept(symbol.reference), kept(symbol.last));
+            symbol.reference = kept(symbol.reference);
+            symbol.last = kept(symbol.last);
             symbol.guards.anchor_at(kept(symbol.guards.anchor));
             symbol.bands.low = symbol.bands.low.max(Price(0));
             if symbol.bands.high < Price(0) {

@@ -95,7 +95,8 @@ impl ReferenceBook {
 
     /// Appends an order to its queue. "An order that is queued in a crowded ladder is charged."
     pub(super) fn queue(&mut self, order: Order) {
-        let (firm, wanted) = (self.firm(order.account), Ladder::wanted_by(&order));
+        let firm = self.firm(order.account);
+        let wanted = Ladder::wanted_by(&order);
         let is_charged = self.quota(firm, |it| it.levels) != Quota::Unlimited
             && wanted
                 .and_then(|(ladder, _)| self.crowded_room(ladder))
@@ -193,7 +194,8 @@ impl ReferenceBook {
 
     /// Makes room for a new account, in a table of `accounts_max + beyond`. False if it cannot.
     pub(super) fn make_account_room(&mut self, beyond: usize) -> bool {
-        let (spare, most) = (self.spare_accounts(), self.plan.accounts_max as usize);
+        let spare = self.spare_accounts();
+        let most = self.plan.accounts_max as usize;
         let has_room = self.accounts.len() - spare.len() < most + beyond;
         if let Some(former) = spare.first().filter(|_| has_room && self.accounts.len() >= most) {
             self.accounts.remove(former);

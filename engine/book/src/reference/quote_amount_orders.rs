@@ -41,12 +41,15 @@ impl ReferenceBook {
 
     /// The quantity that a value pays for under the terms of `lot`, and whether that uses it up.
     fn spend(&self, lot: &Order, mut value: i128) -> (u64, bool) {
-        let (terms, bounds, mut qty) = (&self.symbol(lot.symbol).terms, self.bounds(lot), 0);
+        let terms = &self.symbol(lot.symbol).terms;
+        let bounds = self.bounds(lot);
+        let mut qty = 0;
         let most = self.bound(self.plan.step_reports / 2);
         let (mut cap, mut hidden) = (terms.qty_max, BTreeMap::<Price, u64>::new());
         for at in self.resting(lot.symbol, lot.side.opposite()).into_iter().take(most) {
             let other = &self.live[at];
-            let (price, prevention) = (other.resting_price(), self.prevention(lot, other));
+            let price = other.resting_price();
+            let prevention = self.prevention(lot, other);
             let is_stopped = prevention.is_some_and(|it| it != StpInstruction::CancelResting);
             if price < Price(0) || !self.may_trade_at(lot, &bounds, price) || is_stopped {
                 break;
@@ -56,13 +59,15 @@ impl ReferenceBook {
             }
             let each = terms.quote_units(i128::from(price.0) * i128::from(terms.lot));
             let lots = (value / each).min((other.open().min(cap - qty) / terms.lot).into());
-            let (taken, hidden) = (lots as u64 * terms.lot, hidden.entry(price).or_default());
+            let taken = lots as u64 * terms.lot;
+            let hidden = hidden.entry(price).or_default();
             if other.is_all_or_none() && taken < other.open() {
                 cap = (qty - *hidden + other.open() - 1).clamp(qty, cap);
                 continue;
             }
             *hidden += taken.saturating_sub(other.displayed);
-            (qty, value) = (qty + taken, value - lots * each);
+            qty += taken;
+            value -= lots * each;
             if value < each {
                 return (qty, true);
             }

@@ -268,7 +268,8 @@ impl ReferenceBook {
         is_new: bool,
         (session, holder): (Option<&Party>, Holder),
     ) -> Result<(), No> {
-        let (symbol, account) = (*self.symbol(order.symbol), self.party(holder));
+        let symbol = *self.symbol(order.symbol);
+        let account = self.party(holder);
         let parties: Vec<&Party> = session.into_iter().chain(account).collect();
         ensure(parties.iter().all(|p| p.has_token(self.now)), No::RiskRate)?;
         let limits: Vec<Limits> = parties.iter().map(|p| p.limits).collect();

@@ -118,7 +118,8 @@ impl ReferenceBook {
             .for_each(|(_, net)| *net = 0);
         self.past.values_mut().for_each(|memory| memory.rows.retain(|row| row.symbol != id));
         let symbol = self.symbol_mut(id);
-        (symbol.phase, symbol.move_state) = (TradingPhase::Closed, move_state);
+        symbol.phase = TradingPhase::Closed;
+        symbol.move_state = move_state;
         symbol.drop_call();
     }
 

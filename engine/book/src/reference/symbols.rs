@@ -161,8 +161,11 @@ impl Terms {
 
     pub(super) fn definition(&self, symbol: SymbolId) -> DefineSymbol {
         let Self { price_min, price_max, qty_scale, stp, .. } = *self;
-        let (tick, protection) = (Price(self.tick), Price(self.protection));
-        let (lot, qty_max, reserved) = (Qty(self.lot), Qty(self.qty_max), [0; 2]);
+        let tick = Price(self.tick);
+        let protection = Price(self.protection);
+        let lot = Qty(self.lot);
+        let qty_max = Qty(self.qty_max);
+        let reserved = [0; 2];
         DefineSymbol {
             request_id: 0,
             tick,

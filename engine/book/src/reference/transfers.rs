@@ -56,7 +56,8 @@ impl ReferenceBook {
 
     /// Checks 1 and 3.
     fn check_id(&self, asked: &Transfer) -> Result<(), No> {
-        let (funds, limits) = (&self.funds, self.plan.limits());
+        let funds = &self.funds;
+        let limits = self.plan.limits();
         ensure(asked.id.0[0] != 0, No::NoId)?;
         match (asked.number, funds.senders.get(&asked.id.0)) {
             (0, _) => ensure(funds.texts.len() < limits.transfer_ids_max as usize, No::IdsFull),
@@ -69,7 +70,8 @@ impl ReferenceBook {
 
     /// Checks 4 to 10, and the postings.
     fn move_funds(&mut self, asked: &Transfer) -> Result<(), No> {
-        let (Transfer { kind, account, id, number, is_reentry, .. }, funds) = (*asked, &self.funds);
+        let Transfer { kind, account, id, number, is_reentry, .. } = *asked;
+        let funds = &self.funds;
 
         ensure(
             !funds.is_unreconciled || kind == Deposit && number == 0 || is_reentry,

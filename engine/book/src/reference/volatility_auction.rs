@@ -63,7 +63,8 @@ impl Symbol {
     }
 
     pub(super) fn drop_call(&mut self) {
-        (self.guards.call_ends, self.guards.call_closes) = (Nanos(0), false);
+        self.guards.call_ends = Nanos(0);
+        self.guards.call_closes = false;
     }
 }
 
@@ -113,8 +114,10 @@ impl ReferenceBook {
         let Some((ends, id)) = self.first_call().filter(|it| it.0 <= self.now) else {
             return false;
         };
-        let (symbol, backlog) = (*self.symbol(id), self.backlog(id));
-        let (closes, is_late) = (symbol.guards.call_closes, self.now.0 - ends.0 > 60_000_000_000);
+        let symbol = *self.symbol(id);
+        let backlog = self.backlog(id);
+        let closes = symbol.guards.call_closes;
+        let is_late = self.now.0 - ends.0 > 60_000_000_000;
         let is_free = symbol.move_state == MoveState::Own
             && backlog.leaving.is_none()
             && backlog.waiting.is_empty();
@@ -144,7 +147,8 @@ impl ReferenceBook {
         let extension = symbol.range(symbol.guards.ranges.extension, symbol.last_or_reference());
         let [is_outside, is_far] =
             [symbol.within_ranges(), extension].map(|it| !it.contains(&price.0.into()));
-        let (call, halts) = (symbol.phase, symbol.bands.action == BandAction::Halt);
+        let call = symbol.phase;
+        let halts = symbol.bands.action == BandAction::Halt;
         let table = [
             (change.is_timed && is_outside && halts, Halt, Closed),
             (self.killed || self.stopped || symbol.killed, call, Closed),

@@ -110,7 +110,8 @@ impl Recent {
     pub(crate) fn new(orders_max: u32) -> Self {
         let limit = recent_max(orders_max);
         let len = limit.next_power_of_two() as usize;
-        let (entries, buckets) = (vec![Entry::new_zeroed(); len], vec![0; len]);
+        let entries = vec![Entry::new_zeroed(); len];
+        let buckets = vec![0; len];
         Self { entries, buckets, newest: 0, dropped: 0, limit: limit.into(), secret: secret_of(0) }
     }
 
@@ -120,7 +121,8 @@ impl Recent {
     }
 
     pub(crate) fn limit(&mut self, orders_max: u32) {
-        (self.dropped, self.limit) = (self.last_dropped(), recent_max(orders_max).into());
+        self.dropped = self.last_dropped();
+        self.limit = recent_max(orders_max).into();
     }
 
     #[inline(always)]
@@ -130,7 +132,8 @@ impl Recent {
 
     #[inline(always)]
     pub(crate) fn hashed(&self, fields: Fields) -> Hashed {
-        let (Fields(words), [first, second]) = (fields, self.secret);
+        let Fields(words) = fields;
+        let [first, second] = self.secret;
         let hash =
             fold(words[0] ^ first, words[2] ^ second) ^ fold(words[1] ^ second, words[3] ^ first);
         Hashed { fields, hash }
@@ -156,7 +159,8 @@ impl Recent {
         now: Nanos,
         within_ns: u64,
     ) -> bool {
-        let (sender, after) = (sender.word(), after.max(self.last_dropped()));
+        let sender = sender.word();
+        let after = after.max(self.last_dropped());
         let mut number = self.buckets[self.bucket(sender, order)];
         while number > after && now.since(self.entry(number).at) < within_ns {
             let entry = self.entry(number);
@@ -171,7 +175,8 @@ impl Recent {
     #[inline(always)]
     pub(crate) fn add(&mut self, sender: Sender, order: &Hashed, at: Nanos) {
         self.newest += 1;
-        let (sender, place) = (sender.word(), self.newest as usize & (self.entries.len() - 1));
+        let sender = sender.word();
+        let place = self.newest as usize & (self.entries.len() - 1);
         let bucket = self.bucket(sender, order);
         let link = core::mem::replace(&mut self.buckets[bucket], self.newest);
         self.entries[place] = Entry { fields: order.fields, sender, at, link };

@@ -188,7 +188,8 @@ mod tests {
         fn owners_are_those_of_a_map(
             changes in prop::collection::vec((1..=8_u32, 0..3_u32), 0..80),
         ) {
-            let (mut firms, mut map) = (Firms::new(8), BTreeMap::new());
+            let mut firms = Firms::new(8);
+            let mut map = BTreeMap::new();
             for (nth, firm) in changes {
                 // These accounts collide often in a table of sixteen.
                 let account = Account(nth * nth * 1_000_003);

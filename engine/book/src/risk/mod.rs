@@ -147,14 +147,15 @@ impl Risk {
             Holder::Account(id) => self.account(id).is_none_or(|of| self.party(of).is_stale),
         });
         self.positions.pending = pending;
-        (self.recounted, self.is_involved) = (Slot(0), true);
+        self.recounted = Slot(0);
+        self.is_involved = true;
     }
 
     pub(crate) fn end_recount(&mut self) {
         self.parties_mut().for_each(|party| party.is_stale = false);
         self.sought = Sought::NONE;
-        (self.recounted, self.is_involved) =
-            (Slot::NIL, self.firms.tracks_any || !self.scoped.is_empty());
+        self.recounted = Slot::NIL;
+        self.is_involved = self.firms.tracks_any || !self.scoped.is_empty();
     }
 
     /// The account's index, if it is tracked.
@@ -297,8 +298,8 @@ impl Risk {
     /// Gives a tracked account's place to one that is not tracked. Later entries of the hash table
     /// move up, so that no search is cut short.
     pub(crate) fn rename(&mut self, place: AccountIndex, account: Account) {
-        let (mask, mut hole) =
-            (self.by_account.len() - 1, self.seek(self.accounts[place.index()].0));
+        let mask = self.by_account.len() - 1;
+        let mut hole = self.seek(self.accounts[place.index()].0);
         let mut at = (hole + 1) & mask;
         while let Some((other, _)) = self.accounts.get(self.by_account[at].index()) {
             if at.wrapping_sub(self.home(*other)) & mask >= at.wrapping_sub(hole) & mask {

@@ -149,8 +149,8 @@ impl Book {
         let parties = self.risk.parties_of(order.account);
         self.finish_recount_for(parties, order.book);
         parties.into_iter().flatten().any(|of| {
-            let (most, key) =
-                (self.limits_in(of, order.book).position_max, self.risk.key(of, order.book));
+            let most = self.limits_in(of, order.book).position_max;
+            let key = self.risk.key(of, order.book);
             let counted = self.risk.positions.find(key).map(|it| it.held(order.side));
             most != 0 && counted.unwrap_or(order.leaves.0.into()) > i128::from(most)
         })
@@ -204,7 +204,8 @@ impl Book {
 
     /// True if a triggered stop order is beyond the limits on its quantity, value or price.
     pub(crate) fn exceeds_limits(&self, order: &Order) -> bool {
-        let (book, limits) = (&self.books[order.book.index()], self.limits_of(order));
+        let book = &self.books[order.book.index()];
+        let limits = self.limits_of(order);
         let value = self.valued_at(order, Price::NULL);
         limits.qty_max != 0 && order.qty.0 > limits.qty_max
             || value.is_some_and(|price| self.exceeds_value(order, order.leaves, price))

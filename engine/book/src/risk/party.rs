@@ -187,7 +187,8 @@ impl Wish {
         limits: &Limits,
         held: Option<i128>,
     ) -> Result<(), OrderRejectReason> {
-        let (limit, more) = (limits.position_max, i128::from(self.order.leaves.0));
+        let limit = limits.position_max;
+        let more = i128::from(self.order.leaves.0);
         let fits = |held| held - i128::from(self.replaced.0) + more <= i128::from(limit);
         if limit == 0 || held.is_some_and(fits) {
             Ok(())

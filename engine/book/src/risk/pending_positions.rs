@@ -105,7 +105,9 @@ mod tests {
         fn open_quantities_are_those_of_a_map_until_the_table_overflows(
             changes in prop::collection::vec((0..4_u32, 0..3_u32, 0..4_u64), 0..80),
         ) {
-            let (mut table, mut map, mut most) = (PendingPositions::new(8), BTreeMap::new(), 0);
+            let mut table = PendingPositions::new(8);
+            let mut map = BTreeMap::new();
+            let mut most = 0;
             for (of, book, qty) in changes {
                 if qty == 3 {
                     table.forget(|it| it == Holder::Account(Account(of)));

@@ -61,10 +61,12 @@ impl Book {
 
     /// A firm's risk state. Starts to track it if necessary; [`Book::recount`] must follow.
     pub(crate) fn track_firm(&mut self, firm: FirmId) -> &mut Party {
-        (self.risk.is_armed, self.risk.firms.tracks_any) = (true, true);
+        self.risk.is_armed = true;
+        self.risk.firms.tracks_any = true;
         let own = self.risk.firms.firm_mut(firm);
         if !own.is_tracked {
-            (own.is_tracked, own.party.since) = (true, self.counters.trd_match);
+            own.is_tracked = true;
+            own.party.since = self.counters.trd_match;
             self.risk.mark_stale(AccountIndex::of_firm(firm));
         }
         &mut self.risk.firms.firm_mut(firm).party
@@ -88,13 +90,16 @@ impl Book {
         if !self.risk.is_recounting() {
             return;
         }
-        let (mut at, used, mut spent) = (self.risk.recounted.0, self.orders.used(), 0);
+        let mut at = self.risk.recounted.0;
+        let used = self.orders.used();
+        let mut spent = 0;
         while at < used && spent < slots {
             let passed = self.orders.account_tags.unsought(Slot(at), self.risk.sought);
             if passed == 0 {
                 self.recount_order(Slot(at));
             }
-            (at, spent) = (at + passed.max(1), spent + 1);
+            at += passed.max(1);
+            spent += 1;
         }
         self.note_effort(spent / SLOTS_PER_READ);
         self.risk.recounted = Slot(at);
@@ -110,7 +115,8 @@ impl Book {
         let Order { book, side, .. } = node.order;
         let parties = if node.is_live() { self.mark(slot) } else { [None; 2] };
         for of in parties.into_iter().flatten() {
-            let (open, party) = (self.orders.open(slot), self.risk.party_mut(of));
+            let open = self.orders.open(slot);
+            let party = self.risk.party_mut(of);
             if party.is_stale {
                 party.live += 1;
                 self.risk.positions.opened(self.risk.key(of, book), side, Qty(0), open);
@@ -291,7 +297,8 @@ impl Book {
         let firm =
             self.risk.firms.firm(fill.firm).is_tracked.then(|| AccountIndex::of_firm(fill.firm));
         for of in self.risk.account(fill.account).into_iter().chain(firm) {
-            let (key, since) = (self.risk.key(of, book), self.risk.party(of).since);
+            let key = self.risk.key(of, book);
+            let since = self.risk.party(of).since;
             let position = self.risk.positions.find_mut(key);
             if let Some(position) = position.filter(|it| fill.trade.0 > since.max(it.since)) {
                 position.add_net(fill.side.opposite(), qty);

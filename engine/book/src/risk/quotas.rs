@@ -87,7 +87,8 @@ impl Book {
     ) {
         let quotas = &mut self.quotas;
         quotas.levels.iter_mut().chain(&mut quotas.positions).for_each(|held| held.quota = 0);
-        (quotas.has_default, quotas.limits_levels) = (has_default, has_default);
+        quotas.has_default = has_default;
+        quotas.limits_levels = has_default;
         for (firm, entry) in set {
             quotas.levels[firm.0 as usize].quota = entry.levels;
             quotas.positions[firm.0 as usize].quota = entry.positions;
@@ -99,7 +100,8 @@ impl Book {
     /// Sets the thresholds at which orders leave the fast path: at a crowded ladder if any firm's
     /// quota of levels is limited, and otherwise at a full ladder.
     pub(crate) fn bound_fast_path(&mut self) {
-        let (levels_max, pages_max) = (self.regime.limits.levels_max, self.regime.limits.pages_max);
+        let levels_max = self.regime.limits.levels_max;
+        let pages_max = self.regime.limits.pages_max;
         let uncrowded = (pages_max + 1 - Quota::crowded_from(pages_max)).max(PAGES_PER_KEY_MAX);
         (self.quotas.fast_levels_max, self.quotas.fast_pages_min) = match self.quotas.limits_levels
         {
@@ -120,7 +122,8 @@ impl Book {
     #[inline]
     fn crowding(&self, order: &Order, ladder: LadderIndex) -> Option<(FirmId, u32)> {
         let len = self.books[order.book.index()].ladders[ladder.index()].len();
-        let (limits, pages) = (&self.regime.limits, self.pages.free_count());
+        let limits = &self.regime.limits;
+        let pages = self.pages.free_count();
         let of_ladder =
             (len >= Quota::crowded_from(limits.levels_max)).then(|| limits.levels_max - len);
         let are_pages_crowded = limits.pages_max - pages >= Quota::crowded_from(limits.pages_max);
@@ -174,7 +177,8 @@ impl Book {
     #[inline(never)]
     fn fits_level_quota(&self, order: &Order, ladder: LadderIndex, price: Price) -> bool {
         let Some((firm, free)) = self.crowding(order, ladder) else { return true };
-        let (book, held) = (&self.books[order.book.index()], self.quotas.levels[firm.0 as usize]);
+        let book = &self.books[order.book.index()];
+        let held = self.quotas.levels[firm.0 as usize];
         // Count at least one level as free. The caller has checked that the order fits, but a
         // replace may fit only because it empties its old level, which `free` does not include.
         self.quotas.quota(firm, held).admits(held.count, free.max(1))
@@ -205,8 +209,8 @@ impl Book {
     /// True if the table of positions, and the firm's quota of it, have room for a new position of
     /// an account or a firm. `before` other new positions of that firm take their places first.
     pub(crate) fn has_position_room(&self, of: AccountIndex, before: u32) -> bool {
-        let (firm, free) =
-            (self.firm_of_party(of), self.risk.positions.room().saturating_sub(before));
+        let firm = self.firm_of_party(of);
+        let free = self.risk.positions.room().saturating_sub(before);
         let held = self.quotas.positions[firm.0 as usize];
         free > 0 && self.quotas.quota(firm, held).admits(held.count + before, free)
     }

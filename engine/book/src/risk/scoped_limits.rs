@@ -132,9 +132,11 @@ impl Book {
 
     #[inline(never)]
     fn scoped(&self, of: AccountIndex, place: BookIndex, best: Option<Price>) -> Limits {
-        let (book, firm) = (&self.books[place.index()], of.firm().unwrap_or_default());
+        let book = &self.books[place.index()];
+        let firm = of.firm().unwrap_or_default();
         let account = self.risk.accounts.get(of.index()).map_or(Account(0), |it| it.0);
-        let (all, currency) = (ScopedLimits::ALL, book.rules.contract.currency.0);
+        let all = ScopedLimits::ALL;
+        let currency = book.rules.contract.currency.0;
         let keys = [(book.rules.symbol, [0; 8]), (all, currency), (all, [0; 8])]
             .map(|(symbol, currency)| (HolderId { firm, account }, symbol, currency));
         let found = keys.into_iter().flat_map(|key| self.seek_scoped(key));

@@ -80,8 +80,9 @@ impl Backlog {
 
     /// Drops all unfinished phase changes. No session may be waiting for an answer to one.
     pub(crate) fn drop_changes(&mut self) {
-        (self.leaving, self.waiting, self.waiting_count) =
-            (RunningChange::NONE, [Change::NONE; CHANGES_MAX], 0);
+        self.leaving = RunningChange::NONE;
+        self.waiting = [Change::NONE; CHANGES_MAX];
+        self.waiting_count = 0;
     }
 
     /// For each phase change, the session that awaits its answer, or `SessionSlot::NONE`.
@@ -272,7 +273,8 @@ impl Book {
     /// Matches the first deferred order, or resumes its interrupted sweep.
     fn admit_deferred(&mut self, slot: Slot, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let order = *self.orders.order(slot);
-        let (parked, deferral) = (self.backlog(order.book).parked, self.deferral(slot));
+        let parked = self.backlog(order.book).parked;
+        let deferral = self.deferral(slot);
         self.undefer(slot);
         let is_continuous = self.is_continuous(order.book);
         let is_collected = self.books[order.book.index()].phase.is_collecting()
@@ -333,8 +335,12 @@ impl Book {
     /// Takes a deferred order out of its symbol's backlog.
     pub(crate) fn undefer(&mut self, slot: Slot) {
         let node = self.orders.node_mut(slot);
-        let (book, prev, next) = (node.order.book, node.prev, node.next);
-        (node.level, node.prev, node.next) = (LevelId::NIL, Slot::NIL, Slot::NIL);
+        let book = node.order.book;
+        let prev = node.prev;
+        let next = node.next;
+        node.level = LevelId::NIL;
+        node.prev = Slot::NIL;
+        node.next = Slot::NIL;
         self.join(slot, prev, next);
         if prev == Slot::NIL {
             self.scheduler.backlog_mut(book).parked = Parked::NONE;

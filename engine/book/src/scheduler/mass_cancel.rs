@@ -134,7 +134,8 @@ impl Book {
             MassActionScope::Security => self.book_of(asked.symbol),
         };
         let Some(book) = book else {
-            let (why, report_id) = (MassActionRejectReason::UnknownSecurity, self.counters.mass());
+            let why = MassActionRejectReason::UnknownSecurity;
+            let report_id = self.counters.mass();
             emit.mass_action(report_id, session, asked, 0, why);
             return Step::Done;
         };
@@ -175,7 +176,8 @@ impl Book {
 
     /// Condemns the orders in scope, and cancels as many as the budget allows.
     pub(crate) fn begin_mass_cancel(&mut self, mass: MassCancel) -> Step {
-        let (serial, at) = (self.next_serial(), self.scheduler.cancels.len());
+        let serial = self.next_serial();
+        let at = self.scheduler.cancels.len();
         self.scheduler.cancels.push_back(MassCancel { serial, cursor: mass.start(), ..mass });
         self.scheduler.owe(mass.answer_to, 1);
         self.activity.set_busy();
@@ -218,7 +220,8 @@ impl Book {
 
     /// Looks at one order of a symbol, for the oldest mass cancel that it is not clean of.
     pub(crate) fn clean(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) {
-        let (cancels, backlog) = (&self.scheduler.cancels, self.backlog(book));
+        let cancels = &self.scheduler.cancels;
+        let backlog = self.backlog(book);
         let first = cancels.partition_point(|it| it.serial <= backlog.cleaned);
         let passed = cancels.range(first..).take_while(|it| !it.covers(book)).count();
         let Some(&mass) = cancels.get(first + passed) else {
@@ -334,7 +337,8 @@ impl Book {
         slot: Slot,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> bool {
-        let (mass, order) = (self.scheduler.cancels[at], *self.orders.order(slot));
+        let mass = self.scheduler.cancels[at];
+        let order = *self.orders.order(slot);
         let ends =
             self.condemns(&mass, slot) && self.books[order.book.index()].move_state.admit_cancel();
         if ends {
@@ -367,7 +371,8 @@ impl Book {
             Some(book) => (MassActionScope::Security, book.rules.symbol),
             None => (MassActionScope::AllOrders, SymbolId(0)),
         };
-        let (cl_ord_id, action) = (ClOrdId(request_id), MassActionType::CancelOrders);
+        let cl_ord_id = ClOrdId(request_id);
+        let action = MassActionType::CancelOrders;
         let asked =
             MassAction { cl_ord_id, symbol, account, action, scope, side, reserved: [0; 5] };
         emit.mass_action(
@@ -383,7 +388,8 @@ impl Book {
     #[cold]
     #[inline(never)]
     pub(crate) fn step_walks_back(&mut self, slot: Slot) {
-        let (lists, book) = (&self.session_orders, self.orders.order(slot).book);
+        let lists = &self.session_orders;
+        let book = self.orders.order(slot).book;
         let before = |within: BookIndex| {
             let mut before = if within == BookIndex::NONE {
                 lists.before(slot)

@@ -40,7 +40,8 @@ impl Book {
     /// If the call has read more orders and levels since `begin_metering` than its bound allows.
     pub(crate) fn end_metering(&mut self) {
         let Some((reads, exec)) = self.scheduler.metered.take() else { return };
-        let (reads, reports) = (self.reads() - reads, self.counters.exec - exec);
+        let reads = self.reads() - reads;
+        let reports = self.counters.exec - exec;
         let most = self.reads_max().saturating_add(reports.saturating_mul(READS_PER_REPORT));
         assert!(reads <= most, "a record costs what it changes: {reads} reads, {reports} reports");
     }

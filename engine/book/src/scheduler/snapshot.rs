@@ -65,7 +65,8 @@ impl WorkHead {
     pub(crate) fn of(book: &Book) -> Option<Self> {
         let work = &book.scheduler;
         let has_since = book.risk.positions.list().iter().any(|it| it.since != 0);
-        let (skipped, scoped) = (book.orders.skipped(), book.risk.scoped.len() as u32);
+        let skipped = book.orders.skipped();
+        let scoped = book.risk.scoped.len() as u32;
         let has_ledger = u32::from(book.has_ledger());
         (work.serial != 0 || work.is_pending() || has_since || skipped | scoped | has_ledger != 0)
             .then(|| Self {
@@ -118,7 +119,8 @@ impl WorkHead {
         from: &mut impl StateSource,
     ) -> Result<(), BadState> {
         let bad = BadState::new("the work that is left to later records is invalid");
-        (book.scheduler.serial, book.scheduler.served) = (self.serial, self.served);
+        book.scheduler.serial = self.serial;
+        book.scheduler.served = self.served;
         take_rows(
             from,
             Section::MassCancels,
@@ -167,15 +169,16 @@ impl WorkHead {
     fn take_parties(&self, book: &mut Book, from: &mut impl StateSource) -> Result<(), BadState> {
         take_rows(from, Section::Disowned, self.disowned, |rows: &[[u32; 2]]| {
             rows.iter().try_for_each(|&[account, firm]| {
-                let (row, before) =
-                    ((Account(account), FirmId(firm)), book.scheduler.disowned.len());
+                let row = (Account(account), FirmId(firm));
+                let before = book.scheduler.disowned.len();
                 book.note_disowned(row.0, row.1);
                 let is_next = book.scheduler.disowned.get(before) == Some(&row);
                 check(is_next, "an account is not one that a firm has lost during its mass cancel")
             })
         })?;
         let positions = book.risk.positions.list_mut();
-        let (count, mut positions) = (positions.len() as u32, positions.iter_mut());
+        let count = positions.len() as u32;
+        let mut positions = positions.iter_mut();
         take_rows(from, Section::PositionsSince, count, |rows: &[u64]| {
             rows.iter().zip(positions.by_ref()).for_each(|(row, position)| position.since = *row);
             Ok(())
@@ -220,12 +223,15 @@ fn backlog_rows(book: &Book) -> impl Iterator<Item = BacklogRow> + '_ {
     let cancels = &book.scheduler.cancels;
     let rows = book.book_indices().map(|place| {
         let mut backlog = *book.backlog(place);
-        (backlog.head, backlog.tail, backlog.is_listed) = (Slot::NIL, Slot::NIL, false);
+        backlog.head = Slot::NIL;
+        backlog.tail = Slot::NIL;
+        backlog.is_listed = false;
         if cancels.front().is_none_or(|oldest| backlog.cleaned < oldest.serial) {
             backlog.cleaned = 0;
         }
         if cancels.binary_search_by_key(&backlog.cleaning, |mass| mass.serial).is_err() {
-            (backlog.cleaning, backlog.cursor) = (0, Cursor::START);
+            backlog.cleaning = 0;
+            backlog.cursor = Cursor::START;
         }
         BacklogRow { backlog, book: place, reserved: 0 }
     });
@@ -270,7 +276,8 @@ fn take_backlog(
 ) -> Option<BookIndex> {
     let symbol = book.books.get(place.index())?;
     let Backlog { head, tail, .. } = *book.backlog(place);
-    let (leaving, parked) = (backlog.leaving, backlog.parked);
+    let leaving = backlog.leaving;
+    let parked = backlog.parked;
     let is_resting = |slot: Slot| {
         let node = (slot.0 < book.orders.capacity()).then(|| book.orders.node(slot));
         node.is_some_and(|node| node.is_at_level() && node.order.book == place)
@@ -289,7 +296,9 @@ fn take_backlog(
         && backlog.askers().all(|session| is_session_or_none(book, *session));
     is_sound.then(|| {
         backlog.askers().for_each(|session| book.scheduler.owe(*session, 1));
-        (backlog.head, backlog.tail, backlog.is_listed) = (head, tail, false);
+        backlog.head = head;
+        backlog.tail = tail;
+        backlog.is_listed = false;
         *book.scheduler.backlog_mut(place) = backlog;
         place
     })

@@ -343,8 +343,11 @@ impl PartyRow {
         if let Some((symbol, side, prices, qty)) = party.last.0.parts() {
             let place = book.book_of(symbol).expect("a last order is forgotten with its symbol");
             [row.last_price, row.last_stop_px] = prices;
-            (row.last_qty, row.last_at, row.last_symbol) = (qty, party.last.1, place.0);
-            (row.last_side, row.has_last) = (side.code(), 1);
+            row.last_qty = qty;
+            row.last_at = party.last.1;
+            row.last_symbol = place.0;
+            row.last_side = side.code();
+            row.has_last = 1;
         }
         row
     }
@@ -353,8 +356,8 @@ impl PartyRow {
     fn party(&self, book: &Book) -> Option<Party> {
         let last = if self.has_last == 1 {
             let symbol = book.books.get(self.last_symbol as usize)?.rules.symbol;
-            let (side, prices) =
-                (Side::from_code(self.last_side)?, [self.last_price, self.last_stop_px]);
+            let side = Side::from_code(self.last_side)?;
+            let prices = [self.last_price, self.last_stop_px];
             (Fields::new(symbol, side, prices, self.last_qty), self.last_at)
         } else {
             NO_ORDER
@@ -369,8 +372,10 @@ impl PartyRow {
             rate_burst: self.rate_burst,
             duplicate_ms: self.duplicate_ms,
         };
-        let (is_killed, is_stopped) = (self.is_killed == 1, self.is_stopped == 1);
-        let (units, filled_at) = (self.units, self.filled_at);
+        let is_killed = self.is_killed == 1;
+        let is_stopped = self.is_stopped == 1;
+        let units = self.units;
+        let filled_at = self.filled_at;
         let party = Party { limits, is_killed, is_stopped, units, filled_at, last, ..UNLIMITED };
         // The encoding is canonical, so a valid row must re-encode to the same bytes.
         let is_same = Self::of(self.party, &party, book) == *self;
@@ -380,7 +385,8 @@ impl PartyRow {
 
 impl FirmRow {
     fn of(id: u32, firm: &Firm, book: &Book) -> Self {
-        let (party, since) = (PartyRow::of(id, &firm.party, book), firm.party.since);
+        let party = PartyRow::of(id, &firm.party, book);
+        let since = firm.party.since;
         Self {
             party,
             since,

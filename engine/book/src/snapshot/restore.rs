@@ -143,7 +143,9 @@ fn take_symbols_1(
 
 /// Restores the symbols as they were saved. The plan's symbols must come first.
 fn take_symbols(book: &mut Book, head: &Head, from: &mut impl StateSource) -> Result<(), BadState> {
-    let (mut taken, mut guarded, mut products) = (0, Vec::new(), Vec::new());
+    let mut taken = 0;
+    let mut guarded = Vec::new();
+    let mut products = Vec::new();
     book.symbol_index = SymbolIndex::new(book.books.capacity() as u32);
     take_rows(from, Section::Symbols, head.symbols, |rows: &[SymbolRow]| {
         for row in rows {
@@ -182,7 +184,8 @@ fn take_products(
     places: &[usize],
     from: &mut impl StateSource,
 ) -> Result<(), BadState> {
-    let (mut places, orders_max) = (places.iter(), book.regime.limits.orders_max);
+    let mut places = places.iter();
+    let orders_max = book.regime.limits.orders_max;
     let bad = BadState::new("a symbol's definition, phase, prices or bands are invalid");
     take_rows(from, Section::Products, places.len() as u32, |rows: &[Product]| {
         for (row, place) in rows.iter().zip(&mut places) {
@@ -230,10 +233,13 @@ fn symbol_of(book: &Book, row: &SymbolRow, place: BookIndex) -> Option<SymbolBoo
     };
     let rules = Rules::new(&definition, &Product::default(), book.regime.limits.orders_max)?;
     let mut symbol = SymbolBook::new(rules, TradingPhase::from_code(row.phase)?, place);
-    let (low, high, dynamic) = (row.low, row.high, row.dynamic);
+    let low = row.low;
+    let high = row.high;
+    let dynamic = row.dynamic;
     let action = BandAction::from_code(row.action)?;
     symbol.set_bands(Bands { low, high, dynamic, action }, <_>::default());
-    (symbol.reference, symbol.last) = (row.reference, row.last);
+    symbol.reference = row.reference;
+    symbol.last = row.last;
     symbol.is_killed = row.is_killed == 1;
     symbol.move_state = MoveState::from_code(row.move_state.into())?;
     let are_prices = rules.takes_reference(row.reference.min(row.last));

@@ -30,10 +30,13 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     assert!(book.is_between_records(), "the state is saved between records");
     let orders = &book.orders;
     let mut head = planned(book);
-    (head.used, head.live) = (orders.used(), orders.live());
+    head.used = orders.used();
+    head.live = orders.live();
     head.freed = head.used - head.live - orders.retired();
     let counters = &book.counters;
-    (head.exec, head.trd_match, head.mass) = (counters.exec, counters.trd_match, counters.mass);
+    head.exec = counters.exec;
+    head.trd_match = counters.trd_match;
+    head.mass = counters.mass;
     let work = WorkHead::of(book);
     head.version = if work.is_some() { VERSION_WITH_WORK } else { head.version };
     out.put(head.as_bytes());
@@ -147,7 +150,8 @@ fn has_firms(book: &Book) -> bool {
 }
 
 fn save_firms(book: &Book, out: &mut impl StateSink) {
-    let (accounts, firms) = (&book.risk.accounts, &book.risk.firms);
+    let accounts = &book.risk.accounts;
+    let firms = &book.risk.firms;
     let head = FirmsHead { firms: firm_rows(book).count() as u32, owners: firms.owned };
     out.put(head.as_bytes());
     put_rows(out, Section::Since, accounts.len() as u32, accounts.iter().map(|(_, it)| it.since));

@@ -11,8 +11,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::BadState;
 use gavel_contract::{
-    BookPlan, Machine, OrderMachine, Outbox, SessionOrders, StateSink, StateSource, StepResult,
-    SymbolSpec,
+    BookPlan, Machine, Outbox, SessionOrders, StateSink, StateSource, StepResult, SymbolSpec,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
@@ -177,10 +176,12 @@ fn sound() -> Book {
     harness.enter(0, NewOrder { account: Account(70), ..buy(2, 99) });
     harness.enter(1, sell(1, 101));
     harness.enter(1, NewOrder { display_qty: Qty(4), ..buy(3, 100) });
-    let (ord_type, stop_px) = (OrdType::StopLimit, Price(105));
+    let ord_type = OrdType::StopLimit;
+    let stop_px = Price(105);
     harness.enter(0, NewOrder { ord_type, stop_px, ..buy(7, 110) });
     harness.enter(1, of_5(NewOrder { exec_inst: exec_inst::ALL_OR_NONE, ..buy(5, 50) }));
-    let (time_in_force, expire_time) = (TimeInForce::Gtd, Nanos(1 << 40));
+    let time_in_force = TimeInForce::Gtd;
+    let expire_time = Nanos(1 << 40);
     harness.enter(0, of_5(NewOrder { time_in_force, expire_time, stp_id: 9, ..sell(6, 60) }));
     let ends: Vec<OrderId> = (20..23).map(|name| harness.enter(2, buy(name, 98))).collect();
     [2, 0, 1].into_iter().for_each(|at| harness.cancel(2, ends[at]));
@@ -192,11 +193,15 @@ fn sound() -> Book {
     harness.enter(2, NewOrder { account: Account(70), ..take });
     harness.steer(define(9, 3, 500));
     harness.steer(kill(KillScope::Symbol, 9, KillAction::HaltTrading));
-    let (symbol, action) = (SymbolId(1), BandAction::Halt);
-    let (low, high, dynamic) = (Price(10), Price(900), Price(50));
+    let symbol = SymbolId(1);
+    let action = BandAction::Halt;
+    let low = Price(10);
+    let high = Price(900);
+    let dynamic = Price(50);
     let bands = SetBands { request_id: 1, low, high, dynamic, symbol, action, reserved: [0; 3] };
     harness.steer(Command::set_bands(S.0, S.1, &bands));
-    let (reference, phase) = (Price(100), TradingPhase::Continuous);
+    let reference = Price(100);
+    let phase = TradingPhase::Continuous;
     let phase = SetPhase { request_id: 1, reference, symbol, phase, reserved: [0; 3] };
     harness.steer(Command::set_phase(S.0, S.1, &phase));
     harness.book.counters.mass = 2;
@@ -257,7 +262,8 @@ impl Parts {
             rows
         }
         let mut from = bytes;
-        let (mut head, mut head2) = (Head::new_zeroed(), Head2::new_zeroed());
+        let mut head = Head::new_zeroed();
+        let mut head2 = Head2::new_zeroed();
         from.take(head.as_mut_bytes()).expect("there is a head");
         from.take(head2.as_mut_bytes()).expect("there is another");
         let parts = Self {
@@ -300,7 +306,8 @@ impl Parts {
     fn forget(&mut self) {
         self.ended.clear();
         self.forgetful = vec![0, 1, 2];
-        (self.head2.ended, self.head2.forgetful) = (0, 3);
+        self.head2.ended = 0;
+        self.head2.forgetful = 3;
     }
 
     /// The size in bytes of each section's rows.
@@ -450,7 +457,8 @@ fn a_state_of_version_2_is_read_without_order_history() {
     parts.head.version = 2;
     parts.ended.clear();
     parts.forgetful.clear();
-    (parts.head2.ended, parts.head2.forgetful) = (0, 0);
+    parts.head2.ended = 0;
+    parts.head2.forgetful = 0;
     let bytes = parts.bytes();
     // Version 2 lacks the last two sections.
     let bytes = &bytes[..bytes.len() - 2 * size_of::<SectionHead>()];

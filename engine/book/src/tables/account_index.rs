@@ -104,10 +104,12 @@ mod tests {
             orders in prop::collection::btree_map(0..SLOTS, any::<u32>(), 1..8),
             added in 1..4_usize,
         ) {
-            let (mut account_tags, mut sought) = (AccountTags::new(SLOTS), Sought::NONE);
+            let mut account_tags = AccountTags::new(SLOTS);
+            let mut sought = Sought::NONE;
             orders.iter().for_each(|(slot, id)| account_tags.add(Slot(*slot), Account(*id)));
             orders.values().take(added).for_each(|id| sought.add(Account(*id)));
-            let (mut at, mut read) = (0, Vec::new());
+            let mut at = 0;
+            let mut read = Vec::new();
             while at < SLOTS {
                 let passed = account_tags.unsought(Slot(at), sought);
                 read.extend((passed == 0).then_some(at));

@@ -306,7 +306,8 @@ mod tests {
         let mut clustered = 0;
         for _ in 0..200_000 {
             state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-            let (session, id) = ((state >> 40) as u32 % 3, (state >> 50) % 40);
+            let session = (state >> 40) as u32 % 3;
+            let id = (state >> 50) % 40;
             let key = (SessionSlot(session), ClOrdId(id));
             assert_eq!(names.find(&orders, key.0, key.1), model.get(&(session, id)).copied());
             if let Some(slot) = model.remove(&(session, id)) {
@@ -353,7 +354,8 @@ mod tests {
         const TIMESTAMP: u64 = 1_798_190_171_000_000_000;
         let strides = (0..48).map(|bits| 1 << bits).chain((1..13).map(|digits| 10_u64.pow(digits)));
         for stride in strides {
-            let (mut names, mut orders) = (ClOrdIds::new(1 << 12), Orders::new(1 << 12));
+            let mut names = ClOrdIds::new(1 << 12);
+            let mut orders = Orders::new(1 << 12);
             for id in (0..1 << 11).map(|number| ClOrdId(TIMESTAMP + number * stride)) {
                 let at = names.vacancy(&orders, SessionSlot(3), id).unwrap();
                 names.insert(at, orders.take(&named(SessionSlot(3), id)));
@@ -365,7 +367,8 @@ mod tests {
 
     #[test]
     fn ids_that_were_chosen_to_collide_spread_under_a_key() {
-        let (session, public) = (SessionSlot(3), ClOrdIds::new(1 << 12));
+        let session = SessionSlot(3);
+        let public = ClOrdIds::new(1 << 12);
         let chosen = (0..).map(ClOrdId).filter(|id| public.key(session, *id).home == 0);
         let chosen: Vec<ClOrdId> = chosen.take(1 << 10).collect();
         let passed = |mut names: ClOrdIds| {

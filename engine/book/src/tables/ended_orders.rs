@@ -198,7 +198,8 @@ impl Ended {
             OrderId(0) => (&ring.name_tags, tag(sought.cl_ord_id.0)),
             OrderId(id) => (&ring.id_tags, tag(id)),
         };
-        let (next, kept) = (place(ring.count), ring.count.min(ENDED_MAX as u64) as usize);
+        let next = place(ring.count);
+        let kept = ring.count.min(ENDED_MAX as u64) as usize;
         // The newer entries lie before the next one to be overwritten, the older ones from it on.
         for (start, mut end) in [(0, next), (next, kept)] {
             while let Some(at) = self.isa.rposition(&tags[start..end], wanted) {
@@ -227,7 +228,8 @@ impl Ended {
     pub(crate) fn keep(&mut self, is_kept: bool, began_late: bool) {
         if is_kept && !self.is_kept {
             for ring in &mut self.rings {
-                (ring.count, ring.began_late) = (0, began_late);
+                ring.count = 0;
+                ring.began_late = began_late;
             }
         }
         self.is_kept = is_kept;
@@ -236,7 +238,8 @@ impl Ended {
     /// Clears the history of a session slot that is reused for a new session.
     pub(crate) fn begin(&mut self, session: SessionSlot) {
         if let Some(ring) = self.rings.get_mut(session.0 as usize) {
-            (ring.count, ring.began_late) = (0, false);
+            ring.count = 0;
+            ring.began_late = false;
         }
     }
 
@@ -250,7 +253,8 @@ impl Ended {
         let kept = ring.kept();
         // The oldest comes first, so that no push overwrites an unread entry.
         ring.entries.rotate_left(place(kept.start));
-        (ring.count, ring.began_late) = (0, began_late);
+        ring.count = 0;
+        ring.began_late = began_late;
         for at in 0..kept.count() {
             let order = self.rings[session.0 as usize].entries[at];
             if order.symbol != symbol {
@@ -315,7 +319,8 @@ mod tests {
     }
 
     fn find(ended: &Ended, session: SessionSlot, id: u64, name: u64) -> Option<u64> {
-        let (order_id, cl_ord_id) = (OrderId(id), ClOrdId(name));
+        let order_id = OrderId(id);
+        let cl_ord_id = ClOrdId(name);
         let sought = Sought { order_id, cl_ord_id, symbol: SymbolId(1), side: Side::Buy };
         ended.find(session, &sought).map(|order| order.order_id.0)
     }

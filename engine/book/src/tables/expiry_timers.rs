@@ -148,7 +148,8 @@ impl Timers {
         let ranks = [left, right].map(|child| self.timer(child).rank);
         let timer = &mut self.timers[slot.index()];
         if ranks[0] < ranks[1] {
-            (timer.left, timer.right) = (right, left);
+            timer.left = right;
+            timer.right = left;
         }
         timer.rank = ranks[0].min(ranks[1]) + 1;
         timer.rank != rank
@@ -162,7 +163,8 @@ impl Timers {
         let first = if heap.1 { Slot::NIL } else { root };
         let mut winner = (self.timer(first).key, first);
         while core::mem::replace(&mut self.winners[at], winner) != winner && at > 1 {
-            (winner, at) = (winner.min(self.winners[at ^ 1]), at / 2);
+            winner = winner.min(self.winners[at ^ 1]);
+            at /= 2;
         }
         self.due = self.winners[1].0.0;
     }
@@ -176,7 +178,8 @@ impl Timers {
         let mut count = 0;
         while let Some((slot, parent)) = open.pop() {
             let Some(timer) = self.timers.get(slot.index()) else { continue };
-            let (left, right) = (self.timer(timer.left), self.timer(timer.right));
+            let left = self.timer(timer.left);
+            let right = self.timer(timer.right);
             assert!(timer.parent == parent, "a timer knows its place");
             assert!(timer.key <= left.key.min(right.key), "a heap is in order");
             assert!(left.rank >= right.rank && timer.rank == right.rank + 1, "a heap leans left");
@@ -206,7 +209,8 @@ mod tests {
     #[test]
     fn the_earliest_timer_is_first_under_random_inserts_and_removes() {
         const SYMBOLS: u32 = 5;
-        let (mut timers, mut random) = (Timers::new(200, SYMBOLS), Random::new(1));
+        let mut timers = Timers::new(200, SYMBOLS);
+        let mut random = Random::new(1);
         let mut model: BTreeSet<(Nanos, u64, Slot)> = BTreeSet::new();
         let mut suspended = [false; SYMBOLS as usize];
         let book_of = |slot: Slot| BookIndex(slot.0 % SYMBOLS);

@@ -171,7 +171,8 @@ mod tests {
     proptest! {
         #[test]
         fn a_table_is_a_set_of_its_parts(keys in prop::collection::vec(1..60_u8, 0..200)) {
-            let (mut table, mut set) = (Table::<u8>::new(32), BTreeSet::new());
+            let mut table = Table::<u8>::new(32);
+            let mut set = BTreeSet::new();
             for key in keys {
                 if set.insert(key) {
                     table.insert(key);

@@ -109,7 +109,8 @@ impl Ladder {
                 let level = make();
                 self.len += 1;
                 if key.cast_signed() > self.first_key {
-                    (self.first, self.first_key) = (level, key.cast_signed());
+                    self.first = level;
+                    self.first_key = key.cast_signed();
                 }
                 level.0
             },

@@ -185,7 +185,9 @@ impl Levels {
         let order = *orders.order(slot);
         let (id, is_empty) = self.take_out(orders, slot, order.leaves);
         let node = orders.node_mut(slot);
-        (node.level, node.prev, node.next) = (LevelId::NIL, Slot::NIL, Slot::NIL);
+        node.level = LevelId::NIL;
+        node.prev = Slot::NIL;
+        node.next = Slot::NIL;
         (order, id, is_empty)
     }
 
@@ -207,7 +209,8 @@ impl Levels {
         }
         // Branch-free: at either end of the queue, write to the removed order instead of the
         // missing neighbour.
-        let (is_first, is_last) = (prev == Slot::NIL, next == Slot::NIL);
+        let is_first = prev == Slot::NIL;
+        let is_last = next == Slot::NIL;
         level.head = select_unpredictable(is_first, next, level.head);
         level.tail = select_unpredictable(is_last, prev, level.tail);
         orders.node_mut(select_unpredictable(is_first, slot, prev)).next = next;
@@ -230,7 +233,8 @@ impl Levels {
     /// Moves an order to the end of its queue.
     pub(crate) fn requeue(&mut self, orders: &mut Orders, id: LevelId, slot: Slot) {
         let level = &mut self.nodes[id.index()];
-        let (tail, node) = (level.tail, *orders.node(slot));
+        let tail = level.tail;
+        let node = *orders.node(slot);
         if tail == slot {
             return;
         }
@@ -242,7 +246,8 @@ impl Levels {
         orders.node_mut(node.next).prev = node.prev;
         orders.node_mut(tail).next = slot;
         let node = orders.node_mut(slot);
-        (node.prev, node.next) = (tail, Slot::NIL);
+        node.prev = tail;
+        node.next = Slot::NIL;
         level.tail = slot;
     }
 

@@ -308,14 +308,18 @@ impl Orders {
     /// Does [`Orders::take`] and [`Orders::link`] in one, and returns the order's handle.
     #[inline(always)]
     pub(crate) fn take_linked(&mut self, order: &Order, level: LevelId, before: Slot) -> OrderId {
-        let (slot, nodes) = (self.free, &mut self.nodes[..]);
+        let slot = self.free;
+        let nodes = &mut self.nodes[..];
         if let Some(before) = nodes.get_mut(before.index()) {
             before.next = slot;
         }
         let node = nodes.get_mut(slot.index()).expect("room is decided before anything changes");
         self.free = node.next;
         self.live += 1;
-        (node.order, node.level, node.prev, node.next) = (*order, level, before, Slot::NIL);
+        node.order = *order;
+        node.level = level;
+        node.prev = before;
+        node.next = Slot::NIL;
         handle(node.generation, slot)
     }
 
@@ -323,7 +327,9 @@ impl Orders {
     #[inline(always)]
     pub(crate) fn link(&mut self, slot: Slot, level: LevelId, before: Slot) {
         let node = &mut self.nodes[slot.index()];
-        (node.level, node.prev, node.next) = (level, before, Slot::NIL);
+        node.level = level;
+        node.prev = before;
+        node.next = Slot::NIL;
         if let Some(before) = self.nodes.get_mut(before.index()) {
             before.next = slot;
         }

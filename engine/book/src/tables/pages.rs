@@ -290,7 +290,8 @@ impl Pages {
     #[inline]
     fn grow(&mut self, tree: &mut Tree, key: u64) -> PageId {
         let leaf = self.take(key >> STEP, 0);
-        let (mut parent, mut at) = (PageId::NIL, tree.root);
+        let mut parent = PageId::NIL;
+        let mut at = tree.root;
         while at != PageId::NIL {
             let page = self.page(at);
             if !page.covers(key) {
@@ -310,7 +311,8 @@ impl Pages {
                 self.pages[at.index()].set(index, leaf.0);
                 return leaf;
             }
-            (parent, at) = (at, page.under(index));
+            parent = at;
+            at = page.under(index);
         }
         self.hang(tree, parent, key, leaf);
         leaf
@@ -347,13 +349,17 @@ impl Pages {
     #[cold]
     #[inline]
     fn prune(&mut self, tree: &mut Tree, key: u64, leaf: PageId) {
-        let (mut grandparent, mut parent, mut at) = (PageId::NIL, PageId::NIL, tree.root);
+        let mut grandparent = PageId::NIL;
+        let mut parent = PageId::NIL;
+        let mut at = tree.root;
         for _ in 0..=DEPTH_MAX {
             if at == leaf {
                 break;
             }
             let page = self.page(at);
-            (grandparent, parent, at) = (parent, at, page.under(page.index(key)));
+            grandparent = parent;
+            parent = at;
+            at = page.under(page.index(key));
         }
         assert!(at == leaf, "a leaf hangs in its tree");
         self.recent[tree.recent(key)] = NO_LEAF;
@@ -482,7 +488,10 @@ impl Pages {
         assert!(self.free_count > 0, "room is decided before anything changes");
         self.free_count -= 1;
         let page = &mut self.pages[id.index()];
-        (page.bits, page.prefix, page.shift, page.next) = (0, prefix, shift, PageId::NIL);
+        page.bits = 0;
+        page.prefix = prefix;
+        page.shift = shift;
+        page.next = PageId::NIL;
         id
     }
 
@@ -561,7 +570,8 @@ mod tests {
     #[test]
     fn two_trees_share_pages_and_not_keys() {
         let mut pages = Pages::new(16);
-        let (mut a, mut b) = (Tree::new(0), Tree::new(RECENT_LEAVES as u32));
+        let mut a = Tree::new(0);
+        let mut b = Tree::new(RECENT_LEAVES as u32);
         pages.find_or_insert(&mut a, 5, || 1);
         pages.find_or_insert(&mut b, 5, || 2);
         pages.remove(&mut a, 5);

@@ -55,12 +55,14 @@ pub(crate) struct Grid {
 impl Grid {
     /// `tick` must be positive, and `table` valid.
     pub(crate) fn new(Price(tick): Price, table: &TickTable, is_signed: bool) -> Self {
-        let (rows, mut firsts) = (table.rows().len(), [0; _]);
+        let rows = table.rows().len();
+        let mut firsts = [0; _];
         for (at, pair) in table.rows().windows(2).enumerate() {
             firsts[at + 1] =
                 firsts[at] + ((pair[1].from.0 - pair[0].from.0) / pair[0].tick.0) as u64;
         }
-        let (tick, zero) = (tick as u64, if is_signed { SIGNED_ZERO } else { 0 });
+        let tick = tick as u64;
+        let zero = if is_signed { SIGNED_ZERO } else { 0 };
         Self { tick, per_tick: Divisor::new(tick), zero, rows, table: *table, firsts }
     }
 

@@ -103,8 +103,10 @@ impl SessionOrders {
             self.used = self.used.max(session.0 + 1);
         }
         list.count += 1;
-        let (head, at) = (list.head as usize, link_of(slot));
-        let (links, symbol) = (&mut self.links[..], (book.0 & self.head_mask) as usize);
+        let head = list.head as usize;
+        let at = link_of(slot);
+        let links = &mut self.links[..];
+        let symbol = (book.0 & self.head_mask) as usize;
         join(links, head + 1 + symbol, at + 1);
         assert!(links[at].before == UNLISTED.before, "an order is entered once");
         join(links, head, at);
@@ -116,7 +118,8 @@ impl SessionOrders {
     /// If it is in no list.
     #[inline(always)]
     pub(crate) fn remove(&mut self, session: SessionSlot, slot: Slot) {
-        let (links, at) = (&mut self.links[..], link_of(slot));
+        let links = &mut self.links[..];
+        let at = link_of(slot);
         for Link { before, after } in [links[at + 1], replace(&mut links[at], UNLISTED)] {
             let former = links.get_mut(before as usize);
             former.expect("only an order that was entered ends").after = after;

@@ -29,7 +29,8 @@ impl Search {
     fn apply(&mut self, command: Command) {
         self.index += 1;
         let stamp = Stamp { index: Index(self.index), term: Term(1), time: self.now };
-        let (before, mut reports) = (self.book.reads(), Vec::new());
+        let before = self.book.reads();
+        let mut reports = Vec::new();
         self.book.apply_whole(&LogRecord { stamp, command }, &mut reports);
         // A record may exceed its budget of reports by the trades of one all-or-none order.
         assert!(reports.len() <= 3 * STEP_REPORTS as usize + 2 * 257, "{command:?}");
@@ -49,7 +50,8 @@ impl Search {
 
     fn heap(&mut self, seed: u64) {
         let mut random = Random::new(seed);
-        let (session, order) = (SessionSlot(random.below(3) as u32), any_order(&mut random, 10));
+        let session = SessionSlot(random.below(3) as u32);
+        let order = any_order(&mut random, 10);
         let levels = random.pick(&[1, 30]);
         for n in 0..HEAP_ORDERS {
             let price =
@@ -59,21 +61,26 @@ impl Search {
     }
 
     fn request(&mut self, random: &mut Random) {
-        let (session, seq) = (SessionSlot(random.below(3) as u32), SeqNo(1));
+        let session = SessionSlot(random.below(3) as u32);
+        let seq = SeqNo(1);
         let qty = random.pick(&[1, 15, 5_000, 10_000_000]);
         let order = any_order(random, qty);
-        let (symbol, account, reserved) = (order.symbol, order.account, [0; 5]);
+        let symbol = order.symbol;
+        let account = order.account;
+        let reserved = [0; 5];
         match random.below(20) {
             0 => {
-                let (cl_ord_id, action) = (ClOrdId(1), MassActionType::CancelOrders);
-                let (scope, side) =
-                    (random.pick(MassActionScope::ALL), random.pick(&[0, b'1', b'2']));
+                let cl_ord_id = ClOrdId(1);
+                let action = MassActionType::CancelOrders;
+                let scope = random.pick(MassActionScope::ALL);
+                let side = random.pick(&[0, b'1', b'2']);
                 let asked =
                     MassAction { cl_ord_id, symbol, account, action, scope, side, reserved };
                 self.apply(Command::mass_action(session, seq, &asked));
             }
             1 => {
-                let (scope, target) = (random.pick(KillScope::ALL), 1 + random.below(2) as u32);
+                let scope = random.pick(KillScope::ALL);
+                let target = 1 + random.below(2) as u32;
                 for action in [KillAction::Suspend, KillAction::Reinstate] {
                     let asked = Kill { request_id: 1, target, scope, action, reserved: [0; 2] };
                     self.apply(Command::kill(STEERING, seq, &asked));
@@ -106,7 +113,8 @@ fn plain(order: &NewOrder) -> NewOrder {
 }
 
 fn any_order(random: &mut Random, qty: u64) -> NewOrder {
-    let (side, price) = (random.pick(Side::ALL), random.pick(&[50, 99, 100, 101, 150]));
+    let side = random.pick(Side::ALL);
+    let price = random.pick(&[50, 99, 100, 101, 150]);
     let order = NewOrder {
         symbol: SymbolId(random.pick(&[1, 1, 1, 2])),
         account: Account(random.below(3) as u32),

@@ -85,7 +85,8 @@ impl<M: Subject> Replay<M> {
                 left = trade.order.leaves_qty.0;
                 continue;
             }
-            let (name, qty) = (trade.order.cl_ord_id, trade.last_qty);
+            let name = trade.order.cl_ord_id;
+            let qty = trade.last_qty;
             fills.push(format!("{name}:{qty}:{}", trade.last_px.0 / UNIT));
             if trade.order.ord_status == OrdStatus::Filled {
                 self.orders.remove(&name.0);

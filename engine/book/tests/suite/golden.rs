@@ -199,7 +199,8 @@ fn plan_of(text: &str) -> BookPlan {
         words[at + 1].parse::<u32>().unwrap()
     };
     let mut plan = plan(number("orders"), number("levels"));
-    let (tick, lot) = (i64::from(number("tick")), u64::from(number("lot")));
+    let tick = i64::from(number("tick"));
+    let lot = u64::from(number("lot"));
     plan.symbols = vec![spec(1, tick, lot), spec(2, tick, lot)];
     plan
 }

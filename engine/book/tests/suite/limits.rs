@@ -164,7 +164,8 @@ fn a_reply_is_complete_after_expiries_fill_the_outbox<M: Subject>() {
         }
         for name in LEVELS + 1..=LEVELS + due {
             let order = limit(name, Side::Sell, 1, 500);
-            let (time_in_force, expire_time) = (TimeInForce::Gtd, Nanos(1 << 40));
+            let time_in_force = TimeInForce::Gtd;
+            let expire_time = Nanos(1 << 40);
             venue.run(enter(0, NewOrder { time_in_force, expire_time, ..order }));
         }
         let stamp = Stamp { index: Index(1_000), term: Term(3), time: Nanos(1 << 40) };
@@ -216,7 +217,8 @@ fn limits_of_account(account: u32) -> Command {
 }
 
 fn switch_of_account(account: u32) -> Command {
-    let (scope, action) = (KillScope::Account, KillAction::Suspend);
+    let scope = KillScope::Account;
+    let action = KillAction::Suspend;
     let asked = Kill { request_id: 2, target: account, scope, action, reserved: [0; 2] };
     Command::kill(SessionSlot(0), SeqNo(1), &asked)
 }

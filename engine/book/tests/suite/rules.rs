@@ -123,7 +123,8 @@ impl<M: Subject> Harness<M> {
         apply: impl FnOnce(&mut M, &LogRecord, &mut Slots) -> StepResult,
     ) -> Vec<Report> {
         self.index += 1;
-        let (index, time) = (Index(self.index), Nanos(self.now));
+        let index = Index(self.index);
+        let time = Nanos(self.now);
         let record = LogRecord { stamp: Stamp { index, term: Term(1), time }, command };
         let mut out = Slots { reports: Vec::new(), free: BURST };
         let mut progress = apply(&mut self.machine, &record, &mut out);
@@ -236,7 +237,8 @@ impl<M: Subject> Harness<M> {
     fn live(&self) -> Vec<String> {
         let show = |o: gavel_book::LiveOrder| {
             let who = format!("{}{} {}", letter(o.session), o.cl_ord_id, side_of(o.side));
-            let (displayed, hidden) = (o.leaves_qty.0 - o.hidden_qty.0, o.hidden_qty);
+            let displayed = o.leaves_qty.0 - o.hidden_qty.0;
+            let hidden = o.hidden_qty;
             match (o.stop_px, o.price) {
                 (Price::NULL, price) => format!("{who} {displayed}+{hidden}@{price}"),
                 (stop_px, Price::NULL) => format!("{who} {displayed} stop {stop_px}"),
@@ -287,7 +289,8 @@ fn line(report: &Report) -> String {
         }
         ReportBody::Trade(r) => {
             let role = char::from(r.order.detail);
-            let (name, left) = (r.order.cl_ord_id, r.order.leaves_qty);
+            let name = r.order.cl_ord_id;
+            let left = r.order.leaves_qty;
             format!("trade {name} {}@{} left {left} {role}", r.last_qty, r.last_px)
         }
         ReportBody::Canceled(r) => {
@@ -306,7 +309,8 @@ fn line(report: &Report) -> String {
             format!("canceled {} {reason:?}{by}", r.order.cl_ord_id)
         }
         ReportBody::Replaced(r) => {
-            let (was, left) = (r.orig_cl_ord_id, r.order.leaves_qty);
+            let was = r.orig_cl_ord_id;
+            let left = r.order.leaves_qty;
             format!("replaced {} was {was} left {left}", terms(&r.order))
         }
         ReportBody::Rejected(r) => {

@@ -105,7 +105,8 @@ fn befall(bytes: &mut Vec<u8>, damage: Damage) {
             bytes[word % words * 4..][..4].copy_from_slice(&value.to_le_bytes());
         }
         Damage::Swap { word, other } => {
-            let (word, other) = (word % words * 4, other % words * 4);
+            let word = word % words * 4;
+            let other = other % words * 4;
             for byte in 0..4 {
                 bytes.swap(word + byte, other + byte);
             }

@@ -5,7 +5,7 @@ use crate::differential::report_invariants::ReportInvariants;
 use gavel_book::reference::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 pub(crate) use gavel_contract::Slots;
-use gavel_contract::{BookPlan, Machine, OrderMachine, StepResult, SymbolSpec, VenueMachine};
+use gavel_contract::{BookPlan, Machine, OrderMachine, StepResult, SymbolSpec};
 use gavel_types::limits::BURST;
 use gavel_types::*;
 
@@ -140,7 +140,8 @@ impl<M: Subject> Venue<M> {
     /// Cancels all of a session's orders, as on a lost connection.
     pub(crate) fn end_session(&mut self, session: u32) -> Vec<Report> {
         // The record that ends the session may have filled the outbox already.
-        let (session, room) = (SessionSlot(session), self.room);
+        let session = SessionSlot(session);
+        let room = self.room;
         let why = CancelReason::CancelOnDisconnect;
         let reports = self.drive(room, true, |machine, stamp, out| {
             machine.cancel_session(stamp, session, why, out)
@@ -151,7 +152,8 @@ impl<M: Subject> Venue<M> {
 
     /// Ends a symbol's move, if there is one, so that this venue owns its orders.
     pub(crate) fn thaw(&mut self, symbol: SymbolId) {
-        let (step, owner) = (MoveStep::Thaw, SessionSlot::NONE);
+        let step = MoveStep::Thaw;
+        let owner = SessionSlot::NONE;
         let row = gavel_contract::MoveRow { symbol, step, owner, rank: 0, bytes: [0; _] };
         self.drive(BURST, true, |machine, stamp, out| {
             machine.move_symbol(stamp, &row, out).unwrap()
@@ -334,17 +336,20 @@ pub(crate) fn line(report: &Report) -> String {
         ReportBody::New(r) => format!("New {} {}", r.order.cl_ord_id, terms(&r.order)),
         ReportBody::Trade(r) => {
             let role = if r.order.detail == b'Y' { "takes" } else { "makes" };
-            let (name, match_id) = (r.order.cl_ord_id, r.trd_match_id);
+            let name = r.order.cl_ord_id;
+            let match_id = r.trd_match_id;
             let what = format!("{}@{} in match {match_id}", r.last_qty, r.last_px);
             format!("Trade {name} {role} {what}: {}", now(&r.order))
         }
         ReportBody::Canceled(r) => {
             let reason = CancelReason::from_code(r.order.detail).unwrap();
-            let (name, by) = (r.order.cl_ord_id, r.request_cl_ord_id);
+            let name = r.order.cl_ord_id;
+            let by = r.request_cl_ord_id;
             format!("Canceled {name} by {by} {reason:?}: {}", now(&r.order))
         }
         ReportBody::Replaced(r) => {
-            let (name, was) = (r.order.cl_ord_id, r.orig_cl_ord_id);
+            let name = r.order.cl_ord_id;
+            let was = r.orig_cl_ord_id;
             format!("Replaced {name} was {was} {}: {}", terms(&r.order), now(&r.order))
         }
         ReportBody::Rejected(r) => {
@@ -353,11 +358,14 @@ pub(crate) fn line(report: &Report) -> String {
         }
         ReportBody::CancelReject(r) => {
             let to = if r.response_to == b'1' { "cancel" } else { "replace" };
-            let (name, orig, reason) = (r.cl_ord_id, r.orig_cl_ord_id, r.reason);
+            let name = r.cl_ord_id;
+            let orig = r.orig_cl_ord_id;
+            let reason = r.reason;
             format!("CancelReject {name} {to} of {orig} {reason:?}, order {:?}", r.ord_status)
         }
         ReportBody::MassAction(r) => {
-            let (name, what) = (r.cl_ord_id, format!("{:?} {:?}", r.response, r.reject_reason));
+            let name = r.cl_ord_id;
+            let what = format!("{:?} {:?}", r.response, r.reject_reason);
             format!("MassAction {name} report {} {what}: {} gone", r.report_id, r.total_affected)
         }
         ReportBody::Status(r) if r.order.ord_status == OrdStatus::Rejected => {

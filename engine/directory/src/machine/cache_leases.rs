@@ -52,7 +52,8 @@ impl Holds {
 
     /// Returns the time granted, which is 0 if the key cannot be held now.
     pub(super) fn grant(&mut self, request: &HoldRequest, clock_ms: u64) -> u64 {
-        let (key, holder) = (request.key.clone(), request.holder);
+        let key = request.key.clone();
+        let holder = request.holder;
         if self.deadlines.len() >= HOLDS_MAX
             || key.len() > HOT_KEY_BYTES_MAX
             || self.parked.iter().any(|entry| writes(entry, &mut |span| span.contains(&key)))

@@ -159,7 +159,8 @@ impl Directory {
     }
 
     fn park(&mut self, entry: Entry) {
-        let (origin, number) = (entry.origin, entry.number);
+        let origin = entry.origin;
+        let number = entry.number;
         match self.holds.park(entry) {
             Ok(recalled) => {
                 self.notify(origin, Notice::Parked(number));
@@ -197,7 +198,8 @@ impl Directory {
     }
 
     fn execute(&mut self, call: &Call) -> Result<Reply, Error> {
-        let (header, clock_ms) = (self.store.header(), self.store.clock_ms);
+        let header = self.store.header();
+        let clock_ms = self.store.clock_ms;
         Ok(match call {
             Call::Hold(hold) => {
                 let kv = self.store.live(&hold.key);
@@ -268,8 +270,11 @@ impl Machine for Directory {
     fn audit(&self, slots: Range<u32>, mut show: impl FnMut(&AuditedOrder)) -> u32 {
         if slots.contains(&0) {
             let Usage { revision, live_bytes, history_bytes, .. } = self.usage();
-            let (id, symbol, price) = (OrderId(revision as u64), SymbolId(0), Price(0));
-            let (content, queue) = (live_bytes as u64, history_bytes as u64);
+            let id = OrderId(revision as u64);
+            let symbol = SymbolId(0);
+            let price = Price(0);
+            let content = live_bytes as u64;
+            let queue = history_bytes as u64;
             show(&AuditedOrder { slot: 0, id, symbol, price, content, queue });
         }
         1

@@ -144,7 +144,8 @@ impl Sessions {
 
     pub(crate) fn export(&self, from: &SessionCursor) -> SessionPage {
         let shard = from.shard;
-        let (mut page, mut bytes) = (SessionPage { shard, ..SessionPage::default() }, 0);
+        let mut page = SessionPage { shard, ..SessionPage::default() };
+        let mut bytes = 0;
         for (&(_, session), it) in self.by_name.range((shard, from.session)..=(shard, u64::MAX)) {
             let mut replies = Vec::new();
             for kept in it.replies.iter().filter(|it| (session, it.id) >= (from.session, from.id)) {

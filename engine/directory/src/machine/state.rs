@@ -49,7 +49,9 @@ impl Directory {
     }
 
     pub(super) fn read_state(&mut self, from: &mut dyn StateSource) -> Result<(), BadState> {
-        let (mut magic, mut len, mut frame) = ([0; 8], [0; 4], Vec::new());
+        let mut magic = [0; 8];
+        let mut len = [0; 4];
+        let mut frame = Vec::new();
         from.take(&mut magic)?;
         if magic != MAGIC {
             return Err(BadState::new("it is not a directory's state of this version"));

@@ -73,7 +73,8 @@ mod tests {
 
     #[test]
     fn one_hot_key_is_found_among_many_and_cools_down() {
-        let (mut keys, hot) = (HotKeys::default(), Bytes::new("hot"));
+        let mut keys = HotKeys::default();
+        let hot = Bytes::new("hot");
         for read in 0..200_000_u32 {
             keys.record(&if read % 32 == 1 { hot.clone() } else { Bytes::new(read.to_le_bytes()) });
             assert!(keys.counters.len() <= COUNTERS);

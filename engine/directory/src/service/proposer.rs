@@ -92,7 +92,8 @@ impl Proposer {
         }
         if self.clock.is_some() && self.quota.as_ref() != Some(&identity.quota) {
             self.quota = Some(identity.quota.clone());
-            let (origin, quota) = (identity.origin, self.quota.clone());
+            let origin = identity.origin;
+            let quota = self.quota.clone();
             Entry { origin, quota, ..Entry::default() }.frame(&mut self.stream);
         }
         let Some(clock_ms) = self.clock.as_mut().map(|it| it.advance(now_ms)) else { return 0 };

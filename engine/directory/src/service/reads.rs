@@ -88,7 +88,8 @@ impl Reads {
             self.batches.push_back(Batch { ticket, index: None, reads });
             work += 1;
         }
-        let ((answered, index), (_, applied)) = (log.read_index(), log.applied());
+        let (answered, index) = log.read_index();
+        let (_, applied) = log.applied();
         for batch in self.batches.iter_mut().take_while(|batch| batch.ticket <= answered) {
             batch.index.get_or_insert(index);
         }
@@ -169,7 +170,8 @@ impl Reads {
 
     /// Returns about how many keys it visited.
     fn serve(&mut self, read: &Read, machine: &Directory, out: &mut Responder<'_>) -> usize {
-        let (Request { call, shard, .. }, store) = (&read.request, &machine.store);
+        let Request { call, shard, .. } = &read.request;
+        let store = &machine.store;
         let result = store.check_shard(*shard).and_then(|()| match call {
             Call::ExportSessions(from) => Ok(Reply::ExportSessions(machine.sessions.export(from))),
             _ => store.read(call, room_bytes(out)),

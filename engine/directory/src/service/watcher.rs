@@ -54,8 +54,12 @@ impl Watcher {
         store: &Store,
         out: &mut Responder<'_>,
     ) -> (usize, u64) {
-        let (mut events, mut visited, mut sent, mut bytes) = (Vec::new(), 0, 0, 0);
-        let (mut revision, last) = (self.next, self.last);
+        let mut events = Vec::new();
+        let mut visited = 0;
+        let mut sent = 0;
+        let mut bytes = 0;
+        let mut revision = self.next;
+        let last = self.last;
         self.next = last + 1;
         for change in store.versions.changes(revision).take_while(|change| change.0 <= last) {
             if change.0 > revision {

@@ -48,7 +48,8 @@ struct PrefixIndex {
 
 impl PrefixIndex {
     fn insert(&mut self, name: Name, request: &WatchCreate) {
-        let (prefix, is_range) = (request.span().prefix(), !request.range_end.is_empty());
+        let prefix = request.span().prefix();
+        let is_range = !request.range_end.is_empty();
         let map = if is_range { &mut self.by_prefix } else { &mut self.by_key };
         map.entry(Bytes::new(prefix)).or_default().insert(name);
         if is_range {
@@ -59,7 +60,8 @@ impl PrefixIndex {
     }
 
     fn remove(&mut self, name: Name, request: &WatchCreate) {
-        let (prefix, is_range) = (request.span().prefix(), !request.range_end.is_empty());
+        let prefix = request.span().prefix();
+        let is_range = !request.range_end.is_empty();
         let map = if is_range { &mut self.by_prefix } else { &mut self.by_key };
         if map.get_mut(prefix).is_some_and(|names| names.remove(&name) && names.is_empty()) {
             map.remove(prefix);

@@ -51,7 +51,9 @@ impl Writes {
 
     pub(super) fn push(&mut self, caller: Caller, request: Request) -> Result<(), Error> {
         require(self.bytes < PENDING_BYTES_MAX, Error::TooManyRequests)?;
-        let (origin, number, request) = (self.origin, self.count(), Some(request));
+        let origin = self.origin;
+        let number = self.count();
+        let request = Some(request);
         self.scratch.clear();
         Entry { origin, number, request, ..Entry::default() }.encode_raw(&mut self.scratch);
         let entry = Bytes::new(&self.scratch);
@@ -118,7 +120,9 @@ impl Writes {
         let from = self.unsent;
         for slot in self.pending.range((from - self.first) as usize..) {
             if let Some(pending) = slot.as_ref().filter(|it| !it.is_logged) {
-                let (origin, number, entry) = (self.origin, self.unsent, pending.entry.clone());
+                let origin = self.origin;
+                let number = self.unsent;
+                let entry = pending.entry.clone();
                 let forward =
                     Forward { term: now.term.0, origin, number, entry, ..Forward::default() };
                 if !now.leads {

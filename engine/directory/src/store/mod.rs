@@ -242,7 +242,8 @@ impl Store {
     /// less than one a microsecond.
     pub(crate) fn begin_history(&mut self, began_us: u64) {
         self.skipped = self.revision.max(began_us as i64);
-        (self.revision, self.compacted) = (self.skipped + 1, self.skipped + 1);
+        self.revision = self.skipped + 1;
+        self.compacted = self.skipped + 1;
     }
 
     /// The last revision from which a running watcher cannot go on.

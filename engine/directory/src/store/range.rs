@@ -68,7 +68,8 @@ impl Store {
         }
         let limit = if request.limit > 0 { request.limit as usize } else { usize::MAX };
         let is_in_key_order = request.is_in_key_order();
-        let (mut found, mut count) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut count = 0;
         for (key, version) in self.versions.range(request.span(), revision) {
             if request.skip_count && is_in_key_order && found.len() > limit {
                 break;

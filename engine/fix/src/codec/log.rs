@@ -17,7 +17,8 @@ const TELLING_TAGS: [Tag; 6] = [
 ///
 /// A garbled message may hold a password under any tag, so only its length is given.
 pub fn for_log(mut bytes: &[u8], mut line: impl FnMut(&str)) {
-    let (mut fields, mut text) = (Vec::with_capacity(64), String::with_capacity(512));
+    let mut fields = Vec::with_capacity(64);
+    let mut text = String::with_capacity(512);
     while !bytes.is_empty() {
         let (length, is_whole) = match split(bytes) {
             Split::Whole(length) => (length, true),
@@ -53,7 +54,9 @@ pub fn for_log(mut bytes: &[u8], mut line: impl FnMut(&str)) {
 pub(crate) fn without_market_data(mut bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     let all = std::iter::from_fn(move || {
         let mut fields = bytes.split(|byte| *byte == SOH);
-        let (begin, length, kind) = (fields.next()?, fields.next()?, fields.next()?);
+        let begin = fields.next()?;
+        let length = fields.next()?;
+        let kind = fields.next()?;
         let body_bytes = integer(length.strip_prefix(b"9=")?)? as usize;
         let end = begin.len() + length.len() + body_bytes + "||10=000|".len();
         Some((kind, bytes.split_off(..end)?))

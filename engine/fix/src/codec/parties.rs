@@ -33,7 +33,8 @@ pub(crate) fn parties_in(encoded: &[u8]) -> Vec<[&[u8]; 3]> {
 /// Appends the fields as far as `version` can express them. A firm would reject any others.
 pub(crate) fn put_in(version: Version, encoded: &[u8], out: &mut Vec<u8>) {
     let has_group = !value(encoded, tag::NO_PARTY_IDS).is_empty();
-    let (is_42, parties) = (version == Version::Fix42, parties_in(encoded));
+    let is_42 = version == Version::Fix42;
+    let parties = parties_in(encoded);
     if is_42 && has_group {
         for (tag, role) in [(tag::EXEC_BROKER, b"1"), (tag::CLIENT_ID, b"3")] {
             out.text(tag, parties.iter().find(|it| it[0] == role).map_or(b"", |it| it[2]));

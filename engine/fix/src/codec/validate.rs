@@ -86,14 +86,17 @@ pub(crate) fn validate(version: Version, message: &Message<'_>) -> Result<(), Fa
         return Err(Reason::TooLong.at(tag::BODY_LENGTH));
     }
     let required = dictionary::required(version, kind);
-    let (mut seen, mut section, mut rest) = (Tags([0; 48]), 0, message.fields);
+    let mut seen = Tags([0; 48]);
+    let mut section = 0;
+    let mut rest = message.fields;
     while let [field, after @ ..] = rest {
         let tag = field.tag;
         let place = if is_header(tag) { 0 } else { 1 + u8::from(is_trailer(tag)) };
         if place < section {
             return Err(Reason::Order.at(tag));
         }
-        (section, rest) = (place, after);
+        section = place;
+        rest = after;
         if place == 1 && required.is_none() {
             continue;
         }
@@ -126,12 +129,14 @@ fn check_field<'a>(
     let value = message.value(field);
     check_value(dictionary::format(version, field.tag), value).map_err(|it| it.at(field.tag))?;
     let Some(members) = dictionary::group(message.kind(), field.tag) else { return Ok(rest) };
-    let (mut entries, mut in_entry) = (0, 0_u32);
+    let mut entries = 0;
+    let mut in_entry = 0_u32;
     while let [member, after @ ..] = rest
         && let Some(nth) = members.iter().position(|tag| *tag == member.tag)
     {
         if nth == 0 {
-            (entries, in_entry) = (entries + 1, 0);
+            entries += 1;
+            in_entry = 0;
         }
         if entries == 0 || in_entry & (1 << nth) != 0 {
             return Err(Reason::GroupOrder.at(member.tag));

@@ -51,7 +51,9 @@ pub(crate) fn timestamp(text: &[u8]) -> Option<Nanos> {
     }
     let part =
         |from: usize, to: usize, most: u64| integer(&head[from..to]).filter(|it| *it <= most);
-    let (year, month, day) = (part(0, 4, 9_999)?, part(4, 6, 12)?, part(6, 8, 31)?);
+    let year = part(0, 4, 9_999)?;
+    let month = part(4, 6, 12)?;
+    let day = part(6, 8, 31)?;
     let seconds = part(9, 11, 23)? * 3_600 + part(12, 14, 59)? * 60 + part(15, 17, 60)?;
     let nanos = match fraction {
         [] => 0,

@@ -73,9 +73,11 @@ impl Put for Vec<u8> {
         let one = 10_u64.pow(scale.min(19).into());
         put_digits(self, units / one, 1);
         if !units.is_multiple_of(one) {
-            let (mut fraction, mut width) = (units % one, scale);
+            let mut fraction = units % one;
+            let mut width = scale;
             while fraction.is_multiple_of(10) {
-                (fraction, width) = (fraction / 10, width - 1);
+                fraction /= 10;
+                width -= 1;
             }
             self.push(b'.');
             put_digits(self, fraction, width.into());
@@ -88,7 +90,8 @@ impl Put for Vec<u8> {
         let seconds = time.0 / SECOND_NS;
         let (year, month, day) = date(seconds / 86_400);
         put_tag(self, tag);
-        let (mut text, of_day) = (*b"YYYYMMDD-hh:mm:ss.fff\x01", seconds % 86_400);
+        let mut text = *b"YYYYMMDD-hh:mm:ss.fff\x01";
+        let of_day = seconds % 86_400;
         write_digits(&mut text[..4], year);
         write_digits(&mut text[4..6], month);
         write_digits(&mut text[6..8], day);
@@ -103,7 +106,8 @@ impl Put for Vec<u8> {
 
 /// The tags below 1,000 as text, each with its `=` and its length.
 static TAGS: [([u8; 4], u8); 1_000] = {
-    let (mut all, mut tag) = ([([b'='; 4], 0); 1_000], 0);
+    let mut all = [([b'='; 4], 0); 1_000];
+    let mut tag = 0;
     while tag < all.len() {
         let count = digit_count(tag as u64);
         write_digits(all[tag].0.split_at_mut(count).0, tag as u64);
@@ -132,7 +136,9 @@ const fn digit_count(value: u64) -> usize {
 #[inline]
 const fn write_digits(mut text: &mut [u8], mut value: u64) {
     while let [rest @ .., last] = text {
-        (*last, value, text) = (b'0' + (value % 10) as u8, value / 10, rest);
+        *last = b'0' + (value % 10) as u8;
+        value = value / 10;
+        text = rest;
     }
 }
 

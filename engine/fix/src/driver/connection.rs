@@ -183,7 +183,8 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
 
     /// Gives the firm's messages to the session, and sends the requests that they cause.
     fn feed(&mut self, now: Now) {
-        let (input, session) = (&self.input[..self.input_bytes], &mut self.link.session);
+        let input = &self.input[..self.input_bytes];
+        let session = &mut self.link.session;
         // Cancel on disconnect and the next Logon wait for the last messages, so none is held.
         let is_ending = self.closed_at.is_some() || self.is_broken || session.is_leaving();
         let allowed = if is_ending { input } else { self.rate.allowed(now.mono, input) };

@@ -81,7 +81,8 @@ impl Kept {
         let fold = &session.history.fold;
         let is_short = has_skipped && (!fold.has_numbers() || fold.store.lacks_undelivered());
         if last.number.0 == 0 || is_short || session.config.version != config.version {
-            (session.history, last) = (History::new(), LastReport::default());
+            session.history = History::new();
+            last = LastReport::default();
         }
         session.configure(config);
         (session, last)

@@ -120,7 +120,8 @@ impl<B: BinarySession> Link<B> {
     /// reach the log after later ones.
     pub(super) fn renew(&mut self, now: Now) -> io::Result<()> {
         self.binary.reconnect(self.binary.last_report())?;
-        (self.replay, self.is_replaced) = (None, false);
+        self.replay = None;
+        self.is_replaced = false;
         self.session.on_link_lost(now);
         Ok(())
     }
@@ -128,7 +129,9 @@ impl<B: BinarySession> Link<B> {
     /// Gives the session what the node has sent. Returns true if there was anything.
     pub(super) fn poll(&mut self, now: Now) -> bool {
         let Self { binary, session, heard, .. } = self;
-        let (mut is_lost, mut is_new, mut is_rolled_back) = (false, false, false);
+        let mut is_lost = false;
+        let mut is_new = false;
+        let mut is_rolled_back = false;
         binary.poll(&mut |event| match event {
             Event::Established => (is_new, self.is_elsewhere) = (true, false),
             Event::Report(number, stamp, it) => heard.push((number, Heard::Report(stamp, it))),
@@ -152,7 +155,8 @@ impl<B: BinarySession> Link<B> {
                 if planted!(session.config, MissingIgnored) { 0 } else { binary.missing() };
             session.on_established(now, ReportNo(binary.next_report().0 + missing));
         }
-        let (has_news, instruments) = (!heard.is_empty(), binary.instruments());
+        let has_news = !heard.is_empty();
+        let instruments = binary.instruments();
         for (number, heard) in heard.drain(..) {
             match heard {
                 Heard::Report(stamp, it) => {

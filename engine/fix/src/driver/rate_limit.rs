@@ -65,7 +65,8 @@ mod tests {
     #[test]
     fn a_burst_of_one_second_is_read_at_once_and_the_rest_at_the_rate() {
         let message = b"\n8=FIX.4.4\x019=5\x0135=0\x0110=163\x01";
-        let (input, mut rate) = (message.repeat(100), Rate::new(10, Nanos(0)));
+        let input = message.repeat(100);
+        let mut rate = Rate::new(10, Nanos(0));
         let mut read = |ms: u64| {
             let now = Nanos(60 * SECOND_NS + ms * 1_000_000);
             let allowed = rate.allowed(now, &input);

@@ -54,7 +54,8 @@ impl Copier {
                 orders_in(self.checkpoint.push(memo)?)
                     .into_iter()
                     .for_each(|it| self.orders.adopt(it));
-                (self.checkpoint, self.has_checkpoint) = (Parts::default(), true);
+                self.checkpoint = Parts::default();
+                self.has_checkpoint = true;
             }
             _ => {
                 let orders = &mut self.orders;
@@ -62,7 +63,8 @@ impl Copier {
                     orders.apply(stamp.time, report, request.map(|(_, asked)| asked), instruments)
                 });
                 let execution = execution.filter(|_| !matches!(report, Report::Status(_)))?;
-                let (order, id) = (execution.order, execution.order.state.order_id);
+                let order = execution.order;
+                let id = execution.order.state.order_id;
                 let entered = self.scales.get(&id).copied();
                 if !order.is_live() {
                     self.scales.remove(&id);

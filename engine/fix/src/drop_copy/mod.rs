@@ -168,7 +168,8 @@ impl<R: Reading> DropCopy<R> {
     /// Starts the reader. A firm that resets its numbers can ask for no resend, so it gets the
     /// whole day again. So does a firm whose copies the nodes have lost.
     fn begin(&mut self, session: &mut Session, now: Now, position: Position) {
-        (self.has_begun, self.sent_before) = (true, Position::of(session.copied()));
+        self.has_begun = true;
+        self.sent_before = Position::of(session.copied());
         if position == Position::default() {
             // Until a position is logged, the next Logon begins anew, perhaps with a later day.
             self.mark_at_ns = 0;
@@ -202,7 +203,8 @@ impl<R: Reading> DropCopy<R> {
                     self.account_names.get(&account).or(digits.as_ref()).map(|it| &**it);
                 execution.poss_resend =
                     position <= self.sent_before && !planted!(session.config, CopyUnflagged);
-                (self.last, self.mark_at_ns) = (self.last.max(position), now.mono.0 + MARK_NS);
+                self.last = self.last.max(position);
+                self.mark_at_ns = now.mono.0 + MARK_NS;
                 session.copy(now, self.last.cursor(), Some(&execution), self.scope.take());
             }
             Item::Order(source, order) => {
@@ -210,7 +212,8 @@ impl<R: Reading> DropCopy<R> {
             }
             Item::Forget(source) => _ = self.copiers.remove(&source.0),
             Item::Reached(position) if now.mono.0 >= self.mark_at_ns => {
-                (self.last, self.mark_at_ns) = (self.last.max(position), now.mono.0 + MARK_NS);
+                self.last = self.last.max(position);
+                self.mark_at_ns = now.mono.0 + MARK_NS;
                 session.copy(now, self.last.cursor(), None, self.scope.take());
             }
             Item::Reached(_) => {}

@@ -56,7 +56,8 @@ impl Task {
             true => Position::end_of(start.index),
             false => start,
         };
-        let (sources, heads) = (HashMap::new(), BinaryHeap::new());
+        let sources = HashMap::new();
+        let heads = BinaryHeap::new();
         let oldest_trade = if self.has_copies { 0 } else { u64::MAX };
         let mut reader = Reader {
             exchange,
@@ -96,7 +97,9 @@ impl Task {
             let first = days.reports_from.unwrap_or_else(|| index_of(&days.cursor));
             Position::end_of(first.saturating_sub(1))
         };
-        let (mut start, mut scope, mut due) = (self.position, self.scope, Due::default());
+        let mut start = self.position;
+        let mut scope = self.scope;
+        let mut due = Due::default();
         let whole = start.index.saturating_sub((start.key != u64::MAX).into());
         let mut after = format!("{whole}_end");
         due.first = exchange.days_at(scope.first_at).await?;
@@ -135,7 +138,8 @@ impl<P: Port> Reader<P> {
             self.exchange.push(Item::Gap(what.clone())).await?;
         }
         self.wake_sources(page).await?;
-        let (task, end) = (self.exchange.task, Position::end_of(page.whole_until));
+        let task = self.exchange.task;
+        let end = Position::end_of(page.whole_until);
         for fill in &page.fills {
             let position = position_of(fill);
             let is_new = position > self.start || planted!(task, CopyRepeatsFill);
@@ -183,7 +187,8 @@ impl<P: Port> Reader<P> {
     async fn copy_reports_before(&mut self, limit: Position) -> Result<(), Over> {
         while let Some(&Reverse((place, id))) = self.heads.peek().filter(|it| it.0.0 < limit) {
             self.heads.pop();
-            let (session, exchange) = (SessionUuid(id), &mut self.exchange);
+            let session = SessionUuid(id);
+            let exchange = &mut self.exchange;
             let Some(source) = self.sources.get_mut(&id) else { continue };
             let head = source.head(exchange).await?;
             let is_due = head.is_none_or(|(position, _)| position > self.covered);
@@ -208,7 +213,9 @@ impl<P: Port> Reader<P> {
     }
 
     async fn copy_fill(&mut self, fill: &Fill, position: Position) -> Result<(), Over> {
-        let (session, time, exchange) = (fill.session, fill.time, &mut self.exchange);
+        let session = fill.session;
+        let time = fill.time;
+        let exchange = &mut self.exchange;
         let new = || Source::after(session, fill.index.saturating_sub(1));
         let source = self.sources.entry(session.0).or_insert_with(new);
         let stamp = Stamp { index: Index(fill.index), term: Term(0), time };

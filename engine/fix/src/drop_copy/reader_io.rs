@@ -164,7 +164,8 @@ impl<P: Port> Exchange<P> {
 
     /// Asks the nodes in turn until one gives a whole page. Else returns the page that lacks least.
     fn survey(&mut self, of: SessionUuid, from: ReportsFrom) -> Result<Page, Refusal> {
-        let (count, mut short) = (self.port.node_count(), Vec::new());
+        let count = self.port.node_count();
+        let mut short = Vec::new();
         let mut text = String::from("Too few nodes answer.");
         for _ in 0..count {
             let asked = self.port.now().mono;
@@ -181,7 +182,8 @@ impl<P: Port> Exchange<P> {
                     }
                 }
             }
-            (self.confirmer, self.progress) = ((self.confirmer + 1) % count, None);
+            self.confirmer = (self.confirmer + 1) % count;
+            self.progress = None;
         }
         let now = self.port.now().mono;
         self.is_alone = short.len() == 1
@@ -233,7 +235,8 @@ impl<P: Port> Exchange<P> {
         if self.progress.as_ref().is_none_or(|it| self.port.now().mono.since(it.at) > PROGRESS_NS) {
             let page =
                 self.port.fills(Some(self.confirmer), &format!("{}_end", self.needed), true)?;
-            let (at, ends) = (self.port.now().mono, page.sessions.into_iter().collect());
+            let at = self.port.now().mono;
+            let ends = page.sessions.into_iter().collect();
             self.progress = Some(Progress { at, ends });
         }
         Ok(())
@@ -244,7 +247,8 @@ impl<P: Port> Exchange<P> {
         &mut self,
         ask: impl Fn(&mut Self, u64) -> Result<T, Refusal>,
     ) -> Result<T, Over> {
-        let (began, mut is_stalled) = (self.port.now().mono, false);
+        let began = self.port.now().mono;
+        let mut is_stalled = false;
         let outcome = loop {
             if self.port.is_over() {
                 break Err(Over);

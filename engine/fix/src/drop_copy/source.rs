@@ -57,7 +57,11 @@ impl Source {
 
     fn new(session: SessionUuid, from: ReportsFrom, lookback: Option<u64>) -> Self {
         let (queue, known, busts, recalled, lost) = Default::default();
-        let (is_dry, end, dry_end, first, reached) = (false, None, None, None, 0);
+        let is_dry = false;
+        let end = None;
+        let dry_end = None;
+        let first = None;
+        let reached = 0;
         Self {
             session,
             from,
@@ -96,7 +100,8 @@ impl Source {
             if let Some(first) = page.first().filter(|_| !page.is_whole) {
                 self.skip_lost(first, exchange).await?;
             }
-            (self.is_dry, self.dry_end) = (page.reports.is_empty(), page.end);
+            self.is_dry = page.reports.is_empty();
+            self.dry_end = page.end;
             self.queue = page.reports.into();
             if let Some((first, last)) = self.queue.front().zip(self.queue.back()) {
                 self.first.get_or_insert(first.number);
@@ -114,7 +119,9 @@ impl Source {
         first: u64,
         exchange: &mut Exchange<impl Port>,
     ) -> Result<(), Over> {
-        let (session, next, last) = (self.session, self.reached, first - 1);
+        let session = self.session;
+        let next = self.reached;
+        let last = first - 1;
         match self.from {
             _ if !exchange.task.wants_all => {}
             ReportsFrom::Number(_) if next > last => {}
@@ -128,7 +135,8 @@ impl Source {
                 }));
             }
         }
-        (self.from, self.lookback) = (ReportsFrom::Number(first), None);
+        self.from = ReportsFrom::Number(first);
+        self.lookback = None;
         self.reached = next.max(first);
         Ok(())
     }
@@ -229,7 +237,8 @@ impl Source {
         exchange: &mut Exchange<impl Port>,
     ) -> Result<Option<Stored>, Over> {
         self.skip_to(at, exchange).await?;
-        let (told, id) = (self.busts.remove(&bust.exec_ref_id.0), bust.order_id);
+        let told = self.busts.remove(&bust.exec_ref_id.0);
+        let id = bust.order_id;
         if (self.has_return || !self.known.contains(&id.0)) && !self.recalled.contains_key(&id) {
             let others = self.busts.values().filter_map(|it| match it.report {
                 Report::Bust(bust, _) => Some(bust.order_id),
@@ -259,7 +268,8 @@ impl Source {
         };
         let from = ReportsFrom::Number(first.saturating_sub(lookback).max(1));
         let lookback = Some(lookback * 8).filter(|it| *it <= LOOKBACK_MAX);
-        let (reached, lost) = (self.reached, std::mem::take(&mut self.lost));
+        let reached = self.reached;
+        let lost = std::mem::take(&mut self.lost);
         *self = Self { reached, lost, ..Self::new(self.session, from, lookback) };
         exchange.push(Item::Forget(self.session)).await.map(|()| true)
     }

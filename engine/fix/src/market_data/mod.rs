@@ -168,7 +168,8 @@ impl Market {
 
     fn update(&mut self, channel: FeedChannel, update: &Update) {
         self.version += 1;
-        let (Update { time, instrument, change }, version) = (*update, self.version);
+        let Update { time, instrument, change } = *update;
+        let version = self.version;
         let Channel { books, listed, doubted_at, .. } = &mut self.channels[channel as usize];
         let book = books.entry(instrument).or_insert_with(|| Book::new(version));
         let is_listed = listed.get(&book.name) == Some(&instrument);
@@ -179,11 +180,13 @@ impl Market {
                     listed.remove(&book.name);
                     self.tapes.note_end(&book.name);
                 }
-                (book.name, book.scale) = (name, scale);
+                book.name = name;
+                book.scale = scale;
             }
             Change::Listed if !is_listed => {
                 listed.insert(Arc::clone(&book.name), instrument);
-                (book.doubted_at, *doubted_at) = (version, version);
+                book.doubted_at = version;
+                *doubted_at = version;
             }
             Change::Delisted if is_listed => {
                 listed.remove(&book.name);
@@ -209,7 +212,8 @@ impl Market {
         for name in [old.name, new.name].map(|name| feed_name(&name, new.symbol.0)) {
             for Channel { books, listed, doubted_at, .. } in &mut self.channels {
                 if let Some(book) = listed.get(&name).and_then(|key| books.get_mut(key)) {
-                    (book.doubted_at, *doubted_at) = (self.version, self.version);
+                    book.doubted_at = self.version;
+                    *doubted_at = self.version;
                 }
             }
         }
@@ -230,7 +234,8 @@ impl Market {
             own.proof.get_or_insert(proof);
             self.settle(channel);
         } else {
-            (own.proven_until, own.proof) = (0, None);
+            own.proven_until = 0;
+            own.proof = None;
             self.change_all();
         }
     }

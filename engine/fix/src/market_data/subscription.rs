@@ -95,7 +95,8 @@ impl View {
     /// Makes the next message a snapshot, because the firm may have missed one.
     pub(crate) fn start_over(&mut self) {
         if self.is_answered() {
-            (self.stage, self.has_gap) = (Stage::Unsure, true);
+            self.stage = Stage::Unsure;
+            self.has_gap = true;
         }
     }
 
@@ -161,8 +162,9 @@ impl View {
 
     /// Empties the firm's book, behind a News message that says why.
     pub(crate) fn withdraw(&mut self, now: Now, text: &str, out: &mut Queue) {
-        (self.stage, self.shown, self.revision) =
-            (Stage::Withdrawn, Levels::new(), Revision::default());
+        self.stage = Stage::Withdrawn;
+        self.shown = Levels::new();
+        self.revision = Revision::default();
         let mut body = Vec::new();
         put_news(text, &mut body);
         out.extend([self.message(msg_type::NEWS, body), self.snapshot(now, &[])]);
@@ -172,7 +174,9 @@ impl View {
         let Terms { extent, has_trades, is_subscription, .. } = *self.terms;
         let mut differences = book.show(extent, self.revision, &mut self.shown);
         let is_fresh = self.stage != Stage::Shown || self.scale != book.scale;
-        (self.stage, self.revision, self.scale) = (Stage::Shown, book.revision, book.scale);
+        self.stage = Stage::Shown;
+        self.revision = book.revision;
+        self.scale = book.scale;
         if !is_subscription {
             let last = market.tapes.last(&self.feed_name).filter(|_| has_trades);
             return out.push_back(self.snapshot(now, last.as_slice()));

@@ -188,7 +188,9 @@ mod tests {
 
     #[test]
     fn busts_after_midnight_correct_the_auction_before_it() {
-        let (mut tapes, name, mut seen) = (Tapes::default(), FeedName::from("A"), Some(1));
+        let mut tapes = Tapes::default();
+        let name = FeedName::from("A");
+        let mut seen = Some(1);
         let trade = |id, qty| Trade { id: TrdMatchId(id), price: Price(5), qty: Qty(qty) };
         tapes.trade(&name, Nanos(0), trade(CROSS_NUMBERS + 1, 7), 0);
         tapes.note_session(&name);

@@ -69,7 +69,8 @@ impl Lookup {
 
     /// Frees the page. The store may have got older reports by the next search.
     pub fn pause(&mut self) {
-        (self.page, self.is_at_oldest) = (VecDeque::new(), false);
+        self.page = VecDeque::new();
+        self.is_at_oldest = false;
     }
 
     /// Reads up to a fill, and returns what is known of its order. `None` if the fill is lost.
@@ -90,7 +91,8 @@ impl Lookup {
             }
             if stored.number != self.next {
                 self.identities.skip();
-                (self.first, self.is_at_oldest) = (stored.number, true);
+                self.first = stored.number;
+                self.is_at_oldest = true;
             }
             self.page.pop_front();
             self.next = stored.number + 1;

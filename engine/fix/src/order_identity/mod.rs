@@ -93,7 +93,8 @@ impl Identities {
                 self.live.insert(order.state.cl_ord_id, (order.state.order_id, identity.into()));
             }
         }
-        (self.checkpoint, self.has_checkpoint) = (Parts::default(), true);
+        self.checkpoint = Parts::default();
+        self.has_checkpoint = true;
     }
 
     fn read_record(&mut self, memo: &Memo) -> Option<Identified> {

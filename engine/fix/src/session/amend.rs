@@ -74,7 +74,8 @@ impl<'a> Draft<'a> {
 
     pub(super) fn cancel(&mut self) -> Result<Outcome, Refusal> {
         let target @ (orig_cl_ord_id, order_id) = self.target(tag::ORIG_CL_ORD_ID)?;
-        let (order, name) = (self.order(target)?, self.cl_ord_id());
+        let order = self.order(target)?;
+        let name = self.cl_ord_id();
         let namesake = self.fold.orders.live_under(name);
         let is_plain = (name == orig_cl_ord_id || namesake.is_none() && !self.link.may_use(name))
             && (order.is_some() || self.instruments.named_by(self.message).is_some());
@@ -113,7 +114,8 @@ impl<'a> Draft<'a> {
         if let Some(Order { terms, .. }) = live.filter(|_| !is_named)
             && let Some(kept) = terms.time_at_node()
         {
-            (time_in_force, self.terms.time_in_force) = (kept, terms.time_in_force);
+            time_in_force = kept;
+            self.terms.time_in_force = terms.time_in_force;
         }
         self.echo.text(tag::ACCOUNT, self.message.get(tag::ACCOUNT).unwrap_or_default());
         self.options()?;
@@ -154,7 +156,8 @@ impl<'a> Draft<'a> {
         if kind.code() != order.ord_type() && !(was_stop && kind == OrdType::Limit) {
             return refuse(&tag::ORD_TYPE);
         }
-        let (asked, own) = (self.stp_digests(), order.origin.stp);
+        let asked = self.stp_digests();
+        let own = order.origin.stp;
         for (tag, asked, own) in [
             (tag::SELF_MATCH_PREVENTION_ID, asked.0, own.0),
             (tag::SELF_MATCH_PREVENTION_INSTRUCTION, asked.1, own.1),

@@ -116,7 +116,8 @@ impl Session {
         if self.link.hears_balances && !is_needed && !self.link.has_query {
             self.link.hears_balances = false;
             // A cursor beyond all accounts lists nothing.
-            let (request_id, cursor) = (UNSUBSCRIBES, u64::MAX);
+            let request_id = UNSUBSCRIBES;
+            let cursor = u64::MAX;
             let query = BalanceQuery { request_id, cursor, subscribes: 2, ..Default::default() };
             self.link.push_query(query);
         }
@@ -147,7 +148,8 @@ impl Connected<'_> {
         let Some(account) = message.get(tag::ACCOUNT).map_or(Some(ALL), named) else {
             return self.acknowledge(&asker, Err((UNAUTHORIZED, "Unknown account")));
         };
-        let (asker, subscribes) = (Arc::new(asker), kind == Some(b'1'));
+        let asker = Arc::new(asker);
+        let subscribes = kind == Some(b'1');
         inquiries.push_back(Inquiry { asker, account, subscribes, cursor: 0, count: 0 });
         self.note(Entry::Heard);
     }
@@ -160,7 +162,8 @@ impl Connected<'_> {
         {
             let Inquiry { account, subscribes, cursor, .. } = *inquiry;
             let request_id = if subscribes { SUBSCRIBES } else { LISTS };
-            let (subscribes, reserved) = (subscribes.into(), [0; 3]);
+            let subscribes = subscribes.into();
+            let reserved = [0; 3];
             self.link.push_query(BalanceQuery {
                 request_id,
                 cursor,
@@ -190,7 +193,8 @@ impl Connected<'_> {
         self.count_listed(1 + end.count as usize);
         let Balances { inquiries, subscriptions, .. } = &mut self.peer.balances;
         let Some(inquiry) = inquiries.front_mut() else { return };
-        (inquiry.cursor, inquiry.count) = (end.cursor, inquiry.count + end.count);
+        inquiry.cursor = end.cursor;
+        inquiry.count += end.count;
         if std::mem::take(&mut inquiry.subscribes) {
             subscriptions.insert(inquiry.account, Arc::clone(&inquiry.asker));
         }
@@ -233,7 +237,8 @@ impl Connected<'_> {
 
     fn send_balance(&mut self, asker: &Asker, balance: &Balance) {
         let Balance { available, held, asset, account, request_id, .. } = *balance;
-        let (id, names) = (self.response_id(), &self.config.accounts);
+        let id = self.response_id();
+        let names = &self.config.accounts;
         self.answer_inquiry(msg_type::COLLATERAL_REPORT, asker, |body| {
             body.words(tag::COLL_RPT_ID, &id).number(tag::COLL_STATUS, 3);
             match names.iter().filter(|it| *it.1 == account).map(|it| it.0).min() {
@@ -255,6 +260,7 @@ impl Connected<'_> {
         body.clear();
         write(body.text(tag::COLL_INQUIRY_ID, &asker.id));
         self.note(Entry::Send(Outgoing { kind, route: &asker.route, body: &body }));
-        (self.buffers.body, self.peer.spoke) = (body, self.now.mono);
+        self.buffers.body = body;
+        self.peer.spoke = self.now.mono;
     }
 }

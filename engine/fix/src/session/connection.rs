@@ -321,7 +321,8 @@ impl Connected<'_> {
     pub(super) fn on_timer(&mut self) {
         self.peer.balances.is_throttled = false;
         self.serve_balances();
-        let (now, peer) = (self.now.mono, &mut *self.peer);
+        let now = self.now.mono;
+        let peer = &mut *self.peer;
         peer.prices.on_timer();
         if let Some(Leaving { close, since, .. }) = peer.leaving {
             let is_idle = peer.outflow.has_said_logout
@@ -333,7 +334,8 @@ impl Connected<'_> {
             return;
         }
         // The firm's heartbeat may be late by a fifth of the heartbeat interval.
-        let (silence, patience) = (now.since(peer.heard), peer.heartbeat_ns / 5 * 6);
+        let silence = now.since(peer.heard);
+        let patience = peer.heartbeat_ns / 5 * 6;
         if silence >= 2 * patience {
             peer.ended = Some(Close::Silent);
         } else if self.reset_time > peer.began {
@@ -359,10 +361,12 @@ impl Connected<'_> {
         let Peer { gap, next_in, heartbeat_ns, outflow, .. } = &mut *self.peer;
         let is_all_sent = self.link.is_idle() && outflow.unsent(&self.history.fold.store) == 0;
         if gap.progress.1 != *next_in {
-            (gap.progress, gap.requests) = ((self.now.mono, *next_in), 0);
+            gap.progress = (self.now.mono, *next_in);
+            gap.requests = 0;
         } else if !gap.is_request_sent {
             // The wait for the firm's answer begins when the ResendRequest has been sent.
-            (gap.progress.0, gap.is_request_sent) = (self.now.mono, is_all_sent);
+            gap.progress.0 = self.now.mono;
+            gap.is_request_sent = is_all_sent;
         } else if self.now.mono.since(gap.progress.0) < *heartbeat_ns {
         } else if gap.requests < RESEND_REQUESTS_MAX {
             self.ask_for_resend();

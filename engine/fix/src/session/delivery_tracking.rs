@@ -43,7 +43,8 @@ impl Receipts {
 impl Connected<'_> {
     /// Sends a TestRequest if reports have waited long enough for one.
     pub(super) fn ask_for_proof(&mut self) {
-        let (store, receipts) = (&self.history.fold.store, &mut self.peer.receipts);
+        let store = &self.history.fold.store;
+        let receipts = &mut self.peer.receipts;
         if !self.peer.outflow.is_greeted() {
             return;
         }
@@ -56,7 +57,8 @@ impl Connected<'_> {
             if receipts.prefix.is_empty() {
                 receipts.prefix = format!("{}-", self.now.utc.0 / 1_000_000);
             }
-            (receipts.asked, receipts.due) = (store.reports, None);
+            receipts.asked = store.reports;
+            receipts.due = None;
             let id = format!("{}{}", receipts.prefix, receipts.asked);
             self.send(msg_type::TEST_REQUEST, None, |body| _ = body.words(tag::TEST_REQ_ID, &id));
         }

@@ -27,7 +27,8 @@ impl Session {
 
     /// When the history began that the session has lost in its last rollback, if it had one.
     pub(crate) fn lost_since(&self) -> Option<Nanos> {
-        let (closure, defined_at) = (self.history.fold.closure, self.config.defined_at);
+        let closure = self.history.fold.closure;
+        let defined_at = self.config.defined_at;
         let periods = self.evidence.named.void.into_iter().flatten();
         let since = periods.filter(|it| it.until > defined_at).map(|it| it.from.max(defined_at));
         let is_confirmed = closure.at.0 > 0 && self.copied() != [0; 16];
@@ -54,6 +55,7 @@ impl Session {
             body: &body,
         });
         turn.note(Entry::Copy(cursor, message, Appended(scope)));
-        (turn.peer.cursor, turn.buffers.body) = (cursor, body);
+        turn.peer.cursor = cursor;
+        turn.buffers.body = body;
     }
 }

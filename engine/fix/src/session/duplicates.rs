@@ -63,7 +63,8 @@ fn first_sent(message: &Message<'_>) -> Nanos {
 
 /// What a request's record keeps, so that a repeat can be recognised.
 pub(super) fn particulars(message: &Message<'_>) -> Particulars {
-    let (digest, sent_ms) = (digest(message, TERMS), first_sent(message).0 / MILLISECOND_NS);
+    let digest = digest(message, TERMS);
+    let sent_ms = first_sent(message).0 / MILLISECOND_NS;
     Particulars { digest, sent_ms, ..Particulars::default() }
 }
 
@@ -90,7 +91,8 @@ impl Connected<'_> {
         if is_again && !self.link.is_idle() {
             return Some(Ok(Outcome::Wait));
         }
-        let (name, Particulars { digest, sent_ms, .. }) = (draft.cl_ord_id(), draft.particulars);
+        let name = draft.cl_ord_id();
+        let Particulars { digest, sent_ms, .. } = draft.particulars;
         let live = draft.fold.orders.live_under(name).map(|order| order.fate());
         let original = live.into_iter().chain(draft.fold.past.fates(name)).find(|it| {
             let is_as_old = is_again || sent_ms <= it.origin.sent_ms + SENT_ERROR_MS;

@@ -48,8 +48,10 @@ impl Connected<'_> {
                 break;
             }
             let skipped = self.peer.skipping.min(bytes.len() - read);
-            (read, self.peer.skipping) = (read + skipped, self.peer.skipping - skipped);
-            let (rest, header) = (&bytes[read..], &mut Vec::new());
+            read += skipped;
+            self.peer.skipping -= skipped;
+            let rest = &bytes[read..];
+            let header = &mut Vec::new();
             let (length, message) = match split(rest) {
                 Split::More => break,
                 Split::Whole(length) => (length, Message::read(&rest[..length], fields)),
@@ -71,8 +73,8 @@ impl Connected<'_> {
             if length as u64 > SKIPPED_BYTES_MAX {
                 self.leave(Close::Protocol, Reason::TooLong.text());
             }
-            (read, self.peer.skipping) =
-                (read + length.min(rest.len()), length.saturating_sub(rest.len()));
+            read += length.min(rest.len());
+            self.peer.skipping = length.saturating_sub(rest.len());
         }
         read
     }
@@ -113,7 +115,9 @@ impl Connected<'_> {
     }
 
     fn receive(&mut self, message: &Message<'_>, known: &Instruments) -> Step {
-        (self.peer.heard, self.peer.is_tested, self.peer.garbled) = (self.now.mono, false, 0);
+        self.peer.heard = self.now.mono;
+        self.peer.is_tested = false;
+        self.peer.garbled = 0;
         let Some(number) = message.integer(tag::MSG_SEQ_NUM).filter(|number| *number <= NUMBER_MAX)
         else {
             self.leave(Close::Protocol, "MsgSeqNum (34) is missing or out of range");
@@ -288,15 +292,18 @@ impl Connected<'_> {
     /// Holds a message whose MsgSeqNum is too high. If the gap before it is new and `asks` is true,
     /// sends a ResendRequest.
     pub(super) fn hold(&mut self, number: u64, bytes: &[u8], asks: bool) {
-        let (next_in, gap) = (self.peer.next_in, &mut self.peer.gap);
-        let (is_new, cost) = (gap.until < next_in, bytes.len() + EARLY_OVERHEAD_BYTES);
+        let next_in = self.peer.next_in;
+        let gap = &mut self.peer.gap;
+        let is_new = gap.until < next_in;
+        let cost = bytes.len() + EARLY_OVERHEAD_BYTES;
         gap.until = gap.until.max(number);
         if gap.bytes + cost <= EARLY_BYTES_MAX && !gap.early.contains_key(&number) {
             gap.bytes += cost;
             gap.early.insert(number, bytes.into());
         }
         if is_new {
-            (gap.progress, gap.requests) = ((self.now.mono, next_in), 0);
+            gap.progress = (self.now.mono, next_in);
+            gap.requests = 0;
             if asks {
                 self.ask_for_resend();
             }

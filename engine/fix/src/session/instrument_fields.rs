@@ -88,7 +88,8 @@ fn put_multiplier(instrument: &Instrument, body: &mut Vec<u8>) {
 
 /// The least quantity that an order may have, in whole lots.
 fn least_qty(instrument: &Instrument) -> Qty {
-    let (lot, least) = (instrument.notice.lot, instrument.product.contract.qty_min);
+    let lot = instrument.notice.lot;
+    let least = instrument.product.contract.qty_min;
     least.0.checked_next_multiple_of(lot.0).map_or(least, Qty).max(lot)
 }
 

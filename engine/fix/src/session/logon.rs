@@ -82,7 +82,8 @@ impl Connected<'_> {
         if let Some(text) = objection {
             // An engine counts the Logout as the message that it expects, whatever its number.
             self.set_doubt(true);
-            (self.peer.next_in, self.peer.unproven) = (next_in, is_unproven.then_some(next_in));
+            self.peer.next_in = next_in;
+            self.peer.unproven = is_unproven.then_some(next_in);
             let message =
                 Outgoing { kind: msg_type::LOGOUT, route: b"", body: body.words(tag::TEXT, &text) };
             self.note_greeting(logon, restart, message);
@@ -133,7 +134,8 @@ impl Connected<'_> {
     /// on disconnect, and repeated tries could keep the orders alive for ever. So the orders that
     /// the timer would cancel are cancelled here.
     fn on_refused(&mut self, close: Close) {
-        let (fold, config) = (&self.history.fold, self.config);
+        let fold = &self.history.fold;
+        let config = self.config;
         let cancels =
             if fold.has_left { config.cancels_after_logout } else { config.cancels_after_loss };
         if cancels {

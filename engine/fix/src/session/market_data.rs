@@ -57,7 +57,8 @@ impl Prices {
     }
 
     pub(super) fn on_logged_message(&mut self) {
-        (self.run, self.delay_bytes) = (0, 0);
+        self.run = 0;
+        self.delay_bytes = 0;
     }
 
     /// Called when the firm may lack the messages from this MsgSeqNum on.
@@ -158,7 +159,8 @@ impl Connected<'_> {
             message.put_return_route(&mut route);
             return self.reject_request(id, &route, &rejection);
         }
-        (self.peer.prices.are_new, self.peer.prices.seen) = (true, None);
+        self.peer.prices.are_new = true;
+        self.peer.prices.seen = None;
         self.note(Entry::Heard);
     }
 
@@ -177,7 +179,8 @@ impl Connected<'_> {
         message: &Message<'_>,
         known: &Instruments,
     ) -> Result<(), Rejection> {
-        let (terms, prices) = (Arc::new(Terms::of(message)?), &mut self.peer.prices);
+        let terms = Arc::new(Terms::of(message)?);
+        let prices = &mut self.peer.prices;
         if prices.has(&terms.id) || prices.ended.iter().any(|it| it.0.id == terms.id) {
             return Err(Rejection(Rejection::DUPLICATE_ID, "MDReqID (262) is in use".into()));
         }
@@ -215,7 +218,8 @@ impl Connected<'_> {
 
     /// Asks the log for numbers if market data waits for some. Called when all others are used.
     pub(super) fn reserve(&mut self) {
-        let (is_logged_on, blocks) = (self.peer.is_logged_on(), self.history.fold.blocks);
+        let is_logged_on = self.peer.is_logged_on();
+        let blocks = self.history.fold.blocks;
         let Prices { queue, run, awaited_blocks, .. } = &mut self.peer.prices;
         if queue.is_empty() || !is_logged_on || *awaited_blocks > blocks {
             return;
@@ -237,7 +241,8 @@ impl Connected<'_> {
         let prices = &mut self.peer.prices;
         let next = may_go.then(|| prices.queue.pop_front()).flatten();
         let Some(Unnumbered { terms, kind, body }) = next else { return false };
-        (prices.run, prices.sent_until) = (prices.run + 1, prices.sent_until.max(number + 1));
+        prices.run += 1;
+        prices.sent_until = prices.sent_until.max(number + 1);
         prices.delay_bytes += if delays { body.len() } else { 0 };
         let message = Outgoing { kind, route: &terms.route, body: &body };
         self.put_message((number, self.now.utc), (false, false), message, out);

@@ -189,7 +189,8 @@ impl Session {
             self.link.push_record(&claim(*nonce));
             let peer = Peer::new(now, &self.history.fold, &logon);
             self.connection = Connection::Open(Box::new(peer));
-            (self.history.fold.greeting, self.history.fold.stranded) = (None, Vec::new());
+            self.history.fold.greeting = None;
+            self.history.fold.stranded = Vec::new();
             self.turn(now).into_iter().for_each(|mut turn| turn.greet(&logon));
         } else if is_visiting {
             self.link.push_record(&claim(now.utc.0 ^ now.mono.0.rotate_left(32)));
@@ -213,7 +214,9 @@ impl Session {
     fn turn(&mut self, now: Now) -> Option<Connected<'_>> {
         let Self { config, history, link, counts, buffers, reset_time, numbers, .. } = self;
         let Connection::Open(peer) = &mut self.connection else { return None };
-        let (numbers, evidence, fold) = (*numbers, &self.evidence, &history.fold);
+        let numbers = *numbers;
+        let evidence = &self.evidence;
+        let fold = &history.fold;
         let reset_time =
             if *reset_time == fold.made_early { fold.began.min(*reset_time) } else { *reset_time };
         Some(Connected {
@@ -327,8 +330,10 @@ impl Session {
     /// Gives up the unconfirmed requests. Those that were submitted may still be answered, so the
     /// connection to the node must end first.
     fn abandon(&mut self) {
-        (self.is_abandoned, self.is_visiting) = (self.link.is_up, false);
-        (self.is_checkpointing, self.waiting_since) = (false, None);
+        self.is_abandoned = self.link.is_up;
+        self.is_visiting = false;
+        self.is_checkpointing = false;
+        self.waiting_since = None;
         self.link.clear();
     }
 
@@ -395,7 +400,8 @@ impl Session {
             return;
         }
         self.waiting_since = None;
-        let (query, author) = (self.link.due_query(), self.link.confirm(report));
+        let query = self.link.due_query();
+        let author = self.link.confirm(report);
         match author {
             Author::Another if !planted!(self.config, TakeoverIgnored) => {
                 self.on_discontinuity(Close::TakenOver);
@@ -464,7 +470,8 @@ impl Session {
 
     #[must_use]
     pub fn status(&self) -> Status {
-        let (fold, peer) = (&self.history.fold, self.peer());
+        let fold = &self.history.fold;
+        let peer = self.peer();
         let next_out = fold.store.next();
         Status {
             is_logged_on: peer.is_some_and(|peer| peer.is_logged_on()),

@@ -389,7 +389,8 @@ impl Draft<'_> {
 
     /// ExpireTime (126), or else the last millisecond of ExpireDate (432) in UTC.
     fn expire_time(&self) -> Result<Option<Nanos>, Refusal> {
-        let (time, date) = (self.message.get(tag::EXPIRE_TIME), self.message.get(tag::EXPIRE_DATE));
+        let time = self.message.get(tag::EXPIRE_TIME);
+        let date = self.message.get(tag::EXPIRE_DATE);
         let (None, Some(date)) = (time, date) else { return Ok(time.and_then(timestamp)) };
         let end = timestamp(&[date, b"-23:59:59.999".as_slice()].concat());
         end.map(Some).ok_or_else(|| Refusal::unsupported("ExpireDate (432) must be YYYYMMDD"))

@@ -25,7 +25,8 @@ impl Draft<'_> {
             return Ok(Outcome::Status(order.state.order_id));
         }
         let unknown = |_| Refusal::of(OrderRejectReason::UnknownOrder, "Unknown order");
-        let (symbol, side) = (symbol.map_err(unknown)?, self.side()?);
+        let symbol = symbol.map_err(unknown)?;
+        let side = self.side()?;
         let query = OrderStatusQuery { cl_ord_id, order_id, symbol, side, reserved: [0; 3] };
         Ok(Outcome::Submit(Application::OrderStatus(query)))
     }
@@ -83,7 +84,8 @@ impl Connected<'_> {
                 .flag(tag::LAST_RPT_REQUESTED, is_last);
             extra
         };
-        let (more, last) = (extra(false), extra(true));
+        let more = extra(false);
+        let last = extra(true);
         let Some((last_order, others)) = orders.split_last() else {
             let code = OrderRejectReason::UnknownOrder.code();
             return self.note(Entry::Refused(

@@ -115,13 +115,15 @@ impl Link {
     }
 
     pub(super) fn set_up(&mut self, is_up: bool) {
-        (self.is_up, self.submitted) = (is_up, 0);
+        self.is_up = is_up;
+        self.submitted = 0;
     }
 
     pub(super) fn clear(&mut self) {
         self.queue.clear();
         self.names.clear();
-        (self.submitted, self.has_query) = (0, false);
+        self.submitted = 0;
+        self.has_query = false;
     }
 }
 

@@ -67,7 +67,8 @@ impl Connected<'_> {
             closure.stage = Stage::Open;
         } else if !closure.is_closed() && self.evidence.is_forgotten(fold, self.now.utc) {
             // The firm may not have confirmed, so no gateway may ask it for an old message.
-            (closure.at, self.peer.next_in) = (self.evidence.named.at, 0);
+            closure.at = self.evidence.named.at;
+            self.peer.next_in = 0;
         }
         let expects_more = goes_on && logon.expects > Some(fold.store.next());
         if !closure.is_closed() && expects_more && self.continues_numbers(logon.number) {
@@ -128,7 +129,8 @@ impl Connected<'_> {
         let is_unseen = fold.is_exact && fold.began.0 == 0 && fold.logon_time.0 == 0;
         let is_first = is_unseen && (logon.number == 1 || is_added);
         let is_by_firm = logon.resets && closure.stage == Stage::Agreed;
-        let (is_after_loss, expects) = (!fold.has_numbers(), logon.expects.unwrap_or(1));
+        let is_after_loss = !fold.has_numbers();
+        let expects = logon.expects.unwrap_or(1);
         let safe = if is_after_loss { self.history.safe_next_out() } else { 1 };
         let next_out = match numbers.and_then(|it| it.next_out).or(logon.expects) {
             _ if logon.number == 1 => 1,
@@ -251,8 +253,9 @@ impl Connected<'_> {
 
 /// The sentence about a void period that the nodes name.
 fn named_void(period: &Void) -> String {
-    let (from, until, id) =
-        (time_text(period.from), time_text(period.until), period.last_exec_id.0);
+    let from = time_text(period.from);
+    let until = time_text(period.until);
+    let id = period.last_exec_id.0;
     format!("Reports and News from {from} to before {until} are void, except ExecIDs up to {id}.")
 }
 

@@ -39,7 +39,8 @@ impl Evidence {
 
     /// The session's closure: a new one if this evidence is newer than the one in the log.
     pub(super) fn closure(&self, fold: &Fold, now: Nanos) -> Closure {
-        let (logged, Rollback { at, is_under_old_rules, .. }) = (self.logged(fold), self.named);
+        let logged = self.logged(fold);
+        let Rollback { at, is_under_old_rules, .. } = self.named;
         // A gateway of an older build has let the firm in since, so an upgrade closes nothing.
         let was_served = is_under_old_rules && logged.at.0 == 0 && fold.logon_time > at;
         if at > logged.at && !was_served && !self.is_forgotten(fold, now) {

@@ -105,7 +105,8 @@ impl Connected<'_> {
         id: &[u8],
         content: Result<(&[&Instrument], usize, bool), u64>,
     ) {
-        let (version, response_id) = (self.config.version, self.response_id());
+        let version = self.config.version;
+        let response_id = self.response_id();
         self.send(msg_type::SECURITY_LIST, to, |body| {
             body.text(tag::SECURITY_REQ_ID, id)
                 .words(tag::SECURITY_RESPONSE_ID, &response_id)
@@ -158,7 +159,8 @@ impl Connected<'_> {
             (_, TradingPhase::OpeningAuction) => (22, 5, "OpeningAuction"),
             (_, TradingPhase::ClosingAuction) => (5, 5, "ClosingAuction"),
         };
-        let (is_old, time) = (self.config.version == Version::Fix42, self.now.utc);
+        let is_old = self.config.version == Version::Fix42;
+        let time = self.now.utc;
         self.send(msg_type::SECURITY_STATUS, to, |body| {
             put_name(instrument, body.text(tag::SECURITY_STATUS_REQ_ID, id))
                 .flag(tag::UNSOLICITED_INDICATOR, to.is_none());
@@ -173,7 +175,8 @@ impl Connected<'_> {
         let list = list.clone().filter(|(_, only)| only.is_none_or(|it| it == notice.symbol));
         let status = status.get_mut(&notice.symbol).and_then(|(id, phase, listing)| {
             let has_changed = (*phase, *listing) != (notice.phase, notice.listing);
-            (*phase, *listing) = (notice.phase, notice.listing);
+            *phase = notice.phase;
+            *listing = notice.listing;
             has_changed.then(|| id.clone())
         });
         if let Some((id, _)) = list {

@@ -44,7 +44,8 @@ impl Outflow {
     }
 
     pub(super) fn begin(&mut self, greeting: u64) {
-        (self.greeting, self.next) = (greeting, greeting);
+        self.greeting = greeting;
+        self.next = greeting;
         // A fill may have been numbered between the Logon and its answer, so only now is it known
         // whether the firm lacks anything.
         self.resends.retain(|range| range.start < greeting);
@@ -158,7 +159,8 @@ impl<'a> Connected<'a> {
     /// Repeats the reports that an engine which expects this number may have skipped. Returns false
     /// if one of them is a bust that has to wait.
     fn repeat_skipped(&mut self, expected: u64) -> bool {
-        let (history, repeated) = (self.history, self.peer.outflow.repeated);
+        let history = self.history;
+        let repeated = self.peer.outflow.repeated;
         for stored in self.store().skipped_before(expected).filter(|it| it.number > repeated) {
             if history.fold.busts.message(&stored).is_none() {
                 self.peer.outflow.awaited = stored.bust;
@@ -219,7 +221,8 @@ impl<'a> Connected<'a> {
         };
         self.put_message((range.start, self.now.utc), (is_resend, false), message, out);
         if let Some(until) = lost_until.filter(|_| self.peer.leaving.is_none()) {
-            let (first, last) = (range.start, until - 1);
+            let first = range.start;
+            let last = until - 1;
             self.counts.history_lost += 1;
             self.tell(&format!("Messages {first} to {last} are no longer available"));
         }
@@ -243,7 +246,8 @@ impl<'a> Connected<'a> {
         message: Outgoing<'_>,
         out: &mut Vec<u8>,
     ) {
-        let (now, head) = (self.now.utc, &mut self.buffers.route);
+        let now = self.now.utc;
+        let head = &mut self.buffers.route;
         let error_ns = if poss_dup { time.since(now) } else { time.0.abs_diff(now.0) };
         let time = if error_ns > STAMP_ERROR_MAX_NS { now } else { time };
         head.clear();

@@ -134,7 +134,8 @@ impl Fold {
             msg_type::NEW_ORDER_SINGLE | msg_type::ORDER_STATUS_REQUEST => asked.cl_ord_id,
             _ => asked.orig_cl_ord_id,
         };
-        let (name, orders) = (number_of(name), &self.orders);
+        let name = number_of(name);
+        let orders = &self.orders;
         let order = match asked.particulars.order_id {
             _ if asked.kind == msg_type::NEW_ORDER_SINGLE => orders.live_under(name),
             OrderId(0) => orders.live_under(name).or(orders.away.get(&name)),
@@ -158,7 +159,9 @@ impl Fold {
             let nothing = Outgoing { kind: msg_type::HEARTBEAT, route: b"", body: b"" };
             return self.store.push(stamp.time, Class::Session, nothing);
         };
-        let (event, exec_id, time) = (Event::Status, ExecId(0), stamp.time);
+        let event = Event::Status;
+        let exec_id = ExecId(0);
+        let time = stamp.time;
         let execution = Execution::new(&order, event, exec_id, time);
         let name = if asked.cl_ord_id.is_empty() { &order.name } else { asked.cl_ord_id };
         self.body.clear();

@@ -97,26 +97,30 @@ impl Recall {
         }
         match ids().next() {
             None if after < high => {
-                (self.stage, self.next) = (Stage::Bisect { low, high }, after);
+                self.stage = Stage::Bisect { low, high };
+                self.next = after;
                 return;
             }
             Some((_, id)) if id < self.bust.exec_ref_id => low = after,
             _ => high = low.midpoint(high),
         }
         if low < high {
-            (self.stage, self.next) = (Stage::Bisect { low, high }, low.midpoint(high));
+            self.stage = Stage::Bisect { low, high };
+            self.next = low.midpoint(high);
         }
     }
 
     fn begin_fold(&mut self, fill: u64, before: u64) {
         let mut history = Box::new(History::new());
-        (self.next, self.latest) = (fill.saturating_sub(before).max(1), None);
+        self.next = fill.saturating_sub(before).max(1);
+        self.latest = None;
         history.begin_at(ReportNo(self.next));
         self.stage = Stage::Fold { fill, before, history };
     }
 
     fn fold(&mut self, (fill, mut before): (u64, u64), mut history: Box<History>, page: &[Stored]) {
-        let (id, unknown) = (self.bust.order_id, Instruments::default());
+        let id = self.bust.order_id;
+        let unknown = Instruments::default();
         for Stored { number, stamp, report } in page.iter().take_while(|it| it.number < self.end) {
             if history.on_lost(ReportNo(*number)) {
                 before = BEFORE_MAX;

@@ -65,7 +65,8 @@ impl<'a, T: Item<'a>> Item<'a> for Vec<T> {
 }
 
 pub(super) fn write(fold: &Fold, next_report: u64) -> Vec<u8> {
-    let (live, mut out) = (fold.orders.live(), Vec::new());
+    let live = fold.orders.live();
+    let mut out = Vec::new();
     let head = Head {
         format: FORMAT,
         next_report,
@@ -137,11 +138,13 @@ pub(super) fn read(config: &Config, bytes: &[u8]) -> Option<(Fold, u64)> {
         ..Fold::new()
     };
     fold.orders.away = tail.away.into_iter().map(|it| (it.state.cl_ord_id, it)).collect();
-    (fold.orders.left_at, fold.past.is_partial) = (tail.left_at, true);
+    fold.orders.left_at = tail.left_at;
+    fold.past.is_partial = true;
     fold.past.forgotten_ms = tail.last_sent_ms;
     for mut order in orders {
         if planted!(*config, AvgPxForgotten) {
-            (order.traded_value, order.traded_qty) = (0, Qty(0));
+            order.traded_value = 0;
+            order.traded_qty = Qty(0);
         }
         fold.orders.adopt(order);
     }

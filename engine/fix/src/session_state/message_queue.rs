@@ -170,13 +170,15 @@ impl Messages {
         if is_wanted && self.recent_bytes <= UNSENT_BLOCKS_MAX * size {
             return;
         }
-        let (mut out, mut bytes, mut end) =
-            (Vec::with_capacity(size + size / 8), 0, End::default());
+        let mut out = Vec::with_capacity(size + size / 8);
+        let mut bytes = 0;
+        let mut end = End::default();
         while bytes <= size
             && let Some(stored) = self.recent.pop_front()
         {
             stored.write(&mut out);
-            (bytes, end) = (bytes + stored.cost(), stored.end());
+            bytes += stored.cost();
+            end = stored.end();
         }
         self.recent_bytes -= bytes;
         self.sealed_bytes += bytes;

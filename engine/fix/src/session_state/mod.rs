@@ -221,7 +221,8 @@ impl Fold {
             Entry::Greeting(greeting) => self.greet(config, stamp, greeting, record.next_in),
             Entry::Copy(cursor, message, scope) => {
                 self.scope = scope.0.unwrap_or(self.scope);
-                (self.cursor, self.copied) = (cursor, self.copied.max(cursor));
+                self.cursor = cursor;
+                self.copied = self.copied.max(cursor);
                 self.owes_day = false;
                 if let Some(message) = message {
                     self.store.push(stamp.time, Class::Report, message);

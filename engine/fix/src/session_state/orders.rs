@@ -94,7 +94,8 @@ impl Order {
     /// says.
     fn new(state: OrderState, asked: Option<&Asked<'_>>, instruments: &Instruments) -> Self {
         let Some(asked) = asked else {
-            let (instrument, mut echo) = (instruments.by_id(state.symbol), Vec::new());
+            let instrument = instruments.by_id(state.symbol);
+            let mut echo = Vec::new();
             match instrument {
                 Some(instrument) => echo.words(tag::SYMBOL, &instrument.name),
                 None => echo.number(tag::SYMBOL, state.symbol.0.into()),
@@ -277,7 +278,8 @@ impl Orders {
             Report::Bust(bust, _) => (busted(&bust), bust.exec_id, Event::Bust(bust)),
             _ => return None,
         };
-        let (id, supplied) = (state.order_id, self.ended.take());
+        let id = state.order_id;
+        let supplied = self.ended.take();
         let supplied = supplied.filter(|it| it.state.order_id == id);
         self.retired.clear();
         self.former_name = Box::default();
@@ -303,7 +305,8 @@ impl Orders {
                 self.ended.as_ref().or_else(|| self.by_id.get(&id))?
             }
         };
-        let (orig_cl_ord_id, fee) = (&self.former_name, report.fee());
+        let orig_cl_ord_id = &self.former_name;
+        let fee = report.fee();
         Some(Execution { orig_cl_ord_id, fee, ..Execution::new(order, event, exec_id, time) })
     }
 
@@ -427,10 +430,12 @@ mod tests {
 
     #[test]
     fn a_market_order_that_gets_a_price_is_reported_as_a_limit_order() {
-        let (order, instruments) = (resting(ClOrdId(1)), Instruments::default());
+        let order = resting(ClOrdId(1));
+        let instruments = Instruments::default();
         let asked =
             Asked { terms: Terms { ord_type: b'1', ..Terms::default() }, ..Asked::default() };
-        let (mut orders, mut text) = (Fold::new().orders, Vec::new());
+        let mut orders = Fold::new().orders;
+        let mut text = Vec::new();
         orders.adopt(Order::new(
             OrderState { price: Price::NULL, ..order },
             Some(&asked),
@@ -448,7 +453,8 @@ mod tests {
     #[test]
     fn an_order_that_moves_away_and_back_keeps_its_name_and_is_live_once() {
         let state = resting(number_of(b"mine"));
-        let (config, instruments) = (Config::new(Version::Fix44, "A", "B"), Instruments::default());
+        let config = Config::new(Version::Fix44, "A", "B");
+        let instruments = Instruments::default();
         let asked = Asked { cl_ord_id: b"mine", ..Asked::default() };
         let order = OrderState { order_id: OrderId(2), ..state };
         let report = Report::Restated(ExecRestated { order, exec_id: ExecId(9) });

@@ -148,7 +148,9 @@ impl History {
     }
 
     fn begin_search(&mut self) {
-        (self.fold.is_exact, self.fold.next_in, self.fold.past.is_partial) = (false, 0, true);
+        self.fold.is_exact = false;
+        self.fold.next_in = 0;
+        self.fold.past.is_partial = true;
         self.reader = Reader::default();
         self.search = Some(Search { from: self.next, ..Search::default() });
     }
@@ -159,7 +161,9 @@ impl History {
             return false;
         }
         self.lost = until.0 - self.next + self.lacking();
-        (self.next, self.first, self.last) = (until.0, None, None);
+        self.next = until.0;
+        self.first = None;
+        self.last = None;
         self.begin_search();
         true
     }
@@ -175,7 +179,8 @@ impl History {
         unsent: u64,
     ) {
         let number = self.next;
-        (self.next, self.last) = (number + 1, Some(stamp));
+        self.next = number + 1;
+        self.last = Some(stamp);
         self.checkpoint.get_or_insert((number, stamp));
         match report {
             Report::Memo(memo) if log_records::is_checkpoint(memo) => {
@@ -224,14 +229,16 @@ impl History {
         let Some((fold, next)) = found.filter(|(_, next)| *next >= search.from) else { return };
         let held = std::mem::take(&mut search.held);
         let before = std::mem::replace(&mut self.fold, fold);
-        (self.reader, self.search) = (Reader::default(), None);
+        self.reader = Reader::default();
+        self.search = None;
         for (_, stamp, report) in held.iter().filter(|(number, ..)| *number >= next) {
             self.apply(config, *stamp, report, known);
         }
         if before.is_exact {
             // The numbers were reset after the loss, so the store already has every message since
             // then.
-            (self.fold.store, self.fold.busts) = (before.store, before.busts);
+            self.fold.store = before.store;
+            self.fold.busts = before.busts;
         }
     }
 

@@ -119,7 +119,8 @@ impl Store {
     }
 
     pub(super) fn append(&mut self, mut stored: Stored) {
-        (stored.number, stored.reports_before) = (self.next, self.reports);
+        stored.number = self.next;
+        stored.reports_before = self.reports;
         End { number: self.next, reports: self.reports } = stored.end();
         self.keep(stored);
     }
@@ -137,7 +138,9 @@ impl Store {
     /// Takes over the messages of the store that this empty one replaces, except for the owed
     /// reports, so that the firm can still ask for them.
     pub(super) fn inherit(&mut self, config: &Config, old: &Self) {
-        (self.start, self.is_whole, self.is_full) = (old.start, old.is_whole, old.is_full);
+        self.start = old.start;
+        self.is_whole = old.is_whole;
+        self.is_full = old.is_full;
         for stored in std::iter::successors(old.at_or_after(0), |it| old.at_or_after(it.number + 1))
         {
             let is_owed = stored.is_report() && stored.reports_before >= old.delivered;
@@ -153,7 +156,8 @@ impl Store {
         let lost = Stored::new(time, Class::Lost, Outgoing { kind: b"", route: b"", body: b"" });
         let dropped = (old.delivered..old.start.reports).map(|_| lost.clone());
         for mut stored in dropped.chain(old.owed().map(Cow::into_owned)) {
-            (stored.time, stored.is_repeat) = (time, true);
+            stored.time = time;
+            stored.is_repeat = true;
             self.append(stored);
             self.messages.seal(config, u64::MAX);
         }
@@ -175,7 +179,9 @@ impl Store {
             }
             self.messages.drop_oldest();
             self.logouts.drain(..self.logouts.partition_point(|it| *it < end.number));
-            (self.start, self.is_whole, self.is_full) = (end, false, true);
+            self.start = end;
+            self.is_whole = false;
+            self.is_full = true;
         }
     }
 }

@@ -108,7 +108,8 @@ impl<T: for<'a> Item<'a>> Shelf<T> {
         let mut dropped = None;
         while self.sealed_count - self.sealed[0].0.len() >= KEPT_MIN {
             let (prints, block) = self.sealed.pop_front()?;
-            (self.sealed_count, dropped) = (self.sealed_count - prints.len(), Some(block));
+            self.sealed_count -= prints.len();
+            dropped = Some(block);
         }
         dropped
     }
@@ -131,7 +132,8 @@ mod tests {
 
     #[test]
     fn the_past_knows_up_to_which_time_it_has_forgotten() {
-        let (config, mut past) = (Config::new(crate::Version::Fix44, "A", "B"), Past::default());
+        let config = Config::new(crate::Version::Fix44, "A", "B");
+        let mut past = Past::default();
         for sent_ms in 1..100_000 {
             let origin = Origin { sent_ms, ..Origin::default() };
             let fate = Fate { origin, order: OrderId(0), reject: None };
@@ -142,7 +144,8 @@ mod tests {
 
     #[test]
     fn a_shelf_finds_its_newest_values_and_drops_older_ones() {
-        let (config, mut shelf) = (Config::new(crate::Version::Fix44, "A", "B"), Shelf::default());
+        let config = Config::new(crate::Version::Fix44, "A", "B");
+        let mut shelf = Shelf::default();
         (0..200_000_u64).for_each(|value| _ = shelf.push(&config, value % 40_000, &value));
         for (key, values) in [(39_999, &[199_999, 159_999][..]), (14_464, &[174_464, 134_464])] {
             assert_eq!(Vec::from_iter(shelf.find(key)), values);

@@ -250,7 +250,8 @@ fn fuzz_fix_session() {
 fn fuzz_fix_memos_of_a_copied_session() {
     let mut rig = Rig::logged_on(Version::Fix44);
     rig.send(SAMPLES[0]).send(SAMPLES[3]).node.other(Side::Sell, 20, 1_000);
-    let (reports, instruments) = (&rig.node.reports[0], &rig.node.instruments);
+    let reports = &rig.node.reports[0];
+    let instruments = &rig.node.instruments;
     bolero::check!().with_type::<Vec<[u8; 3]>>().for_each(|changes| {
         let mut copier = Copier::default();
         for (nth, (_, mut report)) in reports.iter().copied().enumerate() {

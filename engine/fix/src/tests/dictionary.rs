@@ -103,12 +103,14 @@ impl Dictionary {
         is_group: bool,
         rest: &mut &[(&str, &str)],
     ) -> Result<(), String> {
-        let (mut seen, mut least) = (HashSet::new(), 0);
+        let mut seen = HashSet::new();
+        let mut least = 0;
         while let Some(field @ (tag, value)) = rest.first().copied()
             && let Some(nth) = members.iter().position(|member| member.tag == tag)
             && (!is_group || nth >= least && (least == 0) == (nth == 0))
         {
-            (*rest, least) = (&rest[1..], nth + 1);
+            *rest = &rest[1..];
+            least = nth + 1;
             self.check_value(field)?;
             if !seen.insert(tag) {
                 return Err(format!("{tag} is repeated"));
@@ -127,7 +129,8 @@ impl Dictionary {
 }
 
 fn judge(version: Version, message: &Received) -> Option<Result<(), String>> {
-    let (session, kind) = (dictionary(version as usize)?, message.get("35").unwrap());
+    let session = dictionary(version as usize)?;
+    let kind = message.get("35").unwrap();
     let is_apart = version == Version::Fixt11 && !is_session_message(kind.as_bytes());
     let body = if is_apart { dictionary(3)? } else { session };
     let fields: Vec<_> = message.fields().collect();

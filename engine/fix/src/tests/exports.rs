@@ -19,7 +19,8 @@ fn each_fill_has_the_identity_of_its_time_even_if_the_orders_entry_is_lost() {
     let all =
         Vec::from_iter(numbered.map(|(number, (stamp, report))| Stored { number, stamp, report }));
     let fills = Vec::from_iter(all.iter().filter(|it| matches!(it.report, Report::Trade(..))));
-    let (first, second) = (Some("first 7 A SESH"), Some("second 7 A SSEX"));
+    let first = Some("first 7 A SESH");
+    let second = Some("second 7 A SSEX");
     let after = fills[1].number as usize;
     for (lost, expected) in [(0, [first, second]), (50, [first, second]), (after, [None; 2])] {
         let read = |from| {

@@ -35,7 +35,8 @@ fn follow(kept: &mut Kept, rig: &Rig, oldest: u64) {
 
 fn take_over(rig: &mut Rig, kept: Kept) {
     rig.kill_gateway();
-    (rig.session, rig.delivered) = (kept.resume(rig.config.clone()).0, 0);
+    rig.session = kept.resume(rig.config.clone()).0;
+    rig.delivered = 0;
     rig.logon("");
 }
 

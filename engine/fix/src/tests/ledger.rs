@@ -15,10 +15,11 @@ fn assets() -> [Asset; 2] {
 impl Rig {
     /// Account 1 has 10 COINs, and account 2 has 100 USDT. A taker pays 1 %; a maker gets 0.1 %.
     fn funded(version: Version) -> Self {
-        let (mut rig, mut product) = (Self::logged_on(version), Product::default());
+        let mut rig = Self::logged_on(version);
+        let mut product = Product::default();
         let definition = rig.node.machine.machine().symbol_state(SymbolId(1)).unwrap().definition;
-        let ([base, quote], fees) =
-            (assets(), Fees { maker: -1_000_000, taker: 10_000_000, auction: 0 });
+        let [base, quote] = assets();
+        let fees = Fees { maker: -1_000_000, taker: 10_000_000, auction: 0 };
         product.contract.funding = Funding { base, quote, fees, reserved: 0 };
         rig.commit(Draft::default().asset(&base).asset(&quote).specify(
             &definition,
@@ -31,7 +32,8 @@ impl Rig {
     }
 
     fn deposit(&mut self, account: u32, units: i128, nth: usize) -> &mut Self {
-        let (kind, asset) = (TransferKind::Deposit, assets()[nth]);
+        let kind = TransferKind::Deposit;
+        let asset = assets()[nth];
         let asked = Transfer::new(kind, "bank", Account(account), units, &asset);
         let asked = Transfer { number: self.node.index, ..asked };
         self.node.apply(Command::transfer(SessionSlot::NONE, SeqNo(0), &asked));

@@ -57,7 +57,8 @@ impl Received {
         let mut text = &String::from_utf8(bytes.to_vec()).unwrap().replace('\x01', "|")[..];
         let mut messages = Vec::new();
         while let Some(sum) = text.find("|10=") {
-            let (whole, fields) = (&text[..sum + 8], &text[text.find("|35=").unwrap() + 1..=sum]);
+            let whole = &text[..sum + 8];
+            let fields = &text[text.find("|35=").unwrap() + 1..=sum];
             assert_eq!(whole.replace('|', "\x01").as_bytes(), frame(version, fields), "{whole}");
             messages.push(Self(whole.to_owned()));
             text = &text[sum + 8..];
@@ -224,7 +225,8 @@ impl Rig {
 
     /// Replaces the gateway with one that has no state, as after a crash.
     fn kill_gateway(&mut self) {
-        (self.session, self.link) = (Session::new(self.config.clone()), None);
+        self.session = Session::new(self.config.clone());
+        self.link = None;
         self.requests_left = usize::MAX;
         self.unread.clear();
         self.received.clear();
@@ -253,7 +255,9 @@ impl Rig {
     }
 
     fn turn(&mut self) -> bool {
-        let (now, session, node) = (self.now(), &mut self.session, &mut self.node);
+        let now = self.now();
+        let session = &mut self.session;
+        let node = &mut self.node;
         let before = (self.link, node.index, self.unread.len(), self.received.len(), self.closed);
         if session.wants_link() != self.link.is_some() {
             self.link = session.wants_link().then(|| node.reports[0].len() as u64 + 1);
@@ -271,7 +275,8 @@ impl Rig {
             }
             while let Some((stamp, report)) = node.reports[0].get(*next as usize - 1) {
                 session.on_report(now, ReportNo(*next), *stamp, report, &node.instruments);
-                (*next, self.delivered) = (*next + 1, self.delivered + 1);
+                *next += 1;
+                self.delivered += 1;
             }
         }
         self.unread.drain(..session.on_bytes(now, &self.unread, &node.instruments));

@@ -96,7 +96,8 @@ impl Node {
     pub(super) fn roll_back(&mut self, index: u64, book: BookPlan) {
         let mut older = Self::new(self.log[0].stamp.time, self.oldest.len(), book);
         for record in self.log.iter().take(index as usize).skip(older.log.len()) {
-            (older.term, older.time) = (record.stamp.term.0, record.stamp.time);
+            older.term = record.stamp.term.0;
+            older.time = record.stamp.time;
             older.apply(record.command);
         }
         *self = Self { term: self.term, time: self.time, ..older };
@@ -117,7 +118,9 @@ impl Node {
 
     /// Names an instrument at the node. The gateway's `instruments` do not learn of it.
     pub(super) fn rename(&mut self, symbol: SymbolId, name: &str) {
-        let (calendar, listing, name) = (CalendarId(0), Listing::Listed, Name::cut(name));
+        let calendar = CalendarId(0);
+        let listing = Listing::Listed;
+        let name = Name::cut(name);
         let mut draft = Draft::default();
         draft.instrument(symbol, &InstrumentEntry { calendar, listing, reserved: [0; 3], name });
         draft.commands(self.index, None, b"").into_iter().for_each(|it| self.apply(it));

@@ -209,7 +209,8 @@ fn answer(rig: &mut Rig, request: &str, report: Report) -> super::Received {
 }
 
 fn every_reason_of_the_node_has_a_code_and_a_text(rig: &mut Rig) {
-    let (order, cancel) = ("D|11=A|55=AMZN|54=1|38=5|40=2|44=10", "F|11=B|41=A|55=AMZN|54=1");
+    let order = "D|11=A|55=AMZN|54=1|38=5|40=2|44=10";
+    let cancel = "F|11=B|41=A|55=AMZN|54=1";
     rig.order(order).expect("150=0");
     let (stamp, Report::New(new)) = *rig.node.reports[0].last().unwrap() else { panic!() };
     let state = |ord_status, detail| gavel_types::OrderState { ord_status, detail, ..new.order };
@@ -219,7 +220,8 @@ fn every_reason_of_the_node_has_a_code_and_a_text(rig: &mut Rig) {
         assert!(answer(rig, order, Report::Rejected(exec)).has("150=8").get("58").is_some());
     }
     for &reason in CancelRejectReason::ALL {
-        let (cl_ord_id, order_id) = (new.order.cl_ord_id, new.order.order_id);
+        let cl_ord_id = new.order.cl_ord_id;
+        let order_id = new.order.order_id;
         let reject = CancelReject {
             cl_ord_id,
             orig_cl_ord_id: cl_ord_id,
@@ -232,13 +234,17 @@ fn every_reason_of_the_node_has_a_code_and_a_text(rig: &mut Rig) {
         assert!(answer(rig, cancel, Report::CancelReject(reject)).has("35=9").get("58").is_some());
     }
     for &reason in BusinessRejectReason::ALL {
-        let (ref_seq, ref_id, ref_tag, ref_template) = (SeqNo(1), 1, 1, 100);
+        let ref_seq = SeqNo(1);
+        let ref_id = 1;
+        let ref_tag = 1;
+        let ref_template = 100;
         let reject = BusinessReject { ref_seq, ref_id, ref_tag, ref_template, reason, reserved: 0 };
         answer(rig, order, Report::BusinessReject(reject)).has("35=8|11=A|150=8|38=5");
         answer(rig, cancel, Report::BusinessReject(reject)).has("35=9|11=B|39=0");
     }
     for reason in CancelReason::ALL {
-        let (order, exec_id) = (state(OrdStatus::Canceled, reason.code()), ExecId(1));
+        let order = state(OrdStatus::Canceled, reason.code());
+        let exec_id = ExecId(1);
         let report =
             Report::Canceled(ExecCanceled { order, exec_id, request_cl_ord_id: order.cl_ord_id });
         if !report.is_answer() {

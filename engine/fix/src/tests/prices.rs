@@ -63,7 +63,8 @@ impl Rig {
     }
 
     fn prove_feed(&mut self, session: [u8; 10], next: u64) -> &mut Self {
-        let (asked_at, time) = (self.market.version(), self.now().mono);
+        let asked_at = self.market.version();
+        let time = self.now().mono;
         self.market.prove(Wide, Proof { asked_at, time, session, next });
         self
     }
@@ -145,14 +146,17 @@ fn a_request_that_cannot_be_served_is_rejected_with_its_reason() {
 #[test]
 fn a_firms_levels_equal_a_sorted_list_at_any_depth_and_pace() {
     for seed in 0..12 {
-        let (mut random, mut rig) = (Random::new(seed), Rig::with_market(Version::Fix44));
+        let mut random = Random::new(seed);
+        let mut rig = Rig::with_market(Version::Fix44);
         let depth = [0, 1, 5][seed as usize % 3];
         let most = if depth == 0 { usize::MAX } else { depth };
         rig.subscribe("m", &format!("264={depth}|265=1")).expect("35=W|268=0");
-        let (mut sizes, mut own) = ([[0; 20]; 2], BTreeMap::new());
+        let mut sizes = [[0; 20]; 2];
+        let mut own = BTreeMap::new();
         for _ in 0..100 {
             for _ in 0..if random.one_in(10) { random.between(250, 260) } else { 3 } {
-                let (side, at) = (random.index(2), random.index(20));
+                let side = random.index(2);
+                let at = random.index(20);
                 sizes[side][at] = random.below(3);
                 rig.publish(
                     1,
@@ -238,7 +242,8 @@ fn very_high_numbers_are_reserved_one_by_one() {
     let mut rig = Rig::with_market(Version::Fix44);
     rig.cut();
     rig.pass(100);
-    let (at, next_out) = (rig.node.time, Some(1_500_000_000));
+    let at = rig.node.time;
+    let next_out = Some(1_500_000_000);
     rig.session.set_numbers(crate::Numbers { at, next_in: None, next_out });
     rig.logon("").subscribe("m", "264=0|265=1").received.clear();
     assert_eq!(rig.stream(50) + 1, rig.session.status().next_out);
@@ -304,8 +309,10 @@ fn trades_under_a_name_that_the_session_never_saw_are_said_to_be_missing() {
 
 #[test]
 fn the_bust_of_an_auctions_trade_corrects_its_volume() {
-    let (mut rig, cross) = (Rig::subscribed(), CROSS_NUMBERS + 1);
-    let (bust, rest) = (|id| Change::Bust(TrdMatchId(id)), cross + 1);
+    let mut rig = Rig::subscribed();
+    let cross = CROSS_NUMBERS + 1;
+    let bust = |id| Change::Bust(TrdMatchId(id));
+    let rest = cross + 1;
     rig.publish(1, &[trade(cross, 10)]).expect("35=X|58=");
     rig.publish(1, &[bust(cross), trade(1, 6), bust(1), trade(rest, 4)]);
     let entries = format!(

@@ -84,7 +84,8 @@ fn a_gap_that_stays_open_is_asked_for_again_and_then_ends_the_connection() {
 #[test]
 fn a_resend_request_that_has_not_left_is_not_held_against_the_firm() {
     let mut rig = Rig::logged_on(Version::Fix44);
-    (rig.number, rig.is_reading) = (3, false);
+    rig.number = 3;
+    rig.is_reading = false;
     for _ in 0..15 {
         rig.send("0").pass(10_000);
     }
@@ -112,7 +113,8 @@ fn a_resend_of_everything_is_sent_as_the_firm_reads() {
     churn(&mut rig, 50);
     rig.is_reading = false;
     rig.send("2|7=1|16=0");
-    let (mut out, now) = (Vec::new(), rig.now());
+    let mut out = Vec::new();
+    let now = rig.now();
     rig.session.transmit(now, &mut out, 1_000);
     assert!((1_000..1_300).contains(&out.len()), "{}", out.len());
     for _ in 0..16 {
@@ -201,7 +203,8 @@ fn the_connection_outlives_a_failover_of_the_primary() {
     rig.send(&format!("D|{ORDER}"));
     assert!(rig.session.next_request().is_some(), "the order is lost with the primary");
     rig.session.on_link_lost(rig.now());
-    (rig.link, rig.requests_left) = (None, usize::MAX);
+    rig.link = None;
+    rig.requests_left = usize::MAX;
     rig.expect("34=2|150=0");
     rig.requests_left = 0;
     rig.send("1|112=A").pass(5_200);
@@ -361,7 +364,10 @@ fn a_cluster_that_refuses_memos_names_the_upgrade() {
     rig.requests_left = 0;
     assert!(rig.logon("").session.next_request().is_some());
     let reason = BusinessRejectReason::UnsupportedMessageType;
-    let (ref_seq, ref_id, ref_tag, ref_template) = (SeqNo(1), 0, 0, 108);
+    let ref_seq = SeqNo(1);
+    let ref_id = 0;
+    let ref_tag = 0;
+    let ref_template = 108;
     let reject = BusinessReject { ref_seq, ref_id, ref_tag, ref_template, reason, reserved: 0 };
     rig.node.reports[0].push((Default::default(), Report::BusinessReject(reject)));
     rig.expect_nothing();

@@ -297,7 +297,8 @@ fn a_bust_that_is_sent_again_after_a_rollback_names_its_order() {
     (0..40).for_each(|_| churn(&mut rig, 5));
     let (stamp, _) = *rig.node.reports[0].last().unwrap();
     bust_all(&mut rig);
-    let (from, until) = (stamp.time, Nanos(stamp.time.0 + 1));
+    let from = stamp.time;
+    let until = Nanos(stamp.time.0 + 1);
     rig.node.reports[0].last_mut().unwrap().0.time = until;
     rig.expect("150=H|11=old");
     rig.prove();
@@ -352,7 +353,8 @@ fn a_session_whose_confirmation_is_evicted_stays_open_and_is_asked_for_its_messa
 fn a_drop_copy_without_a_position_begins_where_the_lost_period_did() {
     let (mut rig, _) = rolled_back();
     assert_eq!(rig.session.lost_since(), None);
-    let (from, until) = (Nanos(rig.node.time.0 - DAY_NS), rig.node.time);
+    let from = Nanos(rig.node.time.0 - DAY_NS);
+    let until = rig.node.time;
     let mut rollback = Rollback::at(until);
     rollback.void[0] = Some(Void { from, until, last_exec_id: ExecId(1) });
     change_gateway(&mut rig, Nanos(0));

@@ -81,7 +81,8 @@ fn a_drop_copy_has_each_fill_once_with_its_exec_id_across_a_takeover() {
         for (stamp, report) in reports {
             let execution = copier.read(None, *stamp, report, &trader.node.instruments);
             if let Some(mut fill) = execution.filter(|_| matches!(report, Report::Trade(..))) {
-                (fill.account, fill.poss_resend) = (Some("9"), nth == 2);
+                fill.account = Some("9");
+                fill.poss_resend = nth == 2;
                 rig.session.copy(rig.now(), [nth; 16], Some(&fill), None);
             }
         }

@@ -341,7 +341,8 @@ impl Session {
 
     /// True if the datagram has a valid tag and is newer than all earlier ones on its lane.
     pub(super) fn opens_datagram(&mut self, lane: u8, head: &DatagramHead, frame: &[u8]) -> bool {
-        let (count, at) = (head.count.get(), usize::from(lane == PROBE_LANE));
+        let count = head.count.get();
+        let at = usize::from(lane == PROBE_LANE);
         let is_good =
             count > self.datagrams[at] && is_same_tag(self.tag(lane, count, frame, &[]), head.tag);
         if is_good {
@@ -399,7 +400,8 @@ mod tests {
 
     #[test]
     fn a_handshake_that_is_changed_reflected_or_replayed_proves_nothing() {
-        let (hello, key) = (hello(), keys(7, 7));
+        let hello = hello();
+        let key = keys(7, 7);
         let good = welcome(&hello, &key);
         let mut changed = good;
         changed.answer.configuration = 8.into();

@@ -63,8 +63,10 @@ impl Outgoing {
 
     pub(super) fn connect(&mut self, stream: TcpStream, session: Session) {
         self.link = Some((stream, session));
-        (self.sent, self.end) = (0, 0);
-        (self.is_writable, self.is_over) = (true, false);
+        self.sent = 0;
+        self.end = 0;
+        self.is_writable = true;
+        self.is_over = false;
     }
 
     pub(super) fn disconnect(&mut self) {
@@ -167,7 +169,8 @@ impl Outgoing {
             }
         }
         if self.sent == self.end {
-            (self.sent, self.end) = (0, 0);
+            self.sent = 0;
+            self.end = 0;
         }
     }
 
@@ -236,8 +239,11 @@ impl Incoming {
     pub(super) fn connect(&mut self, stream: TcpStream, session: Session) {
         self.link = Some((stream, session));
         self.merger.reset();
-        (self.taken, self.end) = (0, 0);
-        (self.is_readable, self.is_ending, self.is_withdrawn) = (true, false, false);
+        self.taken = 0;
+        self.end = 0;
+        self.is_readable = true;
+        self.is_ending = false;
+        self.is_withdrawn = false;
         self.udp = UdpCheck::default();
     }
 

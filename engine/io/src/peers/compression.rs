@@ -87,7 +87,8 @@ mod tests {
     fn a_frame_that_does_not_shrink_stays_as_it_is_and_pauses_the_attempts() {
         let mut noise = vec![0; PEER_FRAME_BYTES_MAX];
         blake3::Hasher::new().finalize_xof().fill(&mut noise);
-        let (mut compressor, mut frame) = (Compressor::new(), noise.clone());
+        let mut compressor = Compressor::new();
+        let mut frame = noise.clone();
         compressor.on_congestion();
         assert_eq!(compressor.compress(&mut frame), None);
         assert!(frame == noise);

@@ -306,7 +306,8 @@ impl Shared {
         stream.set_nodelay(true)?;
         stream.set_nonblocking(true)?;
         for (name, value) in STREAM_OPTIONS {
-            let (at, bytes) = ((&raw const value).cast(), size_of_val(&value) as libc::socklen_t);
+            let at = (&raw const value).cast();
+            let bytes = size_of_val(&value) as libc::socklen_t;
             // SAFETY: the kernel reads one int, which is ours. The stream works without the option.
             unsafe { libc::setsockopt(stream.as_raw_fd(), libc::IPPROTO_TCP, name, at, bytes) };
         }

@@ -48,7 +48,8 @@ impl Lookup {
         }
         let is_due = self.began.is_none_or(|began| began.elapsed() >= age_max);
         if is_due && self.running.is_none() && self.address.ip().is_none() {
-            let (address, named) = (self.address, thread::Builder::new().name("gavel-dns".into()));
+            let address = self.address;
+            let named = thread::Builder::new().name("gavel-dns".into());
             self.began = Some(Instant::now());
             self.running = named.spawn(move || resolve(&address)).ok();
         }

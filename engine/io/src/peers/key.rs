@@ -129,7 +129,8 @@ mod tests {
             std::fs::write(&file, text).unwrap();
             ClusterKey::read(file.path()).map(|key| key.count()).map_err(|why| why.to_string())
         };
-        let (old, new) = ("0aF1".repeat(16), "77".repeat(32));
+        let old = "0aF1".repeat(16);
+        let new = "77".repeat(32);
         assert_eq!(read(format!("\u{feff}# of the venue\r\n\r\n {old} \r\n")), Ok(1));
         assert_eq!(read(format!("{old}\n# new\n{new}")), Ok(2));
         assert!(read(format!("{old}\n{new}\n{new}")).unwrap_err().contains("3 cluster keys"));

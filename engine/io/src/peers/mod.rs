@@ -350,7 +350,8 @@ impl PeerNet {
             let place =
                 split.and_then(|(head, _)| self.place(NodeId(head.from & !(EXPRESS | PROBE))));
             if let Some(((head, frame), place)) = split.zip(place) {
-                let (peer, is_express) = (&mut self.peers[place], head.from & EXPRESS != 0);
+                let peer = &mut self.peers[place];
+                let is_express = head.from & EXPRESS != 0;
                 if is_express && peer.into.accept_express(head, frame) {
                     continue;
                 }

@@ -12,7 +12,8 @@ fn free_address() -> SocketAddr {
 }
 
 fn options(id: u8, at: [SocketAddr; 2], key: u8) -> PeerOptions {
-    let (own, other) = (usize::from(id) - 1, 2 - usize::from(id));
+    let own = usize::from(id) - 1;
+    let other = 2 - usize::from(id);
     PeerOptions {
         id: NodeId(id),
         listen: at[own],
@@ -127,7 +128,8 @@ fn a_node_that_is_refused_is_named_once_with_the_cause() {
         spoil(&mut other);
         let mut one = PeerNet::new(&PeerOptions { refused, ..options(1, at, 7) }).unwrap();
         let _two = PeerNet::new(&other).unwrap();
-        let (began, mut into) = (Instant::now(), vec![0; PEER_FRAME_BYTES_MAX]);
+        let began = Instant::now();
+        let mut into = vec![0; PEER_FRAME_BYTES_MAX];
         let count = |counts: PeerCounts| counts.elsewhere + counts.key + counts.configuration;
         while count(one.counts()) < 20 {
             assert_eq!(one.poll(&mut into), None, "no node is up");
@@ -223,7 +225,8 @@ fn a_node_is_dialled_while_the_address_book_has_it() {
     let mut into = vec![0; PEER_FRAME_BYTES_MAX];
     let alone =
         |id| PeerNet::new(&PeerOptions { others: Vec::new(), ..options(id, at, 7) }).unwrap();
-    let (mut one, mut two) = (alone(1), alone(2));
+    let mut one = alone(1);
+    let mut two = alone(2);
     for _ in 0..2 {
         one.address_book().update(|node| (node == NodeId(2)).then_some(at[1].into())).unwrap();
         until(&mut [&mut one, &mut two], &mut into, |event| *event == PeerEvent::Up(NodeId(2)));
@@ -237,7 +240,8 @@ fn a_node_is_dialled_while_the_address_book_has_it() {
 
 /// Polls all nodes until the first one reports a `wanted` problem.
 fn until_trouble(nets: &mut [&mut PeerNet], wanted: impl Fn(&PeerTrouble) -> bool) {
-    let (began, mut into) = (Instant::now(), vec![0; PEER_FRAME_BYTES_MAX]);
+    let began = Instant::now();
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
     while !nets[0].peer_watch().troubles().iter().any(&wanted) {
         nets.iter_mut().for_each(|net| while net.poll(&mut into).is_some() {});
         assert!(began.elapsed() < Duration::from_secs(20), "the trouble shows");
@@ -249,7 +253,8 @@ fn until_trouble(nets: &mut [&mut PeerNet], wanted: impl Fn(&PeerTrouble) -> boo
 fn a_node_that_nobody_dials_learns_why_it_is_refused() {
     let at = [free_address(), free_address()];
     let elsewhere = PeerOptions { cluster: "another".into(), others: vec![], ..options(2, at, 7) };
-    let (mut one, _two) = (PeerNet::new(&options(1, at, 7)).unwrap(), PeerNet::new(&elsewhere));
+    let mut one = PeerNet::new(&options(1, at, 7)).unwrap();
+    let _two = PeerNet::new(&elsewhere);
     let refusal = Refusal { address: at[1], node: NodeId(2), why: Stranger::Cluster };
     until_trouble(&mut [&mut one], |trouble| *trouble == PeerTrouble::Refused(refusal));
 }
@@ -290,7 +295,8 @@ fn by_name(at: [SocketAddr; 2]) -> PeerNet {
 // SAFETY 12: a name may lead to a host where the node never ran.
 #[test]
 fn a_refusal_at_a_name_proves_death_only_where_the_node_was_met() {
-    let (at, mut into) = ([free_address(), free_address()], vec![0; PEER_FRAME_BYTES_MAX]);
+    let at = [free_address(), free_address()];
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
     let mut one = by_name(at);
     one.probe(NodeId(2));
     let two = PeerNet::new(&PeerOptions { others: vec![], ..options(2, at, 7) }).unwrap();
@@ -314,7 +320,8 @@ fn a_refusal_at_a_name_proves_death_only_where_the_node_was_met() {
 
 #[test]
 fn connections_that_say_nothing_do_not_keep_a_member_out() {
-    let (at, mut into) = ([free_address(), free_address()], vec![0; PEER_FRAME_BYTES_MAX]);
+    let at = [free_address(), free_address()];
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
     let mut one = PeerNet::new(&options(1, at, 7)).unwrap();
     let connect = |_| std::net::TcpStream::connect(at[0]).unwrap();
     let silent: Vec<_> = (0..connector::handshake::GREETINGS_MAX).map(connect).collect();
@@ -328,7 +335,8 @@ fn connections_that_say_nothing_do_not_keep_a_member_out() {
 
 #[test]
 fn a_call_is_answered_beside_the_stream_and_only_within_one_history_and_key() {
-    let (at, mut into) = ([free_address(), free_address()], vec![0; PEER_FRAME_BYTES_MAX]);
+    let at = [free_address(), free_address()];
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
     let [mut one, mut two] = [1, 2].map(|id| PeerNet::new(&options(id, at, 7)).unwrap());
     until(&mut [&mut one, &mut two], &mut into, |event| *event == PeerEvent::Up(NodeId(2)));
     two.peer_watch().answer_calls(|request| request.repeat(100_000));

@@ -40,7 +40,8 @@ impl UdpCheck {
     }
 
     pub(super) fn on_report(&mut self, report: &[u8]) {
-        (self.has_report, self.is_lost_outbound) = (true, report.first() == Some(&1));
+        self.has_report = true;
+        self.is_lost_outbound = report.first() == Some(&1);
     }
 
     /// Updates `is_lost_inbound` from what came since the last tick. Returns the report to send.
@@ -50,7 +51,8 @@ impl UdpCheck {
             self.against = if is_lost == self.is_lost_inbound { 0 } else { self.against + 1 };
         }
         if self.against == if self.is_lost_inbound { MENDED_TICKS } else { LOST_TICKS } {
-            (self.is_lost_inbound, self.against) = (!self.is_lost_inbound, 0);
+            self.is_lost_inbound = !self.is_lost_inbound;
+            self.against = 0;
         }
         [u8::from(self.is_lost_inbound)]
     }
@@ -65,7 +67,8 @@ mod tests {
         let mut check = UdpCheck::default();
         let mut run = |ticks, has_probe, has_report| {
             for _ in 0..ticks {
-                (check.has_probe, check.has_report) = (has_probe, has_report);
+                check.has_probe = has_probe;
+                check.has_report = has_report;
                 check.tick();
             }
             check.is_lost_inbound

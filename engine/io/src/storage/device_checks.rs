@@ -229,9 +229,12 @@ fn parse(table: &str) -> Vec<Mount> {
 fn parse_line(line: &str) -> Option<Mount> {
     let (mount, file_system) = line.split_once(" - ")?;
     let mut mount = mount.split(' ');
-    let (id, device, point) = (mount.next()?, mount.nth(1)?, mount.nth(1)?);
+    let id = mount.next()?;
+    let device = mount.nth(1)?;
+    let point = mount.nth(1)?;
     let mut file_system = file_system.splitn(3, ' ');
-    let (kind, source) = (file_system.next()?, file_system.next()?);
+    let kind = file_system.next()?;
+    let source = file_system.next()?;
     Some(Mount {
         id: id.parse().ok()?,
         device: device.into(),

@@ -154,7 +154,8 @@ fn check_owner(path: &Path) -> Result<(), StoreFault> {
     if owner == we {
         return Ok(());
     }
-    let (here, inside) = (path.display(), path.join("gavel"));
+    let here = path.display();
+    let inside = path.join("gavel");
     let inside = inside.display();
     // A volume's root often belongs to root and should stay so: suggest a subdirectory.
     let writable = accessat(CWD, path, Access::WRITE_OK | Access::EXEC_OK, AtFlags::EACCESS);

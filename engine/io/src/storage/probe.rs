@@ -68,7 +68,8 @@ fn obstacle(file: &File, path: &Path, is_new: bool) -> Option<String> {
     }
     // The system may not report its alignment, so try a 4 KiB transfer at offset 4 KiB.
     let mut unit = Buffers::new(1, ALIGNMENT_BYTES).ok()?;
-    let (bytes, at) = (unit.bytes(BufferId(0)), ALIGNMENT_BYTES as u64);
+    let bytes = unit.bytes(BufferId(0));
+    let at = ALIGNMENT_BYTES as u64;
     let tried = match is_new {
         true => faults::call(Step::Write, path, || file.write_at(bytes, at)),
         false => faults::call(Step::Read, path, || file.read_at(bytes, at)),
@@ -163,7 +164,8 @@ fn build(
     let cpus = &options.housekeeping_cpus;
     if mode == DurableMode::Thread {
         let spin = Duration::from_micros(u64::from(options.writer_spin_us));
-        let (fifo, syncs) = (options.writer_fifo, options.writer_syncs);
+        let fifo = options.writer_fifo;
+        let syncs = options.writer_syncs;
         let habits = Habits { cpus: cpus.clone(), fifo, spin, syncs };
         let (writer, refused) = Writer::start(buffers.count(), habits)?;
         notes.extend(refused);

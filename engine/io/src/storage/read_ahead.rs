@@ -233,7 +233,8 @@ mod tests {
     }
 
     fn assert_same(ahead: &mut AheadReader, plain: &mut SegmentReader, at: (u64, u64), len: usize) {
-        let (mut one, mut other) = (vec![1; len], vec![1; len]);
+        let mut one = vec![1; len];
+        let mut other = vec![1; len];
         let segment = SegmentNo(at.0);
         let read = ahead.read(segment, at.1, &mut one).unwrap();
         assert_eq!(read, plain.read(segment, at.1, &mut other).unwrap(), "{at:?} {len}");

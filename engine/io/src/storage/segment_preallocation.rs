@@ -352,7 +352,8 @@ fn pre_write(
     if !is_in_memory {
         attempt(Step::Reserve, "taking space for", aside, || reserve(&file, site.segment_bytes))?;
     }
-    let (mut at, mut quiet) = (0, Quiet::since_now(shared_state));
+    let mut at = 0;
+    let mut quiet = Quiet::since_now(shared_state);
     while at < site.segment_bytes {
         let is_due = || shared_state.is_due(at) || shared_state.stop.load(Ordering::Relaxed);
         let is_early = !is_due() && quiet.wait(IDLE_AFTER, is_due);

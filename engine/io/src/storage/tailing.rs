@@ -100,7 +100,8 @@ impl Files {
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
                 // The device has larger sectors, and statx did not report that.
                 Err(e) if self.direct && direct_io_check::is_misaligned(&e) => {
-                    (self.direct, self.open) = (false, None);
+                    self.direct = false;
+                    self.open = None;
                 }
                 Err(e) => {
                     let doing = format!("reading at byte {at} of");
@@ -125,7 +126,8 @@ impl LogReader for TailingReader {
         let mut done = 0;
         while done < into.len() {
             let from = offset_bytes + done as u64;
-            let (before, rest) = ((from % ALIGNMENT_BYTES as u64) as usize, &mut into[done..]);
+            let before = (from % ALIGNMENT_BYTES as u64) as usize;
+            let rest = &mut into[done..];
             let len = (before + rest.len()).next_multiple_of(ALIGNMENT_BYTES).min(CHUNK_BYTES);
             let is_aligned = before == 0 && rest.as_ptr().addr().is_multiple_of(ALIGNMENT_BYTES);
             let read;
@@ -176,7 +178,8 @@ mod tests {
         ] {
             for len in [0, 1, 512, 4_096, 5_000, CHUNK_BYTES, CHUNK_BYTES + 8_193, 2 * CHUNK_BYTES]
             {
-                let (mut one, mut other) = (vec![1; len], vec![2; len]);
+                let mut one = vec![1; len];
+                let mut other = vec![2; len];
                 let read = direct.read(SegmentNo(1), at, &mut one).unwrap();
                 assert_eq!(plain.read(SegmentNo(1), at, &mut other), Ok(read), "{at} {len}");
                 assert_eq!(one[..read], other[..read], "{at} {len}");

@@ -177,7 +177,8 @@ pub(super) fn write_all(batch: &[Job]) -> (u64, Option<i32>) {
     let mut jobs = [batch[0]; GATHER_MAX];
     let jobs = &mut jobs[..batch.len()];
     jobs.copy_from_slice(batch);
-    let (mut done, mut written) = (0, 0);
+    let mut done = 0;
+    let mut written = 0;
     while done < jobs.len() {
         let mut bytes = match write(&jobs[done..]) {
             Ok(bytes) => bytes - bytes % ALIGNMENT_BYTES as u32,
@@ -251,7 +252,8 @@ mod tests {
     use gavel_contract::BufferId;
 
     fn job(file: i32, offset_bytes: u64, len_bytes: u32) -> Job {
-        let (address, slot) = (std::ptr::null(), 0);
+        let address = std::ptr::null();
+        let slot = 0;
         Job { buffer: BufferId(0), slot, file, address, len_bytes, offset_bytes }
     }
 

@@ -103,7 +103,8 @@ impl Device {
     /// Adds the bound sockets of the next queues.
     pub(super) fn add(&self, sockets: Vec<Socket>) -> io::Result<()> {
         for socket in sockets {
-            let (epoll, fd) = (self.readiness(), socket.readiness());
+            let epoll = self.readiness();
+            let fd = socket.readiness();
             let mut event = libc::epoll_event { events: libc::EPOLLIN as u32, u64: 0 };
             // SAFETY: the kernel reads one event, which is ours.
             checked(unsafe { libc::epoll_ctl(epoll, libc::EPOLL_CTL_ADD, fd, &raw mut event) })?;
@@ -207,7 +208,8 @@ impl Link for Queues {
     fn transmit<R>(&mut self, route: Route, bytes: usize, write: impl FnOnce(&mut [u8]) -> R) -> R {
         // Not every driver pads to Ethernet's minimum in zero-copy mode.
         const FRAME_BYTES_MIN: usize = 60;
-        let (ethernet, identification) = (route.header(), &mut self.identification);
+        let ethernet = route.header();
+        let identification = &mut self.identification;
         self.meter.sent_frames.add(1);
         self.sockets[0].transmit(FRAME_BYTES_MIN.max(ethernet.len() + bytes), |frame| {
             let (header, rest) = frame.split_at_mut(ethernet.len());

@@ -65,7 +65,8 @@ impl Ioctls {
         let mut all = vec![Request::default(); ADDRESSES_MAX];
         let bytes = size_of_val(&all[..]) as libc::c_int;
         let mut listing = Listing { bytes, requests: all.as_mut_ptr() };
-        let (fd, what) = (self.0.as_raw_fd(), libc::SIOCGIFCONF);
+        let fd = self.0.as_raw_fd();
+        let what = libc::SIOCGIFCONF;
         // SAFETY: the kernel writes to the listing, and at most `bytes` to the requests in `all`.
         checked(unsafe { libc::ioctl(fd, what as _, &raw mut listing) })?;
         all.truncate(listing.bytes as usize / size_of::<Request>());

@@ -72,7 +72,8 @@ impl Loader {
     pub fn start(path: &Path, redirects: &[Redirect]) -> io::Result<Self> {
         let kernel = Kernel { ioctls: Ioctls::new()?, has_multi_buffer: has_multi_buffer()? };
         let port = |it: &Redirect| Port { redirect: it.clone(), attached: None, refusal: None };
-        let (interfaces, mut ports) = (interfaces()?, Vec::from_iter(redirects.iter().map(port)));
+        let interfaces = interfaces()?;
+        let mut ports = Vec::from_iter(redirects.iter().map(port));
         for (nth, redirect) in redirects.iter().enumerate() {
             attach_below(&mut ports, nth, &kernel, &interfaces);
             ports[nth].update(&kernel, &interfaces).map_err(on(redirect))?;
@@ -186,7 +187,8 @@ impl Port {
 
     /// Replaces the XDP program if the interface has changed. Detaches it if no program can work.
     fn update(&mut self, kernel: &Kernel, interfaces: &[Interface]) -> io::Result<()> {
-        let (old, Kernel { ioctls, has_multi_buffer }) = (self.attached.take(), kernel);
+        let old = self.attached.take();
+        let Kernel { ioctls, has_multi_buffer } = kernel;
         let index = ioctls.index(&self.redirect.interface);
         let index = index.map_err(failing("finding it", "Check its name and driver: `ip link`"))?;
         let driver = &|name: &str| ioctls.driver(name);
@@ -204,7 +206,8 @@ impl Port {
     fn clear(&mut self) {
         if let Some(attached) = &mut self.attached {
             attached.program.clear();
-            (attached.sockets, attached.is_zero_copy) = (0, true);
+            attached.sockets = 0;
+            attached.is_zero_copy = true;
         }
     }
 }

@@ -134,7 +134,8 @@ impl LoaderLink {
     }
 
     pub(super) fn receive(&self) -> io::Result<Message> {
-        let (mut message, mut room) = ([0; MESSAGE_BYTES], [MaybeUninit::uninit(); CONTROL_BYTES]);
+        let mut message = [0; MESSAGE_BYTES];
+        let mut room = [MaybeUninit::uninit(); CONTROL_BYTES];
         let mut control = RecvAncillaryBuffer::new(&mut room);
         let into = &mut [IoSliceMut::new(&mut message)];
         let received =

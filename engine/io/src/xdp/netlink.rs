@@ -176,7 +176,8 @@ fn dump(kind: u16, request: &[u8]) -> io::Result<Vec<Vec<u8>>> {
 /// One attempt of [`dump`]. Returns `None` if the kernel's list changed meanwhile.
 fn try_dump(kind: u16, request: &[u8]) -> io::Result<Option<Vec<Vec<u8>>>> {
     let socket = send(kind, libc::NLM_F_DUMP, request)?;
-    let (mut messages, mut datagram) = (Vec::new(), vec![0; DATAGRAM_BYTES]);
+    let mut messages = Vec::new();
+    let mut datagram = vec![0; DATAGRAM_BYTES];
     loop {
         let mut rest = receive(&socket, &mut datagram)?;
         while let Some(bytes) = u32_at(rest, 0).map(|bytes| bytes as usize) {

@@ -108,7 +108,8 @@ pub(crate) fn transmit_ip(
     (next_header, payload_len): (IpProtocol, usize),
     write: impl FnOnce(&mut [u8]),
 ) -> bool {
-    let (src_addr, dst_addr) = (*from.ip(), *to.ip());
+    let src_addr = *from.ip();
+    let dst_addr = *to.ip();
     let ip = Ipv4Repr { src_addr, dst_addr, next_header, payload_len, hop_limit: HOP_LIMIT };
     let bytes = ip.buffer_len() + payload_len;
     if bytes > link.mtu() || !link.can_transmit() {
@@ -133,8 +134,9 @@ impl Queues {
         let udp = UdpRepr { src_port: from.port(), dst_port: to.port() };
         let content = (IpProtocol::Udp, udp.header_len() + payload.len());
         transmit_ip(self, route, (from, to), content, |room| {
-            let (from, to, sums) =
-                ((*from.ip()).into(), (*to.ip()).into(), ChecksumCapabilities::default());
+            let from = (*from.ip()).into();
+            let to = (*to.ip()).into();
+            let sums = ChecksumCapabilities::default();
             let write = |room: &mut [u8]| room.copy_from_slice(payload);
             udp.emit(&mut UdpPacket::new_unchecked(room), &from, &to, payload.len(), write, &sums);
         })

@@ -57,7 +57,8 @@ impl Plan {
         if names("does not support xdp in native mode") {
             return None;
         }
-        let (queues, lro) = (format!("ethtool -L {name}"), format!("ethtool -K {name} lro off"));
+        let queues = format!("ethtool -L {name}");
+        let lro = format!("ethtool -K {name} lro off");
         let remedy = match () {
             () if names("queue") => queues,
             () if names("lro") => lro,
@@ -91,7 +92,8 @@ impl Host<'_> {
             let better = &others.find(|it| it.is_ethernet).unwrap_or(master).name;
             return Err(format!("it is a member of {}. Name {better} in its place", master.name));
         }
-        let (driver, is_stacked) = ((self.driver)(&named.name), self.is_stacked(named));
+        let driver = (self.driver)(&named.name);
+        let is_stacked = self.is_stacked(named);
         let mut plan = Plan {
             index,
             is_stacked,
@@ -140,7 +142,8 @@ impl Host<'_> {
     fn below(&self, upper: &Interface) -> impl Iterator<Item = &Interface> {
         // The parent of a veth is its other end.
         let parent = upper.parent.filter(|_| !CARD_KINDS.contains(&upper.kind.as_str()));
-        let (master, all) = (Some(upper.index), self.interfaces.iter());
+        let master = Some(upper.index);
+        let all = self.interfaces.iter();
         all.filter(move |it| it.master == master || Some(it.index) == parent)
     }
 
@@ -153,7 +156,8 @@ impl Host<'_> {
         named: &Interface,
         driver: Driver,
     ) -> Result<Vec<Tag>, String> {
-        let (upper, card) = (&holder.name, &named.name);
+        let upper = &holder.name;
+        let card = &named.name;
         let offload = format!("`ethtool -K {card} rxvlan off`");
         if holder.is_loopback || matches!(holder.kind.as_str(), "dummy" | "vrf") {
             // Frames for a virtual interface's address may arrive anywhere, also on a VLAN.
@@ -166,7 +170,8 @@ impl Host<'_> {
                 None => Ok(Vec::new()),
             };
         }
-        let (mut tags, mut at) = (Vec::new(), holder);
+        let mut tags = Vec::new();
+        let mut at = holder;
         while at.index != named.index {
             let parent = at.parent.and_then(|index| self.find(index));
             match at.tag.zip(parent).filter(|_| tags.len() < TAGS_MAX && !self.is_stacked(named)) {

@@ -133,7 +133,8 @@ impl Program {
 }
 
 fn load(code: &[u64]) -> io::Result<OwnedFd> {
-    let (kind, licence) = (pair(PROG_TYPE_XDP, code.len() as u32), c"Apache-2.0".as_ptr() as u64);
+    let kind = pair(PROG_TYPE_XDP, code.len() as u32);
+    let licence = c"Apache-2.0".as_ptr() as u64;
     let with =
         |flags| create(PROG_LOAD, [kind, code.as_ptr() as u64, licence, 0, 0, pair(0, flags)]);
     with(XDP_HAS_FRAGS).or_else(|_| with(0)).map_err(|error| {
@@ -318,7 +319,8 @@ fn create<const WORDS: usize>(command: i32, attributes: [u64; WORDS]) -> io::Res
 
 /// `attributes` are the first words of `union bpf_attr`; the kernel takes the rest as zero.
 fn bpf<const WORDS: usize>(command: i32, mut attributes: [u64; WORDS]) -> io::Result<i32> {
-    let (at, bytes) = (&raw mut attributes, size_of::<[u64; WORDS]>());
+    let at = &raw mut attributes;
+    let bytes = size_of::<[u64; WORDS]>();
     // SAFETY: the commands of this file use only the attributes and the memory that they point to.
     checked(unsafe { libc::syscall(libc::SYS_bpf, command, at, bytes) } as i32)
 }
@@ -356,7 +358,8 @@ mod tests {
         let no_socket = code.iter_mut().find(|it| **it == instruction((SET, (9, 0), 0, XDP_PASS)));
         *no_socket.unwrap() = instruction((SET, (9, 0), 0, XDP_DROP));
         let program = load(&code).unwrap();
-        let (fd, bytes) = (program.as_raw_fd() as u64, frame.len() as u64);
+        let fd = program.as_raw_fd() as u64;
+        let bytes = frame.len() as u64;
         let mut run = [fd, bytes, frame.as_ptr() as u64, 0, 0];
         // SAFETY: the kernel reads the frame, and writes its results into the attributes.
         checked(unsafe { libc::syscall(libc::SYS_bpf, PROG_TEST_RUN, &raw mut run, 40) } as i32)?;
@@ -378,7 +381,8 @@ mod tests {
         if redirects(&[], &frame(&[])).is_err() {
             return eprintln!("SKIPPED: running a BPF program needs root");
         }
-        let (inner, outer) = (Tag { protocol: DOT1Q, id: 100 }, Tag { protocol: 0x88A8, id: 7 });
+        let inner = Tag { protocol: DOT1Q, id: 100 };
+        let outer = Tag { protocol: 0x88A8, id: 7 };
         let cases: [(&[Tag], &[u8]); 4] = [
             (&[], &[]),
             // This frame has priority 5.

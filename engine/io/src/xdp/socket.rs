@@ -47,7 +47,8 @@ pub(super) struct Socket {
 impl Socket {
     /// Sets up a socket that is not bound yet. This needs no capability.
     pub(super) fn new(fd: OwnedFd) -> io::Result<Self> {
-        let (raw, bytes) = (fd.as_raw_fd(), 2 * FRAMES * FRAME_BYTES);
+        let raw = fd.as_raw_fd();
+        let bytes = 2 * FRAMES * FRAME_BYTES;
         set_option(raw, WANTS_TIMESTAMPS, &1_i32).map_err(doing("asking for timestamps"))?;
         let frames = Mapping::anonymous(bytes)?;
         let region = [frames.at::<u8>(0) as u64, bytes as u64, FRAME_BYTES as u64];
@@ -56,7 +57,8 @@ impl Socket {
             "Raise the node's LimitMEMLOCK (ulimit -l)",
         ))?;
         let mut offsets = [xdp_ring_offset { producer: 0, consumer: 0, desc: 0, flags: 0 }; 4];
-        let (into, mut length) = (offsets.as_mut_ptr().cast(), size_of_val(&offsets) as u32);
+        let into = offsets.as_mut_ptr().cast();
+        let mut length = size_of_val(&offsets) as u32;
         // SAFETY: the kernel writes at most `length` bytes, which are ours.
         checked(unsafe {
             libc::getsockopt(raw, libc::SOL_XDP, libc::XDP_MMAP_OFFSETS, into, &raw mut length)
@@ -248,7 +250,8 @@ impl<T: Copy> Ring<T> {
 }
 
 pub(crate) fn set_option<T>(fd: RawFd, (level, option): (i32, i32), value: &T) -> io::Result<()> {
-    let (at, bytes) = (std::ptr::from_ref(value).cast(), size_of::<T>() as u32);
+    let at = std::ptr::from_ref(value).cast();
+    let bytes = size_of::<T>() as u32;
     // SAFETY: the kernel reads the value, which is borrowed for the call.
     checked(unsafe { libc::setsockopt(fd, level, option, at, bytes) }).map(drop)
 }

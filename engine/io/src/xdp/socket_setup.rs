@@ -88,7 +88,8 @@ impl SocketSetup {
             })
         };
         let ports = redirects.iter().map(port).collect::<io::Result<_>>()?;
-        let (path, greeting) = (path.to_owned(), greeting(redirects));
+        let path = path.to_owned();
+        let greeting = greeting(redirects);
         let mut keeper = Self { path, greeting, link: None, is_loader_old: false, ports };
         keeper.connect();
         keeper.ports.iter_mut().for_each(|port| _ = port.publish());
@@ -184,7 +185,9 @@ impl Port {
     /// Sends a request and handles the answer. Returns true if the loader is of release 0.2.
     fn ask(&mut self, link: &LoaderLink, request: &str) -> io::Result<bool> {
         link.send(request, &[])?;
-        let (mut answer, mut sockets, mut is_old) = (link.receive()?, Vec::new(), false);
+        let mut answer = link.receive()?;
+        let mut sockets = Vec::new();
+        let mut is_old = false;
         if answer.text.starts_with("sockets") {
             is_old = answer.text != SOCKETS;
             match set_up(answer) {
@@ -229,7 +232,8 @@ impl Port {
         if self.state.mode.is_some() {
             self.device.withdraw();
         }
-        (self.sockets, self.drops) = (Vec::new(), 0);
+        self.sockets = Vec::new();
+        self.drops = 0;
         self.state = State { obstacle: Some(obstacle), ..State::default() };
     }
 

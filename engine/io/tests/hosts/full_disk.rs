@@ -55,7 +55,9 @@ fn open(place: &Path, mode: DurableMode) -> FileLogStore {
 
 fn mount(source: &str, target: &Path, kind: &str, flags: libc::c_ulong, options: &str) -> bool {
     let text = |s: &str| CString::new(s).unwrap();
-    let (source, kind, options) = (text(source), text(kind), text(options));
+    let source = text(source);
+    let kind = text(kind);
+    let options = text(options);
     let target = text(target.to_str().unwrap());
     // SAFETY: four strings that end in zero and live for the call.
     let failed = unsafe {

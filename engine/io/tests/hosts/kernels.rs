@@ -37,7 +37,8 @@ fn open(place: &Path, options: &StoreOptions) -> FileLogStore {
 fn write(store: &mut FileLogStore) {
     store.prepare(SegmentNo(1), SegmentNo(0));
     assert_eq!(wait(store), LogDone::Prepared(SegmentNo(1)));
-    let (buffer, segment) = (BufferId(0), SegmentNo(1));
+    let buffer = BufferId(0);
+    let segment = SegmentNo(1);
     let write = LogWrite { buffer, len_bytes: PAGE, segment, offset_bytes: 0 };
     store.submit(write);
     assert_eq!(wait(store), LogDone::Written(write));
@@ -52,7 +53,8 @@ fn statement(code: u32, k: u32, jt: u8, jf: u8) -> libc::sock_filter {
 fn refuse(call: libc::c_long, least: u32, errno: i32) {
     const SECOND_ARGUMENT: u32 = 24;
     let load = libc::BPF_LD | libc::BPF_W | libc::BPF_ABS;
-    let (jump, end) = (libc::BPF_JMP | libc::BPF_K, libc::BPF_RET | libc::BPF_K);
+    let jump = libc::BPF_JMP | libc::BPF_K;
+    let end = libc::BPF_RET | libc::BPF_K;
     let mut program = [
         statement(load, 0, 0, 0),
         statement(jump | libc::BPF_JEQ, call as u32, 0, 3),

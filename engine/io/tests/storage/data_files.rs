@@ -78,7 +78,8 @@ fn a_directory_that_is_not_there_is_named() {
 
 /// What a snapshot's writer does.
 fn write_one(files: &mut DataFiles) -> Result<(), gavel_contract::StoreFault> {
-    let (half, whole) = (FileName::SnapshotHalf(Index(3)), FileName::Snapshot(Index(3)));
+    let half = FileName::SnapshotHalf(Index(3));
+    let whole = FileName::Snapshot(Index(3));
     files.create(half)?;
     for _ in 0..6 {
         files.append(half, &[7; 1 << 20])?;

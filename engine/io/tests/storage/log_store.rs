@@ -145,7 +145,8 @@ mod port {
         for_every_way(|store, _| {
             prepare(store, 1);
             store.prepare(SegmentNo(2), SegmentNo(0));
-            let (mut written, mut prepared) = (0, false);
+            let mut written = 0;
+            let mut prepared = false;
             while written < 50 || !prepared {
                 // The next segment is due whole once the log is half-way to it.
                 store.submit(page_write(0, 1, 32, 1));

@@ -220,7 +220,8 @@ fn the_last_bytes_arrive_although_the_client_goes_on_sending(kind: Kind) {
     let mut server = Server::new(kind, 1);
     let mut client = server.connect();
     let conn = server.opened();
-    let (piece, mut sent) = (vec![7; 60_000], 0);
+    let piece = vec![7; 60_000];
+    let mut sent = 0;
     while let Sent::Bytes(bytes) = server.egress.send(conn, &piece, Deadline::Never) {
         sent += bytes;
     }
@@ -229,7 +230,8 @@ fn the_last_bytes_arrive_although_the_client_goes_on_sending(kind: Kind) {
     server.egress.finish(conn);
     server.ingress.release(conn);
     let reader = std::thread::spawn(move || {
-        let (mut read, mut buffer) = (0, vec![0; 1 << 16]);
+        let mut read = 0;
+        let mut buffer = vec![0; 1 << 16];
         while let Ok(bytes @ 1..) = client.read(&mut buffer) {
             read += bytes;
         }
@@ -362,11 +364,14 @@ fn two_thousand_idle_clients_cost_nothing_and_are_read_when_they_send(kind: Kind
 
 fn a_client_that_is_not_read_is_held_back_and_holds_back_no_other(kind: Kind) {
     let mut server = Server::new(kind, 2);
-    let (mut flooder, flooded) = (server.connect(), server.opened());
-    let (mut other, conn) = (server.connect(), server.opened());
+    let mut flooder = server.connect();
+    let flooded = server.opened();
+    let mut other = server.connect();
+    let conn = server.opened();
     let piece: Vec<u8> = (0..251 * 200u32).map(|i| (i % 251) as u8).collect();
     flooder.write_all(&piece[..1]).unwrap();
-    let (mut got, mut sent) = (server.read(flooded, 1).0, 1);
+    let mut got = server.read(flooded, 1).0;
+    let mut sent = 1;
     flooder.set_nonblocking(true).unwrap();
     while let Ok(bytes) = flooder.write(&piece[sent % 251..]) {
         sent += bytes;

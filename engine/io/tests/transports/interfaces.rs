@@ -58,7 +58,8 @@ fn burst(server: &mut Server, client: &mut TcpStream, conn: ConnId) {
 /// Connects a client, exchanges a burst, and checks that all of it went through AF_XDP.
 fn bypassed(server: &mut Server) -> (TcpStream, ConnId) {
     let before = running(server).device.counts();
-    let (mut client, conn) = (server.connect(), server.opened());
+    let mut client = server.connect();
+    let conn = server.opened();
     burst(server, &mut client, conn);
     let after = running(server).device.counts();
     let moved =

@@ -139,16 +139,16 @@ pub(crate) fn bypass(
     tcp: Option<SocketAddrV4>,
     udp: Option<SocketAddrV4>,
 ) -> Running {
-    let (folder, redirects) =
-        (tempfile::tempdir().unwrap(), [Redirect { interface: interface.into(), tcp, udp }]);
+    let folder = tempfile::tempdir().unwrap();
+    let redirects = [Redirect { interface: interface.into(), tcp, udp }];
     let path = folder.path().join("socket");
     let mut loader = Loader::start(&path, &redirects).unwrap();
     let loader = thread::spawn(move || {
         loader.serve_one(|_| ()).unwrap();
         loader
     });
-    let (mut keeper, (checked, checks)) =
-        (SocketSetup::start(&path, &redirects).unwrap(), mpsc::channel());
+    let mut keeper = SocketSetup::start(&path, &redirects).unwrap();
+    let (checked, checks) = mpsc::channel();
     let device = keeper.devices().remove(0);
     assert!(device.state().mode.is_some(), "{:?}", device.state());
     thread::spawn(move || {

@@ -71,13 +71,15 @@ fn short_frames_go_past_the_kernel_and_arrive_once_even_if_every_datagram_is_los
     let Some(network) = can_bypass().then(Network::new) else { return };
     let clock = SystemClock::new();
     let (_loader, first, orders) = network.on_server(|| {
-        let (loader, mut first) = (bypass("wire", Some(ORDERS), Some(AT[0])), node(0));
+        let loader = bypass("wire", Some(ORDERS), Some(AT[0]));
+        let mut first = node(0);
         let (mut orders, mut egress) = tcp::listen(ORDERS.into(), 1, &clock).unwrap();
         tcp::bypass(&mut orders, &mut egress, loader.device.clone(), 4_096);
         first.bypass(loader.device.clone());
         (loader, first, orders)
     });
-    let (room, began) = (vec![0; PEER_FRAME_BYTES_MAX], Instant::now());
+    let room = vec![0; PEER_FRAME_BYTES_MAX];
+    let began = Instant::now();
     let mut pair = Pair { nodes: [first, node(1)], orders, clock, room, began };
     // A new connection clears the route, so the datagram that shows the route must come after it.
     while pair.nodes[0].room_bytes(NodeId(2)) == 0 {

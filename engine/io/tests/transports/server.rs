@@ -60,7 +60,8 @@ impl Reader {
     }
 
     fn poll_in_background(&mut self, mut sleeper: Sleeper, clock: SystemClock) {
-        let (ingress, (events, polled)) = (Arc::downgrade(&self.ingress), mpsc::channel());
+        let ingress = Arc::downgrade(&self.ingress);
+        let (events, polled) = mpsc::channel();
         self.polled = Some(polled);
         std::thread::spawn(move || {
             while let Some(ingress) = ingress.upgrade() {
@@ -135,7 +136,8 @@ impl Server {
         if let Some(network) = &mut network {
             let loader = network.on_server(|| bypass(interface, Some(ORDERS), None));
             let device = loader.device.clone();
-            (network.loader, sleeper) = (Some(loader), Sleeper::new(&[device.readiness()]).ok());
+            network.loader = Some(loader);
+            sleeper = Sleeper::new(&[device.readiness()]).ok();
             tcp::bypass(&mut ingress, &mut egress, device, 16 << 10);
         }
         if kind == Kind::IoUring {

@@ -17,7 +17,8 @@ const RST: u8 = 4;
 
 fn connected() -> Option<(Server, TcpStream, ConnId)> {
     let mut server = can_bypass().then(|| Server::new(Kind::Xdp, 4))?;
-    let (client, conn) = (server.connect(), server.opened());
+    let client = server.connect();
+    let conn = server.opened();
     Some((server, client, conn))
 }
 
@@ -82,7 +83,8 @@ fn the_kernel_sees_no_segment_and_still_serves_local_clients() {
     run("ethtool -K wire tx off");
     echo(&mut server, &mut client, conn);
     assert_eq!(on_server(&server, || kernel_count("Tcp:", "InSegs")), 0);
-    let (mut local, conn) = (on_server(&server, || connect(ORDERS.into())), server.opened());
+    let mut local = on_server(&server, || connect(ORDERS.into()));
+    let conn = server.opened();
     echo(&mut server, &mut local, conn);
     let other_port = TcpStream::connect((*ORDERS.ip(), ORDERS.port() + 1));
     assert_eq!(other_port.unwrap_err().kind(), ErrorKind::ConnectionRefused);
@@ -91,10 +93,12 @@ fn the_kernel_sees_no_segment_and_still_serves_local_clients() {
 #[test]
 fn malformed_frames_and_a_flood_of_handshakes_take_no_slot_and_end_no_connection() {
     let Some((mut server, mut client, conn)) = connected() else { return };
-    let (mut raw, mut noise) = (raw_socket(), blake3::Hasher::new().finalize_xof());
+    let mut raw = raw_socket();
+    let mut noise = blake3::Hasher::new().finalize_xof();
     for port in 0..3_000 {
         let syn = segment(absent(port), SYN, |_| {});
-        let (at, mut flipped) = (14 + usize::from(port) % 60, syn.clone());
+        let at = 14 + usize::from(port) % 60;
+        let mut flipped = syn.clone();
         flipped[at] ^= 1 << (port / 60 % 8);
         let options = segment(absent(!port), SYN, |tcp| {
             noise.fill(&mut tcp[20..]);
@@ -111,7 +115,8 @@ fn malformed_frames_and_a_flood_of_handshakes_take_no_slot_and_end_no_connection
             echo(&mut server, &mut client, conn);
         }
     }
-    let (mut next, conn) = (server.connect(), server.opened());
+    let mut next = server.connect();
+    let conn = server.opened();
     echo(&mut server, &mut next, conn);
     assert_eq!(server.ingress.counters().accepted, 2);
 }
@@ -123,7 +128,8 @@ fn a_reset_outside_the_window_or_with_a_bad_checksum_is_ignored() {
     let reset = |number| {
         segment(from, RST, |tcp| TcpPacket::new_unchecked(tcp).set_seq_number(TcpSeqNumber(number)))
     };
-    let (mut raw, next) = (raw_socket(), next_sequence_number(&client));
+    let mut raw = raw_socket();
+    let next = next_sequence_number(&client);
     // A SYN on an open connection is only acknowledged.
     raw.write_all(&segment(from, SYN, |_| {})).unwrap();
     let mut damaged = reset(next);
@@ -151,7 +157,8 @@ fn next_sequence_number(client: &TcpStream) -> i32 {
     let set = |name, value| set_option(client, name, value);
     set(libc::TCP_REPAIR, 1);
     set(libc::TCP_REPAIR_QUEUE, SEND_QUEUE);
-    let (mut number, mut length) = (0_i32, 4);
+    let mut number = 0_i32;
+    let mut length = 4;
     let into = (&raw mut number).cast();
     // SAFETY: the kernel writes one int, which is ours.
     unsafe { libc::getsockopt(fd, libc::SOL_TCP, libc::TCP_QUEUE_SEQ, into, &raw mut length) };
@@ -195,7 +202,8 @@ fn without_the_loader_clients_are_reset_and_come_back_through_the_kernel() {
     client.write_all(b"order").unwrap();
     assert_eq!(client.read(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionReset);
     drop(loader);
-    let (mut client, conn) = (server.connect(), server.opened());
+    let mut client = server.connect();
+    let conn = server.opened();
     echo(&mut server, &mut client, conn);
 }
 

@@ -119,7 +119,8 @@ fn padded(bytes: &[u8], len: usize) -> [u8; COMMAND_BODY_BYTES] {
         &last
     };
     let words = |it: &[u8]| <[u64; WORDS]>::read_from_prefix(it).expect("a body long").0;
-    let (whole, mask) = (words(whole), words(&MASKS.as_flattened()[COMMAND_BODY_BYTES - len..]));
+    let whole = words(whole);
+    let mask = words(&MASKS.as_flattened()[COMMAND_BODY_BYTES - len..]);
     let body: [u64; WORDS] = core::array::from_fn(|nth| whole[nth] & mask[nth]);
     zerocopy::transmute!(body)
 }

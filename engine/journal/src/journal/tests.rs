@@ -84,7 +84,8 @@ fn on_a_serial_device_only_many_records_follow_a_block_in_flight() {
 
 #[test]
 fn a_lingering_journal_writes_once_a_millisecond_until_the_disk_is_awaited() {
-    let (mut rig, (mut may_linger, told)) = (ready(), flag());
+    let mut rig = ready();
+    let (mut may_linger, told) = flag();
     rig.journal.linger_while(told, 50 * MS);
     let steps = [(MS, true), (1, true), (MS - 2, true), (1, true), (1, true), (1, false)];
     let taken = (1..).zip(steps).map(|(index, (passed_ns, lingers))| {

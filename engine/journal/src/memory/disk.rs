@@ -134,7 +134,8 @@ impl Disk {
         if !fails {
             return LogDone::Written(write);
         }
-        (self.faults.write_after, self.faults.write) = (None, None);
+        self.faults.write_after = None;
+        self.faults.write = None;
         let what = format!("writing at {} of segment {}", write.offset_bytes, write.segment.0);
         LogDone::WriteFailed(write, fault(StoreFaultKind::Io, &what))
     }
@@ -250,7 +251,8 @@ impl Disk {
 
     /// Returns the disk with only the data that is certain to survive a crash.
     pub(super) fn least(&self) -> Self {
-        let (segments, files) = (self.segments.clone(), self.files.least());
+        let segments = self.segments.clone();
+        let files = self.files.least();
         let mut left = Self { segments, files, ..Self::new(self.segment_bytes) };
         for (from, to) in self.unsynced.iter().rev() {
             left.unname(*from, *to);
@@ -308,7 +310,8 @@ impl Disk {
         let to = from + count;
         for (write, written) in self.volatile.iter().filter(|(w, _)| w.segment == segment) {
             let at = write.offset_bytes as usize;
-            let (first, end) = (at.max(from), (at + written.len()).min(to));
+            let first = at.max(from);
+            let end = (at + written.len()).min(to);
             if first < end {
                 into[first - from..end - from].copy_from_slice(&written[first - at..end - at]);
             }

@@ -143,7 +143,8 @@ impl Files {
             Content { synced: bytes.len(), bytes, lost: Vec::new() }
         };
         let contents = self.contents.iter().map(|(inode, content)| (*inode, least(content)));
-        let (contents, names) = (contents.collect(), self.kept.clone());
+        let contents = contents.collect();
+        let names = self.kept.clone();
         let mut left = Self { contents, names, next: self.next, ..Self::default() };
         left.settle();
         left

@@ -35,7 +35,9 @@ fn a_completed_write_survives_and_a_pending_one_may_be_kept_lost_or_torn() {
     write(&mut store, 1, 1, 2);
     assert!(disk.complete_next());
     assert_eq!(store.poll(), Some(LogDone::Written(first)));
-    let (mut kept, mut lost, mut torn) = (0, 0, 0);
+    let mut kept = 0;
+    let mut lost = 0;
+    let mut torn = 0;
     for seed in 0..100 {
         let after = disk.crash(seed);
         assert_eq!(after.bytes(SegmentNo(1)), disk.crash(seed).bytes(SegmentNo(1)));

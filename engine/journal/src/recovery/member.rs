@@ -66,7 +66,8 @@ impl<R: LogReader> Scan<'_, R> {
     /// Reports corruption if the vote file marks a block beyond the end durable. A mark of another
     /// generation is ignored: the log may have been truncated since.
     fn check_vouched(&self, vouched: &DurableMark) -> Result<(), Refusal> {
-        let (place, block_seq) = (self.point.end, vouched.block_seq);
+        let place = self.point.end;
+        let block_seq = vouched.block_seq;
         let is_of_this = vouched.position.generation == self.point.marked.generation;
         if is_of_this && block_seq >= place.block_seq {
             return Err(Refusal::Corrupt { place, how: Corruption::Vouched { block_seq } });

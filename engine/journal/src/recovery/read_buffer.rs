@@ -78,7 +78,8 @@ impl<R: LogReader> Window<R> {
             let into = &mut self.bytes[self.start..][..len.max(self.read_bytes)];
             self.filled = 0;
             self.filled = self.reader.read(segment, offset_bytes, into)?;
-            (self.segment, self.from) = (segment, offset_bytes);
+            self.segment = segment;
+            self.from = offset_bytes;
         }
         let at = (offset_bytes - self.from) as usize;
         let end = self.filled.min(at + len);

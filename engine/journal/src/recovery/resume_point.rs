@@ -102,7 +102,8 @@ impl LogPoint {
         }
         let Decoded { records, malformed } = decoder.decode(fields, payload);
         for record in records {
-            let (before, found) = (self.last.time, record.stamp.time);
+            let before = self.last.time;
+            let found = record.stamp.time;
             if found < before {
                 return Err(Breach::Time { before, found });
             }
@@ -131,7 +132,8 @@ impl LogPoint {
         else {
             return Err(Breach::Record { index: fields.first_index });
         };
-        let (before, found) = (self.marked.generation, fields.durable.position.generation);
+        let before = self.marked.generation;
+        let found = fields.durable.position.generation;
         if found <= before {
             return Err(Breach::Generation { before, found });
         }

@@ -257,7 +257,8 @@ fn a_term_that_goes_back_is_refused() {
     image.last.term = Term(2);
     image.block(2);
     let refusal = image.scan().unwrap_err();
-    let (before, found) = (Term(3), Term(2));
+    let before = Term(3);
+    let found = Term(2);
     let breach = Breach::Term { before, found };
     assert!(matches!(refusal, Refusal::Broken { breach: b, .. } if b == breach), "{refusal}");
 }
@@ -332,7 +333,8 @@ fn a_missing_segment_between_others_is_refused() {
     image.fill_segment();
     image.disk.drop_segment(SegmentNo(2));
     let refusal = image.scan().unwrap_err();
-    let (segment, next) = (SegmentNo(2), SegmentNo(3));
+    let segment = SegmentNo(2);
+    let next = SegmentNo(3);
     assert_eq!(refusal, Refusal::SegmentMissing { segment, next });
 }
 
@@ -379,7 +381,8 @@ fn a_last_segment_of_wrong_length_that_the_log_goes_up_to_is_refused() {
         let mut image = Image::new(2);
         image.fill_segment();
         image.disk.resize_segment(SegmentNo(2), bytes);
-        let (segment, expected) = (SegmentNo(2), SEGMENT as u64);
+        let segment = SegmentNo(2);
+        let expected = SEGMENT as u64;
         let refusal = Refusal::WrongLength { segment, bytes: bytes as u64, expected };
         assert_eq!(image.scan(), Err(refusal));
     }
@@ -401,7 +404,8 @@ fn a_last_segment_of_wrong_length_with_a_block_is_refused() {
         let (image, _) = three();
         image.disk.drop_segment(SegmentNo(2));
         image.disk.resize_segment(SegmentNo(1), bytes);
-        let (segment, expected) = (SegmentNo(1), SEGMENT as u64);
+        let segment = SegmentNo(1);
+        let expected = SEGMENT as u64;
         let refusal = Refusal::WrongLength { segment, bytes: bytes as u64, expected };
         assert_eq!(image.scan(), Err(refusal));
     }

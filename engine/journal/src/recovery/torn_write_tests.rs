@@ -114,7 +114,8 @@ fn a_block_torn_at_any_byte_is_cut_or_refused_and_never_altered() {
             let at = block.offset_bytes as usize;
             let len = block.fields.block_bytes();
             let all = image.disk.bytes(SegmentNo(1));
-            let (new, old) = (&all[at..at + len], &before[at..at + len]);
+            let new = &all[at..at + len];
+            let old = &before[at..at + len];
             for bytes in 0..=len {
                 for front in [true, false] {
                     let torn = torn_at(bytes, new, old, front);
@@ -193,7 +194,8 @@ fn four() -> Image {
 fn segments_that_changed_places_are_refused() {
     for (one, other) in [(1, 2), (1, 3), (2, 3), (1, 4), (3, 4)] {
         let image = four();
-        let (a, b) = (image.disk.bytes(SegmentNo(one)), image.disk.bytes(SegmentNo(other)));
+        let a = image.disk.bytes(SegmentNo(one));
+        let b = image.disk.bytes(SegmentNo(other));
         image.disk.put_segment(SegmentNo(one), b);
         image.disk.put_segment(SegmentNo(other), a);
         let refusal = image.scan().unwrap_err();
@@ -236,7 +238,8 @@ fn a_segment_of_no_length_is_refused_wherever_the_log_reaches_it() {
         image.disk.resize_segment(SegmentNo(which), 0);
         match image.scan() {
             Err(refusal) => {
-                let (segment, expected) = (SegmentNo(which), 64 * 1_024);
+                let segment = SegmentNo(which);
+                let expected = 64 * 1_024;
                 assert_eq!(refusal, Refusal::WrongLength { segment, bytes: 0, expected });
                 assert!(which < 5);
             }

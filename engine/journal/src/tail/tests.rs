@@ -171,7 +171,8 @@ fn a_tail_behind_a_journal_reads_what_was_durable_and_nothing_else() {
         };
         let mut rig = Rig::fresh(&plan);
         let mut tail = Tail::new(rig.disk.reader(), plan.segment_bytes, LogPoint::ORIGIN);
-        let (mut pushed, mut read) = (0, Vec::new());
+        let mut pushed = 0;
+        let mut read = Vec::new();
         for _ in 0..400 {
             if random.one_in(2) {
                 let count = 1 + random.below(30).min(rig.ring.free() - 1) as u64;
@@ -191,7 +192,8 @@ fn a_tail_behind_a_journal_reads_what_was_durable_and_nothing_else() {
         while tail.next(durable, &mut |r| read.push(*r)).unwrap().is_some() {}
         assert_eq!(read, records_of(1, pushed), "seed {seed}");
         let end = scan_all(&rig.disk, plan.segment_bytes).unwrap().0.point();
-        let (seals, at) = (end.end.block_seq - tail.point().end.block_seq, tail.point());
+        let seals = end.end.block_seq - tail.point().end.block_seq;
+        let at = tail.point();
         assert!(seals <= 1, "all but a last seal was taken");
         if seals == 0 {
             assert_eq!(at.chain, end.chain);
@@ -215,7 +217,8 @@ impl LogReader for Counting<'_> {
 
 #[test]
 fn a_steadily_growing_log_is_read_once() {
-    let (mut image, asked_bytes) = (Image::new(2), Cell::new(0));
+    let mut image = Image::new(2);
+    let asked_bytes = Cell::new(0);
     let reader = Counting(image.disk.reader(), &asked_bytes);
     let mut tail = Tail::new(reader, SEGMENT, LogPoint::ORIGIN);
     for durable in 1..=15 {
@@ -227,7 +230,8 @@ fn a_steadily_growing_log_is_read_once() {
 
 #[test]
 fn a_short_visit_reads_no_more_than_it_announced() {
-    let (mut image, asked_bytes) = (Image::new(2), Cell::new(0));
+    let mut image = Image::new(2);
+    let asked_bytes = Cell::new(0);
     for _ in 0..15 {
         image.block(1);
     }

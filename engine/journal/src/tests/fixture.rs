@@ -155,7 +155,8 @@ impl Image {
         }
         self.offset_bytes += fields.block_bytes() as u64;
         if self.offset_bytes == plan().segment_bytes {
-            (self.segment, self.offset_bytes) = (SegmentNo(self.segment.0 + 1), 0);
+            self.segment = SegmentNo(self.segment.0 + 1);
+            self.offset_bytes = 0;
         }
         if self.follows {
             self.durable.position.index = self.last.index;

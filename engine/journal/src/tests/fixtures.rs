@@ -155,7 +155,8 @@ impl Case {
         if self.version == 1 {
             return scan_from(&self.disk, SEGMENT, &self.from).expect("a log that is served");
         }
-        let (mut records, vouched) = (Vec::<LogRecord>::new(), DurableMark::default());
+        let mut records = Vec::<LogRecord>::new();
+        let vouched = DurableMark::default();
         let found =
             scan_member(&mut self.disk.reader(), SEGMENT, &self.from, &vouched, &mut |step| {
                 match step {
@@ -179,7 +180,9 @@ impl Case {
         let Recovered { end, chain, incarnation, last, marked, commit, .. } = &found;
         let _ = writeln!(text, "ends before {end}");
         let _ = writeln!(text, "chain {chain:016x}, incarnation {incarnation}");
-        let (index, term, time) = (last.index, last.term, last.time);
+        let index = last.index;
+        let term = last.term;
+        let time = last.time;
         let _ = writeln!(text, "last record {index}, term {term}, time {time}");
         let _ = writeln!(text, "marked {}.{}, commit {commit}", marked.generation, marked.index);
         let Recovered { blocks, seals, records: count, segments, spare_segments, .. } = &found;

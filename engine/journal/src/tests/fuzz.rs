@@ -160,7 +160,8 @@ fn fuzz_log_mutated() {
         let mut dropped = [false; 4];
         edits.iter().take(6).for_each(|edit| apply(&disk, &mut dropped, edit));
         let mut read = Vec::new();
-        let (mut reader, bytes) = (disk.reader(), plan().segment_bytes);
+        let mut reader = disk.reader();
+        let bytes = plan().segment_bytes;
         let found = recovery::scan(&mut reader, bytes, &LogPoint::ORIGIN, &mut |r| read.push(*r));
         assert!(read.len() <= written.len());
         assert_eq!(read, written[..read.len()], "what is handed out is what was written");

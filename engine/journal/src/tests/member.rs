@@ -42,7 +42,8 @@ impl Member {
         let base = start.last.index.0 - log.len() as u64;
         let mut journal = Journal::new(&plan(), store, start, links);
         journal.follow_truncations(truncations_reader);
-        let (disk, mono) = (disk.clone(), Nanos(0));
+        let disk = disk.clone();
+        let mono = Nanos(0);
         Self { journal, disk, ring, truncations, durable, pushed: 0, generation, log, base, mono }
     }
 
@@ -105,7 +106,8 @@ impl Member {
 type Log = Vec<LogRecord>;
 
 fn read(disk: &MemoryDisk, vouched: &DurableMark) -> Result<(Recovered, Log), Refusal> {
-    let (mut log, bytes) = (Vec::<LogRecord>::new(), plan().segment_bytes);
+    let mut log = Vec::<LogRecord>::new();
+    let bytes = plan().segment_bytes;
     let found =
         scan_member(
             &mut disk.reader(),
@@ -223,7 +225,8 @@ fn reading_can_resume_from_every_point_that_the_journal_reports() {
         points.push(member.journal.point().expect("it is sure"));
     }
     for point in points {
-        let (mut log, bytes) = (Vec::new(), plan().segment_bytes);
+        let mut log = Vec::new();
+        let bytes = plan().segment_bytes;
         let vouched = DurableMark::default();
         let found = scan_member(&mut member.disk.reader(), bytes, &point, &vouched, &mut |step| {
             if let Step::Record(record) = step {

@@ -15,7 +15,8 @@ pub(super) fn orders(count: u64) -> Vec<LogRecord> {
     let mut records = records_of(1, count);
     let like = records[0].command;
     for (number, record) in (1_u64..).zip(&mut records) {
-        let (kind, client_seq) = (16 + number as u8 % 2, SeqNo(number));
+        let kind = 16 + number as u8 % 2;
+        let client_seq = SeqNo(number);
         record.command = Command { kind, client_seq, len: 88, ..like };
         record.command.body[..8].copy_from_slice(&number.to_le_bytes());
     }
@@ -51,7 +52,8 @@ fn taken(records: &[LogRecord]) -> usize {
 
 #[test]
 fn packing_shrinks_orders_and_bounds_the_growth_of_noise() {
-    let (orders, noise) = (orders(1_000), records_of(1, 1_000));
+    let orders = orders(1_000);
+    let noise = records_of(1, 1_000);
     assert!(6 * log_bytes(&orders, true) < log_bytes(&orders, false));
     assert!(log_bytes(&noise, true) < 2 * log_bytes(&noise, false));
 }
@@ -70,7 +72,8 @@ fn a_packed_record_that_would_look_like_a_header_begins_the_next_block() {
     let mut records = orders(40);
     (0..).zip(&mut records).for_each(|(kind, record)| record.command.kind = kind);
     assert_eq!(taken(&records), 40);
-    let (room, each) = (UNIT_ROOM_BYTES - HEADER_BYTES, GROWTH_BYTES_MAX + LogRecord::BASE_BYTES);
+    let room = UNIT_ROOM_BYTES - HEADER_BYTES;
+    let each = GROWTH_BYTES_MAX + LogRecord::BASE_BYTES;
     let bytes = &mut records[room / each].as_mut_bytes()[room % each - GROWTH_BYTES_MAX..];
     bytes[..MAGIC.len()].copy_from_slice(&MAGIC);
     assert_eq!(taken(&records), room / each);
@@ -80,7 +83,8 @@ fn a_packed_record_that_would_look_like_a_header_begins_the_next_block() {
 fn a_packed_record_that_contradicts_its_header_is_malformed() {
     let fields = BlockFields { kind: BlockKind::Packed, ..Image::new(1).block(3).fields };
     let malformed = |spoil: fn(&mut LogRecord)| {
-        let (mut records, mut packer) = (orders(3), Packer::new(0));
+        let mut records = orders(3);
+        let mut packer = Packer::new(0);
         spoil(&mut records[1]);
         records.iter().for_each(|record| packer.put(0, record.as_bytes()));
         Decoder::default().decode(&fields, packer.packed()).malformed

@@ -17,7 +17,8 @@ fn stamp(index: u64) -> Stamp {
 }
 
 fn record(index: u64, body: [u8; BODY], len: usize) -> LogRecord {
-    let (session, client_seq) = (SessionSlot(0), SeqNo(index));
+    let session = SessionSlot(0);
+    let client_seq = SeqNo(index);
     let command =
         Command { session, kind: 1, len: len as u16, client_seq, body, ..Command::tick() };
     LogRecord { stamp: stamp(index), command }

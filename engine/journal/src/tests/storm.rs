@@ -172,7 +172,8 @@ impl Storm {
 
     fn recover(&mut self, planted: Planted) -> Result<JournalStart, String> {
         // Recover from the older snapshot, as if the newer were damaged.
-        let (oldest, newest) = (self.points[0], self.points[self.points.len() - 1]);
+        let oldest = self.points[0];
+        let newest = self.points[self.points.len() - 1];
         let bytes = self.plan.segment_bytes;
         let (found, read) =
             scan_from(&self.disk, bytes, &oldest).map_err(|refusal| refusal.to_string())?;

@@ -218,8 +218,8 @@ impl Cluster {
     fn upgrade(self: &Arc<Self>, dry_run: bool) -> Begun {
         let before = self.status()?;
         require_leader(&before)?;
-        let (newest, changed) =
-            (before.matching_rules_max, before.matching_rules < before.matching_rules_max);
+        let newest = before.matching_rules_max;
+        let changed = before.matching_rules < before.matching_rules_max;
         let rest = if changed { " Builds without it cannot return." } else { "" };
         let summary = format!("The matching rules are at version {newest}.{rest}");
         let expected = Applied::new(changed, summary);
@@ -279,7 +279,8 @@ impl Cluster {
         expected: Applied,
         conclude: impl FnOnce(&Self, Effect) -> Result<Applied, Problem> + Send + 'static,
     ) -> Progress {
-        let (own, timeout) = (Arc::clone(self), timeout.unwrap_or(usual_timeout(request)));
+        let own = Arc::clone(self);
+        let timeout = timeout.unwrap_or(usual_timeout(request));
         let wait = move |repeats: bool| {
             // Ignore the answer: a repeated request is refused while the first is still under way.
             let repeat = || _ = repeats.then(|| own.ask(request));
@@ -370,7 +371,8 @@ fn addition(join: &Join) -> Result<members::Change, Problem> {
             return Err(Problem::invalid("A node is a learner or a witness, not both."));
         }
     };
-    let (address, orders) = (parse(&join.address)?, parse(&join.orders)?);
+    let address = parse(&join.address)?;
+    let orders = parse(&join.orders)?;
     Ok(members::Change::Add { node: join.node, address, orders, role, replaces: join.replaces })
 }
 

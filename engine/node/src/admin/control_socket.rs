@@ -27,7 +27,8 @@ pub(crate) struct Control {
 impl Control {
     /// `source` names the channel that the request came by, for the audit trail.
     pub(crate) fn answer(&self, source: &'static str, envelope: &Envelope) -> Answer {
-        let (request, reason) = (envelope.request, envelope.reason.clone());
+        let request = envelope.request;
+        let reason = envelope.reason.clone();
         let Some((route, body)) = route(request) else { return self.read(request) };
         let dry_run = envelope.dry_run || matches!(request, Request::CheckMembers(_));
         let cluster = Arc::clone(&self.cluster);
@@ -68,7 +69,8 @@ impl Control {
 
     /// Serves the socket until the process ends. A failure to open it is only logged.
     pub(super) fn serve(&self) {
-        let (own, data) = (self.clone(), &self.cluster.examiner.start.settings.data_dir);
+        let own = self.clone();
+        let data = &self.cluster.examiner.start.settings.data_dir;
         let started = socket::bind(data).and_then(|listener| {
             let accept = move || listener.incoming().flatten().for_each(|it| own.serve_one(it));
             thread::Builder::new().name("gavel-control".into()).spawn(accept)
@@ -87,11 +89,12 @@ impl Control {
     /// status need not wait for the change's disk writes.
     fn serve_one(&self, caller: UnixStream) {
         let Some(envelope) = socket::receive(&caller) else { return };
-        let (own, is_change) = (self.clone(), route(envelope.request).is_some());
+        let own = self.clone();
+        let is_change = route(envelope.request).is_some();
         let job =
             Arc::new(move || socket::reply(&caller, &own.answer("control socket", &envelope)));
-        let (shared, thread) =
-            (Arc::clone(&job), thread::Builder::new().name("gavel-change".into()));
+        let shared = Arc::clone(&job);
+        let thread = thread::Builder::new().name("gavel-change".into());
         if !is_change || thread.spawn(move || shared()).is_err() {
             job();
         }

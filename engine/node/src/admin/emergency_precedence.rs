@@ -89,7 +89,8 @@ fn named(change: &Change, venue: &VenueState) -> Vec<Subject> {
 /// The setting that `step` overwrites, if that could undo a stop. `None` for a step that only takes
 /// rights away: a delisting, the disabling of a FIX session, or a firm's removal.
 fn overwritten(step: &VenueCommand, after: &VenueState) -> Option<Subject> {
-    let (id, is_of) = (step.id, |table: Table| step.table == table.code());
+    let id = step.id;
+    let is_of = |table: Table| step.table == table.code();
     let is_listed = || after.listing(SymbolId(id as u32)) == Listing::Listed;
     let is_enabled = || after.fix.get(&id).is_some_and(|it| it.terms.definition.disabled.is_none());
     let is_account =

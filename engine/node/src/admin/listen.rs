@@ -22,7 +22,8 @@ pub(crate) struct Listener {
 
 /// Opens the port. `None` if the API is off, or no port was configured and none can be had.
 pub(crate) fn listen(start: &Start) -> Result<Option<Listener>, Failure> {
-    let (admin, file) = (&start.settings.admin, start.settings.data_dir.join(URL_FILE));
+    let admin = &start.settings.admin;
+    let file = start.settings.data_dir.join(URL_FILE);
     let socket = match admin.listen {
         AdminListen::Off => None,
         AdminListen::At(address) if address.port() != 0 => Some(Ok(TcpListener::bind(address)

@@ -68,7 +68,8 @@ impl Service {
         reference_handle: Arc<ReferenceDataHandle>,
         handles: &Handles,
     ) -> Self {
-        let (examiner, start) = (Arc::clone(&cluster.examiner), &cluster.examiner.start);
+        let examiner = Arc::clone(&cluster.examiner);
+        let start = &cluster.examiner.start;
         let clock = examiner.monitor().readers.clock.clone();
         Self {
             start: start.clone(),

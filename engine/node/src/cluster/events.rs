@@ -26,7 +26,8 @@ impl Transitions {
         if (1..now.matching_rules).contains(&before.matching_rules) {
             event!(RulesUpgraded, "the matching rules are at version {}", now.matching_rules);
         }
-        let (old, new) = (&before.verification, &now.verification);
+        let old = &before.verification;
+        let new = &now.verification;
         if new.differing.is_empty()
             && (!old.differing.is_empty() || new.mismatches > old.mismatches)
         {

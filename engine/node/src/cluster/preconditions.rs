@@ -18,7 +18,8 @@ pub(crate) fn objection(request: Request, status: impl Fn() -> Option<Status>) -
     if !matches!(request, Request::Transfer(Some(_)) | Request::Rule { .. }) {
         return None;
     }
-    let (began, mut commit) = (Instant::now(), None);
+    let began = Instant::now();
+    let mut commit = None;
     loop {
         let status = status().filter(|status| status.role == "leader")?;
         let why = match request {

@@ -26,7 +26,8 @@ pub(super) fn start(
     mut ends: RosterEnds,
     peers: &PeerNet,
 ) -> io::Result<()> {
-    let (data, book) = (data.to_owned(), peers.address_book());
+    let data = data.to_owned();
+    let book = peers.address_book();
     let mut orders = OrderAddresses::new(peers);
     let mut pending = None;
     let run = move || {
@@ -43,7 +44,8 @@ pub(super) fn start(
                 thread::park_timeout(RETRY);
                 continue;
             }
-            (stored, pending) = (update.roster, None);
+            stored = update.roster;
+            pending = None;
             ends.stored.push(stored.version);
         }
     };

@@ -29,9 +29,12 @@ pub(super) fn refuse_second(
     let left = vote_file::read_vouched(data, vote_file::FORMER)?;
     let members = stored_config::cluster(data).and_then(|it| members_file::read(data, &it).ok());
     let Some((left, members)) = left.zip(members) else { return Ok(()) };
-    let (own, (found, successors)) = (Arc::new(options(&members)), mpsc::channel());
+    let own = Arc::new(options(&members));
+    let (found, successors) = mpsc::channel();
     for &(node, address) in &own.others {
-        let (own, found, generation) = (Arc::clone(&own), found.clone(), left.generation.0);
+        let own = Arc::clone(&own);
+        let found = found.clone();
+        let generation = left.generation.0;
         let ask = move || {
             if ask_history(&own, node, &address).is_some_and(|told| told > generation) {
                 // An answer that comes too late has no receiver.

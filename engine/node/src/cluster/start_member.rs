@@ -112,7 +112,8 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
     };
     let votes = votes.with_marks(node.handles.durable.clone(), member.marks.clone());
     let start = member.found.start(&inputs);
-    let (readiness, address_book) = (peers.readiness(), peers.address_book());
+    let readiness = peers.readiness();
+    let address_book = peers.address_book();
     network::watch(peers.peer_watch());
     let replicator = Replicator::new(&cluster.plan, &start, member.links, peers, votes, archive);
     let control = ReplicatorHandle::new(member.control, replicator.read_index());
@@ -133,7 +134,8 @@ pub(crate) fn join_rehearsal(data: &Path) -> Result<bool, String> {
     if !network::peers().is_some_and(|peers| peers.has_dialled_rehearsal()) {
         return Ok(false);
     }
-    let (marker, vote) = (data.join(REHEARSAL), vote_file::read_vouched(data, vote_file::NAME));
+    let marker = data.join(REHEARSAL);
+    let vote = vote_file::read_vouched(data, vote_file::NAME);
     if marker.exists() || !vote.is_ok_and(|vote| vote.is_none_or(|it| it.term.0 == 0)) {
         return Ok(false);
     }

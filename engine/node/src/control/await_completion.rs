@@ -69,7 +69,9 @@ pub fn await_effect(
     repeat: &dyn Fn(),
 ) -> Effect {
     let mut watch = Watch { request, before, had_begun: false, logged: None };
-    let (began, mut repeat_at, mut now) = (Instant::now(), REPEAT_AFTER, before.clone());
+    let began = Instant::now();
+    let mut repeat_at = REPEAT_AFTER;
+    let mut now = before.clone();
     let result = loop {
         let waited = began.elapsed();
         now = status().unwrap_or(now);
@@ -103,7 +105,8 @@ struct Watch<'a> {
 impl Watch<'_> {
     /// The result, or `None` while the change is under way.
     fn judge(&mut self, now: &Status, waited: Duration) -> Option<Result<(), Unfinished>> {
-        let (before, lost) = (self.before, |why: String| Some(Err(Unfinished::Lost(why))));
+        let before = self.before;
+        let lost = |why: String| Some(Err(Unfinished::Lost(why)));
         let is_in_force = match self.request {
             Request::Transfer(to) => {
                 let leader = now.leader.filter(|_| now.term > before.term)?;

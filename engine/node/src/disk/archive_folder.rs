@@ -187,7 +187,8 @@ pub(crate) struct OwnFolder {
 impl OwnFolder {
     /// Prepares to write to a folder. No file is read or created yet.
     pub(crate) fn new(folder: &Path, data: &Path, disk: u64) -> Self {
-        let (folder, prefix) = (Folder(folder.into()), format!("draft-{disk:016x}-"));
+        let folder = Folder(folder.into());
+        let prefix = format!("draft-{disk:016x}-");
         Self { folder, memo: data.join(MEMO), prefix, draft: None, is_swept: false }
     }
 
@@ -246,7 +247,8 @@ impl ArchiveFolder for OwnFolder {
 
     fn publish(&mut self, number: u64) -> Result<bool, StoreFault> {
         let (draft, mut file) = self.draft.take().expect("a draft was begun");
-        let (subfolder, path) = (self.folder.subfolder(number), self.folder.path(number));
+        let subfolder = self.folder.subfolder(number);
+        let path = self.folder.path(number);
         let named = file.sync().and_then(|()| {
             drop(file);
             self.folder.make_subfolder(&subfolder, &draft.with_extension("folder"))?;

@@ -17,7 +17,8 @@ pub(crate) fn read(directory: &Path) -> Option<Seed> {
 
 /// Writes the seed to the data directory, if it has changed. A failure is only logged.
 pub(crate) fn store(directory: &Path, seed: &Seed) {
-    let (path, bytes) = (directory.join(NAME), serde_json::to_vec(seed).expect("it is only text"));
+    let path = directory.join(NAME);
+    let bytes = serde_json::to_vec(seed).expect("it is only text");
     if fs::read(&path).is_ok_and(|kept| kept == bytes) {
         return;
     }

@@ -27,7 +27,8 @@ pub(crate) fn open(
     if !has_joined && path.exists() {
         fs::remove_file(&path).map_err(|error| format!("removing {}: {error}", path.display()))?;
     }
-    let (roster, own) = (read(data, cluster)?, cluster.own());
+    let roster = read(data, cluster)?;
+    let own = cluster.own();
     if let Some(entry) = roster.entry(own.id).filter(|it| it.stays() && it.address != own.address) {
         return Err(format!(
             "cluster.peers gives this node the address {}, and the cluster knows it at {} ({}). \
@@ -80,7 +81,8 @@ mod tests {
         let text = "[cluster]\nname = 'venue'\nnode = 1\n\
             peers = [{ id = 1, address = '10.0.0.1:9020', orders = '10.0.0.1:9010' }]\n";
         let parse = |text: &str| Settings::parse("my.toml", text).unwrap().cluster.unwrap();
-        let (cluster, directory) = (parse(text), tempfile::tempdir().unwrap());
+        let cluster = parse(text);
+        let directory = tempfile::tempdir().unwrap();
         let data = directory.path();
         let configured = open(data, &cluster, true).unwrap();
         let first = *configured.entry(NodeId(1)).unwrap();

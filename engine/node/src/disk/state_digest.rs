@@ -110,7 +110,8 @@ pub fn digest(dir: &Path, settings: &Settings, mut on_record: impl FnMut()) -> R
         }
     };
     if let Some((stamp, difference)) = differs {
-        let (dir, index) = (dir.display(), stamp.index);
+        let dir = dir.display();
+        let index = stamp.index;
         bail!("{dir}: record {index} of the log {difference} (--config names its file)");
     }
     let (recovered, undecided) = match read {

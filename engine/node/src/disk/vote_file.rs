@@ -244,7 +244,8 @@ fn write_all(
 impl VoteStore for VoteFile {
     fn submit(&mut self, seq: u64, body: &[u8]) {
         assert!(body.len() <= VOTE_BODY_BYTES, "a vote fits in a sector");
-        let (mark, bytes) = (self.mark(), body.len());
+        let mark = self.mark();
+        let bytes = body.len();
         let mut write = Write { seq, mark, bytes, body: [0; VOTE_BODY_BYTES] };
         write.body[..body.len()].copy_from_slice(body);
         let taken = self.requests.try_send(write);

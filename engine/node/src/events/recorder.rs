@@ -60,7 +60,8 @@ impl Recorder {
         let file = self.file.insert(file);
         // The lock only tells readers that the node runs; a reader may hold it for a moment.
         let _ = file.try_lock();
-        let (level, offset_bytes) = (event.level, self.sequence % SLOTS * SLOT_BYTES as u64);
+        let level = event.level;
+        let offset_bytes = self.sequence % SLOTS * SLOT_BYTES as u64;
         file.write_all_at(&encode(self.sequence, event)?, offset_bytes)?;
         self.sequence += 1;
         if level == Level::Error { file.sync_data() } else { Ok(()) }

@@ -69,7 +69,8 @@ mod tests {
 
     #[test]
     fn a_blocked_writer_blocks_no_caller_and_drops_are_counted() {
-        let ((entered, is_inside), (_release, released)) = (channel(), channel::<()>());
+        let (entered, is_inside) = channel();
+        let (_release, released) = channel::<()>();
         let write = move |_: usize| {
             let _ = entered.send(());
             released.recv().map_err(io::Error::other)

@@ -70,12 +70,14 @@ pub(super) fn start(
 ) -> std::io::Result<()> {
     listener.set_nonblocking(true)?;
     rustix::net::listen(&listener, CONNECTIONS_MAX as i32)?;
-    let (mut listener, poll) = (TcpListener::from_std(listener), Poll::new()?);
+    let mut listener = TcpListener::from_std(listener);
+    let poll = Poll::new()?;
     poll.registry().register(&mut listener, Token(0), Interest::READABLE)?;
     let waker = Waker::new(poll.registry(), Token(0))?;
     // If waking the server's thread fails, that thread still wakes at its next timeout.
     let snapshots = Snapshots::start(make, move || drop(waker.wake()))?;
-    let (settings, connections) = (settings.clone(), Vec::new());
+    let settings = settings.clone();
+    let connections = Vec::new();
     let mut server = Server { listener, poll, channel, settings, reads, snapshots, connections };
     super::spawn("gavel-glimpse", move || server.run())
 }
@@ -107,7 +109,8 @@ impl Server {
     }
 
     fn admit(&mut self, mut stream: TcpStream, from: SocketAddr) {
-        let (client, now) = (from.ip(), Instant::now());
+        let client = from.ip();
+        let now = Instant::now();
         let own = self.connections.iter().filter(|it| it.client == client).count();
         let is_welcome = matches!(client, IpAddr::V4(client) if self.settings.serves(client))
             && own < self.settings.connections_per_client
@@ -117,7 +120,8 @@ impl Server {
             say(&mut stream, Packet::Rejected(soup::NOT_AUTHORIZED));
             return self.channel.snapshots.count("refused");
         }
-        let (stage, unread) = (Stage::Login, Vec::new());
+        let stage = Stage::Login;
+        let unread = Vec::new();
         let connection =
             Connection { stream, client, stage, unread, opened: now, heard: now, said: now };
         self.connections.push(connection);
@@ -218,7 +222,8 @@ impl Connection {
             Err(error) if error.kind() == ErrorKind::WouldBlock => return Some(REST),
             written => *sent += written.ok()?,
         }
-        (self.heard, self.said) = (now, now);
+        self.heard = now;
+        self.said = now;
         if snapshot.turn(*sent).is_empty() {
             self.stage = Stage::Sent;
         }

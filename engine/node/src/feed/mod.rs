@@ -94,7 +94,8 @@ pub(crate) fn name_of(session: FeedSession, channel: FeedChannel) -> String {
 
 impl Sockets {
     pub(crate) fn open(settings: &FeedSettings) -> Result<Self, Failure> {
-        let (mut lines, mut servers) = (UdpLines::default(), Vec::new());
+        let mut lines = UdpLines::default();
+        let mut servers = Vec::new();
         let mut outlets: [Vec<Outlet>; 2] = [Vec::new(), Vec::new()];
         for (channel, addresses) in FeedChannel::BOTH.into_iter().zip(&settings.channels) {
             for (at, (line, key)) in
@@ -114,7 +115,8 @@ impl Sockets {
         for (channel, addresses) in FeedChannel::BOTH.into_iter().zip(&settings.channels) {
             let prefix = if channel == FeedChannel::Wide { "wide_" } else { "" };
             let refuse = |key, address, error| refusal(&format!("{prefix}{key}"), &address, &error);
-            let (udp, tcp) = (addresses.rerequest, addresses.glimpse);
+            let udp = addresses.rerequest;
+            let tcp = addresses.glimpse;
             servers.push((
                 udp_server(udp, may_be_late(udp.ip()))
                     .map_err(|error| refuse("rerequest", udp, error))?,
@@ -138,8 +140,8 @@ impl Sockets {
         let parts = FeedChannel::BOTH.into_iter().zip(links.histories()).zip(outlets);
         let channel = |((channel, history), outlets): ((FeedChannel, _), _)| {
             let servers = addresses_of(&sockets[channel as usize]);
-            let (requests, snapshots) =
-                (Tally::new(rerequest::OUTCOMES), Tally::new(glimpse::OUTCOMES));
+            let requests = Tally::new(rerequest::OUTCOMES);
+            let snapshots = Tally::new(glimpse::OUTCOMES);
             Arc::new(Channel { channel, history, outlets, servers, requests, snapshots })
         };
         let figures = Arc::new(Figures { orders, channels: parts.map(channel).collect() });
@@ -167,10 +169,12 @@ impl Servers {
         snapshot: impl Fn(FeedChannel) -> Option<Snapshot> + Clone + Send + 'static,
     ) -> std::io::Result<()> {
         for (channel, (udp, tcp)) in self.figures.channels.iter().zip(self.sockets) {
-            let (own, settings) = (Arc::clone(channel), self.settings.clone());
+            let own = Arc::clone(channel);
+            let settings = self.settings.clone();
             let own_reads = reads.clone();
             spawn("gavel-rerequest", move || rerequest::serve(&udp, &own, &settings, &own_reads))?;
-            let (snapshot, name) = (snapshot.clone(), channel.channel);
+            let snapshot = snapshot.clone();
+            let name = channel.channel;
             let make = move || snapshot(name);
             glimpse::start(tcp, Arc::clone(channel), &self.settings, reads.clone(), make)?;
         }
@@ -209,7 +213,8 @@ impl Figures {
     /// messages that are not committed yet.
     pub(crate) fn channels(&self, made: &FeedStatus, is_primary: bool) -> Vec<model::FeedChannel> {
         let figures = |it: &Arc<Channel>| {
-            let (head, [rerequest, glimpse]) = (it.history.head(), it.servers.clone());
+            let head = it.history.head();
+            let [rerequest, glimpse] = it.servers.clone();
             let next_made =
                 if made.session == head.session { made.next[it.channel as usize] } else { 0 };
             model::FeedChannel {

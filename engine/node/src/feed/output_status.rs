@@ -43,7 +43,8 @@ impl Outlet {
 
     /// A standby shows only its link's fault, since its last send may be long ago.
     pub(super) fn figures(&self, is_primary: bool) -> FeedOutlet {
-        let (link, number) = (self.link(), self.counts.last_error.load(Relaxed));
+        let link = self.link();
+        let number = self.counts.last_error.load(Relaxed);
         let refusal = (is_primary && number != 0)
             .then(|| std::io::Error::from_raw_os_error(number).to_string());
         FeedOutlet {

@@ -64,7 +64,8 @@ pub(super) fn serve(
 ) {
     let mut allowances = Allowances::new(settings.requests_per_s, Instant::now());
     // One byte more than a request, so that a longer datagram is not taken for one.
-    let (mut request, mut packet) = ([0; HEADER_BYTES + 1], PacketWriter::default());
+    let mut request = [0; HEADER_BYTES + 1];
+    let mut packet = PacketWriter::default();
     for served in 1_u64.. {
         let Ok((len, SocketAddr::V4(from))) = socket.recv_from(&mut request) else { continue };
         let outcome = if !settings.serves(*from.ip()) {
@@ -104,8 +105,8 @@ mod tests {
 
     #[test]
     fn one_client_that_floods_uses_up_only_its_own_allowance() {
-        let (now, [greedy, other]) =
-            (Instant::now(), [1, 2].map(|host| Ipv4Addr::new(10, 0, 0, host)));
+        let now = Instant::now();
+        let [greedy, other] = [1, 2].map(|host| Ipv4Addr::new(10, 0, 0, host));
         let mut allowances = Allowances::new(1_000, now);
         let mut taken = |client, ms| {
             (0..500).filter(|_| allowances.take(client, now + Duration::from_millis(ms))).count()

@@ -38,7 +38,9 @@ pub(crate) struct Snapshot {
 impl Snapshot {
     /// Encodes the channel's current state from `machine`; `None` if the feed has no session.
     pub(crate) fn of(machine: &Sessioned<Book>, channel: FeedChannel) -> Option<Self> {
-        let (status, mut bytes, mut ends) = (machine.feed(), Vec::new(), Vec::new());
+        let status = machine.feed();
+        let mut bytes = Vec::new();
+        let mut ends = Vec::new();
         let session = Some(status.session).filter(|it| *it != FeedSession::NONE)?;
         let mut put = |packet: Packet<'_>| {
             if bytes.len() >= ends.last().unwrap_or(&0) + TURN_BYTES {
@@ -76,7 +78,8 @@ impl Snapshots {
         make: impl Fn() -> Option<Snapshot> + Send + 'static,
         wake: impl Fn() + Send + 'static,
     ) -> std::io::Result<Self> {
-        let ((ask, asks), (done, made)) = (channel(), channel());
+        let (ask, asks) = channel();
+        let (done, made) = channel();
         super::spawn("gavel-snapshots", move || {
             while asks.recv().is_ok() && done.send(make()).is_ok() {
                 wake();
@@ -101,7 +104,9 @@ impl Snapshots {
             self.alive.extend(made.as_ref().map(Arc::downgrade));
             let took = if made.is_some() { now - asked } else { Duration::ZERO };
             let pause = (PAUSE_FACTOR * took).clamp(PAUSE_MIN, PAUSE_MAX);
-            (self.asked, self.newest, self.not_before) = (None, Some((asked, made)), now + pause);
+            self.asked = None;
+            self.newest = Some((asked, made));
+            self.not_before = now + pause;
         }
         self.alive.retain(|snapshot| snapshot.strong_count() > 0);
         if let Some((asked, made)) = &self.newest {
@@ -132,7 +137,8 @@ mod tests {
 
     #[test]
     fn clients_that_do_not_read_keep_nobody_from_a_current_snapshot() {
-        let (head, (wake, woken)) = (Arc::new(Mutex::new(FeedHead::default())), channel());
+        let head = Arc::new(Mutex::new(FeedHead::default()));
+        let (wake, woken) = channel();
         let shown = Arc::clone(&head);
         let make = move || {
             let FeedHead { session, next, .. } = *shown.lock().unwrap();

@@ -32,8 +32,8 @@ impl<B: Bookkeeper> Player for Poster<'_, B> {
     }
 
     fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
-        let (collector, mut progress) =
-            (self.collector.get_or_insert_default(), StepResult::Paused);
+        let collector = self.collector.get_or_insert_default();
+        let mut progress = StepResult::Paused;
         while progress == StepResult::Paused {
             progress = collector.apply(machine, record, &mut Discard);
             collector.trades(machine, |row| {

@@ -89,7 +89,8 @@ impl Player for Spooler<'_> {
     }
 
     fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
-        let (now, mut written) = (record.stamp.time, Ok(()));
+        let now = record.stamp.time;
+        let mut written = Ok(());
         trades_with_fix_ids::apply(
             (&mut self.collector, &mut self.fix),
             record,
@@ -151,7 +152,8 @@ impl<'a> Spooler<'a> {
         let played = history.replay(Span { after, until: Moment::END }, self);
         match (history, self.day) {
             (History::Archive(archive), Some(day)) if played.is_err() && self.count == 0 => {
-                (self.last_before, self.fix) = (None, fix());
+                self.last_before = None;
+                self.fix = fix();
                 let after = archive.snapshot_before(day)?;
                 history.replay(Span { after, until: Moment::END }, self)
             }
@@ -164,7 +166,8 @@ impl<'a> Spooler<'a> {
         let (Some(&first), Some(&last)) = (self.earlier.first(), self.earlier.last()) else {
             return Ok(());
         };
-        let (collector, busts) = (Collector::default(), &mut self.busts);
+        let collector = Collector::default();
+        let busts = &mut self.busts;
         let mut finder =
             Finder { fix: FixOrders::new(history), collector, busts, last, is_done: false };
         let after = Moment::Time(Nanos(first.0.saturating_sub(1)));
@@ -247,10 +250,12 @@ impl ArchivedTrades {
         {
             let mut spool = spooler.spool.into_inner()?;
             spool.rewind()?;
-            (spooler, after) = (Spooler::new(spool, day), Moment::Time(Nanos(night.0 - 1)));
+            spooler = Spooler::new(spool, day);
+            after = Moment::Time(Nanos(night.0 - 1));
             played = spooler.replay(history, after, export)?;
         }
-        let (names, end) = (SymbolNames::new(&played.plan.book.symbols), &played.end);
+        let names = SymbolNames::new(&played.plan.book.symbols);
+        let end = &played.end;
         if let Some(cursor) = cursor {
             ensure!(
                 !cursor.is_newer_than(end.machine.rollbacks()),
@@ -273,7 +278,8 @@ impl ArchivedTrades {
         let Spooler { count, busts, .. } = spooler;
         let is_over = day.is_some_and(|it| BustDays::at(&end.machine, end.last.time).are_after(it));
         let ends_at = (!is_over).then_some(end.last);
-        let (spool, rollbacks) = (BufReader::new(spool), end.machine.rollbacks().to_vec());
+        let spool = BufReader::new(spool);
+        let rollbacks = end.machine.rollbacks().to_vec();
         let namesakes = Namesakes::of(&query, &selection);
         Ok(Self {
             spool,
@@ -306,8 +312,8 @@ impl ArchivedTrades {
         mut take: impl FnMut(&str),
     ) -> Result<[Option<String>; 2]> {
         let too_large = "a sum has more digits than 128 bits hold: add up the trades instead";
-        let (TradeQuery { format, is_by_firm, .. }, firm) =
-            (self.query.clone(), self.selection.firm);
+        let TradeQuery { format, is_by_firm, .. } = self.query.clone();
+        let firm = self.selection.firm;
         match export {
             Export::Trades => {
                 let mut rows = Rows::new(format, TRADE_COLUMNS);

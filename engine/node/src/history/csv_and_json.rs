@@ -100,7 +100,8 @@ impl Rows {
     /// Unless there is one cell for each column.
     pub fn row(&mut self, cells: &[Cell<'_>]) {
         assert!(cells.len() == self.columns.len(), "a row has a cell for each column");
-        let (text, is_json) = (&mut self.text, self.format == RowFormat::Jsonl);
+        let text = &mut self.text;
+        let is_json = self.format == RowFormat::Jsonl;
         for (nth, (column, cell)) in self.columns.iter().zip(cells).enumerate() {
             match (is_json, nth) {
                 (true, _) => text.extend([if nth == 0 { "{\"" } else { ",\"" }, column, "\":"]),
@@ -132,7 +133,8 @@ impl Rows {
     ) {
         use Cell::{Empty, Name, Plain};
         let [buyer, seller] = &trade.sides;
-        let (none, value) = (Identity::default(), value(trade));
+        let none = Identity::default();
+        let value = value(trade);
         let [buy, sell] = sides.each_ref().map(|it| it.as_deref().unwrap_or(&none));
         let fees = trade.funds.fees.map(|it| it.decimal(trade.assets[1].decimals));
         let [buy_fee, sell_fee] =

@@ -143,7 +143,8 @@ impl<'a> FixOrders<'a> {
     }
 
     fn read_folder(&mut self, folder: &Path, machine: &State) -> Result<()> {
-        let (mut files, mut codec) = (DataFiles::new(folder, 0), Zstd::new()?);
+        let mut files = DataFiles::new(folder, 0);
+        let mut codec = Zstd::new()?;
         let mut own = report_files(&mut files, machine.applied())?;
         // Fetched files hold the older reports, and the first of them has the newest of those.
         for number in own.split_off(&FileName::FETCHED).into_iter().rev().chain(own) {

@@ -115,7 +115,8 @@ pub fn export(
     look_back_days: u16,
     out: impl Write + Send,
 ) -> Result<(Played, u64)> {
-    let ((full_in, full), (empty_in, empty)) = (mpsc::sync_channel(BATCHES), mpsc::channel());
+    let (full_in, full) = mpsc::sync_channel(BATCHES);
+    let (empty_in, empty) = mpsc::channel();
     std::thread::scope(|scope| {
         let write = move || columns::write(&full, &empty_in, out);
         let writer = std::thread::Builder::new().spawn_scoped(scope, write)?;

@@ -31,7 +31,8 @@ impl Rows {
     /// Adds the postings of a row that has moved money. Account 0 is the world outside the venue.
     pub(crate) fn postings(&mut self, row: &Trade, rollbacks: &[Rollback]) {
         use Cell::{Empty, Name, Plain};
-        let (time, transfer) = (format!("{:.9}", utc(row.posted.0)), row.transfer_kind());
+        let time = format!("{:.9}", utc(row.posted.0));
+        let transfer = row.transfer_kind();
         let cursor = NamedCursor::new(row.cursor(), rollbacks).to_string();
         let kind = match transfer {
             None if row.is_bust => "bust",
@@ -40,7 +41,8 @@ impl Rows {
             Some(TransferKind::Move) => "transfer",
             Some(_) => "withdrawal",
         };
-        let (name, number) = (Name(row.symbol_name.as_str()), row.sides[0].cl_ord_id.0);
+        let name = Name(row.symbol_name.as_str());
+        let number = row.sides[0].cl_ord_id.0;
         let [trade, symbol, id, number] = match transfer {
             None => [Plain(&row.id), name, Empty, Empty],
             Some(_) => [Empty, Empty, name, if number == 0 { Empty } else { Plain(&number) }],
@@ -81,7 +83,8 @@ impl Store {
     /// A cursor before every row from `time` on, and after the earlier ones that are stored.
     pub(crate) fn before(&mut self, time: Nanos) -> Cursor {
         let pieces: Vec<_> = self.stored.pieces(Cursor::START).collect();
-        let (mut found, mut rest) = (Cursor::START, pieces.as_slice());
+        let mut found = Cursor::START;
+        let mut rest = pieces.as_slice();
         while !rest.is_empty() {
             let (earlier, later) = rest.split_at(rest.len() / 2);
             // The bust of a trade that is not funded does not say when it was logged.
@@ -105,7 +108,8 @@ impl Store {
         chunks_max: usize,
         mut visit: impl FnMut(&Trade) -> ControlFlow<()>,
     ) -> Scanned {
-        let (mut cursor, mut missing) = (after, Vec::new());
+        let mut cursor = after;
+        let mut missing = Vec::new();
         let pieces = self.stored.pieces(after).take_while(|piece| piece.extent().from < until);
         let (reached, is_finished) = 'scan: {
             for (nth, piece) in pieces.enumerate() {

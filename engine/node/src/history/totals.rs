@@ -61,7 +61,8 @@ pub(crate) struct Page<T> {
 
 impl<T> Page<T> {
     pub(crate) fn new(from: u128, limit: usize) -> Self {
-        let (symbols, firms) = (FxHashMap::default(), FxHashMap::default());
+        let symbols = FxHashMap::default();
+        let firms = FxHashMap::default();
         Self { rows: BTreeMap::new(), symbols, firms, from, limit, next: None }
     }
 
@@ -114,7 +115,8 @@ impl Page<Position> {
         let sides = trade.sides.iter().enumerate();
         for (nth, side) in sides.filter(|(_, side)| firm.is_none_or(|firm| firm == side.firm)) {
             let account = if by_firm { Account(0) } else { side.account };
-            let (firm, symbol) = (side.firm, trade.symbol);
+            let firm = side.firm;
+            let symbol = trade.symbol;
             self.firms.insert(firm.0, (trade.cursor(), trade.firm_names[nth]));
             let new = || Position { firm, account, symbol, sums: Default::default() };
             if let Some(row) = self.row(key([firm.0, account.0, symbol.0]), trade.currency, new) {
@@ -130,7 +132,8 @@ impl Page<Position> {
         let mut firms: Vec<_> =
             self.firms.iter().map(|(id, (at, name))| (Reverse(*at), *id, name.as_str())).collect();
         firms.sort_unstable();
-        let (mut names, mut taken) = (BTreeMap::new(), BTreeSet::new());
+        let mut names = BTreeMap::new();
+        let mut taken = BTreeSet::new();
         for (_, id, name) in firms {
             let mut name = name.to_owned();
             while !taken.insert(name.clone()) {
@@ -184,7 +187,8 @@ impl Page<Summary> {
             return Some(());
         };
         let [open, high, low, _] = row.prices;
-        (row.name, row.prices) = (name, [open, high.max(price), low.min(price), price]);
+        row.name = name;
+        row.prices = [open, high.max(price), low.min(price), price];
         row.trades += 1;
         row.sum.add(trade)
     }
@@ -224,7 +228,8 @@ mod tests {
         for (symbol, name, buyer, firms) in
             [(1, "OLD", 1, ["a", "b"]), (2, "X", 3, ["a", "b"]), (1, "NEW", 3, ["a", "c"])]
         {
-            (trade.symbol, trade.symbol_name) = (SymbolId(symbol), gavel_types::Name::cut(name));
+            trade.symbol = SymbolId(symbol);
+            trade.symbol_name = gavel_types::Name::cut(name);
             (trade.sides[0].firm, trade.sides[1].firm) = (FirmId(buyer), FirmId(2));
             trade.firm_names = firms.map(gavel_types::Name::cut);
             trade.nth += 1;
@@ -238,7 +243,8 @@ mod tests {
 
     #[test]
     fn pages_have_every_row_once_with_its_whole_sum() {
-        let (mut from, mut all) = (Some(0), Vec::new());
+        let mut from = Some(0);
+        let mut all = Vec::new();
         while let Some(first) = from {
             let mut page = Page::new(first, 4);
             for key in (0..110).map(|n| n * 7 % 11) {

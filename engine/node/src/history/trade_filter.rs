@@ -22,7 +22,8 @@ pub(crate) enum Days {
 
 impl Days {
     pub(crate) fn range(&self) -> RangeInclusive<TradingDay> {
-        let (first, last) = (TradingDay(0), TradingDay(u16::MAX));
+        let first = TradingDay(0);
+        let last = TradingDay(u16::MAX);
         match self {
             Self::All => first..=last,
             Self::On(day) => *day..=*day,
@@ -108,8 +109,9 @@ impl Selection {
         chunks_max: usize,
         mut visit: impl FnMut(&Trade, bool, Index) -> ControlFlow<()>,
     ) -> Scanned {
-        let (days, end, mut wanted) =
-            (self.days.range(), Cursor::end_of(self.until), Filter::default());
+        let days = self.days.range();
+        let end = Cursor::end_of(self.until);
+        let mut wanted = Filter::default();
         self.symbol.inspect(|symbol| wanted.add_symbol(*symbol));
         self.firm.inspect(|firm| wanted.add_firm(*firm));
         let matters = |gap: &Gap| {

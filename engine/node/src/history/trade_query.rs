@@ -130,7 +130,8 @@ pub(crate) fn select(
         Problem::invalid(format!("{text:?} is no cursor. {remedy}."))
     })?;
     let after = cursor.at;
-    let (applied, until) = (machine.applied(), query.until.map_or(machine.applied(), Index));
+    let applied = machine.applied();
+    let until = query.until.map_or(machine.applied(), Index);
     if let beyond = after.index.max(until)
         && beyond > applied
     {

@@ -19,7 +19,8 @@ pub(super) fn apply(
     mut visit: impl FnMut(&Trade, Sides),
 ) {
     fix.before(record, machine);
-    let (mut progress, mut fills) = (StepResult::Paused, FxHashMap::default());
+    let mut progress = StepResult::Paused;
+    let mut fills = FxHashMap::default();
     while progress == StepResult::Paused {
         let note = |report: Report| {
             if let Some(identity) = fix.read(&report).and_then(|it| it.order)
@@ -49,7 +50,8 @@ pub(super) fn write(sides: &Sides, out: &mut impl Write) -> io::Result<()> {
 }
 
 pub(super) fn read(from: &mut impl BufRead) -> io::Result<Sides> {
-    let (mut sides, mut line) = (Sides::default(), String::new());
+    let mut sides = Sides::default();
+    let mut line = String::new();
     for found in &mut sides {
         line.clear();
         if from.read_line(&mut line)? > 1 {

@@ -61,7 +61,8 @@ pub(crate) struct Print {
 impl Print {
     fn of(trade: &Trade, is_busted: bool) -> Self {
         let Trade { id, time, price, symbol, day, qty, qty_scale, .. } = *trade;
-        let (point, aggressor) = (Point { id, time, price }, trade.aggressor());
+        let point = Point { id, time, price };
+        let aggressor = trade.aggressor();
         Self { point, symbol, day, qty, qty_scale, aggressor, is_busted }
     }
 
@@ -79,7 +80,8 @@ impl Print {
             return chart.retain(|it| it.id != self.point.id);
         }
         if chart.len() == POINTS_MAX {
-            let (first, last) = (chart[0], chart[POINTS_MAX - 1]);
+            let first = chart[0];
+            let last = chart[POINTS_MAX - 1];
             let period_ns = last.time.since(first.time) / PERIODS + 1;
             let period = |it: &Point| it.time.since(first.time) / period_ns;
             let mut kept = Vec::with_capacity(POINTS_MAX);
@@ -107,7 +109,8 @@ impl Volumes {
             }
             Days::All | Days::On(_) => None,
         };
-        let (after, has_bust_rows) = (self.cursor.unwrap_or(Cursor::START), true);
+        let after = self.cursor.unwrap_or(Cursor::START);
+        let has_bust_rows = true;
         let selection =
             Selection { days, symbol: None, firm: None, after, until, has_bust_rows, days_back: 1 };
         let scanned = selection.scan(store, COUNT_CHUNKS_MAX, |trade, is_bust| {

@@ -177,7 +177,8 @@ impl<S: LogStore> Observer<Journaling<S>> for JournalObserver {
 
     #[inline]
     fn after_cycle(&mut self, journal: &Journaling<S>, now: Nanos) {
-        let (counts, durable) = (journal.0.counts(), journal.0.durable_mark());
+        let counts = journal.0.counts();
+        let durable = journal.0.durable_mark();
         let before = self.block_seq.replace(durable.block_seq).unwrap_or(durable.block_seq);
         if before == durable.block_seq && counts.blocks == self.sample.counts.blocks {
             return;

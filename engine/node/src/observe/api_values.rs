@@ -26,8 +26,8 @@ pub(crate) fn definition(rules: &DefineSymbol) -> Definition {
 
 /// The tighter of a firm's two limits on its position in a symbol; 0 if it has neither.
 pub(crate) fn position_max(book: &Book, firm: FirmId, symbol: SymbolId) -> u64 {
-    let (all, key) =
-        (book.scoped_limits(), (HolderId { firm, account: Account(0) }, symbol, [0; 8]));
+    let all = book.scoped_limits();
+    let key = (HolderId { firm, account: Account(0) }, symbol, [0; 8]);
     let own =
         all.binary_search_by_key(&key, ScopedLimits::key).map_or(0, |at| all[at].position_max.0);
     let both = [own, book.firm_controls(firm).0.limits.position_max.0];

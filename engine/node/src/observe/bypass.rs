@@ -13,8 +13,8 @@ pub(crate) fn watch(redirects: &[Redirect], devices: &[Device]) {
 
 pub(crate) fn figures() -> Vec<Bypass> {
     let figures = |(redirect, device): &(Redirect, Device)| {
-        let (State { mode, obstacle, drawback, has_recent_drops }, counts) =
-            (device.state(), device.counts());
+        let State { mode, obstacle, drawback, has_recent_drops } = device.state();
+        let counts = device.counts();
         Bypass {
             interface: redirect.interface.clone(),
             native: mode.as_ref().is_some_and(|mode| mode.starts_with("native")),

@@ -79,7 +79,8 @@ impl ClusterView {
                 appends_failed: counts.appends_failed,
             }
         });
-        let (slowest, pending) = (slowest(sample), pending_limits(&status.limits));
+        let slowest = slowest(sample);
+        let pending = pending_limits(&status.limits);
         let count = |copies| if let Copies::Of(count) = copies { usize::from(count) } else { 0 };
         Replication {
             node: status.node.0,
@@ -188,7 +189,8 @@ mod tests {
 
     #[test]
     fn the_lag_of_a_peer_that_stays_down_keeps_growing_in_bounded_memory() {
-        let (mut history, second) = (History::default(), |n| Nanos(n * 1_000_000_000));
+        let mut history = History::default();
+        let second = |n| Nanos(n * 1_000_000_000);
         for n in 1..=10_000 {
             history.note(Index(n), second(n));
             history.forget(Index(99));

@@ -92,7 +92,8 @@ pub(crate) struct Queries {
 }
 
 pub(super) fn links() -> (Responder, Queries) {
-    let (queries, answers) = (ring(1), ring(1));
+    let queries = ring(1);
+    let answers = ring(1);
     let (exporter, exported) = symbol_move_export::links();
     let copy = SharedCopy::default();
     let outcomes = SharedOutcomes::new(Mutex::new(Vec::with_capacity(TRANSFERS_MAX)));

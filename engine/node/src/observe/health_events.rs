@@ -71,7 +71,8 @@ impl Episodes {
         issues: &[HealthIssue],
         now: Instant,
     ) -> Vec<(Kind, String, String)> {
-        let (mut before, mut events) = (std::mem::take(&mut self.0), Vec::new());
+        let mut before = std::mem::take(&mut self.0);
+        let mut events = Vec::new();
         for issue in issues {
             let key = (issue.code.clone(), issue.node);
             if self.0.contains_key(&key) {
@@ -107,7 +108,9 @@ mod tests {
     /// The events logged for a health issue that goes through `spells`: each is its advice (`None`
     /// while it is absent) and a duration in seconds.
     fn logged(code: &str, spells: &[(Option<&str>, u64)]) -> Vec<Kind> {
-        let (mut episodes, mut now, mut kinds) = (Episodes::default(), Instant::now(), Vec::new());
+        let mut episodes = Episodes::default();
+        let mut now = Instant::now();
+        let mut kinds = Vec::new();
         for (action, seconds) in spells {
             let issue = action.map(|action| HealthIssue::new(Severity::Warning, code, "", action));
             for _ in 0..*seconds {

@@ -122,7 +122,8 @@ impl Diagnosis {
 
     fn log_changes(&self, replicator: Option<&ReplicatorHandle>) {
         let examine = self.examine.get().expect("it is set before the thread starts");
-        let (mut episodes, mut changes) = (Episodes::default(), Transitions::default());
+        let mut episodes = Episodes::default();
+        let mut changes = Transitions::default();
         loop {
             let status = examine();
             // Log nothing during shutdown: a missing leader and stalled agents are expected then.

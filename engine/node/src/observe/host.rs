@@ -49,7 +49,8 @@ fn memory_bytes(file: &str, names: &[&str]) -> u64 {
 
 /// The number of log segments, and the snapshots, newest first.
 pub(crate) fn list(data_dir: &Path) -> (u64, Vec<SnapshotFile>) {
-    let (mut segments, mut snapshots) = (0, Vec::new());
+    let mut segments = 0;
+    let mut snapshots = Vec::new();
     for entry in fs::read_dir(data_dir).into_iter().flatten().flatten() {
         let name = entry.file_name().into_string().unwrap_or_default();
         segments += u64::from(name.ends_with(".seg"));

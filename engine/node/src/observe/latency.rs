@@ -71,7 +71,8 @@ pub(crate) fn links(clock: &SystemClock) -> ([Stamper; HOPS], Latency) {
     let stampers = std::array::from_fn(|_| {
         let (spans, ring) = touched_ring(SPANS_MAX, Span::default());
         hops.push(Hop { ring, spans: VecDeque::new() });
-        let (sampling, clock) = (Arc::clone(&sampling), clock.clone());
+        let sampling = Arc::clone(&sampling);
+        let clock = clock.clone();
         Stamper { spans, sampling, clock, position: 0, offset: 0, stride: 1, next: 0 }
     });
     let stages = std::array::from_fn(|_| Stage::new());
@@ -98,7 +99,8 @@ impl Stamper {
     pub(super) fn sequenced(&mut self, last: Index, taken: u64, now: Nanos) {
         let offset = last.0.wrapping_sub(taken);
         if offset != self.offset {
-            (self.offset, self.position) = (offset, last.0);
+            self.offset = offset;
+            self.position = last.0;
             self.sampling.offset.store(offset, Relaxed);
         }
         self.reached(last, now);
@@ -121,7 +123,8 @@ impl Stamper {
 
     /// Loads the stride that the monitor has last set.
     pub(crate) fn refresh(&mut self) {
-        (self.stride, self.next) = (self.sampling.stride.load(Relaxed), 0);
+        self.stride = self.sampling.stride.load(Relaxed);
+        self.next = 0;
     }
 
     #[inline]
@@ -211,14 +214,17 @@ impl Latency {
             let span = self.hops[hop].find(index).filter(|span| span.began <= sent.ended);
             span.unwrap_or(matched).ended
         });
-        let (decoded, sequenced, matched) = (read.ended, sequenced.ended, matched.ended);
+        let decoded = read.ended;
+        let sequenced = sequenced.ended;
+        let matched = matched.ended;
         let ends =
             [decoded, sequenced, matched, submitted, durable, replicated, sent.began, sent.ended];
         let mut durations = [sent.ended.since(read.began); STAGES.len()];
         let mut time = read.began;
         for (duration, end) in durations[1..].iter_mut().zip(ends) {
             let end = end.min(sent.ended).max(time);
-            (*duration, time) = (end.since(time), end);
+            *duration = end.since(time);
+            time = end;
         }
         Some(durations)
     }
@@ -291,7 +297,8 @@ mod tests {
             (9, 500, 540),
         ];
         for (stamper, (at, began, ended)) in stampers.iter_mut().zip(hops) {
-            let (began, ended) = (Nanos(began), Nanos(ended));
+            let began = Nanos(began);
+            let ended = Nanos(ended);
             stamper.spans.push(Span { first: at, last: at, offset: 7, stride: 1, began, ended });
         }
         latency.tick(Index(9), Nanos(0));
@@ -309,7 +316,8 @@ mod tests {
         let [gateway, sequencer, executor, _, journal, _, egress] = &mut stampers;
         sequencer.sequenced(Index(8_101), 0, clock.mono());
         for count in 1..=8_100 {
-            let (index, now) = (Index(8_101 + count), clock.mono());
+            let index = Index(8_101 + count);
+            let now = clock.mono();
             gateway.read(count, now);
             sequencer.sequenced(index, count, now);
             executor.reached(index, now);

@@ -111,7 +111,8 @@ impl Scanner {
     pub(super) fn begin_if_due(&mut self, now: Nanos) {
         let is_due = now.since(self.began) >= SCAN_INTERVAL_NS;
         if self.cursor.is_none() && (is_due || self.wanted.load(Relaxed) > self.began.0) {
-            (self.began, self.cursor) = (now, Some((Table::Sessions, 0)));
+            self.began = now;
+            self.cursor = Some((Table::Sessions, 0));
         }
     }
 
@@ -185,7 +186,8 @@ impl Scanner {
             (None, Table::Debts) => Some((Table::Symbols, 0)),
             (None, Table::Symbols) => {
                 self.finished = self.began;
-                let (venue, counts) = (book.venue_controls(), Counts::of(machine));
+                let venue = book.venue_controls();
+                let counts = Counts::of(machine);
                 self.rows.push(Row::End { began: self.began, venue, counts });
                 None
             }
@@ -254,9 +256,10 @@ impl Tables {
                     self.partial.quotas_undecided = tally.is_undecided(&counts);
                     self.partial.ledger = tally.ledger(&counts);
                     self.partial.quotas = tally.quotas;
-                    (self.partial.stopped, self.partial.killed) =
-                        (venue.is_stopped, venue.is_killed);
-                    (self.venue, self.began) = (Arc::new(std::mem::take(&mut self.partial)), began);
+                    self.partial.stopped = venue.is_stopped;
+                    self.partial.killed = venue.is_killed;
+                    self.venue = Arc::new(std::mem::take(&mut self.partial));
+                    self.began = began;
                 }
             }
         }

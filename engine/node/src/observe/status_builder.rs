@@ -58,10 +58,12 @@ impl Examiner {
         member: Option<&Member>,
         diagnosis: &Arc<Diagnosis>,
     ) -> Self {
-        let (peers, diagnosis) = (member.map(|it| Arc::clone(&it.peers)), Arc::clone(diagnosis));
+        let peers = member.map(|it| Arc::clone(&it.peers));
+        let diagnosis = Arc::clone(diagnosis);
         let clock = readers.clock.clone();
         let monitor = Mutex::new(Monitor::new(readers, agents, handles.applied.clone()));
-        let (commit, shadowed) = (handles.commit.clone(), handles.shadowed.clone());
+        let commit = handles.commit.clone();
+        let shadowed = handles.shadowed.clone();
         Self {
             start: start.clone(),
             loaded: Mutex::new(Arc::new(start.admin.clone())),
@@ -173,10 +175,12 @@ impl Examiner {
         let Status { storage, replication, venue, .. } = &mut status;
         host::read_storage(storage, &self.start.settings, replication.last_index);
         storage.intake_stopped = facts.intake_error.is_some();
-        (storage.intake_error, storage.audit_error) = (facts.intake_error, facts.audit_error);
+        storage.intake_error = facts.intake_error;
+        storage.audit_error = facts.audit_error;
         storage.snapshot_error = facts.snapshot_failure.map(|(_, why)| why);
         replication.link_troubles = network::troubles();
-        (storage.damage, storage.damage_found) = (facts.damage, facts.damage_found);
+        storage.damage = facts.damage;
+        storage.damage_found = facts.damage_found;
         storage.snapshot_interval_entries = self.start.settings.plan.snapshot.every_records;
         storage.shadow_lag_entries =
             self.commit.read().index.0.saturating_sub(self.shadowed.read().index.0);
@@ -213,7 +217,8 @@ impl Examiner {
     }
 
     fn feed_figures(&self, is_primary: bool) -> Option<Feed> {
-        let (figures, settings) = (self.feed.as_ref()?, &self.start.settings);
+        let figures = self.feed.as_ref()?;
+        let settings = &self.start.settings;
         let sample = self.monitor().readers.executor.last.counts;
         let members = settings.cluster.iter().flat_map(|cluster| cluster.member_addresses());
         let mut orders: Vec<_> = members.map(|member| member.orders.to_string()).collect();

@@ -109,7 +109,8 @@ impl Tally {
     pub(super) fn ledger(&self, counts: &Counts) -> LedgerSummary {
         let assets =
             self.assets.iter().map(|&(AssetTotals { asset, supply, reserved }, fees, owed)| {
-                let (name, decimals) = (asset.name.as_str().into(), asset.decimals);
+                let name = asset.name.as_str().into();
+                let decimals = asset.decimals;
                 let [supply, fees, reserved, owed] = [supply, fees, reserved, owed]
                     .map(|it| Money::new(it).decimal(decimals).to_string());
                 model::AssetTotals { name, decimals, supply, fees, reserved, owed }

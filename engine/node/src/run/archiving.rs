@@ -116,7 +116,8 @@ impl Archiving {
     /// Waits for the archiver to store the last records. The log must have stopped growing.
     pub(super) fn drain(&mut self) {
         self.handles.drain.set(true);
-        let (began, mut troubled_at) = (Instant::now(), None);
+        let began = Instant::now();
+        let mut troubled_at = None;
         // If the archiver is failing, wait only as long as two more attempts take.
         let has_time = |since: Option<Instant>| since.is_none_or(|at| at.elapsed() < 2 * RETRY);
         while !self.status.is_drained && began.elapsed() < DRAIN_TIME && has_time(troubled_at) {
@@ -138,13 +139,17 @@ impl Archiving {
 
     fn take_news(&mut self) {
         while let Some(status) = self.handles.status.pop() {
-            let (before, now) = (self.status.head, status.head);
+            let before = self.status.head;
+            let now = status.head;
             if let Some(head) = now.filter(|_| now != before) {
                 self.level_at = Instant::now();
-                let (gap, gaps) = (head.header.gap, before.map_or(0, |it| it.header.gaps));
+                let gap = head.header.gap;
+                let gaps = before.map_or(0, |it| it.header.gaps);
                 let recorded = SystemTime::UNIX_EPOCH + Duration::from_nanos(gap.recorded.0);
                 if head.header.gaps > gaps && recorded >= self.began {
-                    let (first, last, folder) = (gap.first, gap.last, self.settings.dir.display());
+                    let first = gap.first;
+                    let last = gap.last;
+                    let folder = self.settings.dir.display();
                     event!(ArchiveGap, "the archive in {folder} lacks records {first} to {last}");
                 }
             }

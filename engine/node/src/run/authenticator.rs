@@ -54,11 +54,13 @@ pub(crate) fn start(
             let _ = cpu::confine_current(&housekeeping);
         }
         let mut authenticator = Authenticator::new(valid(&admitted), links, verifier);
-        let (mut pending, mut refusals) = (None, Refusals::default());
+        let mut pending = None;
+        let mut refusals = Refusals::default();
         while !stop.load(Ordering::Acquire) {
             pending.take_if(|_| !authenticator.is_withdrawing());
             if let Some((newest, sender)) = newer.try_iter().last() {
-                (admitted, pending) = (newest, Some(sender));
+                admitted = newest;
+                pending = Some(sender);
                 authenticator.know(valid(&admitted));
                 authenticator.require(admitted.is_required);
                 authenticator.confirm(admitted.term);

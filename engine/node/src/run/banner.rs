@@ -110,7 +110,8 @@ impl Banner {
     }
 
     pub(super) fn times(&mut self, handles: &Handles, times: &Times) {
-        let (stages, ms) = (&handles.restart.times, |nanos: Nanos| nanos.0 as f64 / 1e6);
+        let stages = &handles.restart.times;
+        let ms = |nanos: Nanos| nanos.0 as f64 / 1e6;
         let text = format!(
             "{:.0} ms: {:.0} opening files, {:.0} allocating memory, {:.0} reading the snapshot, \
              {:.0} restoring its state, {:.0} replaying the log, {:.0} locking memory",
@@ -127,7 +128,8 @@ impl Banner {
 
     /// Prints the banner. As JSON, the event `serving` comes last, for programs that wait for it.
     pub(super) fn print(self, start: &Start, address: SocketAddr, status_page: Option<&str>) {
-        let (serving, is_json) = (format!("Serving orders on {address}."), events::is_json());
+        let serving = format!("Serving orders on {address}.");
+        let is_json = events::is_json();
         if !is_json {
             events::announce(Kind::Serving, &format!("{serving} Ctrl-C stops."));
         }

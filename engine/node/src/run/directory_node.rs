@@ -78,7 +78,8 @@ pub type StartService<'a> = Box<dyn FnOnce(Hosted) -> Result<Box<dyn Service + '
 pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     let mut life = Life::begin(start)?;
     let (mut storage, store) = Storage::open(start, open::for_hosted(&start.settings.data_dir)?)?;
-    let (plan, clock) = (node_kind::hosted_plan(&start.settings), life.clock.clone());
+    let plan = node_kind::hosted_plan(&start.settings);
+    let clock = life.clock.clone();
     let make: NewMachine<Directory> = Box::new(Directory::default);
     let Recovered { node, member, watch, readiness } =
         storage.recover((start, &clock), (&plan, make), (store, NoOrders, NoOrders), None)?;
@@ -92,14 +93,16 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     let ReplicaParts { replica, sequencer, journal, shadow, mut handles } =
         node.into_replica(reads.clone());
     let (probes, readers) = crate::observe::probes(&clock, false);
-    let (probed, diagnosis) = ((readers, Agents::Hosted), Arc::clone(&watch.diagnosis));
+    let probed = (readers, Agents::Hosted);
+    let diagnosis = Arc::clone(&watch.diagnosis);
     let examiner = Examiner::new(start, probed, &handles, Some(&member), &diagnosis);
     let operators = admin::control(examiner, Some(&member));
     let shared = operators.clone();
     let control =
         Arc::new(move |request: control::Request| shared.answer("etcd API", &request.into()));
     let service = service(Hosted { replica, clock: clock.clone(), control, diagnosis })?;
-    let (address, waker) = (service.address(), service.waker());
+    let address = service.address();
+    let waker = service.waker();
     let agents: Vec<Box<dyn Agent + Send>> = vec![
         Box::new(probes.replicator.attach(replicator)),
         Box::new(Waking { sequencer, reads, waker, seen: Default::default() }),

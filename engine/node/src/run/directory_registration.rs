@@ -68,7 +68,8 @@ struct Registration {
 impl Registration {
     fn run(mut self) {
         let period = Duration::from_secs(self.settings.ttl_s.into()) / 3;
-        let (endpoints, mut failures) = (self.settings.endpoints.clone(), 0);
+        let endpoints = self.settings.endpoints.clone();
+        let mut failures = 0;
         for endpoint in endpoints.iter().cycle() {
             let error = loop {
                 self.follow_address(period);
@@ -109,7 +110,8 @@ impl Registration {
         let keys = [("clusters", Some(orders.to_string())), ("admin", self.url.clone())];
         let puts: Vec<_> = keys.into_iter().filter_map(put).collect();
         if puts != self.puts {
-            (self.puts, self.lease) = (puts, Value::Null);
+            self.puts = puts;
+            self.lease = Value::Null;
             let name = self.lookup.address();
             if name.ip().is_none()
                 && orders.ip().is_loopback()

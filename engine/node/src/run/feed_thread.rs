@@ -44,7 +44,8 @@ pub(super) struct News {
 impl News {
     /// `None` for a node without a feed.
     pub(super) fn of(handles: &Handles) -> Option<Self> {
-        let (commit, applied) = (handles.commit.clone(), handles.applied.clone());
+        let commit = handles.commit.clone();
+        let applied = handles.applied.clone();
         Some(Self { commit, applied, lease: handles.feed.as_ref()?.lease.clone(), told: Index(0) })
     }
 

@@ -33,7 +33,8 @@ impl Watch {
 
     /// Polls the clock, the shadow and the disk, and passes changes on to the diagnosis.
     pub(crate) fn poll(&mut self, handles: &mut Handles, now: Now, admin: Option<&Service>) {
-        let (now, known) = (self.step.poll(now), self.diagnosis.facts());
+        let now = self.step.poll(now);
+        let known = self.diagnosis.facts();
         if self.step.ahead.is_some() != known.clock_ahead.is_some() {
             self.diagnosis.note(|facts| facts.clock_ahead = self.step.ahead);
         }
@@ -55,7 +56,8 @@ impl Watch {
                     self.diagnosis.note(|it| it.snapshot_failure = Some((Instant::now(), why)));
                 }
                 ShadowNews::Damaged { what } => self.diagnosis.note(|it| {
-                    (it.damage, it.damage_found) = (Some(what), it.damage_found + 1);
+                    it.damage = Some(what);
+                    it.damage_found += 1;
                 }),
                 ShadowNews::HistoryDamaged { .. } => self.diagnosis.note(|it| it.damage_found += 1),
                 ShadowNews::DamageRepaired { .. } => self.diagnosis.note(|it| it.damage = None),

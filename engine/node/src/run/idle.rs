@@ -48,7 +48,10 @@ pub(crate) struct Idler {
 impl Idler {
     /// `sleeper` is for a tile that runs every hot agent.
     pub(crate) fn new(kind: Idle, sleeper: Option<Sleeper>) -> Self {
-        let (nap, poll_ns, worked_at, polls_from) = (NAP, POLL_NS, Nanos(0), Nanos(0));
+        let nap = NAP;
+        let poll_ns = POLL_NS;
+        let worked_at = Nanos(0);
+        let polls_from = Nanos(0);
         Self { kind, sleeper, nap, poll_ns, rounds: 0, worked_at, yielded_at: None, polls_from }
     }
 
@@ -92,7 +95,8 @@ impl Idler {
             self.polls_from = self.polls_from.max(Nanos(now.0 + FLOOD_LASTS_NS));
         }
         if work > 0 {
-            (self.rounds, self.worked_at) = (0, now);
+            self.rounds = 0;
+            self.worked_at = now;
             return Step::Round;
         }
         if now.since(self.worked_at) < self.poll_ns && now >= self.polls_from {

@@ -23,7 +23,8 @@ pub(crate) fn recovered(handles: &Handles) -> String {
         );
     }
     day_orders(&handles.day_orders);
-    let (restart, recovered) = (&handles.restart, &handles.recovered);
+    let restart = &handles.restart;
+    let recovered = &handles.recovered;
     let last = recovered.last.index;
     let cut = recovered.cut.as_ref().map_or_else(String::new, |cut| format!("; {cut}"));
     match restart.snapshot {

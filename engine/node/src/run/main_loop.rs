@@ -68,7 +68,8 @@ impl<'a> Life<'a> {
     ) -> Result<(), Failure> {
         node.ready.publish(node.address).map_err(Failure::usage)?;
         self.supervisor.ready(node.address);
-        let (clock, stop) = (&self.clock, &self.stop);
+        let clock = &self.clock;
+        let stop = &self.stop;
         background::start(shadow, Yield, clock.clone(), Arc::clone(stop)).map_err(no_thread)?;
         if let Some(supplier) = node.member.as_mut().and_then(|member| member.supplier.take()) {
             background::start(supplier, GoOn, clock.clone(), Arc::clone(stop))

@@ -54,7 +54,9 @@ const STOP_WRITE_WAIT: Duration = Duration::from_secs(20);
 /// # Errors
 /// [`Failure`] with the exit status and what to tell the operator.
 pub fn serve(start: &Start) -> Result<(), Failure> {
-    let (life, began, settings) = (Life::begin(start)?, Instant::now(), &start.settings);
+    let life = Life::begin(start)?;
+    let began = Instant::now();
+    let settings = &start.settings;
     let mut banner = Banner::begin(start);
     move_near_tiles(start)?;
     let verdict = preflight::check(start);
@@ -66,10 +68,12 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     let Transport { ingress, egress, peers, readiness, names } =
         transport::open(start, &life.clock)?;
     names.iter().for_each(|name| banner.add("transport", name));
-    let (address, listener) = (ingress.local_address(), admin::listen(start)?);
+    let address = ingress.local_address();
+    let listener = admin::listen(start)?;
     let feed = settings.feed.as_ref().map(feed::Sockets::open).transpose()?;
     feed.iter().for_each(|feed| banner.add("feed", &feed.describe()));
-    let (opening, plan) = (began.elapsed(), settings.plan.book.clone());
+    let opening = began.elapsed();
+    let plan = settings.plan.book.clone();
     let hash_key = RandomState::new().hash_one(());
     let make: NewMachine<Book> = Box::new(move || Book::new(&plan).with_hash_key(hash_key));
     let ports = (store, ingress, egress);
@@ -80,7 +84,8 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
         recovered.node.shadow.fetch_history();
     }
     let archive = Archiving::attach(&mut recovered.node, settings, &storage.directory)?;
-    let (handles, locking) = (&recovered.node.handles, Instant::now());
+    let handles = &recovered.node.handles;
+    let locking = Instant::now();
     let locked = memory::lock_all();
     let times = Times { whole: began.elapsed(), opening, locking: locking.elapsed() };
     banner.add("recovery", &log_messages::recovered(handles));
@@ -105,7 +110,8 @@ fn run(
 ) -> Result<(), Failure> {
     let found = follow_reference_data(&life, &mut node);
     let Assembly { gateway, sequencer, journal, executor, egress, shadow, mut handles, .. } = node;
-    let (start, (replicator, mut member)) = (life.start, member.unzip());
+    let start = life.start;
+    let (replicator, mut member) = member.unzip();
     let trace = start.trace.as_ref().map(|_| Trace::new(&life.clock));
     let (probes, readers) = crate::observe::probes(&life.clock, listener.is_some());
     let mut agents = vec![
@@ -143,7 +149,8 @@ fn run(
     let service =
         admin::start(&control, listener, &mut handles, (asker, keys), found).map_err(no_thread)?;
     servers.map_or(Ok(()), |servers| serve_feed(servers, &service))?;
-    let (admin, handles) = (Some(&*service), &mut handles);
+    let admin = Some(&*service);
+    let handles = &mut handles;
     let reload = &|| reload::run(start, &service);
     let serving = Serving {
         address,
@@ -211,7 +218,8 @@ fn wait_for_clients(signals: &Signals) {
 /// full disk or a second signal cuts it short.
 fn wait_for_log(member: &Member, handles: &Handles, signals: &Signals) {
     let Some(last) = member.control.halt() else { return };
-    let (deadline, durable) = (Instant::now() + STOP_WRITE_WAIT, || handles.durable.read().index);
+    let deadline = Instant::now() + STOP_WRITE_WAIT;
+    let durable = || handles.durable.read().index;
     while durable() < last {
         let gives_up = signals.wait(Watch::EVERY) == Some(Signal::Stop)
             || handles.intake.is_set()
@@ -239,7 +247,8 @@ fn authenticate(
     let verifier = Ed25519::new()
         .map_err(|error| Failure::usage(format!("randomness for challenges: {error}")))?;
     let links = handles.authenticator.take().expect("one authenticator is started");
-    let (cpus, admitted) = (start.topology.housekeeping.clone(), Arc::clone(&found.admitted));
+    let cpus = start.topology.housekeeping.clone();
+    let admitted = Arc::clone(&found.admitted);
     authenticator::start((links, verifier), admitted, clock.clone(), cpus, Arc::clone(stop))
         .map_err(no_thread)
 }
@@ -247,7 +256,8 @@ fn authenticate(
 /// Reads the recovered reference data, and sets up two agents before they run: the gateway learns
 /// whether clients need keys, and the sequencer drops `[[hours]]` if calendars have replaced them.
 fn follow_reference_data(life: &Life<'_>, node: &mut Node<Book, TcpIngress, TcpEgress>) -> Found {
-    let (since, now) = (node.handles.recovered.last.time, life.clock.now().utc);
+    let since = node.handles.recovered.last.time;
+    let now = life.clock.now().utc;
     let found = Found::new(life.start, node.executor.machine(), since, now);
     node.gateway.require_keys(found.admitted.is_required);
     node.gateway.trust_keys_through(found.admitted.term);
@@ -264,7 +274,8 @@ fn start_tiles(
     mut sleeper: Option<Sleeper>,
     news: Option<News>,
 ) -> Result<Vec<agent_thread::Running>, Failure> {
-    let (topology, mut tiles) = (&life.start.topology, Vec::new());
+    let topology = &life.start.topology;
+    let mut tiles = Vec::new();
     if let Some((news, (tile, idler))) = news.zip(feed_thread::tile(topology)) {
         let feed = agents.extract_if(.., |agent| agent.name() == FEED).collect();
         let running = start_tile(life, &tile, feed, idler)?;

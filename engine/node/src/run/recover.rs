@@ -70,7 +70,8 @@ impl Storage {
         (store, ingress, egress): (FileLogStore, I, E),
         peers: Option<Device>,
     ) -> Result<Recovered<M, I, E>, Failure> {
-        let (settings, data) = (&start.settings, start.settings.data_dir.as_path());
+        let settings = &start.settings;
+        let data = start.settings.data_dir.as_path();
         let mut readiness = Vec::from_iter(store.readiness());
         let (store, full_disk) = relay_disk_full(store);
         let tail = || self.directory.tailing_reader().map_err(Failure::directory);
@@ -78,11 +79,13 @@ impl Storage {
         let codec = Zstd::new().map_err(Failure::usage)?;
         let ports = Ports { store, log: tail()?, files, codec, ingress, egress };
         let log = self.directory.ahead_reader(&start.topology.housekeeping);
-        let (mut log, incarnation) = (log.map_err(Failure::directory)?, self.incarnation);
+        let mut log = log.map_err(Failure::directory)?;
+        let incarnation = self.incarnation;
         let (mut node, member) = match &settings.cluster {
             None => (single((data, plan), make, &mut log, incarnation, clock, ports)?, None),
             Some(cluster) => {
-                let (logs, ports) = ((&mut log, tail()?), (ports, peers));
+                let logs = (&mut log, tail()?);
+                let ports = (ports, peers);
                 let (node, replicator, member) = start_member::assemble(
                     cluster,
                     (data, plan),

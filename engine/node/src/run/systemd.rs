@@ -39,7 +39,8 @@ impl Supervisor {
     pub(crate) fn start() -> std::io::Result<Self> {
         notify(&[NotifyState::Status("recovering")]);
         let interval = sd_notify::watchdog_enabled().map(|timeout| timeout / FEEDS_PER_TIMEOUT);
-        let (began, (recovering, recovered)) = (Instant::now(), mpsc::channel());
+        let began = Instant::now();
+        let (recovering, recovered) = mpsc::channel();
         if let Some(interval) = interval {
             notify(&[NotifyState::Watchdog]);
             std::thread::Builder::new().name("gavel-watchdog".into()).spawn(move || {
@@ -83,7 +84,8 @@ impl Supervisor {
             None => {
                 notify(&[NotifyState::Watchdog]);
                 self.rounds = tiles.iter().map(Running::rounds).collect();
-                (self.fed, self.is_stall_logged) = (Instant::now(), false);
+                self.fed = Instant::now();
+                self.is_stall_logged = false;
             }
             Some((tile, _)) if !self.is_stall_logged && waited >= 2 * interval => {
                 self.is_stall_logged = true;

@@ -39,7 +39,8 @@ pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Fail
             |error| Failure::new(exit::ADDRESS, format!("orders.card_timestamps: {error}"));
         ingress.use_card_timestamps().map_err(failure)?;
     }
-    let (mut readiness, mut peers) = (vec![ingress.readiness()], None);
+    let mut readiness = vec![ingress.readiness()];
+    let mut peers = None;
     let mut names = Vec::new();
     for (redirect, device) in start.redirects.iter().zip(devices(start)?) {
         names.extend(device.state().mode.map(|mode| format!("AF_XDP for {redirect} ({mode})")));
@@ -94,7 +95,8 @@ fn log_change(redirect: &Redirect, state: &State) {
         }
         (Some(_), Some(why)) => event!(TransportFallback, "nothing reaches {redirect}: {why}"),
         (None, why) => {
-            let (why, name) = (why.as_deref().unwrap_or_default(), &redirect.interface);
+            let why = why.as_deref().unwrap_or_default();
+            let name = &redirect.interface;
             event!(TransportFallback, "no AF_XDP: {why}. The kernel's sockets are used on {name}");
         }
     }

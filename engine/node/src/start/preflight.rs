@@ -78,7 +78,8 @@ fn other_threads(settings: &Settings) -> u64 {
     let admin = if settings.admin.listen == AdminListen::Off { 0 } else { ADMIN_THREADS };
     let cluster = settings.cluster.as_ref();
     let member = cluster.map_or(0, |cluster| MEMBER_THREADS + cluster.peers.len() as u64 - 1);
-    let (authenticator, registration) = (settings.keys.is_some(), settings.directory.is_some());
+    let authenticator = settings.keys.is_some();
+    let registration = settings.directory.is_some();
     let xdp = &settings.transport;
     let keeper = u64::from(xdp.orders_interface.is_some() || xdp.peers_interface.is_some());
     let feed = if settings.feed.is_some() { FEED_THREADS } else { 0 };
@@ -135,7 +136,8 @@ fn mib(bytes: u64) -> u64 {
 }
 
 fn judge(needs: Needs, confines: &Confines) -> Verdict {
-    let (mut verdict, peak_bytes) = (Verdict::default(), needs.memory_bytes + needs.parse_bytes);
+    let mut verdict = Verdict::default();
+    let peak_bytes = needs.memory_bytes + needs.parse_bytes;
     let refusals = [
         confines.memory.iter().find_map(|bound| no_memory(needs.memory_bytes, bound)),
         confines.addresses.as_ref().and_then(|bound| no_addresses(peak_bytes, bound)),
@@ -185,7 +187,8 @@ fn no_memory(needed: u64, bound: &MemoryBound) -> Option<String> {
 
 /// A warning if memory is tight, although the node may still run.
 fn tight(needed: u64, bound: &MemoryBound) -> Option<String> {
-    let (needs, has) = (mib(needed), mib(bound.bytes));
+    let needs = mib(needed);
+    let has = mib(bound.bytes);
     let whose = &bound.whose;
     let what = if needed > bound.bytes && !bound.kills {
         format!("{whose} throttles it beyond {has} MiB")
@@ -247,7 +250,9 @@ mod tests {
     };
 
     fn memory(mib: u64, used: u64, swap: u64, kills: bool) -> Confines {
-        let (bytes, used_bytes, swap_bytes) = (mib * MIB, used * MIB, swap * MIB);
+        let bytes = mib * MIB;
+        let used_bytes = used * MIB;
+        let swap_bytes = swap * MIB;
         let bound =
             MemoryBound { whose: "memory.max".into(), bytes, used_bytes, swap_bytes, kills };
         Confines { memory: vec![bound], ..Confines::default() }

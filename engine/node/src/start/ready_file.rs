@@ -32,7 +32,8 @@ struct Place {
 }
 
 fn refuse(path: &Path, what: &str, fix: &str) -> ConfigError {
-    let (file, fix) = (path.display().to_string(), fix.into());
+    let file = path.display().to_string();
+    let fix = fix.into();
     ConfigError { file, line: None, what: format!("the ready file {what}"), fix }
 }
 

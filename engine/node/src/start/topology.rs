@@ -15,7 +15,8 @@ pub(super) fn load(
     settings: &Settings,
     notes: &mut Vec<String>,
 ) -> Result<Topology, ConfigError> {
-    let (name, files) = (&settings.topology, Rooted::new(Path::new("/")));
+    let name = &settings.topology;
+    let files = Rooted::new(Path::new("/"));
     let allowed_cpus = cpu::reachable_cpus(hardware::isolated(&files).iter());
     if let Some(appliance) = Appliance::named(name, settings) {
         let hardware = hardware::read(&files, &allowed_cpus.into_iter().collect(), settings);

@@ -24,7 +24,8 @@ pub(crate) fn log(start: &Start) {
 /// valid behind a proxy or NAT, so it is not an error.
 fn warn_of_address(start: &Start) {
     let Some(cluster) = &start.settings.cluster else { return };
-    let (listen, announced) = (start.settings.listen, cluster.own().orders);
+    let listen = start.settings.listen;
+    let announced = cluster.own().orders;
     let is_host = listen.ip().is_unspecified() || announced.ip().is_none_or(|it| it == listen);
     if !is_host || listen.port() != announced.port() {
         event!(

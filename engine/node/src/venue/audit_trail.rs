@@ -70,7 +70,8 @@ pub fn document(
         summary,
         ..Note::default()
     };
-    let (index, time) = (stamp.index.0, instant(stamp.time));
+    let index = stamp.index.0;
+    let time = instant(stamp.time);
     if let AuditCause::Change(bytes) = &cause
         && let Some((text, last)) = Rollback::read_note(bytes)
     {

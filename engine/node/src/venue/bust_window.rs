@@ -85,8 +85,9 @@ impl ReferenceDataHandle {
 
 /// A change that removes the entries of the trades whose time for a bust is over.
 pub(crate) fn without_earlier_days(machine: &Sessioned<Book>, now: Nanos) -> Draft {
-    let (reference_data, mut days, mut draft) =
-        (machine.reference_data(), BustDays::at(machine, now), Draft::default());
+    let reference_data = machine.reference_data();
+    let mut days = BustDays::at(machine, now);
+    let mut draft = Draft::default();
     for id in reference_data.ids(Table::Bust) {
         let entry = reference_data.bust(TrdMatchId(id)).map(|(entry, _)| entry);
         if entry.is_some_and(|it| it.day < days.first(it.symbol) && !days.is_of_recent_close(&it)) {

@@ -41,8 +41,8 @@ impl ReferenceDataHandle {
     /// At the primary: logs the start or end of a feed session, or its zone, if that is due.
     /// Returns true if nothing is due.
     pub(super) fn keep_feed(&self) -> bool {
-        let (FeedStatus { session, midnight, zone, ends_at, .. }, now) =
-            (self.feed_status(), self.clock.now().utc);
+        let FeedStatus { session, midnight, zone, ends_at, .. } = self.feed_status();
+        let now = self.clock.now().utc;
         let own_zone = self.feed_zone(now).filter(|_| session != FeedSession::NONE);
         let mut days = [now, Nanos(now.0 + CLOCK_LAG_NS)].into_iter().map(|at| self.feed_day(at));
         let is_current = match own_zone {

@@ -110,8 +110,8 @@ impl Fetcher {
 
     /// Carries one request and its answer. Returns the answer's size, if it was of use.
     fn exchange(&mut self) -> Option<usize> {
-        let (status, mut peers) =
-            (self.reference_handle.replicator.as_ref()?.status()?, NodeSet::EMPTY);
+        let status = self.reference_handle.replicator.as_ref()?.status()?;
+        let mut peers = NodeSet::EMPTY;
         for member in status.members.iter().filter(|it| it.node != status.node) {
             if member.role != Role::Witness && member.state != "removed" {
                 peers.insert(NodeId(member.node));

@@ -39,7 +39,8 @@ impl ReferenceDataHandle {
             return Ok(());
         };
         self.refuse_if_superseded()?;
-        let (ticket, mut index) = (replicator.reads.ask(), None);
+        let ticket = replicator.reads.ask();
+        let mut index = None;
         let is_applied = || {
             index = index.or_else(|| replicator.reads.poll(ticket));
             index.filter(|index| *index <= self.applied.read().index).map(drop)

@@ -71,7 +71,8 @@ pub(crate) fn start(
 ) -> std::io::Result<()> {
     let (reference_handle, scanned) =
         (Arc::clone(reference_handle), reference_handle.in_force().revision);
-    let (renewed, was_primary) = (Nanos(0), reference_handle.replicator.is_none());
+    let renewed = Nanos(0);
+    let was_primary = reference_handle.replicator.is_none();
     let mut keeper = SyncThread {
         reference_handle,
         authenticator,
@@ -116,18 +117,22 @@ impl SyncThread {
         if reference_handle.examiner.diagnosis.facts().is_stopping {
             return;
         }
-        let (was_primary, is_primary) = (self.was_primary, reference_handle.is_primary());
+        let was_primary = self.was_primary;
+        let is_primary = reference_handle.is_primary();
         let executed = reference_handle.monitor().readers.executor.last.counts;
         self.was_primary = (self.refresh() || was_primary) && is_primary;
         if executed.changed_at <= self.scanned && executed.term > self.term {
-            (self.term, self.seen) = (executed.term, None);
+            self.term = executed.term;
+            self.seen = None;
         }
-        let (venue, now) = (reference_handle.in_force(), reference_handle.clock.now().utc);
+        let venue = reference_handle.in_force();
+        let now = reference_handle.clock.now().utc;
         let state = Some((venue.revision, venue.has_reference_data, reference_handle.is_primary()));
         if now.0.abs_diff(self.renewed.0) >= RENEW_EVERY_NS
             || self.seen.map(|it| it.2) != state.map(|it| it.2)
         {
-            (self.renewed, self.seen) = (Nanos(0), None);
+            self.renewed = Nanos(0);
+            self.seen = None;
         }
         if !was_primary && !is_reload {
             self.follow_key_file(&venue);
@@ -168,8 +173,9 @@ impl SyncThread {
     /// Updates the node's cached copy of the reference data, if the executor has applied a change
     /// since. False if the shadow is too far behind for that.
     fn refresh(&mut self) -> bool {
-        let (reference_handle, venue, after) =
-            (&self.reference_handle, self.reference_handle.in_force(), self.scanned);
+        let reference_handle = &self.reference_handle;
+        let venue = self.reference_handle.in_force();
+        let after = self.scanned;
         let sample = reference_handle.monitor().readers.executor.last.counts;
         if sample.changed_at <= after
             && (sample.has_reference_data, sample.rules) == (venue.has_reference_data, venue.rules)
@@ -214,8 +220,8 @@ impl SyncThread {
     /// Compares the log with this host's tz database, whenever the schedules are checked. While
     /// they differ it does so after each change too, so that the health issue ends with its cause.
     fn compare_zones(&self) {
-        let (reference_handle, diagnosis) =
-            (&self.reference_handle, &self.reference_handle.examiner.diagnosis);
+        let reference_handle = &self.reference_handle;
+        let diagnosis = &self.reference_handle.examiner.diagnosis;
         let former = diagnosis.facts().of_zones;
         if self.renewed != Nanos(0) && former.is_empty() {
             return;
@@ -234,11 +240,12 @@ impl SyncThread {
     }
 
     fn note_outlasting_keys(&self, may_log: bool) {
-        let (reference_handle, venue) = (&self.reference_handle, self.reference_handle.in_force());
+        let reference_handle = &self.reference_handle;
+        let venue = self.reference_handle.in_force();
         let mut names = Seed::outlasting(&venue, &lock(&reference_handle.files).keys);
         names.retain(|_| may_log && reference_handle.start.settings.keys.is_some());
-        let (diagnosis, names) =
-            (&reference_handle.examiner.diagnosis, names.into_iter().map(String::from));
+        let diagnosis = &reference_handle.examiner.diagnosis;
+        let names = names.into_iter().map(String::from);
         let names = Vec::from_iter(names);
         if diagnosis.facts().outlasting_keys != names {
             diagnosis.note(|facts| facts.outlasting_keys = names);
@@ -248,8 +255,8 @@ impl SyncThread {
     /// Logs the number of connections that the firms share, if this node allows fewer connections
     /// than sessions.
     fn divide_connections(&self) -> Result<(), Problem> {
-        let (venue, plan) =
-            (self.reference_handle.in_force(), &self.reference_handle.start.settings.plan.session);
+        let venue = self.reference_handle.in_force();
+        let plan = &self.reference_handle.start.settings.plan.session;
         let most = if plan.connections_max < plan.sessions_max { plan.connections_max } else { 0 };
         let plan = gavel_venue::shared_connections(&venue, most);
         match plan.changes.first() {
@@ -289,7 +296,8 @@ impl SyncThread {
                 "configuration",
                 "The node's files are taken into the reference data.",
             )?;
-            (after.revision, after.revised_at) = (receipt.revision, receipt.stamp.time);
+            after.revision = receipt.revision;
+            after.revised_at = receipt.stamp.time;
             after.has_reference_data = true;
             reference_handle.take_in_force(Arc::new(after));
         }
@@ -355,8 +363,10 @@ impl SyncThread {
         summary: &str,
     ) -> Result<ChangeReceipt, Problem> {
         let node = self.reference_handle.monitor().replication(&self.reference_handle.start).node;
-        let (user, changes) = (audit_trail::node_name(node), plan.changes.clone());
-        let (request, summary) = (request.into(), summary.into());
+        let user = audit_trail::node_name(node);
+        let changes = plan.changes.clone();
+        let request = request.into();
+        let summary = summary.into();
         let note = Note { user, request, summary, changes, ..Note::default() };
         let receipt = self.reference_handle.commit(&plan.draft, Some(venue.revision), &note)?;
         receipt.outcome.map(|()| receipt).map_err(|why| refusal(why, venue))

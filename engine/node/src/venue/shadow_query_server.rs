@@ -95,7 +95,8 @@ pub(crate) struct Answering<R, F, C> {
 }
 
 pub(crate) fn answering<R, F, C>(shadow: Shadow<Book, R, F, C>) -> (Answering<R, F, C>, Asker) {
-    let ((sender, questions), thread) = (channel(), Arc::default());
+    let (sender, questions) = channel();
+    let thread = Arc::default();
     let asker = Asker { questions: sender, thread: Arc::clone(&thread), history: Arc::default() };
     let history = Arc::clone(&asker.history);
     (Answering { shadow, questions, waiting: Vec::new(), history, thread }, asker)

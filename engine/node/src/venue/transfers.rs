@@ -64,7 +64,8 @@ impl ReferenceDataHandle {
             }
         }
         let outcomes = Arc::clone(&lock(&self.queries).outcomes);
-        let (query, mut applied) = (Query::Transfers(SeqNo(first), asked.len()), None);
+        let query = Query::Transfers(SeqNo(first), asked.len());
+        let mut applied = None;
         let index = wait_closely(CHANGE_TIMEOUT, || {
             applied = applied.or_else(|| self.query(query, Consistency::Stale).ok()?.transferred);
             let committed = applied.filter(|it| it.index <= self.commit.read().index);

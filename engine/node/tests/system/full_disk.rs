@@ -141,7 +141,8 @@ fn stopped(disk: &Disk, node: &Node) -> Stopped {
     let mut client = Client::connect(node.address, S);
     client.negotiate();
     client.establish_with(KEEPALIVE_MS, 1, LastReport::default());
-    let (mut heard, mut sent) = (Vec::new(), 0);
+    let mut heard = Vec::new();
+    let mut sent = 0;
     loop {
         if sent <= heard.len() as u64 + IN_FLIGHT / 2 {
             let names = sent + 1..=sent + IN_FLIGHT / 2;
@@ -171,7 +172,8 @@ fn stopped(disk: &Disk, node: &Node) -> Stopped {
 
 /// Reads reports until none arrives between two heartbeats.
 fn quiet(stopped: &mut Stopped) {
-    let (mut beats, mut seen) = (0, 0);
+    let mut beats = 0;
+    let mut seen = 0;
     while beats < 2 {
         let frame = stopped.client.hear();
         if frame.is_sequence() {

@@ -261,7 +261,8 @@ fn established_at_last(node: &Node, next_seq: u64) -> (Client, Acked) {
         let heard = client.hear();
         match heard.message() {
             ServerMessage::EstablishmentAck(ack) => {
-                let (next_number, expected_seq) = (ack.next_number.0, ack.expected_seq.0);
+                let next_number = ack.next_number.0;
+                let expected_seq = ack.expected_seq.0;
                 return (client, Acked { next_number, expected_seq });
             }
             ServerMessage::EstablishmentReject { .. } => client.end(),

@@ -263,7 +263,8 @@ fn entry(id: u32, role: &str, key: &SigningKey) -> String {
 #[test]
 fn a_file_of_keys_is_read_again_when_the_node_is_told_to() {
     let place = NodeDir::new(&Config::default());
-    let (old, new) = (SigningKey::from_bytes(&[5; 32]), SigningKey::from_bytes(&[6; 32]));
+    let old = SigningKey::from_bytes(&[5; 32]);
+    let new = SigningKey::from_bytes(&[6; 32]);
     let keys = place.path().join("keys.toml");
     std::fs::write(&keys, entry(1, "trade", &old)).unwrap();
     place.configure(&with(&format!("keys = {:?}", keys.display().to_string())).text());
@@ -295,7 +296,8 @@ fn a_file_of_keys_is_read_again_when_the_node_is_told_to() {
 #[test]
 fn a_key_that_is_lowered_or_removed_ends_its_open_connection() {
     let place = NodeDir::new(&Config::default());
-    let (key, keys) = (SigningKey::from_bytes(&[5; 32]), place.path().join("keys.toml"));
+    let key = SigningKey::from_bytes(&[5; 32]);
+    let keys = place.path().join("keys.toml");
     std::fs::write(&keys, entry(1, "admin", &key)).unwrap();
     place.configure(&with(&format!("keys = {:?}", keys.display().to_string())).text());
     let node = place.start();
@@ -322,7 +324,8 @@ fn a_key_that_is_lowered_or_removed_ends_its_open_connection() {
 #[test]
 fn with_authentication_on_only_key_holders_open_sessions() {
     let place = NodeDir::new(&Config::default());
-    let (trader, reader) = (SigningKey::from_bytes(&[5; 32]), SigningKey::from_bytes(&[6; 32]));
+    let trader = SigningKey::from_bytes(&[5; 32]);
+    let reader = SigningKey::from_bytes(&[6; 32]);
     let keys = place.path().join("keys.toml");
     let text = entry(1, "trade", &trader) + &entry(2, "read", &reader);
     std::fs::write(&keys, text).unwrap();

@@ -42,7 +42,8 @@ fn without_a_loader_a_node_falls_back_unless_af_xdp_is_required() {
     }
     let place = NodeDir::new(&Config::default());
     let node = |required: bool| {
-        let (text, socket) = (Config::default().text(), place.path().join("socket"));
+        let text = Config::default().text();
+        let socket = place.path().join("socket");
         let keys = format!("orders = \"lo\"\nloader = {socket:?}\nrequired = {required}");
         place.configure(&format!("{text}\n[xdp]\n{keys}\n"));
         let script =

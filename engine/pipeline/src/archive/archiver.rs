@@ -97,7 +97,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         let segment_bytes = node_plan.journal.segment_bytes;
         let ArchiverEnds { fed, needed, asks, confirmed } =
             node.shadow.feed_archive(plan.feed_slots, plan.hold_bytes / segment_bytes);
-        let ((status_in, status), (drain_in, drain)) = (ring(STATUS_SLOTS), flag());
+        let (status_in, status) = ring(STATUS_SLOTS);
+        let (drain_in, drain) = flag();
         let snapshot = node.handles.snapshot.clone();
         let archiver = Self {
             plan,
@@ -166,7 +167,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         // While records are pending, an earlier failure of the folder counts as over only once
         // their file is written.
         if self.pending.count == 0 && blocks == 0 {
-            (self.status.trouble, self.status.is_drained) = (None, is_draining);
+            self.status.trouble = None;
+            self.status.is_drained = is_draining;
         }
         Ok(blocks)
     }
@@ -178,7 +180,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         now: Nanos,
         is_urgent: bool,
     ) -> Result<(usize, Option<Dry>), Trouble> {
-        let (last, mut blocks) = (head.header.last, 0);
+        let last = head.header.last;
+        let mut blocks = 0;
         while blocks < BLOCKS_PER_CYCLE && self.pending.count < self.plan.file_records {
             match self.source.next(now, is_urgent, &mut self.block) {
                 Ok(true) => blocks += 1,
@@ -211,7 +214,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             return Ok(());
         }
         self.forget_head();
-        let (own, last) = (own.index, last.index);
+        let own = own.index;
+        let last = last.index;
         Err(Trouble::Foreign(match own == last {
             true => format!("the archive and this node's log differ in record {last}"),
             false => format!(
@@ -227,7 +231,9 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             self.forget_head();
             return Ok(());
         };
-        (self.head, self.cursor, self.search) = (Some(head), Some(point), Search::default());
+        self.head = Some(head);
+        self.cursor = Some(point);
+        self.search = Search::default();
         self.pending.clear();
         self.confirm(&head)
     }
@@ -243,19 +249,23 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         if planted!(self.writer, ArchiveHoldsNothing) {
             self.links.needed.raise(SegmentNo(u64::MAX));
         }
-        (self.status.head, self.status.trouble, self.reseeded_at) = (Some(*head), None, None);
+        self.status.head = Some(*head);
+        self.status.trouble = None;
+        self.reseeded_at = None;
         Ok(())
     }
 
     fn forget_head(&mut self) {
-        (self.head, self.is_placed) = (None, false);
+        self.head = None;
+        self.is_placed = false;
         self.pending.clear();
     }
 
     /// Archives one of the node's snapshots if one is due, or asks for one. True if it wrote.
     /// A member's state may be wrong, so its snapshot waits until a majority has confirmed it.
     fn add_snapshot(&mut self, head: &Head, now: Now) -> Result<bool, Trouble> {
-        let (last, plan) = (head.header.last, self.plan);
+        let last = head.header.last;
+        let plan = self.plan;
         let is_stale = |of: &Stamp| {
             last.index.0.saturating_sub(of.index.0) >= plan.snapshot_records
                 || last.time.since(of.time) >= plan.snapshot_ns
@@ -286,8 +296,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
 
     fn ask_for_snapshot(&mut self, now: Nanos) {
         if now >= self.ask_at {
-            (self.ask_at, self.snapshot_seen) =
-                (Nanos(now.0 + ASK_PAUSES * self.plan.retry_ns), None);
+            self.ask_at = Nanos(now.0 + ASK_PAUSES * self.plan.retry_ns);
+            self.snapshot_seen = None;
             self.links.asks.add(1);
         }
     }

@@ -67,7 +67,8 @@ impl Founding {
         for spec in &self.symbols {
             let SymbolSpec { tick, price_min, price_max, protection, lot, qty_max, .. } = *spec;
             let SymbolSpec { symbol, qty_scale, stp, .. } = *spec;
-            let (name_bytes, reserved) = (spec.name.len() as u32, [0; 6]);
+            let name_bytes = spec.name.len() as u32;
+            let reserved = [0; 6];
             let row = Row {
                 tick,
                 price_min,

@@ -70,7 +70,8 @@ impl<A: ArchiveFiles, C: Codec> Reader<A, C> {
     /// # Errors
     /// [`BadFile`], as from every method here.
     pub fn head(&mut self, number: u64) -> Result<Head, BadFile> {
-        let (mut bytes, mut end) = ([0; HEADER_BYTES], [0; HASH_BYTES + 1]);
+        let mut bytes = [0; HEADER_BYTES];
+        let mut end = [0; HASH_BYTES + 1];
         let there = self.read(number, 0, &mut bytes)?;
         let header = Header::parse(&bytes[..there]).map_err(|what| bad(number, what))?;
         if header.number != number {
@@ -104,7 +105,9 @@ impl<A: ArchiveFiles, C: Codec> Reader<A, C> {
         hash.put(head.header.as_bytes());
         hash.put(&body);
         compare(head, hash.finish())?;
-        let (mut rest, mut raw, mut reached) = (&body[..], Vec::new(), after);
+        let mut rest = &body[..];
+        let mut raw = Vec::new();
+        let mut reached = after;
         while !rest.is_empty() {
             rest = take_chunk(&mut self.codec, rest, &mut raw).ok_or_else(invalid)?;
             for bytes in raw.chunks(head.header.record_bytes()) {
@@ -124,7 +127,8 @@ impl<A: ArchiveFiles, C: Codec> Reader<A, C> {
     /// Reads the initial instruments and conventions from a snapshot or gap file. Checks its hash.
     pub fn founding(&mut self, head: &Head) -> Result<Founding, BadFile> {
         let Header { number, body_bytes, .. } = head.header;
-        let (mut hash, mut piece) = (A::Hash::default(), vec![0; CHUNK_BYTES]);
+        let mut hash = A::Hash::default();
+        let mut piece = vec![0; CHUNK_BYTES];
         hash.put(head.header.as_bytes());
         for at in (0..body_bytes).step_by(CHUNK_BYTES) {
             let piece = &mut piece[..(body_bytes - at).min(CHUNK_BYTES as u64) as usize];
@@ -133,7 +137,8 @@ impl<A: ArchiveFiles, C: Codec> Reader<A, C> {
         }
         compare(head, hash.finish())?;
         let founding_bytes = self.founding_bytes(head)?;
-        let (chunk, mut raw) = (self.bytes(head, founding_bytes)?, Vec::new());
+        let chunk = self.bytes(head, founding_bytes)?;
+        let mut raw = Vec::new();
         let founding = take_chunk(&mut self.codec, &chunk, &mut raw).and(Founding::parse(&raw));
         founding.ok_or_else(|| bad(number, "its hash is right, but its instruments are invalid"))
     }

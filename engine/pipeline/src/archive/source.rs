@@ -97,7 +97,8 @@ impl<R: LogReader> Source<R> {
         block: &mut Vec<LogRecord>,
     ) -> Result<bool, Dry> {
         block.clear();
-        let (last, limit) = (self.point.last.index, self.limit());
+        let last = self.point.last.index;
+        let limit = self.limit();
         while let Some((count, point)) = self.fed.blocks.peek().copied() {
             let before = Index(point.last.index.0 - count as u64);
             if before > last {
@@ -108,14 +109,16 @@ impl<R: LogReader> Source<R> {
             let records = (0..count).filter_map(|_| self.fed.records.pop());
             block.extend(records.filter(|record| record.stamp.index > last));
             if !block.is_empty() {
-                (self.point, self.served) = (point, now);
+                self.point = point;
+                self.served = now;
                 return Ok(true);
             }
         }
         if limit <= last {
             self.served = now;
         } else if is_urgent || now.since(self.served) >= PATIENCE_NS {
-            (self.catch_up, self.served) = (limit, now);
+            self.catch_up = limit;
+            self.served = now;
         }
         if last < self.catch_up { self.read(limit, block) } else { Ok(false) }
     }

@@ -38,7 +38,8 @@ impl Pending {
         }
         let record_bytes = LogRecord::stored_bytes(self.is_extended);
         self.open.extend_from_slice(&record.as_bytes()[..record_bytes]);
-        (self.count, self.last) = (self.count + 1, record.stamp);
+        self.count += 1;
+        self.last = record.stamp;
         if self.open.len() == CHUNK_RECORDS * record_bytes {
             self.pack(codec);
         }
@@ -143,7 +144,8 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
 
     /// Notes that the archive reaches `head`, and that the log is needed from `point` on.
     pub(super) fn remember(&mut self, head: &Head, point: LogPoint) -> Result<(), Trouble> {
-        let (number, folder) = (head.header.number, self.author.folder);
+        let number = head.header.number;
+        let folder = self.author.folder;
         let memo = Memo { number, hash: head.hash, folder, point };
         Ok(self.archive.files.store_memo(&memo.bytes())?)
     }
@@ -157,7 +159,8 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
         records.pack(&mut self.archive.codec);
         let mut header = self.next(to, FileKind::Records, utc);
         header.set_extended(records.is_extended);
-        (header.last, header.body_bytes) = (records.last, records.body.len() as u64);
+        header.last = records.last;
+        header.body_bytes = records.body.len() as u64;
         self.add(to, header, |put| put(&records.body))
     }
 
@@ -172,7 +175,8 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
     ) -> Published {
         let mut header = self.next(to, kind, utc);
         header.set_extended(false);
-        (header.snapshot_file, header.snapshot) = (header.number, of);
+        header.snapshot_file = header.number;
+        header.snapshot = of;
         if of.index == Index(0) {
             // Index 0 has no time. Use the present, from which the wait for the next snapshot runs.
             header.snapshot.time = utc;
@@ -181,9 +185,11 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
             assert!(of.index > header.after, "a gap has a record");
             let first = Index(header.after.0 + 1 + u64::from(planted!(self, ArchiveGapShort)));
             header.gap = Gap { first, last: of.index, recorded: utc };
-            (header.last, header.gaps) = (of, header.gaps + 1);
+            header.last = of;
+            header.gaps += 1;
         }
-        let (name, mut founding) = (FileName::Snapshot(of.index), Vec::new());
+        let name = FileName::Snapshot(of.index);
+        let mut founding = Vec::new();
         put_chunk(&mut self.archive.codec, &self.founding.bytes(), &mut founding);
         let unusable = |why| Trouble::Fault(format!("the snapshot of record {}: {why}", of.index));
         let state_bytes = match of.index {
@@ -201,11 +207,18 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
     }
 
     fn next(&self, to: &Head, kind: FileKind, written: Nanos) -> Header {
-        let (mut header, author) = (to.header, self.author);
-        (header.number, header.previous) = (to.header.number + 1, to.hash);
-        (header.kind, header.codec, header.written) = (kind, self.archive.codec.id(), written);
-        (header.node, header.cluster, header.disk) = (author.node.0, author.cluster, author.disk);
-        (header.venue, header.after) = (self.venue, to.header.last.index);
+        let mut header = to.header;
+        let author = self.author;
+        header.number = to.header.number + 1;
+        header.previous = to.hash;
+        header.kind = kind;
+        header.codec = self.archive.codec.id();
+        header.written = written;
+        header.node = author.node.0;
+        header.cluster = author.cluster;
+        header.disk = author.disk;
+        header.venue = self.venue;
+        header.after = to.header.last.index;
         header.limits = each_limit(&header.venue_limits(), &self.limits, u32::max).stored();
         header
     }
@@ -220,8 +233,9 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
         if to.header.number > 0 && self.archive.head(to.header.number).ok() != Some(*to) {
             return Ok(None);
         }
-        let (folder, header, mut hash) =
-            (&mut self.archive.files, header.sealed(), A::Hash::default());
+        let folder = &mut self.archive.files;
+        let header = header.sealed();
+        let mut hash = A::Hash::default();
         folder.begin()?;
         let mut put = |bytes: &[u8]| {
             hash.put(bytes);

@@ -118,7 +118,8 @@ impl<'a, P: PortTypes> MemberStart<'a, P> {
         let MemberWires { replicator: links, must_restart, control, roster, .. } = wires;
         let member = Member { links, found, supplier, marks, must_restart, control, roster };
         let applied = LogPosition { generation, index: applied.index };
-        let (marks, member) = (Some(marks_in), Some((member, hooks)));
+        let marks = Some(marks_in);
+        let member = Some((member, hooks));
         Ok(Replayed { recovered, start, applied, sequencer, marks, member })
     }
 }
@@ -142,7 +143,8 @@ impl MemberHooks {
         node.journal.linger_while(self.linger.0, self.linger.1);
         let (target, source, resets) = crate::repair::links(self.verify.repairs_asked.clone());
         let (audit, auditor) = crate::state_digests::connect(self.verify, self.applied);
-        (node.executor.audit, node.executor.repair) = (Some(audit), Some(target));
+        node.executor.audit = Some(audit);
+        node.executor.repair = Some(target);
         node.shadow.verify_with(auditor, source);
         node.shadow.spare(self.needed);
         node.egress.resets = Some(resets);

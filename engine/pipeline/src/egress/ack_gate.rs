@@ -61,7 +61,8 @@ impl Gate {
             self.cleared = Some((until, Some(stamps)));
         }
         if has_met(release) {
-            (self.cleared, self.batch) = (Some((next, Some(stamps))), None);
+            self.cleared = Some((next, Some(stamps)));
+            self.batch = None;
         } else if self.batch.is_none() && self.holds_back(next) {
             self.batch = Some((next, release));
         }

@@ -174,7 +174,8 @@ impl Link {
     /// True if another unsequenced message can be queued.
     pub(super) fn has_room(&mut self) -> bool {
         if self.control_sent == self.control_used {
-            (self.control_sent, self.control_used) = (0, 0);
+            self.control_sent = 0;
+            self.control_used = 0;
         }
         CONTROL_BYTES - self.control_used >= super::CONTROL_FRAME_BYTES_MAX
     }
@@ -193,9 +194,14 @@ impl Link {
 
     /// Drops all unsent output except the rest of a partly sent frame.
     pub(super) fn abandon(&mut self) {
-        (self.live, self.live_end, self.resend, self.behind) = (None, None, None, None);
-        (self.control_sent, self.control_used) = (0, 0);
-        (self.is_fetching, self.is_abandoned) = (false, true);
+        self.live = None;
+        self.live_end = None;
+        self.resend = None;
+        self.behind = None;
+        self.control_sent = 0;
+        self.control_used = 0;
+        self.is_fetching = false;
+        self.is_abandoned = true;
     }
 
     pub(super) fn is_in_frame(&self) -> bool {
@@ -401,7 +407,8 @@ impl Link {
         scratch: &mut [u8],
         send: &mut impl FnMut(ConnId, &[u8]) -> Step,
     ) -> Step {
-        let (until, stamps) = (resend.until, Some((resend.stamps, Flow::Resend)));
+        let until = resend.until;
+        let stamps = Some((resend.stamps, Flow::Resend));
         let copied = self.copy(windows, (slot, &mut resend.cursor, until), stamps, scratch);
         match copied {
             Some(copy) => self.send_copy(windows, (slot, &mut resend.cursor), copy, send),
@@ -438,7 +445,8 @@ impl Link {
             && resend.cursor.number < resend.until
             && is_out(&resend.cursor)
         {
-            let (from, until) = (resend.cursor.number, resend.until);
+            let from = resend.cursor.number;
+            let until = resend.until;
             return Some(Want { flow: Flow::Resend, slot, from, until });
         }
         (!self.is_resending() && is_out(&live) && live.number < end).then_some(live_want)

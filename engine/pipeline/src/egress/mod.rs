@@ -166,8 +166,8 @@ impl<P: Port> Egress<P> {
         start.term_runs.reserve(leadership::RUNS_KEPT);
         let is_alone = links.speaker.is_none();
         assert!(plan.lease_ms == 0 || !is_alone, "a lease needs a cluster to grant it");
-        let (connections, sessions) =
-            (plan.session.connections() as usize, plan.session.places() as usize);
+        let connections = plan.session.connections() as usize;
+        let sessions = plan.session.places() as usize;
         // The chunks for operators' sessions come on top of the configured pool.
         let more_bytes = 2 * OPERATORS_MAX as usize * plan.retransmit.chunk_bytes;
         let pool_bytes = plan.retransmit.pool_bytes + more_bytes;

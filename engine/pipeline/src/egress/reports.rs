@@ -47,7 +47,8 @@ impl<P: Port> Egress<P> {
         // ARCHITECTURE.md, invariant 2: nothing passes `release`.
         let is_released = |report: &&Report| report.stamp.index <= release;
         let Some(first) = self.links.reports.peek().filter(is_released) else { return 0 };
-        let (first, mut taken) = (first.stamp.index, 0);
+        let first = first.stamp.index;
+        let mut taken = 0;
         // The ring leaves `self` for a moment, so that its reports can be read in place.
         let stand_in = self.stand_in.take().expect("the stand-in is put back below");
         let mut ring = core::mem::replace(&mut self.links.reports, stand_in);
@@ -56,7 +57,8 @@ impl<P: Port> Egress<P> {
             while let Some(report) = run.get(count).filter(is_released) {
                 gavel_simd::prefetch_whole(run, count + PREFETCH_REPORTS);
                 self.take(report, &stamps, now);
-                (self.released, count) = (Some((first, report.stamp.index)), count + 1);
+                self.released = Some((first, report.stamp.index));
+                count += 1;
             }
             count
         };

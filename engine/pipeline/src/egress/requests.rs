@@ -37,7 +37,8 @@ impl<P: Port> Egress<P> {
                 let Some(at) = self.open(conn) else { return };
                 let link = &mut self.conns[at as usize];
                 assert!(link.live.is_none(), "a flow is read in one way");
-                (link.numbers, link.takes_memory) = (numbers, takes_memory);
+                link.numbers = numbers;
+                link.takes_memory = takes_memory;
             }
             ToEgress::Requires { conn, rule } => {
                 let Some(at) = self.open(conn) else { return };

@@ -177,7 +177,10 @@ impl Windows {
     pub(super) fn begin(&mut self, slot: SessionSlot, next: ReportNo) {
         let chain = &mut self.chains[slot.0 as usize];
         let mut head = chain.head;
-        (chain.head, chain.tail, chain.chunks, chain.next) = (NONE, NONE, 0, next);
+        chain.head = NONE;
+        chain.tail = NONE;
+        chain.chunks = 0;
+        chain.next = next;
         chain.newer = ReportNo(0);
         while head != NONE {
             let chunk = &mut self.chunks[head as usize];
@@ -348,7 +351,8 @@ impl Windows {
         }
         self.settle(slot, cursor)?;
         let used = self.chunks[cursor.chunk as usize].used_bytes;
-        let (mut at, mut bytes) = (*cursor, 0);
+        let mut at = *cursor;
+        let mut bytes = 0;
         while at.number < until && at.offset_bytes < used {
             let frame = self.frame_bytes(&at);
             if bytes > 0 && bytes + frame > bytes_max {

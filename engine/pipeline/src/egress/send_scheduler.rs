@@ -74,7 +74,8 @@ impl<P: Port> Egress<P> {
                 self.dirty.push_back(at);
             }
         }
-        let (waiting, limit) = (self.deferred.len(), self.cost() + DEFERRED_BYTES_PER_CYCLE);
+        let waiting = self.deferred.len();
+        let limit = self.cost() + DEFERRED_BYTES_PER_CYCLE;
         for nth in 0..waiting {
             if self.cost() >= limit && nth >= waiting / DEFERRED_CYCLES {
                 return moved + 1;

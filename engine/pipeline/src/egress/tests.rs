@@ -442,7 +442,8 @@ fn a_slow_reader_gets_the_rest_of_its_frame_and_the_reason() {
         bench.tell(session, 3_000);
         bench.settle();
         assert!(bench.is_cut_off(session));
-        let (conn, code) = (conn_of(session), TerminationCode::SlowReader);
+        let conn = conn_of(session);
+        let code = TerminationCode::SlowReader;
         bench.requests.push(ToEgress::Close { conn, uuid: uuid(session), code });
         // The client resumes reading after three seconds, a few bytes at a time.
         for cycle in 0..3_200 {
@@ -505,7 +506,8 @@ fn a_released_connection_returns_its_page_whether_held_or_being_filled() {
             bench.shadow();
             bench.cycle();
         }
-        let (uuid, code) = (uuid(0), TerminationCode::Finished);
+        let uuid = uuid(0);
+        let code = TerminationCode::Finished;
         bench.requests.push(ToEgress::Close { conn: conn_of(0), uuid, code });
         for _ in 0..12_000 {
             bench.cycle();
@@ -613,7 +615,8 @@ fn reports_arrive_once_and_in_order_under_random_reads_and_requests() {
 #[test]
 fn retransmissions_share_a_budget_and_a_live_report_does_not_wait_for_them() {
     let mut plan = small();
-    (plan.retransmit.pool_bytes, plan.retransmit.chunk_bytes) = (8 << 20, 64 << 10);
+    plan.retransmit.pool_bytes = 8 << 20;
+    plan.retransmit.chunk_bytes = 64 << 10;
     let mut bench = Bench::new(&plan);
     (0..3).for_each(|session| bench.tell(session, 5_000));
     (0..4).for_each(|session| bench.establish(session));

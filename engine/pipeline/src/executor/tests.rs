@@ -20,8 +20,10 @@ struct Bench {
 impl Bench {
     /// A node with one session.
     fn new() -> Self {
-        let ((clients, gateway), (journal, log)) = (ring(256), ring(4_096));
-        let ((records_in, records), (ticks_in, ticks)) = (ring(256), ring(8));
+        let (clients, gateway) = ring(256);
+        let (journal, log) = ring(4_096);
+        let (records_in, records) = ring(256);
+        let (ticks_in, ticks) = ring(8);
         let (reports_in, reports) = ring(1 << 15);
         let links =
             SequencerLinks { control: ring(1).1, gateway, journal, executor: records_in, ticks };

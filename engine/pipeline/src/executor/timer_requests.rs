@@ -62,7 +62,8 @@ impl TimerRequests {
             return;
         }
         if tick_at == Nanos(0) {
-            let (taken, oldest) = (taken(), self.made[0]);
+            let taken = taken();
+            let oldest = self.made[0];
             if taken.reports < oldest.reports || taken.messages < oldest.messages {
                 return;
             }

@@ -54,7 +54,8 @@ impl<'a> Batch<'a> {
 
 /// The payload, at least half the greatest, with which a batch holds the most of these messages.
 fn best_payload(lengths: impl Iterator<Item = usize>) -> usize {
-    let (mut ends, mut total) = ([0_u64; SIGHT_BYTES / 64 + 1], 0);
+    let mut ends = [0_u64; SIGHT_BYTES / 64 + 1];
+    let mut total = 0;
     for length in lengths {
         total += size_of::<u16>() + length;
         let Some(word) = ends.get_mut(total / 64) else { break };
@@ -91,10 +92,13 @@ mod tests {
             FeedMessage { number, session, len, buffer, ..FeedMessage::EMPTY }
         };
         (1..4_000).for_each(|number| recorder.record(&message(number)));
-        let (mut writers, mut next, mut longest) = (Writers::default(), 1, 0);
+        let mut writers = Writers::default();
+        let mut next = 1;
+        let mut longest = 0;
         while next < 4_000 {
             let batch = Batch::fill(&recorder, next, &mut writers);
-            let (packets, joined) = (batch.packets(), batch.packets().concat());
+            let packets = batch.packets();
+            let joined = batch.packets().concat();
             assert!(joined.chunks(packets[0].len()).eq(packets.iter().copied()));
             for (packet, after) in packets.iter().zip(&batch.next_after[1..]) {
                 let (header, blocks) = mold::split(packet).unwrap();

@@ -97,7 +97,8 @@ impl FeedHistory {
         numbers: core::ops::Range<u64>,
         packet: &mut PacketWriter,
     ) {
-        let (key, mut words) = (xxh3_64(&session), [[0; 8]; WORDS[1]]);
+        let key = xxh3_64(&session);
+        let mut words = [[0; 8]; WORDS[1]];
         packet.begin(session, numbers.start);
         for number in numbers {
             let tag = self.messages.read(key.wrapping_add(number), &mut words);
@@ -128,10 +129,13 @@ pub(crate) struct Recorder {
 impl Recorder {
     /// An empty history of a session whose next message has this number.
     pub(crate) fn new(channel: FeedChannel, slots: usize, session: FeedSession, next: u64) -> Self {
-        let (messages, head_cell) = (recent(slots, WORDS[channel as usize]), recent(1, 4));
-        let (head, kept) = (head_cell.reader().clone(), messages.reader().clone());
+        let messages = recent(slots, WORDS[channel as usize]);
+        let head_cell = recent(1, 4);
+        let head = head_cell.reader().clone();
+        let kept = messages.reader().clone();
         let history = FeedHistory { channel, messages: kept, head };
-        let (head, name) = (FeedHead::default(), SessionName::default());
+        let head = FeedHead::default();
+        let name = SessionName::default();
         let mut recorder = Self { history, messages, head_cell, head, name, key: 0, heads: 0 };
         recorder.go_on(session, next);
         recorder.publish_head();

@@ -177,15 +177,16 @@ impl<L: Lines> Feed<L> {
 
     /// Moves committed messages into the histories, and returns how many.
     fn take(&mut self, now: Nanos, is_leading: bool) -> usize {
-        let (commit, mut taken) = (self.links.commit.read().index, 0);
+        let commit = self.links.commit.read().index;
+        let mut taken = 0;
         let is_ungated = planted!(self, FeedAheadOfCommit);
         let FeedLinks { messages, recorders, .. } = &mut self.links;
         while taken < MESSAGES_PER_CYCLE
             && let Some(message) = messages.peek().filter(|it| it.index <= commit || is_ungated)
         {
             gavel_simd::prefetch_whole(core::slice::from_ref(message), PREFETCH_MESSAGES);
-            let (at, recorder) =
-                (message.channel as usize, &mut recorders[message.channel as usize]);
+            let at = message.channel as usize;
+            let recorder = &mut recorders[message.channel as usize];
             if message.session != recorder.head.session {
                 let owes_end =
                     is_leading && recorder.head.is_ended && !self.senders[at].is_end_sent();
@@ -216,7 +217,8 @@ impl Sender {
     /// dropped, and on a standby past all but the newest [`REPEATED_MESSAGES`].
     fn follow(&mut self, head: &FeedHead, is_leading: bool) {
         if self.session != head.session {
-            (self.session, self.ended) = (head.session, 0);
+            self.session = head.session;
+            self.ended = 0;
             self.cursors.fill(0);
         }
         let repeated = if is_leading { 0 } else { head.next.saturating_sub(REPEATED_MESSAGES) };
@@ -226,16 +228,20 @@ impl Sender {
     /// Sends each outlet the messages that it lacks. Returns how many packets any outlet accepted.
     fn send(&mut self, from: &Recorder, writers: &mut Writers, lines: &mut impl Lines) -> usize {
         // Each round serves the outlets that lag most, apart from those that have no room.
-        let (next, mut full, mut packets) = (from.head.next, 0_u64, 0);
+        let next = from.head.next;
+        let mut full = 0_u64;
+        let mut packets = 0;
         while packets < PACKETS_PER_CYCLE {
             let open = self.cursors.iter().enumerate().filter(|(at, _)| full & 1 << at == 0);
             let Some(first) = open.map(|(_, it)| *it).min().filter(|it| *it < next) else { break };
-            let (batch, mut most) = (Batch::fill(from, first, writers), 0);
+            let batch = Batch::fill(from, first, writers);
+            let mut most = 0;
             for (at, cursor) in self.cursors.iter_mut().enumerate() {
                 if *cursor == first && full & 1 << at == 0 {
                     let sent = lines.send_batch(self.channel, at, batch.packets());
                     full |= u64::from(sent < batch.packets().len()) << at;
-                    (*cursor, most) = (batch.next_after[sent], most.max(sent));
+                    *cursor = batch.next_after[sent];
+                    most = most.max(sent);
                 }
             }
             packets += most;

@@ -43,7 +43,8 @@ struct Bench {
 
 impl Bench {
     fn new() -> Self {
-        let ((commit, committed), (mut lease, held)) = (watermark(LogPosition::default()), lease());
+        let (commit, committed) = watermark(LogPosition::default());
+        let (mut lease, held) = lease();
         let plan = FeedPlan { history_messages: 4_096, ring_slots: 8_192 };
         let (links, executor) = FeedLinks::new(&plan, &Default::default(), (committed, Some(held)));
         lease.hold_until(Nanos(u64::MAX));

@@ -83,7 +83,8 @@ impl<P: Ingress> Gateway<P> {
             // Wait: egress must not release the connection before the answer to Negotiate arrives.
             return Next::Event;
         }
-        let (id, uuid) = (conn.acceptor.conn(), conn.acceptor.uuid());
+        let id = conn.acceptor.conn();
+        let uuid = conn.acceptor.uuid();
         // A node that stops with a full disk cannot wait for the log, and the next start's first
         // record disconnects every session anyway. A connection that awaits an answer still goes
         // through the log.

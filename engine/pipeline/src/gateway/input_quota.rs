@@ -106,16 +106,19 @@ impl InputBudget {
         {
             room = room.min(brake.allowance(applied.read().index, self.spent, now));
         }
-        (self.budget, self.spent) = (room.min(self.quantum), 0);
+        self.budget = room.min(self.quantum);
+        self.spent = 0;
     }
 
     /// Forgets the batches that are applied, and fits the quantum to the work that they caused.
     fn retire(&mut self) {
         let Some(progress) = &self.progress else { return };
-        let (taken, given) = (progress.taken.read(), progress.given.read());
+        let taken = progress.taken.read();
+        let given = progress.given.read();
         let unplaced = self.batches.iter_mut().rev().take_while(|batch| batch.last.is_none());
         unplaced.filter(|batch| batch.pushed <= taken).for_each(|batch| batch.last = Some(given));
-        let (applied, mut weight) = (progress.applied.read().index.0, 0);
+        let applied = progress.applied.read().index.0;
+        let mut weight = 0;
         while let Some(batch) = self.batches.front()
             && batch.last.is_some_and(|last| last <= applied)
         {

@@ -141,12 +141,15 @@ impl<P: Ingress> Gateway<P> {
         if is_sent_on && may_hear && !self.is_stopping {
             return Next::Cycle;
         }
-        let (id, uuid) = (conn.acceptor.conn(), conn.acceptor.uuid());
+        let id = conn.acceptor.conn();
+        let uuid = conn.acceptor.uuid();
         // Only the leader may write to the log, so drop the disconnect command.
         let _ = conn.acceptor.on_gone(close);
-        let (code, past) = (conn.code_of(close), self.leader_state.past);
+        let code = conn.code_of(close);
+        let past = self.leader_state.past;
         self.links.requests.push(ToEgress::Dismiss { conn: id, uuid, code, leader, past });
-        (conn.is_dismissed, conn.is_told) = (false, true);
+        conn.is_dismissed = false;
+        conn.is_told = true;
         Next::Event
     }
 }

@@ -117,7 +117,8 @@ impl Bench {
 #[test]
 fn a_client_that_floods_the_node_leaves_room_for_others() {
     let mut bench = Bench::new();
-    let (loud, quiet) = (bench.client(0), bench.client(1));
+    let loud = bench.client(0);
+    let quiet = bench.client(1);
     (0..1_000).for_each(|_| bench.ask(loud));
     (0..20).for_each(|_| bench.turn());
     bench.ask(quiet);
@@ -137,7 +138,8 @@ fn a_client_that_floods_the_node_leaves_room_for_others() {
 
 #[test]
 fn a_memo_is_logged_as_refused_unless_the_rules_and_the_client_have_memos() {
-    let (mut bench, memo) = (Bench::new(), gavel_types::Memo { bytes: [7; 88] });
+    let mut bench = Bench::new();
+    let memo = gavel_types::Memo { bytes: [7; 88] };
     let logged = [0, 1].map(|slot| {
         let conn = bench.client(slot);
         bench.net.say(conn, |out| client::encode_memo(&memo, out));
@@ -168,7 +170,8 @@ fn a_firms_cancel_is_logged_as_refused_unless_the_rules_and_the_client_have_it()
 /// arrived. The loud client sends this frame without end, and each costs the executor `work`.
 fn ahead_of_quiet(work: u64, frame: impl Fn(&mut [u8]) -> usize) -> usize {
     let mut bench = Bench::paced();
-    let (loud, quiet) = (bench.client(0), bench.client(1));
+    let loud = bench.client(0);
+    let quiet = bench.client(1);
     (0..20_000).for_each(|_| bench.net.say(loud, &frame));
     (0..10).for_each(|_| _ = bench.round(work));
     bench.ask(quiet);
@@ -178,7 +181,8 @@ fn ahead_of_quiet(work: u64, frame: impl Fn(&mut [u8]) -> usize) -> usize {
 }
 
 fn depth(depth: u8) -> impl Fn(&mut [u8]) -> usize {
-    let (md_req_id, symbol) = (MdReqId(1), SymbolId(1));
+    let md_req_id = MdReqId(1);
+    let symbol = SymbolId(1);
     move |out| {
         encode_market_data(&MarketDataQuery { md_req_id, symbol, depth, reserved: [0; 3] }, out)
     }
@@ -213,7 +217,8 @@ fn little_is_taken_while_the_executor_applies_nothing() {
 
 #[test]
 fn more_busy_clients_than_buffers_are_all_served_in_full() {
-    let (mut bench, clients) = (Bench::paced(), 2 * LONG_READS_MAX as u32);
+    let mut bench = Bench::paced();
+    let clients = 2 * LONG_READS_MAX as u32;
     let conns: Vec<_> = (0..clients).map(|slot| bench.client(slot)).collect();
     let mut frame = [0; MAX_CLIENT_FRAME_BYTES];
     let bytes = depth(1)(&mut frame);
@@ -238,9 +243,11 @@ fn what_a_client_sent_before_its_connection_broke_is_logged_before_the_disconnec
 
 #[test]
 fn a_request_does_not_overtake_its_clients_mass_cancel() {
-    let (mut bench, (mut answered, answers)) = (Bench::paced(), ring(4));
+    let mut bench = Bench::paced();
+    let (mut answered, answers) = ring(4);
     bench.gateway.hold_for(answers, 4);
-    let (conn, other) = (bench.client(0), bench.client(1));
+    let conn = bench.client(0);
+    let other = bench.client(1);
     let cancel = MassAction {
         cl_ord_id: ClOrdId(1),
         symbol: SymbolId(1),
@@ -267,7 +274,8 @@ fn a_request_does_not_overtake_its_clients_mass_cancel() {
 
 #[test]
 fn a_shadow_that_is_far_behind_slows_clients_down_and_never_stops_them() {
-    let (mut shadowed, mut is_following) = (watermark(LogPosition::default()), flag());
+    let mut shadowed = watermark(LogPosition::default());
+    let mut is_following = flag();
     is_following.0.set(true);
     let mut bench = Bench::braked(Brake::new(shadowed.1, is_following.1));
     let conn = bench.client(0);
@@ -287,7 +295,8 @@ fn a_shadow_that_is_far_behind_slows_clients_down_and_never_stops_them() {
 
 #[test]
 fn a_new_primary_whose_shadow_is_far_behind_trades_at_the_shadows_pace() {
-    let (mut shadowed, mut is_following) = (watermark(LogPosition::default()), flag());
+    let mut shadowed = watermark(LogPosition::default());
+    let mut is_following = flag();
     is_following.0.set(true);
     let mut brake = Brake::new(shadowed.1, is_following.1);
     let mut allowance = |applied| brake.allowance(Index(applied), 0, Nanos(0)) as u64;

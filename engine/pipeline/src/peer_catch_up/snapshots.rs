@@ -45,8 +45,10 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
         given: Given,
         newest: Watermark,
     ) -> Self {
-        let (told, handed) = ((Index(0), Index(0)), (Index(0), 0));
-        let (repeated, is_suspect) = (Index(0), false);
+        let told = (Index(0), Index(0));
+        let handed = (Index(0), 0);
+        let repeated = Index(0);
+        let is_suspect = false;
         Self {
             files,
             codec,
@@ -103,7 +105,8 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
         self.files.uncache(FileName::Snapshot(now.0));
         match header {
             Ok(header) => {
-                let (snapshot, base) = (LogId::from(header.stamp()), LogId::from(base));
+                let snapshot = LogId::from(header.stamp());
+                let base = LogId::from(base);
                 self.links.news.push(SnapshotNews::Kept { snapshot, base });
                 self.told = now;
             }
@@ -154,7 +157,8 @@ impl<F: FileStore, C: Codec> Snapshots<F, C> {
     }
 
     fn take(&mut self, part: alloc::boxed::Box<Part>) {
-        let (mark, file_bytes) = (part.mark, part.file_bytes);
+        let mark = part.mark;
+        let file_bytes = part.file_bytes;
         let written = self.write(&part);
         let bytes = self.coming.map_or(0, |(_, bytes)| bytes);
         self.links.news.push(SnapshotNews::Written(part, bytes));

@@ -109,7 +109,8 @@ fn a_member_continues_from_a_received_snapshot() {
 
 #[test]
 fn a_log_that_skips_records_offers_a_snapshot_even_if_the_received_one_is_gone() {
-    let ((mut from, mark), mut to) = (giver(), MemberRig::new());
+    let (mut from, mark) = giver();
+    let mut to = MemberRig::new();
     let SnapshotNews::Whole(last) = carry(&mut from, &mut to, mark, false) else { panic!("whole") };
     truncate(&mut to, last);
     let mut to = to.restart(2);
@@ -150,7 +151,8 @@ fn an_interrupted_snapshot_installation_is_completed_by_the_next_start() {
     let mut to = MemberRig::new();
     let SnapshotNews::Whole(last) = carry(&mut from, &mut to, mark, false) else { panic!("whole") };
     truncate(&mut to, last);
-    let (mut disk, vote) = (to.disk.crash(1), Some(to.vote()));
+    let mut disk = to.disk.crash(1);
+    let vote = Some(to.vote());
     for calls in 0..100 {
         disk.fail_file_call_after(calls, StoreFaultKind::Io);
         match MemberRig::on(disk.clone(), calls + 2, vote) {
@@ -168,7 +170,8 @@ fn an_interrupted_snapshot_installation_is_completed_by_the_next_start() {
 
 #[test]
 fn a_transfer_that_cannot_begin_fails_and_can_be_repeated() {
-    let ((mut from, mark), mut to) = (giver(), MemberRig::new());
+    let (mut from, mark) = giver();
+    let mut to = MemberRig::new();
     to.settle();
     to.disk.fail_file_call_after(0, StoreFaultKind::Io);
     assert_eq!(ask(&mut to, SnapshotAsk::Resume(mark)), SnapshotNews::Failed(mark));

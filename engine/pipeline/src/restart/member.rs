@@ -199,7 +199,8 @@ impl<M: OrderMachine> Loaded<M> {
             recovered.damaged.map_or(recovered.floor, |damaged| damaged.floor.unwrap_or(most));
         let unsure = if floor > LogId::from(recovered.last) { floor } else { LogId::ORIGIN };
         if is_alone && unsure > LogId::ORIGIN {
-            let (last, had) = (recovered.last.index, unsure.index);
+            let last = recovered.last.index;
+            let had = unsure.index;
             return Err(StartRefusal::Lacking { last, had });
         }
         let commit = applied.index;

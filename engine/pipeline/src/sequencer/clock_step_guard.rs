@@ -50,7 +50,8 @@ impl StepGuard {
 
     /// Accepts this reading as correct. Later steps are measured against it.
     pub fn trust(&mut self, now: Now) {
-        (self.accepted, self.held) = (Some(now), None);
+        self.accepted = Some(now);
+        self.held = None;
     }
 
     /// The largest step that is followed at once.

@@ -234,7 +234,8 @@ impl Member {
                     // A timer record of an earlier term may have been truncated before it was
                     // applied.
                     log.has_ticked = false;
-                    (self.led, self.role) = (term, Role::Begins);
+                    self.led = term;
+                    self.role = Role::Begins;
                 }
                 FromReplicator::Follow => {
                     self.role = Role::Follows;

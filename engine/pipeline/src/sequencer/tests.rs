@@ -20,8 +20,10 @@ const START: NextRecord = NextRecord { next: Index(7), term: Term(2), time: Nano
 
 #[test]
 fn a_client_does_not_wait_for_a_whole_batch_of_transfers() {
-    let ((mut control_in, control), (mut gateway_in, gateway)) = (ring(64), ring(4));
-    let ((journal, mut journal_out), (executor, _executor_out)) = (ring(128), ring(128));
+    let (mut control_in, control) = ring(64);
+    let (mut gateway_in, gateway) = ring(4);
+    let (journal, mut journal_out) = ring(128);
+    let (executor, _executor_out) = ring(128);
     let (_ticks_in, ticks) = ring(1);
     let links = SequencerLinks { control, gateway, journal, executor, ticks };
     gateway_in.push(admin(1));
@@ -169,7 +171,8 @@ fn due_phase_changes_are_logged_before_client_commands() {
     // The node was off at midnight.
     assert_eq!(sequencer.duty_cycle(at(DAY + 5)), 4);
     let kinds = core::iter::from_fn(|| journal_out.pop()).map(|record| record.command.kind);
-    let (start, phase) = (CommandKind::AdminStart.code(), CommandKind::SetPhase.code());
+    let start = CommandKind::AdminStart.code();
+    let phase = CommandKind::SetPhase.code();
     assert_eq!(kinds.collect::<Vec<u8>>(), [start, phase, phase, start]);
     assert_eq!(sequencer.duty_cycle(at(2 * DAY - 1)), 0, "an idle log stays idle");
     assert_eq!(sequencer.duty_cycle(at(2 * DAY)), 2);

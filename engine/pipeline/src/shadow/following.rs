@@ -129,10 +129,12 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         let segments = origin.log.segments().unwrap_or_default();
         let has_first =
             segments.first().is_none_or(|it| it.segment == LogPoint::ORIGIN.end.segment);
-        let (sessions, last) = (machine.sessions(), (reports_file, machine.applied()));
+        let sessions = machine.sessions();
+        let last = (reports_file, machine.applied());
         let store = ReportStore::open(sizes.reports, &mut context.files, sessions, last);
         let store = store.map_err(text)?;
-        let (bytes_max, as_of) = (sizes.trades_bytes_max, (&machine, point.last.time));
+        let bytes_max = sizes.trades_bytes_max;
+        let as_of = (&machine, point.last.time);
         let open = || TradeStore::open(bytes_max, as_of, &mut context.files, &mut context.codec);
         let trades = (M::HAS_VENUE && bytes_max > 0).then(open).transpose().map_err(text)?;
         // Make durable any rename or removal that the previous process did just before it crashed.
@@ -172,7 +174,8 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         &'a mut self,
         context: &'a mut Context<F, C>,
     ) -> Stores<'a, F, C> {
-        let (applied, Context { files, codec, .. }) = (self.applied(), context);
+        let applied = self.applied();
+        let Context { files, codec, .. } = context;
         Stores { reports: &mut self.store, trades: self.trades.as_mut(), applied, files, codec }
     }
 

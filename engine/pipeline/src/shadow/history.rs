@@ -196,7 +196,8 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
 
     /// The values of [`HistoryState::evicted_today`] and [`HistoryState::absent_today`].
     fn gaps_of_today(&self, utc: Nanos) -> Option<(Option<TrdMatchId>, Option<TrdMatchId>)> {
-        let (stored, machine) = (self.trades()?, self.machine()?);
+        let stored = self.trades()?;
+        let machine = self.machine()?;
         let last_if_today = |gap: Gap| {
             let is_today = Collector::earliest_day(machine, utc) <= gap.days[1];
             is_today.then_some(TrdMatchId(*gap.ids.end()))
@@ -210,7 +211,8 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
     /// Begins a search after a loss, and tells operator, desk and replicator how things stand.
     fn review_history(&mut self) {
         let State::Following(following) = &mut self.state else { return };
-        let (care, mut stores) = (&mut self.care, following.stores(&mut self.context));
+        let care = &mut self.care;
+        let mut stores = following.stores(&mut self.context);
         if stores.take_tear() && self.report_server.has_peers {
             care.search = stores.may_lack().then(|| Search::new(stores.applied, care.now));
         }
@@ -218,7 +220,8 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
             stores.reports.drop_former(stores.files);
         }
         let damage = stores.take_damage();
-        let (found, search) = (u64::from(damage.is_some()), care.search.as_ref());
+        let found = u64::from(damage.is_some());
+        let search = care.search.as_ref();
         if let Some(what) = damage.filter(|what| care.told.insert(what.clone())) {
             self.context.links.tell(ShadowNews::HistoryDamaged { what });
         }
@@ -242,10 +245,13 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
     /// Checks the next chunks if that is due. True if it read anything.
     fn scrub_history(&mut self) -> bool {
         let State::Following(following) = &mut self.state else { return false };
-        let (care, rate) = (&mut self.care, self.sizes.snapshot.scrub_bytes_per_s);
+        let care = &mut self.care;
+        let rate = self.sizes.snapshot.scrub_bytes_per_s;
         let asked = self.context.auditor.as_ref().map_or(0, |it| it.scrub.asked.read());
         if asked > care.scrubs_asked && !care.is_verifying {
-            (care.scrubs_asked, care.is_verifying, care.pass) = (asked, true, None);
+            care.scrubs_asked = asked;
+            care.is_verifying = true;
+            care.pass = None;
         }
         let rested = Nanos(care.now.0 + SCRUB_REST_NS);
         if !care.is_verifying && (rate == 0 || care.now < *care.scrub_at.get_or_insert(rested)) {
@@ -260,16 +266,19 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
                 }
             }
         }
-        let (mut pass, mut bytes) = (care.pass.take().unwrap_or(Pass::new(stores.applied)), 0);
+        let mut pass = care.pass.take().unwrap_or(Pass::new(stores.applied));
+        let mut bytes = 0;
         while let Some(read) = stores.scrub(&mut pass) {
             bytes += read.max(SCRUB_CHUNK_BYTES_MIN);
             if bytes >= SCRUB_STEP_BYTES {
                 let pause_ns = bytes * 1_000_000_000 / rate.max(1);
-                (care.pass, care.scrub_at) = (Some(pass), Some(Nanos(care.now.0 + pause_ns)));
+                care.pass = Some(pass);
+                care.scrub_at = Some(Nanos(care.now.0 + pause_ns));
                 return true;
             }
         }
-        (care.is_verifying, care.scrub_at) = (false, Some(rested));
+        care.is_verifying = false;
+        care.scrub_at = Some(rested);
         bytes > 0
     }
 }

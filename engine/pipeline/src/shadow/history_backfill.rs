@@ -108,7 +108,8 @@ impl Search {
     /// The member to ask next, of the other members that hold data.
     pub(super) fn choose(&mut self, peers: NodeSet, now: Nanos) -> Option<NodeId> {
         if now.since(self.denied_at) >= ASK_AGAIN_NS {
-            (self.denied, self.denied_at) = (NodeSet::EMPTY, now);
+            self.denied = NodeSet::EMPTY;
+            self.denied_at = now;
         }
         let open = peers.without(self.denied);
         self.peers = peers;
@@ -117,7 +118,8 @@ impl Search {
         self.asked = open.iter().find(|node| node.0 >= self.turn).or(open.iter().next());
         let node = self.asked?;
         if node.0 != self.turn {
-            (self.turn, self.slot) = (node.0, 0);
+            self.turn = node.0;
+            self.slot = 0;
         }
         Some(node)
     }
@@ -138,18 +140,22 @@ impl Search {
                 if self.stage(now) != HistoryStage::Fetching {
                     self.began = now;
                 }
-                (self.has_fetched, self.is_settled, self.stuck_at) = (true, false, None);
+                self.has_fetched = true;
+                self.is_settled = false;
+                self.stuck_at = None;
                 self.awaits_upgrade = false;
             }
             (Some(0), Some(slot)) => self.slot = slot,
             // A settled search tries a silent member once in each round.
             (None, _) if !self.is_settled => {
-                (self.turn, self.slot) = (node.0 + 1, 0);
+                self.turn = node.0 + 1;
+                self.slot = 0;
                 self.stuck_at.get_or_insert(now);
             }
             _ => {
                 self.denied.insert(node);
-                (self.denied_at, self.slot) = (now, 0);
+                self.denied_at = now;
+                self.slot = 0;
             }
         }
     }
@@ -161,7 +167,8 @@ mod tests {
 
     #[test]
     fn a_member_lacks_until_all_others_have_denied_or_are_removed() {
-        let (both, late) = (NodeSet::of(&[2, 3]), Nanos(PATIENCE_NS));
+        let both = NodeSet::of(&[2, 3]);
+        let late = Nanos(PATIENCE_NS);
         let mut search = Search::new(Index(9), Nanos(0));
         assert_eq!(search.stage(late), HistoryStage::Fetching, "nobody was asked yet");
         for (node, taken) in [(2, None), (3, Some(7)), (3, Some(0)), (2, None), (2, None)] {
@@ -182,7 +189,8 @@ mod tests {
 
     #[test]
     fn no_client_waits_for_a_member_of_an_older_release_but_the_lack_stays() {
-        let (both, now) = (NodeSet::of(&[2, 3]), Nanos(0));
+        let both = NodeSet::of(&[2, 3]);
+        let now = Nanos(0);
         let mut search = Search::new(Index(9), now);
         let state = |search: &Search| (search.stage(now), search.is_overdue(now));
         assert_eq!(search.choose(both, now), Some(NodeId(2)));

@@ -43,7 +43,8 @@ mod tests {
 
     #[test]
     fn the_archive_holds_the_log_back_by_the_bound_at_most() {
-        let ((published, read), (mut archiver, needed)) = (counter(), counter());
+        let (published, read) = counter();
+        let (mut archiver, needed) = counter();
         let mut floor = Floor { hold: Some((needed, 4)), ..Floor::new(published) };
         for (snapshots, needed, kept) in [(3, 0, 0), (5, 3, 3), (9, 3, 5), (9, 7, 7), (9, 12, 9)] {
             archiver.raise(SegmentNo(needed));

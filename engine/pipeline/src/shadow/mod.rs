@@ -200,7 +200,8 @@ pub struct Shadow<M, R, F, C> {
 
 impl<M, R, F, C> Shadow<M, R, F, C> {
     pub(crate) fn verify_with(&mut self, auditor: Auditor, repair: repair::Source<M>) {
-        (self.context.auditor, self.repair) = (Some(auditor), Some(repair));
+        self.context.auditor = Some(auditor);
+        self.repair = Some(repair);
     }
 
     /// Set once committed rules bar all builds that cannot read packed data.
@@ -405,7 +406,8 @@ where
                 // A requested pass ends with the log, so the stores come first.
                 let scrubbed = !self.care.is_verifying && following.scrub(now, &mut self.context);
                 if !self.context.auditor.as_ref().is_some_and(|auditor| auditor.is_in_doubt) {
-                    let (plan, report_server) = (&self.sizes.snapshot, &mut self.report_server);
+                    let plan = &self.sizes.snapshot;
+                    let report_server = &mut self.report_server;
                     following.keep(now, asked, plan, &mut self.context, report_server);
                 }
                 served + blocks + usize::from(scrubbed)

@@ -73,7 +73,8 @@ mod tests {
     /// The times (ms) at which the shadow reads, if the log grows by `records` of `bytes` every
     /// millisecond until `growing_ms`.
     fn reads((records, bytes): (u64, usize), growing_ms: u64, until_ms: u64) -> Vec<u64> {
-        let (mut pace, mut applied) = (Pace::default(), Index(0));
+        let mut pace = Pace::default();
+        let mut applied = Index(0);
         let is_read = |ms: &u64| {
             let limit = Index(records * growing_ms.min(*ms));
             let bytes = bytes * (limit.0 - applied.0) as usize;

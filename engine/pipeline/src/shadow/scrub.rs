@@ -125,7 +125,8 @@ impl Scrubber {
         if let Some((asked, _)) =
             ends.filter(|(asked, done)| asked > done && self.request.is_none())
         {
-            (self.request, self.pass) = (Some(asked), None);
+            self.request = Some(asked);
+            self.pass = None;
         }
         let is_due =
             now >= *self.due_at.get_or_insert(Nanos(now.0 + REST_NS)) && self.bytes_per_s > 0;
@@ -211,7 +212,8 @@ impl Pass {
         if self.at.end.block_seq >= self.until_block {
             return Ok(None);
         }
-        let (back, mut bytes) = (tail.point(), 0);
+        let back = tail.point();
+        let mut bytes = 0;
         tail.seek_for(self.at, LOG_STEP_BYTES as usize);
         let outcome = loop {
             match tail.step(self.until_block - 1, &mut |_| ()) {

@@ -32,7 +32,9 @@ pub(super) fn restore<M: OrderMachine, F: FileStore, C: Codec>(
     let newest = taken.unwrap_or(Index(0));
     for index in snapshot::list(&mut context.files)?.into_iter().filter(|index| *index <= newest) {
         let mut machine = made();
-        let (files, codec, given) = (&mut context.files, &mut context.codec, &sizes.given);
+        let files = &mut context.files;
+        let codec = &mut context.codec;
+        let given = &sizes.given;
         match snapshot::restore(files, codec, index, given, &mut machine, &NoTime) {
             Ok(read) => {
                 let Header { point, reports_file, .. } = read.contents.header;
@@ -44,7 +46,8 @@ pub(super) fn restore<M: OrderMachine, F: FileStore, C: Codec>(
             }
         }
     }
-    let (machine, point) = (made(), LogPoint::ORIGIN);
+    let machine = made();
+    let point = LogPoint::ORIGIN;
     Ok(Restored { machine, point, reports_file: 0, snapshot: None })
 }
 
@@ -63,7 +66,8 @@ pub(super) fn clean_up<F: FileStore, C: Codec>(
             context.files.remove(file.name)?;
         }
     }
-    let (mut kept, mut begins_log) = (Vec::new(), false);
+    let mut kept = Vec::new();
+    let mut begins_log = false;
     for index in snapshot::list(&mut context.files)? {
         let has_enough = begins_log || kept.len() == sizes.snapshot.keep as usize;
         if taken.is_none_or(|taken| index > taken) || has_enough {

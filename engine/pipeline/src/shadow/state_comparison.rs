@@ -94,7 +94,8 @@ impl Auditor {
     /// ring slot free for this verdict.
     pub(super) fn on_repaired(&mut self, index: Index) {
         self.pending.clear();
-        (self.next_slice, self.is_in_doubt) = (0, false);
+        self.next_slice = 0;
+        self.is_in_doubt = false;
         self.verdicts.push(Verdict::Repaired(index));
     }
 

@@ -83,7 +83,8 @@ impl<F: FileStore, C: Codec> Stores<'_, F, C> {
     }
 
     pub(super) fn request(&self, as_of: Index, wants: &[Want]) -> Vec<u8> {
-        let (holes, horizon) = (self.holes(), self.reports.horizon());
+        let holes = self.holes();
+        let horizon = self.reports.horizon();
         let head = RequestHead { version: VERSION, holes: holes.len() as u32, horizon, as_of };
         [head.as_bytes(), holes.as_slice().as_bytes(), wants.as_bytes()].concat()
     }
@@ -181,8 +182,10 @@ pub fn check_stores<M: OrderMachine, F: FileStore>(
     (files, mut original): (&mut F, Option<F>),
     codec: &mut impl Codec,
 ) -> Result<StoresFound, StoreFault> {
-    let (applied, bytes_max) = (machine.applied(), plan.trades_bytes_max);
-    let (last_file, time) = (header.reports_file, header.point.last.time);
+    let applied = machine.applied();
+    let bytes_max = plan.trades_bytes_max;
+    let last_file = header.reports_file;
+    let time = header.point.last.time;
     let mut reports =
         ReportStore::open(plan.reports, files, machine.sessions(), (last_file, applied))?;
     let open = || TradeStore::open(bytes_max, (machine, time), files, codec);
@@ -205,7 +208,8 @@ pub fn check_stores<M: OrderMachine, F: FileStore>(
     if let Some(what) = stores.take_damage().or(invalid) {
         return Ok(StoresFound::Damaged(what));
     }
-    let (mut is_lacking, mut is_short) = (false, false);
+    let mut is_lacking = false;
+    let mut is_short = false;
     if reports.has_holes() {
         is_lacking = !reports.lacks_only_oldest(last_file);
         let weight = original.as_mut().map(|it| reports.weigh(it)).transpose()?;

@@ -73,7 +73,8 @@ fn fetch_all(rig: &mut LogRig, slot: u32) -> Result<usize, ReportNo> {
     let end = rig.truth.sessions()[slot as usize].next_number;
     let released = rig.durable.read().index;
     let stamps = Stamps::alone(Term(1), Index(9));
-    let (mut from, mut page) = (ReportNo(1), Some(Page::new()));
+    let mut from = ReportNo(1);
+    let mut page = Some(Page::new());
     while from < end {
         rig.fetches.push(Fetch {
             conn: ConnId(1),
@@ -352,7 +353,8 @@ fn a_damaged_older_snapshot_does_not_count_as_kept() {
     let mut rig = rig_of(plan());
     orders(&mut rig, 550);
     let kept = snapshots(&rig);
-    let (newest, older) = (Index(kept[0]), Index(kept[1]));
+    let newest = Index(kept[0]);
+    let older = Index(kept[1]);
     rig.disk.flip_file_bit(FileName::Snapshot(older), 300, 1);
     let header = snapshot::header(&mut rig.disk.files(), older).expect("its header is good");
     let needs = SegmentNo(header.point.end.segment.0);
@@ -421,7 +423,9 @@ fn a_fetch_ahead_of_the_shadow_waits_until_it_has_caught_up() {
     rig.log(order(0, rig.truth.sessions()[0].expected_seq.0, 3));
     rig.journal();
     let mut anew = fetch(rig.truth.applied());
-    (anew.from, anew.until, anew.begun) = (ReportNo(1), ReportNo(2), rig.truth.applied());
+    anew.from = ReportNo(1);
+    anew.until = ReportNo(2);
+    anew.begun = rig.truth.applied();
     rig.fetches.push(anew);
     rig.turn();
     assert!(rig.fetched.pop().is_none(), "the shadow has not come to where it began");
@@ -430,7 +434,8 @@ fn a_fetch_ahead_of_the_shadow_waits_until_it_has_caught_up() {
     // A request for a number that was never sent does not wait.
     let mut wrong = fetch(rig.truth.applied());
     let end = rig.truth.sessions()[0].next_number;
-    (wrong.from, wrong.until) = (end, ReportNo(end.0 + 1));
+    wrong.from = end;
+    wrong.until = ReportNo(end.0 + 1);
     rig.fetches.push(wrong);
     rig.turn();
     assert!(matches!(rig.fetched.pop().unwrap().answer, Answer::Gone { .. }));

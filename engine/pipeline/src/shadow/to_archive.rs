@@ -41,12 +41,15 @@ impl<M, R, F, C> Shadow<M, R, F, C> {
     pub(crate) fn feed_archive(&mut self, slots: usize, segments_max: u64) -> ArchiverEnds {
         let State::Fresh(origin) = &self.state else { panic!("an archiver is added before a run") };
         let marks = origin.truncation.as_ref().map(|links| links.marks.clone());
-        let ((records_in, records), (blocks_in, blocks)) = (ring(slots), ring(slots / 4));
-        let ((needed_in, needed), (asks, asked)) = (counter(), counter());
+        let (records_in, records) = ring(slots);
+        let (blocks_in, blocks) = ring(slots / 4);
+        let (needed_in, needed) = counter();
+        let (asks, asked) = counter();
         let links = &mut self.context.links;
         links.floor.hold = Some((needed, segments_max));
         links.archive = Some(ToArchive { records: records_in, blocks: blocks_in, asked });
-        let (durable, commit) = (self.durable.clone(), self.commit.clone());
+        let durable = self.durable.clone();
+        let commit = self.commit.clone();
         ArchiverEnds {
             fed: Fed { records, blocks, durable, commit, marks },
             needed: needed_in,

@@ -313,7 +313,8 @@ impl<'a, F: FileStore, C: Codec> Source<'a, F, C> {
         if mark.tag != CHUNK_TAG {
             return Ok(false);
         }
-        let (raw, packed) = (mark.raw_bytes.get() as usize, mark.packed_bytes.get() as usize);
+        let raw = mark.raw_bytes.get() as usize;
+        let packed = mark.packed_bytes.get() as usize;
         let bounded = (1..=CHUNK_BYTES).contains(&raw) && packed <= PACKED_BYTES_MAX;
         // Every chunk but the last is full.
         let follows = self.progress.raw_bytes.is_multiple_of(CHUNK_BYTES as u64);

@@ -33,7 +33,8 @@ pub(crate) fn check_received<F: FileStore, C: Codec>(
     given: &Given,
 ) -> Result<Header, BadSnapshot> {
     let header = check_file(files, codec, FileName::SnapshotPart(index), index)?.header;
-    let (logged, given) = (header.configuration, given.instruments());
+    let logged = header.configuration;
+    let given = given.instruments();
     // A version 1 digest also covers the limits, so it is left for recovery to check.
     if header.machine != MACHINE_VERSION_1 && logged != given {
         let difference = Difference::Configuration { logged, given };
@@ -62,11 +63,13 @@ pub(crate) fn adopt(
 
 fn copy(files: &mut impl FileStore, header: &Header) -> Result<(), StoreFault> {
     let index = header.index();
-    let (part, half) = (FileName::SnapshotPart(index), FileName::SnapshotHalf(index));
+    let part = FileName::SnapshotPart(index);
+    let half = FileName::SnapshotHalf(index);
     chunk_files::set_reports_aside(files)?;
     files.create(half)?;
     files.append(half, HeaderBytes::of(header).as_bytes())?;
-    let (mut bytes, mut at) = (vec![0; CHUNK_BYTES], HEADER_BYTES as u64);
+    let mut bytes = vec![0; CHUNK_BYTES];
+    let mut at = HEADER_BYTES as u64;
     loop {
         let there = files.read(part, at, &mut bytes)?;
         if there == 0 {

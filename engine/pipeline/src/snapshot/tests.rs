@@ -29,7 +29,8 @@ fn header_of(machine: &Sessioned<Tally>) -> Header {
     let mut point = LogPoint::ORIGIN;
     point.last = Stamp { index: machine.applied(), term: Term(1), time: Nanos(7) };
     point.end.index = machine.applied().next();
-    (point.end.block_seq, point.end.offset_bytes) = (3, 8_192);
+    point.end.block_seq = 3;
+    point.end.offset_bytes = 8_192;
     Header {
         machine: MACHINE_VERSION,
         configuration: Given::of(&plan()).instruments(),

@@ -73,7 +73,8 @@ impl<F: FileStore, C: Codec> Sink<'_, F, C> {
         self.codec.pack(&self.raw, &mut self.packed);
         assert!(self.packed.len() <= PACKED_BYTES_MAX, "packing does not make much more of it");
         let crc = crc32c::crc32c(&self.packed);
-        let (raw, packed) = (self.raw.len() as u64, self.packed.len() as u64);
+        let raw = self.raw.len() as u64;
+        let packed = self.packed.len() as u64;
         let mark = ChunkHeader::new(CHUNK_TAG, crc, raw, packed, self.chunks);
         self.files.append(self.name, mark.as_bytes())?;
         self.files.append(self.name, &self.packed)?;

@@ -87,7 +87,8 @@ pub(crate) fn alone(
     vote: Option<Vouched>,
 ) -> Result<Node, StartRefusal> {
     disk.set_pace(Pace::AtOnce);
-    let (log, ports) = (&mut disk.reader(), ports(disk, &Net::default()));
+    let log = &mut disk.reader();
+    let ports = ports(disk, &Net::default());
     let mode = vote.map_or(StartMode::Single, StartMode::FormerMember);
     assemble(&plan(), Box::new(Tally::default), log, incarnation, &Still, ports, mode)
 }
@@ -155,7 +156,9 @@ impl MemberRig {
         let ports_of_member =
             MemberPorts { supply: disk.reader(), files: disk.files(), codec: Plain };
         let mode = StartMode::Member { cluster: &cluster(0), ports: ports_of_member, vote };
-        let (log, make, ports) = (&mut disk.reader(), Box::new(Tally::default), ports(&disk, &net));
+        let log = &mut disk.reader();
+        let make = Box::new(Tally::default);
+        let ports = ports(&disk, &net);
         let mut node = assemble(plan, make, log, incarnation, &Still, ports, mode)?;
         let member = node.member.take().unwrap();
         Ok(Self { node, member, net, disk, now: Nanos(0), term: Term(0) })

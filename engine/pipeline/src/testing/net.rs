@@ -135,7 +135,8 @@ impl Net {
     }
 
     pub(crate) fn ask_again(&self, conn: ConnId, session: u64, from: u64, count: u64) {
-        let (uuid, from) = (super::uuid(session), ReportNo(from));
+        let uuid = super::uuid(session);
+        let from = ReportNo(from);
         let message = client::RetransmitRequest { uuid, timestamp: Nanos(7), from, count };
         self.say(conn, |out| client::encode_retransmit_request(&message, out));
     }
@@ -163,7 +164,8 @@ impl Net {
     /// True if a report that the client has yet to read names the rule `memory`.
     pub(crate) fn names_memory(&self, conn: ConnId) -> bool {
         let state = self.lock();
-        let (mut rest, mut names) = (&state.pipes[&conn.0].told[..], false);
+        let mut rest = &state.pipes[&conn.0].told[..];
+        let mut names = false;
         while let Some(frame) = split_server(rest).expect("frames are whole") {
             rest = &rest[frame.whole_bytes..];
             names |= matches!(decode(&frame), Ok(ServerMessage::Sequenced(_)))

@@ -128,7 +128,8 @@ impl Head {
             row.sides.iter().for_each(|side| head.filter.add_firm(side.firm));
             head.days = [head.days[0].min(row.day), head.days[1].max(row.day)];
             head.busts += u16::from(row.is_bust);
-            let (trade, day) = (head.to.trade.max(row.id), head.to.day.max(row.day));
+            let trade = head.to.trade.max(row.id);
+            let day = head.to.day.max(row.day);
             head.to = StorePosition { index: row.index, nth: row.nth, trade, day, ..head.to };
         }
         Self { rows: rows.len() as u16, ..head }
@@ -155,7 +156,8 @@ impl Head {
         } else {
             pack_deltas(rows, row_bytes(magic), &mut packed);
         }
-        let (packed_bytes, body_crc) = (packed.len() as u32, crc32c::crc32c(&packed));
+        let packed_bytes = packed.len() as u32;
+        let body_crc = crc32c::crc32c(&packed);
         let head = Self { magic, packed_bytes, body_crc, ..self };
         let head = Self { crc: head.checksum(), ..head };
         (head, [head.as_bytes(), &packed].concat())
@@ -164,7 +166,8 @@ impl Head {
     /// The rows of this head's chunk; `None` if `packed` is not its body.
     pub(super) fn unpack(&self, packed: &[u8], codec: &mut impl Codec) -> Option<Vec<Trade>> {
         let row_bytes = row_bytes(self.magic);
-        let (raw_bytes, mut raw) = (usize::from(self.rows) * row_bytes, Vec::new());
+        let raw_bytes = usize::from(self.rows) * row_bytes;
+        let mut raw = Vec::new();
         if crc32c::crc32c(packed) != self.body_crc {
             return None;
         }

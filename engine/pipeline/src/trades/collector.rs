@@ -172,7 +172,8 @@ impl Collector {
         self.fills.clear();
         self.fills.shrink_to(FILLS_KEPT);
         self.busts.clear();
-        (self.stamp, self.earlier) = (Some(record.stamp), 0);
+        self.stamp = Some(record.stamp);
+        self.earlier = 0;
         let kinds = [CommandKind::Transfer, CommandKind::Venue, CommandKind::DefineSymbol]
             .map(CommandKind::code);
         let has_notes = !self.units_before.is_empty()
@@ -294,7 +295,8 @@ impl Collector {
                 firm: machine.machine().firm_of(account),
             }
         });
-        let (time, symbol) = (stamp.time, order.symbol);
+        let time = stamp.time;
+        let symbol = order.symbol;
         let is_uncross = order.detail != b'Y' && !self.days_before.is_empty();
         let before = is_uncross
             .then(|| self.days_before.get(&machine.reference_data().calendar_of(symbol)).copied());
@@ -314,8 +316,8 @@ impl Collector {
             currency,
         };
         let aggressor = if order.detail == b'Y' { order.side.code() } else { 0 };
-        let (cum_qty, leaves_qty) =
-            (fills.map(|it| it.body.order.cum_qty), fills.map(|it| it.body.order.leaves_qty));
+        let cum_qty = fills.map(|it| it.body.order.cum_qty);
+        let leaves_qty = fills.map(|it| it.body.order.leaves_qty);
         let settled = fills[0].settled.as_ref().zip(fills[1].settled.as_ref());
         let money = settled.map(|(buy, sale)| (TradeFunds::of(buy, sale), [buy.base, buy.quote]));
         let named = self.named(machine, (stamp, trd_match_id), entry, sides, money);
@@ -371,7 +373,8 @@ impl Collector {
         now: Nanos,
     ) -> TradingDay {
         let reference_data = machine.reference_data();
-        let (calendar, revision) = (reference_data.calendar_of(symbol), reference_data.revision());
+        let calendar = reference_data.calendar_of(symbol);
+        let revision = reference_data.revision();
         let is_valid = |known: &&KnownDay| known.revision == revision && now < known.until;
         if let Some(known) = self.days.get(&calendar).filter(is_valid) {
             return known.day;
@@ -448,10 +451,11 @@ mod tests {
 
     #[test]
     fn a_bust_has_the_units_of_its_trade_and_not_the_present_ones() {
-        let ((mut machine, start), mut collector) =
-            (venue(RulesVersion::CURRENT), Collector::default());
+        let (mut machine, start) = venue(RulesVersion::CURRENT);
+        let mut collector = Collector::default();
         let zero: Trade = zerocopy::try_transmute!([0_u8; size_of::<Trade>()]).unwrap();
-        let (symbol, currency) = (SymbolId(1), Name::cut("EUR"));
+        let symbol = SymbolId(1);
+        let currency = Name::cut("EUR");
         let entry = Trade { symbol, qty_scale: 3, multiplier: 25, currency, ..zero }.bust_entry();
         let mut draft = gavel_session::reference_data::Draft::default();
         let commands = draft.bust(TrdMatchId(1), &entry, &zero.sides, None).commands(1, None, b"");
@@ -466,7 +470,8 @@ mod tests {
 
     #[test]
     fn an_old_record_with_very_many_trades_is_collected_in_bounded_memory() {
-        let ((mut machine, start), mut collector) = (venue(RulesVersion(4)), Collector::default());
+        let (mut machine, start) = venue(RulesVersion(4));
+        let mut collector = Collector::default();
         let first = order(0, 1, LOTS);
         let Ok(Body::NewOrder(buy)) = first.parse() else { panic!("{first:?}") };
         let iceberg = NewOrder { side: Side::Sell, display_qty: Qty(1), ..*buy };

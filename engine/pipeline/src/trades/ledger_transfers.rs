@@ -32,9 +32,14 @@ impl Trade {
             row.firm_names[nth] =
                 machine.reference_data().firm(firm).map(|it| it.name).unwrap_or_default();
         }
-        (row.index, row.time, row.posted, row.day) = (stamp.index, stamp.time, stamp.time, day);
-        (row.transfer, row.symbol_name) = (asked.kind.code(), Name::cut(asked.id.as_str()));
-        (row.funds.size, row.funds.base) = (Money::new(asked.units(&asset)?), asset.id);
+        row.index = stamp.index;
+        row.time = stamp.time;
+        row.posted = stamp.time;
+        row.day = day;
+        row.transfer = asked.kind.code();
+        row.symbol_name = Name::cut(asked.id.as_str());
+        row.funds.size = Money::new(asked.units(&asset)?);
+        row.funds.base = asset.id;
         (row.sides[0].cl_ord_id, row.assets[0]) = (ClOrdId(asked.number), asset);
         Some(row)
     }

@@ -29,7 +29,9 @@ impl TradeStore {
         files: &mut impl FileStore,
         codec: &mut impl Codec,
     ) -> Result<Self, StoreFault> {
-        let (mut store, mut invalid, mut listed_bytes) = (Self::empty(bytes_max), None, 0);
+        let mut store = Self::empty(bytes_max);
+        let mut invalid = None;
+        let mut listed_bytes = 0;
         for file in files.list()? {
             if let FileName::Trades(number) = file.name {
                 listed_bytes += file.bytes;
@@ -110,7 +112,8 @@ impl TradeStore {
         applied: Index,
         files: &mut impl FileStore,
     ) -> Option<String> {
-        let (name, is_fetched) = (FileName::Trades(number), number >= FileName::FETCHED);
+        let name = FileName::Trades(number);
+        let is_fetched = number >= FileName::FETCHED;
         let (all, invalid) = chunk_files::heads::<Head>(files, name, bytes);
         let mut used = all.iter().take_while(|(_, head)| head.to.index <= applied).count();
         self.owes_chunk |= used < all.len();

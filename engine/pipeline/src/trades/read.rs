@@ -139,7 +139,8 @@ impl StoredTrades {
     }
 
     pub(super) fn holes(&self, after: Cursor) -> Vec<Hole> {
-        let (mut holes, mut end) = (Vec::new(), StorePosition::START);
+        let mut holes = Vec::new();
+        let mut end = StorePosition::START;
         let mut note = |from: StorePosition, to: StorePosition| {
             holes.extend((to.cursor() > from.cursor().max(after)).then_some(Hole { from, to }));
         };

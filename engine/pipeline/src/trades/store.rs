@@ -124,7 +124,9 @@ impl TradeStore {
         {
             let lost = core::mem::take(&mut self.stored.gathered);
             self.stored.gathered_from = Head::of(self.stored.gathered_from, &lost).to;
-            (self.owes_chunk, self.is_torn, self.loss) = (true, true, Some(fault.facts));
+            self.owes_chunk = true;
+            self.is_torn = true;
+            self.loss = Some(fault.facts);
         }
     }
 
@@ -168,7 +170,9 @@ impl TradeStore {
     /// sync of the same file could succeed without writing anything.
     fn write_again(&mut self, files: &mut impl FileStore) -> Result<(), StoreFault> {
         self.number += 1;
-        let (old, first, mut copies) = (self.unsynced.clone(), self.number, Vec::new());
+        let old = self.unsynced.clone();
+        let first = self.number;
+        let mut copies = Vec::new();
         let copied = old.iter().try_for_each(|chunk| -> Result<(), StoreFault> {
             match self.load(chunk, files) {
                 Ok(whole) => copies.push(self.append(chunk.head, &whole, files)?),
@@ -187,7 +191,8 @@ impl TradeStore {
         }
         self.stored.remove(|it| old.binary_search_by_key(&it.place(), ChunkAt::place).is_ok());
         copies.iter().for_each(|copy| self.stored.insert(*copy));
-        (self.unsynced, self.is_in_doubt) = (copies, false);
+        self.unsynced = copies;
+        self.is_in_doubt = false;
         for chunk in old.iter().filter(|chunk| chunk.offset_bytes == 0) {
             self.remove_file(chunk.file, files);
         }
@@ -210,7 +215,8 @@ impl TradeStore {
                 // A deleted file must not count against the bound beside its fetched copy.
                 self.remove_file(chunk.file, files);
             }
-            (self.is_torn, self.damage) = (true, Some(what.clone()));
+            self.is_torn = true;
+            self.damage = Some(what.clone());
         }
         loaded.map(|(_, whole)| whole)
     }
@@ -240,7 +246,8 @@ impl TradeStore {
         self.stored.insert(chunk);
         self.unsynced.push(chunk);
         self.stored.gathered.drain(..rows);
-        (self.stored.gathered_from, self.owes_chunk) = (head.to, false);
+        self.stored.gathered_from = head.to;
+        self.owes_chunk = false;
         self.evict(files);
         Ok(())
     }

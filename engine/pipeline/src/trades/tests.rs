@@ -15,7 +15,8 @@ const LARGE: u64 = 1 << 30;
 /// The n-th trade, which record n made.
 fn trade(n: u64) -> Trade {
     let zero = Trade::try_read_from_bytes(&[0; size_of::<Trade>()]).unwrap();
-    let (symbol, day) = (SymbolId(n as u32 / 1_000), TradingDay(n as u16 / 2_000));
+    let symbol = SymbolId(n as u32 / 1_000);
+    let day = TradingDay(n as u16 / 2_000);
     Trade { id: TrdMatchId(n), index: Index(n), qty: Qty(n), symbol, day, ..zero }
 }
 
@@ -62,7 +63,8 @@ impl Bench {
     /// The first and last trade id of each gap or damaged chunk. Asserts that the rest is intact.
     fn missing(&mut self) -> Vec<(u64, u64)> {
         let stored = self.store.stored();
-        let (mut gaps, mut rows) = (stored.gaps(Cursor::START), Vec::new());
+        let mut gaps = stored.gaps(Cursor::START);
+        let mut rows = Vec::new();
         for piece in stored.pieces(Cursor::START) {
             match piece.read(&mut self.files, &mut Plain) {
                 Ok(read) => rows.extend(read),
@@ -81,8 +83,9 @@ impl Bench {
 #[test]
 fn after_any_crash_a_start_from_either_snapshot_has_every_trade_once() {
     for seed in 0..20 {
-        let (mut random, mut bench, mut snapshots) =
-            (Random::new(seed), Bench::new(LARGE), vec![0]);
+        let mut random = Random::new(seed);
+        let mut bench = Bench::new(LARGE);
+        let mut snapshots = vec![0];
         for round in 0..8 {
             bench.store.packs_deltas = round % 2 == 0;
             bench.trade_until(bench.last + random.below(700) as u64);

@@ -43,7 +43,8 @@ impl TradeStore {
         files: &mut impl FileStore,
         codec: &mut impl Codec,
     ) -> Option<Vec<u8>> {
-        let (mut given, runs) = (Vec::new(), self.stored.runs.clone());
+        let mut given = Vec::new();
+        let runs = self.stored.runs.clone();
         for hole in holes {
             if let Some(part) = hole.within(self.stored.gathered_from, hole.to) {
                 given.extend(self.cut(&part, self.stored.gathered.clone(), codec)?);

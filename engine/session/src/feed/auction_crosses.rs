@@ -41,9 +41,12 @@ impl Publisher {
 
     /// The unpublished cross of `self.instruments[at]`. An empty one is added if there is none.
     fn cross_of(&mut self, at: usize) -> &mut Cross {
-        let (symbol, kind) = (self.instruments[at].address.symbol, self.instruments[at].cross);
+        let symbol = self.instruments[at].address.symbol;
+        let kind = self.instruments[at].cross;
         let rank = self.rank_of_cross(symbol).unwrap_or_else(|rank| {
-            let (qty, price, first) = (Qty(0), Price(0), TrdMatchId(0));
+            let qty = Qty(0);
+            let price = Price(0);
+            let first = TrdMatchId(0);
             self.crosses.insert(
                 rank,
                 Cross { qty, price, first, last: first, symbol, kind, reserved: [0; 3] },
@@ -57,7 +60,8 @@ impl Publisher {
     pub(super) fn add_to_cross(&mut self, at: usize, trade: &Event) {
         let cross = self.cross_of(at);
         if cross.first.0 == 0 {
-            (cross.price, cross.first) = (trade.price, TrdMatchId(trade.other));
+            cross.price = trade.price;
+            cross.first = TrdMatchId(trade.other);
         }
         cross.qty.0 += trade.qty.0;
         cross.last = TrdMatchId(trade.other);

@@ -56,7 +56,8 @@ impl<M: OrderMachine> Sessioned<M> {
     pub(super) fn refresh(&mut self, at: usize, sink: &mut Sink<'_>) {
         let feed = &mut self.feed;
         let instrument = feed.instruments[at];
-        let (to, is_leaving) = (instrument.address, instrument.stage == Stage::Leaving);
+        let to = instrument.address;
+        let is_leaving = instrument.stage == Stage::Leaving;
         let Some(event) = self.machine.next_resting(to.symbol, feed.cursor.after) else {
             feed.refreshes.pop_front();
             feed.cursor = Cursor::START;
@@ -132,7 +133,8 @@ impl Publisher {
     /// True if the order of an Add event rests in the part of its book that the refresh has passed.
     #[cold]
     pub(super) fn has_passed(&self, at: usize, event: &Event) -> bool {
-        let (level, reached) = (level_of(event), self.cursor.reached);
+        let level = level_of(event);
+        let reached = self.cursor.reached;
         let keeps_its_place = event.other != 0 && self.reference_of(event.order_id).is_some();
         self.instruments[at].stage == Stage::Waiting
             && self.refreshes.front() == Some(&(at as u32))

@@ -68,8 +68,8 @@ impl Publisher {
     /// Publishes a Bust event of `self.instruments[at]`.
     #[cold]
     pub(super) fn bust(&mut self, at: usize, bust: &Event, sink: &mut Sink<'_>) {
-        let (to, broken) =
-            (self.instruments[at].address, Body::Broken { trade: TrdMatchId(bust.other) });
+        let to = self.instruments[at].address;
+        let broken = Body::Broken { trade: TrdMatchId(bust.other) };
         let [withdrawn, print, corrected] = self.split_cross(bust, to.channel).unwrap_or_default();
         for body in [withdrawn, print, Some(broken), corrected].into_iter().flatten() {
             self.send(to, body, sink);
@@ -89,7 +89,8 @@ impl Publisher {
             }
         };
         cross.qty.0 = cross.qty.0.saturating_sub(bust.qty.0);
-        let (qty, price) = (rescaled(bust.qty, bust)?, cross.price);
+        let qty = rescaled(bust.qty, bust)?;
+        let price = cross.price;
         let fits_itch = qty.0 <= u32::MAX.into()
             && (ITCH_PRICE_UNIT..=ITCH_PRICE_MAX).contains(&price)
             && price.0 % ITCH_PRICE_UNIT.0 == 0;

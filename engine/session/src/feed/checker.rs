@@ -74,7 +74,8 @@ impl FeedCheck {
         sent: &FeedMessage,
     ) -> Result<(), String> {
         let Some(message) = decode(sent.channel, sent.bytes()) else { return Ok(()) };
-        let (status, states) = (machine.feed(), &mut self.states[sent.channel as usize]);
+        let status = machine.feed();
+        let states = &mut self.states[sent.channel as usize];
         let is_timed = sent.channel == FeedChannel::Itch
             && status.zone.is_known()
             && sent.session == status.session;
@@ -109,11 +110,14 @@ impl FeedCheck {
     }
 
     fn compare<M: OrderMachine>(&mut self, machine: &Sessioned<M>) -> Result<(), String> {
-        let (before, mut open, mut auctions) = (core::mem::take(&mut self.called), [0; 2], 0);
+        let before = core::mem::take(&mut self.called);
+        let mut open = [0; 2];
+        let mut auctions = 0;
         let symbols = (0..).map_while(|nth| machine.machine.nth_symbol(nth));
         let here = symbols.filter(|it| machine.move_state(*it).0 == MoveState::Open);
         for state in here.filter_map(|it| machine.machine.symbol_state(it)) {
-            let (symbol, is_called) = (state.definition.symbol, state.phase.is_collecting());
+            let symbol = state.definition.symbol;
+            let is_called = state.phase.is_collecting();
             let takes_orders =
                 (is_called || state.phase == TradingPhase::Continuous) && !state.is_blocked;
             open[usize::from(is_called)] += usize::from(takes_orders);
@@ -133,7 +137,9 @@ impl FeedCheck {
         if self.is_comparable && self.untold != 0 {
             return Err(format!("the traded less the published volume is {}", self.untold));
         }
-        (self.crosses, self.untold, self.is_comparable) = (0, 0, true);
+        self.crosses = 0;
+        self.untold = 0;
+        self.is_comparable = true;
         Ok(())
     }
 }

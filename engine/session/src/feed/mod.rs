@@ -235,7 +235,8 @@ impl<M: OrderMachine> Sessioned<M> {
             return progress;
         }
         self.feed.flush_replaced(sink);
-        let (index, progress) = (self.feed.stamp.index, self.run_tasks(sink));
+        let index = self.feed.stamp.index;
+        let progress = self.run_tasks(sink);
         (self.applied, self.pause) = match progress {
             StepResult::Done => (index, None),
             StepResult::Paused => (Index(index.0 - 1), Some(Pause::Publishing)),

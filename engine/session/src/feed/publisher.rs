@@ -198,7 +198,9 @@ impl Publisher {
 
     /// Changes the session once the current record is applied.
     pub(super) fn ask(&mut self, command: FeedCommand, stamp: Stamp) {
-        (self.is_on, self.asked, self.stamp) = (true, Some(command), stamp);
+        self.is_on = true;
+        self.asked = Some(command);
+        self.stamp = stamp;
     }
 
     #[inline]
@@ -316,7 +318,8 @@ impl Publisher {
     #[inline(always)]
     pub(super) fn add(&mut self, to: Address, event: &Event, sink: &mut Sink<'_>) {
         let Event { qty, price, order_id, .. } = *event;
-        let (replaced, new) = (self.replaced.take(), self.status.next[to.channel as usize]);
+        let replaced = self.replaced.take();
+        let new = self.status.next[to.channel as usize];
         let side = Side::from_code(event.side).expect("an order has a side");
         let is_hidden = event.flags != 0 && !planted!(self, FeedShowsAllOrNone);
         if !is_hidden {
@@ -332,7 +335,8 @@ impl Publisher {
     fn on_order(&mut self, at: usize, kind: EventKind, event: &Event, sink: &mut Sink<'_>) {
         let Instrument { address: to, stage, .. } = self.instruments[at];
         let Event { qty, price, order_id, .. } = *event;
-        let (trade, is_auction) = (TrdMatchId(event.other), event.flags == 0);
+        let trade = TrdMatchId(event.other);
+        let is_auction = event.flags == 0;
         let body = match (kind, self.reference_of(order_id)) {
             (EventKind::Execute, Some(order)) if is_auction => match self.widened {
                 None => Body::Crossed { order, qty, trade, price },
@@ -438,7 +442,8 @@ impl Publisher {
     }
 
     pub(super) fn encode_product(&self, to: Address, body: ProductBody, out: &mut Buffer) -> usize {
-        let (time_ns, instrument) = (self.stamp.time.0, to.symbol.0);
+        let time_ns = self.stamp.time.0;
+        let instrument = to.symbol.0;
         wide::encode_product(&ProductMessage { time_ns, instrument, body }, out)
     }
 
@@ -451,8 +456,10 @@ impl Publisher {
     /// Marks a message as a channel's next.
     #[inline]
     pub(super) fn label(&self, channel: FeedChannel, message: &mut FeedMessage) {
-        (message.session, message.channel) = (self.status.session, channel);
-        (message.index, message.number) = (self.stamp.index, self.status.next[channel as usize]);
+        message.session = self.status.session;
+        message.channel = channel;
+        message.index = self.stamp.index;
+        message.number = self.status.next[channel as usize];
     }
 
     /// Encodes a message with the time of the current record, and returns its length.

@@ -87,7 +87,8 @@ impl Publisher {
         has_steps: bool,
         from: &mut impl StateSource,
     ) -> Result<(), BadState> {
-        let (mut session, mut head) = (FeedSession::NONE, Head::new_zeroed());
+        let mut session = FeedSession::NONE;
+        let mut head = Head::new_zeroed();
         from.take(session.as_mut_bytes())?;
         if session == FeedSession::NONE {
             return Ok(());
@@ -97,10 +98,13 @@ impl Publisher {
             && head.references as usize <= self.references.capacity()
             && head.next.iter().all(|next| (1..u64::MAX / 2).contains(next));
         fits.then_some(()).ok_or(BAD)?;
-        let (zone, ends_at) = (FeedZone::default(), crate::NEVER);
+        let zone = FeedZone::default();
+        let ends_at = crate::NEVER;
         self.status =
             FeedStatus { session, midnight: head.midnight, zone, ends_at, next: head.next };
-        (self.is_on, self.stamp, self.imbalances_until) = (true, head.stamp, head.imbalances_until);
+        self.is_on = true;
+        self.stamp = head.stamp;
+        self.imbalances_until = head.imbalances_until;
         for at in 0..head.instruments as usize {
             let mut bytes = [0; size_of::<Instrument>()];
             from.take(&mut bytes)?;
@@ -126,8 +130,10 @@ impl Publisher {
             && head.printed <= PRINTED_MAX as u64
             && head.reference_base < u64::MAX / 2;
         fits.then_some(()).ok_or(BAD)?;
-        (self.reference_base, self.cursor) = (head.reference_base, head.cursor);
-        (self.status.zone, self.status.ends_at) = (head.zone, head.ends_at);
+        self.reference_base = head.reference_base;
+        self.cursor = head.cursor;
+        self.status.zone = head.zone;
+        self.status.ends_at = head.ends_at;
         self.announcing = (head.announcing as usize).checked_sub(1);
         let has_refresh = |it: &Instrument| matches!(it.stage, Stage::Waiting | Stage::Leaving);
         restore_queue(&self.instruments, has_refresh, &mut self.refreshes, from)?;

@@ -35,7 +35,8 @@ impl Publisher {
     #[cold]
     pub(crate) fn abandon(&mut self) {
         if self.is_on {
-            (self.asked, self.is_abandoned) = (Some(self.renewal()), true);
+            self.asked = Some(self.renewal());
+            self.is_abandoned = true;
         }
     }
 
@@ -94,13 +95,15 @@ impl Publisher {
         self.stale.clear();
         self.changed.clear();
         self.locates.fill(0);
-        (self.cursor, self.steps_left) = (Cursor::START, STEPS_PER_RECORD);
+        self.cursor = Cursor::START;
+        self.steps_left = STEPS_PER_RECORD;
         self.announcing = self.is_on.then_some(0);
         if !self.is_on {
             self.status = FeedStatus::default();
             return;
         }
-        let (zone, time) = (command.zone, self.stamp.time);
+        let zone = command.zone;
+        let time = self.stamp.time;
         let (day, midnight) =
             if zone.is_known() { zone.day_at(time) } else { (command.day, command.midnight) };
         let session = ended.successor(day, xxh3_64(self.stamp.as_bytes()));

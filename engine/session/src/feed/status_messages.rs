@@ -134,7 +134,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let state = self.machine.symbol_state(symbol)?;
         let mut notice = InstrumentNotice { phase: state.phase, ..self.instrument_notice(symbol)? };
         if matches!(self.move_state(symbol).0, MoveState::Importing | MoveState::Sealed) {
-            (notice.listing, notice.phase) = (Listing::Delisted, TradingPhase::Closed);
+            notice.listing = Listing::Delisted;
+            notice.phase = TradingPhase::Closed;
         }
         // A requested phase, or an expiry, is published only after the auction's cross.
         notice.phase = match self.feed.running_auction(symbol) {
@@ -166,7 +167,8 @@ impl<M: OrderMachine> Sessioned<M> {
     /// has it, it is delisted and removed at once, to make room in the feed's tables.
     #[cold]
     pub(super) fn note_for_feed(&mut self, symbol: SymbolId, sink: &mut Sink<'_>) {
-        let (exists, feed) = (self.machine.symbol_state(symbol).is_some(), &mut self.feed);
+        let exists = self.machine.symbol_state(symbol).is_some();
+        let feed = &mut self.feed;
         if feed.status.session == FeedSession::NONE {
             return;
         }
@@ -293,7 +295,8 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Publishes the imbalance of the instrument that has waited longest, unless it is unchanged.
     fn tell_imbalance(&mut self, sink: &mut Sink<'_>) {
         let extent = self.reference_data.settings().unwrap_or_default().imbalances;
-        let (works_in_steps, feed) = (self.feed_works_in_steps(), &mut self.feed);
+        let works_in_steps = self.feed_works_in_steps();
+        let feed = &mut self.feed;
         let at = feed.stale.pop_front().expect("an imbalance is due") as usize;
         let symbol = feed.instruments[at].address.symbol;
         let is_ending = feed.is_uncrossing(symbol)
@@ -325,7 +328,8 @@ impl<M: OrderMachine> Sessioned<M> {
             Side::Buy => ImbalanceSide::Buy,
             Side::Sell => ImbalanceSide::Sell,
         };
-        let (to, cross) = (instrument.address, instrument.cross);
+        let to = instrument.address;
+        let cross = instrument.cross;
         let digest =
             xxh3_64([price.0 as u64, paired.0, surplus.0, side as u64, cross as u64].as_bytes());
         if core::mem::replace(&mut instrument.imbalance, digest) != digest {

@@ -89,13 +89,15 @@ pub(super) struct Trail {
 
 impl Trail {
     pub(super) fn new(capacity: usize) -> Self {
-        let (bytes, latest_day) = (VecDeque::with_capacity(capacity), (TradingDay(0), 0));
+        let bytes = VecDeque::with_capacity(capacity);
+        let latest_day = (TradingDay(0), 0);
         Self { bytes, capacity, dropped: 0, last: 0, latest_day }
     }
 
     /// Adds a change. If `author` is `None`, a full trail drops the oldest entries of any author.
     pub(super) fn add_change(&mut self, stamp: Stamp, author: Option<u64>, note: &[u8]) {
-        let (bytes, is_shared) = (note.len() as u32, author.is_some());
+        let bytes = note.len() as u32;
+        let is_shared = author.is_some();
         self.add(Head { stamp, author: author.unwrap_or(0), bytes, kind: CHANGE }, note, is_shared);
     }
 
@@ -165,13 +167,18 @@ impl Trail {
         let bytes = self.bytes.make_contiguous();
         let head_in =
             |bytes: &[u8], at: usize| Head::read_from_prefix(&bytes[at..]).ok().map(|it| it.0);
-        let (mut held, mut end, mut seen) = ([0; GROUPS], 0, 0);
+        let mut held = [0; GROUPS];
+        let mut end = 0;
+        let mut seen = 0;
         while let Some(head) = head_in(bytes, end).filter(|_| seen < old) {
             held[head.group()] += if head.kind == GAP { 0 } else { head.size() };
-            (end, seen) = (end + head.size(), seen + u64::from(head.kind != GAP));
+            end += head.size();
+            seen += u64::from(head.kind != GAP);
         }
         let level = level_that_frees(&held, self.capacity / THINNED_PART);
-        let (mut read, mut written, mut gap) = (0, 0, 0);
+        let mut read = 0;
+        let mut written = 0;
+        let mut gap = 0;
         while let Some(head) = head_in(bytes, read) {
             let is_excess = head.kind != GAP && read < end && held[head.group()] > level;
             if is_excess || head.kind == GAP {
@@ -215,7 +222,8 @@ impl Trail {
     fn heads(&self) -> impl Iterator<Item = (usize, Head)> + '_ {
         let mut at = 0;
         core::iter::from_fn(move || {
-            let (begins, head) = (at + HEAD_BYTES, self.head_at(at)?);
+            let begins = at + HEAD_BYTES;
+            let head = self.head_at(at)?;
             at = begins + head.bytes as usize;
             (at <= self.bytes.len()).then_some((begins, head))
         })
@@ -246,12 +254,17 @@ impl Trail {
         }
         self.bytes.resize(bytes as usize, 0);
         from.take(self.bytes.make_contiguous())?;
-        (self.dropped, self.last) = (dropped, last);
-        let (mut count, mut end, mut latest_day, mut ends_in_gap) =
-            (0_u64, 0, self.latest_day, false);
+        self.dropped = dropped;
+        self.last = last;
+        let mut count = 0_u64;
+        let mut end = 0;
+        let mut latest_day = self.latest_day;
+        let mut ends_in_gap = false;
         for (at, head) in self.heads() {
-            (count, end) = (count.saturating_add(head.entries()), at + head.bytes as usize);
-            (latest_day, ends_in_gap) = (with_entry(latest_day, &head), head.kind == GAP);
+            count = count.saturating_add(head.entries());
+            end = at + head.bytes as usize;
+            latest_day = with_entry(latest_day, &head);
+            ends_in_gap = head.kind == GAP;
         }
         self.latest_day = latest_day;
         (last.checked_sub(dropped) == Some(count) && end == self.bytes.len() && !ends_in_gap)
@@ -291,7 +304,8 @@ mod tests {
 
     #[test]
     fn a_full_trail_keeps_its_newest_entries_across_a_leap() {
-        let (stamp, count) = (Stamp::default(), 4 * AUDIT_ENTRIES_KEPT);
+        let stamp = Stamp::default();
+        let count = 4 * AUDIT_ENTRIES_KEPT;
         let mut trail = Trail::new(count as usize * HEAD_BYTES + 16_200);
         (0..count).for_each(|_| trail.add_change(stamp, Some(1), &[]));
         trail.add_change(stamp, Some(2), &[0; 16_000]);

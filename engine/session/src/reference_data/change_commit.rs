@@ -66,12 +66,15 @@ impl Staged {
     pub(super) fn new(steps_max: usize, note_bytes_max: usize) -> Self {
         // One step beyond the limit is kept, which marks the change as too large.
         let steps = Vec::with_capacity(steps_max + 1);
-        let (note, room) = (Vec::with_capacity(note_bytes_max), (steps_max, note_bytes_max));
+        let note = Vec::with_capacity(note_bytes_max);
+        let room = (steps_max, note_bytes_max);
         Self { request_id: 0, logged: 0, steps, note, room, applying: None }
     }
 
     fn begin(&mut self, request_id: u64) {
-        (self.request_id, self.logged, self.applying) = (request_id, 0, None);
+        self.request_id = request_id;
+        self.logged = 0;
+        self.applying = None;
         self.steps.clear();
         self.note.clear();
     }
@@ -160,7 +163,8 @@ impl<M: OrderMachine> Sessioned<M> {
                 break;
             }
         }
-        (self.reference_data.staged.applying, self.pause) = (Some(applying), Some(pause));
+        self.reference_data.staged.applying = Some(applying);
+        self.pause = Some(pause);
         StepResult::Paused
     }
 
@@ -169,8 +173,8 @@ impl<M: OrderMachine> Sessioned<M> {
         stamp: Stamp,
         commit: &VenueCommand,
     ) -> Result<Applying, ChangeRefusal> {
-        let (staged, [revision, steps]) =
-            (&self.reference_data.staged, commit.read::<[u64; 2]>().unwrap_or_default());
+        let staged = &self.reference_data.staged;
+        let [revision, steps] = commit.read::<[u64; 2]>().unwrap_or_default();
         if (staged.request_id, staged.logged) != (commit.id, steps) {
             return Err(ChangeRefusal::Incomplete);
         }
@@ -187,7 +191,8 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// True if the staged change, which was made for `revision`, must be drafted again.
     fn is_outdated(&self, revision: u64) -> bool {
-        let (reference_data, last) = (&self.reference_data, self.reference_data.revision());
+        let reference_data = &self.reference_data;
+        let last = self.reference_data.revision();
         let is_spared = || {
             self.has(Feature::Revisions)
                 && revision < last
@@ -237,12 +242,11 @@ impl<M: OrderMachine> Sessioned<M> {
         let changes = |table: Table| {
             self.reference_data.staged.steps.iter().any(|it| it.table == table.code())
         };
-        let (of_keys, of_transitions) = (
+        let of_keys =
             [Table::Key, Table::Fix, Table::Firm, Table::Range, Table::Accounts, Table::Settings]
                 .into_iter()
-                .any(changes),
-            changes(Table::Schedule),
-        );
+                .any(changes);
+        let of_transitions = changes(Table::Schedule);
         let of_quotas = [Table::Firm, Table::Settings, Table::Shares].into_iter().any(changes);
         if changes(Table::Firm) {
             self.reference_data.count_firms();
@@ -356,8 +360,10 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Applies a Put or a Remove.
     fn store(&mut self, stamp: Stamp, row: &VenueCommand) {
         let Some(table) = Table::from_code(row.table) else { return };
-        let (rows_max, reuses_slots) = (self.rows_max(), self.has(Feature::SlotReuse));
-        let (firm, Self { machine, reference_data, .. }) = (FirmId(row.id as u32), self);
+        let rows_max = self.rows_max();
+        let reuses_slots = self.has(Feature::SlotReuse);
+        let firm = FirmId(row.id as u32);
+        let Self { machine, reference_data, .. } = self;
         let mut amend = |amendment| {
             let progress = machine.amend(stamp, &amendment, &mut Discard);
             assert!(progress == StepResult::Done, "a firm's entries change no order");

@@ -149,7 +149,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let table = Table::from_code(row.table)
             .filter(|it| *it < Table::Shares || self.has(Feature::Quotas));
         let table = table.ok_or(invalid(row))?;
-        let (rows, is_put) = (&self.reference_data.rows, row.step == VenueStep::Put);
+        let rows = &self.reference_data.rows;
+        let is_put = row.step == VenueStep::Put;
         let follows = tally.previous.is_some_and(|it| {
             (it.step, it.table, it.id) == (row.step, row.table, row.id)
                 && it.part.checked_add(1) == Some(row.part)
@@ -293,7 +294,8 @@ fn clashes(row: &VenueCommand, before: &[VenueCommand]) -> bool {
 
 /// What the Put or Remove of an asset, a firm's fees or its range asks of the inner machine.
 pub(super) fn amendment_of_row(row: &VenueCommand) -> Option<Amendment> {
-    let (firm, put) = (FirmId(row.id as u32), Some(row).filter(|it| it.step == VenueStep::Put));
+    let firm = FirmId(row.id as u32);
+    let put = Some(row).filter(|it| it.step == VenueStep::Put);
     Some(match Table::from_code(row.table)? {
         Table::Asset => Amendment::Asset(put.and_then(VenueCommand::read).unwrap_or_default()),
         Table::Fees => Amendment::Fees(firm, put.and_then(VenueCommand::read)),

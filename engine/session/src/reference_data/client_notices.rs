@@ -80,7 +80,8 @@ impl<M: OrderMachine> Sessioned<M> {
     pub(crate) fn tell(&mut self, stamp: Stamp, out: &mut impl Outbox) -> StepResult {
         while self.notices.may_have_subscribers {
             let next = self.notices.telling.take().or_else(|| {
-                let (changed, halted) = (self.notices.changed.take(), self.machine.take_halted());
+                let changed = self.notices.changed.take();
+                let halted = self.machine.take_halted();
                 self.notices.changed = changed.and(halted).filter(|it| Some(*it) != changed);
                 let of_pass = || self.notices.pass.take().and_then(|pass| self.next_of_pass(pass));
                 Some((changed.or(halted).or_else(of_pass)?, 0))
@@ -136,7 +137,8 @@ impl<M: OrderMachine> Sessioned<M> {
         query: InstrumentQuery,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let (stamp, slot) = (record.stamp, record.command.session);
+        let stamp = record.stamp;
+        let slot = record.command.session;
         let mut listed = self.notices.listed.take().unwrap_or(0);
         let mut next_row = 0;
         for _ in 0..INSTRUMENTS_PER_CALL {
@@ -162,7 +164,8 @@ impl<M: OrderMachine> Sessioned<M> {
             }
             listed += 1;
         }
-        (self.notices.listed, self.pause) = (Some(listed), Some(Pause::Waiting(*record)));
+        self.notices.listed = Some(listed);
+        self.pause = Some(Pause::Waiting(*record));
         StepResult::Paused
     }
 
@@ -190,8 +193,8 @@ impl<M: OrderMachine> Sessioned<M> {
         use crate::symbol_move::MoveState::{Discarded, Released};
         let state = self.machine.symbol_state(symbol)?;
         let entry = self.reference_data.instrument_at(symbol, guess);
-        let (definition, has_left) =
-            (state.definition, matches!(self.move_state(symbol).0, Released | Discarded));
+        let definition = state.definition;
+        let has_left = matches!(self.move_state(symbol).0, Released | Discarded);
         let listing = entry.as_ref().map_or(Listing::Listed, |it| it.listing);
         Some(InstrumentNotice {
             tick: definition.tick,
@@ -221,7 +224,9 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         let told = if planted!(self, BustTellsBuyerOnly) { 1 } else { 2 };
         for (nth, (side, of)) in [Side::Buy, Side::Sell].into_iter().zip(sides).enumerate() {
-            let (symbol, qty, account) = (entry.symbol, entry.qty, of.account);
+            let symbol = entry.symbol;
+            let qty = entry.qty;
+            let account = of.account;
             let fill = BustedFill { trade, symbol, side, qty, account, firm: of.firm };
             if !planted!(self, BustKeepsPositions) {
                 let progress = self.amend(stamp, &Amendment::Unwind(fill), out);

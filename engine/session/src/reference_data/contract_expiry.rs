@@ -60,7 +60,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let row = VenueCommand::new(VenueStep::Put, symbol.0.into(), delisted.as_bytes());
         self.reference_data.rows.revise(Table::Instrument, &row);
         let words = ["Instrument ", entry.name.as_str(), " has expired, and is delisted."];
-        let (mut note, bytes) = ([0; 2 * ROW_BYTES], words.into_iter().flat_map(str::bytes));
+        let mut note = [0; 2 * ROW_BYTES];
+        let bytes = words.into_iter().flat_map(str::bytes);
         note.iter_mut().zip(bytes.clone()).for_each(|(place, byte)| *place = byte);
         self.reference_data.add_note(stamp, &note[..bytes.count()]);
         self.reference_data.revisions.entries = self.reference_data.revision();

@@ -243,8 +243,8 @@ impl ReferenceData {
     /// Recomputes `has_firms` and `active_firms` from the firms' entries.
     fn count_firms(&mut self) {
         let firms = || self.rows.table(Table::Firm).filter_map(VenueCommand::read::<FirmEntry>);
-        (self.has_firms, self.active_firms) =
-            (firms().next().is_some(), firms().filter(|it| !it.has_left).count());
+        self.has_firms = firms().next().is_some();
+        self.active_firms = firms().filter(|it| !it.has_left).count();
     }
 
     /// A firm's accounts, in the order in which they were stored.

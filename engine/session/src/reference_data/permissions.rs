@@ -110,7 +110,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let own = self.reference_data.firm(firm);
         let has_left = self.has(Feature::Revocation) && own.is_some_and(|it| it.has_left);
         let session = &mut self.sessions[slot];
-        (session.firm, session.is_kept) = (firm, entry.is_some() && !has_left);
+        session.firm = firm;
+        session.is_kept = entry.is_some() && !has_left;
         session.default_account = own.map_or(Account(0), |it| it.default_account);
         self.machine.set_participant(SessionSlot(slot as u32), session.participant());
         self.review_listener(slot);
@@ -178,7 +179,8 @@ impl<M: OrderMachine> Sessioned<M> {
     ) -> StepResult {
         let Command { session: slot, client_seq, received, .. } = record.command;
         let session = &self.sessions[slot.0 as usize];
-        let (firm, account) = (session.firm, session.default_account);
+        let firm = session.firm;
+        let account = session.default_account;
         if firm == FirmId::NONE && session.may(Right::Steer) || planted!(self, ForeignAccountTaken)
         {
             return self.pass_on(record, out);
@@ -217,8 +219,8 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Adds an administrative request to the audit trail.
     fn note_request(&mut self, LogRecord { stamp, command }: &LogRecord, body: &Body<'_>) {
-        let (key_id, is_shared) =
-            (self.sessions[command.session.0 as usize].key_id, self.has(Feature::Revisions));
+        let key_id = self.sessions[command.session.0 as usize].key_id;
+        let is_shared = self.has(Feature::Revisions);
         self.reference_data.trail.add_request(*stamp, key_id, command, is_shared);
         if is_shared {
             self.reference_data.revisions.note_request(self.reference_data.trail.last, body);
@@ -240,8 +242,8 @@ impl<M: OrderMachine> Sessioned<M> {
     /// reference data's entries. Before version 5 of the rules, both are the current revision.
     #[must_use]
     pub fn changed_at(&self) -> (u64, u64) {
-        let (Revisions { any, entries, .. }, last) =
-            (&*self.reference_data.revisions, self.reference_data.revision());
+        let Revisions { any, entries, .. } = &*self.reference_data.revisions;
+        let last = self.reference_data.revision();
         if self.has(Feature::Revisions) { (*any, *entries) } else { (last, last) }
     }
 
@@ -254,7 +256,8 @@ impl<M: OrderMachine> Sessioned<M> {
         body: &Body<'_>,
         out: &mut impl Outbox,
     ) -> Option<StepResult> {
-        let (stamp, command) = (record.stamp, &record.command);
+        let stamp = record.stamp;
+        let command = &record.command;
         let session = self.sessions[command.session.0 as usize];
         match body {
             Body::MarketData(query) => {

@@ -84,12 +84,15 @@ impl Transitions {
         let transitions =
             calendars(reference_data).flat_map(|calendar| reference_data.schedule(calendar));
         let due = transitions.map(|transition| transition.at()).filter(|at| *at > done).min();
-        (self.done, self.due, self.pass) = (done, due.unwrap_or(NEVER), None);
+        self.done = done;
+        self.due = due.unwrap_or(NEVER);
+        self.pass = None;
         self.set_expiry(self.expiry);
     }
 
     pub(super) fn set_expiry(&mut self, expiry: Nanos) {
-        (self.expiry, self.next) = (expiry, self.due.min(expiry));
+        self.expiry = expiry;
+        self.next = self.due.min(expiry);
     }
 
     fn sum_up(&mut self, reference_data: &ReferenceData, now: Nanos) {
@@ -277,8 +280,8 @@ impl<M: OrderMachine> Sessioned<M> {
         ends_halt: bool,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let (phase, before) =
-            (self.phase_by_calendar(symbol, stamp.time), self.machine.symbol_state(symbol));
+        let phase = self.phase_by_calendar(symbol, stamp.time);
+        let before = self.machine.symbol_state(symbol);
         let moves = before
             .is_some_and(|it| !it.stays_in(phase) && (it.phase != TradingPhase::Halt || ends_halt));
         let is_here = self.move_state(symbol).0 == MoveState::Open;

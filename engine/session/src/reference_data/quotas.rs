@@ -79,10 +79,8 @@ impl OrderQuotas {
 impl<M: OrderMachine> Sessioned<M> {
     /// Derives the quotas from the reference data and the limits in force.
     pub(crate) fn set_firm_quotas(&mut self) {
-        let (has_default, orders_max) = (
-            self.has(Feature::Quotas) && self.reference_data.has_default_quotas(),
-            self.orders_max(),
-        );
+        let has_default = self.has(Feature::Quotas) && self.reference_data.has_default_quotas();
+        let orders_max = self.orders_max();
         let own = &mut self.order_quotas;
         own.firms.iter_mut().for_each(|(quota, _)| *quota = 0);
         own.has_default = has_default;
@@ -111,7 +109,8 @@ impl<M: OrderMachine> Sessioned<M> {
 
     #[inline(never)]
     fn has_order_quota(&self, slot: SessionSlot, order: &NewOrder) -> bool {
-        let (own, live) = (&self.order_quotas, self.machine.all_live_orders());
+        let own = &self.order_quotas;
+        let live = self.machine.all_live_orders();
         let firm = own.links[slot.0 as usize].firm;
         let quota =
             Quota::of(own.firms[firm.0 as usize].0, own.has_default && firm != FirmId::NONE);

@@ -29,7 +29,8 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         for step in &self.reference_data.staged.steps {
             let is_of = |table: Table| step.table == table.code();
-            let (symbol, firm) = (SymbolId(step.id as u32), FirmId(step.id as u32));
+            let symbol = SymbolId(step.id as u32);
+            let firm = FirmId(step.id as u32);
             if (is_of(Table::Instrument) || kept_by(step).is_some())
                 && self.reference_data.listing(symbol) == Listing::Delisted
             {
@@ -52,7 +53,8 @@ impl<M: OrderMachine> Sessioned<M> {
             0
         } {
             let step = self.reference_data.staged.steps[nth];
-            let (session, limits) = (SessionUuid::of_fix(step.id), RiskLimits::default());
+            let session = SessionUuid::of_fix(step.id);
+            let limits = RiskLimits::default();
             if step.table != Table::Fix.code()
                 || self.reference_data.fix_session(&session).is_some()
             {

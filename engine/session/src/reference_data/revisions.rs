@@ -50,7 +50,8 @@ impl Revisions {
     pub(super) fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
         let mut head = [0_u64; 3];
         from.take(head.as_mut_bytes())?;
-        (self.any, self.entries) = (head[0], head[1]);
+        self.any = head[0];
+        self.entries = head[1];
         let saved = if head[2] == 1 { 1 } else { SUBJECTS };
         from.take(self.subjects[..saved].as_mut_bytes())?;
         let first = self.subjects[0];

@@ -24,7 +24,8 @@ pub(super) struct Rows {
 
 impl Rows {
     pub(super) fn new(capacity: usize) -> Self {
-        let (slab, free) = (Vec::with_capacity(capacity), Vec::with_capacity(capacity));
+        let slab = Vec::with_capacity(capacity);
+        let free = Vec::with_capacity(capacity);
         Self { slab, sorted: vec![0; capacity], gap: 0..capacity, free }
     }
 
@@ -128,7 +129,8 @@ impl Rows {
 
     /// Puts the gap before the row of this rank.
     fn move_gap(&mut self, rank: usize) {
-        let (Range { start, end }, width) = (self.gap.clone(), self.gap.len());
+        let Range { start, end } = self.gap.clone();
+        let width = self.gap.len();
         if rank < start {
             self.sorted.copy_within(rank..start, rank + width);
         } else {
@@ -161,7 +163,8 @@ impl Rows {
     /// The number of leading rows for which `is_before` holds.
     fn rank(&self, is_before: impl Fn(&VenueCommand) -> bool) -> usize {
         let is_before = |place: &u32| is_before(&self.slab[*place as usize]);
-        let (front, back) = (&self.sorted[..self.gap.start], &self.sorted[self.gap.end..]);
+        let front = &self.sorted[..self.gap.start];
+        let back = &self.sorted[self.gap.end..];
         match front.last().is_none_or(is_before) {
             true => front.len() + back.partition_point(is_before),
             false => front.partition_point(is_before),
@@ -180,7 +183,8 @@ mod tests {
         fn rows_are_those_of_a_map(
             edits in prop::collection::vec((1..=3_u8, 0..4_u64, 0..4_u16), 0..60),
         ) {
-            let (mut rows, mut map) = (Rows::new(12), BTreeMap::new());
+            let mut rows = Rows::new(12);
+            let mut map = BTreeMap::new();
             for (code, id, parts) in edits {
                 let table = Table::from_code(code).unwrap();
                 rows.remove(table, id);

@@ -33,7 +33,9 @@ impl<M: OrderMachine> Sessioned<M> {
         control: &SessionControl,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let (uuid, conn, role) = (control.session, ConnId::NONE, KeyRole::Read);
+        let uuid = control.session;
+        let conn = ConnId::NONE;
+        let role = KeyRole::Read;
         let ask = NegotiateSession {
             uuid,
             conn,

@@ -29,7 +29,8 @@ const BAD: BadState = BadState::new("the venue's reference data is invalid");
 
 impl<M: OrderMachine> Sessioned<M> {
     pub(crate) fn save_reference_data(&self, out: &mut impl StateSink) {
-        let (rows, staged) = (&self.reference_data.rows, &self.reference_data.staged);
+        let rows = &self.reference_data.rows;
+        let staged = &self.reference_data.staged;
         let head = Head {
             turned: self.transitions.done,
             rows: rows.len() as u64,
@@ -62,8 +63,10 @@ impl<M: OrderMachine> Sessioned<M> {
         &mut self,
         from: &mut impl StateSource,
     ) -> Result<(), BadState> {
-        let (rows_max, has_revisions) = (self.rows_max(), self.has(Feature::Revisions));
-        let (mut head, reference_data) = (Head::new_zeroed(), &mut self.reference_data);
+        let rows_max = self.rows_max();
+        let has_revisions = self.has(Feature::Revisions);
+        let mut head = Head::new_zeroed();
+        let reference_data = &mut self.reference_data;
         from.take(head.as_mut_bytes())?;
         let mut last = None;
         for _ in 0..head.rows {
@@ -78,7 +81,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let fits =
             head.steps <= staged.room.0 as u64 + 1 && head.note_bytes <= staged.room.1 as u64;
         (fits && head.logged < u64::MAX / 2).then_some(()).ok_or(BAD)?;
-        (staged.request_id, staged.logged) = (head.request_id, head.logged);
+        staged.request_id = head.request_id;
+        staged.logged = head.logged;
         for _ in 0..head.steps {
             staged.steps.push(take(from)?);
         }

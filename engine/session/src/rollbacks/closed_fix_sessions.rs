@@ -52,7 +52,8 @@ impl Closed {
     }
 
     pub(super) fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
-        let (bad, mut count) = (BadState::new("the list of closed sessions is invalid"), 0_u64);
+        let bad = BadState::new("the list of closed sessions is invalid");
+        let mut count = 0_u64;
         from.take(count.as_mut_bytes())?;
         (count <= CLOSED_MAX as u64).then_some(()).ok_or(bad)?;
         self.0.resize(count as usize, [0; 2]);

@@ -93,11 +93,13 @@ impl Rollbacks {
 
     /// Notes an AdminStart. Nothing is kept under rules whose snapshots have no place for it.
     pub(crate) fn note_start(&mut self, stamp: Stamp, start: &AdminStart, rules: RulesVersion) {
-        (self.started, self.witness) = (stamp, NO_WITNESS);
+        self.started = stamp;
+        self.witness = NO_WITNESS;
         let is_quorum = start.incarnation & AdminStart::UNDER_QUORUM != 0;
         self.quorum_since = if is_quorum { self.quorum_since.min(stamp.term) } else { NO_TERM };
         if !rules.has(Feature::Rollbacks) {
-            (self.started, self.quorum_since) = (Stamp::default(), NO_TERM);
+            self.started = Stamp::default();
+            self.quorum_since = NO_TERM;
             self.list.clear();
             self.breaks.clear();
             self.closed.replace([], stamp.time);
@@ -126,7 +128,8 @@ impl Rollbacks {
     }
 
     pub(crate) fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
-        let (bad, mut count) = (BadState::new("the list of rollbacks is invalid"), 0_u64);
+        let bad = BadState::new("the list of rollbacks is invalid");
+        let mut count = 0_u64;
         from.take(self.started.as_mut_bytes())?;
         from.take(self.witness.as_mut_bytes())?;
         from.take(self.quorum_since.0.as_mut_bytes())?;

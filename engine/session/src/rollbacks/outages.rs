@@ -58,7 +58,9 @@ impl Breaks {
             let plain = self.0[..BREAKS_MAX / 2].iter().position(|it| it.is_void == 0);
             self.0.remove(plain.unwrap_or(0));
         }
-        let (until, next_index, is_before_start) = (next.time, next.index, is_start.into());
+        let until = next.time;
+        let next_index = next.index;
+        let is_before_start = is_start.into();
         self.0.push(Break { from, until, last_exec_id, next_index, is_before_start, is_void: 0 });
     }
 

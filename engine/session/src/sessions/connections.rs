@@ -79,7 +79,8 @@ impl<M: OrderMachine> Sessioned<M> {
                 (true, None) => self.was_away_since(&session),
             };
             let session = &mut self.sessions[at];
-            (session.away_since, session.is_awaited) = (away_since, false);
+            session.away_since = away_since;
+            session.is_awaited = false;
         }
     }
 
@@ -142,7 +143,8 @@ impl<M: OrderMachine> Sessioned<M> {
             session.role = ask.role;
             session.expire_at = expire_at;
             if gives_way {
-                (session.away_since, session.is_awaited) = (stamp.time, true);
+                session.away_since = stamp.time;
+                session.is_awaited = true;
             }
         });
         self.join_firm(slot.0 as usize);
@@ -242,8 +244,10 @@ impl<M: OrderMachine> Sessioned<M> {
             session.role = ask.role;
             session.cod_type = ask.cod_type;
             session.cod_window_ns = ask.cod_window_ms.saturating_mul(1_000_000);
-            (session.cod_at, session.expire_at) = (NEVER, NEVER);
-            (session.away_since, session.is_awaited) = (Nanos(0), false);
+            session.cod_at = NEVER;
+            session.expire_at = NEVER;
+            session.away_since = Nanos(0);
+            session.is_awaited = false;
         });
         if planted!(self, CancelsAlthoughBack) {
             self.change(slot, |session| session.cod_at = cod_at);
@@ -325,7 +329,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let Some(session) = session.filter(|session| session.conn == Some(ask.conn)) else {
             return StepResult::Done;
         };
-        let (uuid, is_finished) = (session.uuid, session.is_finished);
+        let uuid = session.uuid;
+        let is_finished = session.is_finished;
         if !is_finished {
             self.burn_until(stamp, slot, SeqNo(ask.last_seq.0.saturating_add(1)), out);
             self.sessions[slot.0 as usize].is_finished = true;

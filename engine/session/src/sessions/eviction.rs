@@ -51,7 +51,8 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// True if a slot is available for the requested session, after evicting others if necessary.
     pub(crate) fn finds_room(&mut self, now: Nanos, ask: &NegotiateSession) -> bool {
-        let (known, most) = (self.by_uuid.len(), self.sessions_max as usize);
+        let known = self.by_uuid.len();
+        let most = self.sessions_max as usize;
         if known < most {
             return true;
         }
@@ -118,7 +119,8 @@ impl<M: OrderMachine> Sessioned<M> {
         if !self.has(Feature::Quotas) || ask.role.may_steer() || self.is_fix(&ask.uuid) {
             return true;
         }
-        let (firm, known) = (self.firm_of_key(ask.key_id), self.by_uuid.len() as u32);
+        let firm = self.firm_of_key(ask.key_id);
+        let known = self.by_uuid.len() as u32;
         if self.is_cancel_only(&ask.uuid) {
             return !self.cancel_only(now).any(|it| (it.firm, it.role) == (firm, ask.role));
         }
@@ -127,7 +129,8 @@ impl<M: OrderMachine> Sessioned<M> {
         if quota.admits(known, free) {
             return true;
         }
-        let (mut held, mut own) = (0, None);
+        let mut held = 0;
+        let mut own = None;
         for (slot, session) in (0..).map(SessionSlot).zip(&self.sessions) {
             let is_counted = session.firm == firm && !self.is_cancel_only(&session.uuid);
             held += u32::from(is_counted);

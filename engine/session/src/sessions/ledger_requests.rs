@@ -105,7 +105,8 @@ impl<M: OrderMachine> Sessioned<M> {
         asked: &Transfer,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let (slot, is_own) = (record.command.session, record.command.session == SessionSlot::NONE);
+        let slot = record.command.session;
+        let is_own = record.command.session == SessionSlot::NONE;
         if !is_own && !self.take_seq(record, out) {
             return StepResult::Done;
         }
@@ -157,7 +158,8 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         let at = record.command.session.0 as usize;
         let session @ Session { uuid, key_id, role, firm, .. } = self.sessions[at];
-        let (sight, is_named) = (self.sight(&session), asked.account != Account(0));
+        let sight = self.sight(&session);
+        let is_named = asked.account != Account(0);
         let is_foreign = is_named && ![ALL, self.sight_for(asked.account)].contains(&sight);
         if is_foreign || !self.has(Feature::Ledger) || self.role_of(&uuid, key_id, role).is_none() {
             return self.refuse_account(record, out);
@@ -188,8 +190,8 @@ impl<M: OrderMachine> Sessioned<M> {
         let mut out = Numbering::new(out, sessions);
         let mut end = BalancesEnd { request_id, count: 0, cursor: 0 };
         if let Some(ledger) = machine.ledger().filter(|it| it.status().assets > 0) {
-            let (named, assets) =
-                ((account != Account(0)).then_some(account), ledger.status().assets);
+            let named = (account != Account(0)).then_some(account);
+            let assets = ledger.status().assets;
             let firm = if named.is_some() { FirmId::NONE } else { firm };
             let ranged = reference_data.range(firm).map_or(0..0, |it| it.first.0..it.last.0 + 1);
             let is_apart = |it: &Account| *it != Account::FEES && !ranged.contains(&it.0);
@@ -215,7 +217,8 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Updates the listeners after a session's subscription, firm or rights have changed.
     pub(crate) fn review_listener(&mut self, at: usize) {
-        let (session, slot) = (&self.sessions[at], SessionSlot(at as u32));
+        let session = &self.sessions[at];
+        let slot = SessionSlot(at as u32);
         let may = || self.role_of(&session.uuid, session.key_id, session.role).is_some();
         let entry = (session.hears_balances && may()).then(|| (self.sight(session), slot));
         let listeners = &mut self.balance_notifier.listeners;

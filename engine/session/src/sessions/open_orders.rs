@@ -42,11 +42,13 @@ impl<M: OrderMachine> Sessioned<M> {
         else {
             return StepResult::Done;
         };
-        let (stamp, to) = (record.stamp, record.command.session);
+        let stamp = record.stamp;
+        let to = record.command.session;
         let of = self.sessions[to.0 as usize].participant();
         while page.count < PAGE_ORDERS_MAX {
             if out.free() <= OpenOrder::PARTS {
-                (self.page, self.pause) = (Some(page), Some(Pause::Waiting(*record)));
+                self.page = Some(page);
+                self.pause = Some(Pause::Waiting(*record));
                 return StepResult::Paused;
             }
             let Some((owner, order)) = self.machine.first_open_order(of, asked, page.slots.clone())

@@ -164,9 +164,12 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Ends a session, apart from its limits and its kill switch.
     pub(crate) fn make_dormant(&mut self, slot: SessionSlot) {
         self.change(slot, |session| {
-            (session.is_dormant, session.is_finished) = (true, true);
-            (session.reads_notices, session.is_subscribed) = (false, false);
-            (session.cod_at, session.expire_at) = (NEVER, NEVER);
+            session.is_dormant = true;
+            session.is_finished = true;
+            session.reads_notices = false;
+            session.is_subscribed = false;
+            session.cod_at = NEVER;
+            session.expire_at = NEVER;
         });
     }
 }

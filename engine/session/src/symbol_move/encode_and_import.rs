@@ -133,7 +133,10 @@ impl<M: OrderMachine> Sessioned<M> {
         let own = SessionRow::try_read_from_bytes(&row.bytes[SESSION_BYTES]).ok();
         let own = own.filter(|_| uuid != SessionUuid::default()).ok_or(MoveRefusal::Damaged)?;
         // Establish sets the role that the key has here.
-        let (conn, timestamp, key_id, role) = (ConnId::NONE, stamp.time, own.key_id, KeyRole::Read);
+        let conn = ConnId::NONE;
+        let timestamp = stamp.time;
+        let key_id = own.key_id;
+        let role = KeyRole::Read;
         let ask = NegotiateSession { uuid, conn, timestamp, key_id, role, reserved: [0; 7] };
         if self.slot(&uuid).is_none() && self.finds_room(stamp.time, &ask) {
             self.create(stamp, &ask, out);
@@ -147,7 +150,8 @@ impl<M: OrderMachine> Sessioned<M> {
         self.moves.sessions[slot.0 as usize].is_protected |= is_protected;
         if session.conn.is_none() {
             // Protect the session from eviction by the next imported session.
-            (session.away_since, session.is_awaited) = (stamp.time, true);
+            session.away_since = stamp.time;
+            session.is_awaited = true;
             if is_protected {
                 session.cod_window_ns = own.cod_window_ns;
             }

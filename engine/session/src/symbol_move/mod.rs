@@ -61,13 +61,14 @@ impl<M: OrderMachine> Sessioned<M> {
     /// sent one.
     #[inline(never)]
     pub(super) fn check_route(&mut self, record: &LogRecord) -> Option<RejectedMessage> {
-        let (body, slot) = (record.command.parse().ok()?, record.command.session.0 as usize);
+        let body = record.command.parse().ok()?;
+        let slot = record.command.session.0 as usize;
         if matches!(body, Body::MarketData(it) if it.md_req_id == routing::SYNC) && self.has_moves()
         {
             self.moves.sessions[slot].synced = record.stamp.index;
         }
-        let (entry, synced) =
-            (self.moves.find(symbol_of(&body)?)?, self.moves.sessions[slot].synced);
+        let entry = self.moves.find(symbol_of(&body)?)?;
+        let synced = self.moves.sessions[slot].synced;
         let ref_tag = match entry.state {
             MoveState::Open if synced == Index(0) || synced > entry.opened => return None,
             // Fenced: this request could overtake an earlier one that was rejected during the move.

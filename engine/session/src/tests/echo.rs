@@ -157,7 +157,9 @@ impl Machine for Echo {
         let mut count = [0; 8];
         from.take(&mut count)?;
         for _ in 0..u64::from_le_bytes(count) {
-            let (mut slot, mut name, mut until) = ([0; 4], [0; 8], [0; 8]);
+            let mut slot = [0; 4];
+            let mut name = [0; 8];
+            let mut until = [0; 8];
             from.take(&mut slot)?;
             from.take(&mut name)?;
             from.take(&mut until)?;

@@ -97,7 +97,9 @@ fn operators_get_reserved_slots_when_all_sessions_are_connected() {
     assert!(!is_accepted(&bench.apply(negotiate(4, Who { key_id: 5, role: KeyRole::Trade }))));
     // An operator is recognized by the key's role or, without keys, by the session id's prefix.
     let ask = |uuid, key_id, role| {
-        let (conn, timestamp, reserved) = (ConnId(50), Nanos(0), [0; 7]);
+        let conn = ConnId(50);
+        let timestamp = Nanos(0);
+        let reserved = [0; 7];
         let body = NegotiateSession { uuid, conn, timestamp, key_id, role, reserved };
         Command::negotiate(SessionSlot::NONE, SeqNo(0), &body)
     };

@@ -145,7 +145,8 @@ fn a_pause_before_a_record_loses_and_doubles_nothing() {
         let mut tight = filled();
         tight.out.room = BURST + 1;
         let before = tight.machine.applied();
-        let (mut seen, mut turns) = (vec![], 0);
+        let mut seen = vec![];
+        let mut turns = 0;
         let mut progress = tight.feed(command);
         while progress == StepResult::Paused {
             assert_eq!(tight.machine.applied(), before, "{name}: not applied before it is done");

@@ -129,7 +129,8 @@ fn a_sweep_over_several_sessions_pauses_and_cancels_each_order_once() {
     }
     let before = bench.machine.applied();
     let mut progress = bench.feed(Command::tick());
-    let (mut pauses, mut seen) = (0, Vec::new());
+    let mut pauses = 0;
+    let mut seen = Vec::new();
     loop {
         let reports: Vec<_> = bench.out.reports.drain(..).collect();
         seen.extend(reports.iter().map(|report| (report.session.0, report.number.0)));

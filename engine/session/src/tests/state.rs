@@ -21,7 +21,9 @@ pub(super) fn restored(bytes: &[u8], sessions_max: u32) -> Result<Sessioned<Echo
 
 /// A random command, and the time since the previous one.
 fn record() -> impl Strategy<Value = (Command, u64)> {
-    let (uuid, slot, conn) = (0..6_u8, 0..5_u32, 1..6_u64);
+    let uuid = 0..6_u8;
+    let slot = 0..5_u32;
+    let conn = 1..6_u64;
     let who = (0..2_u64, proptest::sample::select(KeyRole::ALL));
     let who = who.prop_map(|(key_id, role)| Who { key_id, role });
     let command = prop_oneof![
@@ -184,7 +186,8 @@ fn the_node_digest_covers_every_field_of_a_session() {
     bench.machine.idle_expiry_ns += 1;
     assert_ne!(bench.machine.node_digest(), digest);
     bench.machine.idle_expiry_ns -= 1;
-    let (index, rule) = (bench.machine.applied, CopyRule::HELD);
+    let index = bench.machine.applied;
+    let rule = CopyRule::HELD;
     bench.machine.ack = Some(CopyRuleAt { index, rule });
     assert_ne!(bench.machine.node_digest(), digest);
 }

@@ -71,7 +71,8 @@ fn a_turn_that_waits_behind_a_sweep_does_not_end_the_halt_that_the_sweep_causes(
         let plan = BookPlan { step_reports: 4, ..plan(&[SYMBOL]) };
         let mut venue = with_calendar(admit_firms(Cluster::new(plan)));
         at(&mut venue, 55);
-        let (dynamic, action) = (Price(2), BandAction::Halt);
+        let dynamic = Price(2);
+        let action = BandAction::Halt;
         let bands = SetBands { high: Price::NULL, dynamic, action, symbol: SYMBOL, ..zeroed() };
         venue.must(|draft| draft.bands(&bands).phase(SYMBOL, Continuous, Some(Price(5))));
         (1..=21)

@@ -2,7 +2,7 @@
 
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, plan, zeroed};
 use crate::venue::{entry, order, with_firms};
-use gavel_contract::{BookPlan, OrderMachine, VenueMachine};
+use gavel_contract::{BookPlan, VenueMachine};
 use gavel_session::reference_data::{AuditCause, ChangeRefusal, Draft};
 use gavel_types::Side::Buy;
 use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX};
@@ -17,9 +17,10 @@ fn named(name: &str) -> Draft {
 fn a_change_with_one_refused_step_changes_nothing() {
     let mut venue = with_firms();
     venue.enter(1, order(1, Buy, 5, 0));
-    let (old, revision) = (venue.definition(SYMBOL), venue.fast.reference_data().revision());
-    let (new, tick) =
-        (DefineSymbol { symbol: SymbolId(3), ..old }, DefineSymbol { tick: Price(2), ..old });
+    let old = venue.definition(SYMBOL);
+    let revision = venue.fast.reference_data().revision();
+    let new = DefineSymbol { symbol: SymbolId(3), ..old };
+    let tick = DefineSymbol { tick: Price(2), ..old };
     let refused = venue.change(|draft| draft.define(&new, false).define(&tick, false));
     let why = SteeringResult::OrdersLive;
     assert_eq!(refused, Err(ChangeRefusal::Refused { step: VenueStep::Define, id: 1, why }));
@@ -115,7 +116,8 @@ fn subscribers_hear_of_each_change_once_and_older_clients_of_none() {
         [r#"1: 1 "" Listed Continuous"#, r#"1: 2 "" Listed Continuous"#, "1: 2 instruments"]
     );
     venue.restart();
-    let (symbol, old) = (SymbolId(3), venue.definition(OTHER));
+    let symbol = SymbolId(3);
+    let old = venue.definition(OTHER);
     let bands = SetBands { high: Price(6), action: BandAction::Halt, symbol, ..zeroed() };
     venue.must(|draft| {
         draft.instrument(symbol, &entry("C", 0, Listing::Listed));

@@ -17,12 +17,17 @@ fn one_of<T: Copy>(random: &mut Random, all: &[T]) -> T {
 }
 
 fn request(random: &mut Random, name: u64) -> Application {
-    let (side, price) = (one_of(random, Side::ALL), 2 * random.between(4, 7) as i64);
-    let (symbol, qty) = (one_of(random, &[SYMBOL, SYMBOL, OTHER]), Qty(random.between(1, 20)));
+    let side = one_of(random, Side::ALL);
+    let price = 2 * random.between(4, 7) as i64;
+    let symbol = one_of(random, &[SYMBOL, SYMBOL, OTHER]);
+    let qty = Qty(random.between(1, 20));
     let plain = NewOrder { symbol, qty, ..order(name, side, price, one_of(random, &ACCOUNTS)) };
-    let (cl_ord_id, price, time_in_force) = (ClOrdId(name), plain.price, TimeInForce::Gtc);
+    let cl_ord_id = ClOrdId(name);
+    let price = plain.price;
+    let time_in_force = TimeInForce::Gtc;
     let orig_cl_ord_id = ClOrdId(name.saturating_sub(random.below(12)));
-    let (order_id, stop_px) = (OrderId(0), Price(0));
+    let order_id = OrderId(0);
+    let stop_px = Price(0);
     Application::NewOrder(match random.below(9) {
         0 => NewOrder { stp_id: 1, stp: one_of(random, StpInstruction::ALL), ..plain },
         1 => NewOrder { display_qty: Qty(2), ..plain },
@@ -32,7 +37,8 @@ fn request(random: &mut Random, name: u64) -> Application {
             ..plain
         },
         4 | 5 => {
-            let (exec_inst, reserved) = (0, 0);
+            let exec_inst = 0;
+            let reserved = 0;
             return Application::Replace(ReplaceOrder {
                 cl_ord_id,
                 orig_cl_ord_id,
@@ -67,8 +73,10 @@ fn limits(random: &mut Random) -> RiskLimits {
 
 fn step(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
     use OperatorAction::{Release, SetLimits, Start};
-    let (symbol, id) = (one_of(random, &[SYMBOL, OTHER]), one_of(random, &FIRMS));
-    let (of, old) = (FirmId(id.into()), venue.definition(symbol));
+    let symbol = one_of(random, &[SYMBOL, OTHER]);
+    let id = one_of(random, &FIRMS);
+    let of = FirmId(id.into());
+    let old = venue.definition(symbol);
     let any = one_of(random, OperatorAction::ALL);
     let action = one_of(random, &[any, Release, Start, SetLimits]);
     match random.below(11) {
@@ -89,7 +97,8 @@ fn step(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
             draft.accounts(FirmId(3 - of.0), &own(3 - id))
         }
         6 => {
-            let (tick, qty_max) = (Price(random.between(1, 2) as i64), Qty(random.between(18, 22)));
+            let tick = Price(random.between(1, 2) as i64);
+            let qty_max = Qty(random.between(18, 22));
             draft.define(&DefineSymbol { tick, qty_max, ..old }, random.one_in(2))
         }
         7 => draft.phase(symbol, one_of(random, TradingPhase::ALL), None),
@@ -107,7 +116,8 @@ fn step(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
 
 /// Adds a random step that lists or delists an instrument, or sets a firm's quotas.
 fn step_of_tables(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
-    let (id, firm) = (random.between(3, 6) as u32, FirmId(random.between(1, 2) as u32));
+    let id = random.between(3, 6) as u32;
+    let firm = FirmId(random.between(1, 2) as u32);
     let [orders, levels, positions] = [40, 4, 3].map(|most| random.below(most) as u32);
     match random.below(4) {
         0 | 1 => list(draft, &venue.definition(SYMBOL), id),
@@ -118,8 +128,12 @@ fn step_of_tables(random: &mut Random, venue: &Cluster, draft: &mut Draft) {
 
 /// Runs one seed's orders and changes. With `is_tight`, the book's tables are small and often full.
 fn run(seed: u64, is_tight: bool) {
-    let (orders_max, levels_max, pages_max) = (24, 3, 4 + seed as u32 % 8);
-    let (symbols_max, accounts_max, positions_max) = (4, 2, 6);
+    let orders_max = 24;
+    let levels_max = 3;
+    let pages_max = 4 + seed as u32 % 8;
+    let symbols_max = 4;
+    let accounts_max = 2;
+    let positions_max = 6;
     let plan = plan(&[SYMBOL, OTHER]);
     let tight = BookPlan {
         orders_max,
@@ -131,8 +145,8 @@ fn run(seed: u64, is_tight: bool) {
         step_reports: 1 << (seed % 4 * 2),
         ..plan
     };
-    let (mut random, mut venue) =
-        (Random::new(seed), if is_tight { sharing(tight) } else { with_firms() });
+    let mut random = Random::new(seed);
+    let mut venue = if is_tight { sharing(tight) } else { with_firms() };
     venue.must(|draft| {
         draft.schedule(CalendarId(1), &days(9)).instrument(OTHER, &entry("B", 1, Listing::Listed))
     });

@@ -203,7 +203,8 @@ impl Cluster {
     }
 
     pub(crate) fn connect(&mut self, client: u8, key_id: u64, cod_type: u8) {
-        let (uuid, conn) = (SessionUuid([client; 16]), ConnId(client.into()));
+        let uuid = SessionUuid([client; 16]);
+        let conn = ConnId(client.into());
         let negotiate = NegotiateSession { uuid, conn, key_id, ..zeroed() };
         self.apply(Command::negotiate(SessionSlot::NONE, SeqNo(0), &negotiate));
         let establish = EstablishSession { uuid, conn, key_id, cod_type, ..zeroed() };
@@ -256,7 +257,8 @@ impl Cluster {
         &mut self,
         mut between: impl FnMut(&mut Self),
     ) -> Result<Vec<MoveCommand>, MoveRefusal> {
-        let (mut export, mut rows) = (Export::new(SYMBOL), Vec::new());
+        let mut export = Export::new(SYMBOL);
+        let mut rows = Vec::new();
         while !export
             .advance(self.fast.machine(), &mut |row| rows.extend(self.fast.export_row(row)))?
         {

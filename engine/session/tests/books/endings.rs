@@ -2,7 +2,7 @@
 
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, plan, zeroed};
 use crate::venue::{admit_firms, bust, entry, firm, order};
-use gavel_contract::{BookPlan, OrderMachine, SessionOrders, VenueMachine};
+use gavel_contract::{BookPlan, SessionOrders, VenueMachine};
 use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::AccountRange;
 use gavel_types::OperatorAction::{Kill, MassCancel, Release, SetLimits};

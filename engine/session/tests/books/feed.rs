@@ -13,7 +13,9 @@ pub(crate) const UNIT: i64 = ITCH_PRICE_UNIT.0;
 pub(crate) fn on_itch(symbols: &[SymbolId]) -> BookPlan {
     let mut plan = plan(symbols);
     for spec in &mut plan.symbols {
-        (spec.tick, spec.price_min, spec.price_max) = (Price(UNIT), Price(UNIT), Price(999 * UNIT));
+        spec.tick = Price(UNIT);
+        spec.price_min = Price(UNIT);
+        spec.price_max = Price(999 * UNIT);
     }
     plan
 }
@@ -35,7 +37,8 @@ fn words(sent: &FeedMessage) -> String {
     }
     let wide = if sent.channel == FeedChannel::Wide { "w" } else { "" };
     let Some(message) = decode(sent.channel, sent.bytes()) else { return format!("{wide}end") };
-    let (at, px) = (message.instrument, |price: Price| price.0 / UNIT);
+    let at = message.instrument;
+    let px = |price: Price| price.0 / UNIT;
     let text = match message.body {
         Body::System(code) => format!("S{}", char::from(code.code())),
         Body::Instrument { name, lot, .. } => format!("R{at} {} {lot}", name.as_str()),
@@ -86,8 +89,11 @@ impl Cluster {
 
     pub(crate) fn replace(&mut self, old: u64, order: NewOrder) -> String {
         let NewOrder { cl_ord_id, price, qty, symbol, side, time_in_force, .. } = order;
-        let (orig_cl_ord_id, order_id, stop_px) = (ClOrdId(old), OrderId(0), Price(0));
-        let (exec_inst, reserved) = (0, 0);
+        let orig_cl_ord_id = ClOrdId(old);
+        let order_id = OrderId(0);
+        let stop_px = Price(0);
+        let exec_inst = 0;
+        let reserved = 0;
         self.send(
             1,
             Application::Replace(ReplaceOrder {
@@ -219,7 +225,8 @@ fn instruments_that_swap_their_names_are_both_delisted_before_either_is_listed()
 
 #[test]
 fn a_moved_symbol_leaves_one_feed_and_is_shown_on_the_other_once_it_opens() {
-    let (mut source, mut target) = (Cluster::publishing(&[SYMBOL]), Cluster::publishing(&[OTHER]));
+    let mut source = Cluster::publishing(&[SYMBOL]);
+    let mut target = Cluster::publishing(&[OTHER]);
     source.tells(order(1, Buy, 10, 5));
     source.step(MoveStep::Freeze, 1).unwrap();
     target.steps(&source.export(|_| {}).unwrap()).unwrap();
@@ -233,7 +240,8 @@ fn a_moved_symbol_leaves_one_feed_and_is_shown_on_the_other_once_it_opens() {
 #[test]
 fn a_session_ends_in_order_but_one_of_an_abandoned_history_gets_no_more_numbers() {
     let mut venue = Cluster::publishing(&[SYMBOL]);
-    let (first, end) = (venue.fast.feed().session, "SM, SE, SC, wSM, wSE, wSC, end, wend");
+    let first = venue.fast.feed().session;
+    let end = "SM, SE, SC, wSM, wSE, wSC, end, wend";
     let start = "SO, wSO, R1 #1 1, H1 Trading, SS, SQ, wSS, wSQ, A6 Buy 10@5";
     venue.tells(order(1, Buy, 10, 5));
     venue.change_session(270_105);
@@ -326,8 +334,8 @@ fn an_auction_without_trades_has_an_empty_cross_of_its_type() {
 fn the_first_trade_after_midnight_is_in_the_session_of_its_own_day() {
     const DAY_NS: u64 = 86_400_000_000_000;
     let mut venue = Cluster::publishing(&[SYMBOL]);
-    let (ends, zone) =
-        (venue.fast.feed().session, FeedZone { changes_at: Nanos(u64::MAX), ..zeroed() });
+    let ends = venue.fast.feed().session;
+    let zone = FeedZone { changes_at: Nanos(u64::MAX), ..zeroed() };
     venue.apply(Command::feed(&FeedCommand { ends, keeps_session: true, zone, ..zeroed() }));
     venue.now = Nanos(DAY_NS - 1);
     assert_eq!(venue.tells(order(1, Buy, 10, 5)), "A6 Buy 10@5");

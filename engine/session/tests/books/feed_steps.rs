@@ -3,7 +3,7 @@
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, zeroed};
 use crate::feed::{on_itch, order};
 use crate::venue::entry;
-use gavel_contract::{BookPlan, Conventions, FeedSource, Machine, OrderMachine};
+use gavel_contract::{BookPlan, Conventions, FeedSource, Machine};
 use gavel_types::*;
 use gavel_wire::client::Application;
 use gavel_wire::feed::{Body, decode};
@@ -86,7 +86,8 @@ impl Run {
         };
         let mut venue = Cluster::new(plan);
         venue.naive = None;
-        let (subscribers, random) = (Default::default(), Random::new(seed));
+        let subscribers = Default::default();
+        let random = Random::new(seed);
         let mut run = Self { venue, subscribers, random, next_name: 1, untold: 0, all: Vec::new() };
         (0..ORDERS).for_each(|_| run.enter(0));
         run.venue.change_session(270_104);
@@ -96,8 +97,10 @@ impl Run {
 
     /// Enters a random order, priced `reach` ticks more aggressively than a passive one.
     fn enter(&mut self, reach: u64) {
-        let (random, name) = (&mut self.random, self.next_name);
-        let (side, away) = (random.pick(Side::ALL), random.between(1, 6) as i64 - reach as i64);
+        let random = &mut self.random;
+        let name = self.next_name;
+        let side = random.pick(Side::ALL);
+        let away = random.between(1, 6) as i64 - reach as i64;
         let price = if side == Side::Buy { 50 - away } else { 50 + away };
         let mut new = order(name, side, random.between(4, 9 + 20 * reach), price);
         new.symbol = TRADED[random.index(5).saturating_sub(2)];
@@ -119,8 +122,11 @@ impl Run {
             live.retain(|it| Some((it.price, it.leaves_qty)) == last);
         }
         let old = live[self.random.index(live.len())];
-        let (cl_ord_id, orig_cl_ord_id) = (ClOrdId(self.next_name), old.cl_ord_id);
-        let (order_id, symbol, side) = (OrderId(0), old.symbol, old.side);
+        let cl_ord_id = ClOrdId(self.next_name);
+        let orig_cl_ord_id = old.cl_ord_id;
+        let order_id = OrderId(0);
+        let symbol = old.symbol;
+        let side = old.side;
         self.next_name += 1;
         let request = if self.random.one_in(2) {
             let reserved = [0; 3];
@@ -187,7 +193,8 @@ impl Run {
         }
         self.all.extend(&messages);
         for channel in FeedChannel::BOTH {
-            let (mut late, early) = (Subscriber::default(), &self.subscribers[channel as usize]);
+            let mut late = Subscriber::default();
+            let early = &self.subscribers[channel as usize];
             self.venue.fast.feed_snapshot(channel, &mut |bytes| _ = late.apply(channel, bytes));
             assert!(late.orders == early.orders, "a snapshot has other orders than the feed");
             assert!(late.instruments.keys().all(|it| early.instruments.contains_key(it)));

@@ -104,8 +104,8 @@ fn a_firm_can_be_one_owner_and_an_smpid_counts_within_its_firm() {
 fn a_revoked_key_stops_at_once_and_its_successor_takes_over_the_orders() {
     let mut venue = with_firms();
     venue.enter(1, order(1, Buy, 5, 0));
-    let (revoked, reader) =
-        (KeyEntry { is_revoked: true, ..key(1) }, KeyEntry { role: KeyRole::Read, ..key(1) });
+    let revoked = KeyEntry { is_revoked: true, ..key(1) };
+    let reader = KeyEntry { role: KeyRole::Read, ..key(1) };
     venue.must(|draft| draft.key(5, &key(1), "").key(6, &reader, "").key(1, &revoked, ""));
     assert_eq!(venue.try_order(1, order(2, Buy, 5, 0)), ["1: NotAuthorized 0"]);
     let established = [1, 2, 6, 5].map(|key_id| venue.reconnect(1, key_id, false));
@@ -128,7 +128,9 @@ fn once_keys_are_required_a_session_without_one_can_do_nothing() {
 #[test]
 fn a_killed_member_halts_no_symbol() {
     let mut venue = with_firms();
-    let (low, high, action) = (Price(4), Price(6), BandAction::Halt);
+    let low = Price(4);
+    let high = Price(6);
+    let action = BandAction::Halt;
     venue.must(|draft| draft.bands(&SetBands { low, high, action, symbol: SYMBOL, ..zeroed() }));
     venue.must(|draft| draft.control((KillScope::Account, 10), OperatorAction::Kill, zeroed()));
     assert_eq!(venue.try_order(1, order(1, Buy, 500, 10)), ["1: Killed"]);
@@ -188,9 +190,13 @@ fn an_order_whose_account_has_changed_hands_cannot_be_replaced() {
     venue.must(|draft| draft.accounts(FIRST, &[Account(10)]));
     venue.restart();
     for (name, is_refused) in [(1, false), (2, true)] {
-        let (orig_cl_ord_id, cl_ord_id) = (ClOrdId(name), ClOrdId(name + 10));
+        let orig_cl_ord_id = ClOrdId(name);
+        let cl_ord_id = ClOrdId(name + 10);
         let NewOrder { price, qty, symbol, side, time_in_force, .. } = order(0, Buy, 6, 0);
-        let (order_id, stop_px, exec_inst, reserved) = (OrderId(0), Price(0), 0, 0);
+        let order_id = OrderId(0);
+        let stop_px = Price(0);
+        let exec_inst = 0;
+        let reserved = 0;
         let replace = ReplaceOrder {
             cl_ord_id,
             orig_cl_ord_id,

@@ -25,7 +25,8 @@ fn with_gateways() -> Cluster {
 
 /// Negotiates and establishes a session on [`CONN`]; returns its slot if that succeeds.
 fn open(venue: &mut Cluster, uuid: SessionUuid, key_id: u64) -> Option<SessionSlot> {
-    let (none, conn) = (SessionSlot::NONE, CONN);
+    let none = SessionSlot::NONE;
+    let conn = CONN;
     venue.apply(Command::disconnect(none, SeqNo(0), &DisconnectSession { conn, ..zeroed() }));
     let negotiate = NegotiateSession { uuid, conn, key_id, ..zeroed() };
     venue.apply(Command::negotiate(none, SeqNo(0), &negotiate));

@@ -30,8 +30,9 @@ fn range(first: u32, last: u32) -> AccountRange {
 /// Account 10 has 1,000 units of CASH, and account 20 has 10 COINs. A taker pays 1 %.
 fn funded() -> Cluster {
     let mut venue = admit_firms(Cluster::with_slots(plan(&[SYMBOL, OTHER]), 8));
-    let ([base, quote], definition, mut product) =
-        (assets(), venue.definition(SYMBOL), Product::default());
+    let [base, quote] = assets();
+    let definition = venue.definition(SYMBOL);
+    let mut product = Product::default();
     let fees = Fees { taker: 10_000_000, ..Fees::default() };
     product.contract.funding = Funding { base, quote, fees, reserved: 0 };
     venue.must(|draft| draft.asset(&base).asset(&quote).specify(&definition, &product, false));
@@ -82,7 +83,8 @@ impl Cluster {
 
 #[test]
 fn only_a_custodian_moves_money_once_keys_are_required() {
-    let (mut venue, asked) = (funded(), cash(Withdraw, "out", 10, 1));
+    let mut venue = funded();
+    let asked = cash(Withdraw, "out", 10, 1);
     assert_eq!(venue.transfer(1, asked), ["1: NotAuthorized 0"]);
     assert_eq!(venue.transfer(ADMIN, asked), ["9: Done"]);
     venue.must(|draft| draft.settings(&SettingsEntry { requires_keys: true, ..zeroed() }));
@@ -107,12 +109,14 @@ fn a_firm_sees_its_own_accounts_and_a_custodian_all() {
 
 #[test]
 fn pages_list_each_balance_of_a_firm_once() {
-    let (mut venue, mut accounts) = (funded(), (100..300).chain([3_000]).collect::<Vec<_>>());
+    let mut venue = funded();
+    let mut accounts = (100..300).chain([3_000]).collect::<Vec<_>>();
     venue.fill_range(&accounts);
     venue.must(|draft| draft.accounts(FirmId(2), &[Account(20), Account(100)]));
     venue.must(|draft| draft.accounts(FIRST, &[Account(10), Account(101)]));
     accounts[0] = 10;
-    let (mut told, mut asked) = (Vec::new(), BalanceQuery::default());
+    let mut told = Vec::new();
+    let mut asked = BalanceQuery::default();
     while told.is_empty() || asked.cursor != 0 {
         venue.request(1, Command::balances, &asked);
         let Ok(ReportBody::BalancesEnd(end)) = venue.reports.last().unwrap().1.parse() else {
@@ -147,7 +151,8 @@ fn a_listener_hears_what_it_may_see_across_a_snapshot_until_it_stops() {
 
 #[test]
 fn more_news_than_the_outbox_takes_reaches_each_listener_once() {
-    let (mut venue, accounts) = (funded(), (100..160).collect::<Vec<_>>());
+    let mut venue = funded();
+    let accounts = (100..160).collect::<Vec<_>>();
     venue.fill_range(&accounts);
     accounts.iter().for_each(|it| _ = venue.enter(1, order((*it).into(), Buy, 5, *it)));
     [1, BANK, ADMIN].into_iter().for_each(|it| _ = venue.balances(it, 0, 1));
@@ -177,7 +182,8 @@ fn a_bust_takes_back_spent_proceeds_and_the_debt_blocks_the_account() {
     let [size, value, fees @ ..] = [10, 500, 0, 5].map(Money::new);
     let funds = TradeFunds { size, value, fees, base: AssetId(1), quote: AssetId(2), reserved: 0 };
     let sides = FIRMS.map(|id| {
-        let (session, account) = (SessionUuid([id; 16]), Account(10 * u32::from(id)));
+        let session = SessionUuid([id; 16]);
+        let account = Account(10 * u32::from(id));
         BustSide { session, account, key_id: id.into(), firm: FirmId(id.into()), ..zeroed() }
     });
     let entry = BustEntry { qty: Qty(10), symbol: SYMBOL, ..zeroed() };
@@ -216,7 +222,8 @@ fn a_range_gives_its_accounts_to_one_firm_and_its_rates() {
 
 #[test]
 fn one_change_cannot_overlap_two_ranges_or_name_two_assets_alike() {
-    let (mut venue, both) = (funded(), range(100, 200));
+    let mut venue = funded();
+    let both = range(100, 200);
     let both = Some(&both);
     assert!(venue.change(|draft| draft.range(FIRST, both).range(FirmId(2), both)).is_err());
     let [third, fourth] = [3, 4].map(|id| Asset::new(AssetId(id), "GOLD", 0));
@@ -225,11 +232,13 @@ fn one_change_cannot_overlap_two_ranges_or_name_two_assets_alike() {
 
 #[test]
 fn after_a_restore_only_an_operator_withdraws_until_it_reconciles() {
-    let (mut venue, now_us) = (funded(), 1_800_000_000_000_000);
+    let mut venue = funded();
+    let now_us = 1_800_000_000_000_000;
     venue.term = Term(2);
     venue.start(RulesVersion::CURRENT);
     assert!(!venue.fast.machine().status().is_unreconciled, "a failover loses nothing");
-    (venue.term, venue.now) = (Term(now_us), Nanos(now_us * 1_000));
+    venue.term = Term(now_us);
+    venue.now = Nanos(now_us * 1_000);
     venue.start(RulesVersion::CURRENT);
     venue.restart();
     assert!(venue.reconnect(BANK, BANK.into(), true));
@@ -259,7 +268,9 @@ fn a_custodian_whose_whole_session_is_lost_reveals_an_old_image() {
     venue.now.0 += 1_000_000_000;
     venue.start(RulesVersion::CURRENT);
     for (key_id, is_believed) in [(1, false), (BANK.into(), true)] {
-        let (uuid, last_index, last_number) = (SessionUuid([77; 16]), Index(9_999), ReportNo(1));
+        let uuid = SessionUuid([77; 16]);
+        let last_index = Index(9_999);
+        let last_number = ReportNo(1);
         let ask = EstablishSession {
             uuid,
             key_id,

@@ -13,7 +13,9 @@ fn rename(venue: &mut Cluster, symbol: SymbolId, name: &str) -> InstrumentNotice
 /// Enters an order. Then sends another, a replace, a reduce and a mass cancel, all with the mark of
 /// `meant`, and returns the tag for which each is refused, or 0.
 fn refused_tags(venue: &mut Cluster, meant: &InstrumentNotice) -> [u32; 4] {
-    let (cl_ord_id, orig_cl_ord_id, order_id) = (ClOrdId(1), ClOrdId(1), OrderId(0));
+    let cl_ord_id = ClOrdId(1);
+    let orig_cl_ord_id = ClOrdId(1);
+    let order_id = OrderId(0);
     let live @ NewOrder { price, qty, symbol, side, time_in_force, .. } = order(1, Side::Buy, 5, 0);
     venue.enter(1, live);
     let requests = [

@@ -86,7 +86,8 @@ fn a_refused_move_leaves_both_books_as_they_were() {
 
 #[test]
 fn a_fenced_session_cannot_overtake_its_rejected_request() {
-    let (mut source, order) = (pair().0, limit(3, Side::Buy, 1));
+    let mut source = pair().0;
+    let order = limit(3, Side::Buy, 1);
     let sync = MarketDataQuery { md_req_id: routing::SYNC, symbol: OTHER, depth: 1, ..zeroed() };
     source.send(1, Application::MarketData(sync));
     source.step(Freeze, 1).unwrap();

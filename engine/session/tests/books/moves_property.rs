@@ -72,7 +72,9 @@ impl World {
             cluster.send(ADMIN, limits(RiskScope::Account, 1));
             cluster
         });
-        let (clusters, movers, told) = ([east, west, north], Vec::new(), Vec::new());
+        let clusters = [east, west, north];
+        let movers = Vec::new();
+        let told = Vec::new();
         Self {
             seed,
             clusters,
@@ -99,10 +101,12 @@ impl World {
     /// it.
     fn order(&mut self) -> (u8, NewOrder) {
         self.names += 1;
-        let (name, better) = (self.names, 2 - self.below(6) as i64);
+        let name = self.names;
+        let better = 2 - self.below(6) as i64;
         let (side, sign) = [(Side::Buy, 1), (Side::Sell, -1)][name as usize % 2];
         let mut order = limit(name, side, 100 + sign * better);
-        (order.qty, order.account) = (Qty(1 + self.below(30)), Account(self.below(3) as u32));
+        order.qty = Qty(1 + self.below(30));
+        order.account = Account(self.below(3) as u32);
         let stop_px = Price(100 + sign * self.below(4) as i64);
         match self.below(12) {
             0 | 1 => order.display_qty = Qty(3),
@@ -130,7 +134,8 @@ impl World {
     fn request(&mut self) -> (u8, Application) {
         let (client, order @ NewOrder { cl_ord_id, price, qty, symbol, side, .. }) = self.order();
         let orig_cl_ord_id = ClOrdId(cl_ord_id.0 - 6 * (1 + self.below(6)));
-        let (order_id, reserved) = (OrderId(0), [0; 3]);
+        let order_id = OrderId(0);
+        let reserved = [0; 3];
         let request = match self.below(100) {
             0..8 => Application::Reduce(ReduceOrder {
                 cl_ord_id,
@@ -193,7 +198,8 @@ impl World {
 
     /// Begins a new move, or recovers the recorded one.
     fn start_mover(&mut self) {
-        let (from, to) = (self.owner, (self.owner + 1 + self.below(2) as usize) % 3);
+        let from = self.owner;
+        let to = (self.owner + 1 + self.below(2) as usize) % 3;
         self.movers.push(self.record.clone().unwrap_or(Mover {
             number: self.clusters[from].state().1.max(self.clusters[to].state().1) + 1,
             from,
@@ -207,7 +213,8 @@ impl World {
     }
 
     fn advance(&mut self, at: usize, may_fail: bool) {
-        let (mut mover, is_lossy) = (self.movers.remove(at), may_fail && self.below(30) == 0);
+        let mut mover = self.movers.remove(at);
+        let is_lossy = may_fail && self.below(30) == 0;
         if mover.revision == 0 {
             if self.record.is_none() && mover.assigned_at == self.assigned_at {
                 self.revision += 1;
@@ -256,7 +263,8 @@ impl World {
                 if self.record.take_if(|it| it.revision == mover.revision).is_some()
                     && mover.has_moved
                 {
-                    (self.owner, self.assigned_at) = (mover.to, mover.revision);
+                    self.owner = mover.to;
+                    self.assigned_at = mover.revision;
                 }
                 return;
             }
@@ -271,7 +279,8 @@ impl World {
     }
 
     fn turn(&mut self) {
-        let (cluster, movers) = (self.below(3) as usize, self.movers.len());
+        let cluster = self.below(3) as usize;
+        let movers = self.movers.len();
         let any = self.below(movers.max(1) as u64) as usize;
         match self.below(100) {
             0..30 if movers > 0 => self.advance(any, true),
@@ -310,7 +319,8 @@ impl World {
 
     /// One random action with little trading, so that faults hit every step of a move.
     fn disturb(&mut self) {
-        let (cluster, movers) = (self.below(3) as usize, self.movers.len());
+        let cluster = self.below(3) as usize;
+        let movers = self.movers.len();
         let any = self.below(movers.max(1) as u64) as usize;
         match self.below(40) {
             _ if movers == 0 => self.start_mover(),

@@ -3,7 +3,7 @@
 use crate::cluster::{Cluster, OTHER, SYMBOL};
 use crate::feed::{UNIT, on_itch, order};
 use crate::venue::{SECOND, bust, days, entry};
-use gavel_contract::{BookPlan, Machine, OrderMachine, SessionOrders, VenueMachine};
+use gavel_contract::{BookPlan, Machine, SessionOrders, VenueMachine};
 use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::TradingPhase::*;
@@ -92,7 +92,8 @@ fn a_contract_expires_before_the_first_record_of_its_time_also_after_a_snapshot(
 fn a_large_last_auction_is_published_once_and_before_its_contract_is_delisted() {
     for renews in [false, true] {
         let mut venue = watched(BookPlan { orders_max: 1_024, ..on_itch(&[SYMBOL]) });
-        let (like, follows) = (venue.definition(SYMBOL), entry("", 1, Listing::Listed));
+        let like = venue.definition(SYMBOL);
+        let follows = entry("", 1, Listing::Listed);
         venue.must(|draft| list(draft, &like, SYMBOL.0, &until(80)));
         venue.must(|it| it.schedule(CalendarId(1), &days(2)).instrument(SYMBOL, &follows));
         venue.tick_at(70);
@@ -138,7 +139,8 @@ fn a_postponed_expiry_leaves_the_contract_open() {
 
 #[test]
 fn a_contract_that_is_moving_expires_where_its_move_ends() {
-    let (mut source, mut target) = (expiring_at(30), watched(on_itch(&[OTHER])));
+    let mut source = expiring_at(30);
+    let mut target = watched(on_itch(&[OTHER]));
     // A move's rows have no product: the target is given it first.
     target.must(|draft| list(draft, &source.definition(SYMBOL), SYMBOL.0, &until(30)));
     source.step(MoveStep::Freeze, 1).unwrap();
@@ -208,7 +210,8 @@ fn each_definition_has_its_product_under_one_number_in_news_and_in_a_long_list()
 #[test]
 fn the_wide_channel_tells_a_product_at_each_change_and_in_each_session_and_snapshot() {
     let mut venue = watched(on_itch(&[SYMBOL]));
-    let (like, told) = (signed(&venue), r#"wR1  1, in "EUR", 1 from 0, 5 from 10"#);
+    let like = signed(&venue);
+    let told = r#"wR1  1, in "EUR", 1 from 0, 5 from 10"#;
     venue.must(|draft| draft.specify(&like, &tabled(), false));
     assert_eq!(venue.told(), format!("H1 Delisted, {told}, wH1 Trading"));
     let mut count = 0;
@@ -229,7 +232,8 @@ fn the_wide_channel_tells_a_product_at_each_change_and_in_each_session_and_snaps
 #[test]
 fn a_cross_below_zero_is_not_printed_again_on_itch() {
     let mut venue = watched(on_itch(&[SYMBOL]));
-    let (plain, wide) = (venue.definition(SYMBOL), signed(&venue));
+    let plain = venue.definition(SYMBOL);
+    let wide = signed(&venue);
     venue.must(|draft| draft.specify(&wide, &Product::default(), false));
     venue.turn_to(OpeningAuction);
     venue.tells(order(1, Buy, 10, -5));

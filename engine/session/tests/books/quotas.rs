@@ -98,8 +98,8 @@ fn a_flood_of_requests_or_changes_pushes_only_its_own_entries_out_of_the_audit_t
         }
     }
     venue.restart();
-    let (reference_data, last) =
-        (venue.fast.reference_data(), venue.fast.reference_data().revision());
+    let reference_data = venue.fast.reference_data();
+    let last = venue.fast.reference_data().revision();
     let kept: Vec<_> = reference_data.audit(0).collect();
     let of_rare = kept.iter().filter(|it| match &it.cause {
         AuditCause::Change(note) => note == b"ann",
@@ -171,7 +171,8 @@ fn orders_that_wait_behind_a_sweep_count_against_the_share_although_they_cannot_
     venue.enter(2, NewOrder { qty: Qty(600), ..order(1, Side::Sell, 5, 0) });
     venue.heard();
     for name in 2..12 {
-        let (sale, time_in_force) = (order(name, Side::Sell, 9, 0), TimeInForce::Ioc);
+        let sale = order(name, Side::Sell, 9, 0);
+        let time_in_force = TimeInForce::Ioc;
         let market = NewOrder { ord_type: OrdType::Market, price: Price::NULL, ..sale };
         let sent = if name % 2 == 0 { NewOrder { time_in_force, ..sale } } else { market };
         let heard = venue.try_order(2, sent);
@@ -249,7 +250,8 @@ fn gateways_find_half_of_the_operators_slots_in_a_full_table() {
     assert!(!gets_in(1, 0), "a firm's key is no gateway's");
     assert_eq!((1..=8).filter(|nth| gets_in(70, *nth)).count(), 4);
     for (key_id, nth) in [(1, 100), (2, 101)] {
-        let (uuid, conn) = (SessionUuid([nth; 16]).cancel_only(), ConnId(nth.into()));
+        let uuid = SessionUuid([nth; 16]).cancel_only();
+        let conn = ConnId(nth.into());
         let ask = NegotiateSession { uuid, conn, key_id, ..zeroed() };
         venue.apply(Command::negotiate(SessionSlot::NONE, SeqNo(0), &ask));
         assert!(venue.fast.slot(&uuid).is_some(), "gateways leave room for cancel-only sessions");
@@ -262,7 +264,8 @@ fn a_firm_has_one_cancel_only_session_beside_its_share_and_gains_no_place_by_it(
     venue.must(|draft| draft.quotas(FirmId(1), &QuotaEntry { sessions: 3, ..zeroed() }));
     assert_eq!(scripts(&mut venue, 1, 10..20, true), 2);
     let gets_in = |venue: &mut Cluster, key_id, nth: u8| {
-        let (uuid, conn) = (SessionUuid([nth; 16]).cancel_only(), ConnId(nth.into()));
+        let uuid = SessionUuid([nth; 16]).cancel_only();
+        let conn = ConnId(nth.into());
         let ask = NegotiateSession { uuid, conn, key_id, ..zeroed() };
         venue.apply(Command::negotiate(SessionSlot::NONE, SeqNo(0), &ask));
         let ask = EstablishSession { uuid, conn, key_id, next_seq: SeqNo(1), ..zeroed() };

@@ -20,8 +20,10 @@ fn backup(rules: RulesVersion) -> Cluster {
 }
 
 fn restored(rules: RulesVersion, after_s: u64) -> Cluster {
-    let (mut venue, now_us) = (backup(rules), BACKUP_US + after_s * 1_000_000);
-    (venue.term, venue.now) = (Term(now_us), Nanos(now_us * 1_000));
+    let mut venue = backup(rules);
+    let now_us = BACKUP_US + after_s * 1_000_000;
+    venue.term = Term(now_us);
+    venue.now = Nanos(now_us * 1_000);
     venue.start(rules);
     venue.restart();
     venue
@@ -118,7 +120,8 @@ fn an_old_image_is_noted_from_its_first_start_although_it_was_restarted_since() 
 
 #[test]
 fn a_fix_session_that_began_after_an_image_reveals_it_and_an_expired_one_does_not() {
-    let (fix, other) = (SessionUuid::of_fix(7), SessionUuid([7; 16]));
+    let fix = SessionUuid::of_fix(7);
+    let other = SessionUuid([7; 16]);
     for (uuid, ahead, rollbacks) in [(fix, 99, 1), (fix, 0, 0), (other, 99, 0)] {
         let mut venue = backup(RulesVersion::CURRENT);
         venue.now.0 += SECOND;
@@ -140,7 +143,8 @@ fn a_fix_session_that_began_after_an_image_reveals_it_and_an_expired_one_does_no
 
 #[test]
 fn no_id_of_a_lost_history_is_given_out_again() {
-    let (rules, mut seen) = (RulesVersion::CURRENT, std::collections::BTreeSet::new());
+    let rules = RulesVersion::CURRENT;
+    let mut seen = std::collections::BTreeSet::new();
     for mut venue in [backup(rules), restored(rules, 60), restored(rules, 61), noted_image()] {
         venue.reports.clear();
         for name in 2..6 {
@@ -201,7 +205,8 @@ fn a_single_node_that_becomes_a_cluster_notes_no_rollback() {
 fn a_client_reveals_a_clusters_old_images_unless_its_report_may_have_been_uncommitted() {
     for (rule, is_revealed) in [(CopyRule::QUORUM, true), (CopyRule::LOCAL, false)] {
         let mut venue = backup(RulesVersion::CURRENT);
-        let (incarnation, regime) = (AdminStart::UNDER_QUORUM, *venue.fast.regime());
+        let incarnation = AdminStart::UNDER_QUORUM;
+        let regime = *venue.fast.regime();
         let elect = |venue: &mut Cluster| {
             venue.term.0 += 1;
             let start = AdminStart { incarnation, regime: regime.stored(), ..zeroed() };

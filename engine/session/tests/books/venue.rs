@@ -2,7 +2,7 @@
 //! it.
 
 use crate::cluster::{Cluster, OTHER, SYMBOL, limit, plan, zeroed};
-use gavel_contract::{OrderMachine, VenueMachine};
+use gavel_contract::VenueMachine;
 use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::*;
 use gavel_wire::client::Application;
@@ -61,7 +61,8 @@ pub(crate) fn with_firms() -> Cluster {
 pub(crate) fn admit_firms(mut venue: Cluster) -> Cluster {
     venue.must(|draft| {
         for id in FIRMS {
-            let (of, first) = (FirmId(id.into()), 10 * u32::from(id));
+            let of = FirmId(id.into());
+            let first = 10 * u32::from(id);
             draft.firm(of, &firm(id, StpInstruction::Default)).key(id.into(), &key(id), "a key");
             draft.accounts(of, &[Account(first), Account(first + 1)]);
         }
@@ -87,8 +88,8 @@ impl Cluster {
         let mut draft = Draft::default();
         write(&mut draft);
         self.apply(Command::tick());
-        let (dry, revision) =
-            (self.fast.check_change(draft.steps()), self.fast.reference_data().revision());
+        let dry = self.fast.check_change(draft.steps());
+        let revision = self.fast.reference_data().revision();
         assert_eq!(self.commit(&draft.commands(7, Some(revision), b"ann: because")), dry);
         dry
     }
@@ -106,7 +107,8 @@ impl Cluster {
 
     /// Establishes the session of `client` again with this key. True if that is accepted.
     pub(crate) fn reconnect(&mut self, client: u8, key_id: u64, reads_notices: bool) -> bool {
-        let (uuid, conn) = (SessionUuid([client; 16]), ConnId(client.into()));
+        let uuid = SessionUuid([client; 16]);
+        let conn = ConnId(client.into());
         self.apply(Command::disconnect(
             SessionSlot::NONE,
             SeqNo(0),
@@ -158,7 +160,8 @@ impl Cluster {
                 ReportBody::Transfer(it) if it.is_repeat => format!("{:?} again", it.result),
                 ReportBody::Transfer(it) => format!("{:?}", it.result),
                 ReportBody::Balance(it) => {
-                    let (available, held) = (it.available.get(), it.held.get());
+                    let available = it.available.get();
+                    let held = it.held.get();
                     format!("{} has {available}+{held} {}", it.account.0, it.asset.name.as_str())
                 }
                 ReportBody::BalancesEnd(it) => format!("{} balances", it.count),

@@ -130,7 +130,9 @@ impl Transfer {
         if text.len() <= 36 {
             return Name::cut(text);
         }
-        let (mut id, end, hash) = ([b'~'; 36], text.floor_char_boundary(11), fnv(text.as_bytes()));
+        let mut id = [b'~'; 36];
+        let end = text.floor_char_boundary(11);
+        let hash = fnv(text.as_bytes());
         id[..end].copy_from_slice(&text.as_bytes()[..end]);
         for (nth, digit) in id[12..].iter_mut().enumerate() {
             *digit = b"0123456789abcdef"[(hash >> (124 - 4 * nth)) as usize & 15];

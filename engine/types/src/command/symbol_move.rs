@@ -75,7 +75,8 @@ impl MoveCommand {
     /// A step whose payload is one number.
     #[must_use]
     pub fn new(symbol: SymbolId, number: u32, step: MoveStep, value: u64) -> Self {
-        let (session, mut payload) = (SessionUuid::default(), [0; Self::PAYLOAD_BYTES]);
+        let session = SessionUuid::default();
+        let mut payload = [0; Self::PAYLOAD_BYTES];
         payload[..8].copy_from_slice(&value.to_le_bytes());
         Self { symbol, number, request_id: 0, step, reserved: [0; 3], session, payload }
     }

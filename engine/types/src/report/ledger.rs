@@ -75,7 +75,8 @@ impl Settlement {
 impl Balance {
     #[must_use]
     pub const fn new(account: Account, asset: Asset, available: i128, held: i128) -> Self {
-        let (available, held) = (Money::new(available), Money::new(held));
+        let available = Money::new(available);
+        let held = Money::new(held);
         Self { request_id: 0, available, held, asset, account, reserved: 0 }
     }
 

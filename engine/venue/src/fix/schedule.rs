@@ -84,7 +84,8 @@ impl<'a> ResetSchedule<'a> {
 
     /// The days of a new schedule. One that the reference data lacks has the host's instant twice.
     fn days(&self, now: Nanos) -> Result<Vec<(u32, Instants)>, InvalidField> {
-        let (zone, today) = (self.zone()?, day_of(now));
+        let zone = self.zone()?;
+        let today = day_of(now);
         let days = (today.saturating_sub(NEAR_DAYS)..=today + AHEAD_DAYS).filter_map(|day| {
             let host_s = self.in_zone(&zone, day)?;
             Some((day, Instants { logged_s: self.logged(day).unwrap_or(host_s), host_s }))

@@ -155,8 +155,8 @@ impl Seed {
         since: Nanos,
         context: Context,
     ) -> Result<SeedPlan, Problem> {
-        let (mut planner, nothing) =
-            (Planner::new(venue, context, Expects::Either), Self::default());
+        let mut planner = Planner::new(venue, context, Expects::Either);
+        let nothing = Self::default();
         let last = if venue.settings.is_some() { last } else { &nothing };
         if venue.settings.is_none() {
             let sharing =
@@ -165,7 +165,8 @@ impl Seed {
             planner.plan.draft.settings(planner.after.settings.insert(settings));
             planner.say("The venue is founded.".into());
         }
-        let (withdrawn, agreed) = (last.withdrawn.clone(), last.agreed.clone());
+        let withdrawn = last.withdrawn.clone();
+        let agreed = last.agreed.clone();
         let mut taken = Self { withdrawn, agreed, replaced: last.replaced.clone(), ..self.clone() };
         planner.seed_hours(last, self, since)?;
         let mut ignored = planner.seed_names(last, self);
@@ -195,8 +196,9 @@ impl Planner<'_> {
         };
         let named = last.followed.keys().chain(new.followed.keys()).map(|id| SymbolId(*id));
         for symbol in self.before.symbols.keys().copied().chain(named).collect::<BTreeSet<_>>() {
-            let (had, has, entry) =
-                (name_in(last, symbol), name_in(new, symbol), self.after.entry(symbol));
+            let had = name_in(last, symbol);
+            let has = name_in(new, symbol);
+            let entry = self.after.entry(symbol);
             // An instrument that an operator has given another calendar keeps it.
             let is_own = self.before.calendar_name(entry.calendar) != had
                 && !new.followed.contains_key(&symbol.0);
@@ -266,7 +268,8 @@ impl Planner<'_> {
         let is_new = |id: &u32| last.names.get(id) != new.names.get(id);
         let mut ignored = Vec::new();
         for (id, name) in new.names.iter().filter(|(id, _)| is_new(id)) {
-            let (symbol, entry) = (SymbolId(*id), self.after.entry(SymbolId(*id)));
+            let symbol = SymbolId(*id);
+            let entry = self.after.entry(SymbolId(*id));
             let owner = self
                 .before
                 .named(name)

@@ -28,7 +28,8 @@ pub(super) fn phase_at(transitions: &[Transition], now: Nanos) -> TradingPhase {
 impl Planner<'_> {
     /// Adds and changes calendars. Returns those whose present phase has changed.
     pub(super) fn calendars(&mut self, given: &[Calendar]) -> Result<Shifted, Problem> {
-        let (mut names, mut shifted) = (BTreeSet::new(), Shifted::new());
+        let mut names = BTreeSet::new();
+        let mut shifted = Shifted::new();
         for (nth, calendar) in given.iter().enumerate() {
             let place = EntryLocation::new("calendar", nth, calendar.name.as_ref());
             let name = calendar.name.as_deref().unwrap_or_default();
@@ -52,7 +53,8 @@ impl Planner<'_> {
         &mut self,
         given: &Calendar,
     ) -> Result<(CalendarId, bool), InvalidField> {
-        let (name, now) = (given.name.as_deref().unwrap_or_default(), self.context.now);
+        let name = given.name.as_deref().unwrap_or_default();
+        let now = self.context.now;
         let id = self.after.calendar_named(name).map_or_else(|| self.new_calendar(name), Ok)?;
         let old = self.before.calendars.get(&id);
         let rules =
@@ -82,8 +84,8 @@ impl Planner<'_> {
                 LoggedTransitions::default()
             }
         };
-        let (was, new) =
-            (old.map_or(&[][..], |(_, transitions)| transitions), logged.schedule(&rules, now)?);
+        let was = old.map_or(&[][..], |(_, transitions)| transitions);
+        let new = logged.schedule(&rules, now)?;
         let is_used = self.before.symbols.keys().any(|it| self.before.calendar_id(*it) == id);
         // Under older rules, an older build may lead next, and it would reopen the day then.
         let may_reopen = reopens || !is_used || !self.before.rules.has(Feature::SafePhaseChanges);
@@ -145,7 +147,8 @@ impl Planner<'_> {
     /// Moves the instruments of these calendars to their calendar's present phase. One to which an
     /// operator has given another phase keeps that, unless its day ends.
     pub(super) fn align(&mut self, calendars: &Shifted) {
-        let (before, now) = (self.before, self.context.now);
+        let before = self.before;
+        let now = self.context.now;
         for (id, consent) in calendars {
             let [from, to] = [before, &self.after].map(|it| phase_at(&it.calendars[id].1, now));
             let ends_day = to == TradingPhase::Closed && from != to;
@@ -248,7 +251,8 @@ fn succeed(
         return Err(InvalidField::new("reopen", what, fix));
     }
     let next = |transitions: &[Transition]| transitions.iter().find(|it| it.at() > now).copied();
-    let (wanted, kept) = (next(&new), after_past(old, new, now));
+    let wanted = next(&new);
+    let kept = after_past(old, new, now);
     if let Some(day) =
         day(&kept).filter(|it| Some(*it) > day(old) && is_open(old) && is_open(&kept))
     {

@@ -235,8 +235,12 @@ fn quantities(
 /// The settings of a symbol that has just been defined: phase Closed, and no price bands.
 #[must_use]
 pub(super) fn closed(definition: DefineSymbol) -> SymbolSettings {
-    let (request_id, symbol, reserved) = (0, definition.symbol, [0; 3]);
-    let (zero, none, action) = (Price(0), Price::NULL, BandAction::Reject);
+    let request_id = 0;
+    let symbol = definition.symbol;
+    let reserved = [0; 3];
+    let zero = Price(0);
+    let none = Price::NULL;
+    let action = BandAction::Reject;
     let phase =
         SetPhase { request_id, reference: none, symbol, phase: TradingPhase::Closed, reserved };
     let bands =
@@ -258,7 +262,8 @@ pub(super) fn closed(definition: DefineSymbol) -> SymbolSettings {
 /// # Errors
 /// A sentence that names the wrong value.
 pub fn check_definition(asked: &DefineSymbol, named: [bool; 2]) -> Result<(), String> {
-    let (bounds, ticks) = ([asked.price_min, asked.price_max], TickTable::default());
+    let bounds = [asked.price_min, asked.price_max];
+    let ticks = TickTable::default();
     let rounded = inwards(bounds, asked.tick, &ticks);
     let [price_min, price_max] = [0, 1].map(|at| if named[at] { bounds[at] } else { rounded[at] });
     let asked = DefineSymbol { price_min, price_max, ..*asked };

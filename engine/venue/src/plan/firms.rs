@@ -51,7 +51,8 @@ impl Planner<'_> {
             let new = &self.after.firms[&id];
             let old = self.before.firms.get(&id);
             let lost = old.map(|it| it.without(Some(new))).unwrap_or_default();
-            let (name, has_left) = (new.name.clone(), new.has_left);
+            let name = new.name.clone();
+            let has_left = new.has_left;
             let joins_switch = new.controls.is_killed && !new.without(old).is_empty();
             let granted = Consent { place, cancel_orders: Some(true), uncross: None };
             if has_left || joins_switch {
@@ -79,8 +80,9 @@ impl Planner<'_> {
             for [(own, id), (other, owner)] in [[pair[1], pair[0]], [pair[0], pair[1]]] {
                 let Some(place) = named.get(id) else { continue };
                 let key = if firms[id].range == Some(own) { "account_range" } else { "accounts" };
-                let (own, other, owner) =
-                    (shown_range(&own), shown_range(&other), &firms[owner].name);
+                let own = shown_range(&own);
+                let other = shown_range(&other);
+                let owner = &firms[owner].name;
                 let what = format!("has {own}, which overlaps {other} of firm {owner}");
                 return Err(place.invalid(key, what, "Give an account once, and to one firm only"));
             }
@@ -130,7 +132,8 @@ impl Planner<'_> {
                 .is_none_or(|old| (&old.name, &old.accounts) != (&new.name, &new.accounts))
         };
         let (changed, others): (Vec<_>, Vec<_>) = self.after.firms.iter().partition(is_changed);
-        let (mut names, mut owners) = (BTreeSet::new(), BTreeMap::new());
+        let mut names = BTreeSet::new();
+        let mut owners = BTreeMap::new();
         for (id, firm) in others.into_iter().chain(changed) {
             let is_taken = !names.insert(&firm.name);
             let mut accounts = firm.accounts.iter();
@@ -184,8 +187,8 @@ impl Planner<'_> {
             self.plan.draft.accounts(id, &new.accounts);
         }
         self.put_range_and_rates(id, &new)?;
-        let (gained, lost) =
-            (new.without(old), old.map(|it| it.without(Some(&new))).unwrap_or_default());
+        let gained = new.without(old);
+        let lost = old.map(|it| it.without(Some(&new))).unwrap_or_default();
         let is_stopping = !gained.is_empty() && new.controls.is_killed;
         if is_stopping {
             self.plan.draft.firm_control(id, OperatorAction::MassCancel, RiskLimits::default());
@@ -296,7 +299,8 @@ fn overlay(
             "Admit another firm under a name of its own",
         ));
     }
-    (firm.name, firm.has_left) = (name, removed.unwrap_or(firm.has_left));
+    firm.name = name;
+    firm.has_left = removed.unwrap_or(firm.has_left);
     firm.stp = match given.stp.as_deref() {
         None => firm.stp,
         Some("") => StpInstruction::Default,
@@ -306,7 +310,9 @@ fn overlay(
     firm.quotas = super::quotas::overlay(firm.quotas, given.quotas.as_ref());
     firm.fees = funding::of_firm(firm.fees, given)?;
     if firm.has_left {
-        (firm.quotas, firm.range, firm.fees) = (QuotaEntry::default(), None, None);
+        firm.quotas = QuotaEntry::default();
+        firm.range = None;
+        firm.fees = None;
         if removed.is_none() && given.add_accounts.is_some() {
             return Err(InvalidField::new(
                 "add_accounts",

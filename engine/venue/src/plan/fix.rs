@@ -31,7 +31,8 @@ impl Planner<'_> {
             before.fix.iter().map(|(id, it)| (it.terms.definition.name.clone(), *id)).collect();
         let firms: BTreeMap<_, _> =
             self.after.firms.iter().map(|(id, it)| (it.name.clone(), *id)).collect();
-        let (mut seen, mut added) = (BTreeSet::new(), Vec::new());
+        let mut seen = BTreeSet::new();
+        let mut added = Vec::new();
         for (nth, one) in given.iter().enumerate() {
             let name = one.name.clone().or_else(|| one.sender_comp_id.clone());
             let place = EntryLocation::new("fix_session", nth, name.as_ref());
@@ -44,7 +45,8 @@ impl Planner<'_> {
                 known.map_or(Ok(()), |id| self.remove_fix(id))?;
                 continue;
             }
-            let (old, one) = (known.map(|id| &before.fix[&id]), FixSession { name, ..one.clone() });
+            let old = known.map(|id| &before.fix[&id]);
+            let one = FixSession { name, ..one.clone() };
             let new =
                 self.overlay_fix(old, &one, &firms).map_err(|invalid| place.refuse(invalid))?;
             match known {
@@ -208,7 +210,8 @@ impl Planner<'_> {
         if old.is_some_and(|old| old.terms == new.terms) {
             return;
         }
-        let (had, has) = (old.map(|it| &it.terms.definition), &new.terms.definition);
+        let had = old.map(|it| &it.terms.definition);
+        let has = &new.terms.definition;
         self.plan.withdrawn_fix.extend(had.is_some_and(|had| withdraws(had, has)).then_some(id));
         self.plan.grants_admin |= new.firm == FirmId::NONE && shows_more(had, has);
         let hash = |it: &FixInForce| it.terms.definition.password_hash.clone();

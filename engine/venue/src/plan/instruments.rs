@@ -36,7 +36,9 @@ impl Planner<'_> {
     pub(super) fn instruments(&mut self, given: &[Instrument]) -> Result<(), Problem> {
         let known = self.before.symbols.keys().chain(self.before.entries.keys()).map(|id| id.0);
         let mut last_id = known.chain(given.iter().filter_map(|it| it.id)).max().unwrap_or(0);
-        let (mut seen, mut renamed, mut added) = (BTreeSet::new(), Vec::new(), 0);
+        let mut seen = BTreeSet::new();
+        let mut renamed = Vec::new();
+        let mut added = 0;
         let relabelled = self.relabelled(given);
         for (nth, one) in given.iter().enumerate() {
             let name = one.name.as_ref().map(|name| name.0.as_str());
@@ -114,8 +116,8 @@ impl Planner<'_> {
         let old = self.after.entry(symbol);
         let new = self.overlay_entry(&old, given)?;
         if new != old {
-            let (label, calendar) =
-                (self.before.label(symbol), self.after.calendar_name(new.calendar));
+            let label = self.before.label(symbol);
+            let calendar = self.after.calendar_name(new.calendar);
             self.say(format!(
                 "Delisted instrument {label} changes: name {:?}, calendar {calendar:?}.",
                 new.name
@@ -141,7 +143,9 @@ impl Planner<'_> {
             self.after.entries.remove(symbol);
         }
         if let [first, .., last] | [first @ last] = forgotten {
-            let (count, first, last) = (forgotten.len(), before.label(*first), before.label(*last));
+            let count = forgotten.len();
+            let first = before.label(*first);
+            let last = before.label(*last);
             self.say(format!(
                 "Delisted instruments that leave the reference data: {count}, from {first} to {last}. \
                  Their trades keep their names."
@@ -173,7 +177,8 @@ impl Planner<'_> {
         consent: &Consent,
     ) -> Result<(), InvalidField> {
         let (old, orders) = self.before.symbols.get(&symbol).copied().unzip();
-        let (old_entry, orders) = (self.after.entry(symbol), orders.unwrap_or(0));
+        let old_entry = self.after.entry(symbol);
+        let orders = orders.unwrap_or(0);
         let entry = self.overlay_entry(&old_entry, given)?;
         let new = self.settings(symbol, &entry, given)?;
         let base = old.unwrap_or_else(|| closed(new.definition));
@@ -192,7 +197,8 @@ impl Planner<'_> {
             (!keeps(&base.definition, &new.definition), "the new definition does not fit"),
         ];
         let why = reasons.iter().find_map(|(holds, why)| holds.then_some(why));
-        let (cancels, may_cancel) = (why.is_some(), given.cancel_orders == Some(true));
+        let cancels = why.is_some();
+        let may_cancel = given.cancel_orders == Some(true);
         if let Some(why) = why.filter(|_| orders > 0 && !may_cancel) {
             return Err(would_cancel(&format!("{why} its resting orders ({orders})")));
         }
@@ -333,7 +339,8 @@ impl Planner<'_> {
         new: &Entry,
         by_auction: bool,
     ) -> Option<TradingPhase> {
-        let (draft, was) = (&mut self.plan.draft, old.map(|(_, entry)| entry.listing));
+        let draft = &mut self.plan.draft;
+        let was = old.map(|(_, entry)| entry.listing);
         let transitions = self.after.calendars.get(&new.calendar);
         let due =
             transitions.map_or(TradingPhase::Continuous, |(_, it)| phase_at(it, self.context.now));
@@ -371,7 +378,8 @@ impl Planner<'_> {
             Listing::Suspended => gavel_types::Listing::Suspended,
             Listing::Delisted => gavel_types::Listing::Delisted,
         };
-        let (calendar, name) = (entry.calendar, Name::cut(&entry.name));
+        let calendar = entry.calendar;
+        let name = Name::cut(&entry.name);
         self.plan
             .draft
             .instrument(symbol, &InstrumentEntry { calendar, listing, reserved: [0; 3], name });

@@ -86,7 +86,8 @@ impl Planner<'_> {
             .chain(given.iter().filter_map(|it| it.id))
             .max()
             .unwrap_or(0);
-        let (mut places, replaced) = (BTreeMap::new(), replaced(self.before));
+        let mut places = BTreeMap::new();
+        let replaced = replaced(self.before);
         for (nth, one) in given.iter().enumerate() {
             let place = EntryLocation::new(
                 "key",
@@ -299,7 +300,8 @@ impl Planner<'_> {
 
     pub(super) fn store_key(&mut self, new: ClientKey) {
         let ClientKey { firm, is_revoked, is_gateway, is_final, .. } = new;
-        let (public_key, Identity { key_id, role }) = (new.key.public_key, new.key.identity);
+        let public_key = new.key.public_key;
+        let Identity { key_id, role } = new.key.identity;
         let entry = KeyEntry {
             public_key,
             firm,

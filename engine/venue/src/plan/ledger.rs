@@ -20,7 +20,8 @@ impl Planner<'_> {
 
     fn asset(&mut self, given: &model::Asset) -> Result<(), InvalidField> {
         self.require(Feature::Ledger, "name")?;
-        let (name, all) = (given.name.as_deref().unwrap_or_default(), &self.after.assets);
+        let name = given.name.as_deref().unwrap_or_default();
+        let all = &self.after.assets;
         let decimals = given.decimals.filter(|it| *it <= Asset::DECIMALS_MAX).ok_or_else(|| {
             InvalidField::new("decimals", "is missing or too large", "Write a number from 0 to 18")
         })?;

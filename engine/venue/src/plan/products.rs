@@ -78,8 +78,8 @@ impl Planner<'_> {
         for (nth, one) in given.iter().enumerate() {
             let name = one.name.as_deref().unwrap_or_default();
             let Some((id, table)) = table_named(&self.after, name) else { continue };
-            let (place, cancel_orders) =
-                (EntryLocation::new("tick_table", nth, Some(name)), one.cancel_orders);
+            let place = EntryLocation::new("tick_table", nth, Some(name));
+            let cancel_orders = one.cancel_orders;
             let here = self.after.symbols.iter().filter(|(id, _)| !self.after.moved.contains(id));
             let tables = here.map(|(symbol, (it, _))| (*symbol, &it.product.ticks));
             let mut users = tables.filter(|(_, own)| own.name == table.name);

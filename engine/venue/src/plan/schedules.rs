@@ -26,8 +26,10 @@ const RESET_ROWS_MAX: usize = 3;
 /// cannot.
 #[must_use]
 pub fn renewal(venue: &VenueState, context: Context) -> (Plan, Option<String>) {
-    let (mut planner, mut failure) = (Planner::new(venue, context, Expects::Either), None);
-    let (now, mut shifted) = (context.now, Shifted::new());
+    let mut planner = Planner::new(venue, context, Expects::Either);
+    let mut failure = None;
+    let now = context.now;
+    let mut shifted = Shifted::new();
     let soon = Nanos(now.0 + nanos(RENEW_DAYS * DAY_S).0);
     for (id, (_, old)) in &venue.calendars {
         let name = venue.calendar_name(*id);
@@ -82,7 +84,8 @@ impl Planner<'_> {
     /// Moves the coming transitions and resets to the instants that this host's tz database gives
     /// them.
     pub(super) fn adopt_tzdata(&mut self) -> Result<(), Problem> {
-        let (venue, now) = (self.before, self.context.now);
+        let venue = self.before;
+        let now = self.context.now;
         forget_database();
         for id in venue.calendars.keys() {
             let name = venue.calendar_name(*id);
@@ -109,7 +112,9 @@ impl Planner<'_> {
     }
 
     fn renew_resets(&mut self) {
-        let (venue, now, mut count) = (self.before, self.context.now, 0);
+        let venue = self.before;
+        let now = self.context.now;
+        let mut count = 0;
         let count_max =
             REFERENCE_DATA_ROWS_MAX.saturating_sub(venue.rows + SPARE_ROWS) / RESET_ROWS_MAX;
         for (schedule, ids) in reset_schedules(venue) {

@@ -18,8 +18,8 @@ impl Planner<'_> {
     /// The file's instruments, firms and accounts must be planned already.
     pub(super) fn scoped_limits(&mut self, file: &VenueFile) -> Result<(), Problem> {
         let firms = file.firm.iter().enumerate().filter_map(|(nth, it)| {
-            let (list, name) =
-                (it.scoped_limits.as_ref()?, it.rename.as_ref().or(it.name.as_ref()));
+            let list = it.scoped_limits.as_ref()?;
+            let name = it.rename.as_ref().or(it.name.as_ref());
             let firm = self.after.firm(name?).ok().filter(|id| !self.after.has_left(*id))?;
             Some((of_firm(firm), list, EntryLocation::new("firm", nth, name)))
         });
@@ -94,13 +94,15 @@ impl Planner<'_> {
     }
 
     fn put_scoped(&mut self, old: &ScopedLimits, new: &ScopedLimits) {
-        let (venue, currency) = (&self.after, new.currency.as_str());
+        let venue = &self.after;
+        let currency = new.currency.as_str();
         let scope = match (new.symbol, currency) {
             (ScopedLimits::ALL, "") => "all instruments".into(),
             (ScopedLimits::ALL, code) => code.into(),
             (symbol, _) => venue.label(symbol),
         };
-        let (whose, scale) = (venue.holder_words(new.holder), venue.scale(new.symbol));
+        let whose = venue.holder_words(new.holder);
+        let scale = venue.scale(new.symbol);
         let fields = differences(Some(&values(old, scale)), &values(new, scale));
         let mut change = format!("The limits of {whose} in {scope} change: {fields}.");
         if ![old.position_max, Qty(0)].contains(&new.position_max) {

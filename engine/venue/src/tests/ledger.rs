@@ -94,7 +94,8 @@ fn a_firm_has_rates_and_one_range_that_overlaps_nothing() {
 
 #[test]
 fn a_custodians_key_has_no_firm() {
-    let (mut venue, entry) = (funded(), key(1, "bank") + "role = 'custodian'\n");
+    let mut venue = funded();
+    let entry = key(1, "bank") + "role = 'custodian'\n";
     let refusal = venue.apply(&format!("{entry}firm = 'a'\n[[firm]]\nname = 'a'")).unwrap_err();
     assert!(refusal.contains("custodian's key"), "{refusal}");
     venue.apply(&entry).unwrap();

@@ -162,8 +162,8 @@ fn wrong_terms_are_refused_with_their_cure() {
 fn a_dynamic_band_without_a_seed_gets_one() {
     let mut venue = Venue::founded("[[hours]]\nends = '17:30'\n", "");
     let settings = |venue: &Venue| *venue.in_force().symbol_settings(SymbolId(1)).unwrap();
-    let (bands, mut steered) =
-        (SetBands { dynamic: Price(5), ..settings(&venue).bands }, Plan::default());
+    let bands = SetBands { dynamic: Price(5), ..settings(&venue).bands };
+    let mut steered = Plan::default();
     steered.draft.bands(&bands);
     venue.commit(&steered);
     venue.commit(&crate::seeding(&venue.in_force()));
@@ -194,7 +194,9 @@ fn some_order_must_reach_the_least_value() {
 fn with_session() -> Venue {
     let mut venue = Venue::founded("[book]\norders_max = 1024\n", "");
     venue.apply(&format!("{A}id = 9\ntick = 1")).unwrap();
-    let (uuid, conn, role) = (SessionUuid([1; 16]), ConnId(1), KeyRole::Trade);
+    let uuid = SessionUuid([1; 16]);
+    let conn = ConnId(1);
+    let role = KeyRole::Trade;
     let session =
         NegotiateSession { uuid, conn, timestamp: NOON, key_id: 0, role, reserved: [0; 7] };
     venue.log(Command::negotiate(SessionSlot::NONE, SeqNo(0), &session));
@@ -209,7 +211,8 @@ fn transition(venue: &mut Venue, phase: TradingPhase) {
 
 #[test]
 fn resuming_trades_stop_and_all_or_none_orders_only_with_consent() {
-    let (mut venue, price) = (with_session(), Price(2_000_000_000));
+    let mut venue = with_session();
+    let price = Price(2_000_000_000);
     for (id, side) in (1..).zip([Side::Buy, Side::Sell, Side::Buy, Side::Sell, Side::Sell]) {
         let mut order = NewOrder::limit(ClOrdId(id), SymbolId(9), side, Qty(1), price);
         match id {

@@ -54,7 +54,8 @@ fn a_venue_that_lists_and_delists_for_ever_fills_no_table_and_gives_no_id_twice(
     let mut venue = Venue::founded(&format!("symbols_max = {}\n", 2 * BATCH), "");
     let first = venue.in_force().symbols.len();
     let change = |venue: &mut Venue, ids: std::ops::Range<usize>, state| {
-        let (tick, state) = (Some(Scalar("1".into())), Some(state));
+        let tick = Some(Scalar("1".into()));
+        let state = Some(state);
         let named = |nth| Instrument {
             name: Some(Scalar(format!("H{nth}"))),
             tick: tick.clone(),
@@ -73,7 +74,8 @@ fn a_venue_that_lists_and_delists_for_ever_fills_no_table_and_gives_no_id_twice(
         rows.push(venue.machine.reference_data().rows());
     }
     assert_eq!(rows[10], rows[11], "the reference data has stopped growing");
-    let (now, last) = (venue.in_force(), 12 * BATCH - 1);
+    let now = venue.in_force();
+    let last = 12 * BATCH - 1;
     assert_eq!(now.symbol(&format!("H{last}")).unwrap().0 as usize, first + last + 1);
     assert!(now.symbol("H0").is_err() && now.is_former(now.symbol("H10000").unwrap()));
     assert_eq!(

@@ -16,7 +16,8 @@ fn is_valid(venue: &Venue, public: u8) -> bool {
 #[test]
 fn no_three_edits_of_another_nodes_file_bring_a_replaced_key_back() {
     let admin = |it: String| it + "role = 'admin'\n";
-    let (own, other) = (entry(1, 1), entry(5, 1));
+    let own = entry(1, 1);
+    let other = entry(5, 1);
     let files = [own.clone(), admin(own), other.clone(), admin(other), entry(1, 7), String::new()];
     for (nth, has_new_disk) in (0..files.len().pow(3)).zip([false, true, false].iter().cycle()) {
         let mut venue = Venue::founded(WITH_KEYS, &files[0]);

@@ -6,7 +6,9 @@ use gavel_api::model::{Instrument, Listing, Scalar, VenueFile};
 use gavel_types::*;
 
 fn negotiate(venue: &mut Venue, key_id: u64, role: KeyRole) {
-    let (uuid, conn, reserved) = (SessionUuid([7; 16]), ConnId(1), [0; 7]);
+    let uuid = SessionUuid([7; 16]);
+    let conn = ConnId(1);
+    let reserved = [0; 7];
     let ask = NegotiateSession { uuid, conn, timestamp: NOON, key_id, role, reserved };
     venue.log(Command::negotiate(SessionSlot::NONE, SeqNo(0), &ask));
 }
@@ -74,7 +76,7 @@ fn revoked_keys_do_not_count_against_a_share_of_rows() {
 
 #[test]
 fn an_account_that_joins_a_killed_firm_loses_its_orders() {
-    use gavel_contract::{OrderMachine, SessionOrders};
+    use gavel_contract::SessionOrders;
     let mut venue = Venue::founded("", "");
     venue.apply("[[firm]]\nname = 'a'\naccounts = [1]").unwrap();
     negotiate(&mut venue, 0, KeyRole::Trade);
@@ -125,7 +127,8 @@ fn an_instrument_that_has_lost_its_place_can_be_added_again() {
         venue.apply(&format!("[[instrument]]\nname = '{name}'\ntick = '1'")).unwrap();
         venue.apply(&format!("[[instrument]]\nname = '{name}'\nstate = 'delisted'")).unwrap();
     }
-    let (name, tick) = (Some(Scalar("X".into())), Some(Scalar("1".into())));
+    let name = Some(Scalar("X".into()));
+    let tick = Some(Scalar("1".into()));
     let instrument = vec![Instrument { name, tick, ..Instrument::default() }];
     let add = VenueChange::Add(VenueFile { instrument, ..VenueFile::default() });
     venue.commit(&plan(&venue.in_force(), &add, venue.context()).unwrap());
@@ -156,7 +159,8 @@ fn in_a_large_venue_a_party_is_counted_before_its_first_limit_that_needs_counts(
         + &account(1, "position_max")
         + &account(2, "position_max")
         + &account(3, "qty_max");
-    let (before, change) = (venue.in_force(), VenueChange::Apply(document(&text)));
+    let before = venue.in_force();
+    let change = VenueChange::Apply(document(&text));
     let draft = plan(&before, &change, venue.context()).unwrap().draft;
     let counted = |orders| -> Vec<_> {
         before.counting(&draft, orders).steps().iter().map(|it| (it.step, it.id)).collect()
@@ -171,7 +175,8 @@ fn a_standby_takes_each_entry_that_the_primary_has_logged_and_later_withdraws_it
     let second = key(5, "a").replace("id = 5", "id = 1") + &key(3, "c") + &key(4, "d");
     let parsed = |text: &str| parse_keys("keys.toml", text, |_| true).unwrap();
     let mut venue = Venue::founded(WITH_KEYS, &first);
-    let (mut standbys, mut read) = (venue.last.clone(), parsed(&first));
+    let mut standbys = venue.last.clone();
+    let mut read = parsed(&first);
     venue.reload(&second, true);
     venue.apply("[[key]]\nid = 4\nrevoked = true").unwrap();
     standbys.follow_keys(&mut read, &parsed(&(second.clone() + &key(7, "e"))), &venue.in_force());
@@ -190,7 +195,8 @@ fn removing_a_fix_session_under_a_kill_switch_needs_the_role_risk() {
     let touches_risk =
         |venue: &Venue| plan(&venue.in_force(), &remove, venue.context()).unwrap().touches_risk;
     assert!(!touches_risk(&venue));
-    let (id, mut kill) = (*venue.in_force().fix.keys().next().unwrap(), Plan::default());
+    let id = *venue.in_force().fix.keys().next().unwrap();
+    let mut kill = Plan::default();
     kill.draft.session_control(
         SessionUuid::of_fix(id),
         OperatorAction::Kill,
@@ -236,7 +242,8 @@ fn a_takeover_ignores_a_file_that_is_older_than_a_change_which_was_taken_back() 
 #[test]
 fn the_keys_of_an_earlier_release_become_the_files_if_they_are_as_it_says() {
     let mut venue = Venue::founded(WITH_KEYS, &key(1, "a"));
-    let (mut earlier, entry) = (Plan::default(), venue.machine.reference_data().key(1).unwrap());
+    let mut earlier = Plan::default();
+    let entry = venue.machine.reference_data().key(1).unwrap();
     earlier.draft.key(1, &entry, r#"{"name":"a"}"#);
     venue.commit(&earlier);
     assert!(Seed::outlasting(&venue.in_force(), &[]).is_empty());

@@ -29,7 +29,8 @@ impl Venue {
         let mut venue = Self::founded("", "");
         let follower = "[[instrument]]\nname = 'GVL1'\ncalendar = 'day'";
         venue.apply(&format!("{CALENDAR}zone = 'Asia/Tokyo'\n{hours}\n{follower}")).unwrap();
-        let (state, mut change) = (venue.in_force(), Plan::default());
+        let state = venue.in_force();
+        let mut change = Plan::default();
         let early =
             venue.transitions().into_iter().map(|it| Transition { at_s: it.at_s - 3_600, ..it });
         change.draft.schedule(state.calendar_named("day").unwrap(), &Vec::from_iter(early));

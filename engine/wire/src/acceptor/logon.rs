@@ -73,8 +73,10 @@ impl Acceptor {
             return Verdict::RefuseNegotiate { uuid, timestamp, code };
         }
         self.uuid = uuid;
-        let (conn, reserved) = (self.conn, [0; 7]);
-        let (key_id, role) = (ANONYMOUS.key_id, ANONYMOUS.role);
+        let conn = self.conn;
+        let reserved = [0; 7];
+        let key_id = ANONYMOUS.key_id;
+        let role = ANONYMOUS.role;
         let body = NegotiateSession { uuid, conn, timestamp, key_id, role, reserved };
         let claim = Claim { uuid, timestamp, message: Signed::Negotiate, credentials };
         self.claim(Ask::Negotiate(body), claim)

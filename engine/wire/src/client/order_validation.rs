@@ -36,7 +36,8 @@ fn only_if(may: bool, is_there: bool, tag: u32) -> Result<(), Refusal> {
 pub(super) fn new_order(order: &NewOrder) -> Result<(), Refusal> {
     use OrdType::{Limit, Market, Stop, StopLimit};
     use TimeInForce::{Day, Fok, Gtc, Gtd, Ioc};
-    let (kind, time) = (order.ord_type, order.time_in_force);
+    let kind = order.ord_type;
+    let time = order.time_in_force;
     let may_rest = matches!(kind, Limit | StopLimit) && matches!(time, Day | Gtc | Gtd);
     let is_all_or_none = order.exec_inst & exec_inst::ALL_OR_NONE != 0;
     only_if(matches!(kind, Stop | StopLimit), order.stop_px != Price::NULL, 99)?;

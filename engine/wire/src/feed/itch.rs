@@ -192,13 +192,16 @@ fn body(kind: u8, it: &mut Reader<'_>) -> Option<Body> {
         },
         b'E' => Body::Executed { order: it.order()?, qty: it.shares()?, trade: it.trade()? },
         b'C' => {
-            let (order, qty, trade) = (it.order()?, it.shares()?, it.trade()?);
+            let order = it.order()?;
+            let qty = it.shares()?;
+            let trade = it.trade()?;
             Body::Crossed { order, qty, trade, price: it.skip::<1>()?.price()? }
         }
         b'X' => Body::Reduced { order: it.order()?, qty: it.shares()? },
         b'D' => Body::Deleted { order: it.order()? },
         b'U' => {
-            let (order, new) = (it.order()?, it.order()?);
+            let order = it.order()?;
+            let new = it.order()?;
             Body::Replaced { order, new, qty: it.shares()?, price: it.price()? }
         }
         b'P' => {
@@ -206,14 +209,18 @@ fn body(kind: u8, it: &mut Reader<'_>) -> Option<Body> {
             Body::Hidden { qty, price: it.skip::<8>()?.price()?, trade: it.trade()? }
         }
         b'Q' => {
-            let (qty, price, trade) = (Qty(it.long()?), it.skip::<8>()?.price()?, it.trade()?);
+            let qty = Qty(it.long()?);
+            let price = it.skip::<8>()?.price()?;
+            let trade = it.trade()?;
             Body::Cross { qty, price, trade, cross: CrossType::from_code(it.byte()?)? }
         }
         b'B' => Body::Broken { trade: it.trade()? },
         b'I' => {
-            let (paired, surplus) = (Qty(it.long()?), Qty(it.long()?));
+            let paired = Qty(it.long()?);
+            let surplus = Qty(it.long()?);
             let side = ImbalanceSide::from_code(it.byte()?)?;
-            let (price, [cross, _]) = (it.skip::<16>()?.price()?, it.take()?);
+            let price = it.skip::<16>()?.price()?;
+            let [cross, _] = it.take()?;
             Body::Imbalance { paired, surplus, side, price, cross: CrossType::from_code(cross)? }
         }
         _ => return None,

@@ -95,7 +95,8 @@ pub enum ProductBody {
 impl ProductBody {
     /// The messages that tell a product; none if nothing is set in it.
     pub fn all(product: &Product) -> impl Iterator<Item = Self> {
-        let (contract, rows) = (product.contract, product.ticks.rows());
+        let contract = product.contract;
+        let rows = product.ticks.rows();
         let is_set = contract != Contract::default() || !rows.is_empty();
         let first = is_set.then_some(Self::Contract { contract, tick_rows: rows.len() as u8 });
         first.into_iter().chain(rows.iter().copied().map(Self::Tick))
@@ -128,7 +129,8 @@ fn ascii_number(text: &[u8]) -> Option<u64> {
 fn number_in_ascii(mut number: u64, padding: u8) -> [u8; 20] {
     let mut text = [padding; 20];
     for digit in text.iter_mut().rev() {
-        (*digit, number) = (b'0' + (number % 10) as u8, number / 10);
+        *digit = b'0' + (number % 10) as u8;
+        number /= 10;
         if number == 0 {
             break;
         }

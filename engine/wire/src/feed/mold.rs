@@ -32,8 +32,8 @@ impl Header {
     pub fn read(bytes: &[u8]) -> Option<Self> {
         let (session, rest) = bytes.split_first_chunk()?;
         let (first, count) = rest.split_first_chunk()?;
-        let (first, count) =
-            (u64::from_be_bytes(*first), u16::from_be_bytes(count.try_into().ok()?));
+        let first = u64::from_be_bytes(*first);
+        let count = u16::from_be_bytes(count.try_into().ok()?);
         (1..NUMBER_END).contains(&first).then_some(Self { session: *session, first, count })
     }
 
@@ -104,7 +104,8 @@ impl Default for PacketWriter {
 impl PacketWriter {
     /// Starts an empty packet at the message number `first`. If it stays empty, it is a heartbeat.
     pub fn begin(&mut self, session: SessionName, first: u64) {
-        (self.header, self.len) = (Header { session, first, count: 0 }, HEADER_BYTES);
+        self.header = Header { session, first, count: 0 };
+        self.len = HEADER_BYTES;
     }
 
     /// From now on fills packets up to this length only.

@@ -61,7 +61,8 @@ macro_rules! codec {
     ($($variant:ident $values:tt $template:ident { $($field:ident: $value:ident),+ };)+) => {
         /// Encodes a message, and returns its length.
         pub fn encode(message: &Message, out: &mut Buffer) -> usize {
-            let (transact_time, security_id) = (message.time_ns.into(), message.instrument.into());
+            let transact_time = message.time_ns.into();
+            let security_id = message.instrument.into();
             let lead = Lead { transact_time, security_id };
             match message.body {
                 $(Body::$variant $values => {
@@ -133,7 +134,8 @@ fn put<T: Template>(version: u16, block: &T, out: &mut Buffer) -> usize {
 #[must_use]
 pub fn decode(bytes: &[u8]) -> Option<Message> {
     let (template, lead, block) = split(bytes)?;
-    let (time_ns, instrument) = (lead.transact_time.get(), lead.security_id.get());
+    let time_ns = lead.transact_time.get();
+    let instrument = lead.security_id.get();
     Some(Message { time_ns, instrument, body: body(template, block)? })
 }
 
@@ -146,7 +148,8 @@ fn split(bytes: &[u8]) -> Option<(u16, &Lead, &[u8])> {
 
 /// Encodes a message about a product, and returns its length.
 pub fn encode_product(message: &ProductMessage, out: &mut Buffer) -> usize {
-    let (transact_time, security_id) = (message.time_ns.into(), message.instrument.into());
+    let transact_time = message.time_ns.into();
+    let security_id = message.instrument.into();
     let lead = Lead { transact_time, security_id };
     match message.body {
         ProductBody::Contract { contract, tick_rows } => {
@@ -171,6 +174,7 @@ pub(super) fn decode_product(bytes: &[u8]) -> Option<ProductMessage> {
         }
         _ => return None,
     };
-    let (time_ns, instrument) = (lead.transact_time.get(), lead.security_id.get());
+    let time_ns = lead.transact_time.get();
+    let instrument = lead.security_id.get();
     Some(ProductMessage { time_ns, instrument, body })
 }

@@ -262,7 +262,8 @@ fn levels(parts: &[Report]) -> impl Iterator<Item = &MdLevel> {
 }
 
 fn market_data(common: Common, head: &MarketDataPart, parts: &[Report], out: &mut [u8]) -> usize {
-    let (bids, asks) = (usize::from(head.bids), usize::from(head.asks));
+    let bids = usize::from(head.bids);
+    let asks = usize::from(head.asks);
     assert!(bids <= MD_DEPTH_MAX && asks <= MD_DEPTH_MAX, "a side has at most 64 levels");
     assert_eq!(levels(parts).count(), bids + asks, "the parts hold every level");
     let block = wire::MarketDataSnapshotFullRefresh {

@@ -73,7 +73,8 @@ fn settlement(part: &Report) -> &Settlement {
 #[inline(always)]
 pub(super) fn fill(trade: wire::ExecutionReportTrade, second: &Report, out: &mut [u8]) -> usize {
     let moved = settlement(second);
-    let (account, settlement) = (moved.account.0.into(), WireSettlement::new(moved));
+    let account = moved.account.0.into();
+    let settlement = WireSettlement::new(moved);
     put_as(LEDGER_VERSION, &FundedTrade { trade, account, settlement }, out)
 }
 
@@ -104,7 +105,8 @@ pub(super) fn encode(common: Common, body: ReportBody<'_>, out: &mut [u8]) -> us
                 is_reentry: false,
                 reserved: 0,
             });
-            let (result, is_repeat) = (it.result.code(), it.is_repeat.into());
+            let result = it.result.code();
+            let is_repeat = it.is_repeat.into();
             let block = wire::TransferReport { common, transfer, result, is_repeat };
             put_as(LEDGER_VERSION, &block, out)
         }

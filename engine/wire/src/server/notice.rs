@@ -70,7 +70,8 @@ pub fn decode_notice(frame: &Frame<'_>) -> Result<NoticeBody, DecodeFault> {
         wire::SecurityDefinition::ID => instrument(frame).map(NoticeBody::Instrument),
         wire::SecurityListEnd::ID => {
             let block: &wire::SecurityListEnd = view(frame)?;
-            let (request_id, count) = (block.security_req_id.get(), block.tot_no_related_sym.get());
+            let request_id = block.security_req_id.get();
+            let count = block.tot_no_related_sym.get();
             Ok(NoticeBody::InstrumentsEnd(InstrumentsEnd { request_id, count }))
         }
         wire::ExecutionReportTradeCancel::ID => bust(frame, view(frame)?).map(NoticeBody::Bust),
@@ -108,7 +109,8 @@ fn definition(frame: &Frame<'_>) -> Result<(wire::SecurityDefinition, Product), 
         return Ok((frame.view_grown().map_err(|_| fault)?, Product::default()));
     }
     let block: &wire::SecurityDefinition = view_with_groups(frame)?;
-    let (mut bytes, mut rows) = (frame.groups, [TickRow::default(); TICK_ROWS_MAX]);
+    let mut bytes = frame.groups;
+    let mut rows = [TickRow::default(); TICK_ROWS_MAX];
     let rules = group::<TickRule>(frame, &mut bytes, TICK_ROWS_MAX)?.iter::<TickRule>();
     nothing_left(frame, bytes)?;
     let rows = &mut rows[..rules.len()];
@@ -238,7 +240,8 @@ pub(super) fn encode(common: Common, parts: &[Report], out: &mut [u8]) -> usize 
             bytes
         }
         ReportBody::InstrumentsEnd(it) => {
-            let (security_req_id, tot_no_related_sym) = (it.request_id.into(), it.count.into());
+            let security_req_id = it.request_id.into();
+            let tot_no_related_sym = it.count.into();
             put_as(
                 NOTICES_VERSION,
                 &wire::SecurityListEnd { common, security_req_id, tot_no_related_sym },

@@ -68,7 +68,8 @@ pub fn retell(frame: &mut [u8], numbers: Numbers) -> usize {
         _ => {}
     }
     let whole_bytes = head.frame_bytes.get() as usize;
-    let (from, template) = (Numbers::of(head.version.get()), head.template.get());
+    let from = Numbers::of(head.version.get());
+    let template = head.template.get();
     if notice::is_notice(template) {
         if numbers >= Numbers::read_by(head.version.get()) {
             return whole_bytes;
@@ -138,7 +139,8 @@ fn renumber_block(frame: &mut [u8], template: u16, from: Numbers, numbers: Numbe
 fn cut_to<T: Template>(head: &mut Preamble, version: u16) {
     head.frame_bytes = ((PREAMBLE_BYTES + size_of::<T>()) as u32).into();
     head.block_bytes = (size_of::<T>() as u16).into();
-    (head.template, head.version) = (T::ID.into(), version.into());
+    head.template = T::ID.into();
+    head.version = version.into();
 }
 
 fn block<B: Block>(frame: &mut [u8]) -> &mut B {

@@ -96,7 +96,9 @@ fn negotiate_establish_trade_terminate() {
     let mut acceptor = fresh();
     let command = logged(acceptor.on_message(ms(1_001), &negotiate()));
     let Negotiate { uuid, timestamp, .. } = samples::negotiate();
-    let (key_id, role, reserved) = (0, KeyRole::Trade, [0; 7]);
+    let key_id = 0;
+    let role = KeyRole::Trade;
+    let reserved = [0; 7];
     let body = NegotiateSession { uuid, conn: CONN, timestamp, key_id, role, reserved };
     assert_eq!(command.parse(), Ok(Body::Negotiate(&body)));
     assert_eq!((command.session, command.client_seq), (SessionSlot::NONE, SeqNo(0)));
@@ -140,7 +142,8 @@ fn negotiate_establish_trade_terminate() {
     assert_eq!(acceptor.on_message(ms(1_004), &terminate), Verdict::Close(end));
     assert!(acceptor.is_closing());
     let command = acceptor.on_gone(end).expect("the log knows of the connection");
-    let (cause, code) = (end.cause, end.code);
+    let cause = end.cause;
+    let code = end.code;
     let body = DisconnectSession { conn: CONN, cause, code, said, reserved: [0; 5] };
     assert_eq!(command.parse(), Ok(Body::Disconnect(&body)));
     assert_eq!(command.session, SLOT);
@@ -591,7 +594,8 @@ fn the_fast_path_equals_the_general_one_whatever_byte_of_a_frame_changes() {
             bytes[at] = byte;
             let Ok(Some(frame)) = frame::split(&bytes) else { continue };
             for mut general in states.clone() {
-                let (mut fast, mut verdict) = (general.clone(), Verdict::Nothing);
+                let mut fast = general.clone();
+                let mut verdict = Verdict::Nothing;
                 if fast.on_order(ms(1_003), &frame, |command| verdict = Verdict::Log(command)) {
                     let message = client::check_form(client::decode(&frame).unwrap());
                     assert_eq!(verdict, general.on_message(ms(1_003), &message));

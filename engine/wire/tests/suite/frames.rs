@@ -39,7 +39,8 @@ fn a_stream_of_frames_arrives_in_pieces_of_any_size() {
     let frames = samples::client_frames();
     let stream: Vec<u8> = frames.iter().flat_map(|(_, bytes)| bytes.clone()).collect();
     for piece in 1..stream.len() {
-        let (mut buffer, mut seen) = (Vec::new(), Vec::new());
+        let mut buffer = Vec::new();
+        let mut seen = Vec::new();
         for bytes in stream.chunks(piece) {
             buffer.extend_from_slice(bytes);
             while let Some(frame) = split(&buffer).unwrap() {
@@ -152,7 +153,8 @@ fn a_mark_is_appended_under_version_4_and_a_wrong_one_is_refused() {
 fn only_a_newer_client_may_send_extra_bytes() {
     for (name, message) in samples::client_messages() {
         let frame = samples::client_frame(&message, samples::NOTE_TIME).unwrap();
-        let (written, block_bytes) = (frame.len(), newest_block_bytes(&frame));
+        let written = frame.len();
+        let block_bytes = newest_block_bytes(&frame);
         let mut frame = resized(&frame, block_bytes, SCHEMA_VERSION);
         frame[written..].fill(0);
         let newer = resized(&frame, block_bytes + 5, NEWER);
@@ -437,7 +439,8 @@ fn invalid_mass_action_and_status_fields_are_refused_with_their_tag() {
     use BusinessRejectReason::{
         ConditionallyRequiredFieldMissing as Missing, ValueIncorrect as Bad,
     };
-    let (zero, null) = (&[0; 8][..], &[0xFF; 8][..]);
+    let zero = &[0; 8][..];
+    let null = &[0xFF; 8][..];
     let mass = ClientMessage::Application(Application::MassAction(samples::mass_action()));
     for ((at, with), answer) in [
         ((0, zero), (Missing, 11)),
@@ -465,7 +468,8 @@ fn invalid_steering_fields_are_refused_with_their_tag() {
     use BusinessRejectReason::{
         ConditionallyRequiredFieldMissing as Missing, ValueIncorrect as Bad,
     };
-    let (zero, null) = (&[0; 8][..], &[0xFF; 8][..]);
+    let zero = &[0; 8][..];
+    let null = &[0xFF; 8][..];
     let no_price = &Price::NULL.0.to_le_bytes()[..];
     let define = Application::DefineSymbol(samples::define_symbol());
     let phase = Application::SetPhase(samples::set_phase());

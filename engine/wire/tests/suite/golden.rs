@@ -233,7 +233,8 @@ fn a_definition_gives_the_next_legal_price_on_both_sides_of_zero() {
 /// A stored report is restamped before it is resent, but version 0 and 1 clients know only Local.
 #[test]
 fn clients_of_versions_0_and_1_always_get_the_local_ack_rule() {
-    let (commit, held) = (Index(u64::MAX), Some(Index(u64::MAX)));
+    let commit = Index(u64::MAX);
+    let held = Some(Index(u64::MAX));
     let stamps = Stamps { held, ..Stamps::alone(Term(9), commit) };
     let mut reports = 0;
     for (name, frame) in samples::server_frames() {

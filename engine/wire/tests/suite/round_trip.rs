@@ -386,7 +386,8 @@ fn codes<T: Copy + std::fmt::Debug + 'static>(
 
 /// Reports of every sequenced kind, in all their parts; the test sets the stamp and number.
 fn report() -> impl Strategy<Value = Vec<Report>> {
-    let (at, to) = (samples::stamp(), SessionSlot(3));
+    let at = samples::stamp();
+    let to = SessionSlot(3);
     let exec_new = (order_state(Just(0)), any::<u64>()).prop_map(move |(order, exec_id)| {
         vec![Report::exec_new(at, to, &ExecNew { order, exec_id: ExecId(exec_id) })]
     });
@@ -403,11 +404,13 @@ fn report() -> impl Strategy<Value = Vec<Report>> {
         });
     let canceled = order_state(codes(CancelReason::ALL, CancelReason::code));
     let exec_canceled = (canceled, any::<[u64; 2]>()).prop_map(move |(order, n)| {
-        let (exec_id, request_cl_ord_id) = (ExecId(n[0]), ClOrdId(n[1]));
+        let exec_id = ExecId(n[0]);
+        let request_cl_ord_id = ClOrdId(n[1]);
         vec![Report::exec_canceled(at, to, &ExecCanceled { order, exec_id, request_cl_ord_id })]
     });
     let exec_replaced = (order_state(Just(0)), any::<[u64; 2]>()).prop_map(move |(order, n)| {
-        let (exec_id, orig_cl_ord_id) = (ExecId(n[0]), ClOrdId(n[1]));
+        let exec_id = ExecId(n[0]);
+        let orig_cl_ord_id = ClOrdId(n[1]);
         vec![Report::exec_replaced(at, to, &ExecReplaced { order, exec_id, orig_cl_ord_id })]
     });
     let rejected = order_state(codes(OrderRejectReason::ALL, OrderRejectReason::code));
@@ -556,7 +559,8 @@ proptest! {
         again in envelope(),
     ) {
         for part in &mut parts {
-            (part.stamp, part.number) = (stamp, ReportNo(number));
+            part.stamp = stamp;
+            part.number = ReportNo(number);
         }
         let first = encode(&parts, &envelope);
         let ServerMessage::Sequenced(message) = decode_server(&first) else {
@@ -633,7 +637,8 @@ fn every_sample_survives_its_frame() {
 
 #[test]
 fn a_redirect_needs_a_usable_leader_address() {
-    let (uuid, term) = (samples::UUID, Term(u64::MAX));
+    let uuid = samples::UUID;
+    let term = Term(u64::MAX);
     let frame_of = |address: &str| {
         let address = address.parse().unwrap();
         let primary = Primary { address, term, generation: u32::MAX };
@@ -658,7 +663,8 @@ fn a_redirect_needs_a_usable_leader_address() {
 
 #[test]
 fn every_code_of_a_session_answer_survives_its_frame() {
-    let (uuid, timestamp) = (samples::UUID, Nanos(7));
+    let uuid = samples::UUID;
+    let timestamp = Nanos(7);
     let mut messages = Vec::new();
     for &code in NegotiationRejectCode::ALL {
         messages.push(ServerMessage::NegotiationReject { uuid, timestamp, code });

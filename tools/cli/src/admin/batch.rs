@@ -65,7 +65,8 @@ pub(crate) fn run(BatchArgs { file, sending }: &BatchArgs) -> Result<Outcome> {
     let mut table = Table::new(source.lines()?);
     let columns = columns(table.next_row()?).with_context(|| table.place())?;
     table.keep_separator();
-    let (node, is_json) = (Node::find(&sending.connection, TIMEOUT)?, sending.connection.json);
+    let node = Node::find(&sending.connection, TIMEOUT)?;
+    let is_json = sending.connection.json;
     let format = if is_json { RowFormat::Jsonl } else { RowFormat::Csv };
     let mut tally = Tally { rows: Rows::new(format, OUTCOME_COLUMNS), lines: 0, refused: 0 };
     let (parts, waiting) = sync_channel(1);
@@ -81,7 +82,8 @@ pub(crate) fn run(BatchArgs { file, sending }: &BatchArgs) -> Result<Outcome> {
         format!("the lines without an outcome must be sent again, with the same ids: {why:#}")
     });
     if is_json {
-        let (all, error) = (rows.text.trim_end().replace('\n', ","), serde_json::json!(error));
+        let all = rows.text.trim_end().replace('\n', ",");
+        let error = serde_json::json!(error);
         println!(r#"{{"lines":{lines},"refused":{refused},"error":{error},"outcomes":[{all}]}}"#);
     }
     let Some(error) = error else { return Ok(Outcome::success_if(refused == 0)) };

@@ -115,7 +115,8 @@ impl Node {
     /// Sends a request that is safe to repeat, and repeats it while the node is unavailable. With
     /// `may_move`, it follows the primary among the nodes of `--admin`.
     pub(super) fn insist(&mut self, request: &str, body: &str, may_move: bool) -> Result<Response> {
-        let (all, mut failed_at) = (self.all.clone().filter(|_| may_move), None);
+        let all = self.all.clone().filter(|_| may_move);
+        let mut failed_at = None;
         loop {
             let response = self.client.send(request, &[], body).map_err(|it| self.silent(&it));
             let has_left = |it: Problem| matches!(&*it.code, "not_primary" | "stopping");
@@ -156,12 +157,14 @@ impl Node {
         let key = args.idempotency_key.as_deref().map(|key| ("idempotency-key", key));
         let headers: Vec<_> = key.into_iter().chain(version.map(|tag| ("if-match", tag))).collect();
         let send = |node: &Self| node.call(&request, &headers, &body.to_string());
-        let (mut answer, mut node) = (send(self), self.clone());
+        let mut answer = send(self);
+        let mut node = self.clone();
         // A second handover could give the lead back to the node that was to lose it.
         let retries = if request.contains("/transfer_leadership?") { 0 } else { HANDOVERS_MAX };
         for _ in 0..retries {
             let Some(next) = node.successor(&answer) else { break };
-            (answer, node) = (send(&next), next);
+            answer = send(&next);
+            node = next;
         }
         let mut answer = answer?;
         // The operation stays JSON, because `--json` prints its result as the node has sent it.
@@ -191,7 +194,8 @@ pub(super) fn follow_members(
     };
     let names = places.into_iter().map(name).collect::<Result<_>>()?;
     let nodes = Arc::new(Nodes::new(names, user.credentials()?, QUICK).sharing(seen));
-    let (surveyed, user) = (Arc::clone(&nodes), user.clone());
+    let surveyed = Arc::clone(&nodes);
+    let user = user.clone();
     std::thread::spawn(move || {
         loop {
             surveyed.survey();

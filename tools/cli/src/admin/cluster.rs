@@ -137,7 +137,8 @@ pub(crate) fn run(verb: &ClusterAdminVerb) -> Result<Outcome> {
         V::Takeover(change) => post(change, "promote_to_primary", json!({})),
         V::Drain { undo, change } => post(change, "maintenance", json!({ "enabled": !undo })),
         V::Join { node, address, orders, learner, change } => {
-            let (address, orders) = (address.to_string(), orders.to_string());
+            let address = address.to_string();
+            let orders = orders.to_string();
             let body =
                 json!({ "node": node, "address": address, "orders": orders, "learner": learner });
             post(change, "join_cluster", body)

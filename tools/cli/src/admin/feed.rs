@@ -35,7 +35,8 @@ pub(crate) fn of_nodes(connection: &Connection) -> Result<Vec<Feed>> {
 
 /// As [`of_nodes`], for an admin URL or data directory in the form that `--admin` takes.
 pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
-    let (mut feeds, mut failure) = (Vec::new(), anyhow!("--admin names no node"));
+    let mut feeds = Vec::new();
+    let mut failure = anyhow!("--admin names no node");
     for place in Node::places(admin.clone()) {
         let node = Node::among(vec![place], user, QUICK);
         match node.and_then(|node| Ok((Feed::deserialize(node.read("feed")?)?, node))) {
@@ -74,7 +75,8 @@ fn lines(answer: &Value) -> Lines {
     }
     let channels = feed.channels.iter().map(|it| {
         let session = it.session.clone().unwrap_or("-".into());
-        let (first, next) = (it.first.to_string(), it.next.to_string());
+        let first = it.first.to_string();
+        let next = it.next.to_string();
         vec![it.channel.clone(), session, first, next, it.rerequest.clone(), it.glimpse.clone()]
     });
     let outlets = feed.channels.iter().flat_map(|channel| {

@@ -103,7 +103,8 @@ pub(crate) fn list(what: &str, args: &BalanceArgs) -> Result<Outcome> {
         path.extend(value.as_ref().map(|it| format!("&{name}={}", encode(it))));
     }
     // Nothing is printed before the last page, so that a part never passes for the whole.
-    let (mut node, mut rows) = (Node::find(connection, TIMEOUT)?, String::new());
+    let mut node = Node::find(connection, TIMEOUT)?;
+    let mut rows = String::new();
     let last = loop {
         // Only the node that has begun a listing has its pages.
         let response = node.insist(&format!("GET {path}"), "", false)?;

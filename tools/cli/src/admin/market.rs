@@ -67,7 +67,8 @@ fn instruments(market: &Market, offset: usize) -> Vec<Line> {
             (_, "listed") => &line.phase,
             (_, listing) => listing,
         };
-        let (name, last) = (short(&line.name), line.last.clone().unwrap_or("-".into()));
+        let name = short(&line.name);
+        let last = line.last.clone().unwrap_or("-".into());
         vec![name, state.into(), price(&line.bid), price(&line.ask), last, line.volume.clone()]
     };
     let mut lines =
@@ -89,7 +90,8 @@ fn book(depth: &Depth) -> Vec<Line> {
             side.get(at)
                 .map_or(["-", "-"].map(String::from), |it| [it.price.clone(), it.qty.clone()])
         };
-        let ([bid, bid_qty], [ask, ask_qty]) = (cells(&depth.bids), cells(&depth.asks));
+        let [bid, bid_qty] = cells(&depth.bids);
+        let [ask, ask_qty] = cells(&depth.asks);
         vec![if at == 0 { short(&depth.name) } else { String::new() }, bid_qty, bid, ask, ask_qty]
     };
     section("BOOK QTY BID ASK QTY", (0..levels).map(row))

@@ -31,10 +31,12 @@ pub(crate) fn run(PostingArgs { day, after, format, source }: &PostingArgs) -> R
         let format = if source.json { "json" } else { format };
         return archive::ledger::postings(folder, (day.as_deref(), source.partial), format);
     }
-    let (is_journal, source) = (format == "journal", source.clone());
+    let is_journal = format == "journal";
+    let source = source.clone();
     let format = if is_journal { "jsonl" } else { format }.into();
     let args = ExportArgs { day: day.clone(), symbol: None, format, source };
-    let (mut reader, route) = (Reader::new(&args, "postings", None)?, args.path("ledger/postings"));
+    let mut reader = Reader::new(&args, "postings", None)?;
+    let route = args.path("ledger/postings");
     let selected = parameter("day", day) + &parameter("after", after);
     if !is_journal {
         return reader.print(route + &selected, None);
@@ -43,7 +45,8 @@ pub(crate) fn run(PostingArgs { day, after, format, source }: &PostingArgs) -> R
     let balances = format!("/admin/ledger/balances?format=jsonl&stale={}", args.source.stale);
     let mut journal = Journal::new();
     let index = reader.each(balances, |rows| journal.count(rows, Sum::Closing, 1))?;
-    let (route, mut first) = (format!("{route}&until={index}"), None);
+    let route = format!("{route}&until={index}");
+    let mut first = None;
     let end = reader.each(format!("{route}{selected}"), |rows| {
         first = first.take().or_else(|| rows.lines().next().map(String::from));
         journal.post(rows)

@@ -71,7 +71,8 @@ fn figures(
     let [orders, trades, rejects] = [rates.orders_per_s, rates.trades_per_s, rates.rejects_per_s]
         .map(|rate| HumanCount(rate.round() as u64));
     add("Rates", format!("{orders} orders/s, {trades} trades/s, {rejects} rejects/s"));
-    let (live, connected) = (HumanCount(venue.orders), venue.sessions_connected);
+    let live = HumanCount(venue.orders);
+    let connected = venue.sessions_connected;
     let known = connected + venue.sessions_disconnected;
     add("Venue", format!("{live} live orders, {connected} of {known} sessions connected"));
     for asset in venue.ledger.assets.iter().take(ASSETS_SHOWN_MAX) {
@@ -87,14 +88,16 @@ fn figures(
     let [last, commit, applied] =
         [view.last_index, view.commit_index, view.applied_index].map(HumanCount);
     add("Log", format!("last {last}, committed {commit}, applied {applied}"));
-    let (free, size) = (HumanBytes(storage.disk_free_bytes), HumanBytes(storage.disk_size_bytes));
+    let free = HumanBytes(storage.disk_free_bytes);
+    let size = HumanBytes(storage.disk_size_bytes);
     let snapshot =
         storage.snapshot_age_seconds.map(|age| format!("snapshot {} ago", duration(age * 1e6)));
-    let (write, snapshot) =
-        (duration(rates.wal_write_us), snapshot.unwrap_or("no snapshot".into()));
+    let write = duration(rates.wal_write_us);
+    let snapshot = snapshot.unwrap_or("no snapshot".into());
     add("Disk", format!("{free} free of {size}, write {write}, {snapshot}"));
     if let Some(archive) = archive {
-        let (index, lag) = (HumanCount(archive.index), HumanCount(archive.lag_entries));
+        let index = HumanCount(archive.index);
+        let lag = HumanCount(archive.lag_entries);
         add("Archive", format!("up to record {index}, {lag} to go, {} gaps", archive.gaps));
     }
     if let Some(feed) = feed {
@@ -116,7 +119,8 @@ fn peers(view: &Replication) -> Lines {
     let row =
         |[node, state, behind, lag]: [&str; 4]| format!("{node:9}{state:11}{behind:>16}{lag:>12}");
     let peer = |node: u8, state, entries, seconds: f64| {
-        let (behind, lag) = (HumanCount(entries).to_string(), duration(seconds * 1e6));
+        let behind = HumanCount(entries).to_string();
+        let lag = duration(seconds * 1e6);
         row([&node.to_string(), state, &behind, &lag]).stylize()
     };
     let mut lines: Lines = view

@@ -40,8 +40,11 @@ pub(super) fn run(node: &Node) -> Result<Outcome> {
 
 fn watch(node: &Node, is_over: &AtomicBool) -> Result<()> {
     execute!(stdout(), EnterAlternateScreen, DisableLineWrap, Hide)?;
-    let (mut lines, mut due, mut scroll) = (Vec::new(), Instant::now(), 0_usize);
-    let (mut node, mut chosen) = (node.clone(), 0);
+    let mut lines = Vec::new();
+    let mut due = Instant::now();
+    let mut scroll = 0_usize;
+    let mut node = node.clone();
+    let mut chosen = 0;
     while !is_over.load(Ordering::Relaxed) {
         if Instant::now() >= due {
             lines = fetch(&node, &mut chosen).unwrap_or_else(|error| {
@@ -94,7 +97,8 @@ fn draw(lines: &[Line], url: &str) -> Result<()> {
 
 /// Breaks a line between words.
 fn wrap(line: &Line, width: usize) -> Vec<Line> {
-    let (mut rows, mut row) = (Vec::new(), String::new());
+    let mut rows = Vec::new();
+    let mut row = String::new();
     for word in line.content().split_inclusive(' ') {
         if row.chars().count() + word.trim_end().chars().count() > width {
             rows.push(std::mem::replace(&mut row, "  ".into()));

@@ -227,7 +227,8 @@ impl<'a> Reader<'a> {
         let seen = SeenTerm::default();
         let members =
             follows.is_some().then(|| follow_members(args.places(), &args.source.user, &seen));
-        let (members, missing) = (members.transpose()?, Vec::new());
+        let members = members.transpose()?;
+        let missing = Vec::new();
         Ok(Self {
             args,
             field,
@@ -265,7 +266,8 @@ impl<'a> Reader<'a> {
                 Err(error) => return Ok(refused(&error.downcast()?, self.args.source.json)),
             };
             self.show(&page)?;
-            (symbol, firm) = (page.symbol.or(symbol), page.firm.or(firm));
+            symbol = page.symbol.or(symbol);
+            firm = page.firm.or(firm);
             path = match (page.next, &self.follows) {
                 (Some(next), _) => next,
                 (None, Some(more)) => {
@@ -274,7 +276,8 @@ impl<'a> Reader<'a> {
                     format!("{more}{selected}&after={}", page.cursor)
                 }
                 (None, None) if self.args.source.json => {
-                    let (cursor, missing) = (json!(page.cursor), json!(self.missing));
+                    let cursor = json!(page.cursor);
+                    let missing = json!(self.missing);
                     print!("],\"cursor\":{cursor},\"missing\":{missing}");
                     if self.unidentified > 0 {
                         print!(",\"unidentified\":{}", self.unidentified);
@@ -342,10 +345,13 @@ impl<'a> Reader<'a> {
 
     /// Gets a page from any node. Retries temporary failures: with `--follow`, without a deadline.
     pub(super) fn fetch(&mut self, path: &str) -> Result<Page> {
-        let (given, mut has_told) = (self.args.places(), false);
+        let given = self.args.places();
+        let mut has_told = false;
         let deadline = Instant::now() + PATIENCE[usize::from(self.pages > 0)];
         loop {
-            let (places, mut errors, mut unreached) = (self.places(), Vec::new(), Vec::new());
+            let places = self.places();
+            let mut errors = Vec::new();
+            let mut unreached = Vec::new();
             let mut partial = None;
             for _ in 0..places.len() {
                 self.nth %= places.len();

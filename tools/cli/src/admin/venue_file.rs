@@ -47,10 +47,12 @@ pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
             let [cancels, trades, reopens] =
                 [consent.cancel_orders, consent.uncross, *reopen].map(|it| it.then_some(true));
             for it in &mut read.document.instrument {
-                (it.cancel_orders, it.uncross) = (cancels, trades);
+                it.cancel_orders = cancels;
+                it.uncross = trades;
             }
             for it in &mut read.document.calendar {
-                (it.uncross, it.reopen) = (trades, reopens);
+                it.uncross = trades;
+                it.reopen = reopens;
             }
             read.document.tick_table.iter_mut().for_each(|it| it.cancel_orders = cancels);
             read.document.firm.iter_mut().for_each(|it| it.cancel_orders = cancels);

@@ -55,7 +55,8 @@ fn open(folder: &Path, day: Option<&str>) -> Result<(History, Option<TradingDay>
 
 fn warn_of_end(played: &Played) {
     if !played.is_over {
-        let (index, time) = (played.end.last.index, gavel_venue::instant(played.end.last.time));
+        let index = played.end.last.index;
+        let time = gavel_venue::instant(played.end.last.time);
         eprintln!("gavel: the archive ends with record {index} ({time}). Later ones are left out.");
     }
 }
@@ -79,8 +80,8 @@ pub(crate) fn postings(
     format: &str,
 ) -> Result<Outcome> {
     let (history, day) = open(folder, day)?;
-    let (wanted, rows) =
-        ((day, is_partial), if format == "csv" { RowFormat::Csv } else { RowFormat::Jsonl });
+    let wanted = (day, is_partial);
+    let rows = if format == "csv" { RowFormat::Csv } else { RowFormat::Jsonl };
     let played = match format {
         "journal" => {
             let mut journal = Journal::new();

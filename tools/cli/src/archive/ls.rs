@@ -26,13 +26,16 @@ pub(super) fn run(which: &Which, span: Span, by_file: bool) -> Result<Outcome> {
         (it.header.kind == FileKind::Records).then(|| TradingDay::utc(it.header.last.time))
     };
     StoredArchive::open(&which.dir)?.list(span, |head| {
-        let (header, bytes) = (&head.header, head.header.file_bytes());
+        let header = &head.header;
+        let bytes = head.header.file_bytes();
         match rows.last_mut() {
             Some(row) if !by_file && day(head).is_some() && day(head) == day(&row.last) => {
-                (row.bytes, row.last) = (row.bytes + bytes, *head);
+                row.bytes += bytes;
+                row.last = *head;
             }
             _ => {
-                let (first_file, first_record) = (header.number, header.after.0 + 1);
+                let first_file = header.number;
+                let first_record = header.after.0 + 1;
                 rows.push(Row { first_file, first_record, bytes, last: *head });
             }
         }
@@ -63,7 +66,8 @@ impl Row {
     }
 
     fn json(&self) -> Value {
-        let ((kind, last, time), header) = (self.end(), &self.last.header);
+        let (kind, last, time) = self.end();
+        let header = &self.last.header;
         json!({
             "kind": kind, "first_file": self.first_file, "last_file": header.number,
             "first": (header.kind != FileKind::Snapshot).then_some(self.first_record),
@@ -72,7 +76,9 @@ impl Row {
     }
 
     fn line(&self) -> String {
-        let ((_, last, time), first, header) = (self.end(), self.first_record, &self.last.header);
+        let (_, last, time) = self.end();
+        let first = self.first_record;
+        let header = &self.last.header;
         let holds = match header.kind {
             FileKind::Snapshot if last == 0 => "the venue's beginning".into(),
             FileKind::Snapshot => format!("the snapshot of record {last}"),

@@ -73,7 +73,9 @@ fn prune(which: &Which, before: When, is_dry: bool) -> Result<Outcome> {
         (after, _) => after,
     };
     let pruned = archive.prune(moment, is_dry)?;
-    let (files, bytes, after) = (pruned.files, pruned.bytes, pruned.start.index.0);
+    let files = pruned.files;
+    let bytes = pruned.bytes;
+    let after = pruned.start.index.0;
     if which.json {
         println!(
             "{}",
@@ -81,7 +83,8 @@ fn prune(which: &Which, before: When, is_dry: bool) -> Result<Outcome> {
         );
     } else {
         let did = if is_dry { "would remove" } else { "removed" };
-        let (bytes, time) = (HumanBytes(bytes), time(pruned.start.time));
+        let bytes = HumanBytes(bytes);
+        let time = time(pruned.start.time);
         println!("{did} {files} files, {bytes}; every record after {after} ({time}) stays");
     }
     Ok(Outcome::Success)

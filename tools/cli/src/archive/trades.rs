@@ -16,12 +16,14 @@ pub(crate) fn run(
     (export, query): (Export, TradeQuery),
     field: Option<&str>,
 ) -> Result<Outcome> {
-    let (history, is_partial) = (History::Archive(StoredArchive::open(folder)?), query.is_partial);
+    let history = History::Archive(StoredArchive::open(folder)?);
+    let is_partial = query.is_partial;
     let spool = tempfile::tempfile().context("cannot make a temporary file: set TMPDIR")?;
     let trades = progress::during("replaying", || {
         ArchivedTrades::collect(&history, (export, query), spool)
     })?;
-    let (missing, cursor) = (trades.missing.clone(), trades.cursor());
+    let missing = trades.missing.clone();
+    let cursor = trades.cursor();
     ensure!(
         is_partial || trades.ends_at.is_none_or(|last| last.index.0 > 0),
         "the archive has no records yet. Read another member's, or ask a node"
@@ -35,14 +37,16 @@ pub(crate) fn run(
         );
     }
     if let Some(last) = trades.pruned_to {
-        let (index, time) = (last.index, gavel_venue::instant(last.time));
+        let index = last.index;
+        let time = gavel_venue::instant(last.time);
         eprintln!(
             "gavel: the archive is pruned up to record {index} ({time}). Earlier trades are left \
              out."
         );
     }
     if let Some(last) = trades.ends_at {
-        let (index, time) = (last.index, gavel_venue::instant(last.time));
+        let index = last.index;
+        let time = gavel_venue::instant(last.time);
         eprintln!(
             "gavel: the archive ends with record {index} ({time}). Later trades are left out."
         );

@@ -58,11 +58,13 @@ pub(super) fn run(args: &VerifyArgs) -> Result<Outcome> {
 fn show(args: &VerifyArgs, found: &Verified, compared: Option<u64>) -> Outcome {
     let Verified { files, bytes, records, first_file, gap_count, problem_count, .. } = *found;
     let is_good = problem_count == 0 && (gap_count == 0 || args.accept_gaps);
-    let (head, last) = (found.head.as_ref().map(head_text), found.head.map(|it| it.header.last));
+    let head = found.head.as_ref().map(head_text);
+    let last = found.head.map(|it| it.header.last);
     let is_end_checked = !args.head.is_empty() || args.data.is_some();
     if args.which.json {
         let gap = |Header { gap, kind, .. }: &Header| {
-            let (first, last) = (gap.first.0, gap.last.0);
+            let first = gap.first.0;
+            let last = gap.last.0;
             json!({ "first": first, "last": last, "cause": cause(*kind) })
         };
         let all = json!({

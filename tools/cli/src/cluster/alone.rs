@@ -59,7 +59,8 @@ fn leave(
 ) -> Result<Outcome> {
     let asked = question(&member.dir).map_err(|why| anyhow!(why))?;
     let last = last_record(&member.dir).map_err(|why| anyhow!(why))?;
-    let (index, time) = (last.index.0, gavel_venue::instant(last.time));
+    let index = last.index.0;
+    let time = gavel_venue::instant(last.time);
     ensure!(index > 0, "{} has no record: choose another member", member.dir.display());
     let has = format!(
         "This member's last record is {index} ({time}), of term {}. Going on with it loses later \

@@ -48,7 +48,8 @@ impl Socket<'_> {
         let SetAck { durable, held, .. } = rule.into();
         self.change(Request::Rule { durable, held }, None, |before, Effect { status, result }| {
             result?;
-            let (Status { ack, ack_since, .. }, old) = (&status, &before.ack);
+            let Status { ack, ack_since, .. } = &status;
+            let old = &before.ack;
             let risk = weaker(before, &status);
             let answer =
                 json!({ "rule": ack, "record": ack_since, "before": old, "weaker": risk.is_some() });
@@ -89,7 +90,8 @@ impl Socket<'_> {
         wait_seconds: Option<u32>,
         show: impl FnOnce(&Status, Effect) -> Result<Outcome>,
     ) -> Result<Outcome> {
-        let (nodes, reason) = (members(self.dir)?, self.reason.map(String::from));
+        let nodes = members(self.dir)?;
+        let reason = self.reason.map(String::from);
         let envelope = Envelope { request, dry_run: self.dry_run, reason };
         let (node, before, answer) = offer(&nodes, &envelope)?;
         if let Answer::Checked(summary) = answer {
@@ -161,7 +163,9 @@ fn offer<'a>(nodes: &'a [PathBuf], envelope: &Envelope) -> Result<(&'a Path, Sta
 /// old one.
 fn weaker(before: &Status, now: &Status) -> Option<String> {
     let rule = |status: &Status| status.ack.parse::<CopyRule>().ok();
-    let (old, new, voters) = (rule(before)?, rule(now)?, now.voters);
+    let old = rule(before)?;
+    let new = rule(now)?;
+    let voters = now.voters;
     // A lone voter waits for its disk under every rule.
     if voters < 2 || !new.is_weaker_than(old, voters) {
         return None;

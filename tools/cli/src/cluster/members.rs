@@ -191,7 +191,8 @@ const UNFINISHED: &str = "Accepted and not complete yet: the cluster goes on wit
 /// How many failures the active members tolerate.
 fn tolerance(members: &[Member]) -> String {
     let count = |role| members.iter().filter(|it| it.state == "active" && it.role == role).count();
-    let (copies, witnesses) = (count(Role::Voter), count(Role::Witness));
+    let copies = count(Role::Voter);
+    let witnesses = count(Role::Witness);
     let spare = copies.saturating_sub((copies + witnesses) / 2 + 1);
     format!("Done. The cluster keeps trading if {spare} of its {copies} voters fail.")
 }

@@ -131,8 +131,10 @@ fn interrupted() -> Problem {
 
 impl Mover {
     fn new(connection: &Connection, args: &MoverArgs) -> Result<Self> {
-        let (config, credentials) = (connection.config()?, args.user.credentials()?);
-        let (directory, timeout) = (connection.client()?, config.timeout);
+        let config = connection.config()?;
+        let credentials = args.user.credentials()?;
+        let directory = connection.client()?;
+        let timeout = config.timeout;
         let primaries = Primaries { directory, credentials, timeout, nodes: [].into() };
         Ok(Self { config, primaries, steps: 0, stop_at: args.stop_at })
     }
@@ -160,7 +162,8 @@ impl Mover {
             );
             pause(Duration::from_millis(20));
         };
-        let ((_working, ended), config) = (channel::<()>(), self.config.clone());
+        let (_working, ended) = channel::<()>();
+        let config = self.config.clone();
         // Losing the lock is safe: at worst the move is taken back and tried again.
         std::thread::spawn(move || {
             let mut directory = Directory::new(config);

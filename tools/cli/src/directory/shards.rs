@@ -38,7 +38,8 @@ enum ShardsVerb {
 }
 
 pub(super) fn run(args: &ShardsArgs) -> Result<Outcome> {
-    let (connection, mut root) = (&args.connection, args.connection.client()?);
+    let connection = &args.connection;
+    let mut root = args.connection.client()?;
     let moved =
         |count| connection.print(&json!({"moved": count}), [format!("{count} shards moved")]);
     let done = |()| connection.print(&json!({"done": true}), ["OK".into()]);

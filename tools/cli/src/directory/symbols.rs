@@ -47,7 +47,8 @@ pub(super) fn run(args: &SymbolsArgs) -> Result<Outcome> {
         SymbolsVerb::Recover(asked) => return mover::recover::run(&args.connection, asked),
         SymbolsVerb::Map => {
             let symbols = directory.symbols()?.into_iter().map(|(id, cluster)| (id.0, cluster));
-            let (symbols, mut clusters) = (BTreeMap::from_iter(symbols), BTreeMap::new());
+            let symbols = BTreeMap::from_iter(symbols);
+            let mut clusters = BTreeMap::new();
             for cluster in symbols.values().collect::<BTreeSet<_>>() {
                 clusters.insert(cluster, directory.nodes_of(cluster)?);
             }
@@ -85,8 +86,9 @@ pub(crate) struct RegisterArgs {
 }
 
 pub(super) fn register(args: &RegisterArgs) -> Result<Outcome> {
-    let (is_over, nodes, config) =
-        (&*stop_flag()?, resolve(&args.orders)?, args.connection.config()?);
+    let is_over = &*stop_flag()?;
+    let nodes = resolve(&args.orders)?;
+    let config = args.connection.config()?;
     // A wrong name or endpoint ends the command. Later failures are waited out.
     args.connection.client()?.nodes_of(&args.cluster)?;
     let line = format!("Registering {} as {}. Ctrl-C ends that.", joined(&nodes), args.cluster);
@@ -113,8 +115,9 @@ fn keep_listed(
     node: SocketAddr,
     is_over: &AtomicBool,
 ) -> Result<(), ClientError> {
-    let (ttl, mut lease, mut due) =
-        (Duration::from_millis(args.ttl_ms.into()), None, Instant::now());
+    let ttl = Duration::from_millis(args.ttl_ms.into());
+    let mut lease = None;
+    let mut due = Instant::now();
     while !is_over.load(Ordering::Acquire) {
         if Instant::now() < due {
             pause(Duration::from_millis(10));

@@ -102,7 +102,8 @@ impl<'a> Output<'a> {
         let trade = self.books.apply(&message)?;
         let instrument = self.books.instrument(message.instrument);
         if let Some((wanted, instrument)) = self.args.symbol.as_ref().zip(instrument) {
-            let (id, name) = (message.instrument, instrument.name());
+            let id = message.instrument;
+            let name = instrument.name();
             let is_named = name.eq_ignore_ascii_case(wanted);
             if is_named && channel == FeedChannel::Wide && !self.kept.contains_key(name) {
                 self.kept.insert(name.into(), id);

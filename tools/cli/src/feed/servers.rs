@@ -19,7 +19,8 @@ impl Servers {
         admin: Option<String>,
         user: &UserArgs,
     ) -> Result<Self> {
-        let (flags, none) = (flags.clone(), [Vec::new(), Vec::new()]);
+        let flags = flags.clone();
+        let none = [Vec::new(), Vec::new()];
         if flags.is_given() {
             return Ok(Self(Lookups::follow(none, move || flags.look_up_servers())));
         }

@@ -41,11 +41,16 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
     for signal in [SIGINT, SIGTERM] {
         signal_hook::flag::register(signal, Arc::clone(&stop))?;
     }
-    let (mut subscriber, began) = (Subscriber::join(config)?, Instant::now());
-    let (mut is_joined, mut is_ended, mut said, mut taken) = (false, false, None, Ok(()));
+    let mut subscriber = Subscriber::join(config)?;
+    let began = Instant::now();
+    let mut is_joined = false;
+    let mut is_ended = false;
+    let mut said = None;
+    let mut taken = Ok(());
     let Connection { admin, user, .. } = &args.connection;
     let mut servers = Servers::follow(&args.addresses, args.channel, admin.clone(), user)?;
-    let (mut ended_at, mut foreign_packets) = (began, 0);
+    let mut ended_at = began;
+    let mut foreign_packets = 0;
     while !(stop.load(Ordering::Relaxed) || output.is_full() || is_ended && args.from_start) {
         servers.update(&mut subscriber);
         let polled = subscriber.poll(POLL, &mut |event, _| match event {
@@ -54,7 +59,9 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
                 if is_joined && (by_snapshot || !is_ended) {
                     output.errors.push("messages were lost, and the books were built again".into());
                 }
-                (is_joined, is_ended, taken) = (true, false, output.begin(session, by_snapshot));
+                is_joined = true;
+                is_ended = false;
+                taken = output.begin(session, by_snapshot);
             }
             FeedEvent::Message { number, bytes, .. } | FeedEvent::Product { number, bytes, .. } => {
                 taken = output.message(number, bytes)
@@ -76,7 +83,8 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
         let is_between_sessions = is_ended && ended_at.elapsed() < NEXT_WITHIN;
         if is_joined && !is_between_sessions && obstacle.is_some() != said.is_some() {
             eprintln!("gavel: {}", obstacle.as_deref().unwrap_or("the feed is heard again"));
-            (said, foreign_packets) = (obstacle, subscriber.counts().foreign);
+            said = obstacle;
+            foreign_packets = subscriber.counts().foreign;
         }
     }
     let hears_another = subscriber.counts().foreign > foreign_packets;
@@ -122,7 +130,8 @@ pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -
     ensure!(player.session.is_some(), "{}", player.why_no_session(span, &played));
     let last = played.end.machine.feed();
     if day.is_some() && player.wants(last.session) && !played.is_over {
-        let (index, time) = (played.end.last.index, gavel_venue::instant(played.end.last.time));
+        let index = played.end.last.index;
+        let time = gavel_venue::instant(played.end.last.time);
         let ends = format!("the folder ends with record {index} ({time}), within the session");
         // While the session's day lasts, no folder has its end.
         match UNIX_EPOCH.elapsed()? >= Duration::from_nanos(last.midnight.0) + DAY {
@@ -186,7 +195,8 @@ impl Replay<'_, '_> {
     /// Explains why a replay found no session. A folder proves nothing about records that it lacks.
     fn why_no_session(&self, span: Span, played: &Played) -> String {
         let place = |at: Stamp| format!("record {} ({})", at.index, gavel_venue::instant(at.time));
-        let (start, end) = (played.start, played.end.last);
+        let start = played.start;
+        let end = played.end.last;
         let first = self.first.filter(|first| *first != FeedSession::NONE);
         let is_later = |day: u32| first.is_some_and(|first| day < first.day());
         if self.day.is_some_and(|day| is_later(day) || !span.until.covers(&start)) {
@@ -252,21 +262,24 @@ impl Player for Replay<'_, '_> {
         let before = machine.feed().session;
         let mut tap = Tap { take, has_traded: false };
         machine.apply_whole(record, &mut tap);
-        let (has_traded, feed) = (tap.has_traded, machine.feed());
+        let has_traded = tap.has_traded;
+        let feed = machine.feed();
         if feed.session == FeedSession::NONE {
             self.untold = has_traded.then_some(record.stamp).or(self.untold);
         } else if let Some(last) = self.untold.take()
             && self.day == Some(feed.session.day())
             && last.time >= feed.midnight
         {
-            let (index, time) = (last.index, gavel_venue::instant(last.time));
+            let index = last.index;
+            let time = gavel_venue::instant(last.time);
             self.output.errors.push(format!(
                 "the feed was switched on after trades of this day. No message tells of them; \
                  the last is at record {index} ({time})"
             ));
         }
         if self.wants(before) && feed.session == FeedSession::NONE {
-            let (index, time) = (record.stamp.index, gavel_venue::instant(record.stamp.time));
+            let index = record.stamp.index;
+            let time = gavel_venue::instant(record.stamp.time);
             self.output.errors.push(format!(
                 "the feed was switched off at record {index} ({time}). No message tells of \
                  the trades from then until its next session"
@@ -284,7 +297,8 @@ impl Player for Replay<'_, '_> {
 pub(super) fn file(path: &Path, channel: FeedChannel, output: &mut Output<'_>) -> Result<()> {
     let name = path.display();
     let mut file = BufReader::new(File::open(path).with_context(|| format!("cannot read {name}"))?);
-    let (mut length, mut buffer) = ([0; 2], [0; FEED_MESSAGE_BYTES_MAX]);
+    let mut length = [0; 2];
+    let mut buffer = [0; FEED_MESSAGE_BYTES_MAX];
     ensure!(!file.fill_buf()?.is_empty(), "{name} is empty");
     for number in 1.. {
         if output.is_full() || file.fill_buf()?.is_empty() {

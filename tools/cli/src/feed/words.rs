@@ -80,7 +80,8 @@ fn body(message: &Message, scale: u8, trade: Option<Trade>) -> String {
         }
         Body::Broken { trade } => format!("B trade {trade} is busted"),
         Body::Imbalance { paired, surplus, side, price, cross } => {
-            let (would, left) = (format!("would trade {}", at(paired, price)), amount(surplus));
+            let would = format!("would trade {}", at(paired, price));
+            let left = amount(surplus);
             let outcome = match side {
                 ImbalanceSide::Buy => format!("{would}, and leave {left} to buy"),
                 ImbalanceSide::Sell => format!("{would}, and leave {left} to sell"),

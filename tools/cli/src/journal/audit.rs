@@ -80,7 +80,8 @@ impl Player for Trail {
 
 impl Trail {
     fn read(&mut self, machine: &Sessioned<Book>) {
-        let (reference_data, mut venue) = (machine.reference_data(), None);
+        let reference_data = machine.reference_data();
+        let mut venue = None;
         for entry in reference_data.audit(self.seen).filter(|entry| self.span.has(&entry.stamp)) {
             let venue = venue.get_or_insert_with(|| VenueState::of(machine, &self.configured));
             let entry = gavel_node::audit_entry(entry, venue);

@@ -42,7 +42,8 @@ pub(super) fn run(args: &DiffArgs) -> Result<Outcome> {
     let logs = [StoredLog::open(&args.a)?, StoredLog::open(&args.b)?];
     let Comparison { firsts, lasts, difference } =
         progress::during("comparing", || compare(&logs))?;
-    let (from, to) = (firsts[0].max(firsts[1]), lasts[0].min(lasts[1]));
+    let from = firsts[0].max(firsts[1]);
+    let to = lasts[0].min(lasts[1]);
     let [a, b] = [(0, &args.a), (1, &args.b)].map(|(at, dir)| {
         format!("{} holds records {} to {}", dir.display(), firsts[at], lasts[at])
     });

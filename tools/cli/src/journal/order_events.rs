@@ -28,7 +28,9 @@ pub(crate) struct OrdersArgs {
 
 pub(crate) fn run(OrdersArgs { source, period, out, look_back }: &OrdersArgs) -> Result<Outcome> {
     ensure!(!source.json || out.is_some(), "--json prints a summary: add --out FILE for the rows");
-    let (history, span, began) = (source.history()?, period.span()?, Instant::now());
+    let history = source.history()?;
+    let span = period.span()?;
+    let began = Instant::now();
     let file = match out {
         Some(path) => {
             File::create_new(path).with_context(|| format!("cannot make {}", path.display()))?
@@ -43,7 +45,8 @@ pub(crate) fn run(OrdersArgs { source, period, out, look_back }: &OrdersArgs) ->
             let _ = out.as_ref().map(std::fs::remove_file);
         })?,
     };
-    let (missing, last) = (period.missing(&played), played.end.last.index.0);
+    let missing = period.missing(&played);
+    let last = played.end.last.index.0;
     if source.json {
         let elapsed = began.elapsed().as_secs_f64();
         println!(

@@ -30,7 +30,8 @@ struct Orphan {
 /// Runs the verb. The exit status is 1 if a file in `orphans/` cannot be read.
 pub(super) fn run(source: &Source) -> Result<Outcome> {
     let (log, settings) = source.open()?;
-    let (mut orphans, mut is_whole) = (BTreeMap::new(), true);
+    let mut orphans = BTreeMap::new();
+    let mut is_whole = true;
     for (path, records) in read_orphans(source.dir()?)? {
         match records {
             // A record that was archived twice has the same term and index.

@@ -110,7 +110,8 @@ impl Period {
 
     /// As [`Self::missing`], but does not print the descriptions that it returns.
     pub(crate) fn lacks(&self, played: &Played) -> Vec<String> {
-        let (start, last) = (played.start, played.end.last);
+        let start = played.start;
+        let last = played.end.last;
         let gaps = played.gaps.iter().map(|gap| format!("records {} to {}", gap.first, gap.last));
         let early = format!("records up to {} ({})", start.index, words::time(start.time));
         let from = self.day.or(self.from);
@@ -119,7 +120,8 @@ impl Period {
             eprintln!("gavel: the folder begins after the {early}");
         }
         if self.day.or(self.to).is_some() && !played.is_over {
-            let (index, time) = (last.index, words::time(last.time));
+            let index = last.index;
+            let time = words::time(last.time);
             eprintln!("gavel: the folder ends with record {index} ({time}), within the period");
         }
         lacks_start.then_some(early).into_iter().chain(gaps).collect()

@@ -42,14 +42,15 @@ pub(crate) struct ReplayLogArgs {
 
 /// Runs the verb.
 pub(crate) fn run(args: &ReplayLogArgs) -> Result<Outcome> {
-    let (history, until) = (args.source.history()?, args.until.map(|when| when.0.until));
+    let history = args.source.history()?;
+    let until = args.until.map(|when| when.0.until);
     let mut fix = FixOrders::new(&history);
     let played = progress::during("replaying", || replay(&history, until, &mut fix))?;
     if args.orders {
         fix.complete(&played.end.machine);
     }
-    let (Replayed { machine, last }, names) =
-        (played.end, SymbolNames::new(&played.plan.book.symbols));
+    let Replayed { machine, last } = played.end;
+    let names = SymbolNames::new(&played.plan.book.symbols);
     let symbol =
         args.book.as_deref().map(|text| symbol(&machine, &played.plan, text)).transpose()?;
     let orders =
@@ -59,11 +60,13 @@ pub(crate) fn run(args: &ReplayLogArgs) -> Result<Outcome> {
         symbol.map(|it| (it.definition.symbol, names.of(&machine, it.definition.symbol), it.phase));
     let [bids, asks] = [Side::Buy, Side::Sell].map(|side| levels(&orders, side, args.levels));
     let listed = args.orders.then(|| orders.iter().map(|order| order_json(order, scale, &fix)));
-    let (time, books, node) =
-        (words::time(last.time), show(machine.book_digest()), show(machine.node_digest()));
+    let time = words::time(last.time);
+    let books = show(machine.book_digest());
+    let node = show(machine.node_digest());
     if args.source.json {
         let level = |MdLevel { price, qty }: &MdLevel| {
-            let (price, in_units) = (words::price(*price), decimal(*qty, scale));
+            let price = words::price(*price);
+            let in_units = decimal(*qty, scale);
             json!({ "price": price, "qty": qty.0, "qty_decimal": in_units })
         };
         let [bids, asks] = [bids, asks].map(|side| side.iter().map(level).collect::<Value>());
@@ -95,7 +98,8 @@ pub(crate) fn run(args: &ReplayLogArgs) -> Result<Outcome> {
 fn replay(history: &History, until: Option<Moment>, fix: &mut FixOrders<'_>) -> Result<Played> {
     let moment = until.unwrap_or(Moment::END);
     let played = history.replay(Span { after: moment, until: moment }, fix)?;
-    let (oldest, last) = (played.start, played.end.last);
+    let oldest = played.start;
+    let last = played.end.last;
     ensure!(
         moment.covers(&oldest),
         "the oldest state in this directory is that of record {} ({}): for an earlier one, read an \

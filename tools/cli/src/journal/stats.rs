@@ -123,7 +123,8 @@ impl Gathered {
         self.sessions.insert(command.session.0);
         let second = stamp.time.0 / 1_000_000_000;
         if second != self.second {
-            (self.second, self.in_second) = (second, 0);
+            self.second = second;
+            self.in_second = 0;
         }
         self.in_second += 1;
         counts.busiest_second = counts.busiest_second.max(self.in_second);

@@ -103,7 +103,8 @@ impl Survey {
     /// # Errors
     /// If there is no memory to unpack them.
     pub(super) fn check_snapshots(&mut self) -> Result<()> {
-        let (mut files, mut codec) = (DataFiles::new(&self.dir, 0), Zstd::new()?);
+        let mut files = DataFiles::new(&self.dir, 0);
+        let mut codec = Zstd::new()?;
         let bar = progress::bar(self.snapshots.len() as u64, "snapshots");
         for seen in self.snapshots.iter_mut().filter(|seen| seen.point.is_ok()) {
             if let Err(why) = snapshot::check(&mut files, &mut codec, seen.index) {
@@ -133,7 +134,8 @@ impl Survey {
             starts.push((None, LogPoint::ORIGIN));
         }
         let scanned = starts.into_iter().map(|(snapshot, from)| {
-            let (mut reader, bytes) = (SegmentReader::new(&self.dir), self.segment_bytes);
+            let mut reader = SegmentReader::new(&self.dir);
+            let bytes = self.segment_bytes;
             let end = match &self.vote {
                 None => recovery::scan(&mut reader, bytes, &from, &mut |_| ()),
                 Some(mark) => read_records(&mut reader, bytes, &from, Some(mark), &mut |_| ())

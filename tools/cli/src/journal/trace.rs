@@ -84,7 +84,8 @@ pub(crate) fn run(args: &TraceArgs) -> Result<Outcome> {
         args.cl_ord_id || number.is_some(),
         "an OrderID is a number from 1; for the client's own id add --cl-ord-id"
     );
-    let (history, span) = (args.source.history()?, args.period.span()?);
+    let history = args.source.history()?;
+    let span = args.period.span()?;
     let mut search = Search {
         args,
         numbers: (number, number_of(args.order_id.as_bytes()).0),
@@ -97,12 +98,14 @@ pub(crate) fn run(args: &TraceArgs) -> Result<Outcome> {
         from: Index(u64::MAX),
     };
     let played = progress::during("searching", || history.replay(span, &mut search))?;
-    let (to, missing) = (played.end.last.index, args.period.missing(&played));
+    let to = played.end.last.index;
+    let missing = args.period.missing(&played);
     search.steps.sort_by_key(|step| (step.session, step.execution.order_id, step.stamp.index));
     let Search { steps, from, omitted, .. } = search;
     if args.source.json {
         let steps: Vec<Value> = steps.iter().map(Step::json).collect();
-        let (from, to) = (from.0, to.0);
+        let from = from.0;
+        let to = to.0;
         let all = json!({
             "from": from, "to": to, "steps": steps, "omitted": omitted, "missing": missing,
         });
@@ -179,16 +182,19 @@ impl Search<'_> {
 
     /// Searches the reports that were stored up to a snapshot.
     fn stored_reports(&mut self, machine: &Sessioned<Book>) -> Result<()> {
-        let (snapshot, mut fix) = (machine.applied(), FixOrders::default());
+        let snapshot = machine.applied();
+        let mut fix = FixOrders::default();
         if snapshot == Index(0) {
             return Ok(());
         }
-        let (mut files, mut codec) = (DataFiles::new(self.args.source.dir()?, 0), Zstd::new()?);
+        let mut files = DataFiles::new(self.args.source.dir()?, 0);
+        let mut codec = Zstd::new()?;
         let numbers = report_files(&mut files, snapshot)?;
         // Fetched files begin with their newest reports, and may repeat those of other files. So a
         // second pass finds what followed a replace.
         let is_twice = self.args.cl_ord_id && numbers.last() >= Some(&FileName::FETCHED);
-        let (mut keys, mut taken) = (Vec::new(), BTreeSet::<(Index, SessionSlot, u64)>::new());
+        let mut keys = Vec::new();
+        let mut taken = BTreeSet::<(Index, SessionSlot, u64)>::new();
         for &number in numbers.iter().chain(numbers.iter().filter(|_| is_twice)) {
             let scanned =
                 scan_reports(&mut files, &mut codec, number, &mut |session, report, frame| {
@@ -218,7 +224,8 @@ impl Search<'_> {
     }
 
     fn is_named(&self, execution: &Execution, fix: Option<&Identified>) -> bool {
-        let ((number, of_text), text) = (self.numbers, self.args.order_id.as_str());
+        let (number, of_text) = self.numbers;
+        let text = self.args.order_id.as_str();
         let own = execution.cl_ord_id.0;
         match fix {
             _ if !self.args.cl_ord_id => number == Some(execution.order_id.0),
@@ -309,7 +316,8 @@ fn print_order(steps: &[Step]) {
             }
         }
         notes.extend(received.map(|it| format!(", received {}", words::time(it))));
-        let (time, index) = (words::time(stamp.time), stamp.index.0);
+        let time = words::time(stamp.time);
+        let index = stamp.index.0;
         let execution = execution.words(instrument.map_or(0, |(_, scale)| scale));
         println!("  {time}  record {index:<8} {execution}  ({notes})");
     }

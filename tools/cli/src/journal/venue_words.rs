@@ -39,12 +39,14 @@ fn payload(step: &VenueCommand) -> Option<Value> {
         }
         (Put, Some(Table::Instrument), _) => {
             let entry: InstrumentEntry = step.read()?;
-            let (listing, calendar) = (name(&entry.listing), entry.calendar.0);
+            let listing = name(&entry.listing);
+            let calendar = entry.calendar.0;
             json!({ "name": entry.name.as_str(), "listing": listing, "calendar": calendar })
         }
         (Put, Some(Table::Firm), _) => {
             let entry: FirmEntry = step.read()?;
-            let (account, stp) = (entry.default_account.0, name(&entry.stp));
+            let account = entry.default_account.0;
+            let stp = name(&entry.stp);
             json!({ "name": entry.name.as_str(), "default_account": account, "stp": stp })
         }
         (Put, Some(Table::Key), 0) => {
@@ -54,7 +56,8 @@ fn payload(step: &VenueCommand) -> Option<Value> {
         }
         (Put | VenueStep::Revise, Some(Table::Fix), 0) => {
             let entry: gavel_types::FixEntry = step.read()?;
-            let (firm, role) = (entry.firm.0, name(&entry.role));
+            let firm = entry.firm.0;
+            let role = name(&entry.role);
             json!({ "firm": firm, "role": role, "disabled": entry.is_disabled })
         }
         (Put, Some(Table::Shares), _) => json!(gavel_venue::quotas(&step.read()?)),

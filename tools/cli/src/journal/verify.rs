@@ -129,7 +129,8 @@ fn print(survey: &Survey, ways: &[Way], blocks: &Blocks, damaged: &[Damaged]) {
     for way in ways {
         match &way.end {
             Ok(end) => {
-                let (records, last) = (end.records, end.last.index);
+                let records = end.records;
+                let last = end.last.index;
                 let name = way.name();
                 println!("from {name}: {records} records, the last is {last}");
                 if let Some(cut) = end.cut {

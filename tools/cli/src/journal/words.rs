@@ -347,7 +347,9 @@ mod tests {
 
     #[test]
     fn symbol_commands_are_printed_field_by_field() {
-        let (slot, seq, symbol) = (SessionSlot(2), SeqNo(5), SymbolId(7));
+        let slot = SessionSlot(2);
+        let seq = SeqNo(5);
+        let symbol = SymbolId(7);
         let define = DefineSymbol {
             request_id: 1,
             tick: Price(10_000_000),
@@ -395,7 +397,8 @@ mod tests {
 
     #[test]
     fn risk_kill_and_reduce_commands_are_printed_field_by_field() {
-        let (slot, seq) = (SessionSlot(2), SeqNo(5));
+        let slot = SessionSlot(2);
+        let seq = SeqNo(5);
         let risk = SetRisk {
             request_id: 4,
             qty_max: Qty(10),

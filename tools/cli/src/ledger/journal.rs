@@ -85,7 +85,8 @@ impl Journal {
             if row.cursor != Some(&self.cursor) {
                 self.begin(&row)?;
             }
-            let (account, part) = (account(Account(row.account.parse()?)), row.part.unwrap_or(""));
+            let account = account(Account(row.account.parse()?));
+            let part = row.part.unwrap_or("");
             writeln!(self.out, "    {account}  {} {}  ; {part}", row.amount, commodity(row.asset))?;
             self.add(&row, Sum::Posted, 1)?;
         }

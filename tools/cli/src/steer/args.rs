@@ -259,8 +259,8 @@ impl Request {
 
     /// The request as a wire message.
     pub(crate) fn message(&self, request_id: u64, listed: &Listed) -> Result<Application> {
-        let (steer, symbol) =
-            (Steer(request_id), self.symbol().map(|word| listed.resolve(word)).transpose()?);
+        let steer = Steer(request_id);
+        let symbol = self.symbol().map(|word| listed.resolve(word)).transpose()?;
         let id = symbol.unwrap_or_default();
         Ok(match self {
             Self::DefineSymbol(args) => args.message(steer, id, listed.find(id))?,

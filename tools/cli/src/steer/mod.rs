@@ -150,7 +150,8 @@ fn instruments(client: &mut Client, args: &SteerArgs) -> Result<Listed> {
     if listed.0.is_none()
         && matches!(&args.request, args::Request::DefineSymbol(it) if !it.names_all())
     {
-        let (symbol, mut is_known) = (listed.resolve(word)?, false);
+        let symbol = listed.resolve(word)?;
+        let mut is_known = false;
         let query = MarketDataQuery { md_req_id: MdReqId(1), symbol, depth: 1, reserved: [0; 3] };
         client.submit(&Application::MarketData(query))?;
         let mut on_event = |event: Event<'_>| {
@@ -173,9 +174,11 @@ fn instruments(client: &mut Client, args: &SteerArgs) -> Result<Listed> {
 }
 
 fn exchange(client: &mut Client, args: &SteerArgs) -> Result<Answer> {
-    let (timeout, listed) = (args.timeout(), instruments(client, args)?);
+    let timeout = args.timeout();
+    let listed = instruments(client, args)?;
     let subject = args.request.subject(&listed)?;
-    let (mut answer, mut rolled_back) = (None, false);
+    let mut answer = None;
+    let mut rolled_back = false;
     let mut on_event = |event: Event<'_>| match event {
         Event::Report(report) => answer = answer_of(args, &subject, &report).or(answer.take()),
         Event::RolledBack { .. } => rolled_back = true,

@@ -199,7 +199,8 @@ impl Blotter {
             Command::Symbol(symbol, name) => {
                 self.chosen_name = name;
                 self.chosen_scale = self.listed.find(symbol).map(|it| it.qty_scale);
-                (self.symbol, self.book) = (symbol, Err("waiting for the book".into()));
+                self.symbol = symbol;
+                self.book = Err("waiting for the book".into());
                 return Ok(None);
             }
             Command::FirmOrders(_)
@@ -294,7 +295,8 @@ impl Blotter {
         let bust = match notice.body {
             NoticeBody::Bust(bust) => bust,
             NoticeBody::Balance(it) if it.request_id == 0 => {
-                let (time, text) = (Some(notice.stamp.time), ledger::line(&it));
+                let time = Some(notice.stamp.time);
+                let text = ledger::line(&it);
                 return self.notices.push(Notice { time, tone: Tone::Plain, text });
             }
             NoticeBody::Instrument(new) => {
@@ -304,7 +306,8 @@ impl Blotter {
             _ => return,
         };
         let side = if bust.side == Side::Buy { "purchase" } else { "sale" };
-        let (trade, price) = (bust.trd_match_id, bust.last_px.decimal());
+        let trade = bust.trd_match_id;
+        let price = bust.last_px.decimal();
         let qty = match self.fills.remove(&bust.exec_ref_id) {
             Some(qty) => {
                 self.move_position(bust.symbol, qty, bust.side != Side::Buy);
@@ -328,7 +331,8 @@ impl Blotter {
                 return;
             }
             SequencedBody::BusinessReject(reject) if reject.ref_id == BOOK_REQUEST => {
-                let (reason, symbol) = (reject.reason, self.listed.label(self.symbol));
+                let reason = reject.reason;
+                let symbol = self.listed.label(self.symbol);
                 self.book = Err(format!("no book: {reason:?} (instrument {symbol})"));
                 return;
             }

@@ -181,7 +181,8 @@ mod tests {
 
     fn parse(line: &str) -> Result<Option<Command>> {
         let mut blotter = Blotter::new(gavel_types::Account(0));
-        (blotter.symbol, blotter.listed) = (SymbolId(3), Listed(Some(vec![coin(3, "Bit Coin")])));
+        blotter.symbol = SymbolId(3);
+        blotter.listed = Listed(Some(vec![coin(3, "Bit Coin")]));
         super::parse(line, &blotter)
     }
 
@@ -197,7 +198,8 @@ mod tests {
     #[test]
     fn smallest_units_are_refused_once_the_scale_has_changed() {
         let mut blotter = Blotter::new(gavel_types::Account(0));
-        (blotter.symbol, blotter.listed) = (SymbolId(3), Listed(Some(vec![coin(3, "BTC")])));
+        blotter.symbol = SymbolId(3);
+        blotter.listed = Listed(Some(vec![coin(3, "BTC")]));
         blotter.chosen_scale = Some(3);
         assert!(super::parse("buy 1000 @ 9", &blotter).is_err());
         assert!(super::parse("buy 1 units @ 9", &blotter).is_ok());

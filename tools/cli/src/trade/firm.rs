@@ -14,7 +14,8 @@ const REQUEST: u64 = u64::MAX - 3;
 /// Parses the words that choose among the firm's orders: `all`, an OrderID, a side, `account N`,
 /// and at the end `in SYMBOL`.
 pub(super) fn choice(mut words: &[&str], listed: &Listed) -> Result<FirmOrders> {
-    let (mut orders, mut kinds) = (FirmOrders::all(REQUEST), Vec::new());
+    let mut orders = FirmOrders::all(REQUEST);
+    let mut kinds = Vec::new();
     while let [word, rest @ ..] = words {
         let kind;
         (kind, orders, words) = match (word.to_lowercase().as_str(), rest) {
@@ -47,7 +48,8 @@ pub(super) fn choice(mut words: &[&str], listed: &Listed) -> Result<FirmOrders> 
 impl Desk<'_> {
     /// Adds a line for each of these orders to the blotter's notices.
     pub(super) fn list_firm_orders(&mut self, orders: FirmOrders) -> Result<()> {
-        let (within, blotter) = (self.patience(), &mut self.blotter);
+        let within = self.patience();
+        let blotter = &mut self.blotter;
         let mut on_event = |event: Event<'_>| blotter.on_event(&event);
         match self.client.open_orders(orders, within, &mut on_event) {
             Ok(list) => {

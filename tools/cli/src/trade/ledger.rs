@@ -38,7 +38,8 @@ impl Desk<'_> {
             Choice::Watch(true) => (own.subscribe(), true),
             Choice::Watch(false) => (own.unsubscribe(), false),
         };
-        let (within, blotter) = (self.patience(), &mut self.blotter);
+        let within = self.patience();
+        let blotter = &mut self.blotter;
         match self.client.balances(which, within, &mut |it: Event<'_>| blotter.on_event(&it)) {
             Ok(list) => {
                 self.is_watching = is_watching;
@@ -69,7 +70,8 @@ impl Desk<'_> {
 }
 
 pub(super) fn line(it: &Balance) -> String {
-    let (available, held) = (money(it.available, &it.asset), it.held.decimal(it.asset.decimals));
+    let available = money(it.available, &it.asset);
+    let held = it.held.decimal(it.asset.decimals);
     format!("account {}: {available} available, {held} held", it.account)
 }
 

@@ -51,7 +51,8 @@ impl Market {
             FeedChannel::BOTH.into_iter().filter_map(|it| reported(&nodes, it).ok()).collect()
         };
         let join = |config: gavel_client::feed::FeedConfig| {
-            let (channel, user) = (config.channel, UserArgs::default());
+            let channel = config.channel;
+            let user = UserArgs::default();
             let servers = Servers::follow(&args.addresses, channel, args.admin.clone(), &user)?;
             Ok((channel, Subscriber::join(config)?, servers))
         };
@@ -92,7 +93,8 @@ impl Market {
 
     /// Reads the feed, and adds the selected instrument's trades and busts to the blotter.
     pub(super) fn poll(&mut self, blotter: &mut Blotter, timeout: Duration) -> Result<()> {
-        let (symbol, name) = (blotter.symbol, name_in_itch(blotter));
+        let symbol = blotter.symbol;
+        let name = name_in_itch(blotter);
         for (channel, subscriber, servers) in &mut self.channels {
             servers.update(subscriber);
             subscriber.poll(timeout, &mut |event, books| {

@@ -114,8 +114,8 @@ pub(crate) fn run(args: &TradeArgs) -> Result<Outcome> {
 impl<'a> Desk<'a> {
     fn connect(args: &'a TradeArgs) -> Result<Self> {
         let addrs = session::resolve(&args.connect)?;
-        let (mut market, mut blotter) =
-            (Market::join(args, &addrs)?, Blotter::new(Account(args.account)));
+        let mut market = Market::join(args, &addrs)?;
+        let mut blotter = Blotter::new(Account(args.account));
         market.await_books(&mut blotter, args.admin.is_some() || args.addresses.is_given())?;
         let uuid = args.session.unwrap_or_else(session::new_uuid);
         let uuid = if args.cancel_only { uuid.cancel_only() } else { uuid };
@@ -161,7 +161,8 @@ impl<'a> Desk<'a> {
         if self.take_book_of_feed() {
             return Ok(());
         }
-        let (md_req_id, symbol) = (MdReqId(BOOK_REQUEST), self.blotter.symbol);
+        let md_req_id = MdReqId(BOOK_REQUEST);
+        let symbol = self.blotter.symbol;
         let query =
             MarketDataQuery { md_req_id, symbol, depth: self.args.levels, reserved: [0; 3] };
         self.client.submit(&Application::MarketData(query))?;
@@ -278,7 +279,8 @@ fn run_script(desk: &mut Desk<'_>) -> Result<Outcome> {
     // The history of a resumed session is not this script's output.
     desk.blotter.notices.clear();
     desk.blotter.last_trade = None;
-    let (lines, mut is_refused) = (read_lines(), false);
+    let lines = read_lines();
+    let mut is_refused = false;
     loop {
         desk.settle()?;
         is_refused |= desk.print_notices();

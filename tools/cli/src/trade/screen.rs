@@ -57,7 +57,8 @@ pub(super) fn run(desk: &mut Desk<'_>) -> Result<()> {
 
 impl Screen {
     fn run(&mut self, desk: &mut Desk<'_>, stop: &AtomicBool) -> Result<()> {
-        let (mut refreshed, mut drawn) = (Instant::now(), None);
+        let mut refreshed = Instant::now();
+        let mut drawn = None;
         while !self.is_done && !stop.load(Ordering::Relaxed) {
             let is_idle = desk.poll(Duration::ZERO)?;
             if is_idle && refreshed.elapsed() >= Duration::from_millis(desk.args.refresh_ms) {
@@ -112,7 +113,8 @@ impl Screen {
         let command = desk.parse(&line);
         self.history.extend(Some(line).filter(|line| !line.is_empty()));
         self.history.drain(..self.history.len().saturating_sub(KEPT_MAX));
-        (self.recalled, self.scrolled) = (0, 0);
+        self.recalled = 0;
+        self.scrolled = 0;
         match command? {
             None => {}
             Some(Command::Quit) => self.is_done = true,
@@ -145,10 +147,13 @@ impl Screen {
         let title =
             format!("Instrument {}, position {position}", blotter.listed.label(blotter.symbol));
         frame.panel(&title, market, book_lines(blotter, market.saturating_sub(2) / 2))?;
-        (frame.column, frame.width, frame.row) = (width / 2, width - width / 2, 1);
+        frame.column = width / 2;
+        frame.width = width - width / 2;
+        frame.row = 1;
         let title = format!("Live orders: {}", blotter.orders.len());
         frame.panel(&title, market, blotter.order_lines().rev().map(Stylize::stylize))?;
-        (frame.column, frame.width) = (0, width);
+        frame.column = 0;
+        frame.width = width;
         let hidden = self.notices.len().saturating_sub(free - market);
         self.scrolled = self.scrolled.min(hidden);
         let shown = self.notices.iter().skip(hidden - self.scrolled).map(notice_line);
@@ -176,7 +181,8 @@ struct Frame {
 impl Frame {
     /// Draws a line. A cut line ends in an ellipsis, so that a cut number does not look complete.
     fn line(&mut self, line: &Line) -> io::Result<()> {
-        let (text, width) = (printable(line.content()), usize::from(self.width));
+        let text = printable(line.content());
+        let width = usize::from(self.width);
         let fitted = match text.trim_end().chars().count() > width {
             true => format!("{text:.0$}…", width.saturating_sub(1)),
             false => format!("{text:width$.width$}"),

@@ -62,7 +62,8 @@ impl Secured {
 
     fn config(&self, node: usize, api: Api, user: &str) -> Config {
         let mut config = config(&[self.cluster.nodes[node].addr()], api);
-        let (chain, key) = (self.text("alice.crt"), self.text("alice.key"));
+        let chain = self.text("alice.crt");
+        let key = self.text("alice.key");
         let identity = (user == "alice").then_some((chain.as_str(), key.as_str()));
         config.tls = Some(Tls::new(&self.text("ca.crt"), identity).unwrap());
         let password = format!("{user}-0123456789abcdef");
@@ -173,7 +174,8 @@ fn etcdctl_the_verbs_and_a_matching_node_log_in() {
     secured.write("engine.toml", &section);
     let [config, data] = ["engine.toml", "engine"].map(|name| Some(secured.dir.path().join(name)));
     let engine = PrivateNode::start_as(GAVEL.into(), &Setup { config, data, ..Setup::default() });
-    let (engine, map) = (engine.unwrap(), "symbols map --cert alice.crt --key alice.key");
+    let engine = engine.unwrap();
+    let map = "symbols map --cert alice.crt --key alice.key";
     until("a registration", || (run(map) == format!("1 east {}\n", engine.addr())).then_some(()));
     if !is_installed("etcdctl") {
         return;

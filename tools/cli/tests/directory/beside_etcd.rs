@@ -83,7 +83,8 @@ fn random_calls_get_the_replies_and_events_that_etcd_gives() {
 }
 
 fn use_leases_and_the_map(directory: &mut Directory) {
-    let (symbol, node) = (SymbolId(7), "127.0.0.1:1".parse().unwrap());
+    let symbol = SymbolId(7);
+    let node = "127.0.0.1:1".parse().unwrap();
     directory.watch(WatchCreate::prefix(symbols::SYMBOLS_PREFIX)).unwrap();
     directory.assign(symbol, None, "east").unwrap();
     assert_eq!(
@@ -105,7 +106,8 @@ fn use_leases_and_the_map(directory: &mut Directory) {
 
 #[test]
 fn leases_and_the_map_of_symbols_work_alike_in_the_directory_and_in_etcd() {
-    let ((_dir, cluster), dir) = (start(1), folder());
+    let (_dir, cluster) = start(1);
+    let dir = folder();
     use_leases_and_the_map(&mut crate::client(&cluster.endpoints()));
     if is_installed("etcd") {
         use_leases_and_the_map(&mut etcd(dir.path()).1);

@@ -84,7 +84,8 @@ fn shards_and_measurements_run_from_the_command_line() {
 #[test]
 fn a_client_finds_the_registered_cluster_of_its_symbol() {
     let (dir, cluster) = start(1);
-    let (at, config) = (cluster.nodes[0].addr(), dir.path().join("engine.toml"));
+    let at = cluster.nodes[0].addr();
+    let config = dir.path().join("engine.toml");
     std::fs::write(&config, format!("{SMALL}[book]\norders_max = 65536\n")).unwrap();
     let setup =
         Setup { config: Some(config), data: Some(dir.path().join("engine")), ..Setup::default() };
@@ -116,12 +117,14 @@ fn a_client_finds_the_registered_cluster_of_its_symbol() {
 #[test]
 fn a_node_renews_its_lease_instead_of_registering_again() {
     let (dir, cluster) = start(1);
-    let (at, config) = (cluster.nodes[0].addr(), dir.path().join("engine.toml"));
+    let at = cluster.nodes[0].addr();
+    let config = dir.path().join("engine.toml");
     let section = format!("[directory]\nendpoints = ['http://{at}/']\ncluster = 'east'\n");
     std::fs::write(&config, format!("{SMALL}[book]\norders_max = 65536\n{section}")).unwrap();
     let setup = Setup { config: Some(config), ..Setup::default() };
     let engine = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
-    let (mut directory, key) = (client(&[at]), format!("/gavel/clusters/east/{}", engine.addr()));
+    let mut directory = client(&[at]);
+    let key = format!("/gavel/clusters/east/{}", engine.addr());
     let id = until("a registration", || directory.get(&key).unwrap()).lease;
     let mut left_s = i64::MAX;
     until("a renewal", || {

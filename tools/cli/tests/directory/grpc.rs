@@ -108,7 +108,8 @@ impl Iterator for Frames {
 fn a_request_that_states_its_length_is_refused_only_after_its_body() {
     let (_dir, cluster) = start(1);
     let mut frames = Frames::open(cluster.nodes[0].addr());
-    let (put, length) = ((":path", "/etcdserverpb.KV/Put"), ("content-length", "8"));
+    let put = (":path", "/etcdserverpb.KV/Put");
+    let length = ("content-length", "8");
     frames.post(1, &[put, length]);
     frames.post(3, &[(":path", "/v3/no-such-route"), length]);
     frames.post(5, &[put]);
@@ -166,9 +167,11 @@ fn a_watch_over_a_websocket_has_one_message_a_frame_and_no_history_from_a_negati
 #[test]
 fn a_json_call_ends_at_its_deadline_and_its_candidate_leaves_the_queue() {
     let (_dir, cluster) = start(1);
-    let (node, mut directory) = (cluster.nodes[0].addr(), client(&cluster.endpoints()));
+    let node = cluster.nodes[0].addr();
+    let mut directory = client(&cluster.endpoints());
     let post = |path: &str, timeout: &str, body: &str| {
-        let (mut stream, mut answer) = (TcpStream::connect(node).unwrap(), String::new());
+        let mut stream = TcpStream::connect(node).unwrap();
+        let mut answer = String::new();
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         let headers = format!("Grpc-Timeout: {timeout}\r\nContent-Length: {}", body.len());
         let request = format!("POST /v3/{path} HTTP/1.0\r\n{headers}\r\n\r\n{body}");

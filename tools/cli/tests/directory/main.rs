@@ -43,7 +43,9 @@ fn start(nodes: u8) -> (TempDir, PrivateDirectory) {
 
 fn config(endpoints: &[SocketAddr], api: Api) -> Config {
     let mut config = Config::new(endpoints);
-    (config.api, config.timeout, config.silence) = (api, TIMEOUT, TIMEOUT / 4);
+    config.api = api;
+    config.timeout = TIMEOUT;
+    config.silence = TIMEOUT / 4;
     config
 }
 

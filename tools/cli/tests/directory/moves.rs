@@ -76,7 +76,8 @@ impl Venue<'_> {
     fn router_of(&self, symbols: &[SymbolId], in_flight_max: usize) -> Router {
         symbols.iter().for_each(|it| self.directory().assign(*it, None, "east").unwrap());
         let mut session = ClientConfig::new(self.at, SessionUuid([1; 16]));
-        (session.key, session.in_flight_max) = (Some(Key::from_seed(&[1; 32])), in_flight_max);
+        session.key = Some(Key::from_seed(&[1; 32]));
+        session.in_flight_max = in_flight_max;
         Router::connect(config(&[self.at], self.api), session, symbols).unwrap()
     }
 
@@ -96,7 +97,8 @@ fn enter(router: &mut Router, names: Range<u64>, cluster: &str) -> usize {
         let order = Order::limit(ClOrdId(name), SYMBOL, Side::Buy, Qty(1), Price(1_000_000_000));
         router.submit(&order.into()).unwrap();
     }
-    let (mut accepted, mut restated) = (Vec::new(), 0);
+    let mut accepted = Vec::new();
+    let mut restated = 0;
     let mut sink = |from: &str, event: Event<'_>| {
         let Event::Report(report) = event else { return };
         match report.body {
@@ -217,7 +219,8 @@ fn a_node_registers_again_after_its_lease_has_ended_and_not_after_its_death() {
     let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
     let file = venue.configure("east", 64, 1).unwrap();
     std::fs::write(&file, std::fs::read_to_string(&file).unwrap().replace("= 60", "= 2")).unwrap();
-    let (mut node, mut directory) = (venue.node("east", Some(file)), venue.directory());
+    let mut node = venue.node("east", Some(file));
+    let mut directory = venue.directory();
     let key = format!("/gavel/clusters/east/{}", node.addr());
     until("a revocation", || {
         directory.get(&key).unwrap().and_then(|kv| directory.revoke(kv.lease).ok())
@@ -231,7 +234,9 @@ fn a_node_registers_again_after_its_lease_has_ended_and_not_after_its_death() {
 fn a_follower_settles_dead_movers_despite_stray_keys_and_a_cluster_that_is_down() {
     let (dir, nodes) = start(1);
     let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
-    let (_nodes, mut router, mut directory) = (venue.pair(), venue.router(), venue.directory());
+    let _nodes = venue.pair();
+    let mut router = venue.router();
+    let mut directory = venue.directory();
     enter(&mut router, 1..11, "east");
     let stuck = r#"{"symbol": 0, "from": "down", "to": "east", "number": 1}"#;
     for (key, value) in [("moves/0", stuck), ("moves/2", "{"), ("moves/", ""), ("symbols/x", "")] {
@@ -257,7 +262,8 @@ fn a_follower_settles_dead_movers_despite_stray_keys_and_a_cluster_that_is_down(
 fn recovery_does_not_open_an_empty_book_at_a_target_that_has_lost_its_copy() {
     let (dir, nodes) = start(1);
     let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
-    let ([mut east, _west], backup) = (venue.pair(), dir.path().join("backup"));
+    let [mut east, _west] = venue.pair();
+    let backup = dir.path().join("backup");
     enter(&mut venue.router(), 1..11, "east");
     succeed(&mut venue.symbols("move 1 west --freeze-ms-max 60000"));
     east.stop().unwrap();
@@ -279,7 +285,8 @@ fn recovery_does_not_open_an_empty_book_at_a_target_that_has_lost_its_copy() {
 fn a_mover_that_was_paused_past_its_freeze_reports_where_the_symbol_is() {
     let (dir, nodes) = start(1);
     let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
-    let (_nodes, mut router) = (venue.pair(), venue.router());
+    let _nodes = venue.pair();
+    let mut router = venue.router();
     let mut paused = venue.interrupt("move 1 west --stop-at 2 --freeze-ms-max 100");
     enter(&mut router, 1..11, "east");
     venue.directory().delete(DeleteRequest::prefix("/gavel/movers/")).unwrap();
@@ -295,7 +302,8 @@ fn busy_symbols_do_not_starve_another_of_the_same_cluster() {
     let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
     let _east = venue.node("east", venue.configure("east", 64, 1));
     let symbols = [1, 2, 3].map(SymbolId);
-    let (mut router, mut taken) = (venue.router_of(&symbols, 1), [0; 3]);
+    let mut router = venue.router_of(&symbols, 1);
+    let mut taken = [0; 3];
     for _ in 0..30 {
         for (symbol, count) in symbols.into_iter().zip(&mut taken) {
             let order = Order::market(ClOrdId(1), symbol, Side::Buy, Qty(1));
@@ -313,7 +321,8 @@ fn a_move_loses_no_product_scoped_limit_or_signed_price() {
     let (dir, nodes) = start(1);
     let venue = Venue { dir: dir.path(), at: nodes.nodes[0].addr(), api: Api::Binary };
     let _nodes = venue.pair();
-    let (place, config) = (Some(dir.path().join("old")), venue.configure("old", 64, 1));
+    let place = Some(dir.path().join("old"));
+    let config = venue.configure("old", 64, 1);
     let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir: place, config };
     let _old = PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "matching_rules_max = 4\n")
         .unwrap();

@@ -19,7 +19,8 @@ fn candidates(client: &mut Directory) -> Vec<Vec<u8>> {
 fn a_repeated_lock_call_that_is_given_up_leaves_the_holder_its_lock() {
     let (_dir, cluster) = start(3);
     let own = (leader(&cluster) + 1) % 3;
-    let (at, mut reader) = (cluster.nodes[own].addr(), client(&cluster.endpoints()[own..=own]));
+    let at = cluster.nodes[own].addr();
+    let mut reader = client(&cluster.endpoints()[own..=own]);
     for id in [1, 2] {
         http(at, "POST /v3/lease/grant", &format!(r#"{{"ID":{id},"TTL":600}}"#));
     }
@@ -53,7 +54,8 @@ fn local_read(at: SocketAddr) -> Option<String> {
 #[test]
 fn a_node_with_a_new_disk_serves_nothing_until_it_has_caught_up_once() {
     let (_dir, mut cluster) = start(3);
-    let (at, mut writer) = (cluster.nodes[2].addr(), client(&cluster.endpoints()[..2]));
+    let at = cluster.nodes[2].addr();
+    let mut writer = client(&cluster.endpoints()[..2]);
     writer.put("k", "old").unwrap();
     cluster.nodes[2].kill().unwrap();
     writer.put("k", "current").unwrap();
@@ -88,7 +90,8 @@ fn a_node_with_a_new_disk_serves_nothing_until_it_has_caught_up_once() {
 #[test]
 fn a_removed_member_ends_its_watches_and_refuses_reads() {
     let (_dir, cluster) = start(3);
-    let (lead, mut endpoints) = (leader(&cluster), cluster.endpoints());
+    let lead = leader(&cluster);
+    let mut endpoints = cluster.endpoints();
     let gone = (lead + 1) % 3;
     endpoints.rotate_left(gone);
     let mut watcher = client(&endpoints);
@@ -116,7 +119,8 @@ fn an_acknowledgement_rule_that_the_directory_would_not_keep_is_refused() {
 #[test]
 fn a_full_store_says_so_until_its_quota_is_raised_by_a_reload() {
     let (dir, cluster) = start(1);
-    let (at, mut writer) = (cluster.nodes[0].addr(), client(&cluster.endpoints()));
+    let at = cluster.nodes[0].addr();
+    let mut writer = client(&cluster.endpoints());
     let file = dir.path().join("node-1.toml");
     let text = std::fs::read_to_string(&file).unwrap();
     let set_quota = |mib: u64| {
@@ -183,7 +187,8 @@ fn a_port_beyond_loopback_without_tls_and_users_is_a_finding() {
 #[test]
 fn a_node_of_a_replaced_history_refuses_reads_of_its_own_copy() {
     let (_dir, mut cluster) = start(3);
-    let (old, survivor) = (cluster.endpoints()[0], &mut cluster.nodes[2]);
+    let old = cluster.endpoints()[0];
+    let survivor = &mut cluster.nodes[2];
     survivor.stop().unwrap();
     succeed(gavel("cluster switch-site --name private").arg(survivor.data()));
     survivor.restart().unwrap();

@@ -39,7 +39,8 @@ fn keys_and_revisions_come_back_from_a_backup_and_from_the_last_survivor() {
     assert!(succeeds(dir.path(), "backup node-1 backup"));
     drop(directory);
 
-    let (restored, survivor) = (folder(), folder());
+    let restored = folder();
+    let survivor = folder();
     let line = format!("restore backup {}/node-1", restored.path().display());
     assert!(succeeds(dir.path(), &line));
     assert!(succeeds(dir.path(), "cluster alone node-1 --name private"));

@@ -16,8 +16,9 @@ fn pipelined_appends_and_their_events_come_once_and_in_order_while_leaders_die()
     let (_dir, mut cluster) = start(3);
     let mut endpoints = cluster.endpoints();
     endpoints.rotate_left(leader(&cluster));
-    let (mut writer, mut watcher, mut expected) =
-        (client(&endpoints), client(&endpoints), String::new());
+    let mut writer = client(&endpoints);
+    let mut watcher = client(&endpoints);
+    let mut expected = String::new();
     watcher.watch(WatchCreate::key("log")).unwrap();
     for round in 0..3 {
         let victim = leader(&cluster);
@@ -77,7 +78,8 @@ fn a_node_without_a_majority_answers_only_reads_that_may_be_stale() {
 #[test]
 fn a_hot_key_is_shown_and_cached_and_never_stale() {
     let (_dir, cluster) = start(1);
-    let (node, key) = (cluster.nodes[0].addr(), "hot\"\n");
+    let node = cluster.nodes[0].addr();
+    let key = "hot\"\n";
     let mut config = config(&[node], Api::Binary);
     config.cache_hold = Duration::from_millis(500);
     let mut reader = Directory::new(config);
@@ -105,7 +107,8 @@ fn a_hot_key_is_shown_and_cached_and_never_stale() {
 #[test]
 fn a_watcher_that_does_not_read_costs_no_memory_and_misses_nothing() {
     let (_dir, cluster) = start(1);
-    let (node, mut writer) = (cluster.nodes[0].addr(), client(&cluster.endpoints()));
+    let node = cluster.nodes[0].addr();
+    let mut writer = client(&cluster.endpoints());
     let mut watchers = [Api::Binary, Api::Etcd].map(|api| Directory::new(config(&[node], api)));
     for watcher in &mut watchers {
         (0..20).for_each(|_| _ = watcher.watch(WatchCreate::key("k")).unwrap());
@@ -130,7 +133,8 @@ fn a_frame_that_is_too_large_or_malformed_is_refused_before_the_log() {
     for (frame, error) in
         [(&b"\0\0\0\x40"[..], Error::RequestTooLarge), (b"\x01\0\0\0\x0f", Error::Malformed)]
     {
-        let (mut stream, mut answer) = (TcpStream::connect(node).unwrap(), Vec::new());
+        let mut stream = TcpStream::connect(node).unwrap();
+        let mut answer = Vec::new();
         stream.write_all(&[PREFACE, frame].concat()).unwrap();
         stream.read_to_end(&mut answer).unwrap();
         assert_eq!(Response::decode(&answer[4..]).unwrap().into_result(), Err(error));

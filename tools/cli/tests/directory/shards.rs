@@ -12,15 +12,16 @@ use std::time::Duration;
 fn appends_count_once_while_two_controllers_move_their_shards() {
     let groups = [1; 3].map(start);
     let root = groups[0].1.endpoints();
-    let (mut controller, mut keys) = (client(&root), Sharded::new(client(&root)));
+    let mut controller = client(&root);
+    let mut keys = Sharded::new(client(&root));
     for (id, group) in (1..).zip(&groups) {
         controller.add_group(id, &group.1.endpoints()).unwrap();
     }
     assert!(controller.add_group(4, &root).is_err(), "one directory is one group");
     assert_eq!(controller.change_shards(Change::Join(1)), Ok(64));
     let controllers = [2, 3].map(|id| {
-        let (mut controller, changes) =
-            (client(&root), [Change::Join(id), Change::Leave(id), Change::Join(id)]);
+        let mut controller = client(&root);
+        let changes = [Change::Join(id), Change::Leave(id), Change::Join(id)];
         std::thread::spawn(move || changes.map(|change| controller.change_shards(change).unwrap()))
     });
     let mut rounds = 0;
@@ -40,9 +41,11 @@ fn appends_count_once_while_two_controllers_move_their_shards() {
 
 #[test]
 fn a_move_waits_for_a_group_that_is_down_and_another_controller_finishes_it() {
-    let ((_one, first), (_two, mut second)) = (start(1), start(1));
+    let (_one, first) = start(1);
+    let (_two, mut second) = start(1);
     let root = first.endpoints();
-    let (mut controller, mut keys) = (client(&root), Sharded::new(client(&root)));
+    let mut controller = client(&root);
+    let mut keys = Sharded::new(client(&root));
     for (id, group) in [(1, &first), (2, &second)] {
         controller.add_group(id, &group.endpoints()).unwrap();
         controller.change_shards(Change::Join(id)).unwrap();
@@ -67,12 +70,15 @@ fn a_move_waits_for_a_group_that_is_down_and_another_controller_finishes_it() {
 
 #[test]
 fn shards_stay_served_when_their_new_group_has_no_room() {
-    let ((_one, first), dir) = (start(1), folder());
+    let (_one, first) = start(1);
+    let dir = folder();
     let config = format!("{SMALL}[directory_server]\nquota_mib = 1\n");
     let setup = DirectorySetup { nodes: 1, dir: dir.path().into(), config, ..Default::default() };
     let small = PrivateDirectory::start(GAVEL.as_ref(), &setup).unwrap();
-    let (root, mut filler) = (first.endpoints(), client(&small.endpoints()));
-    let (mut controller, mut keys) = (client(&root), Sharded::new(client(&root)));
+    let root = first.endpoints();
+    let mut filler = client(&small.endpoints());
+    let mut controller = client(&root);
+    let mut keys = Sharded::new(client(&root));
     controller.add_group(1, &root).unwrap();
     controller.add_group(2, &small.endpoints()).unwrap();
     controller.change_shards(Change::Join(1)).unwrap();

@@ -11,7 +11,8 @@ use std::time::{Duration, Instant};
 /// A client whose requests time out before `silence` has passed, so only probes can save them.
 fn prober(endpoints: &[SocketAddr], api: Api, timeout: Duration) -> Directory {
     let mut config = config(endpoints, api);
-    (config.timeout, config.silence) = (timeout, timeout * 5 / 4);
+    config.timeout = timeout;
+    config.silence = timeout * 5 / 4;
     Directory::new(config)
 }
 
@@ -19,7 +20,8 @@ fn prober(endpoints: &[SocketAddr], api: Api, timeout: Duration) -> Directory {
 fn a_client_leaves_a_paused_leader_or_standby_and_writes_once() {
     let (_dir, cluster) = start(3);
     for offset in [0, 1] {
-        let (victim, key) = ((leader(&cluster) + offset) % 3, format!("log{offset}"));
+        let victim = (leader(&cluster) + offset) % 3;
+        let key = format!("log{offset}");
         let mut endpoints = cluster.endpoints();
         endpoints.rotate_left(victim);
         let [mut writer, mut watcher, mut reader] =
@@ -69,13 +71,15 @@ fn a_host_that_accepts_no_connection_is_skipped() {
 /// A client whose timeout is far shorter than its patience with a silent node.
 fn hasty(endpoints: &[SocketAddr]) -> Directory {
     let mut config = config(endpoints, Api::Binary);
-    (config.timeout, config.silence) = (Duration::from_millis(500), 4 * TIMEOUT);
+    config.timeout = Duration::from_millis(500);
+    config.silence = 4 * TIMEOUT;
     Directory::new(config)
 }
 
 #[test]
 fn a_call_ends_at_its_timeout_while_it_connects_or_its_shard_is_silent() {
-    let ((_one, root), (_two, group)) = (start(1), start(1));
+    let (_one, root) = start(1);
+    let (_two, group) = start(1);
     let mut controller = client(&root.endpoints());
     controller.add_group(1, &group.endpoints()).unwrap();
     controller.change_shards(Change::Join(1)).unwrap();

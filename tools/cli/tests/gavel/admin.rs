@@ -20,7 +20,8 @@ struct Cluster {
 impl Cluster {
     fn start() -> Self {
         let dir = place();
-        let (nodes, config) = (Some(dir.path().into()), Some(dir.path().join("small.toml")));
+        let nodes = Some(dir.path().into());
+        let config = Some(dir.path().join("small.toml"));
         let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir: nodes, config };
         Self { nodes: PrivateCluster::start_as(Path::new(GAVEL), &setup).unwrap(), dir }
     }
@@ -70,7 +71,8 @@ fn deposed_primary() -> SocketAddr {
         serde_json::json!(gavel_api::Problem::conflict("not_primary", "A standby.")).to_string();
     std::thread::spawn(move || {
         for (nth, mut stream) in listener.incoming().flatten().enumerate() {
-            let (status, length) = (if nth == 0 { 200 } else { 409 }, body.len());
+            let status = if nth == 0 { 200 } else { 409 };
+            let length = body.len();
             let head =
                 format!("HTTP/1.1 {status} -\r\nconnection: close\r\ncontent-length: {length}");
             let _ =
@@ -96,7 +98,8 @@ fn a_change_follows_a_handover_and_a_verb_for_a_standby_refuses_a_list() {
 
 #[test]
 fn an_idempotency_key_outlives_the_primary_that_took_it() {
-    let (mut cluster, all) = (Cluster::start(), &[1, 2, 3]);
+    let mut cluster = Cluster::start();
+    let all = &[1, 2, 3];
     let add = "venue instrument add SAP --tick 1 --idempotency-key a";
     let release = "venue kill-switch off --account 7 --idempotency-key r";
     cluster.change(all, add);
@@ -112,7 +115,8 @@ fn an_idempotency_key_outlives_the_primary_that_took_it() {
 
 #[test]
 fn a_removed_node_does_not_pass_its_state_off_as_the_venues() {
-    let (mut cluster, rest) = (Cluster::start(), &[2, 3]);
+    let mut cluster = Cluster::start();
+    let rest = &[2, 3];
     cluster.change(&[1, 2, 3], "transfer --to 2");
     cluster.change(rest, "leave 1");
     cluster.until(&[1], "status", |_, status| finds(status, "removed"));
@@ -129,7 +133,8 @@ fn a_removed_node_does_not_pass_its_state_off_as_the_venues() {
 
 #[test]
 fn a_planned_switchover_follows_the_runbook() {
-    let (cluster, all) = (Cluster::start(), &[1, 2, 3]);
+    let cluster = Cluster::start();
+    let all = &[1, 2, 3];
     let (old, _) = cluster.change(all, "stop-orders");
     cluster.until(all, "stop-orders", |_, no| no["code"] == "not_primary" && no["leader"].is_u64());
     let new = old % 3 + 1;
@@ -149,7 +154,8 @@ fn a_planned_switchover_follows_the_runbook() {
 
 #[test]
 fn the_api_and_the_control_socket_share_their_checks_and_their_audit_trail() {
-    let (cluster, all) = (Cluster::start(), &[1, 2, 3]);
+    let cluster = Cluster::start();
+    let all = &[1, 2, 3];
     let (primary, _) = cluster.change(all, "venue define 77 --tick 0.5 --price-max 100");
     cluster.change(all, "venue bands 77 --low 10 --high 20");
     cluster.change(all, "venue phase 77 opening-auction");
@@ -192,7 +198,8 @@ fn the_api_and_the_control_socket_share_their_checks_and_their_audit_trail() {
 
 #[test]
 fn after_a_crash_the_survivors_say_who_leads_and_what_is_wrong() {
-    let (mut cluster, all) = (Cluster::start(), &[1, 2, 3]);
+    let mut cluster = Cluster::start();
+    let all = &[1, 2, 3];
     cluster.change(all, "kill-switch on --member 7");
     for node in all {
         cluster.until(&[*node], "status", |_, status| finds(status, "kill_switch"));
@@ -254,7 +261,8 @@ fn limits_are_merged_and_names_cannot_steer_the_terminal() {
 
 #[test]
 fn a_stopped_member_is_not_blamed_on_the_network_by_either_status_command() {
-    let (mut cluster, all) = (Cluster::start(), &[1, 2, 3]);
+    let mut cluster = Cluster::start();
+    let all = &[1, 2, 3];
     let (primary, _) = cluster.until(all, "status", |_, it| it["replication"]["primary"] == true);
     let stopped = primary % 3 + 1;
     let orders = cluster.nodes.nodes().find(|node| node.0 == stopped).unwrap().1;
@@ -334,7 +342,8 @@ fn orders_that_a_replaced_primary_cut_off_are_listed_with_their_session() {
     // The former primary had received its copy earlier.
     kept.command.received.0 -= 1_000_000;
     let mut lost = kept;
-    (lost.stamp.index, lost.command.client_seq) = (Index(kept.stamp.index.0 + 1), SeqNo(99));
+    lost.stamp.index = Index(kept.stamp.index.0 + 1);
+    lost.command.client_seq = SeqNo(99);
     let mut bytes = [b"GAVELORP\x02\0\0\0\x02\0\0\0", [kept, lost].as_bytes()].concat();
     bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
     std::fs::create_dir(venue.path("data/orphans")).unwrap();

@@ -91,8 +91,8 @@ fn an_archive_survives_a_crash_answers_alone_and_shows_every_kind_of_damage() {
     node.kill().and_then(|()| node.restart()).and_then(|()| node.wait_ready()).unwrap();
     node.stop().unwrap();
 
-    let (log, checked) =
-        (venue.json(0, "data state data"), "data archive verify archive --data data");
+    let log = venue.json(0, "data state data");
+    let checked = "data archive verify archive --data data";
     let verified = venue.json(0, &format!("{checked} --replay"));
     assert_eq!((&verified["records"], &verified["files"]), (&log["index"], &json!(3)));
     assert_eq!(venue.json(0, "data state archive"), log);
@@ -190,7 +190,8 @@ fn an_outage_beyond_the_bound_is_a_gap_that_every_reader_names() {
 fn a_cluster_archives_snapshots_with_verification_and_without() {
     for verify_s in [0, 1] {
         let venue = venue("delay_s = 1\nsnapshot_records = 1000\n");
-        let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+        let dir = Some(venue.path("nodes"));
+        let config = Some(venue.path("venue.toml"));
         let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
         let keys = format!("verify_s = {verify_s}\n");
         let nodes = PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, &keys).unwrap();
@@ -241,8 +242,10 @@ fn a_node_that_no_cluster_has_admitted_begins_no_archive() {
 
 #[test]
 fn a_member_that_lacks_the_records_after_its_own_file_waits_before_it_records_a_gap() {
-    let (venue, data) = (venue("delay_s = 600\n"), "nodes/node-1");
-    let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+    let venue = venue("delay_s = 600\n");
+    let data = "nodes/node-1";
+    let dir = Some(venue.path("nodes"));
+    let config = Some(venue.path("venue.toml"));
     let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
     let mut nodes =
         PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "retain_mib = 0\n").unwrap();

@@ -42,7 +42,8 @@ fn rolled_back(client: &mut Client) -> usize {
 fn a_backup_under_load_holds_what_was_acknowledged_and_clients_learn_what_is_lost() {
     let venue = Venue::new();
     let mut node = venue.node("data");
-    let (addr, mut client) = (node.addr(), connect(vec![node.addr()]));
+    let addr = node.addr();
+    let mut client = connect(vec![node.addr()]);
     buy(&mut client, 1);
     fill_a_segment(addr);
     venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
@@ -90,7 +91,8 @@ fn a_backup_on_which_no_node_would_start_is_not_made() {
 fn a_second_restore_of_one_backup_is_not_taken_for_the_first() {
     let venue = Venue::new();
     let mut node = venue.node("data");
-    let (addr, mut client) = (node.addr(), connect(vec![node.addr()]));
+    let addr = node.addr();
+    let mut client = connect(vec![node.addr()]);
     buy(&mut client, 1);
     venue.json(0, "backup data backup");
     for attempt in 1..=2 {
@@ -112,7 +114,8 @@ fn a_second_restore_of_one_backup_is_not_taken_for_the_first() {
 fn a_whole_cluster_comes_back_from_one_members_backup() {
     let venue = Venue::new();
     let mut cluster = venue.cluster(Path::new(GAVEL));
-    let (addrs, mut client) = (cluster.addrs(), connect(cluster.addrs()));
+    let addrs = cluster.addrs();
+    let mut client = connect(cluster.addrs());
     let holds = |node: usize, qty: u64| {
         let line = format!("replay-log nodes/node-{node} --book 1");
         wait(&line, || venue.attempt(&line).1["book"]["bids"][0]["qty"] == qty);

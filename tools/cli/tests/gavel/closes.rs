@@ -22,7 +22,8 @@ pub(crate) fn after_close(
     let attempt = |seconds: u64| {
         let venue = Venue::new();
         let node = venue.node("data");
-        let (close, all) = (now_s() + seconds, gavel_config::WEEKDAYS.join(","));
+        let close = now_s() + seconds;
+        let all = gavel_config::WEEKDAYS.join(",");
         let [begins, ends] = [close + gap_s, close].map(clock);
         run(&venue, &format!("calendar set c --begins {begins} --ends {ends} --weekdays {all}"));
         run(&venue, "instrument change ACME --calendar c");

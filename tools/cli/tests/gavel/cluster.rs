@@ -168,7 +168,8 @@ fn a_cluster_that_was_stopped_goes_on_with_its_log() {
     let digest = |node: &str| {
         let data = dir.path().join("nodes").join(node);
         let config = dir.path().join("nodes").join(format!("{node}.toml"));
-        let (data, config) = (data.to_str().unwrap(), config.to_str().unwrap());
+        let data = data.to_str().unwrap();
+        let config = config.to_str().unwrap();
         let (status, report) =
             gavel_json(dir.path(), &["journal", "digest", data, "--config", config]);
         assert_eq!(status, 0, "{report}");

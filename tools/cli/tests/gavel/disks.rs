@@ -58,9 +58,11 @@ fn copy(from: &Path, to: &Path) {
 #[test]
 fn an_old_image_elects_nobody_with_a_restarted_standby_and_joins_again_by_itself() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "quorum");
     let (primary, [reverted, serviced]) = roles(&nodes);
-    let (image, own) = (dir.join("image"), data(&nodes, reverted));
+    let image = dir.join("image");
+    let own = data(&nodes, reverted);
     nodes.kill(reverted).unwrap();
     copy(&own, &image);
     // Start the node only once, so that its count of starts does not reveal the old copy later.
@@ -91,7 +93,8 @@ fn leave(data: &Path) -> Result<(), String> {
 }
 
 fn start_alone(data: &Path, config: PathBuf) -> PrivateNode {
-    let (data, config) = (Some(data.to_owned()), Some(config));
+    let data = Some(data.to_owned());
+    let config = Some(config);
     let setup = Setup { data, config, reuses_log: true, ..Setup::default() };
     let mut node = PrivateNode::spawn_as(crate::rule::binary(), &setup, None).unwrap();
     node.wait_ready().unwrap();
@@ -110,7 +113,8 @@ fn list_only_node_1(own: &Path) {
 fn a_cluster_that_is_founded_on_an_empty_disk_does_not_stop_the_venue() {
     let place = place();
     let mut nodes = cluster(place.path(), "quorum");
-    let (addrs, emptied) = (nodes.addrs(), data(&nodes, nodes.addrs()[0]));
+    let addrs = nodes.addrs();
+    let emptied = data(&nodes, nodes.addrs()[0]);
     trade(nodes.addrs(), 1, 3);
     let now_s = || std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
     let founded_s = now_s();
@@ -134,7 +138,8 @@ fn a_cluster_that_is_founded_on_an_empty_disk_does_not_stop_the_venue() {
 #[test]
 fn old_members_do_not_serve_beside_a_survivor_that_lists_only_itself() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "quorum");
     trade(nodes.addrs(), 1, 3);
     operate(dir, "verify nodes --wait 30");
     nodes.stop().unwrap();
@@ -159,8 +164,10 @@ fn old_members_do_not_serve_beside_a_survivor_that_lists_only_itself() {
 #[test]
 fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
-    let (addrs, own) = (nodes.addrs(), data(&nodes, nodes.addrs()[2]));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "quorum");
+    let addrs = nodes.addrs();
+    let own = data(&nodes, nodes.addrs()[2]);
     trade(nodes.addrs(), 1, 3);
     operate(dir, "verify nodes --wait 30");
     operate(dir, "demote nodes 3");
@@ -210,7 +217,8 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
 #[test]
 fn empty_nodes_forget_the_members_that_a_stray_learner_has_told_them() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "quorum");
     let addrs = nodes.addrs();
     operate(dir, "demote nodes 3");
     let has_members = |id: u8| dir.join(format!("nodes/node-{id}/members")).exists();
@@ -229,7 +237,8 @@ fn empty_nodes_forget_the_members_that_a_stray_learner_has_told_them() {
 fn a_reload_that_failed_is_a_finding_until_one_succeeds() {
     let place = place();
     let mut nodes = cluster(place.path(), "quorum");
-    let (addr, own) = (nodes.addrs()[0], data(&nodes, nodes.addrs()[0]));
+    let addr = nodes.addrs()[0];
+    let own = data(&nodes, nodes.addrs()[0]);
     let config = std::fs::read_to_string(own.with_extension("toml")).unwrap();
     let config: toml::Table = config.parse().unwrap();
     let key = own.with_file_name(config["cluster"]["key"].as_str().unwrap());
@@ -247,11 +256,13 @@ fn a_reload_that_failed_is_a_finding_until_one_succeeds() {
 #[test]
 fn a_damaged_log_does_not_go_on_alone() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "quorum");
     trade(nodes.addrs(), 1, 10);
     operate(dir, "verify nodes --wait 30");
     nodes.addrs().into_iter().for_each(|addr| nodes.kill(addr).unwrap());
-    let (addr, own) = (nodes.addrs()[1], data(&nodes, nodes.addrs()[1]));
+    let addr = nodes.addrs()[1];
+    let own = data(&nodes, nodes.addrs()[1]);
     let segment = own.join("wal-0000000000000001.seg");
     let log = std::fs::OpenOptions::new().write(true).open(segment).unwrap();
     log.write_all_at(b"rot", 4_096 + 40).unwrap();
@@ -266,7 +277,8 @@ fn a_damaged_log_does_not_go_on_alone() {
 #[test]
 fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_to_three() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "quorum");
     trade(nodes.addrs(), 1, 3);
     operate(dir, "verify nodes --wait 30");
     nodes.stop().unwrap();
@@ -304,11 +316,13 @@ fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_t
 #[test]
 fn verify_finds_a_rotten_block_on_a_running_standby_and_the_node_repairs_it() {
     let place = place();
-    let (dir, nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let nodes = cluster(place.path(), "quorum");
     let (_, [standby, _]) = roles(&nodes);
     trade(nodes.addrs(), 1, 10);
     assert_eq!(operate(dir, "verify nodes --wait 30")["found_damage"], serde_json::json!([]));
-    let (id, own) = (status(&data(&nodes, standby)).unwrap().node, data(&nodes, standby));
+    let id = status(&data(&nodes, standby)).unwrap().node;
+    let own = data(&nodes, standby);
     let segment = own.join("wal-0000000000000001.seg");
     let log = std::fs::OpenOptions::new().write(true).open(segment).unwrap();
     log.write_all_at(b"rot", 4_096 + 40).unwrap();
@@ -320,7 +334,8 @@ fn verify_finds_a_rotten_block_on_a_running_standby_and_the_node_repairs_it() {
 #[test]
 fn verify_finds_that_the_segment_in_use_is_deleted() {
     let place = place();
-    let (dir, nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let nodes = cluster(place.path(), "quorum");
     let own = data(&nodes, roles(&nodes).1[0]);
     operate(dir, "verify nodes --wait 30");
     std::fs::remove_file(own.join("wal-0000000000000001.seg")).unwrap();
@@ -333,7 +348,8 @@ fn verify_finds_that_the_segment_in_use_is_deleted() {
 #[test]
 fn a_rehearsal_that_has_traded_does_not_stop_the_venue() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "quorum");
     trade(nodes.addrs(), 1, 3);
     operate(dir, "verify nodes --wait 30");
     let [spare, real @ ..]: [SocketAddr; 3] = nodes.addrs().try_into().unwrap();

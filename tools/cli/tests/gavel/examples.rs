@@ -30,7 +30,8 @@ const WEEKEND: [u32; 2] = [26, 27];
 fn the_commands_of_each_page_do_what_it_says() {
     for name in ["shares.md", "power.md", "crypto.md"] {
         let venue = with_examples();
-        let (node, page) = (venue.node("data"), fs::read_to_string(venue.path(name)).unwrap());
+        let node = venue.node("data");
+        let page = fs::read_to_string(venue.path(name)).unwrap();
         assert!(steps(&page).len() > 5, "{name} has its commands");
         for step in steps(&page) {
             run_step(&venue, &[node.addr()], "data", step);
@@ -48,7 +49,8 @@ fn shares_trade_for_a_week() {
             week.await_phase("SAP", "closed", 0);
             continue;
         }
-        let (open, close) = (200 + 6 * (day as i32 % 2), 206 - 6 * (day as i32 % 2));
+        let open = 200 + 6 * (day as i32 % 2);
+        let close = 206 - 6 * (day as i32 % 2);
         week.await_phase("SAP", "opening", 0);
         week.cross(day, "SAP", open, "open");
         week.skip_to(day, "08:59:59");
@@ -69,7 +71,8 @@ fn power_trades_for_a_week() {
     let Some(mut week) = Week::begin("power.toml", "Europe/Berlin") else { return };
     for day in DAYS {
         // This is the job of the page's timer.
-        let (delivery, count) = (date(day + 1), if day + 1 == WEEKEND[1] { 100 } else { 96 });
+        let delivery = date(day + 1);
+        let count = if day + 1 == WEEKEND[1] { 100 } else { 96 };
         week.run(&format!("sh quarter-hours.sh {delivery} > day.csv && gavel venue apply day.csv"));
         let [first, last] = [1, count].map(|nth| format!("{delivery}-Q{nth:03}"));
         week.cross(day, &first, -5, "day");
@@ -135,7 +138,8 @@ pub(crate) fn shifted(venue: &Venue) -> Option<PathBuf> {
         return None;
     };
 
-    let (program, offset) = (venue.path("shifted"), venue.path("offset"));
+    let program = venue.path("shifted");
+    let offset = venue.path("offset");
     let script = format!(
         "#!/bin/sh\nFAKETIME=$(cat {offset:?}) FAKETIME_DONT_FAKE_MONOTONIC=1 \
              LD_PRELOAD={library:?} exec {GAVEL:?} \"$@\"\n"

@@ -80,8 +80,11 @@ fn a_reader_reaches_the_next_session_by_a_member_that_it_did_not_know_at_its_sta
 fn a_reader_that_is_stopped_while_it_is_deaf_says_that_messages_are_missing() {
     let venue = venue_with_a_feed("");
     let cluster = cluster(&venue);
-    let (config, said) = (cluster.feed(FeedChannel::Itch).unwrap(), venue.path("said.txt"));
-    let (port, udp, tcp) = (config.lines[0].port(), config.rerequest[0], config.glimpse[0]);
+    let config = cluster.feed(FeedChannel::Itch).unwrap();
+    let said = venue.path("said.txt");
+    let port = config.lines[0].port();
+    let udp = config.rerequest[0];
+    let tcp = config.glimpse[0];
     let words = format!("feed read --feed 239.195.0.9:{port} --rerequest {udp} --glimpse {tcp}");
     let mut command = Command::new(GAVEL);
     command.args(words.split(' ')).stderr(std::fs::File::create(&said).unwrap());
@@ -96,7 +99,8 @@ fn a_reader_that_is_stopped_while_it_is_deaf_says_that_messages_are_missing() {
 fn the_lines_a_log_and_a_file_tell_the_same_through_a_failover() {
     let venue = venue_with_a_feed("");
     let mut cluster = cluster(&venue);
-    let (addrs, name) = (cluster.addrs(), session(&venue));
+    let addrs = cluster.addrs();
+    let name = session(&venue);
     trade(addrs[0], "buy 10 @ 99.5\nsell 4 @ 99 ioc\nreplace 1 20 @ 100\n");
     let leads = |node: &usize| {
         let status = venue.attempt(&format!("status --admin nodes/node-{}", node + 1)).1;
@@ -169,8 +173,8 @@ fn an_instrument_that_itch_cannot_hold_is_on_the_wide_channel_and_a_trader_sees_
     let page = cluster.with_admin(cluster.addrs()[0], |client| {
         Ok(client.send("GET /metrics", &[], "").unwrap().body)
     });
-    let (page, rules) =
-        (page.unwrap(), [crate::monitoring::RULES, crate::monitoring::DASHBOARD].concat());
+    let page = page.unwrap();
+    let rules = [crate::monitoring::RULES, crate::monitoring::DASHBOARD].concat();
     let words = rules.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
     for name in words.filter(|word| word.starts_with("gavel_feed_")) {
         assert!(page.contains(&format!("\n{name}{{")), "{name} is not in {page}");
@@ -236,7 +240,8 @@ fn a_node_that_may_be_out_of_date_gives_no_snapshot() {
 fn a_standby_without_a_feed_warns_and_a_replay_tells_that_it_has_led() {
     let venue = venue_with_a_feed("");
     let mut cluster = cluster(&venue);
-    let (file, addr) = (venue.path("nodes/node-3.toml"), cluster.addrs()[2]);
+    let file = venue.path("nodes/node-3.toml");
+    let addr = cluster.addrs()[2];
     let mut keys: toml::Table = std::fs::read_to_string(&file).unwrap().parse().unwrap();
     keys.remove("feed");
     std::fs::write(&file, keys.to_string()).unwrap();
@@ -254,7 +259,8 @@ fn a_standby_without_a_feed_warns_and_a_replay_tells_that_it_has_led() {
 
 /// Restarts a node with `feed.networks` that leave 127.0.0.1 out.
 fn refuse_this_host(venue: &Venue, cluster: &mut PrivateCluster, node: usize) {
-    let (file, addr) = (venue.path(&format!("nodes/node-{node}.toml")), cluster.addrs()[node - 1]);
+    let file = venue.path(&format!("nodes/node-{node}.toml"));
+    let addr = cluster.addrs()[node - 1];
     let text = std::fs::read_to_string(&file).unwrap();
     std::fs::write(&file, text.replace("127.0.0.1/8", "127.0.0.2/32")).unwrap();
     cluster.kill(addr).and_then(|()| cluster.restart(addr)).unwrap();
@@ -264,7 +270,8 @@ fn refuse_this_host(venue: &Venue, cluster: &mut PrivateCluster, node: usize) {
 fn a_host_outside_the_feeds_networks_gets_no_answer() {
     let venue = venue_with_a_feed("");
     let mut cluster = cluster(&venue);
-    let (config, name) = (cluster.feed(FeedChannel::Itch).unwrap(), session(&venue).unwrap());
+    let config = cluster.feed(FeedChannel::Itch).unwrap();
+    let name = session(&venue).unwrap();
     let mut mixed = config.clone();
     mixed.channel = FeedChannel::Wide;
     assert!(obstacle(mixed).contains("not of the channel wide"));
@@ -287,14 +294,16 @@ fn a_host_outside_the_feeds_networks_gets_no_answer() {
 #[test]
 fn a_days_file_is_incomplete_if_the_folder_lacks_the_beginning_of_its_session() {
     let venue = venue_with_a_feed("");
-    let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+    let dir = Some(venue.path("nodes"));
+    let config = Some(venue.path("venue.toml"));
     let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
     let mut cluster =
         PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "retain_mib = 0\n").unwrap();
     let shown =
         || venue.attempt("feed show --admin nodes/node-1").1["channels"][0]["session"].clone();
     wait("the feed has a session", || shown().is_string());
-    let (addr, name) = (cluster.addrs()[0], shown().as_str().unwrap().to_owned());
+    let addr = cluster.addrs()[0];
+    let name = shown().as_str().unwrap().to_owned();
     wait("the first segment is recycled", || {
         fill_a_segment(addr);
         venue.snapshot("nodes/node-1", || cluster.signal(addr, Signal::USR1).unwrap());
@@ -311,7 +320,8 @@ fn a_member_of_a_replaced_history_serves_no_reader() {
     let venue = venue_with_a_feed("");
     let mut cluster = cluster(&venue);
     wait("all have the session", || venue.attempt("cluster verify nodes --wait 30").0 == 0);
-    let (addrs, mut config) = (cluster.addrs(), cluster.feed(FeedChannel::Itch).unwrap());
+    let addrs = cluster.addrs();
+    let mut config = cluster.feed(FeedChannel::Itch).unwrap();
     config.glimpse.truncate(1);
     let position = gavel_lab::feed::join(config.clone()).unwrap().position();
     assert!(position.is_some(), "node 1 gives snapshots before the switch");
@@ -348,7 +358,8 @@ fn a_replay_of_a_day_tells_of_trades_before_the_feed_was_switched_on() {
     node.stop().unwrap();
     let feed = "[feed]\nenabled = true\nhistory_messages = 4096\n";
     std::fs::write(venue.path("venue.toml"), format!("{CONFIG}{feed}")).unwrap();
-    let (data, config) = (Some(venue.path("data")), Some(venue.path("venue.toml")));
+    let data = Some(venue.path("data"));
+    let config = Some(venue.path("venue.toml"));
     let setup = Setup { data, config, reuses_log: true, ..Setup::default() };
     let _node = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
     wait("a replay tells", || {

@@ -44,7 +44,8 @@ fn a_restarted_program_lists_and_cancels_its_orders_without_its_session_id() {
     bid(&mut older, 701);
     settle(&mut older);
 
-    let (mut again, all) = (start(node.addr(), 2, true), FirmOrders::all(1));
+    let mut again = start(node.addr(), 2, true);
+    let all = FirmOrders::all(1);
     let list = |client: &mut Client, orders| client.open_orders(orders, WITHIN, &mut |_| {});
     let orders = list(&mut again, all).unwrap();
     assert!(orders.iter().map(|it| it.cl_ord_id.0).eq(1..=701));

@@ -122,7 +122,8 @@ pub(crate) fn certify(venue: &Venue, name: &str) -> Identity {
 }
 
 pub(crate) fn one_node(venue: &Venue) -> PrivateCluster {
-    let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+    let dir = Some(venue.path("nodes"));
+    let config = Some(venue.path("venue.toml"));
     let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
     PrivateCluster::start_as(Path::new(GAVEL), &setup).unwrap()
 }
@@ -177,7 +178,8 @@ fn sessions_log_on_with_their_credentials_have_their_firms_rights_and_obey_opera
     let venue = Venue::new();
     let [ca, _, own, other] = ["ca", "gateway", "b", "other"].map(|name| certify(&venue, name));
     let (_cluster, mut gateways) = guarded(&venue);
-    let (at, status) = (gateways.0[0].fix, gateways.0[0].metrics);
+    let at = gateways.0[0].fix;
+    let status = gateways.0[0].metrics;
     let firm = |name, identity| {
         let mut firm = Firm::new(name);
         firm.tls = Some(gavel_api::tls::client(&ca.chain_pem, identity).unwrap().into());
@@ -194,8 +196,9 @@ fn sessions_log_on_with_their_credentials_have_their_firms_rights_and_obey_opera
         answer.has("35=5|58=Unknown session, or wrong credentials");
     }
     let mut silent: Vec<_> = (0..8).map(|_| TcpStream::connect(at).unwrap()).collect();
-    let (mut a, mut b, mut risk) =
-        (firm("A", None), firm("B", Some(&own)), firm("RISK", Some(&own)));
+    let mut a = firm("A", None);
+    let mut b = firm("B", Some(&own));
+    let mut risk = firm("RISK", Some(&own));
     a.log_on(at, PASSWORD);
     assert_eq!(silent[0].read(&mut [0]).unwrap(), 0, "the oldest silent connection makes room");
     silent[7].write_all(b"8=FIX.4.4\x01 without TLS").unwrap();
@@ -228,7 +231,8 @@ fn sessions_log_on_with_their_credentials_have_their_firms_rights_and_obey_opera
     a.log_on(at, PASSWORD);
     a.next().has("43=Y|150=4|11=2");
     run(&venue, "fix set-numbers B --next-in 70 --next-out 50");
-    (b.next_out, b.next_in) = (70, 50);
+    b.next_out = 70;
+    b.next_in = 50;
     b.try_log_on(at, "").unwrap().has("35=A|34=50");
     b.disconnect();
     check_metrics(&metrics(status));

@@ -39,7 +39,8 @@ fn a_replaced_password_enters_no_order_even_beside_a_node_that_gets_no_records()
                 gavel(&venue.path(""), &[&words[..], &[&(standby + 1).to_string()]].concat());
             assert!(removed.status.success(), "{removed:?}");
         }
-        let (mut firm, logon) = (Firm::new("A"), format!("141=Y|554={round}|"));
+        let mut firm = Firm::new("A");
+        let logon = format!("141=Y|554={round}|");
         firm.log_on(at, &logon);
         fs::write(venue.path("password"), (round + 1).to_string()).unwrap();
         run(&venue, "fix change A --password-file password");
@@ -79,7 +80,8 @@ fn a_reload_ends_the_session_of_a_revoked_certificate_or_fails_and_a_password_ne
     let venue = Venue::new();
     let [ca, _, own] = ["ca", "gateway", "b"].map(|name| certify(&venue, name));
     let (_cluster, gateways) = guarded(&venue);
-    let (at, process) = (gateways.0[0].fix, gateways.0[0].process().to_string());
+    let at = gateways.0[0].fix;
+    let process = gateways.0[0].process().to_string();
     let [mut a, mut b] = ["A", "B"].map(Firm::new);
     a.tls = Some(gavel_api::tls::client(&ca.chain_pem, Some(&own)).unwrap().into());
     b.tls.clone_from(&a.tls);
@@ -113,7 +115,8 @@ fn a_reload_ends_the_session_of_a_revoked_certificate_or_fails_and_a_password_ne
 #[test]
 fn a_firm_that_gets_an_account_gets_its_fills_without_the_old_firms_names() {
     let venue = Venue::new();
-    let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+    let dir = Some(venue.path("nodes"));
+    let config = Some(venue.path("venue.toml"));
     let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
     // Later rules cancel the orders of an account that a firm loses.
     let rules = "matching_rules_max = 4\n";

@@ -51,7 +51,8 @@ impl Firm {
             }
         }));
         if more.contains("141=Y") {
-            (self.next_out, self.next_in) = (1, 1);
+            self.next_out = 1;
+            self.next_in = 1;
         }
         self.send("A", &format!("98=0|108=600|{more}"));
         let answer = self.read();

@@ -15,7 +15,8 @@ fn an_order_from_before_a_snapshot_keeps_the_firms_texts() {
     let venue = venue("");
     let mut cluster = one_node(&venue);
     let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
-    let (mut firm, addr) = (Firm::new("S"), cluster.addrs()[0]);
+    let mut firm = Firm::new("S");
+    let addr = cluster.addrs()[0];
     let mut snapshot = || venue.snapshot(DATA, || cluster.signal(addr, Signal::USR1).unwrap());
     firm.log_on(gateways.0[0].fix, "");
     firm.order("11=007|1=house|453=1|448=ann|447=D|452=12|528=A|54=5|38=10|44=500");

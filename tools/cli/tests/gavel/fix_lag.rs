@@ -37,13 +37,15 @@ fn a_logon_does_not_wait_for_the_shadow_of_a_new_primary() {
     std::fs::write(venue.path("venue.toml"), slow).unwrap();
     let mut cluster = venue.cluster(Path::new(GAVEL));
     let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
-    let (addrs, first) = (cluster.addrs(), leader(&cluster));
+    let addrs = cluster.addrs();
+    let first = leader(&cluster);
     let place = |addr| addrs.iter().position(|it| *it == addr).unwrap();
     let lag = |at: usize| {
         let status = venue.attempt(&format!("status --admin nodes/node-{}", at + 1)).1;
         status["storage"]["shadow_lag_entries"].as_u64().unwrap()
     };
-    let (mut firm, standby) = (Firm::new("A"), (place(first) + 1) % 3);
+    let mut firm = Firm::new("A");
+    let standby = (place(first) + 1) % 3;
     firm.log_on(gateways.0[standby].fix, "");
     firm.disconnect();
 

@@ -38,7 +38,8 @@ fn firms_with_tls_1_2_trade_once_it_is_allowed_and_each_refusal_names_its_cure()
     let venue = Venue::new();
     let _ = ["ca", "gateway", "b"].map(|name| certify(&venue, name));
     let (_cluster, gateways) = guarded(&venue);
-    let (at, process) = (gateways.0[0].fix, gateways.0[0].process().to_string());
+    let at = gateways.0[0].fix;
+    let process = gateways.0[0].process().to_string();
     let read = |file| fs::read_to_string(venue.path(file)).unwrap();
     let is_said = |text| wait(text, || read("nodes/gateway-1.log").contains(text));
     let [mut a, mut b] = ["A", "B"].map(|name| older_firm(&venue, name, "b.key"));

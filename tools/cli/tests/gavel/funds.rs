@@ -62,7 +62,9 @@ fn a_batch_names_each_transfer_that_is_not_done() {
     let venue = Venue::new();
     let node = venue.node("data");
     fund(&venue);
-    let (mut client, id, own) = (start(node.addr(), 1, true), TransferId::text, Account(2));
+    let mut client = start(node.addr(), 1, true);
+    let id = TransferId::text;
+    let own = Account(2);
     client.balances(Balances::all(1).subscribe(), WITHIN, &mut |_| {}).unwrap();
     let batch = [
         TransferRequest::reserve(id("c"), own, usd("200")),

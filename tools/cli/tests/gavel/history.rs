@@ -85,8 +85,10 @@ fn a_shorter_log_is_equal_and_a_fork_is_found_at_its_first_record() {
 
 #[test]
 fn a_member_that_joined_by_a_snapshot_names_what_it_lacks_and_does_not_blame_its_log() {
-    let (venue, data) = (Venue::new(), "nodes/node-3");
-    let (dir, config) = (Some(venue.path("nodes")), Some(venue.path("venue.toml")));
+    let venue = Venue::new();
+    let data = "nodes/node-3";
+    let dir = Some(venue.path("nodes"));
+    let config = Some(venue.path("venue.toml"));
     let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
     let mut nodes =
         PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "retain_mib = 0\n").unwrap();

@@ -104,7 +104,8 @@ fn a_node_whose_directory_is_gone_comes_back_with_the_same_book() {
     let digest = |id: u8| {
         let node = dir.path().join(format!("nodes/node-{id}"));
         let config = node.with_extension("toml");
-        let (node, config) = (node.to_str().unwrap(), config.to_str().unwrap());
+        let node = node.to_str().unwrap();
+        let config = config.to_str().unwrap();
         let (status, report) =
             gavel_json(dir.path(), &["journal", "digest", node, "--config", config]);
         assert_eq!(status, 0, "{report}");

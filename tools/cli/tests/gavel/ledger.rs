@@ -100,7 +100,8 @@ fn money_that_a_restore_brings_back_cannot_be_withdrawn_again() {
 
 #[test]
 fn an_id_keeps_its_first_outcome_over_a_snapshot_and_a_restart() {
-    let (venue, id) = (Venue::new(), "f".repeat(66));
+    let venue = Venue::new();
+    let id = "f".repeat(66);
     let mut node = funded(&venue);
     ends(&venue, "withdraw 1 1 USD --sender bank --number 1", "insufficient_funds");
     ends(&venue, &format!("deposit 1 100 USD --id {id}"), "done");
@@ -133,7 +134,8 @@ fn a_transfer_is_answered_only_with_a_quorum_and_is_made_once_over_a_failover() 
     until_done("ledger withdraw 1 30 USD --id out");
     for node in [primary, standby] {
         let data = cluster.data(node).unwrap().display();
-        let (line, mut read) = (format!("ledger balances --admin {data}"), None);
+        let line = format!("ledger balances --admin {data}");
+        let mut read = None;
         wait("it answers", || read.insert(venue.attempt(&line)).0 == 0);
         assert_eq!(read.unwrap().1["balances"][0]["total"], "70");
     }

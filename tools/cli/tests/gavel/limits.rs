@@ -8,8 +8,10 @@ use crate::rule::{cluster, leader, wait};
 #[test]
 fn a_larger_limit_waits_for_every_member_and_a_member_that_lacks_it_ends_with_its_name() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
-    let (addrs, data) = (nodes.addrs(), |at: usize| dir.join(format!("nodes/node-{}", at + 1)));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "quorum");
+    let addrs = nodes.addrs();
+    let data = |at: usize| dir.join(format!("nodes/node-{}", at + 1));
     let set = |at, from: &str, to: &str| {
         let path = data(at).with_extension("toml");
         std::fs::write(&path, std::fs::read_to_string(&path).unwrap().replace(from, to)).unwrap();

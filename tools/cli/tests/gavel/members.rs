@@ -60,7 +60,9 @@ fn states(report: &Value) -> String {
 pub(crate) fn while_trading<T>(addrs: Vec<SocketAddr>, work: impl FnOnce() -> T) -> T {
     let (working, ended) = channel::<()>();
     let trader = std::thread::spawn(move || {
-        let (mut client, mut orders, mut reports) = (connect(addrs, 77), 0, 0);
+        let mut client = connect(addrs, 77);
+        let mut orders = 0;
+        let mut reports = 0;
         let mut is_working = true;
         while is_working {
             is_working =
@@ -83,7 +85,8 @@ pub(crate) fn while_trading<T>(addrs: Vec<SocketAddr>, work: impl FnOnce() -> T)
 #[test]
 fn members_are_added_replaced_and_removed_while_a_client_trades() {
     let place = place();
-    let (dir, mut old) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let mut old = cluster(place.path(), "quorum");
     let addrs = old.addrs();
     let [(mut fourth, four), (mut fifth, five)] = [4, 5].map(|id| newcomer(dir, id));
     while_trading(addrs.clone(), || {
@@ -125,14 +128,17 @@ fn members_are_added_replaced_and_removed_while_a_client_trades() {
 #[test]
 fn a_change_is_followed_to_a_primary_that_appears_in_the_folder_meanwhile() {
     let place = place();
-    let (dir, nodes) = (place.path(), cluster(place.path(), "quorum"));
-    let ((mut fourth, four), seen) = (newcomer(dir, 4), dir.join("seen"));
+    let dir = place.path();
+    let nodes = cluster(place.path(), "quorum");
+    let (mut fourth, four) = newcomer(dir, 4);
+    let seen = dir.join("seen");
     let data = |node: u8| dir.join(format!("nodes/node-{node}"));
     let show = |node: u8| symlink(data(node), seen.join(node.to_string())).unwrap();
     fourth.stop().unwrap();
     trade(nodes.addrs(), 1, 1);
     let old = status(nodes.data(leader(&nodes)).unwrap()).unwrap().node;
-    let (idle, heir) = (old % 3 + 1, (old + 1) % 3 + 1);
+    let idle = old % 3 + 1;
+    let heir = (old + 1) % 3 + 1;
     ask(&data(idle), Request::Maintenance(true)).unwrap();
     std::fs::create_dir(&seen).unwrap();
     show(old);
@@ -154,7 +160,8 @@ fn a_change_is_followed_to_a_primary_that_appears_in_the_folder_meanwhile() {
 #[test]
 fn a_change_that_would_stop_the_cluster_is_refused_with_the_reason() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "durable=2,held=3"));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "durable=2,held=3");
     trade(nodes.addrs(), 1, 1);
     refused(dir, "remove nodes 3", "more copies than would be left");
     refused(dir, "remove nodes 9", "node 9 is not a member");
@@ -199,7 +206,8 @@ fn a_standby_that_asks_for_the_lead_gets_it() {
 #[test]
 fn a_node_that_is_added_with_a_mistyped_order_address_says_so() {
     let venue = Venue::new();
-    let (dir, _first) = (venue.path(""), one_node(&venue));
+    let dir = venue.path("");
+    let _first = one_node(&venue);
     let (_second, options) = newcomer(&dir, 2);
     let (flags, _) = options.rsplit_once(' ').unwrap();
     operate(&dir, &format!("add nodes 2 {flags} 127.0.0.1:9 --role learner --wait 10"));
@@ -216,7 +224,8 @@ fn a_node_that_is_added_with_a_mistyped_order_address_says_so() {
 #[test]
 fn a_gateway_and_a_follower_of_trades_go_on_when_the_only_node_that_they_were_given_is_replaced() {
     let venue = Venue::new();
-    let (dir, mut old) = (venue.path(""), one_node(&venue));
+    let dir = venue.path("");
+    let mut old = one_node(&venue);
     let gateways = PrivateGateways::start(&binary(), &old, None).unwrap();
     std::fs::write(venue.path("password"), "open sesame").unwrap();
     run(&venue, "fix add FILLS --drop-copy fills --password-file password");

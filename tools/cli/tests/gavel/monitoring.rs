@@ -54,7 +54,8 @@ fn a_real_node_exports_every_metric_of_the_rules_and_the_dashboard() {
     trade(node.addr(), "buy 1 @ 5");
     let url = std::fs::read_to_string(venue.path("data/admin.url")).unwrap();
     let host = url.trim().trim_start_matches("http://");
-    let (mut stream, mut page) = (TcpStream::connect(host).unwrap(), String::new());
+    let mut stream = TcpStream::connect(host).unwrap();
+    let mut page = String::new();
     write!(stream, "GET /metrics HTTP/1.0\r\nHost: {host}\r\n\r\n").unwrap();
     stream.read_to_string(&mut page).unwrap();
     let text = [RULES, DASHBOARD].concat();

@@ -30,11 +30,12 @@ fn members_with_host_names_form_a_cluster_and_redirect_clients() {
     assert!(gavel(dir, &["cluster", "key", "cluster.key"]).status.success());
     let at = [(); 6].map(|()| gavel_io::free_ports::free_address().unwrap());
     let entry = |id: usize| {
-        let (address, orders) = (at[id + 2].port(), at[id - 1].port());
+        let address = at[id + 2].port();
+        let orders = at[id - 1].port();
         format!("{{ id = {id}, address = 'localhost:{address}', orders = 'localhost:{orders}' }}")
     };
-    let (small, key) =
-        (fs::read_to_string(dir.join("small.toml")).unwrap(), dir.join("cluster.key"));
+    let small = fs::read_to_string(dir.join("small.toml")).unwrap();
+    let key = dir.join("cluster.key");
     let peers = [1, 2, 3].map(entry).join(", ");
     let _nodes = [1, 2, 3].map(|id| {
         let data = dir.join(format!("nodes/node-{id}"));
@@ -67,7 +68,8 @@ fn reload(nodes: &mut PrivateCluster, id: usize, nth: usize) {
 #[test]
 fn the_cluster_key_is_changed_node_by_node_while_a_client_trades() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "quorum");
     assert!(gavel(dir, &["cluster", "key", "new.key"]).status.success());
     let file = dir.join("nodes/cluster.key");
     let [old, new] = [&file, &dir.join("new.key")].map(|key| fs::read_to_string(key).unwrap());

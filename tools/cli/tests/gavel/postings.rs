@@ -44,7 +44,8 @@ fn hledger_accepts(venue: &Venue, journal: &str) -> Option<bool> {
 fn each_days_postings_are_the_same_from_node_and_archive_and_hledger_accepts_them() {
     let venue = venue("");
     let Some(program) = shifted(&venue) else { return };
-    let (data, config) = (Some(venue.path("data")), Some(venue.path("venue.toml")));
+    let data = Some(venue.path("data"));
+    let config = Some(venue.path("venue.toml"));
     let stop = |node: &mut PrivateNode| {
         let id = node.process().unwrap();
         node.stop().unwrap();

@@ -20,7 +20,8 @@ fn any_node_shows_what_was_acknowledged_and_a_lone_one_only_if_stale_will_do() {
     for node in 1..=3 {
         trade(nodes.addrs(), node, 4);
         let book = answer(node, "book GVL1");
-        let (qty, decimal) = (10 * node, (10 * node).to_string());
+        let qty = 10 * node;
+        let decimal = (10 * node).to_string();
         assert_eq!(book["bids"], json!([{ "price": "0.001", "qty": qty, "qty_decimal": decimal }]));
         let session = &answer(node, "sessions")["sessions"][usize::from(node) - 1];
         assert_eq!(session["orders"], 4);

@@ -127,7 +127,8 @@ fn primary<'a>(
 #[test]
 fn a_key_that_the_former_primary_took_from_the_file_is_withdrawn_by_the_next() {
     let venue = Venue::new();
-    let (kept, added) = (make_key(&venue, "kept", 1), make_key(&venue, "added", 2));
+    let kept = make_key(&venue, "kept", 1);
+    let added = make_key(&venue, "added", 2);
     fs::write(venue.path("keys.toml"), &kept).unwrap();
     let keys = format!("[sessions]\nkeys = {:?}\n", venue.path("keys.toml"));
     fs::write(venue.path("venue.toml"), CONFIG.replace("[sessions]\n", &keys)).unwrap();
@@ -154,7 +155,8 @@ fn a_key_that_the_former_primary_took_from_the_file_is_withdrawn_by_the_next() {
 #[test]
 fn a_key_that_is_revoked_at_the_primary_stays_revoked_after_a_failover() {
     let venue = Venue::new();
-    let (leaked, fresh) = (make_key(&venue, "leaked", 1), make_key(&venue, "fresh", 2));
+    let leaked = make_key(&venue, "leaked", 1);
+    let fresh = make_key(&venue, "fresh", 2);
     fs::write(venue.path("keys.toml"), &leaked).unwrap();
     let keys = format!("[sessions]\nkeys = {:?}\n", venue.path("keys.toml"));
     fs::write(venue.path("venue.toml"), CONFIG.replace("[sessions]\n", &keys)).unwrap();

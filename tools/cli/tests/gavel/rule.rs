@@ -171,7 +171,8 @@ fn a_rule_that_is_changed_outlives_failover_and_restart() {
 
 fn digest(dir: &Path, data: &Path) -> Value {
     let config = data.with_extension("toml");
-    let (data, config) = (data.to_str().unwrap(), config.to_str().unwrap());
+    let data = data.to_str().unwrap();
+    let config = config.to_str().unwrap();
     let (code, report) = gavel_json(dir, &["journal", "digest", data, "--config", config]);
     assert_eq!(code, 0, "{report}");
     report
@@ -336,7 +337,8 @@ fn standbys_that_wait_for_a_restart_elect_the_old_primary_again() {
 fn memory_needs_matching_rules_5_and_serves_other_clients_under_held() {
     for (rules, part) in [(4, "gavel cluster upgrade"), (5, "lost without a trace")] {
         let dir = place();
-        let (data, config) = (dir.path().join("nodes"), dir.path().join("small.toml"));
+        let data = dir.path().join("nodes");
+        let config = dir.path().join("small.toml");
         let setup =
             ClusterSetup { nodes: 3, ack: "quorum".into(), dir: Some(data), config: Some(config) };
         let keys = format!("matching_rules_max = {rules}\n");
@@ -353,7 +355,8 @@ fn memory_needs_matching_rules_5_and_serves_other_clients_under_held() {
 #[test]
 fn a_configuration_with_memory_waits_for_disks_under_older_matching_rules() {
     let dir = place();
-    let (data, config) = (dir.path().join("nodes"), dir.path().join("small.toml"));
+    let data = dir.path().join("nodes");
+    let config = dir.path().join("small.toml");
     let setup =
         ClusterSetup { nodes: 3, ack: "memory".into(), dir: Some(data), config: Some(config) };
     let nodes =

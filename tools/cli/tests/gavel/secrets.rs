@@ -59,7 +59,8 @@ fn check(venue: &Venue, name: &str, secret: &str) {
 #[test]
 fn no_reader_repeats_a_secret_that_it_is_given_by_mistake() {
     let venue = Venue::new();
-    let (_node, key) = (venue.node("data"), certify(&venue, "ca").key_pem);
+    let _node = venue.node("data");
+    let key = certify(&venue, "ca").key_pem;
     for secret in [HEX, &HEX[..16], BASE64, &key] {
         fs::write(venue.path("secret"), secret).unwrap();
         check(&venue, "secret", secret);

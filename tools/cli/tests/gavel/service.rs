@@ -47,7 +47,8 @@ fn recorded(venue: &Venue, data: &str, id: &str) -> usize {
 
 #[test]
 fn the_service_manager_hears_ready_and_stopping() {
-    let (venue, short) = (Venue::new(), tempfile::tempdir().unwrap());
+    let venue = Venue::new();
+    let short = tempfile::tempdir().unwrap();
     let path = short.path().join("notify");
     let manager = UnixDatagram::bind(&path).unwrap();
     manager.set_read_timeout(Some(WITHIN)).unwrap();

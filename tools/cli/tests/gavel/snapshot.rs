@@ -18,7 +18,8 @@ fn left_behind() -> TempDir {
 
 /// Runs a node on `log` until there is a snapshot, and kills it.
 pub(crate) fn run_until_snapshot(dir: &Path, config: &str) {
-    let (node, began) = (crate::steer::Node::start(dir, config), Instant::now());
+    let node = crate::steer::Node::start(dir, config);
+    let began = Instant::now();
     node.process.signal(gavel_lab::Signal::USR1).unwrap();
     while snapshots(dir).is_empty() {
         assert!(began.elapsed() < Duration::from_secs(60), "the node writes a snapshot");

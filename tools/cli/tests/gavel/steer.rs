@@ -14,7 +14,8 @@ pub(crate) struct Node {
 
 impl Node {
     pub(crate) fn start(dir: &Path, config: &str) -> Self {
-        let (data, config) = (Some(dir.join("log")), Some(dir.join(config)));
+        let data = Some(dir.join("log"));
+        let config = Some(dir.join(config));
         // The configuration may name files relative to `dir`.
         let prefix = vec!["env".into(), "-C".into(), dir.into()];
         let setup = Setup { data, config, prefix, reuses_log: true, ..Setup::default() };

@@ -38,7 +38,8 @@ fn a_trigger_and_an_icebergs_refill_give_a_new_priority_time() {
     let venue = Venue::new();
     let mut node = venue.node("data");
     let mut client = start(node.addr(), 1, true);
-    let (acme, [low, price]) = (SymbolId(1), [4, 5].map(|it| Price(it * 1_000_000_000)));
+    let acme = SymbolId(1);
+    let [low, price] = [4, 5].map(|it| Price(it * 1_000_000_000));
     let limit = |id, side, qty| Order::limit(ClOrdId(id), acme, side, Qty(qty), price);
     for order in [
         limit(1, Side::Sell, 20).display_qty(Qty(3)).account(Account(7)),

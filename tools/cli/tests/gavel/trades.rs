@@ -42,7 +42,8 @@ fn states(csv: &str) -> Vec<String> {
 fn following_goes_on_through_a_failover_and_every_node_and_a_backup_give_the_same_bytes() {
     let venue = Venue::new();
     let mut cluster = venue.cluster(Path::new(GAVEL));
-    let (dir, addrs) = (venue.path(""), cluster.addrs());
+    let dir = venue.path("");
+    let addrs = cluster.addrs();
     let run = |line: &str| {
         let mut output = None;
         wait(line, || {
@@ -94,7 +95,8 @@ fn following_goes_on_through_a_failover_and_every_node_and_a_backup_give_the_sam
     let names = fs::read_dir(venue.path("backup")).unwrap().map(|file| file.unwrap().file_name());
     assert_eq!(names.filter(|name| name.to_string_lossy().starts_with("trd-")).count(), 1);
     run("data restore backup restored");
-    let (data, config) = (Some(venue.path("restored")), Some(venue.path("venue.toml")));
+    let data = Some(venue.path("restored"));
+    let config = Some(venue.path("venue.toml"));
     let setup = Setup { data, config, reuses_log: true, ..Setup::default() };
     let _restored = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
     assert_eq!(run("venue trades --admin restored"), day);
@@ -104,7 +106,8 @@ fn following_goes_on_through_a_failover_and_every_node_and_a_backup_give_the_sam
 fn a_member_fetches_damaged_and_absent_history_and_is_not_backed_up_as_whole_before() {
     let venue = Venue::new();
     let mut cluster = venue.cluster(Path::new(GAVEL));
-    let (dir, addrs) = (venue.path(""), cluster.addrs());
+    let dir = venue.path("");
+    let addrs = cluster.addrs();
     let run = |line: &str| gavel(&dir, &line.split(' ').collect::<Vec<_>>());
     let succeed = |line: &str| wait(line, || run(line).status.success());
     let has_trades = || {
@@ -155,7 +158,8 @@ fn a_backup_that_lacks_a_file_of_the_stores_fails_and_so_does_its_check() {
     trade(node.addr(), "sell 5 @ 10\nbuy 2 @ 10\n");
     venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
     for name in ["trd-0000000000000001.gvt", "rep-0000000000000001.gvr"] {
-        let (file, aside) = (venue.path(&format!("data/{name}")), venue.path("aside"));
+        let file = venue.path(&format!("data/{name}"));
+        let aside = venue.path("aside");
         fs::rename(&file, &aside).unwrap();
         assert!(venue.json(1, &format!("backup data no-{name}"))["stale"].is_string());
         venue.refuses(1, &format!("restore no-{name} --check"), "lacks stored");
@@ -171,7 +175,8 @@ fn an_export_keeps_the_venue_and_a_rehearsal_apart() {
     trade(node.addr(), "sell 9 @ 5 gtc\nbuy 1 @ 5\n");
     venue.json(0, "backup data backup");
     venue.json(0, "restore backup copy");
-    let (data, config) = (Some(venue.path("copy")), Some(venue.path("venue.toml")));
+    let data = Some(venue.path("copy"));
+    let config = Some(venue.path("venue.toml"));
     let setup = Setup { data, config, reuses_log: true, ..Setup::default() };
     let copy = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
     trade(copy.addr(), "buy 2 @ 5\n");

@@ -10,7 +10,8 @@ const OLD: &str = "matching_rules_max = 1\n";
 #[test]
 fn new_matching_rules_begin_by_command_once_every_member_has_them() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "quorum");
     let data = |at: usize| dir.join(format!("nodes/node-{}", at + 1));
     let install = |at, build: &str| {
         let path = data(at).with_extension("toml");
@@ -73,7 +74,8 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
 fn a_member_that_ends_for_newer_rules_leaves_no_ready_file() {
     let place = place();
     let mut nodes = cluster(place.path(), "quorum");
-    let (addr, config) = (nodes.addrs()[0], place.path().join("nodes/node-1.toml"));
+    let addr = nodes.addrs()[0];
+    let config = place.path().join("nodes/node-1.toml");
     crate::rule::trade(nodes.addrs(), 1, 1);
     operate(place.path(), "verify nodes --wait 30");
     nodes.kill(addr).unwrap();

@@ -36,13 +36,15 @@ impl Venue {
     }
 
     pub(crate) fn node(&self, data: &str) -> PrivateNode {
-        let (data, config) = (Some(self.path(data)), Some(self.path("venue.toml")));
+        let data = Some(self.path(data));
+        let config = Some(self.path("venue.toml"));
         PrivateNode::start_as(GAVEL.into(), &Setup { data, config, ..Setup::default() }).unwrap()
     }
 
     /// Three members, in `nodes/node-N`.
     pub(crate) fn cluster(&self, binary: &Path) -> PrivateCluster {
-        let (dir, config) = (Some(self.path("nodes")), Some(self.path("venue.toml")));
+        let dir = Some(self.path("nodes"));
+        let config = Some(self.path("venue.toml"));
         let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
         PrivateCluster::start_as(binary, &setup).unwrap()
     }

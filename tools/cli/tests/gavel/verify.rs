@@ -16,10 +16,12 @@ const NAME: u64 = 0x51C3_77A9_0BD4_E662;
 fn find_order(process: u32) -> std::io::Result<(std::fs::File, Vec<u64>)> {
     let path = format!("/proc/{process}/mem");
     let memory = std::fs::OpenOptions::new().read(true).write(true).open(path)?;
-    let (maps, mut found) = (std::fs::read_to_string(format!("/proc/{process}/maps"))?, Vec::new());
+    let maps = std::fs::read_to_string(format!("/proc/{process}/maps"))?;
+    let mut found = Vec::new();
     for line in maps.lines().filter(|line| line.contains(" rw-p ")) {
         let mut bounds = line.split(['-', ' ']).map(|hex| u64::from_str_radix(hex, 16).unwrap());
-        let (begin, end) = (bounds.next().unwrap(), bounds.next().unwrap());
+        let begin = bounds.next().unwrap();
+        let end = bounds.next().unwrap();
         let mut bytes = vec![0; (end - begin) as usize];
         let read = memory.read_at(&mut bytes, begin).unwrap_or(0);
         for at in (0..read).step_by(64).filter(|at| bytes[*at] == NAME as u8) {
@@ -60,7 +62,8 @@ fn events(dir: &std::path::Path, node: u8) -> String {
 #[test]
 fn a_wrong_executor_is_repaired_in_place_on_standbys_and_on_the_primary() {
     let place = place();
-    let (dir, nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let nodes = cluster(place.path(), "quorum");
     let _client = enter_orders(&nodes);
     operate(dir, "verify nodes --wait 30");
     let faults: [(&[(u64, u64)], &str); 3] = [
@@ -98,7 +101,8 @@ fn a_wrong_executor_is_repaired_in_place_on_standbys_and_on_the_primary() {
 #[test]
 fn a_primary_with_corrupted_memory_is_voted_out_and_rebuilt() {
     let place = place();
-    let (dir, mut nodes) = (place.path(), cluster(place.path(), "quorum"));
+    let dir = place.path();
+    let mut nodes = cluster(place.path(), "quorum");
     let _client = enter_orders(&nodes);
     let report = operate(dir, "verify nodes/node-2");
     let digests = report["digests"].as_array().unwrap();

@@ -130,13 +130,15 @@ impl Client {
     /// Starts or advances a probe if the serving node is silent. Called after each `drive`.
     pub(super) fn look_elsewhere(&mut self, sink: &mut impl FnMut(Event<'_>)) {
         if !self.is_kept_waiting() {
-            (self.elsewhere.silence, self.elsewhere.visit) = (None, None);
+            self.elsewhere.silence = None;
+            self.elsewhere.visit = None;
             return;
         }
         let now = Instant::now();
         let Some(silence) = &self.elsewhere.silence else {
             // The silence starts now, so the answer to an earlier probe would be out of date.
-            (self.elsewhere.silence, self.elsewhere.visit) = (Some(Silence::new(now)), None);
+            self.elsewhere.silence = Some(Silence::new(now));
+            self.elsewhere.visit = None;
             return;
         };
         if self.elsewhere.visit.is_none() {
@@ -236,7 +238,8 @@ impl Client {
                 Ok(false) if now - visit.since < CONNECT_MAX => return Step::Waits,
                 _ => return Step::Over,
             }
-            (visit.is_connected, visit.since) = (true, now);
+            visit.is_connected = true;
+            visit.since = now;
             // A client with a key waits for the challenge first.
             if self.config.key.is_none() && !self.inquire(&[0; 32]) {
                 return Step::Over;

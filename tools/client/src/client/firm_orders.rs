@@ -61,9 +61,12 @@ impl Client {
         timeout: Duration,
         sink: &mut impl FnMut(Event<'_>),
     ) -> Result<Vec<T>, ListError> {
-        let (mut list, mut cursor, mut began) = (Vec::new(), 0, Instant::now());
+        let mut list = Vec::new();
+        let mut cursor = 0;
+        let mut began = Instant::now();
         loop {
-            let (from, seq) = (self.next_report(), ask(self, cursor)?);
+            let from = self.next_report();
+            let seq = ask(self, cursor)?;
             let mut refused = None;
             let mut on_event =
                 |event: Event<'_>| match event {

@@ -109,7 +109,8 @@ impl Client {
         self.poll_until(timeout, sink, Self::is_idle)?
             .then_some(())
             .ok_or(TransferError::Unanswered)?;
-        let (first, mut rest) = (self.checkpoint().next_seq, batch.iter());
+        let first = self.checkpoint().next_seq;
+        let mut rest = batch.iter();
         let mut on_event = |event: Event<'_>| match event {
             Event::Report(Sequenced { body: SequencedBody::BusinessReject(it), .. }) => {
                 answers.rejects.insert(it.ref_seq.0.wrapping_sub(first.0), it);
@@ -120,7 +121,8 @@ impl Client {
             for asked in rest.by_ref().take(self.room().max(1)) {
                 self.submit_transfer(*asked)?;
             }
-            let (from, open) = (self.next_report(), self.in_flight());
+            let from = self.next_report();
+            let open = self.in_flight();
             let has_moved = |it: &Self| it.in_flight() < open || it.is_idle();
             let polled = self.poll_until(timeout, &mut on_event, has_moved);
             self.session.take_transfers(from, &mut answers.reports);

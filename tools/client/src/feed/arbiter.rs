@@ -96,7 +96,9 @@ impl Arbiter {
     pub fn new(session: SessionName, next: u64, servers: usize) -> Self {
         assert!((1..=64).contains(&servers), "a set of servers is one word");
         let (held, held_bytes, gaps, server, too_old) = Default::default();
-        let (high, end, beyond) = (next, None, (0, Nanos(0), 0));
+        let high = next;
+        let end = None;
+        let beyond = (0, Nanos(0), 0);
         Self {
             session,
             next,
@@ -154,7 +156,9 @@ impl Arbiter {
 
     /// Forgets what the re-request servers have answered, because there are now `count` others.
     pub(super) fn set_servers(&mut self, count: usize) {
-        (self.servers, self.server, self.too_old) = (count, 0, 0);
+        self.servers = count;
+        self.server = 0;
+        self.too_old = 0;
     }
 
     /// True if a snapshot is needed: no re-request server supplies the next message, or the session
@@ -174,7 +178,8 @@ impl Arbiter {
         deliver: &mut dyn FnMut(u64, &[u8]),
     ) -> Heard {
         let Some((header, blocks)) = mold::split(packet) else { return Heard::Malformed };
-        let (first, end) = (header.first, header.end());
+        let first = header.first;
+        let end = header.end();
         match source {
             _ if header.session != self.session => return Heard::Foreign,
             Source::Server(at) if first == end => {
@@ -239,7 +244,8 @@ impl Arbiter {
         for message in blocks.skip((self.next - first) as usize) {
             deliver(self.next, message);
             message.clone_into(&mut self.last);
-            (self.next, self.too_old) = (self.next + 1, 0);
+            self.next += 1;
+            self.too_old = 0;
         }
     }
 
@@ -262,7 +268,8 @@ impl Arbiter {
     /// Periodically re-requests the messages after the last known one. Call it while the lines
     /// carry only another session, since no heartbeat then reveals this session's lost packets.
     pub fn ask_beyond(&mut self, now: Nanos, send: impl FnOnce(usize, Header)) {
-        let (first, (asked, due, repeats)) = (self.next, self.beyond);
+        let first = self.next;
+        let (asked, due, repeats) = self.beyond;
         if self.end.is_some() || !self.gaps.is_empty() || asked == first && now < due {
             return;
         }
@@ -275,7 +282,8 @@ impl Arbiter {
     /// Passes each re-request that is due to `send`, with the index of its server. Returns the time
     /// at which the next one is due.
     pub fn request(&mut self, now: Nanos, mut send: impl FnMut(usize, Header)) -> Option<Nanos> {
-        let (mut from, mut next_due) = (0, None::<Nanos>);
+        let mut from = 0;
+        let mut next_due = None::<Nanos>;
         for _ in 0..REQUESTS_MAX {
             let Some((&first, &(mut gap))) = self.gaps.range(from..).next() else { break };
             if gap.due <= now {
@@ -289,7 +297,8 @@ impl Arbiter {
                 gap = Gap { end, due, tries: gap.tries + 1 };
                 self.gaps.insert(first, gap);
             }
-            (from, next_due) = (gap.end, Some(next_due.map_or(gap.due, |it| it.min(gap.due))));
+            from = gap.end;
+            next_due = Some(next_due.map_or(gap.due, |it| it.min(gap.due)));
         }
         next_due
     }
@@ -360,7 +369,8 @@ mod tests {
             hear(&mut arbiter, &packet(SESSION, next..next), Source::Line, second * 1_000);
         }
         assert!(arbiter.is_lost());
-        let (mut arbiter, mut other) = (Arbiter::new(SESSION, 1, 1), packet(SESSION, 2..4));
+        let mut arbiter = Arbiter::new(SESSION, 1, 1);
+        let mut other = packet(SESSION, 2..4);
         hear(&mut arbiter, &packet(SESSION, 1..3), Source::Line, 0);
         other[mold::HEADER_BYTES + 2] ^= 1;
         assert!(hear(&mut arbiter, &other, Source::Line, 1).1.is_empty() && arbiter.is_lost());
@@ -397,8 +407,11 @@ mod tests {
     #[test]
     fn any_loss_order_and_cut_of_packets_delivers_every_message_once() {
         for seed in 0..200 {
-            let (mut random, mut arbiter) = (Random::new(seed), Arbiter::new(SESSION, 1, 3));
-            let (mut flying, mut sent, mut delivered) = (Vec::new(), [1_u64; 2], Vec::new());
+            let mut random = Random::new(seed);
+            let mut arbiter = Arbiter::new(SESSION, 1, 3);
+            let mut flying = Vec::new();
+            let mut sent = [1_u64; 2];
+            let mut delivered = Vec::new();
             for ms in 0..3_000 {
                 for first in &mut sent {
                     let end = (*first + random.below(60)).min(2_001);

@@ -212,7 +212,8 @@ impl Books {
     ) -> Result<Order, &'static str> {
         let order = self.orders.get_mut(&reference).filter(|it| it.instrument == instrument);
         let order = order.ok_or("the order is unknown")?;
-        let (before, qty) = (*order, qty.unwrap_or(order.qty));
+        let before = *order;
+        let qty = qty.unwrap_or(order.qty);
         order.qty.0 = order.qty.0.checked_sub(qty.0).ok_or("the order displays less")?;
         let levels = self.levels_of(&before)?;
         let level = levels.get_mut(&before.price).expect("an order is at its level");

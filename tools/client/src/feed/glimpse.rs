@@ -49,8 +49,9 @@ impl Glimpse {
     ) -> std::io::Result<Self> {
         let mut stream = TcpStream::connect(server)?;
         registry.register(&mut stream, Token(0), Interest::READABLE | Interest::WRITABLE)?;
-        let (mut unsent, [unread, messages], now) =
-            (Vec::new(), Default::default(), Instant::now());
+        let mut unsent = Vec::new();
+        let [unread, messages] = Default::default();
+        let now = Instant::now();
         Packet::Login { session: soup::ANY_SESSION, next: 1 }.write(|it| unsent.extend(it));
         Ok(Self { stream, channel, unsent, unread, session: None, messages, heard: now, said: now })
     }
@@ -85,7 +86,8 @@ impl Glimpse {
     }
 
     fn read_packets(&mut self) -> Result<Progress, String> {
-        let (mut taken, garbled) = (0, |_| "it does not speak SoupBinTCP".to_owned());
+        let mut taken = 0;
+        let garbled = |_| "it does not speak SoupBinTCP".to_owned();
         while let Some((packet, bytes)) = soup::split(&self.unread[taken..]).map_err(garbled)? {
             match packet {
                 Packet::Accepted { session, .. } => self.session = Some(session),

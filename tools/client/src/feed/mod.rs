@@ -76,7 +76,8 @@ impl FeedConfig {
         rerequest: Vec<SocketAddr>,
         glimpse: Vec<SocketAddr>,
     ) -> Self {
-        let (channel, interfaces) = (FeedChannel::Itch, Vec::new());
+        let channel = FeedChannel::Itch;
+        let interfaces = Vec::new();
         Self { channel, lines, interfaces, rerequest, glimpse, is_whole: false }
     }
 }

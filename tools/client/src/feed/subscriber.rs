@@ -92,7 +92,8 @@ impl Subscriber {
         let is_local = config.rerequest.iter().all(|server| server.ip().is_loopback());
         let own = if is_local { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED };
         sockets.push(open(SocketAddrV4::new(own, 0), own)?);
-        let (poll, now) = (Poll::new()?, Instant::now());
+        let poll = Poll::new()?;
+        let now = Instant::now();
         for socket in &mut sockets {
             poll.registry().register(socket, Token(0), Interest::READABLE)?;
         }
@@ -134,8 +135,10 @@ impl Subscriber {
             arbiter.set_servers(rerequest.len());
         }
         let kept = glimpse.iter().position(|it| *it == self.config.glimpse[self.turn.0]);
-        (self.glimpse, self.turn.0) = (kept.and(self.glimpse.take()), kept.unwrap_or(0));
-        (self.config.rerequest, self.config.glimpse) = (rerequest.to_vec(), glimpse.to_vec());
+        self.glimpse = kept.and(self.glimpse.take());
+        self.turn.0 = kept.unwrap_or(0);
+        self.config.rerequest = rerequest.to_vec();
+        self.config.glimpse = glimpse.to_vec();
         Ok(())
     }
 
@@ -206,7 +209,8 @@ impl Subscriber {
     /// Reads the sockets in turns, so that each line can fill the other's gaps. True if any had
     /// something.
     fn read_sockets(&mut self, on_event: Handler<'_>) -> Result<bool, FeedError> {
-        let (now, mut rounds) = (self.now(), 0);
+        let now = self.now();
+        let mut rounds = 0;
         while rounds < PACKETS_PER_TURN {
             let mut is_any = false;
             for at in 0..self.sockets.len() {
@@ -260,7 +264,8 @@ impl Subscriber {
         self.heard = (now, None);
         self.lines[heard].rejoin_at = now + SILENCE;
         for (at, state) in self.lines.iter_mut().enumerate() {
-            let (line, was_silent) = (self.config.lines[at], state.missed >= SILENCE);
+            let line = self.config.lines[at];
+            let was_silent = state.missed >= SILENCE;
             state.missed = if at == heard { Duration::ZERO } else { state.missed + passed };
             match (was_silent, state.missed >= SILENCE) {
                 (false, true) => on_event(FeedEvent::LineSilent { line }, &self.books),
@@ -320,7 +325,8 @@ impl Subscriber {
             if self.config.is_whole {
                 return Err(FeedError::Lost(arbiter.next()));
             }
-            (self.arbiter, self.need) = (None, Some(Need::Snapshot));
+            self.arbiter = None;
+            self.need = Some(Need::Snapshot);
             return Ok(None);
         }
         let is_in_doubt = self.heard.1.is_some() && self.heard.0.elapsed() >= PAUSE;
@@ -395,7 +401,8 @@ impl Subscriber {
                 if self.config.is_whole {
                     return Err(FeedError::Lost(1));
                 }
-                (self.arbiter, self.need) = (None, Some(Need::Snapshot));
+                self.arbiter = None;
+                self.need = Some(Need::Snapshot);
                 return Ok(Err("a session was missed".into()));
             }
             _ => self.begin(session, None, on_event),
@@ -411,16 +418,19 @@ impl Subscriber {
     ) -> Result<(), FeedError> {
         self.counts.snapshots += 1;
         self.begin(session, Some(next), on_event);
-        let (books, channel) = (&mut self.books, self.config.channel);
+        let books = &mut self.books;
+        let channel = self.config.channel;
         Blocks(messages)
             .try_for_each(|bytes| deliver(books, channel, (None, bytes), on_event).map(drop))
     }
 
     /// Starts a session with empty books, at the message number `after_snapshot`, or else at 1.
     fn begin(&mut self, session: SessionName, after_snapshot: Option<u64>, on_event: Handler<'_>) {
-        let (next, servers) = (after_snapshot.unwrap_or(1), self.config.rerequest.len());
+        let next = after_snapshot.unwrap_or(1);
+        let servers = self.config.rerequest.len();
         self.last_session = self.arbiter.as_ref().map(Arbiter::session);
-        (self.arbiter, self.books) = (Some(Arbiter::new(session, next, servers)), Books::default());
+        self.arbiter = Some(Arbiter::new(session, next, servers));
+        self.books = Books::default();
         self.heard = (Instant::now(), None);
         on_event(FeedEvent::Joined { session, by_snapshot: after_snapshot.is_some() }, &self.books);
     }

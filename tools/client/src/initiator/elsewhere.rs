@@ -101,7 +101,8 @@ impl Initiator {
     pub(crate) fn go_over(&mut self, now: Now, inquiry: &Inquiry) {
         assert!(self.is_current(inquiry), "what was asked for is what is missing");
         self.begin_connection(now);
-        (self.opened_at, self.nonce) = (inquiry.said_at, inquiry.nonce);
+        self.opened_at = inquiry.said_at;
+        self.nonce = inquiry.nonce;
         // This node was sent no Negotiate, so an Unnegotiated reject from it is not fatal.
         if let Standing::Unknown { negotiate, .. } = &mut self.standing {
             *negotiate = false;

@@ -181,7 +181,8 @@ impl Initiator {
         sink: &mut impl FnMut(Event<'_>),
     ) -> Result<(), Close> {
         use EstablishmentRejectCode as Code;
-        let (code, last) = (reject.code, self.inflow.last());
+        let code = reject.code;
+        let last = self.inflow.last();
         match (code, self.standing) {
             (Code::AlreadyEstablished, _) => Err(Close::AlreadyEstablished),
             (Code::RolledBack, _) if last.number > ReportNo(0) => Err(self.roll_back(reject, sink)),
@@ -250,7 +251,8 @@ impl Initiator {
         if is_foreign && self.standing == Standing::Known && ack.expected_seq > asked {
             // A restore has brought back messages that an earlier rollback had lost.
             let last = self.inflow.last();
-            (self.standing, self.surviving) = (Standing::RolledBack, last);
+            self.standing = Standing::RolledBack;
+            self.surviving = last;
             sink(Event::RolledBack { last, surviving: last, lost: &[], is_complete: true });
             return Err(Close::RolledBack);
         }
@@ -287,7 +289,8 @@ impl Initiator {
             }
             Standing::Confirmed => {
                 self.pending.release_until(applied_until);
-                let (from, count) = (self.pending.first(), self.pending.len() as u64);
+                let from = self.pending.first();
+                let count = self.pending.len() as u64;
                 self.pending.renumber(expected);
                 if count > 0 && from != expected {
                     sink(Event::Renumbered { from, to: expected, count });

@@ -108,7 +108,8 @@ fn a_client_with_one_address_sends_no_probe() {
 
 /// Lets the client probe the other nodes for a while, and asserts that it stays with the first.
 fn stays(venue: &mut Venue, client: &mut Client) {
-    let (began, asked) = (client.elapsed(), client.probes().asked);
+    let began = client.elapsed();
+    let asked = client.probes().asked;
     venue.run(client, |client| client.elapsed() > began + A_WHILE);
     assert!(client.probes().asked >= asked + 2, "both were asked");
     assert_eq!((client.address(), client.probes().moved), (Some(venue.at(0)), 0));
@@ -165,7 +166,8 @@ fn a_client_with_a_key_signs_the_challenge_of_the_probed_node() {
     let mut venue = Venue::new(2);
     venue.nonce = Some([9; 32]);
     venue.nodes[0].role = leads(2);
-    let (addrs, key) = (vec![venue.at(0), venue.at(1)], Key::from_text(&"5a".repeat(32)));
+    let addrs = vec![venue.at(0), venue.at(1)];
+    let key = Key::from_text(&"5a".repeat(32));
     let config = ClientConfig { addrs, key, ..ClientConfig::new(venue.at(0), UUID) };
     let mut client = Client::connect(config).unwrap();
     venue.run(&mut client, Client::is_established);

@@ -132,14 +132,16 @@ impl Venue {
             if node.role == Role::Silent {
                 continue;
             }
-            let (role, orders) = (node.role, &mut self.orders);
+            let role = node.role;
+            let orders = &mut self.orders;
             node.conns.retain_mut(|(conn, input)| serve(role, orders, conn, input));
         }
     }
 
     /// Runs the nodes and the client until `done`; returns the ClOrdIDs of the accepted orders.
     pub(crate) fn run(&mut self, client: &mut Client, done: impl Fn(&Client) -> bool) -> Vec<u64> {
-        let (start, mut names) = (Instant::now(), Vec::new());
+        let start = Instant::now();
+        let mut names = Vec::new();
         while !done(client) {
             self.turn();
             let mut sink = |event: Event<'_>| {
@@ -193,11 +195,14 @@ fn lead(
     conn: &mut TcpStream,
     message: &ClientMessage,
 ) {
-    let (id, next) = (ConnId(1), orders.len() as u64 + 1);
+    let id = ConnId(1);
+    let next = orders.len() as u64 + 1;
     let envelope = Envelope { sender_term: Term(term), commit: Index(9), rule: AckRule::Quorum };
     match message {
         ClientMessage::Negotiate(asked) => {
-            let (uuid, timestamp, reserved) = (UUID, asked.timestamp, [0; 4]);
+            let uuid = UUID;
+            let timestamp = asked.timestamp;
+            let reserved = [0; 4];
             let body = NegotiationAccepted { uuid, conn: id, timestamp, slot: SLOT, reserved };
             say(conn, |out| server::negotiation_response(&body, out));
         }
@@ -218,7 +223,8 @@ fn lead(
             say(conn, |out| server::establishment_ack(&body, &[run], out));
         }
         ClientMessage::RetransmitRequest(asked) => {
-            let (from, count) = (asked.from, asked.count);
+            let from = asked.from;
+            let count = asked.count;
             say(conn, |out| server::retransmission(UUID, asked.timestamp, from, count, out));
             for number in from.0..from.0 + count {
                 let report = accepted(number, orders[number as usize - 1]);

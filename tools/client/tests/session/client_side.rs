@@ -183,7 +183,8 @@ pub(crate) fn cancel(id: u64, orig: u64) -> Application {
 }
 
 pub(crate) fn query(id: u64) -> Application {
-    let (md_req_id, symbol) = (MdReqId(id), SYMBOL);
+    let md_req_id = MdReqId(id);
+    let symbol = SYMBOL;
     Application::MarketData(MarketDataQuery { md_req_id, symbol, depth: 3, reserved: [0; 3] })
 }
 

@@ -108,14 +108,16 @@ impl Engine {
         self.conns += 1;
         let id = ConnId(self.conns);
         let acceptor = Acceptor::new(id, LIMITS, Nanos(0));
-        let (input, output) = (Vec::new(), Vec::new());
+        let input = Vec::new();
+        let output = Vec::new();
         self.conn = Some(Conn { id, acceptor, input, output, slot: None });
     }
 
     /// Breaks the connection; bytes that the client has not read are lost.
     pub(crate) fn cut(&mut self) {
         let Some(mut conn) = self.conn.take() else { return };
-        let (code, cause) = (TerminationCode::UnspecifiedError, DisconnectCause::PeerClosed);
+        let code = TerminationCode::UnspecifiedError;
+        let cause = DisconnectCause::PeerClosed;
         if let Some(command) = conn.acceptor.on_gone(Close::of(code, cause)) {
             self.apply(command);
         }
@@ -157,7 +159,8 @@ impl Engine {
     }
 
     fn envelope(&self) -> Envelope {
-        let (sender_term, commit) = (Term(self.term), Index(self.index));
+        let sender_term = Term(self.term);
+        let commit = Index(self.index);
         Envelope { sender_term, commit, rule: AckRule::Local }
     }
 
@@ -212,7 +215,8 @@ impl Engine {
                 encode(|out| server::negotiation_reject(body, out))
             }
             ReportBody::EstablishmentAccepted(body) if body.conn == conn.id => {
-                let (keepalive_ms, next) = (body.keepalive_ms, body.client_next_seq);
+                let keepalive_ms = body.keepalive_ms;
+                let next = body.client_next_seq;
                 let ended_at = (body.finished == 1).then_some(body.expected_seq);
                 conn.acceptor.on_established(report.session, keepalive_ms, next, ended_at);
                 conn.slot = Some(report.session);
@@ -236,7 +240,8 @@ impl Engine {
         let conn = self.conn.as_mut().expect("a request comes on a connection");
         let uuid = conn.acceptor.uuid();
         let window = &self.windows[conn.slot.expect("an established one").0 as usize];
-        let (first, until) = (from.0 as usize - 1, (from.0 + count) as usize - 1);
+        let first = from.0 as usize - 1;
+        let until = (from.0 + count) as usize - 1;
         let Some(frames) = window.get(first..until) else {
             let code = RetransmitRejectCode::OutOfRange;
             let oldest = ReportNo(1);

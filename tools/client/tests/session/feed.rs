@@ -98,14 +98,16 @@ impl Venue {
             command.client_seq = session.expected_seq;
         }
         let stamp = Stamp { index: self.naive.applied().next(), term: Term(1), time };
-        let (record, mut heard) = (LogRecord { stamp, command }, Heard::default());
+        let record = LogRecord { stamp, command };
+        let mut heard = Heard::default();
         heard.0.free = limits::BURST + 1;
         let mut progress = self.nodes[0].apply(&record, &mut heard);
         while progress == StepResult::Paused {
             heard.0.free = limits::BURST + 1;
             progress = self.nodes[0].resume(&mut heard);
         }
-        let (mut reports, mut messages) = (Vec::new(), Vec::new());
+        let mut reports = Vec::new();
+        let mut messages = Vec::new();
         self.naive.apply_whole(&record, &mut reports);
         self.nodes[1]
             .apply_whole(&record, &mut ForEachMessage(|it: &FeedMessage| messages.push(*it)));
@@ -131,8 +133,8 @@ impl Venue {
     fn subscribe(&mut self, sent: &FeedMessage) -> u64 {
         let books = &mut self.books[sent.channel as usize];
         if sent.len == 0 {
-            (*books, self.has_refills_in_place) =
-                (Books::default(), self.plan.conventions.iceberg_keeps_place);
+            *books = Books::default();
+            self.has_refills_in_place = self.plan.conventions.iceberg_keeps_place;
             return 0;
         }
         let message = decode(sent.channel, sent.bytes()).unwrap();
@@ -163,9 +165,10 @@ impl Venue {
 
     /// The subscriber's books that hold `symbol`, and its entry there, which must be the only one.
     fn find(&self, symbol: SymbolId) -> (&Books, &Instrument) {
-        let (notice, state) =
-            (self.naive.instrument_notice(symbol), self.naive.machine().symbol_state(symbol));
-        let (name, unnamed) = (notice.unwrap().name, format!("#{symbol}"));
+        let notice = self.naive.instrument_notice(symbol);
+        let state = self.naive.machine().symbol_state(symbol);
+        let name = notice.unwrap().name;
+        let unnamed = format!("#{symbol}");
         let channel = FeedChannel::of(&state.unwrap().definition, name.as_str());
         let books = &self.books[channel as usize];
         let mut listed = books.listed().filter(|(key, it)| match channel {
@@ -198,7 +201,8 @@ fn run(seed: u64) -> BTreeSet<(u8, String)> {
     let mut venue = Venue::new(&mut random);
     let mut flow = Flow::new(seed, &venue.plan);
     for client in 1..=SESSIONS {
-        let (uuid, conn) = (SessionUuid([client as u8; 16]), ConnId(client));
+        let uuid = SessionUuid([client as u8; 16]);
+        let conn = ConnId(client);
         let negotiate = NegotiateSession { uuid, conn, ..zeroed() };
         venue.apply(Command::negotiate(SessionSlot::NONE, SeqNo(0), &negotiate), Nanos(1));
     }

@@ -52,7 +52,8 @@ impl World {
         let mut engine = Engine::new();
         engine.connect();
         client.connect();
-        let (submitted, told) = (Vec::new(), Vec::new());
+        let submitted = Vec::new();
+        let told = Vec::new();
         Self { client, engine, config, submitted, next_id: 1, told }
     }
 

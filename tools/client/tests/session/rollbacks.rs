@@ -23,7 +23,8 @@ fn nothing_flows_after_a_rollback_until_it_is_confirmed() {
     let told = refused_at(EstablishmentRejectCode::RolledBack, 2, 101, &[(1, 1)]);
     let reason = client.receive(&told).unwrap_err();
     client.disconnect(reason);
-    let (all, kept) = (last(1, 102, 2), last(1, 101, 1));
+    let all = last(1, 102, 2);
+    let kept = last(1, 101, 1);
     assert_eq!(client.events(), [SeenEvent::RolledBack(all, kept, vec![2], true)]);
     assert!(client.initiator.is_rolled_back());
     assert_eq!(client.initiator.submit(&order(9), Nanos(0)), Err(SubmitError::Halted));

@@ -105,7 +105,9 @@ fn a_session_that_was_forgotten_is_no_rollback() {
 }
 
 fn finished_receiving(next: u64) -> Vec<u8> {
-    let (conn, uuid, next_number) = (CONN, UUID, ReportNo(next));
+    let conn = CONN;
+    let uuid = UUID;
+    let next_number = ReportNo(next);
     let body = gavel_types::FlowFinished { conn, uuid, next_number };
     bytes(|out| server::finished_receiving(&body, out))
 }
@@ -228,7 +230,8 @@ fn status(number: u64, name: u64, id: u64) -> Vec<u8> {
 fn a_mass_action_and_a_status_have_their_own_answers() {
     let mut client = established();
     let ask = |cl_ord_id, order_id| {
-        let (cl_ord_id, order_id) = (ClOrdId(cl_ord_id), OrderId(order_id));
+        let cl_ord_id = ClOrdId(cl_ord_id);
+        let order_id = OrderId(order_id);
         Application::from(StatusOf { cl_ord_id, order_id, symbol: SymbolId(1), side: Side::Buy })
     };
     client.submit(&MassCancel::all(ClOrdId(5)).into());

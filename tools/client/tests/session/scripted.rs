@@ -25,13 +25,18 @@ pub(crate) fn bytes(encode: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
 }
 
 pub(crate) fn negotiated() -> Vec<u8> {
-    let (conn, timestamp, slot, reserved) = (CONN, UTC, SLOT, [0; 4]);
+    let conn = CONN;
+    let timestamp = UTC;
+    let slot = SLOT;
+    let reserved = [0; 4];
     let body = NegotiationAccepted { uuid: UUID, conn, timestamp, slot, reserved };
     bytes(|out| server::negotiation_response(&body, out))
 }
 
 pub(crate) fn not_negotiated(code: NegotiationRejectCode) -> Vec<u8> {
-    let (uuid, conn, timestamp) = (UUID, CONN, UTC);
+    let uuid = UUID;
+    let conn = CONN;
+    let timestamp = UTC;
     let body = NegotiationRefused { uuid, conn, timestamp, code, reserved: [0; 7] };
     bytes(|out| server::negotiation_reject(&body, out))
 }
@@ -96,7 +101,8 @@ pub(crate) fn stamp(number: u64) -> Stamp {
 
 pub(crate) fn sequenced(number: u64, sender_term: u64, mut report: Report) -> Vec<u8> {
     report.number = ReportNo(number);
-    let (commit, rule) = (Index(999), AckRule::Local);
+    let commit = Index(999);
+    let rule = AckRule::Local;
     let envelope = Envelope { sender_term: Term(sender_term), commit, rule };
     bytes(|out| server::encode_report(&[report], &envelope, out))
 }

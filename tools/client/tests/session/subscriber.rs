@@ -16,7 +16,8 @@ const SECOND: SessionName = *b"2701050010";
 const WITHIN: Duration = Duration::from_secs(20);
 
 fn packet(session: SessionName, number: u64, code: SystemEventCode) -> Vec<u8> {
-    let (mut buffer, mut packet) = ([0; FEED_MESSAGE_BYTES_MAX], PacketWriter::default());
+    let mut buffer = [0; FEED_MESSAGE_BYTES_MAX];
+    let mut packet = PacketWriter::default();
     let message = Message { time_ns: 0, instrument: 0, body: Body::System(code) };
     let len = itch::encode(&message, itch::stock(""), &mut buffer);
     packet.begin(session, number);
@@ -52,12 +53,14 @@ impl Venue {
         let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
         let glimpse = TcpListener::bind("127.0.0.1:0").unwrap();
         socket.set_nonblocking(true).and(glimpse.set_nonblocking(true)).unwrap();
-        let (udp, tcp) = (socket.local_addr().unwrap(), glimpse.local_addr().unwrap());
+        let udp = socket.local_addr().unwrap();
+        let tcp = glimpse.local_addr().unwrap();
         let line = SocketAddrV4::new(Ipv4Addr::new(127, 0, 0, 2), udp.port());
         let mut config = FeedConfig::new(vec![line], vec![udp], vec![tcp]);
         config.is_whole = true;
         change(&mut config);
-        let (subscriber, session) = (Subscriber::join(config).unwrap(), FIRST);
+        let subscriber = Subscriber::join(config).unwrap();
+        let session = FIRST;
         let (logins, numbers, is_ended, silent, beating) = Default::default();
         let mut venue = Self {
             socket,
@@ -81,7 +84,8 @@ impl Venue {
 
     /// Runs servers and subscriber until `is_done`. `kept` answers re-requests, by message number.
     fn serve(&mut self, kept: impl Fn(u64) -> Option<SystemEventCode>, is_done: fn(&Self) -> bool) {
-        let (began, mut request) = (Instant::now(), [0; HEADER_BYTES]);
+        let began = Instant::now();
+        let mut request = [0; HEADER_BYTES];
         while !is_done(self) {
             assert!(began.elapsed() < WITHIN, "only {:?} have come", self.numbers);
             if let Ok((mut stream, _)) = self.glimpse.accept() {

@@ -48,7 +48,8 @@ impl Directory {
 
     /// Records a group's endpoints. It gets shards when it joins.
     pub fn add_group(&mut self, group: GroupId, endpoints: &[SocketAddr]) -> Result<()> {
-        let (mut client, name) = (self.client_of(endpoints), group.to_string());
+        let mut client = self.client_of(endpoints);
+        let name = group.to_string();
         let map = self.shard_map()?;
         // Only a group without shards may be claimed anew: one that has keys must remain the same
         // directory.
@@ -128,7 +129,8 @@ impl Directory {
             let mut from = old.map(|group| self.group_client(&map, Some(&group))).transpose()?;
             let moved = Move { shard, number: map.number }.run(from.as_mut(), &mut to);
             if transfer::lacks_room(&moved) {
-                let (from, to) = (old.unwrap_or(map.owners[&shard]), map.owners[&shard]);
+                let from = old.unwrap_or(map.owners[&shard]);
+                let to = map.owners[&shard];
                 let what = format!("group {from} or {to} is too full to move shard {shard}");
                 return Err(no_room(what));
             } else if let (false, Some(old)) = (moved?, old) {

@@ -84,7 +84,8 @@ impl ShardMap {
     fn rebalance(&mut self) {
         let mut groups: Vec<_> = self.joined.iter().copied().collect();
         groups.sort_by_key(|group| Reverse(self.shards_of(*group).count()));
-        let (mut owners, mut vacancies) = (BTreeMap::new(), Vec::new());
+        let mut owners = BTreeMap::new();
+        let mut vacancies = Vec::new();
         for (rank, &group) in groups.iter().enumerate() {
             let share = (SHARDS as usize + groups.len() - 1 - rank) / groups.len();
             owners.extend(self.shards_of(group).take(share).map(|shard| (shard, group)));

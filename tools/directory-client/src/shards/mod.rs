@@ -33,7 +33,8 @@ impl Sharded {
     /// `root` is the directory that keeps the map of shards.
     #[must_use]
     pub fn new(root: Directory) -> Self {
-        let (map, session) = (ShardMap::default(), crate::random_name());
+        let map = ShardMap::default();
+        let session = crate::random_name();
         Self { root, map, groups: BTreeMap::new(), session, last_id: 0 }
     }
 
@@ -65,11 +66,13 @@ impl Sharded {
 
     fn call(&mut self, key: &[u8], make: impl FnOnce(Vec<u8>) -> Call) -> Result<Reply> {
         self.last_id += 1;
-        let (id, shard) = (self.last_id, shard_of(key));
+        let id = self.last_id;
+        let shard = shard_of(key);
         let deadline = Instant::now() + self.root.config.timeout.min(TIMEOUT_MAX);
         let call = make([shard_prefix(shard).as_bytes(), key].concat());
         let request = Request { id, call, session: self.session, first_unanswered: id, shard };
-        let (silence, mut cause) = (self.root.config.silence, String::from("no group has joined"));
+        let silence = self.root.config.silence;
+        let mut cause = String::from("no group has joined");
         let mut has_read_map = false;
         while Instant::now() < deadline {
             for endpoints in self.map.candidates(shard) {

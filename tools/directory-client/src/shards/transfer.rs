@@ -147,7 +147,8 @@ fn after(kv: &KeyValue) -> Bytes {
 
 /// The bytes that a shard's keys count against a quota.
 pub(super) fn size_bytes(group: &mut Directory, shard: u64) -> Result<usize> {
-    let (mut page, mut bytes) = (first_page(shard), 0);
+    let mut page = first_page(shard);
+    let mut bytes = 0;
     loop {
         let kvs = group.range(page.clone())?.kvs;
         let Some(last) = kvs.last() else { return Ok(bytes) };

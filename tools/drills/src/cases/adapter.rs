@@ -68,7 +68,8 @@ struct Named {
 
 impl Adapter {
     pub(super) fn new(spec: SymbolSpec) -> Self {
-        let (accounts, live) = (Vec::new(), HashMap::new());
+        let accounts = Vec::new();
+        let live = HashMap::new();
         let stamp = Stamp::default();
         Self { spec, defining: None, accounts, live, entering: None, stamp }
     }
@@ -81,7 +82,8 @@ impl Adapter {
 
     /// Converts one command.
     pub(super) fn record(&mut self, asked: &Asked) -> LogRecord {
-        (self.entering, self.defining) = (None, None);
+        self.entering = None;
+        self.defining = None;
         let command = match *asked {
             Asked::New(ref new) => self.new_order(new),
             Asked::Budget { id, side, qty, budget, account } => {

@@ -72,7 +72,9 @@ pub(super) enum Step {
 pub(super) fn read(path: &Path) -> Result<CaseFile> {
     let source = Source::open(path)?;
     let name = source.name().to_owned();
-    let (mut lines, mut text, mut ended) = (source.lines()?, String::new(), 0);
+    let mut lines = source.lines()?;
+    let mut text = String::new();
+    let mut ended = 0;
     while let Some(line) = lines.next_line()? {
         let line = line.into_owned();
         // The reader skips empty lines; they are put back to keep the line numbers.

@@ -78,7 +78,8 @@ impl Tally {
     /// Counts a case of the current file.
     pub(super) fn add(&mut self, file: &str, case: &Case, verdict: Verdict) {
         let case_says_so = case.has_convention;
-        let (file, case) = (file.to_owned(), case.name.clone());
+        let file = file.to_owned();
+        let case = case.name.clone();
         let Some(of_file) = self.files.last_mut() else { return };
         match verdict {
             Verdict::Passed(under) => {

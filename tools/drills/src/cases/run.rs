@@ -39,7 +39,8 @@ pub(super) fn judge(case: &Case, chosen: Option<Conventions>) -> Verdict {
 
 fn play_all(case: &Case, tried: &[Conventions]) -> Verdict {
     if let Some((line, error)) = &case.unread {
-        let (command, got) = (String::new(), error.clone());
+        let command = String::new();
+        let got = error.clone();
         return Verdict::Failed { line: *line, command, got, want: "a command".to_owned() };
     }
     let mut first = None;
@@ -83,7 +84,8 @@ fn play(case: &Case, conventions: Conventions) -> Result<(), Verdict> {
     let mut adapter = Adapter::new(plan.symbols[0].clone());
     let mut last = "the opening";
     let mismatch = |line, command: &str, got, want: &str| {
-        let (command, want) = (command.to_owned(), want.to_owned());
+        let command = command.to_owned();
+        let want = want.to_owned();
         Err(Verdict::Failed { line, command, got, want })
     };
     if let Err(differ) = pair.apply(&adapter.opening()) {

@@ -75,7 +75,8 @@ pub fn run(args: &BenchArgs, config: &Config) -> Result<(Value, Outcome)> {
     let put = |n| PutRequest { key: Bytes::new(format!("/bench/{n:08}")), ..first.clone() };
     let puts = Vec::from_iter((0..args.keys).map(put));
     pipeline(&mut Directory::new(config.clone()), puts.iter().cloned().map(Call::Put))?;
-    let (began, puts) = (Instant::now(), &puts);
+    let began = Instant::now();
+    let puts = &puts;
     let tallies: Vec<_> = std::thread::scope(|threads| {
         let spawn = |at| threads.spawn(move || drive(args, config.clone(), at, puts));
         let running: Vec<_> = (0..args.connections.into()).map(spawn).collect();
@@ -104,7 +105,9 @@ pub fn run(args: &BenchArgs, config: &Config) -> Result<(Value, Outcome)> {
 fn drive(args: &BenchArgs, mut config: Config, at: usize, puts: &[PutRequest]) -> Result<Tally> {
     let first = at % config.endpoints.len();
     config.endpoints.rotate_left(first);
-    let (mut directory, mut sent, mut place) = (Directory::new(config), BTreeMap::new(), at);
+    let mut directory = Directory::new(config);
+    let mut sent = BTreeMap::new();
+    let mut place = at;
     let mut next = || {
         place = (place + 7_919) % puts.len();
         &puts[place]
@@ -112,7 +115,8 @@ fn drive(args: &BenchArgs, mut config: Config, at: usize, puts: &[PutRequest]) -
     let clients = (usize::from(args.clients) + at) / usize::from(args.connections);
     let mut tally = Tally { latency_us: Histogram::new(3)?, gap: Duration::ZERO, failed: 0 };
     let mut now = Instant::now();
-    let (mut answered_at, until) = (now, now + Duration::from_secs(args.seconds.into()));
+    let mut answered_at = now;
+    let until = now + Duration::from_secs(args.seconds.into());
     loop {
         while sent.len() < clients && now < until {
             let call = match args.workload {

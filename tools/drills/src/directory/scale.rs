@@ -39,10 +39,11 @@ pub struct ScaleArgs {
 /// Returns the figures, and whether every event, lease or key was as expected.
 pub fn run(args: &ScaleArgs, config: &Config) -> Result<(Value, Outcome)> {
     ensure!(config.api != Api::Etcd, "this check needs the binary protocol: leave out --etcd");
-    let (mut directory, mut bystander) =
-        (Directory::new(config.clone()), Directory::new(config.clone()));
+    let mut directory = Directory::new(config.clone());
+    let mut bystander = Directory::new(config.clone());
     directory.delete(DeleteRequest::prefix("/scale/"))?;
-    let (subject, count) = (args.subject, args.count);
+    let subject = args.subject;
+    let count = args.count;
     let check = std::thread::spawn(move || match subject {
         Subject::Watchers => watchers(&mut directory, count),
         Subject::Leases => leases(&mut directory, count),
@@ -72,7 +73,9 @@ fn watchers(directory: &mut Directory, count: u32) -> Result<Value> {
     for _ in 0..count {
         seen.insert(directory.watch(WatchCreate::prefix("/scale/k/"))?, 0);
     }
-    let (began, mut events, mut wrong) = (Instant::now(), 0, 0);
+    let began = Instant::now();
+    let mut events = 0;
+    let mut wrong = 0;
     pipeline(directory, (0..EVENTS).map(|_| put(0, 0)))?;
     while events < u64::from(count) * u64::from(EVENTS) {
         let response = directory.next_events(TIMEOUT).context("events are missing")?;
@@ -100,7 +103,8 @@ fn leases(directory: &mut Directory, count: u32) -> Result<Value> {
     let filters = vec![gavel_directory::etcd::Filter::NOPUT];
     directory.watch(WatchCreate { filters, ..WatchCreate::prefix("/scale/k/") })?;
     pipeline(directory, calls).with_context(|| format!("granting all leases within {lead:?}"))?;
-    let (mut ended, mut early) = (0, 0);
+    let mut ended = 0;
+    let mut early = 0;
     while ended < count as usize {
         let events = directory.next_events(lead + TIMEOUT).context("leases do not end")?.events;
         ended += events.len();
@@ -112,11 +116,12 @@ fn leases(directory: &mut Directory, count: u32) -> Result<Value> {
 fn keys(directory: &mut Directory, count: u32) -> Result<Value> {
     let began = Instant::now();
     pipeline(directory, (0..count).map(|number| put(number, 0)))?;
-    let (written_ms, began) = (began.elapsed().as_millis() as u64, Instant::now());
+    let written_ms = began.elapsed().as_millis() as u64;
+    let began = Instant::now();
     let found =
         directory.range(RangeRequest { count_only: true, ..RangeRequest::prefix("/scale/k/") })?;
-    let (wrong, counted_ms) =
-        (found.count.abs_diff(count.into()), began.elapsed().as_millis() as u64);
+    let wrong = found.count.abs_diff(count.into());
+    let counted_ms = began.elapsed().as_millis() as u64;
     Ok(json!({
         "keys": found.count, "wrong": wrong, "written_ms": written_ms, "counted_ms": counted_ms,
     }))

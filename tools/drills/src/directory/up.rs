@@ -89,7 +89,8 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
     if args.groups > 0 {
         println!("  gavel directory shards join 1");
     }
-    let (mut published, mut watched) = (String::new(), Ok(()));
+    let mut published = String::new();
+    let mut watched = Ok(());
     while !is_over.load(Ordering::Acquire) && watched.is_ok() {
         let lines = describe(&all);
         if let Some(path) = args.ready_file.as_ref().filter(|_| lines != published) {
@@ -125,7 +126,8 @@ fn look_after(directory: &mut PrivateDirectory, no_restart: bool) -> Result<()> 
         ensure!(status.signal().is_some() || status.success(), "the node on {at} ended: {status}");
         node.wait()?;
         if no_restart || status.success() {
-            let (data, config) = (node.data(), node.data().with_extension("toml"));
+            let data = node.data();
+            let config = node.data().with_extension("toml");
             println!("The node on {at} has ended ({status}). To start it again:");
             println!("  gavel directory serve --config {config:?} --data {data:?} --listen {at}");
         } else {

@@ -130,7 +130,8 @@ pub(crate) fn run(args: &CrashArgs) -> Result<Outcome> {
 fn print_table(report: &CrashReport) {
     let CrashReport { kills, kills_in_recovery, accepted, trades, .. } = report;
     println!("kills      {kills}, {kills_in_recovery} of them while it was recovering");
-    let (rotations, snapshots) = (report.rotations, report.snapshots);
+    let rotations = report.rotations;
+    let snapshots = report.snapshots;
     let recoveries = report.recoveries_from_snapshot;
     println!(
         "log        {rotations} rotations, {snapshots} snapshots, {recoveries} recoveries from one"
@@ -140,14 +141,17 @@ fn print_table(report: &CrashReport) {
         report.answered
     );
     println!("resent     {} messages; {} reports received", report.resent, report.reports);
-    let (missing, duplicated, gaps) = (report.missing, report.duplicated, report.gaps);
+    let missing = report.missing;
+    let duplicated = report.duplicated;
+    let gaps = report.gaps;
     println!("missing    {missing}");
     println!("duplicated {duplicated}");
     println!("gaps       {gaps}, other contradictions {}", report.faults);
     println!("books      {} compared, {} different", report.books_compared, report.books_different);
     println!("streams    {} differ from an uninterrupted run", report.streams_different);
     println!("digest     {} node, {} uninterrupted", report.book_digest, report.expected_digest);
-    let (p50, max) = (report.settled_ms_p50, report.settled_ms_max);
+    let p50 = report.settled_ms_p50;
+    let max = report.settled_ms_max;
     println!("settled    {p50:.0} ms after a kill (median), {max:.0} ms at most");
     println!("verdict    {}", if report.agrees() { "everything stands" } else { "BROKEN" });
 }
@@ -204,7 +208,8 @@ fn drill(args: &CrashArgs) -> Result<(CrashReport, Vec<String>)> {
     let busy = format!("[journal]\nsegment_mib = 1\n\n[snapshots]\nevery_records = {every}\n");
     let busy = gavel_lab::config::temporary(&busy)?;
     let config = args.config.clone().or_else(|| Some(busy.path().into()));
-    let (began, single) = (Instant::now(), Preset::single(args.data.clone(), config));
+    let began = Instant::now();
+    let single = Preset::single(args.data.clone(), config);
     let runner =
         Runner::start(Preset { sessions: args.sessions.into(), seed: args.seed, ..single })?;
     let mut crashes = Crashes {

@@ -73,7 +73,8 @@ pub(crate) fn trial(kill: Kill, runner: &mut Runner) -> Result<Trial> {
     }
     let asked = runner.fleet.asked_elsewhere();
     let (failed, refused) = fail(kill, primary, runner)?;
-    let (mut noticed, mut is_paused) = (None, kill == Kill::Pause);
+    let mut noticed = None;
+    let mut is_paused = kill == Kill::Pause;
     let answered = loop {
         let first = runner.answer_after(failed)?;
         let has_noticed = !runner.fleet.is_established() || runner.fleet.asked_elsewhere() > asked;

@@ -84,7 +84,8 @@ fn drill(args: &FeedArgs) -> Result<FeedReport> {
     let mut runner = cluster.start(Some(Hosts::new(cluster.nodes)?), &keys)?;
     await_session(&runner.cluster)?;
     let config = runner.cluster.feed(FeedChannel::Itch).context("the nodes have a feed")?;
-    let (end, mut random) = (Arc::new(AtomicU64::new(u64::MAX)), Random::new(args.seed));
+    let end = Arc::new(AtomicU64::new(u64::MAX));
+    let mut random = Random::new(args.seed);
     let mut subscribers = Vec::new();
     for nth in 0..args.trials as usize {
         let mut rules = vec![format!("meta l4proto udp numgen random mod 100 < {}", args.loss)];
@@ -124,8 +125,9 @@ fn drill(args: &FeedArgs) -> Result<FeedReport> {
 /// Starts a thread that reads the feed up to the message number `end`, exclusive, once that is set.
 fn subscribe(config: FeedConfig, end: Arc<AtomicU64>) -> JoinHandle<Result<Heard>> {
     std::thread::spawn(move || {
-        let (mut subscriber, mut messages, mut since) =
-            (Subscriber::join(config)?, Vec::new(), None);
+        let mut subscriber = Subscriber::join(config)?;
+        let mut messages = Vec::new();
+        let mut since = None;
         while subscriber.position().is_none_or(|(_, next)| next < end.load(Relaxed)) {
             subscriber.poll(Duration::from_millis(20), &mut |event, _| {
                 if let FeedEvent::Message { number: Some(number), bytes, .. } = event {
@@ -133,7 +135,8 @@ fn subscribe(config: FeedConfig, end: Arc<AtomicU64>) -> JoinHandle<Result<Heard
                 }
             })?;
             if end.load(Relaxed) != u64::MAX {
-                let (at, why) = (subscriber.position().map(|it| it.1), subscriber.obstacle());
+                let at = subscriber.position().map(|it| it.1);
+                let why = subscriber.obstacle();
                 let waited = since.get_or_insert_with(Instant::now).elapsed();
                 ensure!(waited < CATCH_UP_MAX, "a subscriber stays at {at:?}: {why:?}");
             }

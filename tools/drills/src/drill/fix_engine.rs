@@ -122,7 +122,8 @@ impl Engine {
 
     /// Closes the connection without a Logout, and stays away for this time.
     pub(super) fn leave(&mut self, time: Duration) {
-        (self.connection, self.connects_at) = (None, Instant::now() + time);
+        self.connection = None;
+        self.connects_at = Instant::now() + time;
         self.gateways.rotate_left(1);
     }
 
@@ -144,7 +145,8 @@ impl Engine {
             self.send("5", String::new());
         }
         if let Some(connection) = &mut self.connection {
-            (connection.is_logged_on, connection.has_sent_logout) = (false, true);
+            connection.is_logged_on = false;
+            connection.has_sent_logout = true;
             connection.flush();
         }
         if hangs_up {
@@ -227,10 +229,13 @@ impl Engine {
         let reset = reset.or(self.is_reset_due().then_some(Reset::Scheduled));
         if reset.is_some() {
             // If this Logon fails, only the flag makes sure that both sides begin at 1.
-            (self.sent, self.next_in, self.reset) = (Vec::new(), 1, Some(Reset::Asked));
+            self.sent = Vec::new();
+            self.next_in = 1;
+            self.reset = Some(Reset::Asked);
         }
         let (input, output, is_logged_on, has_sent_logout, early) = Default::default();
-        let (is_punctual, logon) = (self.random.one_in(2), self.sent.len() + 1);
+        let is_punctual = self.random.one_in(2);
+        let logon = self.sent.len() + 1;
         self.connection = Some(Connection {
             socket,
             input,
@@ -253,7 +258,9 @@ impl Engine {
         let Some(Connection { dialed, logon, .. }) = self.connection else { return Ok(()) };
         match message.get(35) {
             "A" if self.reset.is_some() => {
-                (self.code, self.reset, self.began) = (None, None, dialed);
+                self.code = None;
+                self.reset = None;
+                self.began = dialed;
                 self.resets += 1;
             }
             // The scheduled time has come while the Logon was on its way.

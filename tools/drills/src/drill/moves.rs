@@ -59,7 +59,8 @@ pub(super) fn run(args: &MoveDrillArgs) -> Result<Outcome> {
     let scratch = scratch_dir()?;
     let mut venue = Venue::start(scratch.path())?;
     let mut traders = Traders::connect(&venue.config, args.rate)?;
-    let (answered, has_failed) = (AtomicU64::new(0), AtomicBool::new(false));
+    let answered = AtomicU64::new(0);
+    let has_failed = AtomicBool::new(false);
     let (stop, ended) = std::sync::mpsc::channel::<()>();
     std::thread::scope(|threads| {
         let trading = threads.spawn(|| {
@@ -116,9 +117,11 @@ impl Venue {
             ..Default::default()
         };
         let nodes = PrivateDirectory::start(&std::env::current_exe()?, &setup)?;
-        let (mut config, mut clusters) = (Config::new(nodes.endpoints()), Vec::new());
+        let mut config = Config::new(nodes.endpoints());
+        let mut clusters = Vec::new();
         config.timeout = TIMEOUT;
-        let (mut directory, at) = (Directory::new(config.clone()), config.endpoints[0]);
+        let mut directory = Directory::new(config.clone());
+        let at = config.endpoints[0];
         for name in NAMES {
             let file = dir.join(format!("{name}.toml"));
             let section =
@@ -147,7 +150,8 @@ impl Venue {
     }
 
     fn move_once(&mut self, nth: u32, has_fault: bool) -> Result<()> {
-        let (from, to) = (nth as usize % 2, (nth as usize + 1) % 2);
+        let from = nth as usize % 2;
+        let to = (nth as usize + 1) % 2;
         // There are five kinds of fault (the last is none) and six steps, so thirty moves cover
         // every combination.
         let kind = if has_fault { nth % 5 } else { 4 };
@@ -193,7 +197,8 @@ impl Venue {
 
     /// With `stop_at`, returns when the mover waits before that step.
     fn spawn_mover(&self, to: usize, stop_at: Option<u32>) -> Result<Child> {
-        let (at, ms) = (self.config.endpoints[0], TIMEOUT.as_millis());
+        let at = self.config.endpoints[0];
+        let ms = TIMEOUT.as_millis();
         let mut command = Command::new(std::env::current_exe()?);
         command.args(format!("directory symbols move {SYMBOL} {} --json", NAMES[to]).split(' '));
         command.args(format!("--endpoints {at} --timeout-ms {ms} --freeze-ms-max {ms}").split(' '));

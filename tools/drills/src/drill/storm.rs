@@ -90,7 +90,8 @@ pub(super) fn run(args: &StormArgs) -> Result<Outcome> {
     let disks = disks::Disks::mount(args.nodes)?;
     let config = disks.dir().join("storm.toml");
     std::fs::write(&config, CONFIG)?;
-    let (dir, config) = (Some(disks.dir().to_owned()), Some(config));
+    let dir = Some(disks.dir().to_owned());
+    let config = Some(config);
     let setup = ClusterSetup { nodes: args.nodes, ack: "quorum".into(), dir, config };
     let cluster = PrivateCluster::start_with(
         &gavel_lab::node::own_binary()?,
@@ -98,7 +99,8 @@ pub(super) fn run(args: &StormArgs) -> Result<Outcome> {
         Some(hosts),
         CLUSTER_KEYS,
     )?;
-    let (addrs, readers) = (cluster.addrs(), readers::start(&cluster)?);
+    let addrs = cluster.addrs();
+    let readers = readers::start(&cluster)?;
     let kinds = if args.faults.is_empty() { Fault::value_variants() } else { &args.faults };
     let mut storm = Storm::new(cluster, args.seed);
     let time = &Timeline { began: Instant::now(), is_over: false.into() };

@@ -99,7 +99,8 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
         [CHANGES, FAULTS].map(|all| Operator::new(&site, args.chosen(all), random.split()));
     open_ledger(&site, &mut operators[0], &mut parties, &mut random)?;
     let mut rollbacks = args.chosen(ROLLBACKS);
-    let (mut left, mut disagreements) = (Duration::from_secs(args.seconds), Vec::new());
+    let mut left = Duration::from_secs(args.seconds);
+    let mut disagreements = Vec::new();
     while !left.is_zero() && disagreements.is_empty() {
         let began = Instant::now();
         let played = play_round(&mut parties, &mut operators, args.rate, began + left.min(ROUND));
@@ -112,7 +113,8 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
                     return Ok(found);
                 }
                 let (name, steps) = rollbacks.swap_remove(random.index(rollbacks.len()));
-                let (parties, truth) = (&mut parties, &mut truth);
+                let parties = &mut parties;
+                let truth = &mut truth;
                 let mut rollback = Rollback { site: &site, parties, truth, rate: args.rate };
                 rollback.play(&mut operators[1], steps).with_context(|| format!("situation {name}"))
             })

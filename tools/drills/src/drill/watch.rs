@@ -71,8 +71,9 @@ pub(super) fn run(args: &WatchArgs) -> Result<Outcome> {
     fleet.leave()?;
     fleet.close();
     let lost = counts.missing + counts.gaps + counts.faults + different.len() as u64;
-    let (answered, duplicated, rolled_back) =
-        (counts.answered, counts.duplicates, counts.rolled_back);
+    let answered = counts.answered;
+    let duplicated = counts.duplicates;
+    let rolled_back = counts.rolled_back;
     let failure = status.filter(|status| !status.success());
     if args.json {
         let report = serde_json::json!({

@@ -75,12 +75,16 @@ fn record(
     ends: &Receiver<u64>,
     mut file: BufWriter<File>,
 ) -> Result<Recorded> {
-    let (mut itch_messages, mut written, mut is_ended) = (0, Ok(()), false);
-    let (mut end, mut heard) = (None, Instant::now());
+    let mut itch_messages = 0;
+    let mut written = Ok(());
+    let mut is_ended = false;
+    let mut end = None;
+    let mut heard = Instant::now();
     while !is_ended && end.is_none_or(|end| itch_messages + 1 < end) {
         subscriber.poll(POLL, &mut |event, _| match event {
             FeedEvent::Message { bytes, .. } if written.is_ok() && !is_ended => {
-                (itch_messages, heard) = (itch_messages + 1, Instant::now());
+                itch_messages += 1;
+                heard = Instant::now();
                 written = feed::write_message(&mut file, bytes);
             }
             FeedEvent::Ended => is_ended = true,

@@ -209,8 +209,10 @@ impl Judge {
     fn reduce(&mut self, id: u64, by: u64) -> Application {
         let name = self.name_of(id);
         self.wait(name, id, Expect::Reduce);
-        let (cl_ord_id, symbol) = (ClOrdId(name), self.symbol);
-        let (side, by) = (self.side_of(name), Qty(by));
+        let cl_ord_id = ClOrdId(name);
+        let symbol = self.symbol;
+        let side = self.side_of(name);
+        let by = Qty(by);
         let order_id = OrderId(0);
         Reduce { cl_ord_id, orig_cl_ord_id: cl_ord_id, order_id, by, symbol, side }.into()
     }
@@ -319,7 +321,9 @@ impl Judge {
             return self.note(|| format!("a report names {name}, which is not the next in flight"));
         }
         let Some(waiting) = self.waiting.pop_front() else { return };
-        let (fills, half, broken) = (String::new(), None, false);
+        let fills = String::new();
+        let half = None;
+        let broken = false;
         self.current = Some(Current { index, waiting, leaves, fills, half, broken });
     }
 

@@ -103,7 +103,9 @@ fn print_table(report: &ReplayReport) {
     println!("books     {book_ok} of {} as the exchange showed them", book_ok + book_bad);
     println!("unknown   {unknown_ids} orders, {rejects} other rejects");
     if report.kills > 0 {
-        let (kills, resent, outage) = (report.kills, report.resent, report.outage_ms_max);
+        let kills = report.kills;
+        let resent = report.resent;
+        let outage = report.outage_ms_max;
         println!("kills     {kills}, {resent} messages sent again, {outage:.0} ms outage at most");
     }
     if let Some(Exported { trades, trades_nodes, trades_same }) = report.exported {
@@ -144,7 +146,8 @@ fn replay(args: &ReplayArgs) -> Result<ReplayReport> {
     }
     let recorder = itch_out.map(|file| run.subscribe(file)).transpose()?;
     run.drive()?;
-    let (nodes, primary) = (run.nodes.take(), run.client.address());
+    let nodes = run.nodes.take();
+    let primary = run.client.address();
     let mut report = run.report();
     if let Some(recorder) = recorder {
         report.recorded = Some(match &nodes {
@@ -209,13 +212,15 @@ impl Day {
 }
 
 fn start_nodes(args: &ReplayArgs, config: Option<PathBuf>) -> Result<PrivateCluster> {
-    let (nodes, ack) = (args.nodes, args.ack.as_deref());
+    let nodes = args.nodes;
+    let ack = args.ack.as_deref();
     ensure!(
         nodes != 1 || matches!(ack, None | Some("local")),
         "--ack {}: one node knows only the rule local; add --nodes 3",
         ack.unwrap_or_default()
     );
-    let (least, most) = (NODES.start(), NODES.end());
+    let least = NODES.start();
+    let most = NODES.end();
     ensure!(
         NODES.contains(&nodes),
         "--nodes {nodes}: a private cluster has {least} to {most} nodes"
@@ -369,7 +374,8 @@ impl<'a> Run<'a> {
     }
 
     fn poll(&mut self) -> Result<usize> {
-        let (judge, outages) = (&mut self.judge, &mut self.outages);
+        let judge = &mut self.judge;
+        let outages = &mut self.outages;
         let events = self
             .client
             .poll(&mut |event| match event {

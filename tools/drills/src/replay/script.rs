@@ -91,7 +91,8 @@ impl Script {
     /// # Errors
     /// For the first malformed line.
     pub(crate) fn survey(source: &Source) -> Result<Contents> {
-        let (mut script, mut contents) = (Self::open(source)?, Contents::default());
+        let mut script = Self::open(source)?;
+        let mut contents = Contents::default();
         while let Some(line) = script.next()? {
             contents.lines += 1;
             match line {
@@ -265,7 +266,8 @@ impl BookFile {
 }
 
 fn parse_row(row: &Row<'_>, levels: usize) -> Result<Vec<i64>> {
-    let (fields, wanted) = (row.len(), levels * LEVEL_FIELDS);
+    let fields = row.len();
+    let wanted = levels * LEVEL_FIELDS;
     ensure!(fields >= wanted, "{levels} levels have {wanted} fields, and this row {fields}: {row}");
     ensure!(
         fields.is_multiple_of(LEVEL_FIELDS),

@@ -56,7 +56,10 @@ fn copy(url: &str, symbol: u32, to: &mut impl Write) -> Result<(u64, Vec<u8>)> {
     // With `after=0`, a node that lacks the oldest trades refuses the request instead of leaving
     // them out.
     let mut next = Some(format!("/admin/trades?after=0&bust_rows=false&symbol={symbol}"));
-    let (mut rows, mut digest, mut heard, mut is_first) = (0, Sha256::new(), Instant::now(), true);
+    let mut rows = 0;
+    let mut digest = Sha256::new();
+    let mut heard = Instant::now();
+    let mut is_first = true;
     while let Some(path) = &next {
         let page = match client.page(path) {
             Err(error)
@@ -72,7 +75,8 @@ fn copy(url: &str, symbol: u32, to: &mut impl Write) -> Result<(u64, Vec<u8>)> {
         to.write_all([header, &page.rows].concat().as_bytes()).context("--trades-out")?;
         digest.update(&page.rows);
         rows += page.rows.lines().count() as u64;
-        (next, heard) = (page.next, Instant::now());
+        next = page.next;
+        heard = Instant::now();
     }
     Ok((rows, digest.finalize().to_vec()))
 }

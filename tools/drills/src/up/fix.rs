@@ -46,11 +46,15 @@ pub(super) fn start(args: &UpArgs, cluster: &PrivateCluster) -> Result<PrivateGa
     if !is_wanted(args) {
         return Ok(PrivateGateways::default());
     }
-    let (binary, config) = (std::env::current_exe()?, args.fix_config.as_deref());
+    let binary = std::env::current_exe()?;
+    let config = args.fix_config.as_deref();
     let gateways = PrivateGateways::start(&binary, cluster, config)?;
     for (gateway, id) in gateways.0.iter().zip(1..) {
-        let (fix, process, events) = (gateway.fix, gateway.process(), gateway.events());
-        let (metrics, events) = (gateway.metrics, events.display());
+        let fix = gateway.fix;
+        let process = gateway.process();
+        let events = gateway.events();
+        let metrics = gateway.metrics;
+        let events = events.display();
         println!("gateway {id}  FIX on {fix}  process {process}  events in {events}");
         println!("  its sessions: gavel fix sessions --gateway {metrics}");
     }

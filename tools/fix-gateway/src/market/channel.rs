@@ -105,12 +105,18 @@ pub(super) fn follow(gateway: &Gateway, found: &Found, channel: FeedChannel) {
 
 /// Runs one subscriber until it fails, the lines change, or the gateway leaves the feed.
 fn read(gateway: &Gateway, found: &Found, config: FeedConfig, trouble: &mut Trouble) -> Result<()> {
-    let (shared, channel, name) = (&gateway.market, config.channel, config.channel.name());
+    let shared = &gateway.market;
+    let channel = config.channel;
+    let name = config.channel.name();
     ensure!(!config.lines.is_empty(), "it has no multicast line. Set feed_{name}.lines");
-    let (mut subscriber, mut held) = (Subscriber::join(config)?, Held::default());
-    let (mut heard_at, mut looked_at, mut is_ended) = (Instant::now(), Instant::now(), false);
+    let mut subscriber = Subscriber::join(config)?;
+    let mut held = Held::default();
+    let mut heard_at = Instant::now();
+    let mut looked_at = Instant::now();
+    let mut is_ended = false;
     while shared.is_joined.load(SeqCst) {
-        let (before, open) = (held.next, held.next - held.complete.1);
+        let before = held.next;
+        let open = held.next - held.complete.1;
         subscriber.poll(if open > 0 { REST } else { POLL }, &mut |event, books| match event {
             FeedEvent::Message { number, message, trade, .. } => {
                 held.on_message(channel, number, (message, trade), books);
@@ -179,8 +185,12 @@ mod tests {
 
     #[test]
     fn a_record_is_held_until_a_later_one_begins() {
-        let (order, qty, price, name) = (OrderRef(2), Qty(1), Price(1), Name::cut("A"));
-        let (mut held, mut books) = (Held::default(), Books::default());
+        let order = OrderRef(2);
+        let qty = Qty(1);
+        let price = Price(1);
+        let name = Name::cut("A");
+        let mut held = Held::default();
+        let mut books = Books::default();
         for (number, time_ns, body, complete) in [
             (1, 1, Body::Instrument { name, lot: qty, tick: price, qty_scale: 0 }, (0, 0)),
             (2, 2, Body::Added { order, side: Side::Buy, qty, price }, (1, 2)),

@@ -55,7 +55,8 @@ impl SharedMarket {
     /// Changes the market, and wakes the threads that this concerns.
     pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Market) -> T) -> T {
         let mut market = self.market.write().unwrap_or_else(PoisonError::into_inner);
-        let (result, changed) = (change(&mut market), market.take_changed());
+        let result = change(&mut market);
+        let changed = market.take_changed();
         if market.wants_proof() {
             self.wake_follower();
         }
@@ -87,7 +88,8 @@ impl SharedMarket {
 
 /// Follows the feed whenever a session wants it, for as long as the process runs.
 pub(crate) fn follow(gateway: &Arc<Gateway>) {
-    let (shared, mut trouble) = (&gateway.market, Trouble::default());
+    let shared = &gateway.market;
+    let mut trouble = Trouble::default();
     if !gateway.settings.keys.market_data {
         return shared.change(|market| market.refuse(Some(OFF_TEXT)));
     }
@@ -99,8 +101,10 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
         shared.is_joined.store(true, SeqCst);
         let found = Found::default();
         thread::scope(|scope| {
-            let (found, mut wanted_at) = (&found, Instant::now());
-            let (mut channels, mut places) = (FeedChannel::BOTH.to_vec(), 0);
+            let found = &found;
+            let mut wanted_at = Instant::now();
+            let mut channels = FeedChannel::BOTH.to_vec();
+            let mut places = 0;
             let named = |name: &str| thread::Builder::new().name(name.into());
             while wanted_at.elapsed() < LINGER || !shared.leave() {
                 // If the system refuses a thread, the next round tries again.

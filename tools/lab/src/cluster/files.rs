@@ -24,7 +24,8 @@ pub(crate) fn prepare(dir: &Path) -> Result<PathBuf> {
 
 /// Writes a node's configuration, and returns how to start the node on its files in `dir`.
 pub(crate) fn write_node(dir: &Path, id: u8, text: &str) -> Result<Setup> {
-    let (config, data) = (config_of(dir, id), dir.join(format!("node-{id}")));
+    let config = config_of(dir, id);
+    let data = dir.join(format!("node-{id}"));
     fs::write(&config, text).with_context(|| format!("writing {}", config.display()))?;
     Ok(Setup { data: Some(data), config: Some(config), reuses_log: true, ..Setup::default() })
 }

@@ -31,7 +31,8 @@ impl Hosts {
         }
         let text = fs::read_to_string(config)?;
         let is_member = Settings::parse(&config.display().to_string(), &text)?.cluster.is_some();
-        let (orders, peers) = (Net::Orders.name(), if is_member { Net::Peers.name() } else { "" });
+        let orders = Net::Orders.name();
+        let peers = if is_member { Net::Peers.name() } else { "" };
         // The path of a socket has 107 bytes at most, so it is not beside the configuration.
         let folder = tempfile::tempdir()?;
         let socket = folder.path().join("socket");

@@ -35,10 +35,12 @@ impl Access {
     ) -> Result<Client> {
         let first = *self.addrs.first().context("a node has an address")?;
         let mut config = ClientConfig::new(first, uuid);
-        (config.addrs, config.key) = (self.addrs.clone(), self.key.clone());
+        config.addrs = self.addrs.clone();
+        config.key = self.key.clone();
         let mut follow = Follow::Configured;
         if self.is_deployed {
-            (config.cod_type, config.cod_window_ms) = (COD_ALWAYS, self.cod_window_ms);
+            config.cod_type = COD_ALWAYS;
+            config.cod_window_ms = self.cod_window_ms;
             follow = Follow::Any;
         }
         adjust(&mut config);

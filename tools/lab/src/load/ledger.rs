@@ -174,7 +174,8 @@ impl Ledger {
                 None => self.live.remove(&change.name),
             };
         }
-        (self.next_number, self.last_exec_id) = (surviving.0 + 1, 0);
+        self.next_number = surviving.0 + 1;
+        self.last_exec_id = 0;
     }
 
     /// Sets or removes a live order, and returns its previous state.
@@ -241,7 +242,8 @@ impl Ledger {
                 let levels = |levels: gavel_client::Levels<'_>| {
                     levels.iter().map(|level| (level.price, level.qty)).collect()
                 };
-                let (bids, asks) = (levels(snapshot.bids), levels(snapshot.asks));
+                let bids = levels(snapshot.bids);
+                let asks = levels(snapshot.asks);
                 self.book = Some(Book { symbol: snapshot.symbol, bids, asks });
                 Some(snapshot.md_req_id.0)
             }
@@ -266,7 +268,8 @@ impl Ledger {
                 None
             }
             SequencedBody::NotApplied(burnt) => {
-                let (from, count) = (burnt.from, burnt.count);
+                let from = burnt.from;
+                let count = burnt.count;
                 self.fault(format!("{count} messages from {from} were not applied"));
                 None
             }
@@ -304,7 +307,8 @@ impl Ledger {
 
     /// Checks a CancelReject: it is right only for an ended order, or by a venue's convention.
     fn cancel_reject(&mut self, reject: &CancelReject) {
-        let (orig, reason) = (reject.orig_cl_ord_id, reject.reason);
+        let orig = reject.orig_cl_ord_id;
+        let reason = reject.reason;
         match reason {
             _ if !self.live.contains_key(&orig.0) => {}
             CancelRejectReason::PostOnly => self.conventions.refuse_replace_that_trades = true,
@@ -431,7 +435,9 @@ mod tests {
 
     fn report(number: u64, body: SequencedBody<'_>) -> Sequenced<'_> {
         let stamp = Stamp { index: Index(number), term: Term(1), time: Nanos(1) };
-        let (sender_term, commit, rule) = (Term(1), Index(number), AckRule::Local);
+        let sender_term = Term(1);
+        let commit = Index(number);
+        let rule = AckRule::Local;
         let envelope = Envelope { sender_term, commit, rule };
         Sequenced { number: ReportNo(number), stamp, envelope, poss_resend: false, body }
     }
@@ -481,7 +487,8 @@ mod tests {
                 time_in_force: TimeInForce::Gtc,
             };
             let now = Instant::now();
-            let (seq, message) = (SeqNo(name), limit.into());
+            let seq = SeqNo(name);
+            let message = limit.into();
             ledger.on_submitted(Sent { seq, message, intended: now, submitted: now });
         }
         ledger

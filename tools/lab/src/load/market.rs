@@ -43,15 +43,18 @@ pub(crate) struct Instrument {
 impl Instrument {
     /// None if the symbol has no legal price or quantity.
     fn of(spec: &SymbolSpec) -> Option<Self> {
-        let (min, max) = (spec.price_min.0, spec.price_max.0);
+        let min = spec.price_min.0;
+        let max = spec.price_max.0;
         let is_wide = STEP % spec.tick.0 == 0 && (max - min) / STEP > 2 * REACH_STEPS;
         let step = if is_wide { STEP } else { spec.tick.0 };
-        let (first, last) = ((min - 1) / step + 1, max / step);
+        let first = (min - 1) / step + 1;
+        let last = max / step;
         let lots_max = LOTS_MAX.min(spec.qty_max.0 / spec.lot.0);
         (first <= last && lots_max > 0).then(|| {
             let reach = REACH_STEPS.min((last - first) / 2);
             let mid = (CENTRE.0 / step).clamp(first + reach, last - reach);
-            let (symbol, lot) = (spec.symbol, spec.lot.0);
+            let symbol = spec.symbol;
+            let lot = spec.lot.0;
             Self { symbol, lot, lots_max, step, low: mid - reach, high: mid + reach, mid }
         })
     }

@@ -91,7 +91,8 @@ pub struct Shape {
 impl Fleet {
     /// Creates sessions that send the orders of [`Mix::Balanced`], evenly over all instruments.
     pub fn new(plan: &Plan, access: &Access, sessions: usize, seed: u64) -> Result<Self> {
-        let (in_flight_max, mix) = (IN_FLIGHT_MAX, Mix::Balanced);
+        let in_flight_max = IN_FLIGHT_MAX;
+        let mix = Mix::Balanced;
         Self::shaped(plan, access, Shape { sessions, seed, in_flight_max, zipf: 0.0, mix })
     }
 
@@ -201,8 +202,8 @@ impl Fleet {
             desk.submit(question, Instant::now())?;
             self.until(&mut |_| {}, |fleet| fleet.desks[0].ledger.book.is_some())?;
             let [bids, asks] = self.levels(*symbol);
-            let (got, want) =
-                (self.desks[0].ledger.book.take(), Book { symbol: *symbol, bids, asks });
+            let got = self.desks[0].ledger.book.take();
+            let want = Book { symbol: *symbol, bids, asks };
             if got.as_ref() != Some(&want) {
                 different
                     .push(format!("book of symbol {symbol}: reports say {want:?}, not {got:?}"));
@@ -270,14 +271,16 @@ impl Sessions for Fleet {
     fn poll(&mut self, answered: &mut impl FnMut(Answer)) -> Result<usize> {
         let mut events = 0;
         for Desk { client, ledger, settlements, .. } in &mut self.desks {
-            let (resent, mut is_rolled_back) = (&mut self.resent, false);
+            let resent = &mut self.resent;
+            let mut is_rolled_back = false;
             events += client
                 .poll(&mut |event| match event {
                     Event::Report(report) => {
                         let settlement = settlements.as_ref().and_then(|it| it.of(&report));
                         ledger.counts.settled += u64::from(settlement.is_some());
                         if let Some(sent) = ledger.on_report(&report) {
-                            let (due, submitted) = (sent.intended, sent.submitted);
+                            let due = sent.intended;
+                            let submitted = sent.submitted;
                             let answer = Answer { due, submitted, answered: Instant::now() };
                             self.stamped
                                 .iter_mut()

@@ -68,7 +68,9 @@ impl Transcript {
             true => run(plan, ReferenceBook::new(&plan.book), self),
             false => run(plan, gavel_book::Book::new(&plan.book), self),
         };
-        let (mut streams_bad, mut faults, mut all) = (0, self.faults(), Sha256::new());
+        let mut streams_bad = 0;
+        let mut faults = self.faults();
+        let mut all = Sha256::new();
         for ((uuid, ledger), digest) in self.sessions.iter().zip(expected.reports) {
             all.update(ledger.digest.value());
             if ledger.digest.value() != digest.value() {
@@ -80,7 +82,8 @@ impl Transcript {
         if self.is_deployed && balances.fold(0, u64::wrapping_add) != 0 {
             faults.push("a trade was not reported to both sides under one TrdMatchID".into());
         }
-        let (counts, expected_digest) = (self.counts, expected.book_digest);
+        let counts = self.counts;
+        let expected_digest = expected.book_digest;
         let reports_digest = gavel_text::hex(&all.finalize());
         Findings { counts, faults, streams_bad, expected_digest, reports_digest }
     }
@@ -136,7 +139,8 @@ fn run<M: OrderMachine>(plan: &Plan, book: M, transcript: &Transcript) -> Uninte
 /// Encodes and decodes reports as a client would receive them, and adds each to its session's
 /// digest.
 fn digest_all(reports: &[Report], hashes: &mut [ReportDigest]) {
-    let (sender_term, commit) = (Term(1), Index(0));
+    let sender_term = Term(1);
+    let commit = Index(0);
     let envelope = Envelope { sender_term, commit, rule: AckRule::Local };
     let mut frame = [0; MAX_SERVER_FRAME_BYTES];
     for parts in reports.chunk_by(|report, _| !report.is_last_part()) {

@@ -11,7 +11,9 @@ use std::path::Path;
 /// If the file cannot be read, or a time is not a number or is earlier than the previous one.
 pub fn recorded_times(path: &Path, seconds: f64, rows_max: usize) -> Result<Vec<f64>> {
     let mut table = Table::new(Source::open(path)?.lines()?);
-    let (mut first, mut times, mut has_columns) = (None, Vec::new(), false);
+    let mut first = None;
+    let mut times = Vec::new();
+    let mut has_columns = false;
     while let Some(row) = table.next_row()? {
         if first.is_none() && row.has_no_number() {
             has_columns = row.len() > 1;

@@ -59,7 +59,8 @@ impl ReportDigest {
 /// Zeroes the ids that the venue assigns, in the kinds of reports that a load run can get.
 fn clear_ids(body: &mut SequencedBody<'_>) {
     let clear = |order: &mut OrderState, exec_id: &mut ExecId| {
-        (order.order_id, *exec_id) = (OrderId(0), ExecId(0));
+        order.order_id = OrderId(0);
+        *exec_id = ExecId(0);
     };
     match body {
         SequencedBody::New(exec) => clear(&mut exec.order, &mut exec.exec_id),

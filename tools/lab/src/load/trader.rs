@@ -139,7 +139,8 @@ impl Trader {
         };
         let name = self.name();
         self.names.push(name);
-        let (mut price, mut qty) = (live.price, live.qty);
+        let mut price = live.price;
+        let mut qty = live.qty;
         if self.random.modulo(100) < 50 {
             let lots = qty.0 / instrument.lot;
             qty = Qty(1.max(lots - lots / 3) * instrument.lot);

@@ -85,7 +85,8 @@ pub(super) fn terms(settings: &SymbolSettings, price: Option<Price>) -> Result<T
     let max = parse(&definition.price_max)?.context(incomplete)?;
     let max = max.min(parse(&bands.high)?.unwrap_or(max));
     // From here on, prices are counted in ticks.
-    let (first, last) = ((min - 1) / tick + 1, max / tick);
+    let first = (min - 1) / tick + 1;
+    let last = max / tick;
     if first > last || lot > qty_max {
         return Ok(Err("its limits and bands leave no legal order".into()));
     }
@@ -103,7 +104,8 @@ pub(super) fn terms(settings: &SymbolSettings, price: Option<Price>) -> Result<T
         let distance = width.and_then(|it| it.around(Price((centre - reach).max(first) * tick)));
         reach = reach.min(distance.map_or(i64::MAX, |it| it / tick / 2));
     }
-    let (low, high) = (first.max(centre - reach), last.min(centre.saturating_add(reach)));
+    let low = first.max(centre - reach);
+    let high = last.min(centre.saturating_add(reach));
     Ok(Ok(Terms {
         tick: Price(tick),
         lot: Qty(lot),

@@ -114,7 +114,8 @@ impl Survey<'_> {
             Some(listed) => listed.keys().copied().collect(),
             None => (0..=IDS_PROBED).collect(),
         };
-        let (mut open, mut occupied) = (Vec::new(), Vec::new());
+        let mut open = Vec::new();
+        let mut occupied = Vec::new();
         for symbol in ids.into_iter().map(SymbolId) {
             if open.len() == most {
                 break;

@@ -183,7 +183,8 @@ impl Scout {
             let offsets = reaches.filter_map(|ticks| tick.checked_mul(sign * ticks));
             anyhow::Ok(Price(centre + self.first(symbol, offsets, at, is_legal)?.unwrap_or(0)))
         };
-        let (low, high) = (edge(-1)?, edge(1)?);
+        let low = edge(-1)?;
+        let high = edge(1)?;
         Ok(Ok(Terms { tick: Price(tick), lot: Qty(lot), qty_max: Qty(qty_max), low, high }))
     }
 

@@ -22,7 +22,8 @@ impl Agenda {
     pub(super) fn at(&self, n: u64) -> Option<(Kind, u64)> {
         match self {
             Self::Seeds { kinds, from, most } => {
-                let (round, place) = (n / kinds.len() as u64, n % kinds.len() as u64);
+                let round = n / kinds.len() as u64;
+                let place = n % kinds.len() as u64;
                 let seed = from.checked_add(round).filter(|_| round < *most)?;
                 Some((kinds[place as usize], seed))
             }

@@ -15,8 +15,12 @@ use std::time::Instant;
 pub(super) fn run(cli: &Cli, kind: Kind) -> bool {
     let bar = progress(Some(0));
     let began = Instant::now();
-    let (mut seeds, mut calls, mut runs, mut violations) = (0, 0, 0, 0);
-    let (mut failed, mut sights) = (Sights::default(), Sights::default());
+    let mut seeds = 0;
+    let mut calls = 0;
+    let mut runs = 0;
+    let mut violations = 0;
+    let mut failed = Sights::default();
+    let mut sights = Sights::default();
     for seed in cli.from..cli.from.saturating_add(cli.most()) {
         if cli.minutes.is_some_and(|limit| began.elapsed() >= limit) {
             break;

@@ -43,7 +43,9 @@ impl Failure {
     pub(super) fn report(&self) -> String {
         let Self { trial, violation, commit, .. } = self;
         let Outcome { timeline, elapsed_ns, injected, .. } = &self.outcome;
-        let (seed, kind, ms) = (trial.seed, trial.kind.name(), elapsed_ns / 1_000_000);
+        let seed = trial.seed;
+        let kind = trial.kind.name();
+        let ms = elapsed_ns / 1_000_000;
         let smallest = match &self.shrunk {
             None => String::new(),
             Some(Shrunk { trial, tries, seconds, faults, .. }) => format!(

@@ -50,7 +50,8 @@ pub(super) fn run(run: &Run) {
         let (middle_ms, greatest_ms) = recovered_ms(&all);
         println!("clusters recover: p50 {middle_ms:.1} ms, max {greatest_ms:.1} ms");
     }
-    let (simulated_s, elapsed_s) = (all.simulated.as_secs_f64(), elapsed.as_secs_f64());
+    let simulated_s = all.simulated.as_secs_f64();
+    let elapsed_s = elapsed.as_secs_f64();
     println!(
         "{} seeds, {} violations; {:.1} hours simulated in {elapsed_s:.1} s: {:.1} hours a minute, \
          {:.0} times real time, {} worlds at one time",

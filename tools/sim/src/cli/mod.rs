@@ -195,7 +195,8 @@ fn chosen(cli: &Cli, bug: Option<Bug>) -> Result<Vec<Kind>, String> {
     if let Some(bug) = bug
         && !kinds.iter().all(|kind| bug.fits(*kind))
     {
-        let (name, kind) = (bug.name(), bug.kind().name());
+        let name = bug.name();
+        let kind = bug.kind().name();
         return Err(format!("{name} is no bug of all such worlds: it shows in {kind}"));
     }
     if kinds.iter().any(|kind| kind.is_cluster()) && cli.fail_call.is_some() {

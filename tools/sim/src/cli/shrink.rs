@@ -90,7 +90,8 @@ impl Shrinker<'_> {
         self.tries += 1;
         match (self.attempt)(&trial) {
             Some(found) if found.checker == self.found.checker => {
-                (self.best, self.found) = (trial, found);
+                self.best = trial;
+                self.found = found;
                 true
             }
             _ => false,

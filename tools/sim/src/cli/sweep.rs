@@ -115,10 +115,12 @@ pub(super) fn run(cli: &Cli, agenda: &Agenda, bug: Option<Bug>) -> bool {
     let run = Run { cli: cli.clone(), began, sums, failure: None, bar: bar.clone() };
     *under_way() = Some(run);
     let trial = |(kind, seed)| {
-        let (fails, reduction) = (cli.fail_call, cli.reduction.clone());
+        let fails = cli.fail_call;
+        let reduction = cli.reduction.clone();
         Trial { seed, kind, bug, fails, reduction }
     };
-    let (next, is_over) = (AtomicU64::new(0), AtomicBool::new(false));
+    let next = AtomicU64::new(0);
+    let is_over = AtomicBool::new(false);
     let work = |results: &Sender<(u64, Trial, Outcome)>| {
         while !is_over.load(Ordering::Relaxed)
             && cli.minutes.is_none_or(|limit| began.elapsed() < limit)
@@ -159,7 +161,8 @@ fn take_in_order(
     results: &Receiver<(u64, Trial, Outcome)>,
     mut take: impl FnMut(&Trial, &Outcome) -> bool,
 ) {
-    let (mut early, mut next) = (BTreeMap::new(), 0);
+    let mut early = BTreeMap::new();
+    let mut next = 0;
     for (n, trial, outcome) in results {
         early.insert(n, (trial, outcome));
         while let Some((trial, outcome)) = early.remove(&next) {

@@ -99,8 +99,8 @@ impl History {
     }
 
     pub(super) fn audit(&mut self, process: &mut Process, time: u64) -> Verdict {
-        let (log, voters) =
-            (process.service.log(), process.replicator.raft().config().voters.len());
+        let log = process.service.log();
+        let voters = process.replicator.raft().config().voters.len();
         let is_alone = voters == 1 && log.leadership().leads;
         require(!is_alone, "copies", || "the founder takes writes with one copy".into())?;
         // Record only the newest term: a paused leader may begin to serve after a later term has
@@ -162,8 +162,9 @@ impl History {
 
     /// Applies the call that caused each revision to the reference store, and compares the events.
     fn replay(&self) -> Result<Reference, Violation> {
-        let (mut twin, mut causes, mut unanswered) =
-            (Reference::default(), BTreeMap::new(), BTreeMap::new());
+        let mut twin = Reference::default();
+        let mut causes = BTreeMap::new();
+        let mut unanswered = BTreeMap::new();
         for it in &self.operations {
             match (it.place(), &it.call) {
                 (Some((seen, true)), call) => {

@@ -67,7 +67,8 @@ impl Client {
             if !turn.is_storm || turn.time < self.due {
                 return false;
             }
-            let (at, call) = (turn.history.operations.len(), self.choose(turn));
+            let at = turn.history.operations.len();
+            let call = self.choose(turn);
             let floor = turn.history.revision();
             turn.history.operations.push(Operation { call, floor, ceiling: floor, result: None });
             self.open = Some((at, turn.time));
@@ -86,7 +87,8 @@ impl Client {
                 turn.history.operations[at].result = Some(result);
                 let rest_ms =
                     if matches!(self.role, Role::Lessee | Role::Cacher) { 300 } else { 50 };
-                (self.open, self.due) = (None, turn.time + turn.random.below(rest_ms * MS));
+                self.open = None;
+                self.due = turn.time + turn.random.below(rest_ms * MS);
             }
             None if turn.time < self.due => {}
             None if self.session == 0 => self.open = None,
@@ -101,7 +103,8 @@ impl Client {
     fn send(&mut self, at: usize, turn: &mut Turn<'_>) -> bool {
         self.link = Link::open(turn.hosts, turn.random);
         let Some(process) = self.link.process(turn.hosts) else { return false };
-        let (id, call) = (at as u64 + 1, turn.history.operations[at].call.clone());
+        let id = at as u64 + 1;
+        let call = turn.history.operations[at].call.clone();
         let request = Request { id, call, session: self.session, first_unanswered: id, shard: 0 };
         process.submit(self.link.channel, request);
         let timeout_ms = match self.role {

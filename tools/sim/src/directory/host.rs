@@ -144,13 +144,18 @@ impl Host {
         now: Now,
         crash: &CrashPoint,
     ) -> Result<Assembly<Directory, HostPorts>, StartRefusal> {
-        let (countdown, checkers) = (Countdown::new(None), setting.checkers.clone());
+        let countdown = Countdown::new(None);
+        let checkers = setting.checkers.clone();
         let context = PortContext { crash: crash.clone(), countdown, checkers, mutation: None };
-        let (disk, plan, mutation) = (&self.disk, &setting.plan, self.mutation);
+        let disk = &self.disk;
+        let plan = &setting.plan;
+        let mutation = self.mutation;
         let store = disk.store(plan.journal.blocks_in_flight_max + 1, plan.journal.block_bytes_max);
-        let (store, files) =
-            (Crashable(store, crash.clone()), SimFiles::new(disk, context.clone()));
-        let (log, ingress, egress) = (disk.reader(), NoOrders, NoOrders);
+        let store = Crashable(store, crash.clone());
+        let files = SimFiles::new(disk, context.clone());
+        let log = disk.reader();
+        let ingress = NoOrders;
+        let egress = NoOrders;
         let ports = Ports { store, log, files, codec: Plain, ingress, egress };
         let stored = &self.votes.borrow().stored;
         let vote = Vouched::of(stored.mark, &stored.body).filter(|_| stored.seq > 0);
@@ -176,9 +181,10 @@ impl Host {
         }
         let vote = self.votes.borrow().stored.clone();
         let disk = parts.found.belong(&vote.body).unwrap_or(DiskId(100 + u32::from(self.id)));
-        let (body, incarnation) =
-            (parts.found.vote(&vote.body), Incarnation(self.incarnation as u32));
-        let (seed, roster) = (self.random.word(), &self.roster);
+        let body = parts.found.vote(&vote.body);
+        let incarnation = Incarnation(self.incarnation as u32);
+        let seed = self.random.word();
+        let roster = &self.roster;
         let life =
             ReplicatorInputs { vote: &body, vote_seq: vote.seq, disk, incarnation, seed, roster };
         let kept_term = Rc::new(Cell::new(term(&body)));
@@ -192,14 +198,16 @@ impl Host {
         };
         let archive =
             Archive { stored: Rc::default(), writing: vec![], random: self.random.split() };
-        let (id, net, lease) =
-            (self.id.into(), Rc::clone(&setting.wires), parts.links.lease.reader());
+        let id = self.id.into();
+        let net = Rc::clone(&setting.wires);
+        let lease = parts.links.lease.reader();
         let wire = Crashable(Wire { id, net, lease, kept_term }, crash.clone());
         let start = parts.found.start(&life);
         let mut replicator = Replicator::new(&cluster, &start, parts.links, wire, votes, archive);
         replicator.announce_commits();
         let node = node.into_replica(replicator.read_index());
-        let (member_id, origin) = (self.id.into(), self.random.word());
+        let member_id = self.id.into();
+        let origin = self.random.word();
         let identity = Identity { cluster_id: 1, member_id, origin, quota: Quota::DEFAULT };
         let mut service = Service::new(node.replica, identity, now);
         // Serve watches without catching up first: no disk is replaced in this simulation, and the

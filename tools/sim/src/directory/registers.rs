@@ -73,7 +73,8 @@ pub(super) struct Registers {
 impl Registers {
     /// Draws a client's next get, put or compare-and-swap, and records its start.
     pub(super) fn begin(&mut self, client: u64, random: &mut Random) -> Call {
-        let (number, new) = (random.below(KEYS as u64) as usize, random.between(1, VALUES));
+        let number = random.below(KEYS as u64) as usize;
+        let new = random.between(1, VALUES);
         let key = format!("r{number}");
         let put = PutRequest::new(&key, new.to_string());
         let (ask, call) = match random.below(4) {
@@ -127,7 +128,9 @@ impl Registers {
 /// An operation without a reply is treated as if it ended last, and any answer is accepted. It may
 /// thus take effect at any time after its call, or so late that nobody sees it.
 fn is_linearizable(events: &[Event]) -> bool {
-    let (mut actions, mut last_call, mut open) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+    let mut actions = Vec::new();
+    let mut last_call = BTreeMap::new();
+    let mut open = BTreeMap::new();
     for (at, &event @ (client, _, answer)) in events.iter().enumerate() {
         if answer.is_none() {
             last_call.insert(client, at);

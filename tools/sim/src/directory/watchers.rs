@@ -30,7 +30,8 @@ fn owed(request: &WatchCreate, history: &History, last: i64) -> Vec<Event> {
 }
 
 fn draw(turn: &mut Turn<'_>) -> WatchCreate {
-    let (random, revision) = (&mut *turn.random, turn.history.revision());
+    let random = &mut *turn.random;
+    let revision = turn.history.revision();
     let mut calls = RandomCalls { seed: random.word(), revision, leases: 0 };
     let (key, range_end) = calls.span();
     let start_revision = [calls.near(2), revision + 10, turn.history.compacted][random.index(3)];

@@ -60,8 +60,8 @@ impl World {
             .expect("a profile's name")
             .plan(setup.seed, &mut random);
         plan.reports.bytes_max = 0;
-        let (cluster, wires) =
-            (cluster_plan(&crate::venue::PROFILES[0], 0), Net::new(random.word()));
+        let cluster = cluster_plan(&crate::venue::PROFILES[0], 0);
+        let wires = Net::new(random.word());
         let orders_max = plan.book.orders_max;
         let archives = Archives::new(setup.seed, plan.journal.segment_bytes);
         let setting =
@@ -141,16 +141,19 @@ impl World {
         let leads = |host: &mut Host| {
             host.process.as_mut().is_some_and(|it| it.service.log().leadership().leads)
         };
-        let (any, wants_leader) = (random.index(NODES), random.one_in(2));
+        let any = random.index(NODES);
+        let wants_leader = random.one_in(2);
         let at = self.hosts.iter_mut().position(leads).filter(|_| wants_leader).unwrap_or(any);
         let kind = FAULTS[random.weighted(&[5, 1, 3, 2, 3, 2, 1, 2])];
-        let (until, pause_ns) = (self.time() + random.below(2_500 * MS), random.below(3_000 * MS));
+        let until = self.time() + random.below(2_500 * MS);
+        let pause_ns = random.below(3_000 * MS);
         if !self.reduction.has_fault(number, kind) {
             return pause_ns;
         }
         self.schedule.record(number, kind);
         self.note(format!("{kind} at node {}, revision {}", at + 1, self.history.revision()));
-        let (host, wires) = (&mut self.hosts[at], &self.setting.wires);
+        let host = &mut self.hosts[at];
+        let wires = &self.setting.wires;
         match kind {
             "crash" => host.process.iter().for_each(|it| it.crash.set(random.between(1, 30))),
             "crash_all" => self.hosts.iter_mut().for_each(|host| host.crash(&self.setting)),
@@ -169,7 +172,8 @@ impl World {
 
     fn round(&mut self, is_storm: bool) -> Verdict {
         self.rounds += 1;
-        let (time, mut worked) = (self.time(), false);
+        let time = self.time();
+        let mut worked = false;
         self.setting.checkers.borrow_mut().timeline.at(self.rounds, Nanos(self.elapsed_ns()));
         for at in 0..NODES {
             if self.hosts[at].paused_until <= time {
@@ -188,7 +192,8 @@ impl World {
     }
 
     fn host_turn(&mut self, at: usize) -> Result<bool, Violation> {
-        let (time, host) = (self.time(), &mut self.hosts[at]);
+        let time = self.time();
+        let host = &mut self.hosts[at];
         let mono = self.setting.wires.clocks(at + 1).boot.0 + at as u64 * 1_000_000 * MS;
         let now = Now { mono: Nanos(mono), utc: Nanos(START_UTC_NS + time) };
         let work = host.turn(now, time);

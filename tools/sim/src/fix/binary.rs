@@ -54,8 +54,8 @@ impl Binary {
         if !cluster.has_primary() || !cluster.is_reachable_from(self.gateway) {
             return;
         }
-        let (reports, LastReport { term, index, number }) =
-            (&cluster.node.reports[self.session], self.last);
+        let reports = &cluster.node.reports[self.session];
+        let LastReport { term, index, number } = self.last;
         let is_lost = (number.0 as usize).checked_sub(1).is_some_and(|at| {
             reports.get(at).is_none_or(|(stamp, _)| (stamp.term, stamp.index) != (term, index))
         });
@@ -85,15 +85,16 @@ impl BinarySession for Binary {
         }
         let time = cluster.node.time;
         let is_up = cluster.line(self.session, self.conn).map(|it| it.heard = time).is_some();
-        let (reports, oldest) =
-            (&cluster.node.reports[self.session], cluster.node.oldest[self.session]);
+        let reports = &cluster.node.reports[self.session];
+        let oldest = cluster.node.oldest[self.session];
         if is_up && self.next < oldest {
             sink(Event::HistoryLost { from: ReportNo(self.next), until: ReportNo(oldest) });
             self.next = oldest;
         }
         // Some of the reports that were under way arrive in the same poll as the connection's end.
         let made = if is_up { reports.len() } else { self.end as usize - 1 };
-        let (waiting, mut notices) = (&reports[self.next as usize - 1..made], Vec::new());
+        let waiting = &reports[self.next as usize - 1..made];
+        let mut notices = Vec::new();
         for &(stamp, report) in &waiting[..arriving(waiting.len(), &mut self.random)] {
             let number = ReportNo(self.next);
             match report {
@@ -147,7 +148,8 @@ impl BinarySession for Binary {
     }
 
     fn reconnect(&mut self, last: LastReport) -> std::io::Result<()> {
-        let (place, random) = ((self.gateway, self.session), self.random.split());
+        let place = (self.gateway, self.session);
+        let random = self.random.split();
         *self = Self::new(self.cluster.clone(), place, self.cancels, last, random);
         Ok(())
     }

@@ -82,7 +82,8 @@ impl Cluster {
         if self.lines[session].is_some() {
             return None;
         }
-        let (conn, heard) = (ConnId(self.restored_at.0 + self.node.index), self.node.time);
+        let conn = ConnId(self.restored_at.0 + self.node.index);
+        let heard = self.node.time;
         let ask = EstablishSession {
             uuid: self.node.machine.sessions()[session].uuid,
             conn,
@@ -127,7 +128,8 @@ impl Cluster {
     /// Crashes the primary, which loses the uncommitted requests. The next primary serves from
     /// `elected_at`.
     pub(super) fn crash(&mut self, elected_at: Nanos) {
-        (self.lines, self.elected_at) = (Default::default(), Some(elected_at));
+        self.lines = Default::default();
+        self.elected_at = Some(elected_at);
     }
 
     /// Restores a backup that lacks this many records. It serves from `elected_at`.

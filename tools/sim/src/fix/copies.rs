@@ -72,8 +72,8 @@ impl Copies {
     pub(super) fn judge(&self, cluster: &Cluster, desks: [&Desk; 2]) -> Verdict {
         let made = originals(cluster);
         for place in 0..made.len().max(self.received.len()) {
-            let (made, got) =
-                (made.get(place).map(|it| it.1), self.received.get(place).map(|it| it.0));
+            let made = made.get(place).map(|it| it.1);
+            let got = self.received.get(place).map(|it| it.0);
             if made != got {
                 let what = format!("copy {place} should be of {made:?}, and is of {got:?}");
                 return Err(Violation::new("drop-copy", what));

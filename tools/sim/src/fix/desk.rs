@@ -86,8 +86,8 @@ impl Desk {
         let width = random.pick(&[1, 8, 60]);
         let stays = random.one_in(50);
         let name = format!("{}{:x>width$}", if stays { STAYS } else { "" }, self.requests);
-        let (qty, cents) =
-            (if stays { 1_000 } else { random.between(1, 20) }, random.between(0, 9));
+        let qty = if stays { 1_000 } else { random.between(1, 20) };
+        let cents = random.between(0, 9);
         let terms = format!("38={qty}|40=2|44=100.0{cents}|21=1|60={time}|");
         let target = self.live.values().nth(random.index(self.live.len()));
         let target = target.filter(|(name, _)| !name.starts_with(STAYS));
@@ -100,7 +100,8 @@ impl Desk {
             }
             (3, Some((orig, side))) => return format!("H|11={orig}|55=AMZN|54={side}|"),
             _ => {
-                let (side, time_in_force) = (random.between(1, 2), random.pick(&[1, 1, 1, 3]));
+                let side = random.between(1, 2);
+                let time_in_force = random.pick(&[1, 1, 1, 3]);
                 format!("D|11={name}|1={ACCOUNT}|55=AMZN|54={side}|59={time_in_force}|{terms}")
             }
         };
@@ -136,7 +137,9 @@ impl Desk {
         turn: &mut Turn<'_>,
     ) -> Verdict {
         let wrong = |checker, what| Err(Violation::new(checker, format!("{what}: {message}")));
-        let (name, exec_id, text) = (message.get(11), message.number(17), message.get(58));
+        let name = message.get(11);
+        let exec_id = message.number(17);
+        let text = message.get(58);
         if is_repeat {
             turn.sights().see("a report is carried over a reset");
         }
@@ -209,7 +212,8 @@ impl Desk {
     }
 
     fn on_execution(&mut self, message: &Message) {
-        let (order_id, name) = (message.number(37), message.get(11));
+        let order_id = message.number(37);
+        let name = message.get(11);
         let former = Some(message.get(41)).filter(|it| !it.is_empty()).unwrap_or(name);
         let is_named = match self.live.remove(&order_id) {
             Some((known, _)) => known == former,
@@ -280,11 +284,13 @@ pub(super) fn executions(reports: &[(Stamp, Report)]) -> Vec<(u64, Execution)> {
             }
             _ => return None,
         };
-        let (value, cum_qty) = (values.get(&order.order_id).unwrap_or(&0), order.cum_qty.0);
+        let value = values.get(&order.order_id).unwrap_or(&0);
+        let cum_qty = order.cum_qty.0;
         let avg_px = Price((value + cum_qty / 2).checked_div(cum_qty).unwrap_or(0).cast_signed());
         let avg_px = avg_px.decimal().to_string();
         let last_qty = if let Report::Trade(exec, _) = report { exec.last_qty.0 } else { 0 };
-        let (exec_id, order_id) = (exec_id.0, order.order_id.0);
+        let exec_id = exec_id.0;
+        let order_id = order.order_id.0;
         Some((stamp.index.0, Execution { exec_id, order_id, last_qty, cum_qty, avg_px }))
     };
     reports.iter().filter_map(execution).collect()

@@ -127,7 +127,9 @@ impl Engine {
     /// A UTCTimestamp by the engine's clock. A run stays within the day of `START_UTC_NS`.
     fn time_text(&self, time: Nanos) -> String {
         let ms = (time.0 / MS).wrapping_add_signed(self.ahead_ms);
-        let (hour, minute, second) = (ms / 3_600_000 % 24, ms / 60_000 % 60, ms / 1_000 % 60);
+        let hour = ms / 3_600_000 % 24;
+        let minute = ms / 60_000 % 60;
+        let second = ms / 1_000 % 60;
         format!("20260621-{hour}:{minute:02}:{second:02}.{:03}", ms % 1_000)
     }
 
@@ -141,7 +143,8 @@ impl Engine {
             until: after(own_ms.max(3_000) + 500),
             cured_at: after(random.between(7_000, 14_000)),
         });
-        (self.was_astray, self.copies.may_repeat) = (true, true);
+        self.was_astray = true;
+        self.copies.may_repeat = true;
         after(3_000)
     }
 
@@ -166,7 +169,9 @@ impl Engine {
         if !matches!(self.state, State::Away { until } if until <= time) {
             return None;
         }
-        (self.socket, self.state, self.heard) = (Some(Socket::default()), State::LoggingOn, time);
+        self.socket = Some(Socket::default());
+        self.state = State::LoggingOn;
+        self.heard = time;
         let code = self.code.map(|code| format!("57={code}|")).unwrap_or_default();
         let mut logon = format!("A|{code}98=0|108=1|");
         if self.wants_reset {
@@ -184,7 +189,9 @@ impl Engine {
     }
 
     pub(super) fn reset(&mut self) {
-        (self.next_in, self.next_out, self.accepted) = (1, 1, 0);
+        self.next_in = 1;
+        self.next_out = 1;
+        self.accepted = 0;
         self.sent.clear();
         self.ledger.clear();
         self.desk.on_reset();
@@ -196,7 +203,8 @@ impl Engine {
             let mut wire = socket.borrow_mut();
             wire.is_closed |= !wire.is_dead;
         }
-        (self.state, self.gap) = (State::Away { until }, None);
+        self.state = State::Away { until };
+        self.gap = None;
         self.unread.clear();
         self.early.clear();
     }
@@ -336,12 +344,14 @@ impl Engine {
     }
 
     fn receive(&mut self, message: Message, turn: &mut Turn<'_>) -> Verdict {
-        let (time, number) = (turn.now.utc, message.number(34));
+        let time = turn.now.utc;
+        let number = message.number(34);
         let wrong = |checker, what| Err(Violation::new(checker, format!("{what}: {message}")));
         if self.must_confirm && message.get(58).starts_with(ROLLED_BACK) {
             turn.see(self.id, "a session is closed after a restore");
             let code = message.get(58).rsplit(' ').next().and_then(|word| word.parse().ok());
-            (self.code, self.wants_reset) = (code.or(self.code), true);
+            self.code = code.or(self.code);
+            self.wants_reset = true;
             self.hang_up(Nanos(time.0 + turn.random.below(1_000 * MS)));
             return Ok(());
         }
@@ -350,7 +360,8 @@ impl Engine {
         }
         if self.was_astray && message.get(58).starts_with("End of the session") {
             // A gateway that was paused over the reset may answer a TestRequest before it says so.
-            let (until, cured_at) = (time, Nanos(time.0 + 4_000 * MS));
+            let until = time;
+            let cured_at = Nanos(time.0 + 4_000 * MS);
             self.astray.get_or_insert(Astray { own_end: None, is_halfway: false, until, cured_at });
         }
         if self.astray.is_some() {
@@ -424,7 +435,8 @@ impl Engine {
 
     fn on_logon(&mut self, logon: &Message, turn: &mut Turn<'_>) {
         let time = turn.now.utc;
-        (self.state, self.wants_reset) = (State::LoggedOn, false);
+        self.state = State::LoggedOn;
+        self.wants_reset = false;
         if (1..self.next_out).contains(&logon.number(789)) {
             self.resend(time, logon.number(789));
         }

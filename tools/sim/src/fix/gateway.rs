@@ -77,7 +77,8 @@ impl Gateway {
         let Seat { connection: None, draining: None, kept } = &mut self.seats[id] else {
             return None;
         };
-        let (cluster, place) = (self.cluster.clone(), (self.number, id));
+        let cluster = self.cluster.clone();
+        let place = (self.number, id);
         let connect = |last| Ok(Binary::new(cluster, place, cancels, last, random.split()));
         Link::new(self.configs[id].clone(), kept.take(), connect).ok()
     }
@@ -128,7 +129,8 @@ impl Gateway {
         turn: &mut Turn<'_>,
     ) -> bool {
         let Some(link) = self.link(id, id == 1, turn.random) else { return false };
-        let (cluster, mut random) = (self.cluster.clone(), turn.random.split());
+        let cluster = self.cluster.clone();
+        let mut random = turn.random.split();
         let copy = (id == DROP_COPY).then(|| {
             let reader = Reader::new(cluster.clone(), self.number, random.split());
             DropCopy::new(reader, &link.session, cluster.borrow().stores.copies_all, turn.now)

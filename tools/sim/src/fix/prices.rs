@@ -36,7 +36,8 @@ impl Ticker {
     /// Takes the next step. Now and then a new session of the feed shows half of the book instead.
     pub(super) fn advance(&mut self, time: Nanos, may_move: bool, random: &mut Random) {
         let price_of = |units: u64| Price(units.cast_signed() * 1_000_000_000);
-        let (session, mut changes) = ([b'0'; 10], Vec::new());
+        let session = [b'0'; 10];
+        let mut changes = Vec::new();
         let begins = self.proof.is_none() && (self.step == 0 || may_move && random.one_in(1_000));
         if begins {
             self.market.join(Wide, session, false);
@@ -44,7 +45,8 @@ impl Ticker {
             changes.extend([Change::Defined(Name::cut("AMZN"), 0), Change::Listed]);
         } else if self.proof.is_some() || may_move && random.one_in(2) {
             self.step += 1;
-            let (id, price) = (TrdMatchId(self.step), price_of(BEST_BID));
+            let id = TrdMatchId(self.step);
+            let price = price_of(BEST_BID);
             changes.push(Change::Trade(Trade { id, price, qty: Qty(1) }));
         } else {
             return;
@@ -56,7 +58,8 @@ impl Ticker {
         }
         let updates = changes.into_iter().map(|change| Update { time, instrument: 1, change });
         self.market.apply(Wide, &updates.collect::<Vec<_>>(), self.step);
-        let (asked_at, next) = (self.market.version(), self.step + 1);
+        let asked_at = self.market.version();
+        let next = self.step + 1;
         self.proof = begins.then_some(Proof { asked_at, time, session, next });
         self.proof.into_iter().for_each(|proof| self.market.prove(Wide, proof));
     }
@@ -99,7 +102,8 @@ impl Screen {
     pub(super) fn on_message(&mut self, message: &Message) -> Verdict {
         let wrong = |what| Err(Violation::new("prices", format!("{what}: {message}")));
         if message.get(35) == "W" {
-            (self.book, self.ignored) = (Some(BTreeMap::new()), None);
+            self.book = Some(BTreeMap::new());
+            self.ignored = None;
         } else if let Some(count) = &mut self.ignored {
             *count += 1;
             return if *count < IGNORED_MAX {

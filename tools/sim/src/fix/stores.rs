@@ -52,8 +52,11 @@ impl Stores {
         for (id, reports) in node.reports.iter().enumerate() {
             for &(stamp, report) in &reports[self.searched[id]..] {
                 let Report::Trade(trade, fee) = report else { continue };
-                let (index, time, nth) = (stamp.index.0, stamp.time, trade.trd_match_id.0 as u32);
-                let (session, account) = (node.machine.sessions()[id].uuid, Account(0));
+                let index = stamp.index.0;
+                let time = stamp.time;
+                let nth = trade.trd_match_id.0 as u32;
+                let session = node.machine.sessions()[id].uuid;
+                let account = Account(0);
                 fills.push(Fill {
                     index,
                     nth,
@@ -95,7 +98,9 @@ impl Stores {
         if trade.order.side != Side::Buy {
             sides.reverse();
         }
-        let (price, qty, symbol) = (trade.last_px, trade.last_qty, trade.order.symbol);
+        let price = trade.last_px;
+        let qty = trade.last_qty;
+        let symbol = trade.order.symbol;
         let entry = BustEntry {
             time,
             price,

@@ -90,7 +90,8 @@ impl Turn<'_> {
     }
 
     pub(super) fn note_received(&mut self, client: usize, message: &Message) {
-        let (number, hash) = (message.number(34), message.content());
+        let number = message.number(34);
+        let hash = message.content();
         self.checkers.timeline.note(Happened::Received { client, number, hash });
         match message.get(35) {
             "A" => self.see(client, "a Logon is answered"),
@@ -179,7 +180,8 @@ impl World {
     }
 
     pub(super) fn run(&mut self) -> Verdict {
-        let (mut fault_at, storm_ns) = (500 * MS, self.reduction.until_ns.unwrap_or(STORM_NS));
+        let mut fault_at = 500 * MS;
+        let storm_ns = self.reduction.until_ns.unwrap_or(STORM_NS);
         while self.now().mono.0 < storm_ns {
             if self.now().mono.0 >= fault_at {
                 fault_at += self.inflict();
@@ -223,13 +225,15 @@ impl World {
             *last = next.take_if(|it| *it <= time).unwrap_or(*last);
         }
         let resets = |id: usize| (self.reset_times[id], self.day_ends[id].unwrap_or_default());
-        let (now, reset_times) = (self.now(), std::array::from_fn(resets));
+        let now = self.now();
+        let reset_times = std::array::from_fn(resets);
         let checkers = &mut *self.checkers.borrow_mut();
         checkers.timeline.at(self.rounds, now.mono);
-        let (mut cluster, random) = (self.cluster.borrow_mut(), &mut self.random);
+        let mut cluster = self.cluster.borrow_mut();
+        let random = &mut self.random;
         if self.harms_copies && may_trade && cluster.has_primary() && random.one_in(50) {
-            let (side, cents) =
-                (random.pick(&[Side::Buy, Side::Sell]), random.between(10_000, 10_009));
+            let side = random.pick(&[Side::Buy, Side::Sell]);
+            let cents = random.between(10_000, 10_009);
             cluster.node.other(side, random.between(1, 60), cents.cast_signed());
         }
         cluster.turn(now.utc, random);
@@ -250,7 +254,8 @@ impl World {
 
     /// If `ambush` is set, kills the drop copy's gateway while copies are on their way to the log.
     fn spring_ambush(&mut self) {
-        let (cluster, now) = (self.cluster.borrow(), self.now());
+        let cluster = self.cluster.borrow();
+        let now = self.now();
         let line = cluster.lines[DROP_COPY].as_ref().filter(|line| line.requests.len() >= 6);
         let Some(gateway) = line.map(|line| line.gateway) else { return };
         drop(cluster);
@@ -274,7 +279,8 @@ impl World {
         let kind = FAULTS[random.weighted(&weights)];
         let pause_ns = random.pick(&[30, 300, 1_500, 1_500, 4_000, 4_000]) * MS;
         let pause_ns = random.below(pause_ns) + if random.one_in(25) { 20_000 * MS } else { 0 };
-        let (gateway, firm) = (random.index(GATEWAYS), random.index(self.engines.len()));
+        let gateway = random.index(GATEWAYS);
+        let firm = random.index(self.engines.len());
         let needs_step = matches!(
             kind,
             "firm_logout" | "firm_asks_again" | "reset_by_schedule" | "logouts_cross" | "day_ends"
@@ -296,7 +302,8 @@ impl World {
     }
 
     fn harm_venue(&mut self, kind: &str, at: usize, until: Nanos, random: &mut Random) {
-        let (now, gateway) = (self.now(), &mut self.gateways[at]);
+        let now = self.now();
+        let gateway = &mut self.gateways[at];
         match kind {
             "gateway_crash" | "host_crash" => {
                 gateway.die(kind == "host_crash", until, random);
@@ -356,7 +363,8 @@ impl World {
         until: Nanos,
         random: &mut Random,
     ) {
-        let (now, engine) = (self.now(), &mut self.engines[id]);
+        let now = self.now();
+        let engine = &mut self.engines[id];
         engine.copies.may_repeat |= kind.contains("logout");
         match kind {
             "firm_cut" | "reset_by_logon" => {

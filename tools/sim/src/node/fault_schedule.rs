@@ -31,7 +31,8 @@ impl World {
         // draw.
         let usual = std::mem::replace(&mut self.random, random);
         // Most gaps are short, so that faults overlap. The mean is the profile's.
-        let (steps, most) = (self.steps, 4 * self.profile.fault_one_in_steps);
+        let steps = self.steps;
+        let most = 4 * self.profile.fault_one_in_steps;
         self.next_fault_at = steps + 1 + (self.random.below(most) >> self.random.below(4));
         let weights = self.profile.faults.iter().map(|(_, weight)| *weight).collect::<Vec<_>>();
         let (fault, _) = self.profile.faults[self.random.weighted(&weights)];
@@ -86,7 +87,8 @@ impl World {
                 let Some(index) = self.snapshots.may_rot(&self.disk) else { return false };
                 let name = FileName::Snapshot(index);
                 let bytes = self.disk.file_bytes(name).map_or(0, |bytes| bytes.len() as u64);
-                let (at, bit) = (self.random.below(bytes), self.random.below(8) as u8);
+                let at = self.random.below(bytes);
+                let bit = self.random.below(8) as u8;
                 self.snapshots.rot(index);
                 return self.disk.flip_file_bit(name, at, bit);
             }

@@ -56,7 +56,9 @@ impl Node {
     /// # Errors
     /// If recovery refuses for another reason, or the state differs from the log's.
     pub(crate) fn start(world: &mut World) -> Result<Option<Self>, Violation> {
-        let (now, incarnation, mutation) = (world.now(), world.incarnation, world.mutation);
+        let now = world.now();
+        let incarnation = world.incarnation;
+        let mutation = world.mutation;
         let World { plan, disk, net, checkers, countdown, oracle, snapshots, .. } = world;
         let told = checkers.borrow().durable.told();
         let honest = oracle.extend(disk, &mut checkers.borrow_mut().sights)?;
@@ -112,7 +114,8 @@ impl Node {
         }
         note_start(&assembly.handles, incarnation, checkers);
         oracle.agree(assembly.executor.machine(), "after recovery")?;
-        let (announced, floor) = (Index(0), SegmentNo(0));
+        let announced = Index(0);
+        let floor = SegmentNo(0);
         let mut node = Self { assembly, crash, announced, floor };
         node.plant(mutation);
         Ok(Some(node))
@@ -182,7 +185,8 @@ impl Node {
             let what = format!("the shadow applied record {at}, and a crash now would keep {sure}");
             return Err(Violation::new("durable", what));
         }
-        let (newest, floor) = (handles.snapshot.read().index, handles.floor.read().0);
+        let newest = handles.snapshot.read().index;
+        let floor = handles.floor.read().0;
         if newest > self.announced {
             // The snapshot that this process started from was checked at the start.
             let is_new = handles.restart.snapshot != Some(newest);

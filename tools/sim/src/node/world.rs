@@ -205,7 +205,8 @@ impl World {
             }
         };
         if worked {
-            (self.idle, self.looked) = (0, 0);
+            self.idle = 0;
+            self.looked = 0;
         } else {
             self.idle = self.idle.saturating_add(1);
         }
@@ -340,7 +341,8 @@ impl World {
         self.net.crash();
         self.disk = self.disk.crash(self.random.word());
         self.stop_at = NEVER;
-        (self.stalled_until, self.full_until) = (NEVER, NEVER);
+        self.stalled_until = NEVER;
+        self.full_until = NEVER;
         let most = DOWN_NS >> (2 * self.random.below(4));
         self.start_at = Nanos(self.time.0 + 1 + self.random.below(most));
         let what = "the process ends".to_owned();
@@ -407,7 +409,8 @@ impl World {
         for client in &self.clients {
             let at = client.session();
             let session = checkers.ledger.session(at);
-            let (told, given) = (session.walked(), self.oracle.reports(at));
+            let told = session.walked();
+            let given = self.oracle.reports(at);
             if told != given {
                 let what =
                     format!("client {at} was told {told} reports, and the log gives it {given}");

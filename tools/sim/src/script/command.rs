@@ -107,7 +107,9 @@ fn cluster(world: &mut World, words: &mut Words<'_>) -> Answer {
     let count = if is_counted { words::number(words.need("how many")?)?.min(31) } else { 0 };
     let counted = NodeSet::of(&(1..=count as u8).collect::<Vec<_>>());
     let mut set = |key| words.option(key).map_or(Ok(NodeSet::EMPTY), words::nodes);
-    let (voters, learners, witnesses) = (set("voters")?, set("learners")?, set("witnesses")?);
+    let voters = set("voters")?;
+    let learners = set("learners")?;
+    let witnesses = set("witnesses")?;
     let voters = counted.or(voters).or(witnesses);
     if voters.is_empty() || !world.cluster.slots.is_empty() {
         return unplayable("one cluster, with voters");

@@ -103,7 +103,8 @@ fn agree(world: &World, words: &mut Words<'_>) -> Result<(), Stop> {
         if host.raft.config().witnesses.has(id) {
             continue;
         }
-        let (commit, len) = (host.raft.commit(), host.entries.len());
+        let commit = host.raft.commit();
+        let len = host.entries.len();
         if commit.0 != len as u64 {
             return disagree(format!("node {id} has {len} entries, {commit} of them committed"));
         }

@@ -74,7 +74,8 @@ fn body(kind: &str, words: &mut Words<'_>) -> Result<(Body, Vec<Term>), Stop> {
         },
         "append-ack" => Body::AppendAck(progress(words)?),
         "append-reject" => {
-            let (prev, last) = (Index(words.number("prev")?), words.number("last")?);
+            let prev = Index(words.number("prev")?);
+            let last = words.number("last")?;
             let held = Index(words.number_or("held", last)?);
             // `log=1x3,2x4` gives the terms of the sender's whole log.
             let runs = runs(1, &words::terms(words.option("log").unwrap_or(""))?)?;

@@ -84,15 +84,21 @@ fn of_node(world: &World, name: &str, id: NodeId) -> Vec<String> {
     let raft = &host.raft;
     let of_peer = |other: NodeId| {
         let peer = raft.peer(other)?;
-        let (pace, flying) = (pace(peer.state), peer.in_flight());
-        let (received, durable, next) = (peer.received, peer.durable, peer.next);
+        let pace = pace(peer.state);
+        let flying = peer.in_flight();
+        let received = peer.received;
+        let durable = peer.durable;
+        let next = peer.next;
         let progress = format!("received={received} durable={durable} next={next}");
         Some(format!("{id}: {other} {pace} {progress} in-flight={flying}"))
     };
     match name {
         "status" => {
-            let (term, commit, last) = (raft.term(), raft.commit(), raft.log().last().index);
-            let (role, leader) = (role(raft.role()), or_none(raft.leader()));
+            let term = raft.term();
+            let commit = raft.commit();
+            let last = raft.log().last().index;
+            let role = role(raft.role());
+            let leader = or_none(raft.leader());
             vec![format!("{id}: {role} term={term} leader={leader} commit={commit} last={last}")]
         }
         "log" => vec![format!("{id}: {}", log(host))],
@@ -116,7 +122,9 @@ fn message(envelope: &Envelope) -> String {
         }
         Body::Vote { last, .. } => format!(" last={}/{}", last.index, last.term),
         Body::Append(append) => {
-            let (prev, last, commit) = (append.prev, append.last, append.commit);
+            let prev = append.prev;
+            let last = append.last;
+            let commit = append.commit;
             let configs =
                 entries.iter().filter(|e| matches!(e.payload, Payload::Config(_))).count();
             let config = if configs > 0 { " config" } else { "" };

@@ -66,7 +66,8 @@ pub(super) fn number(word: &str) -> Result<u64, Stop> {
 /// An index and its term, as `5/2`; 0 for the beginning of a log.
 pub(super) fn mark(word: &str) -> Result<LogId, Stop> {
     let (index, term) = word.split_once('/').unwrap_or((word, "0"));
-    let (index, term) = (number(index)?, number(term)?);
+    let index = number(index)?;
+    let term = number(term)?;
     if (index == 0) != (term == 0) {
         return unplayable(format!("{word} is no place in a log: write INDEX/TERM, or 0"));
     }
@@ -78,12 +79,14 @@ pub(super) fn terms(word: &str) -> Result<Vec<Term>, Stop> {
     let mut terms = Vec::new();
     for part in word.split(',').filter(|part| !part.is_empty()) {
         if let Some((first, last)) = part.split_once("..") {
-            let (first, last) = (number(first)?, number(last)?);
+            let first = number(first)?;
+            let last = number(last)?;
             terms.extend((first..=last.min(first.saturating_add(ENTRIES_MAX))).map(Term));
             continue;
         }
         let (term, count) = part.split_once('x').unwrap_or((part, "1"));
-        let (term, count) = (number(term)?, number(count)?.min(ENTRIES_MAX));
+        let term = number(term)?;
+        let count = number(count)?.min(ENTRIES_MAX);
         terms.extend((0..count).map(|_| Term(term)));
     }
     Ok(terms)

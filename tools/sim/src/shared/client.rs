@@ -347,7 +347,8 @@ impl SimClient {
             let Ok(seq) = self.limits.habits.submit(session, &sent, turn.now.utc) else { break };
             let asked = Asked::of(&message);
             let mut checkers = turn.checkers.borrow_mut();
-            let (client, seq) = (self.client, seq.0);
+            let client = self.client;
+            let seq = seq.0;
             checkers.timeline.note(Happened::Submitted { client, seq, asked });
             checkers.ledger.session(client).once.on_submit(self.life, seq, message);
             if self.mutation == Some(Mutation::SdkRenumbers) && n as usize >= again {
@@ -455,7 +456,8 @@ impl SimClient {
         self.config.session = crate::shared::check::uuid(self.client);
         self.limits.habits.draw(&mut self.config, turn.random);
         self.is_finishing = false;
-        (self.saved, self.flow) = (None, Flow::default());
+        self.saved = None;
+        self.flow = Flow::default();
         self.delivery = Delivery::new(self.limits.history_may_be_lost);
         self.unanswered.clear();
         self.session = Some(self.limits.habits.initiator(self.client, &self.config));

@@ -64,7 +64,8 @@ impl Flow {
     }
 
     fn limit(&mut self, name: u64, time_in_force: TimeInForce, random: &mut Random) -> Application {
-        let (symbol, side) = (symbol(random), side(random));
+        let symbol = symbol(random);
+        let side = side(random);
         if time_in_force == TimeInForce::Gtc {
             self.remember(Known { name, order_id: OrderId(0), symbol, side });
         }

@@ -84,7 +84,8 @@ impl Habits {
 
     /// Draws a new session's cancel-on-disconnect settings.
     pub fn draw(&self, config: &mut ClientConfig, random: &mut Random) {
-        (config.cod_type, config.cod_window_ms) = (0, 0);
+        config.cod_type = 0;
+        config.cod_window_ms = 0;
         if self.cod_window_ms > 0 && random.one_in(2) {
             config.cod_type = random.between(1, 3) as u8;
             config.cod_window_ms = random.below(self.cod_window_ms);

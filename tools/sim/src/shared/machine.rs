@@ -75,7 +75,8 @@ impl SimBook {
             }
             _ => return *record,
         };
-        let (session, seq) = (record.command.session, record.command.client_seq);
+        let session = record.command.session;
+        let seq = record.command.client_seq;
         LogRecord { command: Command::new_order(session, seq, &order), ..*record }
     }
 }
@@ -170,7 +171,9 @@ impl Machine for SimBook {
 
     fn audit(&self, slots: core::ops::Range<u32>, mut show: impl FnMut(&AuditedOrder)) -> u32 {
         if self.divergence.get() == Divergence::StrayOrder {
-            let (id, symbol, price) = (OrderId(0), SymbolId(1), Price(1));
+            let id = OrderId(0);
+            let symbol = SymbolId(1);
+            let price = Price(1);
             show(&AuditedOrder { slot: slots.start, id, symbol, price, content: 1, queue: 0 });
         }
         self.book.audit(slots, show)

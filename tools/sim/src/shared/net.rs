@@ -369,7 +369,8 @@ mod tests {
         let net = net();
         let socket = net.connect().unwrap();
         let conn = opened(&net);
-        let (mut sent, mut got) = (0_usize, Vec::new());
+        let mut sent = 0_usize;
+        let mut got = Vec::new();
         while got.len() < 1_000 {
             let bytes: Vec<u8> = (sent..sent + 40).map(|n| n as u8).collect();
             sent += net.client_send(socket, &bytes, Nanos(0)).unwrap();
@@ -403,7 +404,8 @@ mod tests {
         let conn = opened(&net);
         let Sent::Bytes(sent) = net.send(conn, &[7; 8]) else { panic!("there is room") };
         net.release(conn);
-        let (mut got, mut into) = (0, [0; 64]);
+        let mut got = 0;
+        let mut into = [0; 64];
         while let Some(bytes) = net.client_recv(socket, &mut into) {
             got += bytes;
         }

@@ -51,7 +51,8 @@ pub struct SimStore {
 impl SimStore {
     #[must_use]
     pub fn new(disk: &MemoryDisk, plan: &JournalPlan, context: PortContext) -> Self {
-        let (buffers, buffer_bytes) = (plan.blocks_in_flight_max + 1, plan.block_bytes_max);
+        let buffers = plan.blocks_in_flight_max + 1;
+        let buffer_bytes = plan.block_bytes_max;
         disk.set_lying(context.mutation == Some(Mutation::LyingDisk));
         disk.set_names_lying(context.mutation == Some(Mutation::DirectoryNotSynced));
         // The seed chooses the number of buffers, so half of the worlds have a serial disk.
@@ -314,7 +315,8 @@ impl SimReader {
     /// A reader for a log that is being written.
     #[must_use]
     pub fn tailing(disk: &MemoryDisk, context: &PortContext) -> Self {
-        let (inner, countdown) = (disk.reader(), context.countdown.clone());
+        let inner = disk.reader();
+        let countdown = context.countdown.clone();
         Self { inner, countdown, reading: "following the log", instead: None }
     }
 

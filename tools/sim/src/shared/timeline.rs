@@ -102,7 +102,8 @@ impl std::fmt::Display for Happened {
 impl Timeline {
     /// Sets the step and time of the events that follow.
     pub fn at(&mut self, step: u64, time: Nanos) {
-        (self.step, self.time) = (step, time);
+        self.step = step;
+        self.time = time;
     }
 
     /// Notes an event.
@@ -134,7 +135,8 @@ impl Timeline {
         all.sort_by_key(|(step, time, _)| (*step, *time));
         let mut text = String::new();
         for (step, time, happened) in all {
-            let (ms, us) = (time.0 / 1_000_000, time.0 / 1_000 % 1_000);
+            let ms = time.0 / 1_000_000;
+            let us = time.0 / 1_000 % 1_000;
             let _ = writeln!(text, "  {ms:>7}.{us:03} ms  step {step:>8}  {happened}");
         }
         text

@@ -91,7 +91,8 @@ impl World {
         if !self.profile.has(Class::Operators) {
             return Ok(false);
         }
-        let (time, primary) = (self.time(), self.primary().map(|(at, _)| at));
+        let time = self.time();
+        let primary = self.primary().map(|(at, _)| at);
         let has_products = self.profile.has(Class::Products);
         let custodian = self.profile.has(Class::Ledger).then(Custodian::default);
         let act_ns = if has_products || custodian.is_some() { ACT_NS / 5 } else { ACT_NS };
@@ -183,9 +184,11 @@ impl Clerk {
 
     fn remember(&mut self, fill: &ExecTrade, slot: SessionSlot, account: Account) {
         let session = &self.machine.sessions()[slot.0 as usize];
-        let (order_id, cl_ord_id, exec_id) =
-            (fill.order.order_id, fill.order.cl_ord_id, fill.exec_id);
-        let (key_id, firm) = (session.key_id, self.machine.machine().firm_of(account));
+        let order_id = fill.order.order_id;
+        let cl_ord_id = fill.order.cl_ord_id;
+        let exec_id = fill.exec_id;
+        let key_id = session.key_id;
+        let firm = self.machine.machine().firm_of(account);
         self.fills.push_back((
             *fill,
             BustSide { session: session.uuid, key_id, order_id, cl_ord_id, exec_id, account, firm },
@@ -204,7 +207,8 @@ impl Clerk {
     /// machine's own check, which does not read the reference data's entries.
     fn judge_order(&self, record: &LogRecord) -> Verdict {
         let Ok(Body::NewOrder(order)) = record.command.parse() else { return Ok(()) };
-        let (reference_data, index) = (self.machine.reference_data(), record.stamp.index);
+        let reference_data = self.machine.reference_data();
+        let index = record.stamp.index;
         if reference_data.listing(order.symbol) != Listing::Listed {
             return fail(format!(
                 "record {index} is accepted for an instrument that is not listed"
@@ -239,7 +243,8 @@ impl Clerk {
     }
 
     fn act(&mut self) {
-        let (mut draft, ends) = (Draft::default(), self.machine.feed().session);
+        let mut draft = Draft::default();
+        let ends = self.machine.feed().session;
         if self.machine.reference_data().settings().is_none() {
             found(&mut draft);
             if self.has_feed {
@@ -257,7 +262,8 @@ impl Clerk {
             let next = FeedCommand::new(ends, (231_114, Nanos(START_UTC_NS)), zone);
             return self.queue.push_back(Command::feed(&next));
         } else if let Some(custodian) = self.custodian.as_mut().filter(|_| self.random.one_in(3)) {
-            let (book, random) = (self.machine.machine(), &mut self.random);
+            let book = self.machine.machine();
+            let random = &mut self.random;
             if book.status().assets > 0 && !random.one_in(8) {
                 return self.queue.extend((0..8).map(|_| custodian.transfer(book, random)));
             }
@@ -289,7 +295,9 @@ impl Clerk {
     fn trade(&mut self) {
         let firm = self.random.between(1, FIRMS.into()) as u32;
         let Some(slot) = self.machine.slot(&uuid(firm)) else {
-            let (uuid, conn, role) = (uuid(firm), ConnId::NONE, KeyRole::Trade);
+            let uuid = uuid(firm);
+            let conn = ConnId::NONE;
+            let role = KeyRole::Trade;
             let asked = NegotiateSession {
                 uuid,
                 conn,
@@ -372,7 +380,10 @@ impl Clerk {
 
     fn bands(&mut self, draft: &mut Draft, symbol: SymbolId) {
         let high = Price(self.random.pick(&[10_140, 20_000, 20_000]));
-        let (low, dynamic, action, reserved) = (Price(0), Price(0), BandAction::Halt, [0; 3]);
+        let low = Price(0);
+        let dynamic = Price(0);
+        let action = BandAction::Halt;
+        let reserved = [0; 3];
         let bands = SetBands { request_id: 0, low, high, dynamic, symbol, action, reserved };
         let dynamic_millionths = if symbol.0.is_multiple_of(2) { 0 } else { 2_000 };
         let ranges =
@@ -390,7 +401,9 @@ impl Clerk {
             return;
         };
         let sides = if fill.order.side == Side::Buy { [first, second] } else { [second, first] };
-        let (price, qty, symbol) = (fill.last_px, fill.last_qty, fill.order.symbol);
+        let price = fill.last_px;
+        let qty = fill.last_qty;
+        let symbol = fill.order.symbol;
         let entry = BustEntry {
             multiplier: 0,
             currency: Name::default(),
@@ -462,12 +475,14 @@ fn found(draft: &mut Draft) {
 }
 
 pub(super) fn instrument(symbol: SymbolId, listing: Listing) -> InstrumentEntry {
-    let (calendar, name) = (CalendarId(symbol.0 % 3), Name::cut(&format!("SYM{symbol}")));
+    let calendar = CalendarId(symbol.0 % 3);
+    let name = Name::cut(&format!("SYM{symbol}"));
     InstrumentEntry { calendar, listing, reserved: [0; 3], name }
 }
 
 fn firm_entry(firm: FirmId, stp: StpInstruction) -> FirmEntry {
-    let (default_account, name) = (Account(firm.0), Name::cut(&format!("firm {firm}")));
+    let default_account = Account(firm.0);
+    let name = Name::cut(&format!("firm {firm}"));
     FirmEntry { default_account, stp, has_left: false, reserved: [0; 2], name }
 }
 

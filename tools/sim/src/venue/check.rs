@@ -139,7 +139,8 @@ fn id_at(raft: &Raft, index: Index) -> LogId {
 impl World {
     /// Checks a member after its replicator's turn.
     pub(super) fn check_member(&mut self, at: usize) -> Verdict {
-        let (utc, member) = (START_UTC_NS + self.time(), &mut self.members[at]);
+        let utc = START_UTC_NS + self.time();
+        let member = &mut self.members[at];
         let Some(process) = &member.process else { return Ok(()) };
         if let Some(fault) = process.replicator.fault() {
             return fail("agreement", format!("node {} stops: {fault:?}", member.id));
@@ -166,10 +167,11 @@ impl World {
         if raft.role() != Role::Leader {
             return Ok(());
         }
-        let (term, before) = (raft.term(), self.history.seen[at]);
+        let term = raft.term();
+        let before = self.history.seen[at];
         let released = process.replicator.released();
-        let (led, could_change) =
-            (Some((term, raft.config().voters)), raft.cannot_change().is_none());
+        let led = Some((term, raft.config().voters));
+        let could_change = raft.cannot_change().is_none();
         self.history.seen[at] = Seen { released, led, could_change, ..before };
         if before.led != led {
             let what = format!("node {} leads term {term}: {}", at + 1, raft.config());
@@ -234,8 +236,10 @@ impl World {
 
     fn check_release(&mut self, at: usize, index: Index) -> Verdict {
         let Some(raft) = self.members[at].raft() else { return Ok(()) };
-        let (record, commit) = (id_at(raft, index), raft.commit());
-        let (held, durable) = (raft.held().index, raft.durable().index);
+        let record = id_at(raft, index);
+        let commit = raft.commit();
+        let held = raft.held().index;
+        let durable = raft.durable().index;
         if record.term != raft.term() {
             return Ok(());
         }
@@ -324,7 +328,8 @@ impl World {
         self.clerk.as_ref().map_or(Ok(()), super::changes::Clerk::judge)?;
         let oracle = self.history.oracle.take();
         let mut oracle = oracle.unwrap_or_else(|| Oracle::new(&self.setting.plan));
-        let (log, mut checkers) = (&self.history.committed, self.setting.checkers.borrow_mut());
+        let log = &self.history.committed;
+        let mut checkers = self.setting.checkers.borrow_mut();
         oracle.take(log, &mut checkers.sights)?;
         for process in self.replicas() {
             oracle.agree(process.node.executor.machine(), "at rest")?;

@@ -69,7 +69,8 @@ impl World {
             blocks.retain(|block| block.seq() <= durable);
         }
         let pick = |shift: u32| blocks.get((hit.draw >> shift) as usize % NEWEST_BLOCKS);
-        let (block, target) = (pick(8)?, pick(16)?);
+        let block = pick(8)?;
+        let target = pick(16)?;
         let len = block.bytes.len().min(target.bytes.len());
         disk.overwrite(target.segment, target.offset_bytes, &block.bytes[..len]);
         block.erase(disk);
@@ -98,7 +99,8 @@ impl World {
         let is_checked = self.profile.has(Class::Damage) || self.profile.has(Class::Anew);
         let member = &self.members[at];
         let Some(raft) = member.raft().filter(|_| is_checked) else { return Ok(()) };
-        let (last, now) = (raft.log().last().index, raft.hard_state());
+        let last = raft.log().last().index;
+        let now = raft.hard_state();
         if last < member.must_keep && !raft.is_unsure() {
             return fail(format!("the records after {last} up to {}", member.must_keep));
         }

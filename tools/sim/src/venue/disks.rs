@@ -77,7 +77,8 @@ impl World {
         let is_primary = self.primary()?.0 == hit.at;
         let member = &mut self.members[hit.at];
         member.process.as_ref()?.node.shadow.machine()?;
-        let (at, back) = (hit.draw >> 16, (hit.draw >> 8) as usize % 4);
+        let at = hit.draw >> 16;
+        let back = (hit.draw >> 8) as usize % 4;
         if hit.draw & 1 == 0 {
             let mut names = member.disk.file_names().into_iter();
             let name = names.rfind(|name| matches!(name, FileName::Snapshot(_)))?;
@@ -118,7 +119,8 @@ impl World {
     pub(super) fn take_step(&mut self, step: Step) -> Verdict {
         match step {
             Step::ImageIsOld(hit) => {
-                let (image, raft) = (self.operator.image.as_ref(), self.members[hit.at].raft());
+                let image = self.operator.image.as_ref();
+                let raft = self.members[hit.at].raft();
                 let is_old = |(image, raft): (&Image, &gavel_raft::Raft)| {
                     raft.commit().min(raft.durable().index) > image.last
                 };
@@ -168,7 +170,8 @@ impl World {
     fn check_files(&self, at: usize) -> Verdict {
         let Some(disk) = self.members[at].image().map(|image| image.disk) else { return Ok(()) };
         let fail = |what| Err(Violation::new("scrub", format!("node {} keeps {what}", at + 1)));
-        let (mut files, mut oldest) = (disk.files(), LogPoint::ORIGIN);
+        let mut files = disk.files();
+        let mut oldest = LogPoint::ORIGIN;
         let names = self.members[at].disk.file_names();
         // Skip removed snapshots, which the durable image may still list, and check only as many as
         // the node is configured to keep.
@@ -180,7 +183,8 @@ impl World {
                 Err(why) => return fail(format!("a damaged snapshot: {why}")),
             }
         }
-        let (bytes, mark) = (self.setting.plan.journal.segment_bytes, Default::default());
+        let bytes = self.setting.plan.journal.segment_bytes;
+        let mark = Default::default();
         match scan_member(&mut disk.reader(), bytes, &oldest, &mark, &mut |_| ()) {
             Ok(found) if found.damaged.is_none() => Ok(()),
             found => fail(format!("a damaged log: {:?}", found.map(|it| it.damaged))),

@@ -52,7 +52,8 @@ impl World {
     pub(super) fn check_findings(&mut self, at: usize) -> Verdict {
         let fail = |what| Err(Violation::new("divergence", format!("node {}: {what}", at + 1)));
         self.set_clocks_for_repair(at);
-        let (time, member) = (self.time(), &mut self.members[at]);
+        let time = self.time();
+        let member = &mut self.members[at];
         let Some(node) = member.process.as_mut().map(|it| &mut it.node) else { return Ok(()) };
         if member.repaired_by.take_if(|by| *by <= time).is_some() {
             let machines = node.shadow.machine().into_iter().chain([node.executor.machine()]);

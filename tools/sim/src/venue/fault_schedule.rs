@@ -196,15 +196,18 @@ impl World {
     }
 
     fn fault(&mut self) {
-        let ((number, mut random), time) = (self.schedule.next_fault(), self.time());
+        let (number, mut random) = self.schedule.next_fault();
+        let time = self.time();
         // Most gaps are far below the bound, so that faults overlap.
         let gap_ns = random.below(GAP_NS) >> (2 * random.below(3));
         self.agenda.push((time + gap_ns, Timed::Fault));
         let has = |class| self.profile.has(class);
         let weights: Vec<_> = FAULTS.iter().map(|it| if has(it.1) { it.2 } else { 0 }).collect();
         let (name, _, _, inflict) = FAULTS[random.weighted(&weights)];
-        let (hosts, ns) = (self.members.len(), 1 + (random.below(FAULT_NS) >> random.below(4)));
-        let (any, spares_primary) = (random.index(hosts), random.one_in(3));
+        let hosts = self.members.len();
+        let ns = 1 + (random.below(FAULT_NS) >> random.below(4));
+        let any = random.index(hosts);
+        let spares_primary = random.one_in(3);
         let at = self.primary().filter(|_| !spares_primary).map_or(any, |(at, _)| at);
         let other = (at + 1 + random.index(hosts - 1)) % hosts;
         let client = random.index(self.clients.len());
@@ -220,7 +223,8 @@ impl World {
     /// Sometimes pauses a minority for longer than a new cluster waits for it.
     pub(super) fn disturb_founding(&mut self) {
         if self.profile.has(Class::Correlated) && self.random.one_in(8) {
-            let (until, voters) = (self.time() + 2 * FAULT_NS, self.profile.voters);
+            let until = self.time() + 2 * FAULT_NS;
+            let voters = self.profile.voters;
             for member in self.members.iter_mut().take(voters).skip(voters / 2 + 1) {
                 member.paused_until = member.paused_until.max(until);
             }
@@ -305,7 +309,8 @@ impl World {
     }
 
     fn one_way(&mut self, hit: Hit) -> Option<()> {
-        let (one, other) = (hit.at + 1, hit.other + 1);
+        let one = hit.at + 1;
+        let other = hit.other + 1;
         let (from, to) = if hit.draw & 1 == 0 { (one, other) } else { (other, one) };
         self.setting.wires.block(from, to, hit.until);
         Some(())
@@ -366,7 +371,8 @@ impl World {
     }
 
     fn change_rule(&mut self, hit: Hit) -> Option<()> {
-        let (first, most) = (self.profile.rule, self.profile.voters as u8 / 2 + 1);
+        let first = self.profile.rule;
+        let most = self.profile.voters as u8 / 2 + 1;
         let counted = CopyRule::of(most + (hit.draw >> 8 & 1) as u8, most + 1).ok()?;
         let is_first = self.process(hit.at)?.replicator.status().rule.rule == first;
         let other = if hit.draw & 1 == 0 { counted } else { CopyRule::QUORUM };

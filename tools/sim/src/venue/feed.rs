@@ -83,10 +83,11 @@ impl World {
         if self.setting.plan.feed.is_none() {
             return Ok(());
         }
-        let (now, setting) = (Nanos(self.time()), &self.setting);
+        let now = Nanos(self.time());
+        let setting = &self.setting;
         let new = || Audience::new(&setting.plan, setting.planted, self.random.split());
-        let (audience, sights) =
-            (self.audience.get_or_insert_with(new), &mut setting.checkers.borrow_mut().sights);
+        let audience = self.audience.get_or_insert_with(new);
+        let sights = &mut setting.checkers.borrow_mut().sights;
         for record in &self.history.committed[audience.machine.applied().0 as usize..] {
             audience.follow(record, sights)?;
         }
@@ -128,7 +129,8 @@ impl Audience {
     }
 
     fn follow(&mut self, record: &LogRecord, sights: &mut Sights) -> Verdict {
-        let (mut made, mut reports) = (Vec::new(), Vec::new());
+        let mut made = Vec::new();
+        let mut reports = Vec::new();
         self.machine.apply_whole(record, &mut ForEachMessage(|it: &FeedMessage| made.push(*it)));
         self.reference.apply_whole(record, &mut reports);
         let judged = self.check.follow(&self.machine, &reports, &made);
@@ -147,8 +149,10 @@ impl Audience {
     /// Updates `ending`. True if one of those orders is in an instrument that is listed again. It
     /// ends before any new order can meet it, so the feed need not show it a second time.
     fn note_ending(&mut self) -> bool {
-        let (book, before) = (self.reference.machine(), std::mem::take(&mut self.ending));
-        let (has_work, mut is_relisted) = (book.due() == Nanos(0), false);
+        let book = self.reference.machine();
+        let before = std::mem::take(&mut self.ending);
+        let has_work = book.due() == Nanos(0);
+        let mut is_relisted = false;
         for symbol in (0..).map_while(|nth| book.nth_symbol(nth).filter(|_| has_work)) {
             let is_delisted = self.reference.reference_data().listing(symbol) == Listing::Delisted;
             let orders = book.displayed(symbol).map(|it| it.order_id);
@@ -187,7 +191,8 @@ impl Audience {
             all.sort_unstable();
             all
         };
-        let (displayed, told) = (sorted(&mut { displayed }), sorted(&mut { told }));
+        let displayed = sorted(&mut { displayed });
+        let told = sorted(&mut { told });
         let differs = |one: &[Vec<_>], other: &[Vec<_>]| -> Vec<_> {
             one.iter().filter(|it| !other.contains(it)).cloned().collect()
         };
@@ -240,7 +245,8 @@ impl Audience {
             *subscriber = Some((at, Arbiter::new(header.session, 1, servers)));
         }
         let (own, arbiter) = subscriber.as_mut().expect("it was just set");
-        let (mut next, mut is_right) = (arbiter.next(), true);
+        let mut next = arbiter.next();
+        let mut is_right = true;
         arbiter.on_packet((packet, source), now, &mut |number, bytes| {
             is_right &= number == next && sessions[*own].messages[number as usize - 1] == bytes;
             next += 1;
@@ -269,8 +275,8 @@ impl Audience {
         let mut requests = Vec::new();
         arbiter.request(now, |server, request| requests.push((server, request)));
         for (server, request) in requests {
-            let (history, mut packet) =
-                (servers[server].map(|it| &it[channel as usize]), PacketWriter::default());
+            let history = servers[server].map(|it| &it[channel as usize]);
+            let mut packet = PacketWriter::default();
             let outcome = history.map(|history| history.answer(&request.bytes(), &mut packet));
             if let Some(outcome @ (Rerequest::Answered | Rerequest::TooOld)) = outcome {
                 sights.see(&format!("re-request {outcome:?}"));

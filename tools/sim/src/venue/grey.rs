@@ -18,7 +18,8 @@ const JUMP_NS: i64 = 86_400_000 * MS as i64;
 impl World {
     pub(super) fn impair(&mut self, hit: Hit) -> Option<()> {
         let (at, primary) = self.primary()?;
-        let (term, until) = (primary.replicator.raft().term(), self.time() + REPLACED_NS);
+        let term = primary.replicator.raft().term();
+        let until = self.time() + REPLACED_NS;
         let mut others = self.members.iter().filter_map(|member| member.process.as_ref());
         if others.any(|it| it.replicator.status().impairment.is_some()) {
             return None;

@@ -66,19 +66,22 @@ pub(super) fn steer(book: &Book, draft: &mut Draft, random: &mut Random) {
 impl Custodian {
     /// A new transfer, or one that was sent before.
     pub(super) fn transfer(&mut self, book: &Book, random: &mut Random) -> Command {
-        let (at, count) = (random.index(ASSETS.len()), self.sent.len() as u64 + 1);
-        let (account, of) = (Account(random.between(1, 3) as u32), asset(at));
+        let at = random.index(ASSETS.len());
+        let count = self.sent.len() as u64 + 1;
+        let account = Account(random.between(1, 3) as u32);
+        let of = asset(at);
         let kind = [Deposit, Withdraw, Move, Reserve][random.weighted(&[9, 1, 1, 1])];
         let units = match kind != Deposit && random.one_in(2) {
             true => book.balance(account, of.id).available.get(),
             false => ASSETS[at].2 / 100 * i128::from(random.below(200)),
         };
         let other = if kind == Move { random.between(1, 3) } else { 0 };
-        let (mut asked, mut open) =
-            (Transfer { other, ..Transfer::new(kind, "", account, units, &of) }, Vec::new());
+        let mut asked = Transfer { other, ..Transfer::new(kind, "", account, units, &of) };
+        let mut open = Vec::new();
         book.for_each_reservation(&mut |it| open.push(*it));
         if !open.is_empty() && random.one_in(6) {
-            let (it, kind) = (random.pick(&open), random.pick(&[Complete, Release]));
+            let it = random.pick(&open);
+            let kind = random.pick(&[Complete, Release]);
             asked = Transfer { kind, other: Transfer::key(&it.id, it.number), ..it };
         }
         (asked.id, asked.number) = random
@@ -109,7 +112,8 @@ impl Custodian {
         result: TransferResult,
         sights: &mut Sights,
     ) -> Verdict {
-        let (account, units) = (asked.account, asked.amount.get());
+        let account = asked.account;
+        let units = asked.amount.get();
         let of =
             (0..ASSETS.len()).map(asset).find(|it| it.name == asked.asset).expect("it is known").id;
         sights.see(&format!("transfer {:?} {result:?}", asked.kind));
@@ -158,7 +162,8 @@ impl Custodian {
                 sights.see("a fill is reversed");
             }
         }
-        let (book, mut rest) = (venue.machine(), self.totals.clone());
+        let book = venue.machine();
+        let mut rest = self.totals.clone();
         book.for_each_balance(&mut |it| {
             *rest.entry((it.account, it.asset.id)).or_default() -=
                 it.available.get() + it.held.get();

@@ -182,8 +182,12 @@ impl Member {
         self.must_keep = Index(0);
         self.peers = peers.or(NodeSet::one(self.id));
         self.roster = self.peers.iter().map(|node| roster_entry(node.0)).collect();
-        (self.votes, self.is_damaged, self.incarnation) = (Rc::default(), false, 0);
-        (self.former, self.snapshots_in_a_row, self.slow_until) = (None, None, 0);
+        self.votes = Rc::default();
+        self.is_damaged = false;
+        self.incarnation = 0;
+        self.former = None;
+        self.snapshots_in_a_row = None;
+        self.slow_until = 0;
     }
 
     /// Copies the host's durable state, as a volume snapshot would. None if it is down.
@@ -202,8 +206,9 @@ impl Member {
     /// Reverts the host's disk to an image.
     pub(super) fn put_back(&mut self, image: &Image) {
         assert!(self.process.is_none(), "a disk is changed while the host is down");
-        (self.disk, self.roster, self.incarnation) =
-            (image.disk.least(), image.roster, image.incarnation);
+        self.disk = image.disk.least();
+        self.roster = image.roster;
+        self.incarnation = image.incarnation;
         self.votes = Rc::new(VoteFile { stored: image.vote.clone(), ..Default::default() }.into());
         self.is_damaged = true;
         self.archive.lose_disk();
@@ -211,7 +216,8 @@ impl Member {
 
     /// Fills an empty disk with a backup's log and snapshots, but not its vote file.
     pub(super) fn restore(&mut self, backup: &Image) {
-        (self.disk, self.incarnation) = (backup.disk.least(), backup.incarnation);
+        self.disk = backup.disk.least();
+        self.incarnation = backup.incarnation;
         self.former = Vouched::of(Default::default(), &backup.vote.body);
     }
 
@@ -259,10 +265,12 @@ impl Member {
         };
         let stored = Rc::clone(&self.archived);
         let archive = Archive { stored, writing: Vec::new(), random: self.random.split() };
-        let (id, net, lease) =
-            (self.id.0.into(), Rc::clone(&setting.wires), parts.links.lease.reader());
+        let id = self.id.0.into();
+        let net = Rc::clone(&setting.wires);
+        let lease = parts.links.lease.reader();
         let wire = Wire { id, net, lease: lease.clone(), kept_term };
-        let (mut start, wire) = (parts.found.start(&life), Crashable(wire, crash.clone()));
+        let mut start = parts.found.start(&life);
+        let wire = Crashable(wire, crash.clone());
         if setting.planted == Some(Planted::DamageCut) {
             start.unsure = LogId::default();
         }
@@ -296,7 +304,8 @@ impl Member {
         setting: &Setting,
     ) -> Option<(Feed<SimLines>, [FeedHistory; 2])> {
         let links = node.handles.feed.take()?;
-        let (histories, mut feed) = (links.histories(), Feed::new(links, self.lines.clone()));
+        let histories = links.histories();
+        let mut feed = Feed::new(links, self.lines.clone());
         if let Some(Planted::Feed(mutation)) = setting.planted {
             feed.plant(mutation);
         }
@@ -341,11 +350,14 @@ impl Member {
         now: Now,
         crash: &CrashPoint,
     ) -> Result<Node, String> {
-        let (countdown, checkers) = (Countdown::new(None), setting.checkers.clone());
+        let countdown = Countdown::new(None);
+        let checkers = setting.checkers.clone();
         let context = PortContext { crash: crash.clone(), countdown, checkers, mutation: None };
         let mut plan = setting.plan.clone();
         plan.book.orders_max = self.orders_max;
-        let (disk, plan, mono) = (&self.disk, &plan, Rc::clone(&self.mono));
+        let disk = &self.disk;
+        let plan = &plan;
+        let mono = Rc::clone(&self.mono);
         let store = disk.store(plan.journal.blocks_in_flight_max + 1, plan.journal.block_bytes_max);
         let ports = Ports {
             store: Crashable(store.serial(self.id.0.is_multiple_of(2)), crash.clone()),
@@ -401,7 +413,8 @@ impl Member {
             SHADOW => node.shadow.duty_cycle(now),
             ARCHIVER => self.archive_turn(now, setting),
             SUPPLIER => {
-                let (work, time) = (process.supplier.duty_cycle(now), setting.wires.now.get());
+                let work = process.supplier.duty_cycle(now);
+                let time = setting.wires.now.get();
                 let is_part = |name: &FileName| matches!(name, FileName::SnapshotPart(_));
                 if work > 0 && time < self.slow_until && self.disk.file_names().iter().any(is_part)
                 {
@@ -432,7 +445,8 @@ impl Member {
 
     pub(super) fn describe(&self) -> String {
         let Some(process) = &self.process else { return format!("node {} is down", self.id) };
-        let (raft, status) = (process.replicator.raft(), process.replicator.status());
+        let raft = process.replicator.raft();
+        let status = process.replicator.status();
         let stages = status.roster.entries().map(|it| (it.node.0, it.role, it.stage));
         format!(
             "node {}: {:?} of term {}, {} committed of {}..{}, {} applied, {}, unsure {}, barred \

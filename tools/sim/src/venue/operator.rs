@@ -40,7 +40,8 @@ impl World {
     /// True if no change is under way, and every member runs with its role and an undamaged log.
     pub(super) fn is_whole(&self) -> bool {
         let Some((_, primary)) = self.primary() else { return false };
-        let (leader, roster) = (primary.replicator.raft(), primary.replicator.status().roster);
+        let leader = primary.replicator.raft();
+        let roster = primary.replicator.status().roster;
         let is_settled = |entry: &RosterEntry| {
             let member = &self.members[place(entry.node)];
             let Some(process) = &member.process else { return false };
@@ -61,7 +62,8 @@ impl World {
 
     pub(super) fn can_spare_a_disk(&mut self) -> bool {
         let Some((_, primary)) = self.primary().filter(|_| self.is_whole()) else { return false };
-        let (config, requests) = (*primary.replicator.raft().config(), &primary.control.requests);
+        let config = *primary.replicator.raft().config();
+        let requests = &primary.control.requests;
         let is_idle = requests.has_room(requests.depth());
         self.operator.members = config.members();
         is_idle && 2 * (config.voters.without(config.witnesses).len() - 1) > config.voters.len()

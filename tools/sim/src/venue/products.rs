@@ -30,7 +30,8 @@ const LIFE_NS: u64 = 2_000 * MS;
 pub(super) fn steer(venue: &Sessioned<Book>, now: Nanos, draft: &mut Draft, random: &mut Random) {
     use TradingPhase::{Closed, ClosingAuction, Continuous, OpeningAuction};
     let planned = SymbolId(random.between(1, SYMBOLS.into()) as u32);
-    let (symbol, book) = (random.pick(&[planned, ITCH_SYMBOL, SIGNED_SYMBOL]), venue.machine());
+    let symbol = random.pick(&[planned, ITCH_SYMBOL, SIGNED_SYMBOL]);
+    let book = venue.machine();
     let state = book.symbol_state(symbol);
     let like = state.or(book.symbol_state(planned)).expect("it is planned").definition;
     let (definition, product) = specification(DefineSymbol { symbol, ..like }, now, random);
@@ -76,7 +77,8 @@ fn tick(symbol: SymbolId) -> i64 {
 
 /// A random product, whose table's second row begins among the orders' prices.
 fn specification(old: DefineSymbol, now: Nanos, random: &mut Random) -> (DefineSymbol, Product) {
-    let (tick, is_signed) = (tick(old.symbol), old.symbol == SIGNED_SYMBOL);
+    let tick = tick(old.symbol);
+    let is_signed = old.symbol == SIGNED_SYMBOL;
     let from = 2 * random.between(1, 3) as i64 + if is_signed { 0 } else { MIDDLE / 10 };
     let rows = [(0, tick), (from * tick, 2 * tick)]
         .map(|(from, tick)| TickRow { from: Price(from), tick: Price(tick) });
@@ -107,9 +109,13 @@ fn limits(holder: HolderId, symbol: SymbolId, random: &mut Random) -> ScopedLimi
 fn ranges<'a>(draft: &'a mut Draft, symbol: SymbolId, random: &mut Random) -> &'a mut Draft {
     let [dynamic, fixed, extension] = [5, 8, 10].map(|it| random.pick(&[0, it * tick(symbol)]));
     let low = Price(if symbol == SIGNED_SYMBOL { random.pick(&[0, -60]) } else { 0 });
-    let (high, dynamic, action) = (Price::NULL, Price(dynamic), BandAction::Halt);
+    let high = Price::NULL;
+    let dynamic = Price(dynamic);
+    let action = BandAction::Halt;
     let bands = SetBands { request_id: 0, low, high, dynamic, symbol, action, reserved: [0; 3] };
-    let (fixed, extension, seed) = (Width(fixed), Width(extension), random.word());
+    let fixed = Width(fixed);
+    let extension = Width(extension);
+    let seed = random.word();
     let ranges =
         Ranges { fixed, extension, seed, call_s: 1, interrupts: true, ..Ranges::default() };
     draft.ranges(&bands, &ranges)

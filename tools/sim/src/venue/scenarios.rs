@@ -49,7 +49,8 @@ fn a_new_cluster_outlives_its_founder() {
 fn a_leader_whose_clock_stood_still_answers_no_read_by_its_lease() {
     let (mut world, at) = founded(1);
     let reads = world.members[at].process.as_ref().unwrap().replicator.read_index();
-    let (ticket, now) = (reads.ask(), world.now(at));
+    let ticket = reads.ask();
+    let now = world.now(at);
     for _ in 0..100 {
         world.members[at].turn(REPLICATOR, now, &world.setting);
     }
@@ -66,7 +67,8 @@ fn a_member_may_stop_in_a_cycle_just_after_reading_its_clocks() {
         let (mut world, _) = founded(seed);
         for _ in 0..10 {
             let at = world.random.index(world.members.len());
-            let (now, clocks) = (world.now(at), world.setting.wires.clocks(at + 1));
+            let now = world.now(at);
+            let clocks = world.setting.wires.clocks(at + 1);
             let wakes = world.time() + world.random.below(1_500 * MS);
             world.members[at].paused_until = wakes;
             until(&mut world, |world| (world.time() >= wakes).then_some(()));
@@ -83,7 +85,8 @@ fn a_member_may_stop_in_a_cycle_just_after_reading_its_clocks() {
 fn a_member_is_not_removed_while_another_may_lack_history() {
     let (mut world, at) = founded(1);
     until(&mut world, |world| world.is_whole().then_some(()));
-    let (lacking, leaving) = ((at + 1) % 3, world.members[(at + 2) % 3].id);
+    let lacking = (at + 1) % 3;
+    let leaving = world.members[(at + 2) % 3].id;
     let process = world.members[lacking].process.as_mut().unwrap();
     process.asleep_until[SHADOW] = u64::MAX;
     process.node.shadow.fetch_history();

@@ -30,7 +30,8 @@ impl World {
 
     /// Restarts a member with a different lease duration.
     pub(super) fn change_lease(&mut self, hit: Hit) -> Option<()> {
-        let (usual, member) = (self.setting.cluster.timing.lease_ns, &mut self.members[hit.at]);
+        let usual = self.setting.cluster.timing.lease_ns;
+        let member = &mut self.members[hit.at];
         member.lease_ns = if member.lease_ns == usual { usual / 2 } else { usual };
         self.end(hit.at, 0);
         Some(())

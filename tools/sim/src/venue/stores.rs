@@ -51,14 +51,16 @@ impl Member {
     }
 
     fn contents(&mut self) -> Option<Contents> {
-        let (mut files, shadow) = (self.disk.files(), &mut self.process.as_mut()?.node.shadow);
+        let mut files = self.disk.files();
+        let shadow = &mut self.process.as_mut()?.node.shadow;
         let mut contents = Contents { reports: Vec::new(), trades: Vec::new() };
         for piece in shadow.trades()?.pieces(Cursor::START) {
             contents.trades.extend(piece.read(&mut files, &mut Plain).ok()?);
         }
         let sessions = shadow.machine()?.sessions().to_vec();
         for (slot, session) in (0..).map(SessionSlot).zip(sessions) {
-            let (mut frames, mut from) = (Vec::new(), ReportNo(1));
+            let mut frames = Vec::new();
+            let mut from = ReportNo(1);
             while session.uuid != SessionUuid::default()
                 && let Some(run) = shadow.reports(slot, ReportsFrom::Number(from))
             {
@@ -74,7 +76,8 @@ impl Member {
 impl World {
     /// Carries one request of a member's shadow, if it has one, and the answer.
     pub(super) fn carry_history(&mut self, at: usize) -> Option<()> {
-        let (time, is_lost) = (self.time(), self.rounds.is_multiple_of(LOST_ONE_IN));
+        let time = self.time();
+        let is_lost = self.rounds.is_multiple_of(LOST_ONE_IN);
         let Member { id, roster, process, .. } = &mut self.members[at];
         let process = process.as_mut()?;
         process.node.shadow.history_state().filter(|state| state.has_request)?;
@@ -102,7 +105,8 @@ impl World {
         if has_other_bug || !self.is_checked || self.profile.has(Class::Divergence) {
             return Ok(());
         }
-        let (until, mut due) = (self.time() + SAME_WITHIN_NS, 0);
+        let until = self.time() + SAME_WITHIN_NS;
+        let mut due = 0;
         let mut what = String::from("a member does not stop lacking history");
         while self.time() < until {
             let replicas = self.primary().map(|(_, it)| it.replicator.raft().config().replicas());
@@ -114,7 +118,8 @@ impl World {
                 let Some(odd) = all.iter().position(|it| it.is_none() || *it != all[0]) else {
                     return Ok(());
                 };
-                let (one, other) = (places[0] + 1, places[odd] + 1);
+                let one = places[0] + 1;
+                let other = places[odd] + 1;
                 what = match (&all[0], &all[odd]) {
                     (Some(first), Some(second)) => format!(
                         "the stores of nodes {one} and {other} differ: {}",

@@ -18,7 +18,8 @@ pub(super) const ITCH_SYMBOL: SymbolId = SymbolId(SYMBOLS + 4);
 pub(super) const FACTOR: i64 = ITCH_PRICE_UNIT.0 / 10;
 
 pub(super) fn itch_symbol(like: DefineSymbol) -> DefineSymbol {
-    let (tick, price_max) = (ITCH_PRICE_UNIT, Price(20_000 * FACTOR));
+    let tick = ITCH_PRICE_UNIT;
+    let price_max = Price(20_000 * FACTOR);
     DefineSymbol {
         symbol: ITCH_SYMBOL,
         tick,
@@ -38,8 +39,9 @@ pub(super) fn steer(
 ) -> bool {
     use OperatorAction::{Kill, Release, Start, Stop};
     let Some(state) = venue.machine().symbol_state(ITCH_SYMBOL) else { return false };
-    let (all, one, none) =
-        ((KillScope::Venue, 0), (KillScope::Symbol, ITCH_SYMBOL.0), RiskLimits::default());
+    let all = (KillScope::Venue, 0);
+    let one = (KillScope::Symbol, ITCH_SYMBOL.0);
+    let none = RiskLimits::default();
     match random.below(60) {
         _ if state.is_blocked => draft.control(all, Start, none).control(one, Release, none),
         0 => draft.control(all, Stop, none),

@@ -164,7 +164,8 @@ impl World {
         checkers.borrow_mut().ledger.may_roll_back = may_roll_back;
         checkers.borrow_mut().ledger.may_lose_sessions = profile.restores();
         let retain_bytes = [0, 2, 64][random.index(3)] * plan.journal.segment_bytes;
-        let (cluster, wires) = (cluster_plan(profile, retain_bytes), Wires::new(random.word()));
+        let cluster = cluster_plan(profile, retain_bytes);
+        let wires = Wires::new(random.word());
         let began = wires.now.get();
         let archives = Archives::new(seed, plan.journal.segment_bytes);
         let setting = Setting { plan, cluster, archives, wires, checkers, planted, orders_max };
@@ -291,7 +292,8 @@ impl World {
     /// Gives the members, their disks and the clients one turn each, then advances time.
     pub(super) fn round(&mut self) -> Verdict {
         self.rounds += 1;
-        let (time, elapsed) = (self.time(), Nanos(self.elapsed_ns()));
+        let time = self.time();
+        let elapsed = Nanos(self.elapsed_ns());
         self.setting.checkers.borrow_mut().timeline.at(self.rounds, elapsed);
         while let Some(at) = self.agenda.iter().position(|(due, _)| *due <= time) {
             let (_, timed) = self.agenda.swap_remove(at);
@@ -319,7 +321,8 @@ impl World {
     }
 
     fn member_turn(&mut self, at: usize) -> Result<bool, Violation> {
-        let (time, member) = (self.time(), &self.members[at]);
+        let time = self.time();
+        let member = &self.members[at];
         if member.paused_until > time {
             return Ok(false);
         }
@@ -328,7 +331,8 @@ impl World {
             return if is_due { self.start(at).map(|()| true) } else { Ok(false) };
         }
         // Each agent misses one round in eight, so they run in any order over time.
-        let (now, draw) = (self.now(at), self.random.word());
+        let now = self.now(at);
+        let draw = self.random.word();
         let mut worked = false;
         for agent in (0..AGENTS).filter(|agent| (draw >> (3 * agent)) & 7 != 0) {
             let member = &mut self.members[at];

@@ -32,9 +32,11 @@ fn command(stderr: &str, begins: &str) -> String {
 #[test]
 fn all_profiles_give_one_json_line_and_the_same_hashes_in_another_process() {
     let words = "--profile all --seeds 1 --from 3 --until 2s --json";
-    let (one, two) = (sim(&format!("{words} --jobs 2")), sim(&format!("{words} --jobs 1")));
+    let one = sim(&format!("{words} --jobs 2"));
+    let two = sim(&format!("{words} --jobs 1"));
     assert!(one.status.success(), "{}", stderr(&one));
-    let (one, two) = (json(&one), json(&two));
+    let one = json(&one);
+    let two = json(&two);
     let profiles = one["profiles"].as_array().unwrap();
     assert_eq!(profiles.len(), Kind::all().len());
     assert_eq!(one["seeds"].as_u64(), Some(profiles.len() as u64));
@@ -94,7 +96,8 @@ fn invalid_options_print_an_error_and_exit_with_2() {
 fn assert_reported(words: &str, how: &str, checker: &str) {
     let output = sim(&format!("{words} {how} --seeds 20 --jobs 1 --json"));
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
-    let (line, stderr) = (json(&output), stderr(&output));
+    let line = json(&output);
+    let stderr = stderr(&output);
     let failure = &line["failure"];
     assert_eq!(failure["checker"], checker, "{stderr}");
     assert_eq!(line["first_violation_seed"], failure["seed"]);
@@ -104,7 +107,8 @@ fn assert_reported(words: &str, how: &str, checker: &str) {
         "{stderr}"
     );
     assert!(stderr.lines().filter(|line| line.contains(" ms  ")).count() > 20, "{stderr}");
-    let (profile, seed) = (failure["profile"].as_str().unwrap(), failure["seed"].as_u64().unwrap());
+    let profile = failure["profile"].as_str().unwrap();
+    let seed = failure["seed"].as_u64().unwrap();
     let kept = gavel_sim::regressions::line(profile, seed, "", "");
     assert!(stderr.contains(kept.trim_end()), "{stderr}");
 

@@ -124,7 +124,8 @@ fn checkers_of(bug: &venue::Bug) -> &'static [&'static str] {
 /// Plants every second bug of the venue's table, so that two tests share the work.
 fn find_venue_bugs(first: usize) {
     for bug in venue::BUGS.iter().skip(first).step_by(2) {
-        let (checker, allowed) = (find_from_known_seed(Bug::Venue(bug)), checkers_of(bug));
+        let checker = find_from_known_seed(Bug::Venue(bug));
+        let allowed = checkers_of(bug);
         assert!(allowed.is_empty() || allowed.contains(&checker), "{}: {checker}", bug.name);
     }
 }

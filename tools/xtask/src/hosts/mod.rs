@@ -64,7 +64,8 @@ enum Verb {
 /// # Errors
 /// If this machine cannot make hosts, or a step fails.
 pub(crate) fn run(args: &HostsArgs) -> Result<bool> {
-    let (hosts, name) = (Hosts::named(&args.name)?, &args.name);
+    let hosts = Hosts::named(&args.name)?;
+    let name = &args.name;
     match &args.verb {
         Verb::Up { count } => {
             if let Some(obstacle) = obstacle() {

@@ -88,7 +88,8 @@ impl Lab {
         let log = folder.join("ansible.log");
         File::create(&log)?;
         let inventory = hosts.folder.join("inventory");
-        let (ansible, is_short) = (Ansible::install(workspace)?, args.short);
+        let ansible = Ansible::install(workspace)?;
+        let is_short = args.short;
         let needs_client = args.only.iter().any(|only| only == "load");
         let host_count = if is_short { 3 + u8::from(needs_client) } else { 5 };
         Ok(Self { hosts, is_short, host_count, old, new, inventory, log, ansible, binaries })

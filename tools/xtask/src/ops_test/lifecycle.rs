@@ -74,7 +74,8 @@ pub(super) fn configure(lab: &Lab) -> Result<()> {
 
 pub(super) fn cluster_key(lab: &Lab) -> Result<()> {
     let keys = || lab.on_nodes("sha256sum /etc/gavel/cluster.key");
-    let (processes, old) = (lab.process_ids()?, keys()?);
+    let processes = lab.process_ids()?;
+    let old = keys()?;
     fs::remove_file(lab.inventory.join("secrets/cluster.key"))?;
     lab.play("secrets.yml")?;
     lab.play_under_load("rotate-cluster-key.yml")?;
@@ -110,7 +111,8 @@ pub(super) fn members(lab: &Lab) -> Result<()> {
     let more = format!("-i {}", lab.inventory.join("more.json").display());
     lab.play(&format!("secrets.yml {more}"))?;
     super::refusals::expect(lab, &format!("deploy.yml {more}"), &["Run add-node.yml"])?;
-    let (processes, target) = (lab.process_ids()?, format!("{more} -e gavel_target=host4"));
+    let processes = lab.process_ids()?;
+    let target = format!("{more} -e gavel_target=host4");
     lab.play_under_load(&format!("add-node.yml {target}"))?;
     ensure!(lab.primary()?.1["voters"] == 4, "host4 does not vote");
     ensure!(changes(&lab.play(&format!("add-node.yml {target}"))?)? == 0, "it was added twice");

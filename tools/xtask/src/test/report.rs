@@ -48,7 +48,8 @@ impl Report {
     /// tests, which is not worth showing.
     pub(super) fn take_libtest_line(&mut self, line: &str) -> bool {
         if line == "successes:" || line == "failures:" || line.starts_with("test result:") {
-            (self.is_in_successes, self.printing) = (line == "successes:", None);
+            self.is_in_successes = line == "successes:";
+            self.printing = None;
         } else if let Some(name) = line.strip_prefix("---- ") {
             self.printing = name.split(' ').next().map(String::from);
         } else if let Some(name) = self.printing.clone() {

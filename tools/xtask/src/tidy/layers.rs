@@ -172,7 +172,8 @@ fn objection(from: Room, to: &str, arrow: Arrow) -> Option<(String, String)> {
 }
 
 fn inside(from: Room, target: Room, arrow: Arrow) -> Option<(String, String)> {
-    let (from_name, to_name) = (short(from.folder), short(target.folder));
+    let from_name = short(from.folder);
+    let to_name = short(target.folder);
     let may = from.may_know;
     let allowed = match arrow {
         Arrow::Normal => may == ANYTHING || may.split(' ').any(|name| name == to_name),

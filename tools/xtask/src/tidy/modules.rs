@@ -89,7 +89,8 @@ fn undeclared(tree: &Tree) -> Vec<Finding> {
         }
     }
     let strays = tree.rust_files().filter(|file| !is_root(file) && !declared.contains(&file.path));
-    let (what, mend) = ("no `mod` declares this file", "declare it, or delete it");
+    let what = "no `mod` declares this file";
+    let mend = "declare it, or delete it";
     strays.map(|file| Finding::new("modules", &file.path, 0, what, mend)).collect()
 }
 
@@ -99,7 +100,8 @@ fn circle(tree: &Tree, folder: &str) -> Option<Finding> {
     for file in tree.rust_files().filter(|file| !tree.is_test_file(file)) {
         let Some(path) = file.path.strip_prefix(folder) else { continue };
         let path = path.trim_end_matches(".rs").trim_end_matches("/mod");
-        let (top, depth) = (path.split('/').next()?, path.split('/').count());
+        let top = path.split('/').next()?;
+        let depth = path.split('/').count();
         let others = imported(file, module, depth).into_iter().filter(|other| other != top);
         imports.entry(top).or_default().extend(others);
     }
@@ -145,7 +147,9 @@ fn imported(file: &File, module: &str, depth: usize) -> BTreeSet<String> {
 
 /// The first segment of each imported path: `a` for `a::b`; `a` and `c` for `{a::{x, y}, c}`.
 fn first_segments(path: &[Token<'_>]) -> Vec<String> {
-    let (mut names, mut depth, mut begins_path) = (Vec::new(), 0, true);
+    let mut names = Vec::new();
+    let mut depth = 0;
+    let mut begins_path = true;
     for token in path {
         match token.text {
             "{" => depth += 1,

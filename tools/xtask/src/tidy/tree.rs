@@ -135,7 +135,8 @@ fn test_only_modules(files: &[File]) -> BTreeSet<String> {
         }
         let home = module_folder(&file.path);
         for name in file.source().test_modules() {
-            let (alone, below) = (format!("{home}/{name}.rs"), format!("{home}/{name}/"));
+            let alone = format!("{home}/{name}.rs");
+            let below = format!("{home}/{name}/");
             let belongs = |other: &&File| other.path == alone || other.path.starts_with(&below);
             found.extend(files.iter().filter(belongs).map(|other| other.path.clone()));
         }

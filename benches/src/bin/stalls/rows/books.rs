@@ -89,10 +89,11 @@ pub(super) fn disconnect(venue: &mut Venue) -> Result<f64> {
 pub(super) fn expiry(venue: &mut Venue) -> Result<f64> {
     // Fill the book once, to learn how far ahead the expiry must lie. The margin is wide, because
     // orders with an expiry take longer to enter.
-    let (began, (market, _)) = (Instant::now(), venue.without_book()?);
+    let began = Instant::now();
+    let (market, _) = venue.without_book()?;
     market.fill(&market.holder, Used::All, |order| order)?;
-    let (lead, (market, quiet)) =
-        (4 * began.elapsed() + Duration::from_secs(1), venue.without_book()?);
+    let lead = 4 * began.elapsed() + Duration::from_secs(1);
+    let (market, quiet) = venue.without_book()?;
     let end = SystemTime::now() + lead;
     let expire_time = Nanos(end.duration_since(UNIX_EPOCH)?.as_nanos() as u64);
     let expiring = |order: Order| order.time_in_force(TimeInForce::Gtd).expire_time(expire_time);

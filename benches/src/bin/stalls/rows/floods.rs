@@ -21,7 +21,8 @@ const PIECE: usize = 10_000;
 
 /// Sends the batch `piece` repeatedly for [`FLOOD`]. Each batch raises `counter` by `answers`.
 fn flood(desk: &Desk, piece: &[u8], counter: fn(&Heard) -> u64, answers: usize) -> Result<()> {
-    let (began, mut target) = (Instant::now(), counter(&desk.heard()));
+    let began = Instant::now();
+    let mut target = counter(&desk.heard());
     while began.elapsed() < FLOOD {
         desk.send(piece)?;
         desk.wait(counter, target)?;
@@ -34,7 +35,8 @@ fn flood(desk: &Desk, piece: &[u8], counter: fn(&Heard) -> u64, answers: usize) 
 /// answers to that batch.
 fn of(venue: &mut Venue, make: impl FnOnce(&Market) -> (Vec<u8>, usize)) -> Result<f64> {
     let (market, quiet) = venue.with_book(Used::None)?;
-    let (desk, (piece, answers)) = (Desk::open(market.node, false)?, make(market));
+    let desk = Desk::open(market.node, false)?;
+    let (piece, answers) = make(market);
     quiet.during(|| flood(&desk, &piece, |heard| heard.all, answers))
 }
 
@@ -67,7 +69,9 @@ pub(super) fn depth(venue: &mut Venue) -> Result<f64> {
 }
 
 pub(super) fn status(venue: &mut Venue) -> Result<f64> {
-    let (cl_ord_id, order_id, side) = (ClOrdId(1), OrderId(0), Side::Buy);
+    let cl_ord_id = ClOrdId(1);
+    let order_id = OrderId(0);
+    let side = Side::Buy;
     let query = OrderStatusQuery { cl_ord_id, order_id, symbol: LARGE, side, reserved: [0; 3] };
     of(venue, |_| (frames(repeat_n(Application::OrderStatus(query), PIECE)), PIECE))
 }
@@ -96,7 +100,8 @@ pub(super) fn memos(venue: &mut Venue) -> Result<f64> {
 
 /// Runs `round` repeatedly on each of `threads` threads, for as long as a flood lasts.
 fn together(threads: usize, round: impl Fn(usize) -> Result<()> + Sync) -> Result<()> {
-    let (began, round) = (Instant::now(), &round);
+    let began = Instant::now();
+    let round = &round;
     let repeat = |nth| {
         while began.elapsed() < FLOOD {
             round(nth)?;
@@ -121,7 +126,8 @@ pub(super) fn retransmissions(venue: &mut Venue) -> Result<f64> {
     let desks = (0..SESSIONS).map(open).collect::<Result<Vec<_>>>()?;
     quiet.during(|| {
         together(SESSIONS, |nth| {
-            let (uuid, timestamp) = (desks[nth].uuid, Nanos(1));
+            let uuid = desks[nth].uuid;
+            let timestamp = Nanos(1);
             let request =
                 RetransmitRequest { uuid, timestamp, from: ReportNo(1), count: PIECE as u64 };
             let bytes = frame(|out| encode_retransmit_request(&request, out));

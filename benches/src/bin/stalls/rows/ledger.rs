@@ -100,10 +100,12 @@ pub(super) fn all_balances(venue: &mut Venue) -> Result<f64> {
     // This read waits until the shadow has all deposits.
     market.admin("GET /admin/ledger", &Value::Null)?;
     quiet.during(|| {
-        let (mut next, mut rows) = (Some("/admin/ledger/balances".to_owned()), 0);
+        let mut next = Some("/admin/ledger/balances".to_owned());
+        let mut rows = 0;
         while let Some(path) = next {
             let page = market.admin.page(&path).map_err(|error| anyhow!(error))?;
-            (next, rows) = (page.next, rows + page.rows.lines().count());
+            next = page.next;
+            rows += page.rows.lines().count();
         }
         ensure!(rows == ASSETS.len() * accounts(market).count(), "{rows} balances are listed");
         Ok(())
@@ -114,7 +116,8 @@ pub(super) fn funded_cancel(venue: &mut Venue) -> Result<f64> {
     let (market, quiet) = funded(venue)?;
     let bid = |it: Account| market.order(EMPTY, Side::Buy, QTY, i64::from(it.0) % LEVELS);
     enter(&market.holder, accounts(market).map(|it| bid(it).account(it)))?;
-    let (mut listener, all) = (connect(market, None)?, Balances::all(1));
+    let mut listener = connect(market, None)?;
+    let all = Balances::all(1);
     listener.balances(all.subscribe(), PATIENCE, &mut |_| {})?;
     let receipts = market.holder.heard().receipts + 1;
     let figure = quiet.during(|| {
@@ -161,7 +164,8 @@ pub(super) fn funded_uncross(venue: &mut Venue) -> Result<f64> {
 fn broker(venue: &mut Venue) -> Result<(Client, &mut Quiet)> {
     const USED_ACCOUNTS: u32 = 100;
     let (market, quiet) = funded(venue)?;
-    let (key, first) = (Key::from_seed(&[1; 32]), u64::from(FIRST_ACCOUNT) - market.size.orders);
+    let key = Key::from_seed(&[1; 32]);
+    let first = u64::from(FIRST_ACCOUNT) - market.size.orders;
     let range = format!("{first}-{}", FIRST_ACCOUNT + USED_ACCOUNTS - 1);
     let public = gavel_text::hex(&key.public());
     let file = json!({

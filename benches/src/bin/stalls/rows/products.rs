@@ -75,7 +75,8 @@ pub(super) fn split(venue: &mut Venue) -> Result<f64> {
 
 pub(super) fn at_close(venue: &mut Venue) -> Result<f64> {
     let (market, quiet) = venue.with_book(Used::Large)?;
-    let (before, large) = (market.holder.heard(), market.size.large);
+    let before = market.holder.heard();
+    let large = market.size.large;
     market.fill(&market.holder, Used::Large, Order::at_close)?;
     enter(&market.holder, crossing(market, large / 4).map(Order::at_close))?;
     let figure = quiet.during(|| {

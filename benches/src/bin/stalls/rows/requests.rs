@@ -48,7 +48,8 @@ pub(super) fn first_orders(venue: &mut Venue) -> Result<f64> {
 /// Measures setting the first risk limit of [`ACCOUNT`], while that account keeps sending orders.
 pub(super) fn limit(venue: &mut Venue) -> Result<f64> {
     let (market, quiet) = venue.with_book(Used::Large)?;
-    let (desk, is_set) = (Desk::open(market.node, false)?, &AtomicBool::new(false));
+    let desk = Desk::open(market.node, false)?;
+    let is_set = &AtomicBool::new(false);
     let send = move || {
         let order = order(1, LARGE, Buy, 1, 0).account(ACCOUNT).time_in_force(TimeInForce::Ioc);
         let mut is_last = false;
@@ -59,7 +60,8 @@ pub(super) fn limit(venue: &mut Venue) -> Result<f64> {
     };
     quiet.during(|| {
         std::thread::scope(|scope| {
-            let (sender, request) = (scope.spawn(send), format!("PUT /admin/limits/{ACCOUNT}"));
+            let sender = scope.spawn(send);
+            let request = format!("PUT /admin/limits/{ACCOUNT}");
             let set = market.admin(&request, &json!({ "position_max": 1_000_000_000 }));
             is_set.store(true, Relaxed);
             set.and(sender.join().map_err(|_| anyhow!("the account's client failed"))?)

@@ -85,8 +85,8 @@ impl Export {
                     Stage::Positions(AccountIndex(0))
                 }
                 Stage::Positions(at) if at.index() < book.risk.accounts.len() => {
-                    let (positions, account) =
-                        (&book.risk.positions, book.risk.accounts[at.index()].0);
+                    let positions = &book.risk.positions;
+                    let account = book.risk.accounts[at.index()].0;
                     let net = positions.find(book.risk.key(at, place)).map_or(0, |it| it.net);
                     if net != 0 {
                         let row = PositionRow { account, net: net.to_le_bytes() };
@@ -122,7 +122,8 @@ impl Export {
 impl Book {
     fn export_head(&self, place: BookIndex, put: Put<'_>) {
         let SymbolBook { rules, phase, reference, last, bands, .. } = self.books[place.index()];
-        let (Bands { low, high, dynamic, action }, reserved) = (bands, [0; 6]);
+        let Bands { low, high, dynamic, action } = bands;
+        let reserved = [0; 6];
         let definition = DefinitionRow {
             tick: Price(rules.tick),
             price_min: Price(rules.price_min),
@@ -135,7 +136,8 @@ impl Book {
             reserved,
         };
         put(MoveStep::Definition, SessionSlot::NONE, 0, definition.as_bytes());
-        let (exec, trd_match) = (self.counters.exec, self.counters.trd_match);
+        let exec = self.counters.exec;
+        let trd_match = self.counters.trd_match;
         let market = MarketRow {
             reference,
             last,
@@ -170,8 +172,8 @@ impl Book {
         let order = self.orders.order(slot);
         if order.book == place {
             require(!self.is_under_switch(order), MoveRefusal::Killed)?;
-            (cursor.exported, cursor.rank) =
-                (cursor.seen, cursor.rank.max(self.orders.extra(slot).entry));
+            cursor.exported = cursor.seen;
+            cursor.rank = cursor.rank.max(self.orders.extra(slot).entry);
             put(MoveStep::Order, cursor.session, cursor.rank, self.order_row(slot).as_bytes());
         }
         Ok(true)
@@ -205,7 +207,8 @@ impl Book {
 
     /// Exports the session's history in the symbol, then a session row if it had orders or history.
     fn export_session(&self, symbol: SymbolId, cursor: &Cursor, put: Put<'_>) {
-        let (session, has_orders) = (cursor.session, cursor.exported != OrderId(0));
+        let session = cursor.session;
+        let has_orders = cursor.exported != OrderId(0);
         let mut has_rows = has_orders;
         let known = self.ended.known(session).filter(|order| order.symbol == symbol);
         for row in known.filter_map(|order| self.history_row(session, *order)) {

@@ -20,7 +20,8 @@ const NET_MAX: u128 = 1 << 119;
 
 impl Book {
     pub(super) fn import_definition(&mut self, row: &MoveRow) -> Result<(), No> {
-        let (asked, limits) = (read::<DefinitionRow>(row)?.command(row.symbol), self.regime.limits);
+        let asked = read::<DefinitionRow>(row)?.command(row.symbol);
+        let limits = self.regime.limits;
         let rules = Rules::new(&asked, &self.kept_product(&asked), 1);
         let rules =
             rules.filter(|it| self.has(Feature::Products) || !it.is_signed()).ok_or(No::Damaged)?;
@@ -84,8 +85,12 @@ impl Book {
             && bands.are_valid(book.rules.is_signed());
         let are_counters = row.exec.max(row.trd_match) <= COUNTER_MAX;
         require(book.live == 0 && are_prices && are_counters, No::Damaged)?;
-        (book.phase, book.reference, book.last) = (row.phase, reference, last);
-        (book.bands, book.interruptions.halt, book.interruptions.call) = (bands, None, None);
+        book.phase = row.phase;
+        book.reference = reference;
+        book.last = last;
+        book.bands = bands;
+        book.interruptions.halt = None;
+        book.interruptions.call = None;
         self.set_guards(place, guards);
         // Advance the ExecID counter too: a snapshot is valid only with two ExecIDs per TrdMatchID.
         let skipped = row.trd_match.saturating_sub(self.counters.trd_match);

@@ -62,12 +62,13 @@ impl Book {
         leaving: &mut RunningChange,
         price: Price,
     ) -> bool {
-        let (first, high) = (self.first_payer(book, leaving), price.0.abs());
+        let first = self.first_payer(book, leaving);
+        let high = price.0.abs();
         let begins = self.is_funded(book) && leaving.search.left > 0 && first != Slot::NIL;
         if begins {
             let left = leaving.search.left - 1;
-            (leaving.at, leaving.search) =
-                (first, Search { trial: high, high, left, ..Search::NONE });
+            leaving.at = first;
+            leaving.search = Search { trial: high, high, left, ..Search::NONE };
         }
         begins
     }
@@ -79,7 +80,8 @@ impl Book {
         leaving: &mut RunningChange,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Stage {
-        let (slot, trial) = (leaving.at, Price(self.payer(book, leaving).1 * leaving.search.trial));
+        let slot = leaving.at;
+        let trial = Price(self.payer(book, leaving).1 * leaving.search.trial);
         if slot == Slot::NIL && leaving.stage == Stage::Limit {
             return Stage::Price;
         }
@@ -101,15 +103,16 @@ impl Book {
     }
 
     fn end_trial(&mut self, book: BookIndex, leaving: &mut RunningChange) -> Stage {
-        let ((side, sign), search) = (self.payer(book, leaving), &mut leaving.search);
+        let (side, sign) = self.payer(book, leaving);
+        let search = &mut leaving.search;
         let short = core::mem::take(&mut search.short);
         if short == 0 && search.trial == search.high {
             search.left = 0;
             return Stage::Limit;
         }
         self.look_at_levels(book);
-        let (rules, auction) =
-            (&self.books[book.index()].rules, self.auction_without(book, side, short));
+        let rules = &self.books[book.index()].rules;
+        let auction = self.auction_without(book, side, short);
         match auction.is_some_and(|it| sign * rules.price(it.ticks).0 > search.trial) {
             true => search.low = search.trial,
             false => search.high = search.trial,

@@ -18,7 +18,8 @@ impl Book {
     /// Does the next action of the phase change that is under way. Returns true if that has begun
     /// continuous trading, and all-or-none orders must be retried.
     pub(crate) fn leave(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) -> bool {
-        let (mut leaving, live) = (self.backlog(book).leaving, self.orders.live());
+        let mut leaving = self.backlog(book).leaving;
+        let live = self.orders.live();
         self.look(1);
         leaving.stage = match leaving.stage {
             // A band that has changed meanwhile could otherwise leave the book crossed.
@@ -68,7 +69,8 @@ impl Book {
     fn find_price(&mut self, book: BookIndex, leaving: &mut RunningChange) -> Stage {
         self.look_at_levels(book);
         let Some(auction) = self.auction(book) else { return Stage::Move };
-        (leaving.ticks, self.auctions.uncross_at) = (auction.ticks, [OrderId(0); 2]);
+        leaving.ticks = auction.ticks;
+        self.auctions.uncross_at = [OrderId(0); 2];
         if !self.has(Feature::VolatilityAuctions) {
             return Stage::Trade;
         }
@@ -77,7 +79,8 @@ impl Book {
             return Stage::Trial;
         }
         if let Some(phase) = self.hold_uncross(book, &leaving.change, price) {
-            (leaving.change.phase, leaving.change.is_by_hours) = (phase, false);
+            leaving.change.phase = phase;
+            leaving.change.is_by_hours = false;
             return Stage::Move;
         }
         leaving.at = self.first_from(book, Some(if price < Price(0) { BIDS } else { ASKS }));
@@ -92,7 +95,8 @@ impl Book {
         leaving: &mut RunningChange,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Stage {
-        let (mut slot, symbol) = (leaving.at, &self.books[book.index()]);
+        let mut slot = leaving.at;
+        let symbol = &self.books[book.index()];
         let price = symbol.rules.price(leaving.ticks);
         while slot != Slot::NIL && !self.reaches_auction(slot, leaving.ticks) {
             slot = self.first_from(book, self.ladder_of(slot).next());
@@ -145,7 +149,8 @@ impl Book {
         let phase = leaving.to();
         let ends_call = leaving.ends_day() || ![leaving.from, TradingPhase::Halt].contains(&phase);
         if ends_call && !leaving.is_cleared && self.books[book.index()].auction_orders > 0 {
-            (leaving.at, leaving.is_cleared) = (self.first_from(book, Some(BIDS)), true);
+            leaving.at = self.first_from(book, Some(BIDS));
+            leaving.is_cleared = true;
             return Stage::Clear;
         }
         self.books[book.index()].phase = phase;

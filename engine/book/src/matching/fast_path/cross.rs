@@ -81,8 +81,8 @@ impl Book {
         self.last_before = book.last;
         let ladder = book.other(side);
         ladder.first().filter(|_| ladder.reaches(incoming.ticks)).is_some_and(|level| {
-            let (best, (low, high)) =
-                (self.orders.order(self.levels.level(level).head).price, book.ranges());
+            let best = self.orders.order(self.levels.level(level).head).price;
+            let (low, high) = book.ranges();
             best.min(price).0 < low || best.max(price).0 > high
         })
     }
@@ -145,7 +145,8 @@ impl Book {
         let matched = Match { id: self.counters.trd_match(), price, qty };
         let book = &mut self.books[place.index()];
         book.last = price;
-        let (symbol, is_funded) = (book.rules.symbol, FUNDS && book.rules.pair.is_funded());
+        let symbol = book.rules.symbol;
+        let is_funded = FUNDS && book.rules.pair.is_funded();
         self.levels.shrink(level, qty);
         if is_funded {
             self.fill_funded([slot, maker], place, matched, emit);
@@ -159,7 +160,8 @@ impl Book {
             self.count_trades([slot, maker], qty);
         }
         if let Some(key) = ending {
-            let (order, id) = (self.orders.order(maker), self.orders.id(maker));
+            let order = self.orders.order(maker);
+            let id = self.orders.id(maker);
             let shown = OrderView { order, id, symbol, open: Qty(0) };
             self.ended.push(order.session, EndedOrder::of(shown, Some(OrdStatus::Filled)));
             self.session_orders.remove(order.session, maker);
@@ -228,7 +230,8 @@ impl Book {
     ) -> Step {
         let order = self.orders.order(incoming.slot);
         if order.leaves != Qty(0) && order.time_in_force != TimeInForce::Ioc {
-            let (at, leaves) = ((order.book, order.side, incoming.ticks), order.leaves);
+            let at = (order.book, order.side, incoming.ticks);
+            let leaves = order.leaves;
             self.index_incoming(incoming);
             return self.rest_fast(incoming.slot, at, leaves, emit);
         }

@@ -13,7 +13,8 @@ pub(super) fn take(
     from: &mut impl StateSource,
 ) -> Result<(), BadState> {
     let sessions_max = book.session_orders.sessions_max();
-    let (mut last, mut count) = (SessionSlot(0), 0);
+    let mut last = SessionSlot(0);
+    let mut count = 0;
     take_rows(from, Section::Ended, head.ended, |rows: &[EndedRow]| {
         for row in rows {
             let is_known = row.session >= last && row.session.0 < sessions_max;

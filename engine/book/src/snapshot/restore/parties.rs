@@ -76,7 +76,9 @@ pub(super) fn take_recent(
     head: &Head2,
     from: &mut impl StateSource,
 ) -> Result<(), BadState> {
-    let (risk, now, mut last) = (&mut book.risk, Nanos(head.now), Nanos(0));
+    let risk = &mut book.risk;
+    let now = Nanos(head.now);
+    let mut last = Nanos(0);
     take_rows(from, Section::Recent, head.recent, |rows: &[Entry]| {
         let fit = rows.iter().all(|row| {
             let is_next = (core::mem::replace(&mut last, row.at)..=now).contains(&row.at);
@@ -94,9 +96,11 @@ pub(super) fn take_recent(
 
 fn take_firms(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadState> {
     let bad = BadState::new("a firm or one of its accounts is invalid");
-    let (mut head, risk) = (FirmsHead::new_zeroed(), &mut book.risk);
+    let mut head = FirmsHead::new_zeroed();
+    let risk = &mut book.risk;
     from.take(head.as_mut_bytes())?;
-    let (count, mut accounts) = (risk.accounts.len() as u32, risk.accounts.iter_mut());
+    let count = risk.accounts.len() as u32;
+    let mut accounts = risk.accounts.iter_mut();
     take_rows(from, Section::Since, count, |rows: &[u64]| {
         rows.iter().zip(accounts.by_ref()).for_each(|(since, (_, party))| party.since = *since);
         Ok(())
@@ -104,7 +108,8 @@ fn take_firms(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadSta
     let mut last = 0;
     take_rows(from, Section::Firms, head.firms, |rows: &[FirmRow]| {
         for row in rows {
-            let (id, is_tracked) = (FirmId(row.party.party), row.is_tracked == 1);
+            let id = FirmId(row.party.party);
+            let is_tracked = row.is_tracked == 1;
             let party = Party { since: row.since, ..row.party.party(book).ok_or(bad)? };
             let firm =
                 Firm { party, is_tracked, stp: StpInstruction::from_code(row.stp).ok_or(bad)? };
@@ -114,7 +119,8 @@ fn take_firms(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadSta
             let firms = &mut book.risk.firms;
             *firms.firm_mut(id) = firm;
             firms.set_stp(id, firm.stp);
-            (firms.tracks_any, last) = (firms.tracks_any || is_tracked, id.0);
+            firms.tracks_any = firms.tracks_any || is_tracked;
+            last = id.0;
         }
         Ok(())
     })?;
@@ -134,7 +140,8 @@ fn take_firms(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadSta
 }
 
 fn begin(book: &mut Book, row: &PositionRow) -> Result<(), BadState> {
-    let (account, symbol) = (AccountIndex(row.account), BookIndex(row.place));
+    let account = AccountIndex(row.account);
+    let symbol = BookIndex(row.place);
     let is_tracked = match account.firm() {
         Some(firm) => book.risk.firms.firm(firm).is_tracked,
         None => account.index() < book.risk.accounts.len(),

@@ -88,7 +88,9 @@ refuses! {
         a_venue_kill_flag_of_2: |parts| parts.head2.is_venue_killed = 2;
         limits_while_risk_is_not_armed: |parts| parts.head2.is_armed = 0;
         a_kill_while_risk_is_not_armed: |parts| {
-            (parts.head2.sessions, parts.head2.accounts, parts.head2.is_armed) = (0, 0, 0);
+            parts.head2.sessions = 0;
+            parts.head2.accounts = 0;
+            parts.head2.is_armed = 0;
             parts.head2.is_venue_killed = 1;
         };
     }
@@ -206,7 +208,8 @@ refuses! {
         a_level_too_many: |parts| {
             // Turn the orders at 100, 100, 99 and 101 into bids at four different prices.
             for (row, price) in parts.orders[..4].iter_mut().zip([90, 91, 92, 93]) {
-                (row.side, row.price) = (Side::Buy.code(), Price(price));
+                row.side = Side::Buy.code();
+                row.price = Price(price);
             }
         };
     }

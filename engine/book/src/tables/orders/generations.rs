@@ -13,11 +13,13 @@ impl Orders {
         if generations == 0 {
             return;
         }
-        (self.skipped, self.plain_below) = (self.skipped + generations, 0);
+        self.skipped += generations;
+        self.plain_below = 0;
         for (node, owed) in self.nodes.iter().zip(&mut self.owed) {
             *owed += if node.is_live() { generations } else { 0 };
         }
-        let (mut before, mut slot) = (Slot::NIL, self.free);
+        let mut before = Slot::NIL;
+        let mut slot = self.free;
         while let Some(node) = self.nodes.get_mut(slot.index()) {
             let next = node.next;
             if node.skip(generations) {

@@ -63,7 +63,8 @@ mod tests {
 
     #[test]
     fn the_deepest_possible_tree_is_iterated_in_order() {
-        let (mut pages, mut tree) = (Pages::new(256), Tree::new(0));
+        let mut pages = Pages::new(256);
+        let mut tree = Tree::new(0);
         assert_eq!(pages.descending(&tree).next(), None);
         for bit in 0..63 {
             pages.find_or_insert(&mut tree, 1 << bit, || bit);

@@ -62,7 +62,8 @@ fn a_bust_takes_its_price_out_of_the_guards_and_elects_no_stop<M: Subject>() {
     harness.rest(&[(B, sell(1, 1, 500)), (B, stop(sell(2, 1, 0), 200))]);
     harness.enter(C, buy(1, 1, 500));
     for (busted, answer) in [(499, "A rejected 1 RiskCollar"), (500, "A new 1 1@110")] {
-        let (busted, instead) = (Price(busted), Price(100));
+        let busted = Price(busted);
+        let instead = Price(100);
         harness.set(Amendment::Reprice(Reprice::new(ONE, busted, instead)));
         assert_eq!(bid(&mut harness, 1, 110), answer);
     }
@@ -101,7 +102,8 @@ fn a_bust_after_a_split_unwinds_the_new_units<M: Subject>() {
     harness.rest(&[(B, sell(1, 10, 100))]);
     bid(&mut harness, 10, 100);
     harness.set(Amendment::Split(Split { symbol: ONE, new: 4, old: 1 }));
-    let (HolderId { firm, account }, trade) = (HOLDER, TrdMatchId(1));
+    let HolderId { firm, account } = HOLDER;
+    let trade = TrdMatchId(1);
     harness.set(Amendment::Unwind(gavel_contract::BustedFill {
         trade,
         symbol: ONE,

@@ -381,7 +381,8 @@ fn at_most_257_counterparties_fill_one_order<M: Subject>() {
 }
 
 fn at_most_16_orders_are_retried_and_64_before_version_5<M: Subject>() {
-    let (old, new) = (RulesVersion(4), RulesVersion(5));
+    let old = RulesVersion(4);
+    let new = RulesVersion(5);
     for (rules, larger, trades) in
         [(old, 63, true), (old, 64, false), (new, 15, true), (new, 16, false)]
     {

@@ -23,7 +23,8 @@ fn uncross<M: Subject>(
         reserved: [0; 3],
     };
     let reports = harness.reports(Command::set_phase(SessionSlot(S), SeqNo(1), &request));
-    let (mut price, mut total) = (0, 0);
+    let mut price = 0;
+    let mut total = 0;
     for report in &reports {
         if let ReportBody::Trade(trade) = report.parse().unwrap() {
             assert!(price == 0 || price == trade.last_px.0, "one price");

@@ -5,7 +5,8 @@ use TradingPhase::{Closed, ClosingAuction, Continuous, Halt, OpeningAuction};
 use exec_inst::{AT_CLOSE, AT_OPEN};
 
 fn a_market_order_trades_first_and_an_opening_order_ends_with_its_auction<M: Subject>() {
-    let (mut harness, at_open) = (Harness::<M>::new(), inst(day(buy(1, 5, 101)), AT_OPEN));
+    let mut harness = Harness::<M>::new();
+    let at_open = inst(day(buy(1, 5, 101)), AT_OPEN);
     assert_eq!(harness.enter(A, at_open), ["A rejected 1 ExchangeClosed"]);
     harness.phase(OpeningAuction, Some(100));
     harness.rest(&[(A, at_open), (B, market(buy(1, 5, 0))), (C, sell(1, 5, 100))]);

@@ -81,7 +81,8 @@ fn a_log_of_the_first_rules_version_replays_unchanged<M: Subject>() {
 
 /// Sends symbol 1 a phase change from the trading schedule.
 fn by_hours<M: Subject>(harness: &mut Harness<M>, phase: TradingPhase) -> Vec<String> {
-    let (reference, symbol) = (Price::NULL, SymbolId(1));
+    let reference = Price::NULL;
+    let symbol = SymbolId(1);
     let request = SetPhase { request_id: 0, reference, symbol, phase, reserved: [0; 3] };
     harness.run(Command::set_phase(SessionSlot::NONE, SeqNo(0), &request))
 }

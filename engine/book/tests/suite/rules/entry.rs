@@ -4,7 +4,8 @@ use super::*;
 
 fn every_kind_of_order_is_accepted<M: Subject>() {
     use TimeInForce::{Day, Fok, Gtc, Ioc};
-    let (limit, cheap) = (buy(1, 10, 200), buy(1, 10, 100));
+    let limit = buy(1, 10, 200);
+    let cheap = buy(1, 10, 100);
     let mut kinds = Vec::new();
     for time in [Day, Gtc, Ioc, Fok] {
         kinds.push(timed(market(limit), time));

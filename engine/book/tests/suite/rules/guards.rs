@@ -69,7 +69,9 @@ fn under_older_rules_a_halt_uncrosses<M: Subject>() {
 }
 
 fn a_definition_that_takes_no_order_is_refused<M: Subject>() {
-    let (tick, price_min, price_max) = (Price(5), Price(6), Price(9));
+    let tick = Price(5);
+    let price_min = Price(6);
+    let price_max = Price(9);
     for asked in [
         DefineSymbol { tick, price_min, price_max, ..definition() },
         DefineSymbol { lot: Qty(100), qty_max: Qty(99), ..definition() },

@@ -20,12 +20,14 @@ fn rates(maker: i32, taker: i32) -> Fees {
 }
 
 fn wide() -> DefineSymbol {
-    let (price_min, price_max) = (Price(-1_000), Price(1 << 60));
+    let price_min = Price(-1_000);
+    let price_max = Price(1 << 60);
     DefineSymbol { price_min, price_max, qty_max: Qty(1 << 48), ..definition() }
 }
 
 fn funding(definition: DefineSymbol, fees: Fees) -> Amendment {
-    let ([base, quote], mut product) = (assets(), Product::default());
+    let [base, quote] = assets();
+    let mut product = Product::default();
     product.contract.funding = Funding { base, quote, fees, reserved: 0 };
     Amendment::Specify { definition, product, cancels: false }
 }

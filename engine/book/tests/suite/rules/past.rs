@@ -122,7 +122,8 @@ fn requests_for_an_ended_order_are_too_late<M: Subject>() {
         other => panic!("{other:?}"),
     };
     let expected = (CancelRejectReason::TooLateToCancel, OrdStatus::Filled, OrderId(1 << 32));
-    let (slot, seq) = (SessionSlot(A), SeqNo(1));
+    let slot = SessionSlot(A);
+    let seq = SeqNo(1);
     let commands = [
         Command::cancel(slot, seq, &cancel_of(9, 1, Side::Buy)),
         Command::reduce(slot, seq, &reduce_of(9, 1, Side::Buy, 1)),

@@ -10,7 +10,8 @@ pub(super) fn with_contract(contract: Contract) -> Amendment {
 }
 
 fn with_ticks(ticks: TickTable, cancels: bool) -> Amendment {
-    let (tick, price_max) = (ticks.unit().unwrap(), Price(999_500 * CENT));
+    let tick = ticks.unit().unwrap();
+    let price_max = Price(999_500 * CENT);
     let definition = DefineSymbol { tick, price_max, ..definition() };
     Amendment::Specify { definition, product: Product { ticks, ..Product::default() }, cancels }
 }
@@ -53,7 +54,8 @@ fn in_hong_kong_24_ticks_above_19_90_is_20_28<M: Subject>() {
 }
 
 fn new_ticks_cancel_only_misfits_and_only_with_consent<M: Subject>() {
-    let (mut harness, ticks) = (Harness::<M>::new(), table(1, &[(0, 2), (100, 5)]));
+    let mut harness = Harness::<M>::new();
+    let ticks = table(1, &[(0, 2), (100, 5)]);
     harness.rest(&[(A, stop(buy(1, 1, 0), 111)), (A, buy(2, 1, 102)), (B, buy(1, 1, 98))]);
     harness.rest(&[(A, buy(3, 1, 98)), (A, sell(4, 1, 105))]);
     assert_eq!(harness.amend(with_ticks(ticks, false)), ["OrdersLive"]);
@@ -96,7 +98,8 @@ fn an_order_for_the_close_keeps_its_page_under_finer_ticks<M: Subject>() {
 
 fn values_include_the_multiplier<M: Subject>() {
     let mut harness = Harness::<M>::new();
-    let (multiplier, qty_min) = (2_500_000_000, Qty(2));
+    let multiplier = 2_500_000_000;
+    let qty_min = Qty(2);
     harness.set(with_contract(Contract { multiplier, qty_min, value_min: 500, ..<_>::default() }));
     harness.risk(SetRisk { notional_max: 1_000, ..limits_of(RiskScope::Session, A) });
     assert_eq!(harness.enter(A, buy(1, 1, 300)), ["A rejected 1 IncorrectQuantity"]);

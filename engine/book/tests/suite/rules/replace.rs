@@ -71,7 +71,8 @@ fn keeping_priority<M: Subject>() {
     ];
     for (conventions, request, keeps) in cases {
         let mut harness = desk_of_two::<M>(conventions);
-        let (qty, price) = (request.qty, request.price);
+        let qty = request.qty;
+        let price = request.price;
         let line = format!("A replaced 2 {qty}@{price} was 1 left {qty}");
         assert_eq!(harness.replace(A, request), [line]);
         let is_first = harness.live()[0].starts_with("A2");

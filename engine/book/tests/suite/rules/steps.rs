@@ -232,7 +232,8 @@ fn a_halt_behind_eight_changes_of_phase_lets_nothing_trade<M: Subject>() {
     (0..6).for_each(|_| _ = harness.phase(TradingPhase::Closed, None));
     assert_eq!(harness.phase(TradingPhase::Closed, None), ["J steered NoRoom 0"]);
     let mut by_the_venue = |phase| {
-        let (symbol, reference) = (SymbolId(1), Price::NULL);
+        let symbol = SymbolId(1);
+        let reference = Price::NULL;
         let asked = SetPhase { request_id: 1, reference, symbol, phase, reserved: [0; 3] };
         harness.run(Command::set_phase(SessionSlot::NONE, SeqNo(0), &asked))
     };

@@ -80,7 +80,8 @@ impl AddressBook {
     pub fn update(&self, address_of: impl Fn(NodeId) -> Option<Address>) -> io::Result<()> {
         let mut threads = lock(&self.0.threads);
         for node in (1..NODES_MAX as u8).map(NodeId).filter(|node| *node != self.0.id) {
-            let (slot, address) = (self.0.slot(node), address_of(node));
+            let slot = self.0.slot(node);
+            let address = address_of(node);
             *lock(&slot.address) = address;
             if address.is_some() && slot.dialler.get().is_none() {
                 slot.dials.fetch_add(1, Ordering::Release);

@@ -49,10 +49,12 @@ struct Dialler<'a> {
 }
 
 pub(super) fn dial(shared: &Shared, node: NodeId) {
-    let (slot, done) = (shared.slot(node), Asked::default());
+    let slot = shared.slot(node);
+    let done = Asked::default();
     let mut dialler =
         Dialler { shared, node, done, refused: 0, connected_to: None, proved_at: None };
-    let (mut lookup, mut pause) = (None::<Lookup>, PAUSE_MIN);
+    let mut lookup = None::<Lookup>;
+    let mut pause = PAUSE_MIN;
     while !shared.is_over() {
         let address = *lock(&slot.address);
         let is_named = address.is_some_and(|address| address.ip().is_none());
@@ -89,7 +91,8 @@ pub(super) fn dial(shared: &Shared, node: NodeId) {
 impl Dialler<'_> {
     /// Makes the requested connection or probe, at one IP address of the peer.
     fn attempt(&mut self, address: Address, at: SocketAddr, asked: Asked) -> io::Result<()> {
-        let (shared, node) = (self.shared, self.node);
+        let shared = self.shared;
+        let node = self.node;
         let is_its_own = address.ip().is_some()
             || (self.proved_at, self.done.accepts) == (Some(at), asked.accepts);
         let is_dialling = asked.dials != self.done.dials;
@@ -106,7 +109,8 @@ impl Dialler<'_> {
                 && asked.probes != self.refused
                 && shared.tell(News::Refused { node, probe: asked.probes }).is_ok()
             {
-                (self.done.probes, self.refused) = (asked.probes, asked.probes);
+                self.done.probes = asked.probes;
+                self.refused = asked.probes;
             }
         })?;
         // The connection succeeded, so the node's process is alive and the probe is answered.
@@ -120,14 +124,16 @@ impl Dialler<'_> {
             }
         })?;
         note(DialResult::Connected);
-        (self.proved_at, self.done.accepts) = (Some(at), asked.accepts);
+        self.proved_at = Some(at);
+        self.done.accepts = asked.accepts;
         *lock(&shared.slot(node).proved_at) = Some(at);
         shared.refusals.forget(node);
         if is_dialling {
             stream.write_all(&proof)?;
             let news = |stream| News::Dialled { node, address: at, stream, session };
             shared.hand_over(node, stream, news)?;
-            (self.done.dials, self.connected_to) = (asked.dials, Some(address));
+            self.done.dials = asked.dials;
+            self.connected_to = Some(address);
         }
         Ok(())
     }

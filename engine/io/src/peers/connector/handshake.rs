@@ -70,7 +70,8 @@ pub(super) fn accept(shared: &Arc<Shared>, listener: &TcpListener) {
         }
         lock(&unproven).push((address, handle));
         let forget = move |all: &Unproven| lock(all).retain(|(other, _)| *other != address);
-        let (shared, all) = (Arc::clone(shared), Arc::clone(&unproven));
+        let shared = Arc::clone(shared);
+        let all = Arc::clone(&unproven);
         let run = move || {
             let news = greet(&shared, &stream, address);
             forget(&all);
@@ -108,7 +109,8 @@ fn make_room(unproven: &mut Vec<(SocketAddr, TcpStream)>) {
 }
 
 fn answer(configuration: u64) -> io::Result<Answer> {
-    let (configuration, nonce) = (configuration.into(), *crate::credentials::random()?);
+    let configuration = configuration.into();
+    let nonce = *crate::credentials::random()?;
     Ok(Answer { configuration, nonce, version: *VERSIONS.end() })
 }
 
@@ -129,7 +131,8 @@ fn greet(
     mut stream: &TcpStream,
     address: SocketAddr,
 ) -> Option<(NodeId, super::Session)> {
-    let (mut timed, mut hello) = (Timed::new(stream).ok()?, Hello::new_zeroed());
+    let mut timed = Timed::new(stream).ok()?;
+    let mut hello = Hello::new_zeroed();
     timed.read_exact(hello.as_mut_bytes()).ok()?;
     let (node, keys) = (NodeId(hello.from), lock(&shared.keys).clone());
     let refuse = |why| shared.refusals.add(address, node, why);

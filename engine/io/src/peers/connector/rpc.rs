@@ -50,7 +50,8 @@ impl CallLink {
         let handler = shared.handler.get().ok_or(io::ErrorKind::Unsupported)?;
         crate::cpu::shorten_slice();
         loop {
-            let (request, key) = (self.receive()?, self.session.fingerprint);
+            let request = self.receive()?;
+            let key = self.session.fingerprint;
             if shared.fingerprints.iter().all(|it| it.load(Ordering::Acquire) != key) {
                 return Ok(());
             }

@@ -112,7 +112,8 @@ pub fn bypass(
 ) {
     let SocketAddr::V4(address) = ingress.local_address() else { panic!("AF_XDP serves IPv4") };
     let stack = SharedStack::new(device, address, ingress.connections_max(), buffer_bytes);
-    (ingress.stack, egress.stack) = (Some(stack.clone()), Some(stack));
+    ingress.stack = Some(stack.clone());
+    egress.stack = Some(stack);
 }
 
 /// Raises the limit on open files, and checks that it is enough for the connections.

@@ -99,7 +99,8 @@ impl Multishot {
     pub(super) fn next_readable(&mut self) -> Option<ConnId> {
         loop {
             let done = self.ring.completion().next()?;
-            let (conn, bytes) = (ConnId(done.user_data()), done.result().max(0) as usize);
+            let conn = ConnId(done.user_data());
+            let bytes = done.result().max(0) as usize;
             let group = &mut self.groups[slot_of(conn)];
             let is_open = group.conn == Some(conn);
             // If the request has ended, a direct read will find the cause (end of file or an
@@ -179,7 +180,8 @@ impl Multishot {
     }
 
     fn provide(&mut self, slot: usize, buffer: u16) {
-        let (page, tail) = (slot * self.page_bytes, self.groups[slot].tail);
+        let page = slot * self.page_bytes;
+        let tail = self.groups[slot].tail;
         let entry = page + usize::from(tail % BUFFERS) * size_of::<BufRingEntry>();
         // SAFETY: the ring has an entry for each buffer, and this buffer is not in it.
         let entry = unsafe { &mut *self.pages.at::<BufRingEntry>(entry) };

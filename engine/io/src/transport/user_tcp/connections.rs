@@ -49,7 +49,8 @@ impl Connection {
         let mut socket = Socket::new(buffer(), buffer());
         socket.set_nagle_enabled(false);
         let mut set = SocketSet::new(Vec::with_capacity(1));
-        let (handle, route) = (set.add(socket), Route::default());
+        let handle = set.add(socket);
+        let route = Route::default();
         Self {
             set,
             handle,
@@ -118,7 +119,9 @@ impl Table {
         }
         let at = self.free.pop().expect("an entry was evicted");
         let entry = &mut self.entries[at];
-        (entry.client, entry.route, entry.is_announced) = (Some(client), route, false);
+        entry.client = Some(client);
+        entry.route = route;
+        entry.is_announced = false;
         entry.phase = Phase::Handshake { until };
         entry.arrivals.clear();
         self.by_client.insert(client, at);

@@ -106,7 +106,8 @@ impl Stack {
             tcp.reset_all(queues);
         }
         if tcp.mtu != queues.mtu() {
-            (tcp.mtu, tcp.interface) = (queues.mtu(), interface(queues, tcp.address));
+            tcp.mtu = queues.mtu();
+            tcp.interface = interface(queues, tcp.address);
         }
         let mut taken_until = NEVER;
         for _ in 0..FRAMES_PER_ROUND {
@@ -231,7 +232,8 @@ impl Tcp {
         connections_max: u32,
         buffer_bytes: usize,
     ) -> Self {
-        let (mtu, interface) = (link.mtu(), interface(link, address));
+        let mtu = link.mtu();
+        let interface = interface(link, address);
         let table = Table::new(connections_max as usize, buffer_bytes);
         let due = vec![NEVER; table.entries.len()].into();
         let events = VecDeque::with_capacity(2 * FRAMES_PER_ROUND + connections_max as usize);
@@ -280,7 +282,9 @@ impl Tcp {
             self.table.entries[new].expected = segment.seq_number();
             at = Some(new);
         }
-        let (clock, route, received) = (self.clock(), packet.route, Some(packet.ip.into_inner()));
+        let clock = self.clock();
+        let route = packet.route;
+        let received = Some(packet.ip.into_inner());
         let Some(entry) = at.map(|at| &mut self.table.entries[at]) else {
             let mut wire = Wire { link, route, received, sent: &mut Acknowledgement::default() };
             self.interface.poll_ingress_single(clock, &mut wire, &mut SocketSet::new(Vec::new()));
@@ -326,7 +330,8 @@ impl Tcp {
 
     /// Sends what a connection has to send, sets its timer, and frees it at its end.
     fn dispatch(&mut self, at: usize, link: &mut impl Link) {
-        let (clock, entry) = (self.clock(), &mut self.table.entries[at]);
+        let clock = self.clock();
+        let entry = &mut self.table.entries[at];
         let until = match entry.phase {
             Phase::Free | Phase::Open(_) => NEVER,
             Phase::Handshake { until } => until,

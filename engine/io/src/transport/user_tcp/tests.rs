@@ -38,7 +38,8 @@ impl Link for Client {
         let mut packet = vec![0; bytes];
         let written = write(&mut packet);
         let tcp = TcpPacket::new_checked(&packet[20..]).unwrap();
-        (self.seq, self.window) = (tcp.ack_number().0, tcp.window_len().into());
+        self.seq = tcp.ack_number().0;
+        self.window = tcp.window_len().into();
         self.ack = (tcp.seq_number() + tcp.segment_len()).0;
         self.segments += 1;
         assert!(self.segments < 10_000, "the server does not send without end");
@@ -59,14 +60,17 @@ impl Client {
     }
 
     fn send(&mut self, server: &mut Tcp, flags: u8, (seq, ack): (i32, i32), bytes: usize) {
-        let (src_addr, dst_addr, next_header) = (*CLIENT.ip(), *SERVER.ip(), IpProtocol::Tcp);
+        let src_addr = *CLIENT.ip();
+        let dst_addr = *SERVER.ip();
+        let next_header = IpProtocol::Tcp;
         let mut frame = vec![0; 14 + 20 + 32 + bytes];
         let mut ip = Ipv4Packet::new_unchecked(&mut frame[14..]);
         Ipv4Repr { src_addr, dst_addr, next_header, payload_len: 32 + bytes, hop_limit: 1 }
             .emit(&mut ip, &ChecksumCapabilities::default());
         ip.payload_mut()[12..14].copy_from_slice(&[0x80, flags]);
         let mut tcp = TcpPacket::new_unchecked(ip.payload_mut());
-        let (mss, scale) = (self.pick(&[0, 1, 255]), self.pick(&[0, 0, 14, 255]));
+        let mss = self.pick(&[0, 1, 255]);
+        let scale = self.pick(&[0, 0, 14, 255]);
         tcp.options_mut()[..9].copy_from_slice(&[2, 4, 0, mss, 3, 3, scale, 4, 2]);
         tcp.set_src_port(CLIENT.port());
         tcp.set_dst_port(SERVER.port());

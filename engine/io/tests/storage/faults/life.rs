@@ -113,9 +113,11 @@ impl World {
         let text = |fault: gavel_contract::StoreFault| fault.to_string();
         let mut directory = LogDirectory::open(&self.directory).map_err(text)?;
         let incarnation = directory.next_incarnation().map_err(text)?;
-        let (buffers, bytes) = (PLAN.blocks_in_flight_max + 1, PLAN.block_bytes_max);
+        let buffers = PLAN.blocks_in_flight_max + 1;
+        let bytes = PLAN.block_bytes_max;
         let options = StoreOptions::new(buffers, bytes, PLAN.segment_bytes);
-        let (mode, remove_after_idle) = (self.mode, std::time::Duration::ZERO);
+        let mode = self.mode;
+        let remove_after_idle = std::time::Duration::ZERO;
         let options = StoreOptions { mode, freed_segments_max: 1, remove_after_idle, ..options };
         let store = directory.store(&options).map_err(text)?;
         let found = self.recover(&directory)?;
@@ -146,7 +148,8 @@ impl World {
     }
 
     fn scan(&self, directory: &LogDirectory, from: &LogPoint) -> Result<Recovered, String> {
-        let (mut reader, bytes) = (directory.reader(), PLAN.segment_bytes);
+        let mut reader = directory.reader();
+        let bytes = PLAN.segment_bytes;
         let scanned = recovery::scan(&mut reader, bytes, from, &mut |read| {
             let index = read.stamp.index.0;
             let life = self.appended.get(index as usize - 1).expect("it was appended");

@@ -137,8 +137,10 @@ fn a_full_disk_is_retried_but_a_failed_directory_sync_is_final() {
     assert_eq!(done, LogDone::Prepared(SegmentNo(1)));
     let mut met = 0;
     for (at, Failed { step, .. }) in steps.iter().enumerate() {
-        let (at, errno) = (at as u64, libc::ENOSPC);
-        let (for_ever, takes_effect) = (false, false);
+        let at = at as u64;
+        let errno = libc::ENOSPC;
+        let for_ever = false;
+        let takes_effect = false;
         let (done, _) = prepared(Some(Failure { at, errno, for_ever, takes_effect }));
         let LogDone::PrepareFailed(_, why) = done else { continue };
         let is_final = *step == Step::SyncDirectory;
@@ -178,7 +180,9 @@ fn a_disk_that_refuses_the_logs_units_is_written_through_the_page_cache() {
         drop(directory.store(&options).unwrap());
         let at = points.steps().iter().position(|failed| failed.step == tried).unwrap() as u64;
         drop(points);
-        let (errno, for_ever, takes_effect) = (libc::EINVAL, false, false);
+        let errno = libc::EINVAL;
+        let for_ever = false;
+        let takes_effect = false;
         let points =
             Failpoints::watch(place.path(), Some(Failure { at, errno, for_ever, takes_effect }));
         let mut store = directory.store(&options).unwrap();

@@ -44,7 +44,9 @@ fn bytes_that_were_not_synced_are_kept_lost_cut_or_torn() {
     files.sync(HALF).unwrap();
     files.sync_directory().unwrap();
     files.append(HALF, &[2; 3_000]).unwrap();
-    let (mut lengths, mut torn, mut whole) = (BTreeSet::new(), 0, 0);
+    let mut lengths = BTreeSet::new();
+    let mut torn = 0;
+    let mut whole = 0;
     for seed in 0..200 {
         let after = disk.crash(seed).file_bytes(HALF).unwrap();
         assert_eq!(after[..700], [1; 700], "what was synced stands");

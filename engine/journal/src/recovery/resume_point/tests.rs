@@ -85,7 +85,8 @@ fn a_segment_missing_at_or_above_the_point_is_refused() {
     let point = *points.iter().rfind(|point| point.end.segment.0 == 2).unwrap();
     image.disk.drop_segment(SegmentNo(3));
     let refusal = scan_from(&image.disk, SEGMENT, &point).unwrap_err();
-    let (segment, next) = (SegmentNo(3), SegmentNo(4));
+    let segment = SegmentNo(3);
+    let next = SegmentNo(4);
     assert_eq!(refusal, Refusal::SegmentMissing { segment, next });
     image.disk.drop_segment(SegmentNo(2));
     let refusal = scan_from(&image.disk, SEGMENT, &point).unwrap_err();

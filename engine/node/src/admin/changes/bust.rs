@@ -127,7 +127,9 @@ fn draft(machine: &Sessioned<Book>, trade: &Trade, now: Nanos) -> Result<Draft, 
     let first = days.first(trade.symbol);
     let is_of_close = trade.aggressor().is_none() && days.is_of_recent_close(&trade.bust_entry());
     if trade.day < first && !is_of_close {
-        let (id, then, first) = (trade.id, date(trade.day), date(first));
+        let id = trade.id;
+        let then = date(trade.day);
+        let first = date(first);
         let detail = format!(
             "Trade {id} is of {then}, and only trades from the trading day {first} on can be \
              busted. Correct it in clearing. The venue's `bust_hours` gives later days more time."

@@ -25,7 +25,8 @@ pub(super) struct Centres {
 
 impl Centres {
     pub(super) fn of(book: &Book, symbol: SymbolId) -> Self {
-        let (notes, prices) = (book.guard_notes(symbol), book.centres(symbol).unwrap_or_default());
+        let notes = book.guard_notes(symbol);
+        let prices = book.centres(symbol).unwrap_or_default();
         Self {
             prices,
             given: notes.given_reference().unwrap_or((Price::NULL, TrdMatchId(0))),
@@ -44,7 +45,8 @@ impl Centres {
         if trade.id <= self.given.1 {
             return " The reference price was set after it, and stays.".into();
         }
-        let (mut said, mut latest) = (String::new(), |of| self.latest(of, trade, store, unseen));
+        let mut said = String::new();
+        let mut latest = |of| self.latest(of, trade, store, unseen);
         for of in [Centre::Middle, Centre::Reference, Centre::Market] {
             if !self.prices[of as usize].is_some_and(|it| it == trade.price || !unseen.is_empty()) {
                 continue;
@@ -85,7 +87,8 @@ impl Centres {
     ) -> Option<Price> {
         let lost = stored.gaps(Cursor::START).into_iter().rfind(|gap| !gap.ids.is_empty());
         let floor = lost.map_or(0, |gap| *gap.ids.end()).max(self.given.1.0);
-        let (days, mut wanted) = (TradingDay(0)..=TradingDay(u16::MAX), Filter::default());
+        let days = TradingDay(0)..=TradingDay(u16::MAX);
+        let mut wanted = Filter::default();
         wanted.add_symbol(trade.symbol);
         let stands = |id| id != trade.id && stored.busted_by(id).is_none() && !unseen.contains(&id);
         let pieces = stored.pieces(Cursor::START).filter(|it| *it.extent().ids.end() > floor);

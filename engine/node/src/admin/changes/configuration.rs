@@ -73,7 +73,8 @@ impl Service {
     fn differences(&self, text: &str) -> Vec<Difference> {
         let mut new = effective_keys(text);
         let differs = |(key, (old, _)): (String, (String, bool))| {
-            let (new, needs_restart) = (new.remove(&key)?.0, !is_reloadable(&key));
+            let new = new.remove(&key)?.0;
+            let needs_restart = !is_reloadable(&key);
             (old != new).then_some(Difference { key, old, new, needs_restart })
         };
         self.keys_in_force().into_iter().filter_map(differs).collect()
@@ -98,7 +99,8 @@ impl Service {
         let (errors, differences) = match parsed {
             Err(error) => (vec![error.to_string()], Vec::new()),
             Ok((settings, differences)) => {
-                let (old, new) = (&self.start.settings.plan.book, &settings.plan.book);
+                let old = &self.start.settings.plan.book;
+                let new = &settings.plan.book;
                 let mut errors = gavel_config::changes(old, new);
                 if !old.limits().fit_in(&new.limits()) {
                     errors.push("the limits of [book] and sessions_max cannot be lowered".into());
@@ -183,7 +185,8 @@ impl Service {
 
     /// Puts the client keys read from `path` in force, and reports the outcome as an event.
     pub(crate) fn reload_keys(&self, path: &Path, keys: Vec<SessionKey>) {
-        let (count, path) = (keys.len(), path.display());
+        let count = keys.len();
+        let path = path.display();
         let kept = self.reference_handle.keep(Some(keys.clone()));
         let venue = self.reference_handle.in_force();
         let outlasting = Seed::outlasting(&venue, &keys);

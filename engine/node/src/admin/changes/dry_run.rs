@@ -45,7 +45,8 @@ impl Service {
         to: TradingPhase,
     ) -> Result<String, Problem> {
         use TradingPhase::{Closed, Continuous, Halt};
-        let (symbol, from) = (now.definition.symbol, now.phase.phase);
+        let symbol = now.definition.symbol;
+        let from = now.phase.phase;
         let ends_call =
             to == Closed || to == Halt && !self.reference_handle.has(Feature::SafePhaseChanges);
         let trades = to == Continuous && from != to || from.is_collecting() && ends_call;

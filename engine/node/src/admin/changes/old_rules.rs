@@ -61,7 +61,8 @@ impl Service {
         limits: RiskLimits,
     ) -> Result<Receipt, Problem> {
         let mut ring = lock(&self.reference_handle.commands);
-        let (request_id, reserved) = (self.clock.now().utc.0, [0; 2]);
+        let request_id = self.clock.now().utc.0;
+        let reserved = [0; 2];
         let command = OperatorCommand { request_id, limits, target, scope, action, reserved };
         let receipt =
             self.reference_handle.log(&mut ring, [Command::operator(&command)], |sample| {

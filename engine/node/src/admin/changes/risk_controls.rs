@@ -68,7 +68,8 @@ impl Service {
         let found = self.resolve(&venue, scope)?;
         let (changed, mut summary) = describe(action, &found)?;
         let cancels = matches!(action, OperatorAction::Kill | OperatorAction::MassCancel);
-        let (mut index, mut cancelled) = (None, found.orders);
+        let mut index = None;
+        let mut cancelled = found.orders;
         if dry_run {
             cancelled = cancelled.or_else(|| self.orders_of(scope));
             summary.extend(cancelled.is_none().then_some(UNCOUNTED));
@@ -80,7 +81,8 @@ impl Service {
         if !dry_run && !is_void {
             let done =
                 self.submit(action, &found, RiskLimits::default(), &caller.note(&summary))?;
-            (index, cancelled) = (Some(done.index), done.cancelled);
+            index = Some(done.index);
+            cancelled = done.cancelled;
             summary.extend(cancelled.is_none().then_some(UNFINISHED));
         }
         let changed = changed || (cancels && cancelled != Some(0));
@@ -201,8 +203,10 @@ impl Service {
     }
 
     fn resolve(&self, venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {
-        let (mut label, is_firm) = (scope.to_string(), matches!(scope, Scope::Firm { .. }));
-        let (mut session, all) = (None, venue.symbols.iter().map(|symbol| symbol.orders).sum());
+        let mut label = scope.to_string();
+        let is_firm = matches!(scope, Scope::Firm { .. });
+        let mut session = None;
+        let all = venue.symbols.iter().map(|symbol| symbol.orders).sum();
         let (scope, target, is_killed, is_stopped, orders) = match scope {
             Scope::Venue {} => (KillScope::Venue, 0, venue.killed, Some(venue.stopped), Some(all)),
             Scope::Firm { target } => {

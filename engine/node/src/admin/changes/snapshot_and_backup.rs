@@ -10,7 +10,8 @@ use std::time::{Instant, SystemTime};
 
 impl Service {
     pub(in crate::admin) fn take_snapshot(&self, dry_run: bool) -> Result<Applied, Problem> {
-        let (view, began) = (self.examiner.replication(), Instant::now());
+        let view = self.examiner.replication();
+        let began = Instant::now();
         let wanted = view.commit_index.min(view.durable_index);
         let newest = || self.snapshot.read().index.0;
         let changed = newest() < wanted;

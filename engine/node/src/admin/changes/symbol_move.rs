@@ -36,7 +36,8 @@ impl Service {
         if !self.reference_handle.is_primary() {
             self.reference_handle.require_primary()?;
         }
-        let (symbol, mut changed) = (SymbolId(asked.symbol), false);
+        let symbol = SymbolId(asked.symbol);
+        let mut changed = false;
         let (mut status, last) = self.move_status(symbol, Consistency::Linearizable)?;
         let name = self.reference_handle.in_force().label(symbol);
         let one =
@@ -171,7 +172,8 @@ impl Service {
 
     fn check_copy(&self, asked: &SymbolMove) -> Result<Vec<MoveCommand>, Problem> {
         let invalid = || Problem::invalid("copy must be a page that export gave for this move.");
-        let (copy, symbol) = (asked.copy.as_ref().ok_or_else(invalid)?, SymbolId(asked.symbol));
+        let copy = asked.copy.as_ref().ok_or_else(invalid)?;
+        let symbol = SymbolId(asked.symbol);
         self.compare_settings(symbol, copy)?;
         let read = |bytes| {
             let command = MoveCommand::try_read_from_bytes(bytes).ok()?;

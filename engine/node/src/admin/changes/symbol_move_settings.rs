@@ -186,15 +186,16 @@ impl Service {
 
     /// True if the symbol has the hours that the configuration gives it.
     fn follows_hours(&self, symbol: SymbolId) -> bool {
-        let (venue, seed) =
-            (self.reference_handle.in_force(), Seed::new(&self.start.settings, &[]));
+        let venue = self.reference_handle.in_force();
+        let seed = Seed::new(&self.start.settings, &[]);
         venue.settings.is_none() || venue.calendar_of(symbol) == seed.calendar_of(symbol)
     }
 
     /// This cluster's value of the named setting, as text to compare with the other cluster's
     /// value.
     fn setting(&self, symbol: SymbolId, name: &str) -> String {
-        let (settings, venue) = (&self.start.settings, self.reference_handle.in_force());
+        let settings = &self.start.settings;
+        let venue = self.reference_handle.in_force();
         let json = |calendar: &Calendar| serde_json::json!(calendar).to_string();
         let found = match (name, name.strip_prefix(CALENDAR)) {
             ("conventions", _) => {

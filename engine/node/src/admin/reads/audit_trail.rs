@@ -16,8 +16,8 @@ impl Service {
     ) -> Result<VenueAudit, Problem> {
         let venue = self.reference_handle.read_reference_data(how)?;
         let (entries, first, last) = self.reference_handle.ask(move |machine| {
-            let (reference_data, last) =
-                (machine.reference_data(), machine.reference_data().revision());
+            let reference_data = machine.reference_data();
+            let last = machine.reference_data().revision();
             // Dropped entries leave gaps in the numbers, so find the newest entries by counting.
             let older = || reference_data.audit(0).count().saturating_sub(ENTRIES_MAX);
             let (after, skipped) = after.map_or_else(|| (0, older()), |after| (after, 0));

@@ -36,7 +36,8 @@ impl Service {
                 if history != ended.read_to.0 {
                     ended = EndedUnits::default();
                 }
-                let (reference_data, after) = (machine.reference_data(), ended.read_to.1);
+                let reference_data = machine.reference_data();
+                let after = ended.read_to.1;
                 ended.read_to = (history, reference_data.revision().max(after));
                 let entries = (after < reference_data.revision())
                     .then(|| Vec::from_iter(reference_data.audit(after)));

@@ -52,7 +52,8 @@ impl Service {
         how: Consistency,
     ) -> Result<FixSessions, Problem> {
         self.reference_handle.catch_up(how)?;
-        let (symbols, now) = (Arc::clone(&self.reference_handle.configured), self.clock.now().utc);
+        let symbols = Arc::clone(&self.reference_handle.configured);
+        let now = self.clock.now().utc;
         self.reference_handle.ask(move |machine| {
             let venue = VenueState::of(machine, &symbols);
             let known = machine.sessions().iter().filter_map(|it| it.uuid.fix_id());
@@ -145,7 +146,8 @@ impl Service {
         let asked =
             self.reference_handle.ask_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
         asked.ok().or_else(|| {
-            let (since, monitor) = (self.examiner.await_samples(false), self.examiner.monitor());
+            let since = self.examiner.await_samples(false);
+            let monitor = self.examiner.monitor();
             monitor
                 .is_current(since)
                 .then_some(monitor.readers.executor.last.counts.entry_changed_at)
@@ -224,9 +226,13 @@ impl Service {
             }
             _ => return Ok(start_of(days, at, &mut store, until)),
         };
-        let (days, symbol, has_bust_rows, days_back) = (Days::All, None, true, 0);
+        let days = Days::All;
+        let symbol = None;
+        let has_bust_rows = true;
+        let days_back = 0;
         let selection = Selection { days, symbol, firm, after, until, has_bust_rows, days_back };
-        let (mut fills, mut room) = (Vec::new(), PAGE_TRADES_MAX);
+        let mut fills = Vec::new();
+        let mut room = PAGE_TRADES_MAX;
         let scanned = selection.scan(&mut store, PAGE_CHUNKS_MAX, |trade, is_bust| {
             fills.extend(fills_of(trade, firm, is_bust));
             room -= 1;
@@ -235,7 +241,8 @@ impl Service {
         // If an account passes to another firm, its resting orders trade for the new firm. Hide
         // their session and ClOrdID, which belong to the old firm.
         for fill in fills.iter_mut().filter(|it| foreign.contains(&it.session)) {
-            (fill.session, fill.cl_ord_id) = ([0; 16], fill.order_id);
+            fill.session = [0; 16];
+            fill.cl_ord_id = fill.order_id;
         }
         let mut missing = scanned.missing;
         self.report_damage(&missing);
@@ -280,7 +287,8 @@ impl Service {
         wait: Duration,
     ) -> Result<Vec<u8>, Problem> {
         self.reference_handle.ask_stores(wait, move |state| {
-            let (slot, mut frames) = (state.machine().slot(&uuid), vec![]);
+            let slot = state.machine().slot(&uuid);
+            let mut frames = vec![];
             while frames.len() < bytes
                 && let Some(chunk) = slot.and_then(|slot| state.reports(slot, from))
             {
@@ -374,7 +382,8 @@ fn start_of(days: Vec<FixDay>, at: Nanos, store: &mut Store, until: Index) -> Fi
     let cursor = before_day(&store.stored, day).min(Cursor::end_of(until));
     // Orders come before their day's first trade, and may share a chunk's extent with older trades.
     let reports_from = Some(record_before(store, Nanos(day_begins_ns)).min(cursor.index).0);
-    let (cursor, at_ns) = (cursor.to_string(), Some(at.0));
+    let cursor = cursor.to_string();
+    let at_ns = Some(at.0);
     FixFills { cursor, day_begins_ns, days, at_ns, reports_from, ..FixFills::default() }
 }
 

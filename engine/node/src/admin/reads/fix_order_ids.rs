@@ -37,7 +37,8 @@ impl<'a> Search<'a> {
         let mut found = Sides::default();
         let first = usize::from(trade.sides[1].exec_id.0 < trade.sides[0].exec_id.0);
         for at in [first, 1 - first] {
-            let (side, service) = (&trade.sides[at], self.service);
+            let side = &trade.sides[at];
+            let service = self.service;
             if side.session.fix_id().is_none() {
                 continue;
             }

@@ -70,7 +70,8 @@ fn reach(CountedPosition { net, open: [buys, sells], .. }: &CountedPosition) -> 
 
 /// Each firm's use of its limits, and its largest positions. Firms that have left are omitted.
 fn firms(machine: &Sessioned<Book>, names: &SymbolNames) -> Vec<FirmExposure> {
-    let (book, reference_data) = (machine.machine(), machine.reference_data());
+    let book = machine.machine();
+    let reference_data = machine.reference_data();
     let mut held = BTreeMap::<FirmId, Vec<CountedPosition>>::new();
     for position in book.counted_positions() {
         if let Holder::Firm(firm) = position.holder
@@ -82,7 +83,8 @@ fn firms(machine: &Sessioned<Book>, names: &SymbolNames) -> Vec<FirmExposure> {
     let exposure = |firm: FirmId| {
         let entry = reference_data.firm(firm).filter(|entry| !entry.has_left)?;
         let (controls, orders) = book.firm_controls(firm);
-        let (limits, mut held) = (controls.limits, held.remove(&firm).unwrap_or_default());
+        let limits = controls.limits;
+        let mut held = held.remove(&firm).unwrap_or_default();
         let ratio = |used: u128, most: u64| (most > 0).then(|| used as f64 / most as f64);
         let positions_total = held.len();
         let used = |it: &CountedPosition| ratio(reach(it), position_max(book, firm, it.symbol));
@@ -90,7 +92,8 @@ fn firms(machine: &Sessioned<Book>, names: &SymbolNames) -> Vec<FirmExposure> {
         held.sort_by_cached_key(|it| (Reverse((used(it).map(f64::to_bits), reach(it))), it.symbol));
         let shown = held.iter().take(POSITIONS_SHOWN_MAX).map(
             |&CountedPosition { symbol, net, .. }| {
-                let (scale, most) = (scale(machine, symbol), position_max(book, firm, symbol));
+                let scale = scale(machine, symbol);
+                let most = position_max(book, firm, symbol);
                 FirmPosition {
                     symbol: names.of(machine, symbol).as_str().into(),
                     net: Amount::new(net, scale).to_string(),

@@ -51,8 +51,8 @@ impl Service {
         self.reference_handle.catch_up(how)?;
         // Plain digits are the node's own number, also where that stands for a text.
         let digits = cl_ord_id.parse().ok().map(ClOrdId);
-        let (of_text, is_plain) =
-            (number_of(cl_ord_id.as_bytes()), digits.is_some_and(|it| it.to_string() == cl_ord_id));
+        let of_text = number_of(cl_ord_id.as_bytes());
+        let is_plain = digits.is_some_and(|it| it.to_string() == cl_ord_id);
         let is_text = digits != Some(of_text) && self.is_fix(owner)?;
         let ask = |number| self.reference_handle.query(Query::Order(owner, number), how);
         let no_text = || Problem::not_found("Only a FIX session's ClOrdID can be a text.");

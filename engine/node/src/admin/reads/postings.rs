@@ -21,7 +21,8 @@ impl Service {
         query: &TradeQuery,
         now: Nanos,
     ) -> Result<ExportPage, Problem> {
-        let (asked, names) = (query.clone(), Arc::clone(&self.symbol_names));
+        let asked = query.clone();
+        let names = Arc::clone(&self.symbol_names);
         let (selection, stored, rollbacks) =
             self.reference_handle.ask_with_trades(move |machine, stored| {
                 (
@@ -30,15 +31,18 @@ impl Service {
                     machine.rollbacks().to_vec(),
                 )
             })?;
-        let (selection, mut store) = (selection?, self.trade_store(stored)?);
+        let selection = selection?;
+        let mut store = self.trade_store(stored)?;
         let day = match query.day.as_deref() {
             None if query.after.is_some() => None,
             None | Some("current") => Some(TradingDay::utc(now)),
             Some(text) => parse_date(text),
         };
-        let (period, until) = (period(day), Cursor::end_of(selection.until));
+        let period = period(day);
+        let until = Cursor::end_of(selection.until);
         let after = selection.after.max(store.before(period.start).min(until));
-        let (mut rows, mut room) = (Rows::new(query.format, POSTING_COLUMNS), query.limit);
+        let mut rows = Rows::new(query.format, POSTING_COLUMNS);
+        let mut room = query.limit;
         let scanned = store.scan_money((after, until, period.end), PAGE_CHUNKS_MAX, |row| {
             rows.postings(row, &rollbacks);
             room -= 1;

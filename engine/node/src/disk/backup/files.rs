@@ -24,7 +24,8 @@ pub(super) struct Target {
 
 impl Target {
     pub(super) fn new(path: &Path) -> Result<Self> {
-        let (is_new, name) = (!path.exists(), path.display());
+        let is_new = !path.exists();
+        let name = path.display();
         let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
         let entries = made.and_then(|()| fs::read_dir(path));
         let entries = entries.with_context(|| format!("cannot use the directory {name}"))?;
@@ -101,7 +102,8 @@ impl Target {
 
     pub(super) fn keep(mut self) -> io::Result<()> {
         self.sync()?;
-        (self.is_new, self.written) = (false, Vec::new());
+        self.is_new = false;
+        self.written = Vec::new();
         Ok(())
     }
 }
@@ -130,7 +132,8 @@ fn copy(
     mut read: impl FnMut(&mut [u8]) -> Result<usize>,
     to: &mut dyn Write,
 ) -> Result<FileEntry> {
-    let (mut chunk, mut hasher) = (vec![0; CHUNK_BYTES], blake3::Hasher::new());
+    let mut chunk = vec![0; CHUNK_BYTES];
+    let mut hasher = blake3::Hasher::new();
     while let bytes @ 1.. = read(&mut chunk)? {
         hasher.update(&chunk[..bytes]);
         to.write_all(&chunk[..bytes])?;

@@ -53,7 +53,8 @@ pub fn create(data: &Path, to: &Path) -> Result<Manifest> {
 /// As [`create`].
 pub fn create_under(data: &Path, config: Option<&Path>, to: &Path) -> Result<Manifest> {
     let snapshots = || snapshot::list(&mut DataFiles::new(data, 0)).ok();
-    let (stale, mut attempts) = (why_stale(data), 0);
+    let stale = why_stale(data);
+    let mut attempts = 0;
     loop {
         let before = snapshots();
         attempts += 1;
@@ -194,7 +195,8 @@ fn pack_segments(
     [start, end]: [&LogPoint; 2],
     target: &mut Target,
 ) -> Result<Vec<FileEntry>> {
-    let (mut reader, end) = (TailingReader::new(data)?, end.end);
+    let mut reader = TailingReader::new(data)?;
+    let end = end.end;
     let segments = (start.end.segment.0..=end.segment.0).map(SegmentNo);
     let packed = segments.map(|segment| {
         let used_bytes = if segment == end.segment { end.offset_bytes } else { segment_bytes };

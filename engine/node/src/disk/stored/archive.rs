@@ -54,7 +54,8 @@ impl StoredArchive {
     /// If the folder cannot be read, or holds no archive.
     pub fn open(path: &Path) -> Result<Self> {
         let mut folder = Folder(path.into());
-        let (newest, name) = (folder.newest()?, path.display());
+        let newest = folder.newest()?;
+        let name = path.display();
         ensure!(newest > 0, "{name} holds no archive: name the folder of a node's archive.dir");
         let first = prune::first_kept(&folder)?;
         ensure!(first <= newest, "{name} lacks its files from number {first} on: restore them");
@@ -219,7 +220,8 @@ impl StoredArchive {
     /// The first file of which `is_early` is false; the number after the last if there is none.
     /// An unreadable file counts as early only if a later file is early.
     fn first_beyond(&self, files: &mut Files, is_early: impl Fn(&Header) -> bool) -> Result<u64> {
-        let (mut low, mut high) = (*self.files.start(), *self.files.end() + 1);
+        let mut low = *self.files.start();
+        let mut high = *self.files.end() + 1;
         while low < high {
             let middle = low.midpoint(high);
             match is_early(&self.readable_from(files, middle)?) {

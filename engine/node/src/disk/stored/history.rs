@@ -94,8 +94,10 @@ impl StoredLog {
     /// True if the log, read from its origin, skips to a received snapshot before it reaches
     /// `until`.
     fn skips_before(&self, until: Moment) -> Result<bool> {
-        let (mut reader, mut is_reached) = (TailingReader::new(&self.directory)?, false);
-        let (bytes, mark) = (self.segment_bytes, self.vote.as_ref().map(|vote| &vote.mark));
+        let mut reader = TailingReader::new(&self.directory)?;
+        let mut is_reached = false;
+        let bytes = self.segment_bytes;
+        let mark = self.vote.as_ref().map(|vote| &vote.mark);
         let read = read_records(&mut reader, bytes, &LogPoint::ORIGIN, mark, &mut |record| {
             is_reached |=
                 until == Moment::Index(record.stamp.index) || !until.covers(&record.stamp);

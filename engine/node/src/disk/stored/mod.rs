@@ -99,7 +99,8 @@ impl StoredLog {
     /// # Errors
     /// If the data directory cannot be listed.
     pub fn starts(&self) -> Result<Box<dyn DoubleEndedIterator<Item = LogPoint>>> {
-        let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
+        let mut files = DataFiles::new(&self.directory, 0);
+        let mut codec = Zstd::new()?;
         let intact = snapshot::list(&mut files)?
             .into_iter()
             .filter_map(move |index| snapshot::check(&mut files, &mut codec, index).ok());
@@ -173,7 +174,8 @@ impl StoredLog {
         let (_, settings) = configuration(&self.directory, None)?;
         let plan = &settings.plan;
         let machine = self.restore(Book::new(&plan.book), plan, index)?;
-        let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
+        let mut files = DataFiles::new(&self.directory, 0);
+        let mut codec = Zstd::new()?;
         let header = snapshot::header(&mut files, index).map_err(|why| anyhow!("{why}"))?;
         let original = original.map(|path| DataFiles::new(path, 0));
         Ok(check_stores(plan, (&machine, &header), (&mut files, original), &mut codec)?)
@@ -188,7 +190,8 @@ impl StoredLog {
     ) -> Result<Sessioned<M>> {
         let mut machine = Sessioned::new(&plan.session, empty);
         if index > Index(0) {
-            let (mut files, mut codec) = (DataFiles::new(&self.directory, 0), Zstd::new()?);
+            let mut files = DataFiles::new(&self.directory, 0);
+            let mut codec = Zstd::new()?;
             let (given, clock) = (Given::of(plan), SystemClock::new());
             let read =
                 snapshot::restore(&mut files, &mut codec, index, &given, &mut machine, &clock);
@@ -207,14 +210,16 @@ impl StoredLog {
         (from, until): (&LogPoint, Option<Index>),
     ) -> Result<Replayed<M>> {
         let name = self.directory.display();
-        let (given, mut last) = (Given::of(plan), from.last);
+        let given = Given::of(plan);
+        let mut last = from.last;
         let mut machine = self.restore(empty, plan, last.index)?;
         let mut differs = None;
         let read = self.read(from, &mut |record| {
             if differs.is_some() || until == Some(last.index) {
                 return;
             }
-            (last, differs) = (record.stamp, given.admit(record, &mut machine).err());
+            last = record.stamp;
+            differs = given.admit(record, &mut machine).err();
             if differs.is_none() {
                 machine.apply_whole(record, &mut Discard);
             }

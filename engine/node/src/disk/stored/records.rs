@@ -23,11 +23,13 @@ pub fn read_records(
 ) -> Result<(Recovered, u64), Refusal> {
     let mark = vote.copied().unwrap_or_default();
     let mut tail: VecDeque<LogRecord> = VecDeque::new();
-    let (mut applied, mut is_broken) = (from.last.index, false);
+    let mut applied = from.last.index;
+    let mut is_broken = false;
     let mut missing_snapshot = None;
     let recovered = scan_member(reader, segment_bytes, from, &mark, &mut |step| match step {
         Step::Truncation { last, behind_snapshot: true } => {
-            (is_broken, missing_snapshot) = (true, Some(last.index));
+            is_broken = true;
+            missing_snapshot = Some(last.index);
         }
         _ if is_broken => {}
         Step::Record(record) if vote.is_none() => apply(record),

@@ -50,7 +50,8 @@ impl Replayed {
     /// True if the trading day `day` has not begun for any instrument. Calendars that no instrument
     /// follows count too, because a delisted one may have traded by them.
     pub(crate) fn is_before(&self, day: TradingDay) -> bool {
-        let (reference_data, now) = (self.machine.reference_data(), self.last.time);
+        let reference_data = self.machine.reference_data();
+        let now = self.last.time;
         let symbols = (0..).map_while(|nth| self.machine.machine().nth_symbol(nth));
         let all =
             reference_data.ids(Table::Calendar).filter_map(|id| id.try_into().ok()).map(CalendarId);
@@ -125,7 +126,8 @@ pub(super) struct Run<'a, P> {
 impl<'a, P: Player> Run<'a, P> {
     pub(super) fn new(span: Span, player: &'a mut P, plan: Plan, end: Replayed) -> Self {
         player.restored(&end);
-        let (given, start) = (Given::of(&plan), end.last);
+        let given = Given::of(&plan);
+        let start = end.last;
         let is_over = span.until == Moment::Index(start.index) || !span.until.covers(&start);
         let played = Played { end, plan, start, gaps: Vec::new(), is_over };
         Self { span, player, given, played, is_begun: false }
@@ -143,7 +145,8 @@ impl<'a, P: Player> Run<'a, P> {
         self.given
             .admit(record, machine)
             .map_err(|why| anyhow!("record {index} of the log {why} {OTHER_CONFIGURATION}"))?;
-        (*last, *is_over) = (record.stamp, self.span.until == Moment::Index(index));
+        *last = record.stamp;
+        *is_over = self.span.until == Moment::Index(index);
         if self.span.after.covers(&record.stamp) {
             return self.player.pass(record, machine);
         }
@@ -160,7 +163,8 @@ impl<'a, P: Player> Run<'a, P> {
         self.player.before_gap(&self.played.end.machine);
         self.player.restored(&to);
         self.played.is_over = self.span.until == Moment::Index(to.last.index);
-        (self.played.end, self.is_begun) = (to, false);
+        self.played.end = to;
+        self.is_begun = false;
     }
 
     pub(super) fn finish(self) -> Result<Played> {

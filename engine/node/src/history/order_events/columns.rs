@@ -30,7 +30,8 @@ pub(super) fn write(
     empty: &Sender<Batch>,
     mut out: impl Write,
 ) -> io::Result<u64> {
-    let (mut columns, mut events) = (Columns::new(), 0);
+    let mut columns = Columns::new();
+    let mut events = 0;
     let mut line = Line { bytes: &mut vec![0; WRITE_BYTES + ROW_BYTES_MAX], end: 0 };
     line.raw(HEADER.as_bytes());
     for mut batch in full {

@@ -137,7 +137,8 @@ impl Line<'_> {
     /// Appends a number, padded with leading zeros to `count` digits. It must not have more.
     #[inline]
     fn padded(&mut self, number: u64, count: usize) {
-        let (high, low) = (number / EIGHT_DIGITS, number % EIGHT_DIGITS);
+        let high = number / EIGHT_DIGITS;
+        let low = number % EIGHT_DIGITS;
         if count > 16 {
             self.last(digits(high / EIGHT_DIGITS), count - 16);
         }

@@ -63,7 +63,8 @@ pub(super) struct Priorities {
 impl Player for Priorities {
     fn restored(&mut self, state: &Replayed) {
         let book = state.machine.machine();
-        let (start, refill_keeps_place) = (state.last, book.refill_keeps_place());
+        let start = state.last;
+        let refill_keeps_place = book.refill_keeps_place();
         *self = Self { start, refill_keeps_place, ..Self::default() };
         self.read_book(book, None);
     }

@@ -42,7 +42,8 @@ impl Spool {
     pub(super) fn drain(&mut self, mut each: impl FnMut(&Report) -> Result<()>) -> Result<()> {
         if let Some((mut file, count)) = self.earlier.take().transpose().context(NO_FILE)? {
             file.rewind().context(NO_FILE)?;
-            let (mut file, mut report) = (BufReader::new(file), Report::new_zeroed());
+            let mut file = BufReader::new(file);
+            let mut report = Report::new_zeroed();
             for _ in 0..count {
                 file.read_exact(report.as_mut_bytes()).context(NO_FILE)?;
                 each(&report)?;
@@ -59,7 +60,8 @@ mod tests {
 
     #[test]
     fn a_record_with_very_many_reports_keeps_few_in_memory_and_all_in_order() {
-        let (mut spool, mut next) = (Spool::default(), 0);
+        let mut spool = Spool::default();
+        let mut next = 0;
         let count = 5 * IN_MEMORY_MAX as u64 / 2;
         (0..count).for_each(|n| spool.push(Report { number: ReportNo(n), ..Report::new_zeroed() }));
         assert!(spool.newest.capacity() <= IN_MEMORY_MAX);

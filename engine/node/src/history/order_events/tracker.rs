@@ -108,7 +108,8 @@ impl Player for Tracker<'_> {
         }
         let mut nth = 0;
         reports.drain(|report| {
-            let (fix, priority) = (self.fix.read(report), self.priorities.read(record, report));
+            let fix = self.fix.read(report);
+            let priority = self.priorities.read(record, report);
             let step = match fix.as_ref().and_then(|it| it.refused.as_ref()) {
                 Some(refused) => Some(self.refusal(refused, machine)),
                 None => self.step(record, report),
@@ -205,14 +206,16 @@ impl<'a> Tracker<'a> {
             ReportBody::Replaced(body) => step(b"REME", body.order),
             ReportBody::Restated(body) => step(b"REMA", body.order),
             ReportBody::Trade(body) => {
-                let (id, is_aggressor) = (body.trd_match_id, body.order.detail == b'Y');
+                let id = body.trd_match_id;
+                let is_aggressor = body.order.detail == b'Y';
                 if is_aggressor {
                     self.aggressed = Some(id);
                 }
                 let is_aggressor = (self.aggressed == Some(id)).then_some(is_aggressor);
                 let code =
                     if body.order.ord_status == OrdStatus::Filled { b"FILL" } else { b"PARF" };
-                let (price, qty) = (body.last_px, body.last_qty);
+                let price = body.last_px;
+                let qty = body.last_qty;
                 Step {
                     detail: Detail::Fill { id, price, qty, is_aggressor },
                     ..step(code, body.order)
@@ -247,7 +250,8 @@ impl<'a> Tracker<'a> {
     ) {
         let Step { code, order, reason, mut detail } = *step;
         let slot = report.session;
-        let (book, session) = (machine.machine(), &machine.sessions()[slot.0 as usize]);
+        let book = machine.machine();
+        let session = &machine.sessions()[slot.0 as usize];
         let state = book.symbol_state(order.symbol);
         let has_ended = order.leaves_qty == Qty(0);
         let known = match (code, record.command.parse()) {
@@ -345,7 +349,8 @@ impl<'a> Tracker<'a> {
                 let firm = firms.into_iter().find_map(|firm| machine.reference_data().firm(firm));
                 let firm = firm.as_ref().map_or("", |firm| firm.name.as_str());
                 let shown = |id: u64| if id == 0 { String::new() } else { id.to_string() };
-                let (account, key) = (shown(account.0.into()), shown(session.key_id));
+                let account = shown(account.0.into());
+                let key = shown(session.key_id);
                 let label = format!("{},{account},{key},{},", csv_name(firm), session.uuid);
                 self.batch.labels.push(label.into_bytes());
                 next

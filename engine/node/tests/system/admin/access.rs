@@ -56,7 +56,8 @@ fn a_wrong_admin_section_stops_the_start_with_its_cause() {
         node::run(command)
     };
     let refused = |more: &str, cause| run(more, "--check").assert(2, &[cause]);
-    let (open, user) = ("listen = '0.0.0.0:8080'", format!("[admin]\n{USER}"));
+    let open = "listen = '0.0.0.0:8080'";
+    let user = format!("[admin]\n{USER}");
     refused(&user, "no such file");
     write_token(&place, TOKEN, 0o644);
     refused(&user, "chmod 600");
@@ -92,7 +93,8 @@ fn under_tls_every_route_needs_a_token_or_a_listed_certificate() {
         )
     };
     let holder = |name, issuer| client(None, Some(certify(&place, name, name, Some(issuer))));
-    let (ops, alice) = (client(Some(TOKEN), None), holder("alice", "ca"));
+    let ops = client(Some(TOKEN), None);
+    let alice = holder("alice", "ca");
     let forged = client(None, Some(certify(&place, "forged", "alice", Some("rogue"))));
     let strangers =
         [client(None, None), client(Some("wrong"), None), holder("mallory", "ca"), forged];
@@ -160,7 +162,8 @@ fn a_withdrawn_certificate_or_authority_is_refused_on_an_open_connection() {
     let users = USER.replace("}]", "}, { name = 'alice', role = 'risk' }]");
     configure(&place, &format!("{TLS}client_ca = 'DIR/clients.pem'\n{users}"));
     let _node = place.start();
-    let (token, ca_pem) = (Some(TOKEN.into()), Some(ca.clone()));
+    let token = Some(TOKEN.into());
+    let ca_pem = Some(ca.clone());
     let ops = Api::with(&place, &Credentials { token, ca_pem, identity: None });
     let line =
         format!("s_client -quiet -cert alice.pem -key alice.key -connect {}", &url(&place)[8..]);
@@ -215,7 +218,9 @@ fn a_token_is_replaced_without_a_restart_and_open_probes_tell_nothing_more() {
     let holder = |token: &str| {
         Api::with(&place, &Credentials { token: Some(token.into()), ..Credentials::default() })
     };
-    let (anonymous, old, new) = (Api::of(&place), holder(TOKEN), holder("fedcba9876543210"));
+    let anonymous = Api::of(&place);
+    let old = holder(TOKEN);
+    let new = holder("fedcba9876543210");
     old.ok("POST /admin/maintenance", r#"{"enabled":true}"#);
     let bare = serde_json::json!({ "ok": false, "reasons": [] });
     assert_eq!(anonymous.send("GET /readyz", &[], ""), (503, bare));

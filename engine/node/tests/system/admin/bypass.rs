@@ -38,7 +38,8 @@ pub(super) fn enter(holder: &Process, script: &str) {
 /// Starts the XDP loader as systemd would: with few capabilities, and without the node's CPUs,
 /// environment variables and credentials.
 fn loader(place: &NodeDir) -> Process {
-    let (path, socket) = (place.path().join("loader.toml"), place.path().join("socket"));
+    let path = place.path().join("loader.toml");
+    let socket = place.path().join("socket");
     let text = format!(
         "[node]\ntopology = \"pinned\"\ndata_dir = \"$GAVEL_UNSET\"\n\
          [sessions]\nkeys = \"$CREDENTIALS_DIRECTORY/keys.toml\"\n\
@@ -115,7 +116,8 @@ fn bypass_follows_its_loader_and_status_and_metrics_say_what_runs() {
         issues.as_array().unwrap().iter().any(|issue| issue["code"] == code)
     };
     assert!(metric("active") == 0.0 && has("bypass_off"));
-    let (mut early, _local) = (remote(1), Client::begin(node.address, 2));
+    let mut early = remote(1);
+    let _local = Client::begin(node.address, 2);
 
     let first = loader(&place);
     eventually("AF_XDP is in use", || metric("active") == 1.0);

@@ -55,7 +55,8 @@ fn every_revocation_list_counts_however_it_is_appended_or_the_reload_fails() {
     let (place, _node, ops) = start();
     let names = ["ann", "bob", "cy"];
     names.iter().for_each(|name| drop(certify(&place, name, name, Some("ca"))));
-    let (ca, [ann, bob]) = (read(&place, "ca.pem"), ["ann", "bob"].map(|it| revoke(&place, it)));
+    let ca = read(&place, "ca.pem");
+    let [ann, bob] = ["ann", "bob"].map(|it| revoke(&place, it));
     let admitted = || names.map(|name| ask(&place, name, "").contains(" 200 "));
     for clients in [
         format!("{ca}{ann}{bob}"),

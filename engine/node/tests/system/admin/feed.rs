@@ -43,7 +43,8 @@ fn a_glimpse_client_that_leaves_early_has_not_failed() {
         client.send(&(first..first + 500).flat_map(say::bid).collect::<Vec<u8>>());
         (first..first + 500).for_each(|number| _ = client.hear_report(number));
     }
-    let (server, mut login) = (itch()["glimpse"].as_str().unwrap().to_owned(), Vec::new());
+    let server = itch()["glimpse"].as_str().unwrap().to_owned();
+    let mut login = Vec::new();
     Packet::Login { session: ANY_SESSION, next: 1 }.write(|part| login.extend_from_slice(part));
     // Pause the node, so that each client has closed its connection before the node accepts it.
     node.signal("STOP");
@@ -60,8 +61,8 @@ fn a_glimpse_client_that_leaves_early_has_not_failed() {
 
 #[test]
 fn a_port_that_is_still_in_use_ends_the_node_with_a_status_that_is_restarted() {
-    let (place, holder) =
-        (NodeDir::new(&Config::default()), TcpListener::bind("127.0.0.1:0").unwrap());
+    let place = NodeDir::new(&Config::default());
+    let holder = TcpListener::bind("127.0.0.1:0").unwrap();
     let taken = format!("wide_glimpse = '{}'", holder.local_addr().unwrap());
     configure(&place, &format!("{}a = []", FEED.replace("wide_glimpse = '127.0.0.1:0'", &taken)));
     place.run(&[]).assert(5, &["feed.wide_glimpse", "stop the program that has it"]);

@@ -19,7 +19,8 @@ fn a_group_that_may_write_to_the_archive_can_continue_it_whatever_the_nodes_umas
     fs::set_permissions(&archive, Permissions::from_mode(0o770)).unwrap();
     let files = || fs::read_dir(&subfolder).into_iter().flatten().map(|it| it.unwrap().path());
     for case in ["a new archive", "an archive whose files are private"] {
-        let (before, mut command) = (files().count(), Command::new("sh"));
+        let before = files().count();
+        let mut command = Command::new("sh");
         command.args(["-c", "umask 077 && exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_gaveld")]);
         place.arguments(&mut command, &place.data());
         let mut node = place.start_by(command);

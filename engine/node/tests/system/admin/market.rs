@@ -40,11 +40,13 @@ fn a_halt_keeps_its_first_cause_over_a_replay_and_has_none_after_a_snapshot() {
 
     let before = line(&api);
     node.kill();
-    let (node, api) = (place.start(), Api::of(&place));
+    let node = place.start();
+    let api = Api::of(&place);
     assert_eq!(line(&api), before);
     api.operation("POST /admin/snapshot");
     node.kill();
-    let (_node, api) = (place.start(), Api::of(&place));
+    let _node = place.start();
+    let api = Api::of(&place);
     assert_eq!(why(&api), json!(["halted", null, null]));
 }
 

@@ -85,7 +85,8 @@ fn configure(place: &NodeDir, more: &str) {
 fn start(more: &str) -> (NodeDir, Node, Api) {
     let place = NodeDir::new(&Config::default());
     configure(&place, more);
-    let (node, api) = (place.start(), Api::of(&place));
+    let node = place.start();
+    let api = Api::of(&place);
     (place, node, api)
 }
 

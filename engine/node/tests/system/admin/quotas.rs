@@ -17,10 +17,13 @@ fn issues(api: &Api) -> Vec<String> {
 fn a_suspension_overtakes_a_queue_of_other_changes() {
     const WRITERS: u32 = 24;
     let (place, _node, api) = start("");
-    let (is_done, changes) = (AtomicBool::new(false), AtomicU32::new(0));
+    let is_done = AtomicBool::new(false);
+    let changes = AtomicU32::new(0);
     let overtaken_by = std::thread::scope(|scope| {
         for writer in 0..WRITERS {
-            let (api, is_done, changes) = (Api::of(&place), &is_done, &changes);
+            let api = Api::of(&place);
+            let is_done = &is_done;
+            let changes = &changes;
             scope.spawn(move || {
                 for nth in (0..).take_while(|_| !is_done.load(Relaxed)) {
                     api.ok(
@@ -46,8 +49,8 @@ fn a_fix_session_is_limited_and_killed_before_its_first_logon() {
     api.ok("POST /admin/fix/sessions", r#"{"name":"A","certificate":"c"}"#);
     let listed = api.ok("GET /admin/fix/sessions", "");
     let uuid = listed["sessions"][0]["session"].as_str().unwrap();
-    let (path, switch) =
-        (format!("/admin/limits/{uuid}"), json!({ "scope": "session", "target": uuid }));
+    let path = format!("/admin/limits/{uuid}");
+    let switch = json!({ "scope": "session", "target": uuid });
     assert_eq!(api.ok(&format!("GET {path}"), "")["limits"]["qty_max"], 0);
     api.ok(&format!("PUT {path}"), r#"{"qty_max":5}"#);
     api.ok("POST /admin/kill_switch", &switch.to_string());
@@ -133,7 +136,8 @@ fn a_key_that_outlasts_a_missed_version_of_the_key_file_is_a_finding() {
     node.stop();
     let start_with = |id: u8| {
         let public = ed25519_dalek::SigningKey::from_bytes(&[id; 32]).verifying_key().to_bytes();
-        let (file, public) = (place.path().join("keys.toml"), public.map(|it| format!("{it:02x}")));
+        let file = place.path().join("keys.toml");
+        let public = public.map(|it| format!("{it:02x}"));
         let key = format!("[[key]]\nid = {id}\nname = 'k{id}'\npublic_key = '{}'", public.concat());
         std::fs::write(&file, key).unwrap();
         place.configure(

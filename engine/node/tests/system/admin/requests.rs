@@ -34,7 +34,8 @@ fn maintenance_and_the_audit_trail_outlast_a_crash() {
     let reason = format!("{HOSTILE}\n{{\"seq\":9}}");
     api.ok(&format!("POST /admin/maintenance?reason={}", encode(&reason)), r#"{"enabled":true}"#);
     node.kill();
-    let (_node, api) = (place.start(), Api::of(&place));
+    let _node = place.start();
+    let api = Api::of(&place);
     assert_eq!(api.status("GET /readyz", ""), 503);
     assert_eq!(api.ok("POST /admin/maintenance", r#"{"enabled":false}"#)["changed"], true);
     super::eventually("ready", || api.status("GET /readyz", "") == 200);

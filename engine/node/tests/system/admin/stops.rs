@@ -32,14 +32,16 @@ fn shadow_of(process: u32) -> libc::pid_t {
 
 /// Resumes a shadow thread that the calling thread has stopped with [`hold_shadow`].
 fn release_shadow(process: u32) {
-    let (thread, none) = (shadow_of(process), null_mut::<u8>());
+    let thread = shadow_of(process);
+    let none = null_mut::<u8>();
     // SAFETY: the request neither reads nor writes memory.
     assert_eq!(unsafe { libc::ptrace(libc::PTRACE_DETACH, thread, none, none) }, 0);
 }
 
 /// Freezes a node's shadow thread until the calling thread ends. False if ptrace is not allowed.
 fn hold_shadow(process: u32) -> bool {
-    let (thread, none) = (shadow_of(process), null_mut::<u8>());
+    let thread = shadow_of(process);
+    let none = null_mut::<u8>();
     // SAFETY: neither request reads or writes memory.
     let trace = |request| unsafe { libc::ptrace(request, thread, none, none) } == 0;
     // SAFETY: the status may be null.
@@ -85,11 +87,13 @@ fn cluster(config: &Config, mut started: impl FnMut(&Node)) -> [(NodeDir, Node, 
     std::fs::set_permissions(&key, Permissions::from_mode(0o600)).unwrap();
     let free = || gavel_io::free_ports::free_address().unwrap();
     let peer = |id| format!("{{ id = {id}, address = '{}', orders = '{}' }}", free(), free());
-    let (peers, mut ids) = ([1, 2, 3].map(peer).join(","), 1..);
+    let peers = [1, 2, 3].map(peer).join(",");
+    let mut ids = 1..;
     let members = places.map(|place| {
         let own = format!("node = {}\nkey = {key:?}\npeers = [{peers}]", ids.next().unwrap());
         place.configure(&format!("{}[cluster]\nname = 'c'\n{PATIENT}\n{own}\n", config.text()));
-        let (node, api) = (place.start(), Api::of(&place));
+        let node = place.start();
+        let api = Api::of(&place);
         started(&node);
         (place, node, api)
     });
@@ -162,7 +166,8 @@ fn a_new_primary_takes_no_keyed_release_until_its_shadow_is_back_and_then_follow
         new.send(&format!("{method} /admin/kill_switch"), &key, r#"{"scope":"venue"}"#).0
     };
     // The refusals take a second, in which the keeper's wait for the shadow times out too.
-    let (killed, released) = (switch("POST"), ["DELETE"; 5].map(switch));
+    let killed = switch("POST");
+    let released = ["DELETE"; 5].map(switch);
     release_shadow(node.id());
     assert_eq!((reloaded, killed, released), (200, 200, [409; 5]));
     eventually("the release is taken", || switch("DELETE") == 200);
@@ -207,7 +212,8 @@ fn a_new_primary_refuses_no_key_while_its_shadow_has_missed_changes() {
 
 #[test]
 fn stops_get_through_at_a_new_primary_whose_shadow_has_missed_the_founding() {
-    let (mut nth, mut is_held) = (1.., false);
+    let mut nth = 1..;
+    let mut is_held = false;
     let members = cluster(&Config::default(), |node| {
         is_held |= nth.next() == Some(2) && hold_shadow(node.id())
     });
@@ -249,7 +255,8 @@ fn stops_get_through_side_by_side_while_the_shadow_stands_still() {
         ("PATCH /admin/instruments/GVL1", r#"{"state":"suspended"}"#),
     ];
     stops.extend(sessions.iter().map(|request| (request.as_str(), r#"{"disabled":true}"#)));
-    let (api, process) = (&api, node.id());
+    let api = &api;
+    let process = node.id();
     // Send requests that wait for the shadow: eight busts, which fill the server's queue for busts,
     // and one ordinary change.
     let send_slow = |nth| {
@@ -315,9 +322,12 @@ fn a_change_that_has_waited_for_the_shadow_does_not_undo_a_later_stop() {
     let (place, node, api) = start("");
     api.ok("POST /admin/firms", r#"{"name":"a"}"#);
     api.ok("POST /admin/fix/sessions", r#"{"name":"A","certificate":"c"}"#);
-    let (gvl1, gvl2) = ("PATCH /admin/instruments/GVL1", "PATCH /admin/instruments/GVL2");
-    let (listed, suspended) = (r#"{"state":"listed"}"#, r#"{"state":"suspended"}"#);
-    let (fix, firm) = ("PATCH /admin/fix/sessions/A", "PATCH /admin/firms/a");
+    let gvl1 = "PATCH /admin/instruments/GVL1";
+    let gvl2 = "PATCH /admin/instruments/GVL2";
+    let listed = r#"{"state":"listed"}"#;
+    let suspended = r#"{"state":"suspended"}"#;
+    let fix = "PATCH /admin/fix/sessions/A";
+    let firm = "PATCH /admin/firms/a";
     let stops = [
         (gvl1, suspended),
         (fix, r#"{"disabled":true}"#),

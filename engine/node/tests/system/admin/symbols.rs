@@ -30,7 +30,8 @@ fn a_new_symbol_keeps_what_a_request_leaves_out_and_survives_a_crash() {
     });
     assert_eq!(last["symbol"], expected);
     node.kill();
-    let (_node, api) = (place.start(), Api::of(&place));
+    let _node = place.start();
+    let api = Api::of(&place);
     assert_eq!(api.ok("GET /admin/symbols/77", ""), expected);
     assert_eq!(api.ok("GET /admin/audit", "")["last_seq"], 6);
     assert_eq!(api.ok("GET /admin/venue/audit", "")["last"], 6, "the founding and five changes");

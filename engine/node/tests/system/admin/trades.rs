@@ -27,7 +27,8 @@ pub(super) fn order_for(
 
 /// Fetches an export in pages of two rows. Returns each row's `fields`, separated by spaces.
 fn rows(api: &Api, query: &str, fields: &str) -> Vec<String> {
-    let (mut next, mut rows) = (Some(format!("/admin/{query}&format=jsonl&limit=2")), Vec::new());
+    let mut next = Some(format!("/admin/{query}&format=jsonl&limit=2"));
+    let mut rows = Vec::new();
     while let Some(path) = next {
         let page = api.0.page(&path).unwrap();
         for row in page.rows.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()) {
@@ -90,11 +91,13 @@ fn trades_are_exported_summed_and_busted_and_a_node_says_what_it_lacks() {
 
     api.operation("POST /admin/snapshot");
     node.kill();
-    let (node, api) = (place.start(), Api::of(&place));
+    let node = place.start();
+    let api = Api::of(&place);
     assert_eq!(rows(&api, "trades?day=current", fields), all);
     node.kill();
     std::fs::remove_file(place.data().join("trd-0000000000000001.gvt")).unwrap();
-    let (_node, api) = (place.start(), Api::of(&place));
+    let _node = place.start();
+    let api = Api::of(&place);
     refuses(&api, "GET /admin/trades?after=0", "trades_missing");
     refuses(&api, "POST /admin/trades/1/bust?reason=x", "trades_missing");
     super::eventually("the loss is a finding", || {
@@ -122,7 +125,8 @@ fn a_trade_stays_busted_when_the_row_of_its_bust_is_lost() {
     api.operation("POST /admin/snapshot");
     node.kill();
     std::fs::write(&file, without_bust).unwrap();
-    let (_node, api) = (place.start(), Api::of(&place));
+    let _node = place.start();
+    let api = Api::of(&place);
     refuses(&api, "GET /admin/trades", "trades_missing");
     assert_eq!(rows(&api, "trades?partial=true", "state"), ["busted", "traded"]);
     assert_eq!(rows(&api, "summary?partial=true", "trades"), ["1"]);
@@ -146,7 +150,8 @@ fn all_kept_trades_include_the_current_day_and_those_of_earlier_pages() {
     api.operation("POST /admin/snapshot");
     node.kill();
     std::fs::remove_file(place.data().join("trd-0000000000000001.gvt")).unwrap();
-    let (node, api) = (place.start(), Api::of(&place));
+    let node = place.start();
+    let api = Api::of(&place);
     refuses(&api, &format!("GET {next}"), "trades_missing");
 
     cross(Client::begin(node.address, 2));

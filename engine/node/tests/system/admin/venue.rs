@@ -27,7 +27,8 @@ fn hear_canceled(client: &mut Client) {
 #[test]
 fn a_stop_rejects_orders_and_allows_cancels() {
     let (_place, node, api) = start("");
-    let (mut client, mut other) = (Client::begin(node.address, 1), Client::begin(node.address, 2));
+    let mut client = Client::begin(node.address, 1);
+    let mut other = Client::begin(node.address, 2);
     assert_eq!(api.ok("POST /admin/stop_accepting_orders?dry_run=true", "")["changed"], true);
     assert_eq!(bid(&mut client, 1, 1), None);
     assert_eq!(api.ok("POST /admin/stop_accepting_orders", "")["changed"], true);
@@ -128,7 +129,8 @@ fn a_client_of_schema_version_2_gets_no_code_that_its_schema_lacks() {
 #[test]
 fn metrics_count_what_the_client_saw() {
     let (_place, node, api) = start("");
-    let (began, mut client) = (std::time::Instant::now(), Client::begin(node.address, 1));
+    let began = std::time::Instant::now();
+    let mut client = Client::begin(node.address, 1);
     (1..=20).for_each(|id| assert_eq!(bid(&mut client, id, 1), None));
     assert!(bid(&mut client, 21, 0).is_some());
     client.send(&say::cancel(22, 1));

@@ -28,7 +28,9 @@ impl Healthy {
     pub(crate) fn start(node: &Node) -> Self {
         let (answered, answers) = channel();
         let stop = Arc::new(AtomicBool::new(false));
-        let (id, address, told) = (node.id(), node.address, Arc::clone(&stop));
+        let id = node.id();
+        let address = node.address;
+        let told = Arc::clone(&stop);
         let thread = std::thread::spawn(move || trade(id, address, &answered, &told));
         let healthy = Self { answers, stop, thread: Some(thread) };
         healthy.is_served();
@@ -57,7 +59,8 @@ fn trade(node: u32, address: SocketAddr, answered: &Sender<Duration>, stop: &Ato
     let mut number = 1;
     while !stop.load(Ordering::Relaxed) {
         let waited = waited_for_cpu(node);
-        let (name, began) = (number, Instant::now());
+        let name = number;
+        let began = Instant::now();
         client.send(&say::bid(name));
         let heard = client.hear_report(number);
         assert_eq!(heard.answers(), Some(name));

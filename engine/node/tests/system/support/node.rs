@@ -158,7 +158,8 @@ impl NodeDir {
     }
 
     pub(crate) fn start_by(&self, mut command: Command) -> Node {
-        let (ready, stderr) = (self.path().join("ready"), self.path().join("stderr"));
+        let ready = self.path().join("ready");
+        let stderr = self.path().join("stderr");
         let _ = std::fs::remove_file(&ready);
         let child = command
             .stdin(Stdio::null())

@@ -174,7 +174,8 @@ pub(crate) fn cancel_all(cl_ord_id: u64) -> Vec<u8> {
 
 /// A kill switch for the whole venue: cancels all orders and rejects new ones.
 pub(crate) fn suspend_all(request_id: u64) -> Vec<u8> {
-    let (scope, action) = (KillScope::Venue, KillAction::Suspend);
+    let scope = KillScope::Venue;
+    let action = KillAction::Suspend;
     let request = Kill { request_id, target: 0, scope, action, reserved: [0; 2] };
     frame(|out| client::encode_kill(&request, out))
 }

@@ -40,7 +40,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         if self.search.head != head.header.number {
             self.search = Search { head: head.header.number, ..Search::default() };
         }
-        let (last, first) = (head.header.last, self.source.first_segment()?);
+        let last = head.header.last;
+        let first = self.source.first_segment()?;
         let segment_bytes = self.segment_bytes;
         let is_there = |point: &LogPoint| point.next_segment(segment_bytes) >= first;
         let mut snapshots = self.snapshots()?;
@@ -65,7 +66,9 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         };
         self.source.seek(point);
         self.search.began = Some(point);
-        (self.head, self.cursor, self.is_placed) = (added, Some(point), added.is_some());
+        self.head = added;
+        self.cursor = Some(point);
+        self.is_placed = added.is_some();
         Ok(())
     }
 
@@ -109,7 +112,8 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
         if may_be_shared && now.mono.since(since) < 2 * self.plan.delay_ns {
             return Err(lost);
         }
-        let (files, codec) = (&mut self.files, &mut self.writer.archive.codec);
+        let files = &mut self.files;
+        let codec = &mut self.writer.archive.codec;
         let is_intact = |header: &&snapshot::Header| {
             let checked = snapshot::check(files, codec, header.index());
             files.uncache(FileName::Snapshot(header.index()));

@@ -50,7 +50,8 @@ impl Link {
         scratch: &'a mut [u8],
     ) -> Option<&'a [u8]> {
         let frames = windows.frames(slot, cursor, until, scratch.len().min(COPY_BYTES))?;
-        let (mut from, mut used) = (0, 0);
+        let mut from = 0;
+        let mut used = 0;
         while from < frames.len() {
             let length = frame_length(&frames[from..]);
             let room = used..used + length + server::RETOLD_GROWTH_MAX;

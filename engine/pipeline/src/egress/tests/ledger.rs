@@ -9,7 +9,8 @@ const TRANSFER: (u16, u16) = (152, 4);
 
 impl Bench {
     fn tell_parts(&mut self, parts: &[Report]) {
-        let (stamp, number) = (self.stamp(), ReportNo(self.next[0]));
+        let stamp = self.stamp();
+        let number = ReportNo(self.next[0]);
         self.next[0] += 1;
         for part in parts.iter().map(|it| Report { stamp, number, ..*it }) {
             self.store.gather(&part, &mut self.files, &mut Plain);
@@ -29,7 +30,8 @@ impl Bench {
     fn heads(&mut self) -> Vec<(u16, u16)> {
         self.settle();
         let bytes = std::mem::take(&mut self.wire.0.lock().unwrap()[0].bytes);
-        let (mut rest, mut heads) = (&bytes[..], Vec::new());
+        let mut rest = &bytes[..];
+        let mut heads = Vec::new();
         while let Some(frame) = split_server(rest).unwrap() {
             decode(&frame).unwrap();
             heads.push((frame.template, frame.version));
@@ -108,12 +110,15 @@ fn every_schema_gets_funded_fills_and_busts_live_and_from_the_window_and_the_sto
         [[(111, 1), (119, 1)], [(111, 2), (119, 2)], [(111, 2), (127, 3)], [(155, 4), (156, 4)]];
     for version in 0..=4 {
         let mut bench = Bench::new(&small());
-        let (stamp, exec_id, trd_match_id) = (bench.stamp(), ExecId(1), TrdMatchId(1));
+        let stamp = bench.stamp();
+        let exec_id = ExecId(1);
+        let trd_match_id = TrdMatchId(1);
         let new = report(stamp, SLOT, 1);
         let Ok(ReportBody::New(ExecNew { order, .. })) = new.parse() else { panic!("{new:?}") };
         let OrderState { order_id, cl_ord_id, symbol, side, price: last_px, qty: last_qty, .. } =
             *order;
-        let (order, account) = (OrderState { detail: b'Y', ..*order }, Account(1));
+        let order = OrderState { detail: b'Y', ..*order };
+        let account = Account(1);
         let fill = ExecTrade { order, exec_id, last_px, last_qty, trd_match_id };
         let bust = ExecBust {
             order_id,

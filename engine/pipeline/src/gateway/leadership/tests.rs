@@ -96,7 +96,8 @@ fn a_standby_redirects_clients_whose_schema_supports_it() {
     let mut rig = MemberRig::new();
     let term = 2 * TERMS_PER_GENERATION + 7;
     rig.hear_of(term, 1);
-    let (conn, early) = (rig.net.connect(0), rig.net.connect(1));
+    let conn = rig.net.connect(0);
+    let early = rig.net.connect(1);
     rig.settle();
     assert_eq!((rig.net.heard(conn), rig.net.heard(early)), (vec![], vec![]), "who are they?");
     establish(&rig, conn, 0, false);

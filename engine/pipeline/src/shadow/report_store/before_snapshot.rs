@@ -37,7 +37,8 @@ impl ReportStore {
         files: &mut impl FileStore,
         codec: &mut impl Codec,
     ) -> Option<u64> {
-        let (mut given, span) = (Vec::<u8>::new(), [self.horizon(), as_of]);
+        let mut given = Vec::<u8>::new();
+        let span = [self.horizon(), as_of];
         for slot in 0..self.former.as_ref().map_or(0, |it| it.histories.len()) {
             if given.len() >= bytes_max {
                 break;

@@ -132,7 +132,8 @@ pub(super) fn pack(
         codec.pack(frames, into);
         return codec.id();
     }
-    let (mut packer, mut rest) = (Packer::new(frames.len()), frames);
+    let mut packer = Packer::new(frames.len());
+    let mut rest = frames;
     while !rest.is_empty() {
         let (frame, after) = rest.split_at(frame_bytes(rest).unwrap_or(rest.len()));
         // Frames of one length are nearly always messages of one kind.

@@ -75,7 +75,8 @@ impl ReportStore {
 
     pub(super) fn write_waiting(&mut self, files: &mut impl FileStore) -> Result<(), StoreFault> {
         while let Some((&key, (chunk, whole))) = self.waiting.chunks.first_key_value() {
-            let (chunk, whole) = (*chunk, whole.clone());
+            let chunk = *chunk;
+            let whole = whole.clone();
             let written = self.write(&chunk, &whole, files)?;
             if let Some(entry) = self.histories[chunk.slot.0 as usize].entry(&chunk, key) {
                 *entry = written;

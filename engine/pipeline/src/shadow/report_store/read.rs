@@ -40,7 +40,8 @@ impl ReportStore {
             let history = self.histories.get(slot.0 as usize)?;
             let at = history.chunks.partition_point(|it| is_before(it.end(), it.last_index));
             let Some(chunk) = history.chunks.get(at).copied() else {
-                let (first, end) = (history.gathered_first(), history.next);
+                let first = history.gathered_first();
+                let end = history.next;
                 let is_wanted = first < end && !is_before(end, history.gathered_to);
                 return is_wanted.then(|| StoredReports {
                     first,

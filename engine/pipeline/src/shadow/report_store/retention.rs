@@ -120,7 +120,8 @@ impl ReportStore {
     }
 
     pub(super) fn tear(&mut self) {
-        (self.is_torn, self.was_torn) = (true, true);
+        self.is_torn = true;
+        self.was_torn = true;
     }
 
     /// True if reports are absent that the size bound does not explain.

@@ -16,8 +16,10 @@ pub fn scan_reports(
     visit: &mut impl FnMut(SessionSlot, &Sequenced<'_>, &Frame<'_>),
 ) -> Option<()> {
     let name = FileName::Reports(number);
-    let (mut head, mut packed, mut raw, mut at) =
-        ([0; CHUNK_HEAD_BYTES], Vec::new(), Vec::new(), 0);
+    let mut head = [0; CHUNK_HEAD_BYTES];
+    let mut packed = Vec::new();
+    let mut raw = Vec::new();
+    let mut at = 0;
     while let bytes @ 1.. = files.read(name, at, &mut head).ok()? {
         let chunk = ChunkBytes::read(&head[..bytes])?;
         packed.resize(chunk.packed_bytes as usize, 0);

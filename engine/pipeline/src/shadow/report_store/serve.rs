@@ -126,7 +126,8 @@ impl Page {
         encoding: &Encoding,
         kept: &mut Vec<u8>,
     ) -> bool {
-        let (mut at, mut number) = (0, self.first);
+        let mut at = 0;
+        let mut number = self.first;
         while number < from {
             let Some(bytes) = frame_bytes(&self.bytes[at..]) else { return false };
             at += bytes;
@@ -155,7 +156,9 @@ impl Page {
             at += bytes;
             number.0 += 1;
         }
-        (self.from_bytes, self.to_bytes, self.end) = (0, self.bytes.len(), number);
+        self.from_bytes = 0;
+        self.to_bytes = self.bytes.len();
+        self.end = number;
         number > from
     }
 }

@@ -405,7 +405,8 @@ fn filled(plan: ReportStorePlan, count: usize) -> Bench {
 
 #[test]
 fn an_empty_store_gets_all_reports_from_one_that_is_ahead_and_keeps_them() {
-    let (mut bench, mut giver) = (filled(PLAN, 3_000), filled(PLAN, 5_000));
+    let mut bench = filled(PLAN, 3_000);
+    let mut giver = filled(PLAN, 5_000);
     giver.store.packs_deltas = true;
     bench.reopen(bench.sessions.clone(), 0);
     assert!(bench.store.has_holes());
@@ -417,7 +418,8 @@ fn an_empty_store_gets_all_reports_from_one_that_is_ahead_and_keeps_them() {
 
 #[test]
 fn reports_wait_for_a_full_disk_and_are_served_and_given_meanwhile() {
-    let (mut bench, mut taker) = (filled(PLAN, 1_000), filled(PLAN, 3_000));
+    let mut bench = filled(PLAN, 1_000);
+    let mut taker = filled(PLAN, 3_000);
     bench.settle();
     bench.disk.set_files_full(true);
     (0..2_000).for_each(|n| bench.tell(usize::from(n % 50 == 0)));
@@ -436,10 +438,12 @@ fn reports_wait_for_a_full_disk_and_are_served_and_given_meanwhile() {
 
 #[test]
 fn a_file_that_a_full_disk_cost_is_lacking_and_is_fetched() {
-    let (mut bench, mut giver) = (filled(PLAN, 3_000), filled(PLAN, 3_001));
+    let mut bench = filled(PLAN, 3_000);
+    let mut giver = filled(PLAN, 3_001);
     bench.settle();
     bench.tell(1);
-    (bench.store.is_torn, bench.store.plan.gather_bytes_max) = (false, 0);
+    bench.store.is_torn = false;
+    bench.store.plan.gather_bytes_max = 0;
     bench.disk.fail_file_call_after(0, StoreFaultKind::Full);
     bench.settle();
     assert!(bench.store.is_torn && bench.store.has_holes());
@@ -450,8 +454,10 @@ fn a_file_that_a_full_disk_cost_is_lacking_and_is_fetched() {
 #[test]
 fn only_the_damaged_chunk_is_fetched_and_its_copy_wins_at_a_start() {
     for offset_bytes in [10, 500] {
-        let (mut bench, mut giver) = (filled(PLAN, 5_000), filled(PLAN, 5_000));
-        let (last, bad) = (bench.settle(), bench.store.histories[0].chunks[2]);
+        let mut bench = filled(PLAN, 5_000);
+        let mut giver = filled(PLAN, 5_000);
+        let last = bench.settle();
+        let bad = bench.store.histories[0].chunks[2];
         bench.disk.flip_file_bit(FileName::Reports(bad.file), bad.offset_bytes + offset_bytes, 3);
         let mut place = (0, ReportNo(0));
         while bench.store.scrub(&mut place, Index(5_000), &mut bench.files).is_some() {}
@@ -469,7 +475,8 @@ fn evicted_reports_are_not_lacking_and_those_of_a_later_session_are_not_given() 
     let last = small.settle();
     small.reopen(small.sessions.clone(), last);
     assert!(small.fetch_all(0) > 1 && !small.store.may_lack());
-    let (mut bench, mut giver) = (filled(PLAN, 100), filled(PLAN, 0));
+    let mut bench = filled(PLAN, 100);
+    let mut giver = filled(PLAN, 0);
     bench.reopen(bench.sessions.clone(), 0);
     giver.index = 100;
     (0..200).for_each(|_| giver.tell(0));
@@ -479,19 +486,22 @@ fn evicted_reports_are_not_lacking_and_those_of_a_later_session_are_not_given() 
 #[test]
 fn reports_from_before_an_installed_snapshot_fill_a_gap_unless_they_are_of_an_earlier_session() {
     for is_same_session in [true, false] {
-        let (mut bench, mut giver) = (filled(PLAN, 3_000), filled(PLAN, 0));
+        let mut bench = filled(PLAN, 3_000);
+        let mut giver = filled(PLAN, 0);
         giver.index = if is_same_session { 0 } else { 3_000 };
         (0..5_000).for_each(|n| giver.tell(usize::from(n % 50 == 0)));
         giver.store.lose_chunk(0, 1);
         bench.settle();
-        (bench.said, bench.index) = (giver.said.clone(), giver.index);
+        bench.said = giver.said.clone();
+        bench.index = giver.index;
         // The second snapshot comes before anything is fetched.
         for _ in 0..2 {
             crate::chunk_files::set_reports_aside(&mut bench.files).unwrap();
             bench.reopen(giver.sessions.clone(), 0);
         }
         copy(&mut bench, &mut giver);
-        let (fetched, as_of) = (bench.fetch_all(0), Index(bench.index));
+        let fetched = bench.fetch_all(0);
+        let as_of = Index(bench.index);
         assert!(fetched > 1);
         while bench.store.salvage(as_of, 1, &mut bench.files, &mut Plain).unwrap() > 0 {}
         assert!(bench.store.drop_former(&mut bench.files));
@@ -504,8 +514,10 @@ fn reports_from_before_an_installed_snapshot_fill_a_gap_unless_they_are_of_an_ea
 #[test]
 fn the_repair_of_a_full_store_evicts_nothing_and_its_oldest_chunk_counts_as_evicted() {
     let plan = ReportStorePlan { bytes_max: 400_000, gather_bytes_max: 10_000, pages: 1 };
-    let (mut bench, mut giver) = (filled(plan, 10_000), filled(plan, 10_000));
-    let (last, oldest) = (bench.settle(), bench.fetch_all(0));
+    let mut bench = filled(plan, 10_000);
+    let mut giver = filled(plan, 10_000);
+    let last = bench.settle();
+    let oldest = bench.fetch_all(0);
     let count = bench.store.histories[0].chunks.len();
     for nth in count - 10..count - 1 {
         bench.store.lose_chunk(0, nth);

@@ -59,7 +59,8 @@ impl ReportStore {
         let history = self.histories.get(slot as usize).filter(|it| it.lacks_start())?;
         let (from, before) =
             history.stranded.last().map_or((1, Index(0)), |it| (it.end().0, it.last_index));
-        let (until, urgency) = (history.oldest().0, u32::from(is_urgent));
+        let until = history.oldest().0;
+        let urgency = u32::from(is_urgent);
         Some(Want { uuid: history.uuid.0, from, until, before, slot, urgency })
     }
 
@@ -73,7 +74,8 @@ impl ReportStore {
         files: &mut impl FileStore,
         codec: &mut impl Codec,
     ) -> Option<Vec<u8>> {
-        let (mut given, mut queue) = (Vec::new(), BinaryHeap::<(u32, Index, usize)>::new());
+        let mut given = Vec::new();
+        let mut queue = BinaryHeap::<(u32, Index, usize)>::new();
         for (at, want) in wants.iter_mut().enumerate() {
             let Some(history) = self.histories.get(want.slot as usize) else { continue };
             if want.before
@@ -129,7 +131,8 @@ impl ReportStore {
         if want.from <= chunk.first.0 && chunk.first.0 + u64::from(chunk.count) == want.until {
             return Ok(Some((chunk, whole)));
         }
-        let (packing, mut frames) = ((chunk.codec, chunk.raw_bytes), Vec::new());
+        let packing = (chunk.codec, chunk.raw_bytes);
+        let mut frames = Vec::new();
         let unpacked = unpack(packing, &whole[CHUNK_HEAD_BYTES..], codec, &mut frames);
         Ok(unpacked.and_then(|()| self.cut(want, &frames, codec)))
     }
@@ -141,7 +144,9 @@ impl ReportStore {
         mut frames: &[u8],
         codec: &mut impl Codec,
     ) -> Option<(Chunk, Vec<u8>)> {
-        let (mut raw, mut packed, mut kept) = (Vec::new(), Vec::new(), Vec::new());
+        let mut raw = Vec::new();
+        let mut packed = Vec::new();
+        let mut kept = Vec::new();
         while let Some(frame) = split_server(frames).ok()? {
             let ServerMessage::Sequenced(report) = server::decode(&frame).ok()? else {
                 return None;
@@ -205,7 +210,8 @@ impl ReportStore {
         let mut taken = 0;
         while !given.is_empty() {
             let (chunk, whole) = chunk_files::take::<Chunk>(&mut given)?;
-            let (number, end) = (self.inbox.number, chunk.first.0 + u64::from(chunk.count));
+            let number = self.inbox.number;
+            let end = chunk.first.0 + u64::from(chunk.count);
             let history = self.histories.get_mut(chunk.slot.0 as usize);
             let Some(history) = history.filter(|it| it.uuid == chunk.uuid && it.oldest().0 == end)
             else {

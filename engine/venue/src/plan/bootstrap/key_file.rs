@@ -134,7 +134,8 @@ fn keep_unedited(key: &mut ClientKey, stored: &ClientKey, (had, has): (&Key, &Ke
         key.key.public_key = stored.key.public_key;
     }
     if had.role == has.role {
-        (key.key.identity.role, key.is_gateway) = (stored.key.identity.role, stored.is_gateway);
+        key.key.identity.role = stored.key.identity.role;
+        key.is_gateway = stored.is_gateway;
         key.is_custodian = stored.is_custodian;
     }
     if had.sessions == has.sessions {
@@ -194,7 +195,8 @@ impl Planner<'_> {
             self.after.keys.iter().map(|(id, it)| (it.key.public_key, *id)).collect();
         let mut replaced = replaced(self.before);
         replaced.retain(|it, _| !(is_fresh && last.replaced.contains(it)));
-        let (mut ignored, mut returned) = (Vec::new(), BTreeSet::new());
+        let mut ignored = Vec::new();
+        let mut returned = BTreeSet::new();
         for key in keys.iter().filter(|it| is_changed(&it.identity.key_id)) {
             let id = key.identity.key_id;
             let ignore = |why: &str| format!("Key {} of the file is ignored: {why}.", key.name);

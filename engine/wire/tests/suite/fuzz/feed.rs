@@ -6,10 +6,15 @@ use gavel_wire::feed::{Body, Message, OrderRef, decode, itch, mold, soup, wide};
 
 /// A message of each type, with ITCH's letter and length.
 fn samples() -> [(Body, u8, usize); 14] {
-    let (order, new, trade) = (OrderRef(0x0102), OrderRef(0x0304), TrdMatchId(0x0506));
-    let (qty, price, cross) =
-        (Qty(u32::MAX.into()), Price(200_000_000_000_000), CrossType::Closing);
-    let (name, tick, side) = (Name::cut("AMZN"), ITCH_PRICE_UNIT, ImbalanceSide::Sell);
+    let order = OrderRef(0x0102);
+    let new = OrderRef(0x0304);
+    let trade = TrdMatchId(0x0506);
+    let qty = Qty(u32::MAX.into());
+    let price = Price(200_000_000_000_000);
+    let cross = CrossType::Closing;
+    let name = Name::cut("AMZN");
+    let tick = ITCH_PRICE_UNIT;
+    let side = ImbalanceSide::Sell;
     [
         (Body::System(SystemEventCode::EndOfMessages), b'S', 12),
         (Body::Instrument { name, lot: Qty(100), tick, qty_scale: 0 }, b'R', 39),
@@ -54,7 +59,9 @@ fn every_message_has_itchs_length_and_reads_back_on_both_channels() {
 
 #[test]
 fn an_add_order_has_the_bytes_of_the_specification() {
-    let (order, qty, price) = (OrderRef(9), Qty(300), Price(223_810_000_000));
+    let order = OrderRef(9);
+    let qty = Qty(300);
+    let price = Price(223_810_000_000);
     let body = Body::Added { order, side: Side::Buy, qty, price };
     let bytes =
         encode(FeedChannel::Itch, &Message { time_ns: 0x1F1A_CED9_F000, instrument: 2, body });
@@ -125,7 +132,8 @@ fn fuzz_soup_packets() {
         packet.write(|part| bytes.extend_from_slice(part));
         bytes
     };
-    let (session, next) = (*b"2701040010", u64::MAX);
+    let session = *b"2701040010";
+    let next = u64::MAX;
     let valid = [
         soup::Packet::Login { session, next },
         soup::Packet::Accepted { session, next },

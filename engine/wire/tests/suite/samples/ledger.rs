@@ -13,7 +13,8 @@ pub(crate) const QUERY: BalanceQuery = BalanceQuery {
 };
 
 pub(crate) fn funding() -> Funding {
-    let (base, quote) = (Asset::new(AssetId(1), "ETH", 18), Asset::new(AssetId(2), "USD", 2));
+    let base = Asset::new(AssetId(1), "ETH", 18);
+    let quote = Asset::new(AssetId(2), "USD", 2);
     Funding { base, quote, fees: Fees { maker: -100, taker: 200, auction: 50 }, reserved: 0 }
 }
 
@@ -37,7 +38,8 @@ pub(crate) fn notices() -> [(&'static str, NoticeBody, Vec<u8>); 3] {
     let report = TransferReport::of(&transfer(), TransferResult::InsufficientFunds, true);
     let balance = Balance::new(Account(4_711), funding().quote, -5, 77);
     let end = BalancesEnd { request_id: 7, count: 2, cursor: 91 };
-    let (at, to) = (stamp(), SessionSlot(3));
+    let at = stamp();
+    let to = SessionSlot(3);
     [
         ("152_TransferReport", NoticeBody::Transfer(report), Report::transfer(at, to, &report)),
         ("153_BalanceReport", NoticeBody::Balance(balance), Report::balance(at, to, &balance)),
@@ -49,7 +51,8 @@ pub(crate) fn notices() -> [(&'static str, NoticeBody, Vec<u8>); 3] {
 /// A fill and a bust, each as a funded frame and as a plain one.
 pub(crate) fn funded() -> [(&'static str, Vec<u8>, Vec<u8>); 2] {
     let NoticeBody::Bust(bust) = super::notices::all()[2].1 else { panic!("the third is a bust") };
-    let (at, to) = (stamp(), SessionSlot(3));
+    let at = stamp();
+    let to = SessionSlot(3);
     [
         ("155_ExecutionReportFundedTrade", Report::exec_trade(at, to, &super::trade())),
         ("156_ExecutionReportFundedTradeCancel", Report::exec_bust(at, to, &bust)),

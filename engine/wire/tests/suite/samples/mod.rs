@@ -300,7 +300,8 @@ pub(crate) fn market_data_parts(
                 levels,
             };
             let mut report = Report::market_data(stamp, SessionSlot(3), &body);
-            (report.part, report.parts) = (part as u8, parts as u8);
+            report.part = part as u8;
+            report.parts = parts as u8;
             report
         })
         .collect()
@@ -316,7 +317,9 @@ pub(crate) fn reports() -> Vec<(&'static str, Vec<Report>)> {
 }
 
 fn older_reports() -> Vec<(&'static str, Vec<Report>)> {
-    let (stamp, slot, exec_id) = (stamp(), SessionSlot(3), ExecId(17_000));
+    let stamp = stamp();
+    let slot = SessionSlot(3);
+    let exec_id = ExecId(17_000);
     let mut market_data = market_data_parts(
         stamp,
         (MdReqId(262), SymbolId(48)),
@@ -415,7 +418,9 @@ fn mass_report() -> MassActionReport {
 
 /// The reports that were added in schema version 1.
 fn newer_reports() -> Vec<(&'static str, Vec<Report>)> {
-    let (stamp, slot, exec_id) = (stamp(), SessionSlot(3), ExecId(17_000));
+    let stamp = stamp();
+    let slot = SessionSlot(3);
+    let exec_id = ExecId(17_000);
     let order = order_state(0);
     let triggered = Report::exec_triggered(stamp, slot, &ExecTriggered { order, exec_id });
     let restated = Report::exec_restated(stamp, slot, &ExecRestated { order, exec_id });
@@ -475,7 +480,8 @@ fn business_reject() -> BusinessReject {
 }
 
 fn negotiated(uuid: SessionUuid, timestamp: Nanos) -> NegotiationAccepted {
-    let (conn, slot) = (ConnId(1), SessionSlot(3));
+    let conn = ConnId(1);
+    let slot = SessionSlot(3);
     NegotiationAccepted { uuid, conn, timestamp, slot, reserved: [0; 4] }
 }
 
@@ -696,7 +702,8 @@ pub(crate) fn decode_server(bytes: &[u8]) -> ServerMessage<'_> {
 
 /// The report that a sequenced message was made from.
 pub(crate) fn parts_of(message: &Sequenced<'_>) -> Vec<Report> {
-    let (stamp, slot) = (message.stamp, SessionSlot(3));
+    let stamp = message.stamp;
+    let slot = SessionSlot(3);
     let mut parts = match message.body {
         SequencedBody::NotApplied(body) => vec![Report::not_applied(stamp, slot, &body)],
         SequencedBody::BusinessReject(body) => vec![Report::business_reject(stamp, slot, &body)],

@@ -100,7 +100,8 @@ pub(crate) fn all() -> Vec<(&'static str, NoticeBody, Vec<u8>)> {
         side: Side::Sell,
         reserved: [0; 7],
     };
-    let (stamp, slot) = (stamp(), SessionSlot(3));
+    let stamp = stamp();
+    let slot = SessionSlot(3);
     let frame = |report| {
         framed(MAX_SERVER_FRAME_BYTES, |out| {
             server::encode_report(&numbered(report), &ENVELOPE, out)

@@ -29,7 +29,8 @@ impl Primaries {
         step: &SymbolMove,
         dry_run: bool,
     ) -> Result<MoveStatus> {
-        let (began, path) = (Instant::now(), format!("symbol_move?dry_run={dry_run}"));
+        let began = Instant::now();
+        let path = format!("symbol_move?dry_run={dry_run}");
         loop {
             let nodes = self.nodes.remove(cluster).map_or_else(|| self.look_up(cluster), Ok)?;
             let problem = match nodes.post_to_primary::<Applied>(&path, step) {

@@ -41,7 +41,8 @@ pub(in crate::directory) fn run(connection: &Connection, args: &RecoverArgs) -> 
     if args.follow {
         follow(connection, &args.mover, mover.directory());
     }
-    let (mut settled, mut failure) = (BTreeMap::new(), Ok(()));
+    let mut settled = BTreeMap::new();
+    let mut failure = Ok(());
     for SymbolId(symbol) in symbols {
         match mover.locked(symbol, |mover| mover.recover(symbol)) {
             Ok((cluster, _)) => _ = settled.insert(symbol, cluster),

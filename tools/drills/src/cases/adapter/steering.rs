@@ -86,7 +86,8 @@ impl Adapter {
 }
 
 pub(super) fn phase(phase: TradingPhase, reference: Option<i64>) -> Command {
-    let (request_id, reference) = (REQUEST, reference.map_or(Price::NULL, Price));
+    let request_id = REQUEST;
+    let reference = reference.map_or(Price::NULL, Price);
     let body = SetPhase { request_id, reference, symbol: SYMBOL, phase, reserved: [0; 3] };
     Command::set_phase(STEERING, SeqNo(0), &body)
 }

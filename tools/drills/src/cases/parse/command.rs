@@ -138,7 +138,8 @@ impl FromStr for Command {
 }
 
 fn new_order(words: &mut Words<'_>) -> Result<NewCase> {
-    let (id, side) = (words.number("an id")?, words.side()?);
+    let id = words.number("an id")?;
+    let side = words.side()?;
     let (qty, price) = words.qty_at_price()?;
     let mut new = NewCase {
         id,
@@ -193,8 +194,10 @@ fn time_in_force(tif: &mut Option<TimeInForce>, word: &str) -> Result<()> {
 fn amend(words: &mut Words<'_>) -> Result<AmendCase> {
     let id = words.number("an id")?;
     let (total, price) = words.qty_at_price()?;
-    let (stop, account) = (words.option("stop")?, words.option("acct")?);
-    let (mut tif, mut is_requeued) = (None, false);
+    let stop = words.option("stop")?;
+    let account = words.option("acct")?;
+    let mut tif = None;
+    let mut is_requeued = false;
     while let Some(word) = words.next() {
         match word {
             "REQUEUE" => is_requeued = true,

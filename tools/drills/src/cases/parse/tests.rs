@@ -51,7 +51,10 @@ fn every_command_is_understood() {
         show: None,
         min: None,
     };
-    let (side, qty, budget, account) = (Side::Buy, 180, -5, 1);
+    let side = Side::Buy;
+    let qty = 180;
+    let budget = -5;
+    let account = 1;
     for (text, command) in [
         ("NEW 3 S 10@100", Command::New(new.clone())),
         ("NEW 3 S 10@MKT", Command::New(NewCase { price: None, ..new.clone() })),

@@ -54,7 +54,8 @@ fn execution(report: &Report) -> Option<(ExecId, Execution)> {
 }
 
 pub(super) fn judge(histories: &[History]) -> Result<Verdict> {
-    let (mut verdict, mut requests) = (Verdict::default(), Vec::new());
+    let mut verdict = Verdict::default();
+    let mut requests = Vec::new();
     for (slot, History { sent, received }) in (0..).map(SessionSlot).zip(histories) {
         let answers: Vec<_> = received.iter().filter(|it| it.1).map(|it| it.0).collect();
         verdict.requests += sent.len();
@@ -64,8 +65,10 @@ pub(super) fn judge(histories: &[History]) -> Result<Verdict> {
         // Its order has ended, so the reference book refuses it there too.
         let mut turn = ExecId(u64::MAX);
         for (nth, (request, answer)) in sent.iter().zip(&answers).enumerate().rev() {
-            let (command, own) = (request.command(slot, SeqNo(0)), execution(answer));
-            let (names, id) = (command.opening(), own.map_or(turn, |it| it.0));
+            let command = request.command(slot, SeqNo(0));
+            let own = execution(answer);
+            let names = command.opening();
+            let id = own.map_or(turn, |it| it.0);
             let name = if command.enters() { names.cl_ord_id } else { names.orig_cl_ord_id };
             let is_other = own.is_some_and(|(_, it)| it.1.cl_ord_id != name);
             verdict.out_of_turn += usize::from(id > turn || is_other);

@@ -54,7 +54,9 @@ impl Traders {
 
     /// Trades until the channel is closed.
     pub(super) fn trade(&mut self, ended: Receiver<()>, answered: &AtomicU64) -> Result<()> {
-        let (began, mut random, mut turn) = (Instant::now(), Random::new(1), 0);
+        let began = Instant::now();
+        let mut random = Random::new(1);
+        let mut turn = 0;
         while ended.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
             while (turn as f64) < began.elapsed().as_secs_f64() * f64::from(self.rate) {
                 turn += 1;
@@ -104,7 +106,9 @@ impl Trader {
     }
 
     fn next_request(&mut self, random: &mut Random) -> Application {
-        let (name, symbol, qty) = (self.next_name(), SYMBOL, Qty(1 + random.modulo(50)));
+        let name = self.next_name();
+        let symbol = SYMBOL;
+        let qty = Qty(1 + random.modulo(50));
         // Reducing the newest order detects reordering, since a reduce that overtakes its order
         // fails. Reducing by more than the quantity cancels the oldest order.
         let reduced = match self.orders.len() {
@@ -143,7 +147,8 @@ impl Trader {
     }
 
     fn poll(&mut self) -> Result<()> {
-        let (stamp, slot) = (Stamp::default(), SessionSlot::NONE);
+        let stamp = Stamp::default();
+        let slot = SessionSlot::NONE;
         Ok(self.router.poll(&mut |_, event| {
             let Event::Report(report) = event else { return };
             let kept = match &report.body {

@@ -137,10 +137,12 @@ fn check_primaries(history: &History) -> Result<(), String> {
         *first = report.received_ns.min(*first);
         *last = report.not_before_ns.max(*last);
     }
-    let (mut left, mut lower) = (0, 0);
+    let mut left = 0;
+    let mut lower = 0;
     for (term, (first, last)) in terms {
         if left > first {
-            let (lower, term) = (gavel_types::Term(lower), gavel_types::Term(term));
+            let lower = gavel_types::Term(lower);
+            let term = gavel_types::Term(term);
             return Err(format!(
                 "two primaries: a report left term {lower} at {left} ns or later, \
                  but one of term {term} had arrived at {first} ns"
@@ -244,7 +246,8 @@ impl Book {
             };
             let Some((&price, level)) = best else { break };
             let Some(oldest) = level.queue.values_mut().next() else { break };
-            let (maker, qty) = (oldest.0, oldest.1.min(open));
+            let maker = oldest.0;
+            let qty = oldest.1.min(open);
             pending.trade(step, maker, price, qty)?;
             open -= qty;
             oldest.1 -= qty;

@@ -35,7 +35,8 @@ pub(super) fn trade(
     args: &StormArgs,
     time: &Timeline,
 ) -> Result<Vec<Session>> {
-    let (mut traders, mut random) = (Vec::new(), Random::new(args.seed));
+    let mut traders = Vec::new();
+    let mut random = Random::new(args.seed);
     for _ in 0..SESSIONS {
         let config = ClientConfig::new(addrs[0], crate::session::new_uuid());
         let client = Client::connect(ClientConfig { addrs: addrs.to_vec(), ..config })?;
@@ -74,7 +75,8 @@ impl Trader {
         if sent >= LIFETIME && sent % 2 == 1 {
             return Action::Cancel { order: self.session.requests[sent - LIFETIME].id };
         }
-        let (price, qty) = (98 + random.modulo(5), 1 + random.modulo(99));
+        let price = 98 + random.modulo(5);
+        let qty = 1 + random.modulo(99);
         Action::Order { is_buy: random.modulo(100) < 50, price, qty }
     }
 

@@ -126,8 +126,8 @@ impl Storm {
         let at = primary.filter(|_| wants_primary || self.random.modulo(100) < 50).unwrap_or(any);
         let name = fault.to_possible_value().context("a fault has a name")?.get_name().to_owned();
         let data = self.cluster.data(addrs[at]).context("a node has a directory")?.to_owned();
-        let (is_primary, tally) =
-            (primary == Some(at), self.tally.entry(name.clone()).or_default());
+        let is_primary = primary == Some(at);
+        let tally = self.tally.entry(name.clone()).or_default();
         tally.times += 1;
         tally.at_primary += u64::from(is_primary);
         Ok(Hit { fault, name, node: at as u8 + 1, addr: addrs[at], data, is_primary })
@@ -174,7 +174,8 @@ impl Storm {
     }
 
     fn drop_packets(&mut self, hit: &Hit) -> Result<()> {
-        let (own, nodes) = (hit.node, 1..=self.cluster.addrs().len() as u8);
+        let own = hit.node;
+        let nodes = 1..=self.cluster.addrs().len() as u8;
         let other = own % nodes.end() + 1;
         let from = |node| format!("ip saddr {}", Net::Peers.address(node));
         let rules = match hit.fault {
@@ -192,7 +193,8 @@ impl Storm {
     }
 
     fn replace_disk(&mut self, hit: &Hit) -> Result<()> {
-        let (node, orders) = (self.cluster.host(hit.addr)?.1, hit.addr);
+        let node = self.cluster.host(hit.addr)?.1;
+        let orders = hit.addr;
         let peers = self.cluster.peer_addr(orders).context("a member")?;
         if hit.fault == Fault::Rejoin {
             self.operate("remove", &node.to_string())?;
@@ -213,8 +215,8 @@ impl Storm {
             hit.fault,
             Fault::Lossy | Fault::Starved | Fault::StalledDisk | Fault::FullDisk
         );
-        let (began, lasts) =
-            (Instant::now(), Duration::from_millis(200 + self.random.modulo(2_000)));
+        let began = Instant::now();
+        let lasts = Duration::from_millis(200 + self.random.modulo(2_000));
         let mut leads = hit.is_primary;
         while began.elapsed() < if leads && is_grey { GREY_MAX } else { lasts } {
             if hit.fault == Fault::Starved {
@@ -230,7 +232,8 @@ impl Storm {
             let mut others = self.cluster.addrs().into_iter().filter(|addr| *addr != hit.addr);
             if leads && others.any(|addr| self.cluster.status(addr).is_some_and(|it| it.serves)) {
                 let tally = self.tally.entry(hit.name.clone()).or_default();
-                (leads, tally.replaced) = (false, tally.replaced + 1);
+                leads = false;
+                tally.replaced += 1;
                 tally.replaced_ms_max =
                     tally.replaced_ms_max.max(began.elapsed().as_millis() as u64);
             }
@@ -275,7 +278,8 @@ impl Storm {
 
     /// Runs a verb of `gavel cluster` until it succeeds.
     fn operate(&self, verb: &str, args: &str) -> Result<()> {
-        let (began, mut command) = (Instant::now(), Command::new(std::env::current_exe()?));
+        let began = Instant::now();
+        let mut command = Command::new(std::env::current_exe()?);
         command.args(["cluster", verb, "--wait=10"]).arg(self.cluster.dir());
         command.args(args.split_whitespace());
         loop {

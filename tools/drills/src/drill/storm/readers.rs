@@ -40,17 +40,20 @@ impl Reader {
     pub(super) fn read(mut self, time: &Timeline) -> Result<Vec<Read>> {
         let pipes = self.child.stdin.take().zip(self.child.stdout.take());
         let (mut asks, answers) = pipes.context("both pipes were asked for")?;
-        let (mut answers, mut reads) = (BufReader::new(answers).lines(), Vec::new());
+        let mut answers = BufReader::new(answers).lines();
+        let mut reads = Vec::new();
         let levels = |levels: Vec<Level>| -> Result<_> {
             levels.iter().map(|level| Ok((level.price.parse()?, level.qty))).collect()
         };
         while !time.is_over.load(Relaxed) {
-            let (node, sent_ns) = (self.node, time.now_ns());
+            let node = self.node;
+            let sent_ns = time.now_ns();
             writeln!(asks)?;
             let answer = answers.next().context("a reader ended")??;
             let received_ns = time.now_ns();
             if let Some(Book { index, bids, asks, .. }) = serde_json::from_str(&answer)? {
-                let (bids, asks) = (levels(bids)?, levels(asks)?);
+                let bids = levels(bids)?;
+                let asks = levels(asks)?;
                 reads.push(Read { node, sent_ns, received_ns, index, bids, asks });
             }
             pause(BETWEEN_READS);

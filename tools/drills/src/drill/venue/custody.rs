@@ -69,10 +69,12 @@ impl Custody {
 
     /// Makes up a transfer, and returns its place.
     fn add(&mut self, kind: TransferKind, random: &mut Random) -> usize {
-        let (at, (name, decimals)) = (self.sent.len(), random.pick(&ASSETS));
+        let at = self.sent.len();
+        let (name, decimals) = random.pick(&ASSETS);
         let (id, number) = if at % 2 == 1 { (CUSTODIAN.into(), at) } else { (at.to_string(), 0) };
         let units = random.between(1, if kind == Deposit { DEPOSIT_MAX } else { DEPOSIT_MAX / 4 });
-        let (account, asset) = (random.pick(&ACCOUNTS), Asset::new(AssetId(0), name, decimals));
+        let account = random.pick(&ACCOUNTS);
+        let asset = Asset::new(AssetId(0), name, decimals);
         let mut transfer = Transfer::new(kind, &id, Account(account), units.into(), &asset);
         transfer.number = number as u64;
         // Without an open reservation, a transfer names itself and is refused.
@@ -163,14 +165,16 @@ impl Custody {
     /// Describes the first asset of which the ledger has another sum than the custodian.
     pub(super) fn wrong_supply(&self, ledger: &dyn Ledger) -> Option<String> {
         (1..).map_while(|id| ledger.totals(AssetId(id))).find_map(|totals| {
-            let (asset, supply) = (totals.asset, totals.supply);
+            let asset = totals.asset;
+            let supply = totals.supply;
             let own = self.done().filter(|(_, it)| it.asset == asset.name);
             let gains = own.filter_map(|(_, it)| match it.kind {
                 Deposit => it.units(&asset),
                 Withdraw | Complete => Some(-it.units(&asset)?),
                 Move | Reserve | Release => None,
             });
-            let (held, name) = (gains.sum::<i128>(), asset.name.as_str());
+            let held = gains.sum::<i128>();
+            let name = asset.name.as_str();
             (held != supply).then(|| format!("the custodian has {held} of {name}, not {supply}"))
         })
     }
@@ -223,8 +227,10 @@ mod tests {
 
     #[test]
     fn a_lost_transfer_and_a_second_outcome_are_found() {
-        let (mut custody, mut log) = (Custody::default(), Accounts::default());
-        let (transfer, result) = (custody.next(&mut Random::new(1)), TransferResult::Done);
+        let mut custody = Custody::default();
+        let mut log = Accounts::default();
+        let transfer = custody.next(&mut Random::new(1));
+        let result = TransferResult::Done;
         custody.hear(&TransferReport::of(&transfer, result, false));
         assert!(custody.wrong_answer(&log).unwrap().ends_with("logged None"));
         log.note_transfer(&transfer, TransferOutcome { result, is_repeat: false });

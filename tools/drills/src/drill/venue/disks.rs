@@ -33,7 +33,8 @@ pub(super) fn rehearse(site: &Site, node: usize) -> Result<()> {
     let mut keys: toml::Table = gavel_text::read(&data.join("configuration.toml"))?.parse()?;
     keys.remove("cluster");
     fs::write(&config, keys.to_string())?;
-    let (data, config) = (Some(data), Some(config));
+    let data = Some(data);
+    let config = Some(config);
     let mut copy =
         PrivateNode::start(&Setup { data, config, reuses_log: true, ..Setup::default() })?;
     site.insist("venue instrument add TRIAL --tick 0.01 --admin ./rehearsal")?;

@@ -38,7 +38,8 @@ impl Intents {
     /// What all ClOrdIDs of one order of this firm have in common: the start of a text, or the
     /// order's first number. A bust has the last ClOrdID in FIX, and that of the fill in the log.
     pub(super) fn stem(&self, firm: &str, cl_ord_id: &str) -> String {
-        let (party, number) = (format!("{firm}-binary"), cl_ord_id.parse().ok().map(ClOrdId));
+        let party = format!("{firm}-binary");
+        let number = cl_ord_id.parse().ok().map(ClOrdId);
         match std::iter::successors(number, |it| self.of(&party, *it).earlier).last() {
             Some(first) => first.to_string(),
             None => cl_ord_id.split('-').next().unwrap_or_default().into(),

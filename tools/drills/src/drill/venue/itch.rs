@@ -12,14 +12,16 @@ use std::fs;
 
 /// Fails at the first folder whose files disagree with the log.
 pub(super) fn check(site: &Site, truth: &Truth) -> Result<()> {
-    let (day, mut logged) = (today(), Vec::new());
+    let day = today();
+    let mut logged = Vec::new();
     let prefix = day[2..].replace('-', "");
     for session in truth.itch_sessions.iter().filter(|it| it.starts_with(prefix.as_bytes())) {
         truth.feed[session].iter().try_for_each(|message| write_message(&mut logged, message))?;
     }
     for folder in site.running().into_iter().chain([String::from("archive")]) {
         let words = format!("feed read {folder} --day {day}");
-        let (told, is_node) = (read(site, &words), folder != "archive");
+        let told = read(site, &words);
+        let is_node = folder != "archive";
         // Around midnight the archive may rightly lack a session, or its end.
         if told.is_err() && (is_node || logged.is_empty() || today() != day) {
             continue;

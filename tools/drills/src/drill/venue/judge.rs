@@ -35,7 +35,8 @@ pub(super) fn quiet_point(
     let behind = parties.subscribers.iter().filter(|it| !it.has_reached(truth));
     found.extend(behind.map(|it| it.describe_lag()));
 
-    let (trades_owed, listings) = (truth.of(CLEARING).len(), &mut truth.money.listings);
+    let trades_owed = truth.of(CLEARING).len();
+    let listings = &mut truth.money.listings;
     let (trades, positions) = std::thread::scope(|scope| {
         scope.spawn(|| {
             for source in sources(site) {
@@ -51,7 +52,8 @@ pub(super) fn quiet_point(
     found.extend(truth.wrong_money(&lock(&site.custody)));
 
     for (session, owed) in parties.sessions.iter().zip(owed) {
-        let (name, unanswered) = (session.name(), session.unanswered());
+        let name = session.name();
+        let unanswered = session.unanswered();
         let differs = difference(session.told(), truth.of(name), owed);
         let waits = (unanswered > 0).then(|| format!("has no answer to {unanswered} requests"));
         let all = [session.complaint().map(String::from), differs, waits];

@@ -76,7 +76,9 @@ mod tests {
 
     #[test]
     fn an_order_comes_back_once_and_unchanged_unless_it_has_expired() {
-        let (session, symbol, cl_ord_id) = (SessionSlot(1), SymbolId(1), ClOrdId(7));
+        let session = SessionSlot(1);
+        let symbol = SymbolId(1);
+        let cl_ord_id = ClOrdId(7);
         let order = |id, leaves| OrderState {
             order_id: OrderId(id),
             cl_ord_id,

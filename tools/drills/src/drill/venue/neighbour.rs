@@ -26,9 +26,11 @@ impl Neighbour {
             ..Default::default()
         };
         let directory = PrivateDirectory::start(&own_binary()?, &setup)?;
-        let (endpoint, file) = (directory.endpoints()[0], dir.join("neighbour.toml"));
+        let endpoint = directory.endpoints()[0];
+        let file = dir.join("neighbour.toml");
         std::fs::write(&file, [keys, &registration(endpoint, "neighbour")].concat())?;
-        let (ack, dir) = ("quorum".into(), Some(dir.join("neighbour")));
+        let ack = "quorum".into();
+        let dir = Some(dir.join("neighbour"));
         let setup = ClusterSetup { nodes: 1, ack, dir, config: Some(file) };
         Ok(Self { endpoint, _cluster: PrivateCluster::start(&setup)?, _directory: directory })
     }

@@ -171,7 +171,8 @@ impl<'a> Operator<'a> {
         let symbols = if self.has_products { &all[..] } else { &all[..2] };
         let unfunded = choices.pick(&all[..2 + usize::from(self.has_products)]);
         let funded = choices.pick(&FUNDED);
-        let (symbol, (firm, _)) = (choices.pick(symbols), choices.pick(&FIRMS));
+        let symbol = choices.pick(symbols);
+        let (firm, _) = choices.pick(&FIRMS);
         let (name, scale) = INSTRUMENTS[symbol.0 as usize - 1];
         let [low, middle, high] = if SIGNED.contains(&symbol) {
             ["-0.05", "0", "0.05"]

@@ -129,12 +129,14 @@ impl Parties {
 
     /// Polls until `is_done`, or until no session has been told anything for [`SILENCE_MAX`].
     pub(super) fn listen_until(&mut self, is_done: impl Fn(&Self) -> bool) -> Result<()> {
-        let (mut heard, mut count) = (Instant::now(), 0);
+        let mut heard = Instant::now();
+        let mut count = 0;
         while !is_done(self) && heard.elapsed() < SILENCE_MAX {
             self.poll()?;
             let now: usize = self.sessions.iter().map(|it| it.told().len()).sum();
             if now > count {
-                (heard, count) = (Instant::now(), now);
+                heard = Instant::now();
+                count = now;
             }
         }
         Ok(())

@@ -41,7 +41,8 @@ impl Rollback<'_> {
         operator: &mut Operator<'_>,
         steps: &[Step],
     ) -> Result<Vec<String>> {
-        let (choices, site) = (operator.begin(steps), self.site);
+        let choices = operator.begin(steps);
+        let site = self.site;
         let [archive, copy] = ["archive", "archive-copy"].map(|name| site.dir.join(name));
         for step in steps {
             match step {
@@ -98,7 +99,8 @@ impl Rollback<'_> {
         self.parties.subscribers.iter_mut().for_each(|it| it.expect_rollback());
         let mut cleared = lock(&self.site.cleared);
         let last = cleared.last().context("nothing was traded")?;
-        let (cursor, index) = (last.get("cursor").to_owned(), last.record()?);
+        let cursor = last.get("cursor").to_owned();
+        let index = last.record()?;
         let told: Vec<_> = cleared.iter().map(Row::trade).collect();
         cleared.truncate(agreed(&told, self.truth.of(CLEARING)));
         ensure!(cleared.len() < told.len(), "the rollback has lost no trade");
@@ -132,7 +134,8 @@ fn copy_archive(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir(to)?;
     for entry in fs::read_dir(from)? {
         let name = entry?.file_name();
-        let (source, target) = (from.join(&name), to.join(&name));
+        let source = from.join(&name);
+        let target = to.join(&name);
         if source.is_dir() {
             copy_archive(&source, &target)?;
         } else if source.extension().is_some_and(|it| it == "gva") {

@@ -99,7 +99,8 @@ impl Site {
         fs::create_dir(&dir).with_context(|| format!("{} cannot be made", dir.display()))?;
         let quoted = |name| toml::Value::from(dir.join(name).display().to_string());
         let [archive, backups, key] = ["archive", "backups", "gateway.key"].map(quoted);
-        let (config, fix_config) = (dir.join("node.toml"), dir.join("fix.toml"));
+        let config = dir.join("node.toml");
+        let fix_config = dir.join("fix.toml");
         let folders = format!("archive.dir = {archive}\nadmin.backup_dir = {backups}\n");
         let neighbour = needs.neighbour.then(|| Neighbour::start(&dir, SMALL_NODE)).transpose()?;
         let home = neighbour.as_ref().map(|it| registration(it.endpoint, "home"));
@@ -108,13 +109,15 @@ impl Site {
         fs::write(&fix_config, format!("key = {key}\n"))?;
         fs::create_dir(dir.join("backups"))?;
         let plan = crate::state_digest::settings(Some(&config))?.plan;
-        let (ack, config) = ("quorum".into(), Some(config));
+        let ack = "quorum".into();
+        let config = Some(config);
         let setup = ClusterSetup { nodes: NODES, ack, dir: Some(dir.clone()), config };
         let keys = [CLUSTER_KEYS, if needs.old_rules { OLD_RULES } else { "" }].concat();
         let cluster = PrivateCluster::start_with(&own_binary()?, &setup, None, &keys)?;
         crate::up::feed::await_session(&cluster)?;
         let (gateways, cleared, restarted, intents, resets, story) = Default::default();
-        let (cluster, began) = (Mutex::new(cluster), Instant::now());
+        let cluster = Mutex::new(cluster);
+        let began = Instant::now();
         let site = Self {
             gateways,
             cluster,

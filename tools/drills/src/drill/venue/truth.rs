@@ -171,7 +171,8 @@ impl Truth {
 
     /// The reference book's best `depth` levels of each side; all of them if that is 0.
     pub(super) fn levels(&self, symbol: SymbolId, depth: usize) -> Levels {
-        let (book, mut levels) = (self.machine.machine(), Levels::new());
+        let book = self.machine.machine();
+        let mut levels = Levels::new();
         let scale = book.symbol_state(symbol).map_or(0, |it| it.definition.qty_scale);
         for (entry_type, side) in [Side::Buy, Side::Sell].into_iter().enumerate() {
             // A flag marks an all-or-none order, which is not published.
@@ -188,7 +189,9 @@ impl Truth {
     }
 
     fn apply(&mut self, record: &LogRecord) {
-        let (mut made, mut published, mut first_fill) = (Made::default(), Made::default(), None);
+        let mut made = Made::default();
+        let mut published = Made::default();
+        let mut first_fill = None;
         self.publisher.apply_whole(record, &mut published);
         self.machine.apply_whole(record, &mut made);
         let reports = made.reports.iter().map(|(report, _)| report);
@@ -230,12 +233,14 @@ impl Truth {
                     }
                 }
                 ReportBody::Bust(bust) => {
-                    let (order, qty) = (bust.order_id, bust.last_qty);
+                    let order = bust.order_id;
+                    let qty = bust.last_qty;
                     let position =
                         (bust.account, bust.symbol, self.currencies[&bust.trd_match_id].clone());
                     self.count(position, bust.side, order, -i128::from(qty.0));
                     if bust.side == Side::Buy {
-                        let (price, qty) = (bust.last_px.decimal(), self.units(order, qty));
+                        let price = bust.last_px.decimal();
+                        let qty = self.units(order, qty);
                         let subject = format!("trade {} busted", bust.trd_match_id);
                         let content = format!("{price} {qty} {order}");
                         self.owe(CLEARING.into(), Statement { subject, content });
@@ -286,7 +291,8 @@ impl Truth {
     }
 
     fn check_meant(&mut self, session: SessionSlot, order: OrderState) {
-        let (id, meant) = (order.order_id, self.intent(session, order.cl_ord_id).qty);
+        let id = order.order_id;
+        let meant = self.intent(session, order.cl_ord_id).qty;
         let qty = self.units(id, order.qty).to_string();
         if meant == "0" {
             self.money.by_amount += 1;
@@ -349,7 +355,8 @@ impl Truth {
             _ => "",
         };
         let name = self.symbol_name(order.symbol);
-        let (price, qty) = (last_px.decimal(), self.units(order.order_id, last_qty));
+        let price = last_px.decimal();
+        let qty = self.units(order.order_id, last_qty);
         if !aggressor.is_empty() {
             let print = format!("278={trd_match_id}|270={price}|271={qty}|");
             self.prints.entry(order.symbol).or_default().push(print);
@@ -380,7 +387,8 @@ impl Truth {
     /// Adds a report to the statements of its session, and of its firm's drop copy.
     fn deliver(&mut self, record: &LogRecord, report: &Report, body: ReportBody<'_>, made: &Made) {
         let session = &self.machine.sessions()[report.session.0 as usize];
-        let (firm, is_fix) = (self.firm_name(session.firm), session.uuid.fix_id().is_some());
+        let firm = self.firm_name(session.firm);
+        let is_fix = session.uuid.fix_id().is_some();
         let settled = made.settlement(report);
         if let (PYTHON_FIRM, ReportBody::Trade(fill)) = (firm.as_str(), body) {
             let content = format!("{} {} {}", fill.order.order_id, fill.last_qty, fill.last_px.0);
@@ -397,7 +405,8 @@ impl Truth {
             && !is_list
             && !matches!(body, ReportBody::Product(_) | ReportBody::Settlement(_))
         {
-            let (subject, stamp) = (format!("report {}", report.number), report.stamp);
+            let subject = format!("report {}", report.number);
+            let stamp = report.stamp;
             let mut content = format!("{stamp:?} {body:?}{}", settlement_words(settled));
             content += &received_words(receive_time(record, body));
             if matches!(body, ReportBody::Instrument(_)) {
@@ -439,11 +448,12 @@ impl Truth {
                 (it.order, it.exec_id, b'F')
             }
             ReportBody::Bust(it) => {
-                let (order, price) = (it.order_id, it.last_px.decimal());
+                let order = it.order_id;
+                let price = it.last_px.decimal();
                 let Intent { cl_ord_id, account, .. } = self.intent(session, it.cl_ord_id);
                 let firm = self.firm_name(self.machine.sessions()[session.0 as usize].firm);
-                let (stem, qty) =
-                    (self.intents.stem(&firm, &cl_ord_id), self.units(order, it.last_qty));
+                let stem = self.intents.stem(&firm, &cl_ord_id);
+                let qty = self.units(order, it.last_qty);
                 let account = if account.is_empty() { it.account.to_string() } else { account };
                 let content = format!("11={stem}|1={account}|37={order}|32={qty}|31={price}|");
                 return Some(Statement { subject: format!("bust {}", it.exec_ref_id), content });

@@ -131,7 +131,8 @@ impl Absence {
                 };
                 let known = self.sessions.entry(slot.0).or_default();
                 known.conn = Some(accepted.conn);
-                (known.cod_type, known.due) = (ask.cod_type, None);
+                known.cod_type = ask.cod_type;
+                known.due = None;
                 known.may_be_gone = false;
                 known.window_ns = ask.cod_window_ms.saturating_mul(1_000_000);
             }
@@ -280,18 +281,23 @@ mod tests {
             detail: CancelReason::CancelOnDisconnect.code(),
             ..order()
         };
-        let (exec_id, request_cl_ord_id) = (ExecId(2), ClOrdId(1));
+        let exec_id = ExecId(2);
+        let request_cl_ord_id = ClOrdId(1);
         Report::exec_canceled(stamp(0), SLOT, &ExecCanceled { order, exec_id, request_cl_ord_id })
     }
 
     fn negotiated(slot: SessionSlot) -> Report {
-        let (uuid, conn, timestamp) = (SessionUuid([1; 16]), CONN, Nanos(0));
+        let uuid = SessionUuid([1; 16]);
+        let conn = CONN;
+        let timestamp = Nanos(0);
         let body = NegotiationAccepted { uuid, conn, timestamp, slot, reserved: [0; 4] };
         Report::negotiation_accepted(stamp(0), SessionSlot::NONE, &body)
     }
 
     fn establish(absence: &mut Absence, at: u64) {
-        let (uuid, conn, timestamp) = (SessionUuid([1; 16]), CONN, Nanos(0));
+        let uuid = SessionUuid([1; 16]);
+        let conn = CONN;
+        let timestamp = Nanos(0);
         let ask = EstablishSession {
             uuid,
             conn,

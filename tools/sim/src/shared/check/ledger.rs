@@ -111,7 +111,8 @@ impl Ledger {
         let bare = &mut bare[..frame.len()];
         bare.copy_from_slice(frame);
         reenvelope(bare, &ENVELOPE, false);
-        let (number, index) = (report.number.0, report.stamp.index);
+        let number = report.number.0;
+        let index = report.stamp.index;
         let has_field = split.version >= RECEIVE_TIME_VERSION;
         let received = has_field.then(|| server::decode_receive_time(&split).unwrap_or_default());
         let bytes = if has_field { server::retell(bare, Numbers::WithOrders) } else { bare.len() };

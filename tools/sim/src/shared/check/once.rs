@@ -231,7 +231,8 @@ impl Once {
         let Some(given) = asked else {
             return fail(format!("report {number} answers {kind:?} {name}, which was never sent"));
         };
-        let (kind, seq) = (given.kind, given.seq);
+        let kind = given.kind;
+        let seq = given.seq;
         if let Some(first) = given.answered_by {
             return fail(format!("{kind:?} {name} is answered by report {first} and by {number}"));
         }

@@ -185,7 +185,8 @@ impl Oracle {
             Violation::new("recovery", format!("a world of legal faults is refused: {refusal}"))
         })?;
         if recovered.last.index.0 < self.history.records.len() as u64 {
-            let (last, known) = (recovered.last.index, self.history.records.len());
+            let last = recovered.last.index;
+            let known = self.history.records.len();
             return fail(format!(
                 "the log ends at record {last}, and reached {known} at an earlier start"
             ));
@@ -274,7 +275,8 @@ impl Oracle {
 
     /// Checks that a node's machine has the expected index and digest.
     pub fn agree<M: OrderMachine>(&self, machine: &Sessioned<M>, when: &str) -> Verdict {
-        let (applied, at) = (machine.applied(), self.applied());
+        let applied = machine.applied();
+        let at = self.applied();
         if applied != at {
             return fail(format!("{when} the node has applied {applied}, and the disk holds {at}"));
         }

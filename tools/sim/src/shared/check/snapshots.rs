@@ -59,7 +59,8 @@ impl Snapshots {
         let least = disk.least();
         let mut machine = Sessioned::new(&self.plan.session, Book::new(&self.plan.book));
         let given = Given::of(&self.plan);
-        let (mut files, mut codec) = (least.files(), Plain);
+        let mut files = least.files();
+        let mut codec = Plain;
         let clock = StartClock(Now { mono: Nanos(0), utc: Nanos(0) });
         let read = snapshot::restore(&mut files, &mut codec, index, &given, &mut machine, &clock);
         let header = match read {
@@ -172,7 +173,8 @@ impl Snapshots {
     /// The newest snapshot, if it may be corrupted because an older one and its log can replace it.
     #[must_use]
     pub fn may_rot(&self, disk: &MemoryDisk) -> Option<Index> {
-        let (good, names) = (self.good(&disk.least()), disk.file_names());
+        let good = self.good(&disk.least());
+        let names = disk.file_names();
         let [.., other, newest] = good[..] else { return None };
         let is_kept = names.contains(&FileName::Snapshot(other));
         let needed = self.announced.get(&other).filter(|_| is_kept)?.end.segment;

@@ -32,8 +32,8 @@ struct Contents {
 }
 
 fn read(folder: &Folder) -> Result<Contents, BadFile> {
-    let (mut reader, mut all) =
-        (Reader { files: folder.clone(), codec: Plain }, Contents::default());
+    let mut reader = Reader { files: folder.clone(), codec: Plain };
+    let mut all = Contents::default();
     for number in 1..=reader.files.newest().unwrap_or(0) {
         let head = reader.head(number)?;
         all.heads.last().map_or(Ok(()), |before| head.check_follows(before))?;
@@ -99,11 +99,13 @@ impl World {
         }
         for head in heads.iter().filter(|head| head.header.kind.is_gap()) {
             self.judge_gap(head)?;
-            let (gap, all) = (head.header.gap, copies.iter_mut().zip(1..));
+            let gap = head.header.gap;
+            let all = copies.iter_mut().zip(1..);
             all.filter(|(_, at)| (gap.first.0..=gap.last.0).contains(at)).for_each(|it| *it.0 += 1);
         }
         if let Some(at) = copies.iter().position(|count| *count != 1) {
-            let (index, count) = (at + 1, copies[at]);
+            let index = at + 1;
+            let count = copies[at];
             return Err(violation(format!("record {index} is archived or declared {count} times")));
         }
         self.judge_replay(folder, &heads, &records)
@@ -131,8 +133,8 @@ impl World {
         base.book.symbols.clear();
         let founding = reader.founding(start).map_err(violation)?;
         let plan = founding.plan(newest.header.venue_limits(), base);
-        let (given, mut machine) =
-            (Given::of(&plan), Sessioned::new(&plan.session, Book::new(&plan.book)));
+        let given = Given::of(&plan);
+        let mut machine = Sessioned::new(&plan.session, Book::new(&plan.book));
         reader.restore(start, &given, &mut machine).map_err(violation)?;
         for record in records.iter().filter(|it| it.stamp.index > start.header.snapshot.index) {
             given.admit(record, &mut machine).map_err(violation)?;

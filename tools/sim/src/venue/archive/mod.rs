@@ -76,7 +76,8 @@ impl HostArchive {
     /// Forgets the archiver's saved state, after the host's disk was replaced or reverted.
     pub(super) fn lose_disk(&mut self) {
         self.is_excused |= self.disk > 0;
-        (self.memo, self.disk) = (Rc::default(), self.disk + 1);
+        self.memo = Rc::default();
+        self.disk += 1;
     }
 
     pub(super) fn describe(&self) -> String {
@@ -102,7 +103,8 @@ impl Member {
         let Self { archive, disk, id, .. } = self;
         archive.status = ArchiveStatus::default();
         archive.is_excused |= self.is_damaged;
-        let (countdown, checkers) = (Countdown::new(None), setting.checkers.clone());
+        let countdown = Countdown::new(None);
+        let checkers = setting.checkers.clone();
         let context = PortContext { crash: crash.clone(), countdown, checkers, mutation: None };
         let folder = Mounted {
             folder: archive.folder(setting).clone(),
@@ -131,7 +133,8 @@ impl Member {
 
     /// Runs the archiver's duty cycle, unless its folder hangs.
     pub(super) fn archive_turn(&mut self, now: Now, setting: &Setting) -> usize {
-        let (time, archive) = (setting.wires.now.get(), &mut self.archive);
+        let time = setting.wires.now.get();
+        let archive = &mut self.archive;
         let Some(process) = self.process.as_mut().filter(|_| time >= archive.hangs_until) else {
             return 0;
         };
@@ -155,12 +158,14 @@ impl World {
             let processes = self.members.iter_mut().filter_map(|member| member.process.as_mut());
             processes.for_each(|process| process.archiving.1.drain.set(true));
         }
-        let (time, random) = (self.time(), self.setting.archives.random.get_mut());
+        let time = self.time();
+        let random = self.setting.archives.random.get_mut();
         if !self.is_storm || self.profile.faults.is_empty() || !random.one_in(10_000) {
             return;
         }
         let at = random.index(self.members.len());
-        let (archive, until) = (&mut self.members[at].archive, time + random.below(12_000 * MS));
+        let archive = &mut self.members[at].archive;
+        let until = time + random.below(12_000 * MS);
         let hangs = random.one_in(2);
         *if hangs { &mut archive.hangs_until } else { &mut archive.fails_until } = until;
         self.note(format!(

@@ -15,7 +15,8 @@ fn crowded_uncross<M: Subject>(seed: u64) -> Vec<Vec<String>> {
     let mut harness = harness.with_funds(rates(0, PERCENT), 1);
     let protection = Price(random.pick(&[0, 0, 90]));
     harness.set(funding(DefineSymbol { protection, ..wide() }, rates(0, PERCENT)));
-    let (accounts, sign) = (random.between(1, 8), random.pick(&[1, -1]));
+    let accounts = random.between(1, 8);
+    let sign = random.pick(&[1, -1]);
     let [pays, gets] = if sign > 0 { [buy, sell] } else { [sell, buy] };
     for id in 100..100 + accounts as u32 {
         let deposit = cash(Deposit, &format!("d{id}"), random.between(1, 9_000).into());

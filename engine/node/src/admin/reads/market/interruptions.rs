@@ -30,9 +30,10 @@ pub(super) fn of_symbol(
     summary: &SymbolSummary,
     listing: Listing,
 ) -> Vec<Found> {
-    let (book, symbol) = (machine.machine(), summary.symbol);
-    let (interruptions, is_halted) =
-        (book.symbol_interruptions(symbol), summary.phase == TradingPhase::Halt);
+    let book = machine.machine();
+    let symbol = summary.symbol;
+    let interruptions = book.symbol_interruptions(symbol);
+    let is_halted = summary.phase == TradingPhase::Halt;
     // The halt of a suspended instrument may be older, and then it is an interruption of its own.
     let halt = interruptions.halt.filter(|_| is_halted);
     let by_guard = halt.is_some_and(|it| !matches!(it.cause, Cause::Operator(_)));
@@ -49,7 +50,8 @@ pub(super) fn of_symbol(
 }
 
 pub(super) fn of_venue(book: &Book) -> Vec<Found> {
-    let (controls, interruptions) = (book.venue_controls(), book.venue_interruptions());
+    let controls = book.venue_controls();
+    let interruptions = book.venue_interruptions();
     let killed = controls.is_killed.then_some((Kind::Killed, interruptions.kill));
     killed
         .into_iter()

@@ -47,7 +47,8 @@ struct Wanted {
 
 impl Service {
     pub(in crate::admin) fn read_market(&self, query: &ListQuery) -> Result<Market, Problem> {
-        let (now, names) = (self.clock.now().utc, Arc::clone(&self.symbol_names));
+        let now = self.clock.now().utc;
+        let names = Arc::clone(&self.symbol_names);
         let (index, all, days, stored) =
             self.reference_handle.ask_with_trades(move |machine, stored| {
                 let all: Vec<_> =
@@ -63,14 +64,16 @@ impl Service {
             store.is_ok_and(|mut it| volumes.count(&mut it, days.clone(), index));
         let mut found: Vec<_> = all.iter().filter(|it| query.matches(it.name.as_str())).collect();
         found.sort_by_cached_key(|entry| {
-            let (symbol, kind) = (entry.summary.symbol, entry.kind());
+            let symbol = entry.summary.symbol;
+            let kind = entry.kind();
             let volume = volumes.by_symbol.get(&symbol).filter(|it| is_current(symbol, it));
             let trades = Reverse(volume.map_or(0, |it| it.trades));
             (entry.listing == Listing::Delisted, kind.is_none(), kind, trades, entry.name.0)
         });
         drop(volumes);
         let page = found.iter().skip(query.offset).take(query.limit).map(|it| it.nth).collect();
-        let (names, depth_of) = (Arc::clone(&self.symbol_names), query.depth_of.clone());
+        let names = Arc::clone(&self.symbol_names);
+        let depth_of = query.depth_of.clone();
         let wanted = Wanted { now, page, depth_of, calendars: calendars(&all) };
         let mut market =
             self.reference_handle.ask(move |machine| wanted.read(machine, &names))??;
@@ -81,12 +84,14 @@ impl Service {
             let Some(Volume { qty, trades, chart, .. }) = volume(SymbolId(line.id)) else {
                 continue;
             };
-            (line.volume, line.trades) = (qty.to_string(), *trades);
+            line.volume = qty.to_string();
+            line.trades = *trades;
             line.chart = chart.iter().map(|it| (it.time.0 / 1_000_000, text(it.price))).collect();
             // After a bust the book has the latest price that stands only as its reference.
             let latest = line.chart.last().map(|it| &it.1);
             if line.last.is_none() && latest.is_some() && latest == line.reference.as_ref() {
-                (line.last, line.change) = (latest.cloned(), Some("0".into()));
+                line.last = latest.cloned();
+                line.change = Some("0".into());
             }
         }
         let chosen = market.chosen.as_ref().and_then(|it| volume(SymbolId(it.id)));
@@ -104,7 +109,8 @@ impl Service {
 impl Wanted {
     /// The parts of the answer that come from the books.
     fn read(&self, machine: &Sessioned<Book>, names: &SymbolNames) -> Result<Market, Problem> {
-        let (book, reference_data) = (machine.machine(), machine.reference_data());
+        let book = machine.machine();
+        let reference_data = machine.reference_data();
         let symbol =
             self.depth_of.as_ref().map(|it| find_symbol(machine, names, it)).transpose()?;
         let place = |id| (0..).map_while(|nth| book.nth_symbol(nth)).position(|it| it == id);
@@ -135,10 +141,10 @@ impl Wanted {
 
 impl Entry {
     fn read(machine: &Sessioned<Book>, names: &SymbolNames, nth: usize) -> Option<Self> {
-        let (summary, reference_data) =
-            (machine.machine().symbol_summary(nth)?, machine.reference_data());
-        let (name, listing) =
-            (names.of(machine, summary.symbol), reference_data.listing(summary.symbol));
+        let summary = machine.machine().symbol_summary(nth)?;
+        let reference_data = machine.reference_data();
+        let name = names.of(machine, summary.symbol);
+        let listing = reference_data.listing(summary.symbol);
         let interruptions = interruptions::of_symbol(machine, &summary, listing);
         let calendar = reference_data.calendar_of(summary.symbol);
         Some(Self { nth, summary, name, listing, calendar, interruptions })
@@ -155,16 +161,18 @@ impl Entry {
         authors: &Authors,
         calendar: Option<String>,
     ) -> Option<MarketLine> {
-        let (book, venue) =
-            (machine.machine(), machine.reference_data().settings().unwrap_or_default());
+        let book = machine.machine();
+        let venue = machine.reference_data().settings().unwrap_or_default();
         let SymbolSummary { symbol, phase, is_killed, .. } = self.summary;
         let settings = book.symbol_settings(symbol)?;
-        let (scale, currency) = (settings.definition.qty_scale, settings.product.contract.currency);
+        let scale = settings.definition.qty_scale;
+        let currency = settings.product.contract.currency;
         let [bid, ask] = [Side::Buy, Side::Sell].map(|side| {
             let mut top = [NO_LEVEL];
             (book.depth(symbol, side, &mut top) == Some(1)).then(|| quote(&top[0], scale))
         });
-        let (last, reference) = (book.last_price(symbol), known(settings.phase.reference));
+        let last = book.last_price(symbol);
+        let reference = known(settings.phase.reference);
         let change = last.zip(reference).map(|(to, from)| i128::from(to.0) - i128::from(from.0));
         let may_cross = phase.is_collecting() || phase == TradingPhase::Halt;
         let auction = may_cross
@@ -212,7 +220,8 @@ fn ranges(book: &Book, of: &SymbolSettings, auction: Option<Price>) -> Option<Ve
     let edges = edges.chain([[of.bands.low.optional(), known(of.bands.high)]]);
     let named = ["dynamic", "static", "extension", "band"].into_iter().zip(edges);
     let shown = named.filter(|(_, edges)| *edges != [None; 2]).map(|(kind, [low, high])| {
-        let (low, high) = (low.map(|it| on_tick(of, it, 1)), high.map(|it| on_tick(of, it, -1)));
+        let low = low.map(|it| on_tick(of, it, 1));
+        let high = high.map(|it| on_tick(of, it, -1));
         let breached = auction.is_some_and(|at| at < low.unwrap_or(at) || at > high.unwrap_or(at));
         PriceRange { kind: kind.into(), low: low.map(text), high: high.map(text), breached }
     });

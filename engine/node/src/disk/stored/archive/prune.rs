@@ -43,7 +43,8 @@ pub(super) fn first_kept(folder: &Folder) -> Result<u64> {
 /// Opens the lock file for writing, which NFS requires for an exclusive lock. A new file gets the
 /// folder's owner, group and rights, so that every user who may prune can lock it.
 fn open_lock(folder: &Path) -> io::Result<File> {
-    let (path, model) = (folder.join(LOCK), fs::metadata(folder)?);
+    let path = folder.join(LOCK);
+    let model = fs::metadata(folder)?;
     let file = match File::create_new(&path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
             return File::options().write(true).open(&path);

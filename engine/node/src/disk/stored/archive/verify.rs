@@ -75,7 +75,8 @@ impl Verified {
     }
 
     fn count(&mut self, header: &Header) {
-        (self.files, self.bytes) = (self.files + 1, self.bytes + header.file_bytes());
+        self.files += 1;
+        self.bytes += header.file_bytes();
         if header.kind == FileKind::Records {
             self.records += header.last.index.0 - header.after.0;
         }
@@ -100,7 +101,8 @@ impl StoredArchive {
     /// # Errors
     /// If the folder cannot be listed. Damage is no error, but a problem in the result.
     pub fn verify(&self, expected: &[Expected]) -> Result<Verified> {
-        let (files, mut next) = (&mut self.reader()?, *self.files.start());
+        let files = &mut self.reader()?;
+        let mut next = *self.files.start();
         let mut found = Verified { first_file: next, ..Verified::default() };
         for subfolder in self.folder.subfolders()? {
             for number in self.folder.files(subfolder)? {
@@ -132,10 +134,12 @@ impl StoredArchive {
     /// # Errors
     /// If a file is damaged, or a snapshot differs.
     pub fn prove(&self) -> Result<u64> {
-        let (files, player) = (&mut self.reader()?, &mut ());
+        let files = &mut self.reader()?;
+        let player = &mut ();
         let start = self.snapshot_for(files, Span::ALL.after)?;
         let (plan, state) = self.restore(files, &start)?;
-        let (mut run, mut compared) = (Run::new(Span::ALL, player, plan, state), 0);
+        let mut run = Run::new(Span::ALL, player, plan, state);
+        let mut compared = 0;
         // A snapshot may be archived after records that are newer than it, so list the snapshots
         // before the replay.
         let mut stops = Vec::new();

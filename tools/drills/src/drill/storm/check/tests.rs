@@ -25,7 +25,8 @@ fn session(requests: &[(u64, Action)], reports: &[(u64, Outcome)]) -> Session {
 }
 
 fn read(index: u64, bids: &[(u64, u64)], asks: &[(u64, u64)]) -> Read {
-    let (bids, asks) = (bids.to_vec(), asks.to_vec());
+    let bids = bids.to_vec();
+    let asks = asks.to_vec();
     Read { node: 1, sent_ns: index + 3, received_ns: index + 4, index, bids, asks }
 }
 
@@ -108,7 +109,8 @@ fn equal_times_are_concurrent() {
     history.sessions[0].requests[0].sent_ns = 12;
     (history.reads[1].sent_ns, history.reads[1].received_ns) = (42, 42);
     let report = &mut history.sessions[0].reports[1];
-    (report.not_before_ns, report.received_ns) = (32, 35);
+    report.not_before_ns = 32;
+    report.received_ns = 35;
     assert_eq!(check(&history), Ok(()));
 }
 

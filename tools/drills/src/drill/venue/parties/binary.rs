@@ -42,7 +42,8 @@ impl Firm {
     pub(super) fn connect(site: &Site, firm: &str, random: Random) -> Result<Self> {
         let mut client = site.connect(firm, session_of(firm))?;
         client.submit(&Instruments::all(1).subscribe().message())?;
-        let (name, requests) = (format!("{firm}-binary"), Requests::new(random));
+        let name = format!("{firm}-binary");
+        let requests = Requests::new(random);
         Ok(Self {
             name,
             client,
@@ -124,7 +125,8 @@ impl Session for Firm {
     }
 
     fn poll(&mut self) -> Result<()> {
-        let (mut new, mut standing) = (Vec::new(), None);
+        let mut new = Vec::new();
+        let mut standing = None;
         let settlements = self.client.settlements();
         let times = self.client.receive_times();
         self.client.poll(&mut |event| match event {

@@ -85,7 +85,8 @@ impl Firm {
 
     /// Sends the next request, if FIX has such a one. An order keeps its Account and its Side.
     fn request(&mut self) {
-        let (request, number) = (self.requests.next(), self.requests.last);
+        let request = self.requests.next();
+        let number = self.requests.last;
         let (old, side, meant) = match &request {
             Application::NewOrder(it) => (number, it.side, intent(it)),
             Application::Cancel(it) => (it.orig_cl_ord_id.0, it.side, Intent::default()),
@@ -120,7 +121,8 @@ impl Firm {
 
     /// Takes in a message. Returns what is wrong with it, if anything.
     fn take(&mut self, message: &Message) -> Option<&'static str> {
-        let (kind, exec_type) = (message.get(35), message.get(150));
+        let kind = message.get(35);
+        let exec_type = message.get(150);
         let is_repeat = message.get(97) == "Y";
         if kind == "B"
             && message.to_string().contains(ROLLED_BACK)
@@ -276,7 +278,8 @@ fn encode(request: &Application, meant: &Intent, old: &str) -> Option<(&'static 
         Application::NewOrder(it) => ("D", head + &about(it.symbol, it.side) + &terms(it)),
         Application::Cancel(it) => ("F", format!("{head}41={old}|{}", about(it.symbol, it.side))),
         Application::Replace(it) => {
-            let (qty, price) = (units(it.symbol, it.qty), it.price.decimal());
+            let qty = units(it.symbol, it.qty);
+            let price = it.price.decimal();
             let about = about(it.symbol, it.side);
             ("G", format!("{head}41={old}|{about}38={qty}|40=2|44={price}|"))
         }
@@ -306,7 +309,8 @@ fn terms(order: &NewOrder) -> String {
         exec_inst::AT_CLOSE => b'7',
         _ => order.time_in_force.code(),
     };
-    let (expires, stp) = (order.expire_time.0, order.stp.code());
+    let expires = order.expire_time.0;
+    let stp = order.stp.code();
     let fields = [
         (38, qty(order.qty)),
         (40, code(order.ord_type.code())),

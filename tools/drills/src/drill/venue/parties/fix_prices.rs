@@ -47,7 +47,8 @@ impl Prices {
             self.subscriptions = Default::default();
             return;
         }
-        let (depth, update) = (self.depth, u8::from(self.wants_increments));
+        let depth = self.depth;
+        let update = u8::from(self.wants_increments);
         for (it, (name, _)) in self.subscriptions.iter_mut().zip(INSTRUMENTS) {
             if it.id.is_none() && it.rejected.as_ref().is_none_or(|it| it.0.elapsed() > RETRY) {
                 self.asked += 1;
@@ -116,7 +117,8 @@ impl Prices {
             let right = truth.levels(SymbolId(id), self.depth);
             let level =
                 told.keys().chain(right.keys()).find(|it| told.get(*it) != right.get(*it))?;
-            let (told, right) = (told.get(level), right.get(level));
+            let told = told.get(level);
+            let right = right.get(level);
             Some(format!("has {level} of {name} as {told:?}, and the book as {right:?}"))
         })
     }

@@ -52,7 +52,8 @@ impl Firm {
         std::thread::spawn(move || {
             output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
         });
-        let (name, requests) = (format!("{PYTHON_FIRM}-python"), Requests::new(random));
+        let name = format!("{PYTHON_FIRM}-python");
+        let requests = Requests::new(random);
         let (unanswered, told, complaint, expects_rollback) = Default::default();
         Ok(Some(Self {
             name,
@@ -70,7 +71,8 @@ impl Firm {
 
 /// `python3`, with the package of the checkout that this program was built in or is run from.
 fn python() -> Result<Command> {
-    let (binary, here) = (own_binary()?, std::env::current_dir()?);
+    let binary = own_binary()?;
+    let here = std::env::current_dir()?;
     // A checkout's program is target/PROFILE/gavel.
     let roots = binary.ancestors().nth(3).into_iter().chain([here.as_path()]);
     let package = roots.map(|root| root.join("tools/python/src")).find(|it| it.is_dir());
@@ -91,7 +93,8 @@ impl Session for Firm {
         if let Application::NewOrder(order) = self.requests.next()
             && let NewOrder { ord_type: OrdType::Limit, symbol, side, qty, price, .. } = order
         {
-            let (id, qty) = (order.cl_ord_id, units(symbol, qty));
+            let id = order.cl_ord_id;
+            let qty = units(symbol, qty);
             self.intents.note(&self.name, id, intent(&order));
             let line = format!("{id} {symbol} {side:?} {qty} {}\n", price.decimal());
             let input = self.child.stdin.as_mut().context("a pipe was asked for")?;

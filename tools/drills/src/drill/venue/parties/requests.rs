@@ -44,7 +44,9 @@ impl Requests {
 
     pub(super) fn next(&mut self) -> Application {
         self.last += 1;
-        let (cl_ord_id, order_id, dice) = (ClOrdId(self.last), OrderId(0), self.random.below(500));
+        let cl_ord_id = ClOrdId(self.last);
+        let order_id = OrderId(0);
+        let dice = self.random.below(500);
         let at = self.random.index(self.recent.len());
         let Some(old) = (dice < 150).then(|| self.recent.remove(at)).flatten() else {
             return Application::NewOrder(self.order(cl_ord_id));
@@ -88,10 +90,11 @@ impl Requests {
     fn order(&mut self, id: ClOrdId) -> NewOrder {
         let symbol = SymbolId(1 + self.random.index(INSTRUMENTS.len()) as u32);
         let side = self.random.pick(&[Side::Buy, Side::Sell]);
-        let (price, stop_px) = (self.price(symbol, side), self.price(symbol, side.opposite()));
+        let price = self.price(symbol, side);
+        let stop_px = self.price(symbol, side.opposite());
         let qty = Qty(self.random.between(10, 50));
-        let (limit, market) =
-            (Order::limit(id, symbol, side, qty, price), Order::market(id, symbol, side, qty));
+        let limit = Order::limit(id, symbol, side, qty, price);
+        let market = Order::market(id, symbol, side, qty);
         let now_ms = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
         let order = NewOrder::from(match self.random.below(28) {
             0 => market,

@@ -23,8 +23,8 @@ pub(in crate::drill::venue) struct Listener {
 impl Listener {
     pub(super) fn join(site: &Site, channel: FeedChannel) -> Result<Self> {
         let config = lock(&site.cluster).feed(channel).context("the nodes have a feed")?;
-        let (name, subscriber) =
-            (format!("the {} subscriber", channel.name()), Subscriber::join(config)?);
+        let name = format!("the {} subscriber", channel.name());
+        let subscriber = Subscriber::join(config)?;
         Ok(Self { name, channel, subscriber, session: None, messages: Vec::new() })
     }
 
@@ -55,22 +55,26 @@ impl Listener {
     }
 
     pub(in crate::drill::venue) fn describe_lag(&self) -> String {
-        let (next, why) = (self.subscriber.position().map(|it| it.1), self.subscriber.obstacle());
+        let next = self.subscriber.position().map(|it| it.1);
+        let why = self.subscriber.obstacle();
         format!("{} stays before message {next:?}: {}", self.name, why.unwrap_or("none comes"))
     }
 
     /// Describes the first message or price level that is not the log's.
     pub(in crate::drill::venue) fn difference(&mut self, truth: &Truth) -> Option<String> {
-        let (name, read) = (&self.name, |bytes: &Vec<u8>| decode(self.channel, bytes));
+        let name = &self.name;
+        let read = |bytes: &Vec<u8>| decode(self.channel, bytes);
         let logged = |session| truth.feed.get(&session).map_or(&[][..], Vec::as_slice);
         for (session, number, bytes) in self.messages.drain(..) {
             let right = logged(session).get(number as usize - 1);
             if right != Some(&bytes) {
-                let (told, right) = (read(&bytes), right.and_then(read));
+                let told = read(&bytes);
+                let right = right.and_then(read);
                 return Some(format!("{name} has {number} as {told:?}, and the log as {right:?}"));
             }
         }
-        let ((session, next), mut books) = (self.subscriber.position()?, Books::default());
+        let (session, next) = self.subscriber.position()?;
+        let mut books = Books::default();
         for message in logged(session).iter().take(next as usize - 1).filter_map(read) {
             if let Err(why) = books.apply(&message) {
                 return Some(format!("the log's feed contradicts itself: {why}"));
