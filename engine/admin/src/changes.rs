@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Invariants: every attempt by a user is audited, except dry runs and the forbidden attempts
-//! beyond the user's share (refusals.rs). A record has a body only if that was understood, and
+//! beyond the user's quota (refusals.rs). A record has a body only if that was understood, and
 //! then without its secrets.
 //! Limits: [`OPERATIONS_MAX`] operations are kept, in memory; [`FOLLOWED_MAX`].
 
@@ -164,7 +164,7 @@ impl Changes {
         outcome
     }
 
-    /// Audits, in short, a change that the user's role forbids, if the user's share has room.
+    /// Audits, in short, a change that the user's role forbids, if the user's quota has room.
     fn audit_forbidden(&self, mut record: AuditRecord, result: &str) {
         let Some(omitted) = lock(&self.shares).take(&record.actor, Instant::now()) else { return };
         for text in [&mut record.request, &mut record.body].into_iter().chain(&mut record.reason) {

@@ -18,7 +18,8 @@ use tokio::sync::Semaphore;
 pub(crate) const READERS_MAX: usize = 4;
 
 /// Most stops (changes that take a right away) that run at once in each of three queues, or lanes:
-/// one for kill switches, one for stops that may wait for the shadow, and one for the other stops.
+/// one for kill switches, one for emergency controls that may wait for the shadow, and one for the
+/// other stops.
 pub(crate) const STOPS_MAX: usize = 8;
 
 pub(crate) struct Api {

@@ -109,7 +109,7 @@ function edges({ low, high, breached }, price) {
   return element("span", breached ? "breached" : "", text);
 }
 const imbalance = ({ side, imbalance }) => side === null ? "balanced" : `${amount(imbalance)} more to ${side}`;
-const turn = day => day.next_time === null ? "No turn is scheduled"
+const turn = day => day.next_time === null ? "No phase change is scheduled"
   : `${label(day.next_phase)} at ${clock(day.next_time)} UTC, in ${distance(day.next_time)}`;
 
 function instrumentRow(line) {

@@ -7,7 +7,7 @@ use gavel_types::{Identity, KeyRole, SessionUuid};
 use serde::Deserialize;
 
 /// Among the sessions of a key from the file, this stands for the role `gateway`. The key opens no
-/// other session until the register has it.
+/// other session until the reference data has it.
 pub const ALL_FIX_SESSIONS: SessionUuid = SessionUuid::of_fix(0);
 
 #[derive(Deserialize)]

@@ -124,7 +124,8 @@ pub struct Additions {
 pub struct SymbolState {
     pub definition: DefineSymbol,
     pub phase: TradingPhase,
-    /// True if a stop or a kill switch of the venue or the symbol refuses everybody's orders.
+    /// True if a stop of order entry or a kill switch of the venue or the symbol refuses
+    /// everybody's orders.
     pub is_blocked: bool,
     /// True in a call that ends by itself.
     pub has_timed_call: bool,

@@ -7,8 +7,8 @@
 //! | `cli`     | what `gaveld` does for each flag                                          |
 //! | `run`     | the life cycle: open, recover, serve, stop; threads and signals           |
 //! | `admin`   | the handlers of the admin API and of the control socket                   |
-//! | `venue`   | the reference data: reads of its committed state, its changes, and its keeper   |
-//! | `observe` | probes on the hot threads; the status and the health issues                    |
+//! | `venue`   | the reference data: its reads, its changes, and its sync thread           |
+//! | `observe` | probes on the hot threads; the status and the health issues               |
 //! | `balances` | balances and reservations as CSV and JSON lines                          |
 //! | `history` | trades, positions, summaries and order events as CSV and JSON lines       |
 //! | `keys`    | the clients' keys that this node accepts                                  |

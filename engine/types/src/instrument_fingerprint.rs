@@ -1,7 +1,9 @@
-//! A *mark*: the instrument's name and scale of quantities, as the sender of a request knew them.
+//! A fingerprint: the instrument's name and scale of quantities, as the sender of a request knew
+//! them.
 //!
-//! Invariants: a mark follows from a SecurityDefinition alone, so it holds across rollbacks and
-//! clusters. It lies in a request's reserved bytes, which older builds and older rules do not read.
+//! Invariants: a fingerprint follows from a SecurityDefinition alone, so it holds across rollbacks
+//! and clusters. It lies in a request's reserved bytes, which older builds and older rules do not
+//! read.
 //! Limits: one pair of unrelated names in [`NAME_MODULUS`] has the same mark.
 
 use crate::{InstrumentNotice, MassAction, Name, NewOrder, ReduceOrder, ReplaceOrder};
@@ -25,7 +27,7 @@ impl SecurityMark {
     /// RefTagID of the reject if the instrument has another scale: QtyScale.
     pub const TAG_SCALE: u32 = 20_042;
 
-    /// The mark of a name alone; [`Self::NONE`] for an empty one.
+    /// The fingerprint of a name alone; [`Self::NONE`] for an empty one.
     #[must_use]
     pub fn of_name(name: &Name<32>) -> Self {
         let words = name.0.as_chunks().0.iter().rev().map(|word| u32::from_le_bytes(*word));
@@ -33,14 +35,14 @@ impl SecurityMark {
         if name.0[0] == 0 { Self::NONE } else { Self((rest as u32 + 1) << SCALE_BITS) }
     }
 
-    /// The mark of an instrument's name and scale.
+    /// The fingerprint of an instrument's name and scale.
     #[must_use]
     pub fn of(instrument: &InstrumentNotice) -> Self {
         let scale = (u32::from(instrument.qty_scale) + 1).min(SCALE_MASK);
         Self(Self::of_name(&instrument.name).0 | scale)
     }
 
-    /// The mark with this value on the wire; `None` if that has more than 24 bits.
+    /// The fingerprint with this value on the wire; `None` if that has more than 24 bits.
     #[must_use]
     #[inline]
     pub fn from_value(value: u64) -> Option<Self> {
@@ -104,7 +106,7 @@ impl ReplaceOrder {
         SecurityMark(self.reserved.into())
     }
 
-    /// Takes only the mark's scale: a live order stays with its instrument through a rename.
+    /// Takes only the fingerprint's scale: a live order stays with its instrument through a rename.
     #[must_use]
     #[inline]
     pub fn with_mark(self, mark: SecurityMark) -> Self {
@@ -119,7 +121,7 @@ impl ReduceOrder {
         SecurityMark::read(&self.reserved)
     }
 
-    /// Takes only the mark's scale, as a replace does.
+    /// Takes only the fingerprint's scale, as a replace does.
     #[must_use]
     pub fn with_mark(self, mark: SecurityMark) -> Self {
         Self { reserved: mark.scale_part().bytes(), ..self }
@@ -133,7 +135,7 @@ impl MassAction {
         SecurityMark::read(&self.reserved)
     }
 
-    /// Takes only the mark's name, because a mass cancel has no quantity.
+    /// Takes only the fingerprint's name, because a mass cancel has no quantity.
     #[must_use]
     pub fn with_mark(self, mark: SecurityMark) -> Self {
         Self { reserved: mark.name_part().bytes(), ..self }

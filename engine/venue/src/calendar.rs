@@ -1,6 +1,6 @@
 //! Calendars: from local times in a time zone to the instants that the log holds.
 //!
-//! Inputs -> outputs: a calendar's document and the host's tz database -> its turns.
+//! Inputs -> outputs: a calendar's document and the host's tz database -> its transitions.
 //! Invariants: a trading day has the date on which it begins or ends, and lasts at most 24 hours of
 //! local time without its night. A time that daylight saving skips means the clock change; one that
 //! occurs twice means its first occurrence. So the transitions are always in time order.

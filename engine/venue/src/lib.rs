@@ -8,8 +8,9 @@
 //!
 //! Inputs -> outputs: the committed state and a request -> the records of one change, or a refusal
 //! that points at the entry.
-//! Invariants: what a request omits is unchanged. No change ends a kill switch or a stop, and none
-//! cancels an order without `cancel_orders`. Applying the output of [`show`] changes nothing.
+//! Invariants: what a request omits is unchanged. No change ends a kill switch or a stop of order
+//! entry, and none cancels an order without `cancel_orders`. Applying the output of [`show`]
+//! changes nothing.
 //! Limits: [`NAME_BYTES_MAX`]; those of the reference data (gavel-types).
 //! Not here: logging a change (gavel-node), applying it (gavel-session).
 #![forbid(unsafe_code)]

@@ -68,7 +68,8 @@ pub struct Plan {
     /// Each difference in a sentence; empty if the venue is as requested.
     pub changes: Vec<String>,
     /// True if the change affects risk controls: it sets limits, bands or shares, takes a key or an
-    /// account from a firm with limits or a stop, or removes a FIX session with those.
+    /// account from a firm with limits or a stop of order entry, or removes a FIX session with
+    /// those.
     pub touches_risk: bool,
     /// The change lets somebody administer the venue through the order port, act for every FIX
     /// session, move money, or read the drop copy of the whole venue.
@@ -129,9 +130,9 @@ pub fn plan_ahead(
     Ok((plan, after))
 }
 
-/// Plans a [quick stop](VenueChange::is_quick_emergency), and returns the state after it too.
-/// `venue` may be out of date, except for the reference data's entries and the settings that the
-/// stop overwrites.
+/// Plans a [quick emergency control](VenueChange::is_quick_emergency), and returns the state after
+/// it too. `venue` may be out of date, except for the reference data's entries and the settings
+/// that the stop overwrites.
 ///
 /// # Errors
 /// As [`plan`].

@@ -79,7 +79,7 @@ pub fn show(venue: &VenueState) -> VenueFile {
     }
 }
 
-/// The calendars, with their turns after `now`.
+/// The calendars, with their transitions after `now`.
 #[must_use]
 pub fn calendars(venue: &VenueState, now: Nanos) -> Calendars {
     let mut counts = BTreeMap::new();

@@ -1,11 +1,12 @@
-//! Which changes are *stops*: those that take a right away or undo a trade. Stops do not queue
-//! behind other changes. A command that lifts a stop does not queue either: otherwise it could run
-//! after a later stop, and lift that stop by mistake.
+//! Which changes are emergency controls: those that take a right away or undo a trade. Stops do not
+//! queue behind other changes. A command that lifts an emergency control does not queue either:
+//! otherwise it could run after a later emergency control, and lift that stop by mistake.
 
 use super::{Change, Firm, FixSession, Instrument, Listing, Phase, VenueChange, VenueFile};
 
 impl Change {
-    /// True for any stop, whether or not it waits for the shadow; false for lifting a stop.
+    /// True for any stop, whether or not it waits for the shadow; false for lifting an emergency
+    /// control.
     #[must_use]
     pub fn is_emergency(&self) -> bool {
         match self {
@@ -15,8 +16,9 @@ impl Change {
         }
     }
 
-    /// True for a stop that must wait for the shadow: a bust, the removal of a firm or FIX session,
-    /// a stop within a venue file, or a delisting without `cancel_orders`.
+    /// True for an emergency control that must wait for the shadow: a bust, the removal of a firm
+    /// or FIX session, an emergency control within a venue file, or a delisting without
+    /// `cancel_orders`.
     #[must_use]
     pub fn is_slow_emergency(&self) -> bool {
         match self {
@@ -30,7 +32,8 @@ impl Change {
         }
     }
 
-    /// True for a stop that does not wait for the shadow, and for a command that lifts one.
+    /// True for an emergency control that does not wait for the shadow, and for a command that
+    /// lifts one.
     #[must_use]
     pub fn is_quick_emergency(&self) -> bool {
         match self {

@@ -65,9 +65,9 @@ documents! {
         pub day: String,
         /// The calendar's phase.
         pub phase: Option<String>,
-        /// The phase of its next turn.
+        /// The phase of its next transition.
         pub next_phase: Option<String>,
-        /// The time of that turn (RFC 3339, UTC).
+        /// The time of that transition (RFC 3339, UTC).
         pub next_time: Option<String>,
     }
 

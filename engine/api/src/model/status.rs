@@ -295,11 +295,11 @@ documents! {
         /// The use of each table that all firms use.
         #[serde(default)]
         pub tables: Vec<TableUse>,
-        /// The use of the shares of sessions, connections and orders that are set for firms.
+        /// The use of the quotas of sessions, connections and orders that are set for firms.
         #[serde(default)]
         #[serde(rename = "shares")]
         pub quotas: Vec<TableUse>,
-        /// The venue is older than shares and has several firms, and no operator has chosen
+        /// The venue is older than quotas and has several firms, and no operator has chosen
         /// whether they have default quotas.
         #[serde(default)]
         #[serde(rename = "shares_undecided")]

@@ -8,7 +8,7 @@ use crate::problem::Problem;
 use std::fmt;
 
 documents! {
-    /// What a stop, a kill switch or a mass cancel applies to.
+    /// What a stop of order entry, a kill switch or a mass cancel applies to.
     #[serde(tag = "scope", rename_all = "snake_case", deny_unknown_fields)]
     pub enum Scope {
         /// Every order.
@@ -179,7 +179,7 @@ pub struct Venue {
     pub auctions_dropped: Vec<String>,
     /// The use of the tables that the executor keeps.
     pub tables: Vec<super::TableUse>,
-    /// The use of the shares that are set for firms.
+    /// The use of the quotas that are set for firms.
     pub quotas: Vec<super::TableUse>,
     /// The venue has several firms, and no operator has chosen whether they have default quotas.
     pub quotas_undecided: bool,

@@ -1,7 +1,8 @@
-//! Finds *stray* orders: bids above the static band and asks below it, which a new band has left.
+//! Finds out-of-band orders: bids above the static band and asks below it, which a new band has
+//! left.
 //!
-//! Invariants: where the band guards trades, a symbol with a stray order is busy until that is
-//! cancelled. So two limit orders trade only within the band, and neither the fast path nor an
+//! Invariants: where the band guards trades, a symbol with an out-of-band order is busy until that
+//! is cancelled. So two limit orders trade only within the band, and neither the fast path nor an
 //! uncross needs to check it.
 //! Not here: cancelling them (scheduler/backlog.rs); the band of a market order
 //! (aggressor_terms.rs).
@@ -28,7 +29,7 @@ impl Book {
         is_beyond && self.band_guards_trades()
     }
 
-    /// The stray order that is cancelled next. A moving symbol has none.
+    /// The out-of-band order that is cancelled next. A moving symbol has none.
     pub(crate) fn first_out_of_band(&self, place: BookIndex) -> Option<Slot> {
         let book = &self.books[place.index()];
         let has_band = (book.bands.low, book.bands.high) != (Price(0), Price::NULL);
@@ -39,7 +40,7 @@ impl Book {
         firsts.find(|slot| *slot != Slot::NIL && self.is_out_of_band(self.orders.order(*slot)))
     }
 
-    /// Has timer records cancel the stray orders that older rules have left in a symbol.
+    /// Has timer records cancel the out-of-band orders that older rules have left in a symbol.
     pub(crate) fn schedule_out_of_band(&mut self, place: BookIndex) {
         if self.first_out_of_band(place).is_some() {
             _ = self.list(place);

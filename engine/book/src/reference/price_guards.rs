@@ -27,7 +27,7 @@ impl ReferenceBook {
             && order.price.is_some_and(|price| price != edge && order.reaches(edge))
     }
 
-    /// The index in `live` of the stray order that is cancelled next.
+    /// The index in `live` of the out-of-band order that is cancelled next.
     pub(super) fn first_out_of_band(&self, symbol: SymbolId) -> Option<usize> {
         self.symbols.get(&symbol).filter(|it| it.move_state == MoveState::Own)?;
         self.live.iter().find(|it| it.symbol == symbol && self.is_out_of_band(it))?;
@@ -40,7 +40,7 @@ impl ReferenceBook {
         self.canceled(&order, CancelReason::PriceBand, order.cl_ord_id);
     }
 
-    /// Leaves a symbol's stray orders to timer records.
+    /// Leaves a symbol's out-of-band orders to timer records.
     pub(super) fn schedule_out_of_band(&mut self, symbol: SymbolId) {
         if self.first_out_of_band(symbol).is_some() {
             self.list(symbol);

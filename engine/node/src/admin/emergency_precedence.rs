@@ -1,5 +1,5 @@
-//! Keeps a change that has waited for the shadow from undoing a later *stop*: here, any change that
-//! skips that wait, such as a suspension or a new limit.
+//! Keeps a change that has waited for the shadow from undoing a later emergency control: here, any
+//! change that skips that wait, such as a suspension or a new limit.
 //!
 //! An operator asks to resume an instrument, gets no answer, and suspends it again. The suspension
 //! is answered at once. The first request must then not resume the instrument.
@@ -14,10 +14,12 @@ use gavel_venue::VenueState;
 use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-/// How long a stop is remembered. It is far longer than any client waits for an answer.
+/// How long an emergency control is remembered. It is far longer than any client waits for an
+/// answer.
 const KEPT: Duration = Duration::from_secs(600);
 
-/// The setting that a stop changes, with the id of its instrument, session, firm or account.
+/// The setting that an emergency control changes, with the id of its instrument, session, firm or
+/// account.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Subject {
     /// An instrument's listing or phase.
@@ -33,8 +35,8 @@ enum Subject {
 pub(super) struct EmergencyControls(VecDeque<(Instant, Instant, Subject)>);
 
 impl EmergencyControls {
-    /// Remembers `change` if it is a stop, even one that changes nothing. Call it before the
-    /// change.
+    /// Remembers `change` if it is an emergency control, even one that changes nothing. Call it
+    /// before the change.
     pub(super) fn note(&mut self, change: &Change, venue: &VenueState, received: Instant) {
         while self.0.front().is_some_and(|(began, ..)| began.elapsed() > KEPT) {
             self.0.pop_front();
@@ -43,7 +45,8 @@ impl EmergencyControls {
         self.0.extend(named(change, venue).into_iter().map(|it| (began, received, it)));
     }
 
-    /// Refuses a draft, requested at `received`, that would overwrite what a later stop has set.
+    /// Refuses a draft, requested at `received`, that would overwrite what a later emergency
+    /// control has set.
     pub(super) fn check(
         &self,
         draft: &Draft,
@@ -62,7 +65,7 @@ impl EmergencyControls {
     }
 }
 
-/// The settings that `change` sets if it is a stop; otherwise none.
+/// The settings that `change` sets if it is an emergency control; otherwise none.
 fn named(change: &Change, venue: &VenueState) -> Vec<Subject> {
     let symbol = |word: &str| venue.symbol(word).ok().map(|it| u64::from(it.0));
     let subject = match change {
@@ -86,8 +89,8 @@ fn named(change: &Change, venue: &VenueState) -> Vec<Subject> {
     Vec::from_iter(subject)
 }
 
-/// The setting that `step` overwrites, if that could undo a stop. `None` for a step that only takes
-/// rights away: a delisting, the disabling of a FIX session, or a firm's removal.
+/// The setting that `step` overwrites, if that could undo an emergency control. `None` for a step
+/// that only takes rights away: a delisting, the disabling of a FIX session, or a firm's removal.
 fn overwritten(step: &VenueCommand, after: &VenueState) -> Option<Subject> {
     let id = step.id;
     let is_of = |table: Table| step.table == table.code();
@@ -108,7 +111,8 @@ fn overwritten(step: &VenueCommand, after: &VenueState) -> Option<Subject> {
     }
 }
 
-/// The names of the firms whose entries `change` amends, as a stop does to set their limits.
+/// The names of the firms whose entries `change` amends, as an emergency control does to set their
+/// limits.
 pub(super) fn firms_of(change: &VenueChange) -> impl Iterator<Item = &str> {
     let firms = if let VenueChange::Amend(file) = change { &file.firm[..] } else { &[] };
     firms.iter().filter_map(|it| it.name.as_deref())

@@ -39,7 +39,8 @@ pub(crate) struct Service {
     pub(crate) reference_handle: Arc<ReferenceDataHandle>,
     pub(super) cluster: Arc<Cluster>,
     pub(super) clock: SystemClock,
-    /// Held by a stop that is planned without the shadow, from its plan to its commit.
+    /// Held by an emergency control that is planned without the shadow, from its plan to its
+    /// commit.
     pub(super) stopping: Mutex<()>,
     /// Held during a bust. It has the busts that the shadow may lack, each with its record.
     pub(super) busting: Mutex<Vec<(gavel_types::TrdMatchId, gavel_types::Index)>>,

@@ -1,7 +1,8 @@
 //! Recognises a repeated change after a failover or a restart, by the Idempotency-Key in the log's
 //! audit trail. A primary reads those keys once; its admin API remembers the later ones.
 //!
-//! Invariants: until the keys are read, a change with a key waits or fails, unless it is a stop.
+//! Invariants: until the keys are read, a change with a key waits or fails, unless it is an
+//! emergency control.
 //! Limits: a logged key identifies a repeat for [`KEPT_NS`] (one hour).
 
 use super::audit_trail::keyed_changes;

@@ -85,7 +85,7 @@ pub(super) struct Instrument {
     /// True while the instrument waits in [`Publisher::stale`] for a new imbalance message.
     pub(super) is_stale: bool,
     pub(super) stage: Stage,
-    /// True while a stop, a kill switch or a move refuses everybody's orders.
+    /// True while a stop of order entry, a kill switch or a move refuses everybody's orders.
     pub(super) is_blocked: bool,
     pub(super) reserved: [u8; 2],
 }

@@ -1,4 +1,5 @@
-//! Checks a request's mark: that its instrument has the name and the scale that the sender meant.
+//! Checks a request's fingerprint: that its instrument has the name and the scale that the sender
+//! meant.
 //!
 //! Inputs -> outputs: a marked request -> it goes on, or a BusinessReject.
 //! Invariants: rules before version 5 ignore marks, as members of an older build do.

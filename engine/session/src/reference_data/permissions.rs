@@ -193,7 +193,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.refuse_account(record, out)
     }
 
-    /// True if a replace names a *stray*: an order for an account outside its session's firm.
+    /// True if a replace names a foreign order: an order for an account outside its session's firm.
     #[inline(always)]
     pub(crate) fn names_stray(&self, record: &LogRecord, replace: &ReplaceOrder) -> bool {
         let slot = record.command.session;

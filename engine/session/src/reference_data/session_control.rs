@@ -66,7 +66,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 }
 
-/// True if the command sets a limit, a stop or a kill switch.
+/// True if the command sets a limit, a stop of order entry or a kill switch.
 fn restricts(control: &SessionControl) -> bool {
     match control.action {
         OperatorAction::Stop | OperatorAction::Kill => true,

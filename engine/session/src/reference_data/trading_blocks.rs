@@ -37,7 +37,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Notes a stop or a kill switch that the machine is about to set or lift.
+    /// Notes a stop of order entry or a kill switch that the machine is about to set or lift.
     pub(super) fn note_switch(&mut self, (scope, target): (KillScope, u32), out: &mut impl Outbox) {
         match scope {
             _ if !self.has(Feature::CompleteMarketData) => {}

@@ -199,7 +199,8 @@ impl<M: OrderMachine> Sessioned<M> {
         self.sessions[slot.0 as usize].is_kept || self.machine.live_orders(slot) > 0
     }
 
-    /// True if the session has risk limits, a stop or a kill switch, and so must keep its slot.
+    /// True if the session has risk limits, a stop of order entry or a kill switch, and so must
+    /// keep its slot.
     pub(crate) fn is_held(&self, slot: SessionSlot) -> bool {
         self.has_reference_data() && self.machine.has_controls(slot)
     }

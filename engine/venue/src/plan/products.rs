@@ -194,7 +194,8 @@ impl Planner<'_> {
             }
             (name, None) => name.unwrap_or(old.name.as_str()),
         };
-        // An instrument that has left the cluster cannot change, and a stop must not change one.
+        // An instrument that has left the cluster cannot change, and an emergency control must not
+        // change one.
         let keeps_copy = self.before.moved.contains(&symbol)
             || given.ticks.is_none() && self.expects != Expects::Either;
         let copy = (name == old.name.as_str()).then_some(*old);

@@ -30,7 +30,8 @@ pub(crate) enum InstrumentVerb {
         /// List it halted, until it is resumed.
         #[arg(long)]
         suspended: bool,
-        /// Begin with an auction, until `gavel venue phase` or its calendar's next turn ends that.
+        /// Begin with an auction, until `gavel venue phase` or its calendar's next transition ends
+        /// that.
         #[arg(long, conflicts_with = "suspended")]
         auction: bool,
         #[command(flatten, next_help_heading = "Definition")]
@@ -67,7 +68,8 @@ pub(crate) enum InstrumentVerb {
     Resume {
         #[command(flatten)]
         target: Named,
-        /// Begin with an auction, until `gavel venue phase` or its calendar's next turn ends that.
+        /// Begin with an auction, until `gavel venue phase` or its calendar's next transition ends
+        /// that.
         #[arg(long)]
         auction: bool,
         #[command(flatten)]
@@ -94,7 +96,7 @@ pub(crate) struct Named {
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum CalendarVerb {
-    /// Show the calendars with their next turns, from any node.
+    /// Show the calendars with their next transitions, from any node.
     Show(ReadArgs),
     /// Add a calendar, or change the values that are named. "" removes a time or a list.
     Set {
@@ -117,7 +119,7 @@ pub(crate) enum CalendarVerb {
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// Compute the coming turns and FIX resets again, from the primary's tz database.
+    /// Compute the coming transitions and FIX resets again, from the primary's tz database.
     AdoptTzdata(ChangeArgs),
 }
 

@@ -1,6 +1,7 @@
 //! Counts the orders that a dry run's phase, stop or mass cancel concerns.
 //!
-//! Limits: such a dry run takes the lane of the stops, so it waits [`PREVIEW_WAIT`] at most.
+//! Limits: such a dry run takes the lane of the emergency controls, so it waits [`PREVIEW_WAIT`] at
+//! most.
 
 use crate::admin::service::Service;
 use gavel_api::Problem;

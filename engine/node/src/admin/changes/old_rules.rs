@@ -1,6 +1,6 @@
 //! How the admin API logs changes under matching rules up to version 3, which have no reference
-//! data. A stop or a limit is one Operator record. A change of a symbol is a record of an
-//! operator's session, so that every build replays it.
+//! data. A stop of order entry or a limit is one Operator record. A change of a symbol is a record
+//! of an operator's session, so that every build replays it.
 //!
 //! Invariants: the session has no connection, and its UUID is random, so no client has opened it.
 //! It is used again only while it is not about to expire or be evicted, because its slot could then

@@ -1,10 +1,11 @@
 //! Changes instruments, calendars, firms and keys. To *plan* a change is to work out its steps from
-//! a copy of the venue's state, normally the shadow's. A *stop*, or *quick stop*, is an emergency
+//! a copy of the venue's state, normally the shadow's. A *quick* control is an emergency
 //! stop such as revoking a key; see [`VenueChange::is_quick_emergency`].
 //!
-//! Invariants: changes are planned one at a time, for the committed state; only a stop goes ahead
-//! while the shadow is behind. A change is planned again if something that it depends on has
-//! changed meanwhile. When it is answered, this node's copy of the names and keys includes it.
+//! Invariants: changes are planned one at a time, for the committed state; only an emergency
+//! control goes ahead while the shadow is behind. A change is planned again if something that it
+//! depends on has changed meanwhile. When it is answered, this node's copy of the names and keys
+//! includes it.
 //! Limits: [`ATTEMPTS_MAX`].
 //! Not here: what a request means (gavel-venue).
 
@@ -32,7 +33,8 @@ struct Planned<'a> {
     venue: Arc<VenueState>,
     plan: Plan,
     after: VenueState,
-    /// For a stop planned without the shadow: the lock that makes such stops commit one at a time.
+    /// For an emergency control planned without the shadow: the lock that makes such stops commit
+    /// one at a time.
     emergency_lock: Option<MutexGuard<'a, ()>>,
 }
 
@@ -87,8 +89,9 @@ impl Service {
             }
 
             if !plan.cancel_first.steps().is_empty() || !plan.pre_cancels.is_empty() {
-                // Release the planning lock during the mass cancels, so that no stop waits for
-                // them. If a stop comes meanwhile, this change is planned again.
+                // Release the planning lock during the mass cancels, so that no emergency control
+                // waits for them. If an emergency control comes meanwhile, this change is planned
+                // again.
                 planning_lock = None;
                 let more = self.cancel_ahead(&plan, &venue, caller)?;
                 cancelled_ahead = cancelled_ahead.zip(more).map(|(earlier, more)| earlier + more);
@@ -105,7 +108,8 @@ impl Service {
             after.revision = receipt.revision;
             after.revised_at = receipt.stamp.time;
             self.reference_handle.take_in_force(Arc::new(after));
-            // No lock is held while the book finishes the change, or a stop could be kept waiting.
+            // No lock is held while the book finishes the change, or an emergency control could be
+            // kept waiting.
             drop(emergency_lock);
             drop(planning_lock);
             let cancelled = self.reference_handle.finish(receipt);
@@ -132,8 +136,8 @@ impl Service {
         }
     }
 
-    /// True if the change is a quick stop, and the shadow is too far behind to copy the committed
-    /// state. Such a stop is planned without the shadow.
+    /// True if the change is a quick emergency control, and the shadow is too far behind to copy
+    /// the committed state. Such an emergency control is planned without the shadow.
     fn goes_ahead(&self, change: &VenueChange) -> bool {
         change.is_quick_emergency()
             && self.reference_handle.ask_within(STOP_WAIT, |_, _| ()).is_err()
@@ -155,8 +159,9 @@ impl Service {
         Ok(Planned { venue, plan, after, emergency_lock: None })
     }
 
-    /// Plans a quick stop without the shadow. The reference data, the matching rules and what the
-    /// stop overwrites are read from the executor, because another primary may have changed them.
+    /// Plans a quick emergency control without the shadow. The reference data, the matching rules
+    /// and what the stop overwrites are read from the executor, because another primary may have
+    /// changed them.
     fn plan_without_shadow(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
         self.reference_handle.catch_up(Consistency::Linearizable)?;
         let emergency_lock = Some(lock(&self.stopping));

@@ -266,7 +266,8 @@ impl Service {
     }
 }
 
-/// Returns whether the action changes a stop or kill switch, and a description of the new state.
+/// Returns whether the action changes a stop of order entry or kill switch, and a description of
+/// the new state.
 fn describe(action: OperatorAction, found: &Resolved) -> Result<(bool, String), Problem> {
     let scope = &found.label;
     let is_stopped = found.is_stopped.ok_or_else(|| {

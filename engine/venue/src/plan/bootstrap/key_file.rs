@@ -119,8 +119,8 @@ pub(super) fn unclaimed(venue: &VenueState) -> impl Iterator<Item = &ClientKey> 
 }
 
 /// True if the reference data's key may have changed later than the file's entry, which was edited
-/// from `had` to `has`. `agreed` is the key's revision when file and register last matched; it
-/// reveals a change that was made and then undone.
+/// from `had` to `has`. `agreed` is the key's revision when file and reference data last matched;
+/// it reveals a change that was made and then undone.
 fn is_newer(stored: &ClientKey, (had, has, agreed): (Option<&Key>, &Key, Option<&u64>)) -> bool {
     let in_force = show::key(stored, None);
     let has_changed = agreed.is_some_and(|it| *it != stored.origin.revision);

@@ -1,4 +1,4 @@
-//! What interrupts trading, with the book's note of its onset and the audit trail's of its author.
+//! What interrupts trading, with the book's note of its start and the audit trail's of its author.
 //!
 //! Invariants: what this node does not know is null. The end of a timed call is never read.
 
