@@ -7,7 +7,7 @@
 //! Inputs -> outputs: what is committed, held and durable, and how old it is -> how far each rule
 //! lets reports go.
 //! Invariants: nothing is released under any rule before an entry of the leader's own term is
-//! committed; under [`AckRule::Local`], at the instant of each release, no more records than the
+//! committed; under `AckRule::Local`, at the instant of each release, no more records than the
 //! bound are not committed, and none of them is older than that.
 //! Limits: the times of [`APPENDS_TIMED`] appends are kept.
 //! Not here: the lease, without which nothing leaves.

@@ -2,7 +2,7 @@
 //!
 //! Invariants: under another root than `/` a file behaves as the kernel's would: a choice is marked
 //! in its list, and a name that is not in the list is refused.
-//! Limits: texts up to [`TEXT_BYTES_MAX`].
+//! Limits: texts up to `TEXT_BYTES_MAX`.
 
 use crate::ethtool::{self, Setting};
 use crate::value::choose;

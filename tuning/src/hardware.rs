@@ -3,7 +3,7 @@
 //! Inputs -> outputs: the host's /sys -> the facts from which the topology `appliance` is derived.
 //! Invariants: a missing file in /sys is no error. By default a CPU counts as a core of its own, on
 //! NUMA node 0.
-//! Limits: a card is searched for through at most [`LAYERS_MAX`] layers of VLANs and bonds.
+//! Limits: a card is searched for through at most `LAYERS_MAX` layers of VLANs and bonds.
 //! Not here: the derivation (gavel-config).
 //! Source: Linux, Documentation/ABI: sysfs-devices-system-cpu, sysfs-bus-pci.
 

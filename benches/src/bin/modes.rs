@@ -32,7 +32,7 @@ struct Args {
     /// Most pipelined messages in flight.
     #[arg(long, default_value_t = 4_096)]
     window: usize,
-    /// Lines for the [journal] section of every node, e.g. --journal 'blocks_in_flight_max = 1'.
+    /// Lines for the `[journal]` section of every node, e.g. --journal 'blocks_in_flight_max = 1'.
     #[arg(long)]
     journal: Vec<String>,
     /// One line of JSON on standard output.

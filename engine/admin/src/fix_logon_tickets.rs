@@ -2,7 +2,7 @@
 //!
 //! A ticket spares a gateway the slow hash of a password that another gateway has checked.
 //! Invariants: the node reads no ticket, and writes none to a disk or to the log.
-//! Limits: [`TICKETS_MAX`], [`TICKET_BYTES_MAX`].
+//! Limits: `TICKETS_MAX`, `TICKET_BYTES_MAX`.
 //! Not here: what a ticket is (gavel-fix-gateway).
 
 use gavel_api::Problem;

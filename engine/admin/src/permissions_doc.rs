@@ -55,6 +55,6 @@ fn the_manual_gives_each_role_the_rights_that_its_routes_do() {
     if std::env::var("GAVEL_GOLDEN").is_ok_and(|value| value == "write") {
         return std::fs::write(PAGE, current).unwrap();
     }
-    let rewrite = "GAVEL_GOLDEN=write cargo test -p gavel-admin rights";
+    let rewrite = "GAVEL_GOLDEN=write cargo test -p gavel-admin permissions_doc";
     assert!(page == current, "docs/concepts/security.md is stale. Write it again: {rewrite}");
 }

@@ -2,10 +2,10 @@
 //! the primary for a change. Each node is given as a *place*: an admin URL or a data directory.
 //!
 //! Invariants: nodes are asked in the order of the list, but one that answers after another has
-//! failed is asked first for the time [`DETOUR`]. A node that a [`Nodes::survey`] has found to be
+//! failed is asked first for the time `DETOUR`. A node that a [`Nodes::survey`] has found to be
 //! removed is asked last. Connections are kept between reads. Once a node has answered, nodes of an
 //! older history refuse every request (SAFETY 16).
-//! Limits: the timeouts [`SOON`] for quick reads, [`ELECTION`] and [`SILENCE`] to find the primary.
+//! Limits: the timeouts `SOON` for quick reads, `ELECTION` and `SILENCE` to find the primary.
 
 mod members;
 

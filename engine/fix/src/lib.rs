@@ -7,8 +7,8 @@
 //!
 //! A session writes what it decides into the log as memos. Every message to the firm, with its
 //! number, follows from the reports of one binary session, so any gateway can take over.
-//! [`driver`] serves a session between its firm and the primary, and [`copy`] feeds a drop copy.
-//! [`market`] has the prices, which are sent under numbers that the log has reserved.
+//! [`driver`] serves a session between its firm and the primary, and `drop_copy` feeds a drop copy.
+//! `market_data` has the prices, which are sent under numbers that the log has reserved.
 //!
 //! Inputs -> outputs: a firm's bytes, a node's reports and the time -> bytes and [`Request`]s.
 //! Invariants: a message is sent only after the report that it follows from. An order's MsgSeqNum

@@ -14,7 +14,7 @@ use gavel_types::Nanos;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering, fence};
 
-/// How long a [`Base`] is used before it is renewed. The two clocks are not read at the same
+/// How long a `Base` is used before it is renewed. The two clocks are not read at the same
 /// instant; that error, about 50 ns, is added once per base, so it stays below 1 part in 10
 /// million.
 pub const REBASE_NS: u64 = 1_000_000_000;

@@ -13,7 +13,7 @@
 //! Inputs -> outputs: none -> a process named `gavel-memory` that ends after this one.
 //! Invariants: the holder has none of the node's files open, blocks all signals but KILL, runs at
 //! the lowest priority, and writes only to its own stack.
-//! Limits: [`STACK_BYTES`].
+//! Limits: `STACK_BYTES`.
 //! Source: clone(2), `CLONE_VM`; `close_range(2)`, Linux 5.9.
 
 use std::io;

@@ -13,7 +13,7 @@ pub enum Mutation {
     ReleaseIgnored,
     /// A gate clears a session's whole window when `release` falls back to what is committed.
     GateFollowsRelease,
-    /// The gateway drops a message when [`TIGHT`] commands wait in the ring to the sequencer.
+    /// The gateway drops a message when `TIGHT` commands wait in the ring to the sequencer.
     DropsWhenTight,
     /// The gateway serves connections in the order of their readiness events.
     OrderOfReadiness,

@@ -62,7 +62,7 @@ impl Table {
     ///
     /// # Errors
     /// If the text cannot be read on, a quote is open at the end of a line, or a row has more than
-    /// [`FIELDS_MAX`] fields.
+    /// `FIELDS_MAX` fields.
     pub fn next_row(&mut self) -> Result<Option<Row<'_>>> {
         loop {
             let Some(line) = self.lines.next_line()? else { return Ok(None) };

@@ -6,7 +6,7 @@
 //! application <--Event--- inflow (ordered, once)    <-- in  <-- socket <-- engine
 //! ```
 //!
-//! Inputs -> outputs: [`Application`](gavel_wire::client::Application) messages and bytes in, bytes
+//! Inputs -> outputs: [`Application`] messages and bytes in, bytes
 //! and [`Event`]s out.
 //! Invariants: a message that `submit` numbered is applied by the engine exactly once, or the
 //! client is told that it never will be; every report is delivered once, in order, without a gap,

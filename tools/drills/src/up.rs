@@ -38,7 +38,7 @@ pub struct UpArgs {
     /// Directory for the nodes' data; existing data is reused. By default a temporary directory.
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
-    /// The nodes' configuration file, without a [cluster] section. With book.sample_instruments =
+    /// The nodes' configuration file, without a `[cluster]` section. With book.sample_instruments =
     /// false in it, the venue begins without instruments.
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,

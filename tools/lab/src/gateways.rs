@@ -2,7 +2,7 @@
 //!
 //! Invariants: no process outlives its [`PrivateGateways`]; a restarted gateway keeps its ports,
 //! also in a later run in the same directory.
-//! Limits: [`READY_MAX`].
+//! Limits: `READY_MAX`.
 
 use crate::Signal;
 use crate::cluster::PrivateCluster;

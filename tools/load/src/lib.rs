@@ -7,7 +7,7 @@
 //! Inputs -> outputs: a command line -> results.json, report.html and HdrHistogram logs; exit
 //! status 0 valid, 1 invalid or short of its aim, 2 could not run.
 //! Invariants: latency counts from the intended send time; thresholds are fixed before a run.
-//! Limits: [`schedule::MESSAGES_MAX`] messages a run.
+//! Limits: `schedule::MESSAGES_MAX` messages a run.
 //! Not here: the order flow and its check against the reference book (gavel-lab).
 //! Source: Gil Tene, wrk2, on coordinated omission.
 #![forbid(unsafe_code)]

@@ -6,7 +6,7 @@
 //!
 //! Invariants: a row depends only on the log up to its record, not on where the replay began.
 //! Only a priority time from before the look-back may be missing.
-//! Limits: memory holds the live orders, a bounded text cache, and [`BATCHES`] batches of events.
+//! Limits: memory holds the live orders, a bounded text cache, and `BATCHES` batches of events.
 //! Source: Commission Delegated Regulation (EU) 2017/580, Annex, table 2.
 
 mod columns;

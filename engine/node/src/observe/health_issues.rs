@@ -9,7 +9,7 @@
 //!
 //! Invariants: every node has a [`Diagnosis`], with or without an admin API, and so has a directory
 //! node. Its events are logged from a separate thread, so a slow disk delays no signal.
-//! Limits: a health issue that lasts less than [`EVERY`] may not be logged.
+//! Limits: a health issue that lasts less than `EVERY` may not be logged.
 //! Not here: the rules (gavel-admin, `health`); collecting the figures (status_builder.rs).
 
 pub use gavel_admin::health::{ProbeKind, failures};

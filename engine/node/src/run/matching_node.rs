@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a checked [`Start`] -> a node that serves until it is asked to stop.
 //! Invariants: no client is served before recovery has succeeded and memory is allocated and
 //! locked; a failed write ends the process with its own status.
-//! Limits: [`STOP_GRACE`] for clients to be told that the node stops; [`STOP_WRITE_WAIT`].
+//! Limits: `STOP_GRACE` for clients to be told that the node stops; `STOP_WRITE_WAIT`.
 //! Not here: agents (gavel-pipeline), ports (gavel-io).
 
 use super::archiving::Archiving;

@@ -122,7 +122,7 @@ body! {
         symbol: SymbolId,
         /// MarketDepth (FIX tag 264): levels per side, 1 to 64.
         depth: u8,
-        /// Zero, except in an [`InstrumentQuery`].
+        /// Zero, except in an `InstrumentQuery`.
         reserved: [u8; 3],
     }
 }

@@ -59,7 +59,7 @@ pub struct Verified {
     pub after: Index,
     /// The newest file whose header is intact.
     pub head: Option<Head>,
-    /// The headers of the files that record a gap, [`LISTED_MAX`] at most.
+    /// The headers of the files that record a gap, `LISTED_MAX` at most.
     pub gaps: Vec<Header>,
     pub gap_count: u64,
     pub problems: Vec<String>,
