@@ -4,7 +4,6 @@
 //! term of the contract, price_ranges.rs for a band.
 
 use super::scalar::Scalar;
-use super::symbol::BandAction;
 use super::venue_file::Listing;
 use crate::field::{Kind, Section, column, flag};
 
@@ -172,5 +171,19 @@ instrument! {
         uncross: bool,
         /// If it becomes listed during continuous trading hours, it begins with an auction.
         auction: bool,
+    }
+}
+
+documents! {
+    /// What happens when an order breaches a band.
+    #[derive(Copy)]
+    #[serde(rename_all = "snake_case")]
+    pub enum BandAction {
+        /// The order is rejected, or its remainder cancelled.
+        Reject,
+        /// As reject, and the symbol halts.
+        Halt,
+        /// Leaving the dynamic or the static range begins a volatility auction.
+        Auction,
     }
 }

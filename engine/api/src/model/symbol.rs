@@ -65,18 +65,6 @@ documents! {
         pub reference: Option<String>,
     }
 
-    /// What happens when an order breaches a band.
-    #[derive(Copy)]
-    #[serde(rename_all = "snake_case")]
-    pub enum BandAction {
-        /// The order is rejected, or its remainder cancelled.
-        Reject,
-        /// As reject, and the symbol halts.
-        Halt,
-        /// Leaving the dynamic or the static range begins a volatility auction.
-        Auction,
-    }
-
     /// The settings of a symbol that are in force.
     pub struct SymbolSettings {
         /// The symbol's id.

@@ -214,9 +214,9 @@ entries! {
         /// Its own fee as the resting side in all funded instruments, such as 0.1%; below 0 for a
         /// rebate. none removes its three rates.
         maker_fee: Scalar = flag("PERCENT", Kind::Rate),
-        /// The same as an aggressor. A firm has both rates or neither.
+        /// Its own fee as an aggressor. A firm has both rates or neither.
         taker_fee: Scalar = flag("PERCENT", Kind::Rate),
-        /// The same in an auction; by default the taker's, and at least 0.
+        /// Its own fee in an auction; by default the taker's, and at least 0.
         auction_fee: Scalar = flag("PERCENT", Kind::Rate),
         /// The firm has left: it has no accounts and no orders, and its keys are revoked.
         removed: bool,

@@ -6,7 +6,7 @@
 //! Limits: those of the plan; time is linear in the live orders; allocates as it goes.
 //! Not here: indexes, snapshots, or any logic of the fast book. The two share only plain data types
 //! and formats: the rows of moves and of the order history, and the encoding of the digest.
-//! Source: RULES.md, whose sentences the comments quote.
+//! Source: RULES.md, whose rules the comments in quotation marks restate.
 
 mod adjustments;
 mod admin_commands;

@@ -17,6 +17,9 @@ const PROGRAMS: &[(&str, &[&str])] = &[
     ("gavel-load", &["tools/load/src/"]),
 ];
 
+/// A generated page. It has the flags that `gavel` derives from the API, which its source lacks.
+const COMMANDS: &str = "docs/reference/commands.md";
+
 /// Arguments that clap adds to every program.
 const BUILT_IN: &[&str] = &["help", "--help", "--version"];
 
@@ -76,9 +79,14 @@ fn missing_argument(tree: &Tree, code: &str) -> Option<String> {
     let mut words = code.trim_start_matches("$ ").trim_start_matches("sudo ").split_whitespace();
     let first = words.next()?;
     let (program, folders) = PROGRAMS.iter().find(|(program, _)| *program == first)?;
+    let generated = tree.file(COMMANDS).map_or("", |page| &page.text);
     let mut arguments = words.take_while(|word| !SEPARATORS.contains(word)).enumerate();
     let (_, word) = arguments.find(|&(at, word)| {
         if BUILT_IN.contains(&word) || !word.chars().all(|c| c.is_ascii_lowercase() || c == '-') {
+            return false;
+        }
+        if *program == "gavel" && generated.contains(&format!("`{word}`")) && word.starts_with("--")
+        {
             return false;
         }
         let definitions = match word.strip_prefix("--") {
