@@ -12,12 +12,12 @@ pub mod access;
 mod audit;
 mod audit_quotas;
 mod changes;
-mod control_socket_changes;
+mod control_socket_adapter;
 mod exports;
 pub mod fix_logon_tickets;
 mod fix_routes;
 mod handler_state;
-pub mod health;
+pub mod health_rules;
 mod idempotency;
 mod ledger_routes;
 mod metrics;
@@ -34,7 +34,7 @@ mod server;
 mod venue_routes;
 
 pub use changes::{Begin, Changes};
-pub use control_socket_changes::LocalRequest;
+pub use control_socket_adapter::LocalRequest;
 pub use gavel_api::{
     Problem, Refusals, Text, URL_FILE, client, histogram, lock, model, tls, unix_seconds,
 };

@@ -1,7 +1,7 @@
 //! Handlers that change nothing.
 
 use crate::handler_state::Api;
-use crate::health::{self, ProbeKind};
+use crate::health_rules::{self, ProbeKind};
 use crate::request::{Call, Reply, ok};
 use crate::route::{Parameter, Values};
 use base64::Engine;
@@ -42,7 +42,7 @@ pub(crate) struct SupportBundle {
 }
 
 pub(crate) fn probe(api: &Api, call: &Call, kind: ProbeKind) -> Reply {
-    let mut reasons = health::failures(&api.node.health(), kind);
+    let mut reasons = health_rules::failures(&api.node.health(), kind);
     let ok = reasons.is_empty();
     if call.user.is_none() {
         reasons.clear();

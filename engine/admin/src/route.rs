@@ -3,7 +3,7 @@
 use crate::access::Role::{self, Operator, Viewer};
 use crate::changes::Parse;
 use crate::handler_state::Api;
-use crate::health::ProbeKind;
+use crate::health_rules::ProbeKind;
 use crate::request::{Call, Reply};
 use gavel_api::model::{Applied, Change, Probe};
 use gavel_api::{JSON, Problem};

@@ -2,7 +2,7 @@
 
 use crate::access::Role::{Admin, Clearing, Custodian, Gateway, Operator, Risk};
 use crate::fix_logon_tickets::FixTickets;
-use crate::health::ProbeKind;
+use crate::health_rules::ProbeKind;
 use crate::request::{Call, ok};
 use crate::route::{BOOK, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read};
 use crate::{exports, fix_routes, ledger_routes, metrics, openapi, reads, venue_routes};

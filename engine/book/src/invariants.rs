@@ -2,13 +2,13 @@
 //! grows with the size of the state.
 //!
 //! Inputs -> outputs: a book between two records -> a panic that names any violated invariant.
-//! Not here: whether the state follows the matching rules (reference/mod.rs).
+//! Not here: whether the state follows the matching rules (reference_book/mod.rs).
 
 use crate::book::Book;
 use crate::risk::AccountIndex;
-use crate::tables::auction_kind::Call;
-use crate::tables::indexes::{BookIndex, LadderId, LadderIndex, resting, waiting};
+use crate::tables::book_and_ladder_ids::{BookIndex, LadderId, LadderIndex, resting, waiting};
 use crate::tables::levels::{LevelId, Parts};
+use crate::tables::order_auction_target::Call;
 use crate::tables::orders::{Extra, Node, Slot, flag};
 use alloc::collections::BTreeMap;
 use gavel_types::{FirmId, Price, Qty, SessionSlot, Side, TimeInForce};
@@ -269,7 +269,7 @@ impl Book {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tables::indexes::BIDS;
+    use crate::tables::book_and_ladder_ids::BIDS;
     use crate::tables::orders::Order;
     use crate::testing::{order, plan};
     use gavel_types::ClOrdId;

@@ -5,8 +5,8 @@
 //! market data events; the whole state <-> bytes.
 //!
 //! There are two implementations of the same rules: the fast [`Book`] and the naive
-//! [`reference::ReferenceBook`]. Equal records give byte-identical reports and equal digests. The
-//! tests run one suite against both, and compare them on random commands
+//! [`reference_book::ReferenceBook`]. Equal records give byte-identical reports and equal digests.
+//! The tests run one suite against both, and compare them on random commands
 //! (examples/differential).
 //!
 //! Invariants: apart from all-or-none orders, no book is crossed between records in continuous
@@ -43,7 +43,7 @@ mod order_lifecycle;
 mod planted_bugs;
 mod prefetch;
 mod queries;
-pub mod reference;
+pub mod reference_book;
 mod reports;
 mod risk;
 mod scheduler;
@@ -53,7 +53,7 @@ mod tables;
 #[cfg(test)]
 mod testing;
 
-pub use admin::operator_commands::{
+pub use admin::admin_api_commands::{
     Controls, CountedPosition, Receipt, SymbolSettings, SymbolSummary,
 };
 pub use admin::symbol_move::{Export, moves_guards, moving_account};

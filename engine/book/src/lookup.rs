@@ -4,7 +4,7 @@
 //! Not here: how they are stored (instrument/symbol_book.rs, tables/orders.rs, tables/levels.rs).
 
 use crate::book::Book;
-use crate::tables::indexes::{BookIndex, LadderIndex, resting, waiting};
+use crate::tables::book_and_ladder_ids::{BookIndex, LadderIndex, resting, waiting};
 use crate::tables::orders::OrderView;
 use crate::tables::orders::{Order, Slot, flag};
 use alloc::vec::Vec;

@@ -8,9 +8,9 @@
 
 use crate::book::Book;
 use crate::reports::{Emit, ended_by};
+use crate::tables::book_and_ladder_ids::{BookIndex, LadderIndex, resting, waiting};
 use crate::tables::cl_ord_ids::Vacancy;
 use crate::tables::ended_orders::EndedOrder;
-use crate::tables::indexes::{BookIndex, LadderIndex, resting, waiting};
 use crate::tables::levels::Parts;
 use crate::tables::orders::OrderView;
 use crate::tables::orders::{DEFERRED, Extra, Node, Order, Slot, flag};

@@ -10,8 +10,8 @@
 
 use crate::book::Book;
 use crate::instrument::symbol_book::HOT_BYTES;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::cl_ord_ids::Key;
-use crate::tables::indexes::BookIndex;
 use crate::tables::levels::LevelId;
 use crate::tables::orders::Slot;
 use core::mem::offset_of;

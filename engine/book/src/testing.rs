@@ -1,7 +1,7 @@
 //! Fixtures for unit tests of the book's internals.
 
 use crate::book::Book;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::{Order, Slot};
 use alloc::vec;
 use gavel_contract::{BookPlan, SymbolSpec};

@@ -21,9 +21,9 @@ mod block;
 pub mod format;
 pub mod inspect;
 mod journal;
-#[cfg(any(test, feature = "sim"))]
-pub mod memory;
 pub mod recovery;
+#[cfg(any(test, feature = "sim"))]
+pub mod simulated_disk;
 pub mod tail;
 #[cfg(test)]
 mod tests;

@@ -1,12 +1,12 @@
 //! Tests of the whole crate, and the fixtures that all its tests share.
 
+mod crash_loop;
 mod fixture;
-mod fixtures;
+mod forged_headers;
 mod fuzz;
 mod member;
 mod packed;
-mod planted;
 mod recycled;
-mod storm;
+mod released_formats;
 
 pub(crate) use fixture::{Image, MS, Placed, Rig, plan, record, records_of, scan_all, scan_from};

@@ -61,7 +61,7 @@ pub struct Executor<M> {
     is_tick: bool,
     /// Links for verification; None on a single node.
     pub(crate) audit: Option<AuditLinks>,
-    pub(crate) repair: Option<crate::repair::Target<M>>,
+    pub(crate) repair: Option<crate::standby_state_repair::Target<M>>,
     /// If the last timer record is a verification marker, its slice.
     marker: Option<u32>,
 }

@@ -15,24 +15,24 @@
 mod admin;
 mod arrival_order;
 mod authentication;
-mod back_pressure;
+mod connection_events;
 mod decode;
-mod events;
 mod input;
 mod input_quota;
 mod leadership;
 mod paused_input;
-mod queue;
+mod ready_connections;
+mod shadow_lag_throttle;
 #[cfg(test)]
 mod tests;
 mod timers;
 
 pub use arrival_order::Waited;
 pub use authentication::AuthenticatorRings;
-pub(crate) use back_pressure::Brake;
 pub use input::READ_BYTES_MAX;
 pub(crate) use input_quota::Progress;
-pub use queue::BACKLOG_QUOTA;
+pub use ready_connections::BACKLOG_QUOTA;
+pub(crate) use shadow_lag_throttle::Brake;
 
 use crate::connection_events::{FromEgress, ToEgress};
 use crate::counters::GatewayCounts;
@@ -54,7 +54,7 @@ use input::{Input, LONG_READS_MAX, LastRead};
 use input_quota::{InputBudget, QUANTUM_MAX, SESSION_WEIGHT, extra_weight};
 use leadership::LeaderState;
 use paused_input::Holds;
-use queue::{Arrival, Backlog, Queue};
+use ready_connections::{Arrival, Backlog, Queue};
 
 /// Most buffered input per connection: a partial frame, or frames that arrived before the session
 /// was established.

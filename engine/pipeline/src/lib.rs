@@ -10,11 +10,10 @@
 
 extern crate alloc;
 
+mod apply_batch;
 pub mod archive;
 mod assemble;
 mod authenticator;
-mod batch;
-mod calendar;
 mod chunk_files;
 mod committed_reader;
 mod config_compatibility;
@@ -28,12 +27,12 @@ mod gateway;
 mod peer_catch_up;
 #[cfg(feature = "mutate")]
 mod planted_bugs;
-mod repair;
 mod restart;
 mod rings;
 mod sequencer;
 mod shadow;
 pub mod snapshot;
+mod standby_state_repair;
 mod state_digests;
 mod stored_report_requests;
 mod term_start;
@@ -41,6 +40,7 @@ mod term_start;
 mod testing;
 mod throttle;
 pub mod trades;
+mod trading_hours;
 
 pub use assemble::{
     Assembly, Handles, Member, MemberFound, MemberPorts, PortTypes, Ports, ReplicatorInputs,
@@ -73,9 +73,9 @@ pub use sequencer::{
 };
 pub use shadow::history::HistoryState;
 pub use shadow::history_backfill::HistoryStage;
+pub use shadow::history_copy_protocol::{StoresFound, check_stores};
 pub use shadow::report_store::read::{ReportsFrom, StoredReports};
 pub use shadow::report_store::scan::scan_reports;
-pub use shadow::stores::{StoresFound, check_stores};
 pub use shadow::{
     BLOCKS_PER_CYCLE, FETCHES_PER_CYCLE, NEWS_MAX, NewMachine, Shadow, ShadowCounts, ShadowLinks,
     ShadowNews, ShadowPorts, TruncationLinks,

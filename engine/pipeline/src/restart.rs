@@ -18,7 +18,7 @@
 mod member;
 mod received;
 
-use crate::batch::Batch;
+use crate::apply_batch::Batch;
 use crate::config_compatibility::{Difference, Given};
 use crate::snapshot::{self, BadSnapshot};
 use alloc::vec::Vec;

@@ -22,9 +22,9 @@
 mod clock_step_guard;
 mod member;
 
-use crate::calendar::Calendar;
 use crate::connection_events::spoken_for;
 use crate::counters::Occupancy;
+use crate::trading_hours::Calendar;
 use alloc::boxed::Box;
 pub use clock_step_guard::StepGuard;
 use gavel_contract::{Agent, ClusterTiming, Now, TradingHours};

@@ -1,16 +1,16 @@
 //! Tests of the session rules, with a fake machine that answers an order of quantity n with n New
 //! reports.
 
-mod echo;
 mod eviction;
 mod expiry;
+mod fake_machine;
 mod rules;
-mod state;
+mod snapshot;
 
 use super::*;
 use alloc::collections::VecDeque;
 use alloc::vec;
-use echo::Echo;
+use fake_machine::Echo;
 use gavel_contract::{Machine, Outbox, StepResult};
 use gavel_types::limits::GAP_MAX;
 use gavel_types::{

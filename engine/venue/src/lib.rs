@@ -17,10 +17,10 @@
 
 mod accounts;
 mod amount;
+mod assets_and_fees;
 mod calendar;
 mod feed_day;
 pub mod fix;
-mod funding;
 mod plan;
 mod price_ranges;
 mod product;
@@ -37,8 +37,8 @@ mod units;
 pub mod venue_file;
 
 pub use amount::Amount;
+pub use assets_and_fees::shown_fees;
 pub use feed_day::{feed_day, feed_zone};
-pub use funding::shown_fees;
 pub use plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition,
     first_bust_day, plan, plan_ahead, plan_emergency, renewal, shared_connections, symbol_requests,

@@ -4,9 +4,9 @@
 //! takes its values from clients, so the number of series is bounded.
 
 mod archive;
-mod bypass;
 mod compat;
 mod feed;
+mod kernel_bypass;
 mod ledger;
 #[cfg(test)]
 mod reference_doc;
@@ -14,7 +14,7 @@ mod reference_doc;
 pub(crate) use compat::compat;
 
 use crate::handler_state::Api;
-use crate::health::{self, ProbeKind};
+use crate::health_rules::{self, ProbeKind};
 use crate::request::{Call, Reply};
 use gavel_api::model::{Peer, Replication, Scope, Status};
 use gavel_api::{Problem, Text};
@@ -32,7 +32,7 @@ pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
 
 fn page(status: &Status, denied: [u64; 2]) -> Text {
     let mut page = Text::default();
-    for section in [node, orders, tables, bypass::write, pipeline, storage, raft, host] {
+    for section in [node, orders, tables, kernel_bypass::write, pipeline, storage, raft, host] {
         section(&mut page, status);
     }
     archive::write(&mut page, status);
@@ -49,7 +49,7 @@ fn page(status: &Status, denied: [u64; 2]) -> Text {
 fn node(page: &mut Text, status: &Status) {
     page.gauge("gavel_build_info", "Always 1.").labelled(&[("version", &status.version)], 1);
     page.gauge("gavel_node_healthy", "1 if nothing critical is wrong.").flag(status.healthy);
-    let is_ready = health::failures(status, ProbeKind::Ready).is_empty();
+    let is_ready = health_rules::failures(status, ProbeKind::Ready).is_empty();
     page.gauge("gavel_node_ready", "1 if /readyz answers 200.").flag(is_ready);
     page.gauge("gavel_node_problem", "1 for each current health issue.");
     let issues = status.issues.iter().map(|issue| (&issue.code, issue.severity));

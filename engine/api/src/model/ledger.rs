@@ -1,6 +1,6 @@
 //! Transfers of money, the totals of assets, and requests for balances.
 
-use super::query::Consistency;
+use super::book_queries::Consistency;
 use super::scalar::Scalar;
 use super::trades::RowFormat;
 

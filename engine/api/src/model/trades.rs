@@ -1,6 +1,6 @@
 //! Requests for trades and their sums. The answers are rows of text, a page at a time.
 
-use super::query::Consistency;
+use super::book_queries::Consistency;
 
 /// Most rows of a page.
 pub const PAGE_ROWS_MAX: usize = 50_000;

@@ -7,7 +7,7 @@ use super::funds::Funds;
 use super::ledgers::is_funded;
 use super::market::Market;
 use super::price_guards::Guards;
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_book::{Book, Export, LiveOrder, Mutation};
 use gavel_contract::{
     Additions, Amendment, BookPlan, EVENTS_PER_REPORT, FeedSource, Indicative, Ledger, Machine,

@@ -1,7 +1,7 @@
 //! Two invariants: no trade leaves the static band, and no continuous trade leaves a range.
 
 use super::coverage::Coverage;
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_book::{Book, SymbolSettings};
 use gavel_contract::{BookPlan, VenueMachine};
 use gavel_types::{ExecTrade, OrderId, Price, Report, ReportBody, SetBands, Width};

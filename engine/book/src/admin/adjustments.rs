@@ -5,7 +5,7 @@
 
 use crate::book::{Book, Step};
 use crate::scheduler::mass_cancel::MassCancel;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::Slot;
 use gavel_contract::Additions;
 use gavel_types::{Centre, Feature, Price, Reprice, SetPosition, Split, SteeringResult as No};

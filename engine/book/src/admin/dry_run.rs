@@ -4,7 +4,7 @@
 //! Limits: only [`Book::orders_beyond`] is cheap enough for the matching thread.
 
 use crate::book::Book;
-use crate::tables::indexes::{BookIndex, waiting};
+use crate::tables::book_and_ladder_ids::{BookIndex, waiting};
 use crate::tables::orders::flag;
 use alloc::vec::Vec;
 use gavel_types::{Account, Price, SetBands, Side, SymbolId, TimeInForce, TradingPhase};

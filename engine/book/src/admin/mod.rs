@@ -1,17 +1,17 @@
 //! Operators' changes of instruments, limits and positions, and moves between clusters.
 
 pub(crate) mod adjustments;
-pub(crate) mod amendments;
+pub(crate) mod admin_api_commands;
 pub(crate) mod dry_run;
-pub(crate) mod operator_commands;
 pub(crate) mod redefine_instrument;
 pub(crate) mod rules_upgrade;
-pub(crate) mod session_commands;
 pub(crate) mod slot_reuse;
+pub(crate) mod symbol_and_risk_commands;
 pub(crate) mod symbol_move;
+pub(crate) mod venue_changes;
 
 use crate::instrument::definition::Rules;
-use operator_commands::Receipt;
+use admin_api_commands::Receipt;
 
 /// The progress of the operator's latest command.
 #[derive(Debug, Default)]

@@ -8,7 +8,7 @@
 
 use crate::book::Book;
 use crate::budgets::Budgets;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use gavel_contract::BadState;
 use gavel_types::{Feature, Regime};
 

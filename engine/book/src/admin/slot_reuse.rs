@@ -12,7 +12,7 @@ use crate::book::Book;
 use crate::instrument::move_state::MoveState;
 use crate::reports::Emit;
 use crate::risk::AccountIndex;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use alloc::collections::VecDeque;
 use gavel_contract::{Additions, Outbox};
 use gavel_types::limits::ACCOUNT_SWITCHES_MAX;

@@ -20,7 +20,7 @@ use crate::book::{Book, Step, Task};
 use crate::instrument::move_state::MoveState;
 use crate::reports::Emit;
 use crate::risk::{AccountIndex, Party};
-use crate::tables::indexes::{BIDS, BookIndex};
+use crate::tables::book_and_ladder_ids::{BIDS, BookIndex};
 use crate::tables::orders::{Order, Slot};
 use gavel_contract::{MoveRefusal, MoveRow, Outbox};
 use gavel_types::limits::BURST;

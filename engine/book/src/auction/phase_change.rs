@@ -13,7 +13,7 @@ use crate::book::{Book, Step};
 use crate::budgets::LOOKS_PER_REPORT;
 use crate::instrument::interruptions::InterruptionStart;
 use crate::reports::{Emit, Steered};
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::{Slot, flag};
 use crate::tables::session_orders::about;
 use alloc::vec;

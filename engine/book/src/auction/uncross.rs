@@ -13,7 +13,7 @@
 use crate::book::Book;
 use crate::ledger::Roles;
 use crate::reports::{Aggressor, Emit, Match};
-use crate::tables::indexes::{ASKS, BIDS, BookIndex, LadderIndex};
+use crate::tables::book_and_ladder_ids::{ASKS, BIDS, BookIndex, LadderIndex};
 use crate::tables::levels::LevelId;
 use crate::tables::orders::{Slot, flag};
 use crate::tables::price_grid::TOP;

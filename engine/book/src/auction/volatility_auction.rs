@@ -15,7 +15,7 @@ use crate::instrument::move_state::MoveState;
 use crate::instrument::price_guards::{GuardNotes, Guards};
 use crate::instrument::symbol_book::SymbolBook;
 use crate::reports::Emit;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use gavel_contract::Outbox;
 use gavel_types::limits::AUCTION_DELAY_NS_MAX;
 use gavel_types::{BandAction, Event, Feature, Nanos, Price, SymbolId, TradingPhase, Width};

@@ -8,9 +8,9 @@
 
 mod dispatch;
 mod order_machine;
-mod task;
+mod resumable_task;
 
-pub(crate) use task::{Step, Task};
+pub(crate) use resumable_task::{Step, Task};
 
 use crate::admin::AdminState;
 use crate::admin::slot_reuse::Reusable;
@@ -24,16 +24,16 @@ use crate::prefetch::PrefetchThresholds;
 use crate::reports::{Counters, Emit};
 use crate::risk::Risk;
 use crate::risk::quotas::Quotas;
-use crate::scheduler::activity::Activity;
-use crate::scheduler::steps::Scheduler;
+use crate::scheduler::fast_path_flags::Activity;
+use crate::scheduler::work_budget::Scheduler;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::cl_ord_ids::ClOrdIds;
 use crate::tables::ended_orders::Ended;
 use crate::tables::expiry_timers::Timers;
 use crate::tables::id_skip;
-use crate::tables::indexes::BookIndex;
 use crate::tables::levels::Levels;
 use crate::tables::orders::Orders;
-use crate::tables::pages::Pages;
+use crate::tables::price_radix_tree::Pages;
 use crate::tables::session_orders::SessionOrders;
 use alloc::vec::Vec;
 use core::cell::Cell;

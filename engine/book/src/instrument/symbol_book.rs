@@ -9,13 +9,13 @@ use crate::instrument::fast_path_window::Window;
 use crate::instrument::interruptions::Interruptions;
 use crate::instrument::move_state::MoveState;
 use crate::instrument::price_guards::Guards;
-use crate::tables::indexes::{
+use crate::tables::book_and_ladder_ids::{
     ASKS, BIDS, BUY_STOPS, BookIndex, LadderId, LadderIndex, SELL_STOPS, resting,
 };
 use crate::tables::ladder::{First, Ladder};
 use crate::tables::levels::{LevelId, Levels};
-use crate::tables::pages::Pages;
 use crate::tables::price_grid::BOTTOM;
+use crate::tables::price_radix_tree::Pages;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_types::{BandAction, Price, Side, SymbolId, TradingPhase};

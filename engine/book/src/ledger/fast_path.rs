@@ -8,7 +8,7 @@ use super::holds::Hold;
 use super::settlement::capped;
 use crate::book::Book;
 use crate::instrument::asset_amounts::{Leg, Pair, Stake, WHOLE};
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::{Order, Slot};
 use core::hint::select_unpredictable;
 use gavel_types::{

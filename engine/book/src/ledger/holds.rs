@@ -7,7 +7,7 @@
 use super::balances::Key;
 use crate::book::Book;
 use crate::instrument::asset_amounts::{Pair, Stake};
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::order_of;
 use crate::tables::orders::{Order, Slot, flag};
 use core::hint::select_unpredictable;

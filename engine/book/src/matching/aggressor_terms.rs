@@ -6,7 +6,7 @@
 
 use crate::book::Book;
 use crate::instrument::symbol_book::SymbolBook;
-use crate::tables::indexes::{BookIndex, LadderIndex, resting};
+use crate::tables::book_and_ladder_ids::{BookIndex, LadderIndex, resting};
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_types::{Account, FirmId, Price, Side, StpInstruction};
 

@@ -9,7 +9,7 @@
 use crate::book::{Book, Step, Task};
 use crate::budgets::Budgets;
 use crate::reports::Emit;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::{Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::Side;
@@ -39,7 +39,7 @@ impl Book {
         let book = order.book;
         let side = order.side.opposite();
         let ticks = self.levels.level(self.orders.node(slot).level).ticks;
-        let at = self.first_in(book, crate::tables::indexes::resting(side));
+        let at = self.first_in(book, crate::tables::book_and_ladder_ids::resting(side));
         self.continue_with(Task::AonRetry(AonRetry {
             book,
             side,
@@ -75,7 +75,7 @@ impl Book {
             AonRetry { book, side, ticks: 0, at: Slot::NIL, read: 0, tried: 0, then_others: false };
         best.map_or(none, |level| AonRetry {
             ticks: self.levels.level(level).ticks,
-            at: self.first_in(book, crate::tables::indexes::resting(side)),
+            at: self.first_in(book, crate::tables::book_and_ladder_ids::resting(side)),
             ..none
         })
     }

@@ -10,7 +10,7 @@
 
 use crate::book::Book;
 use crate::instrument::move_state::MoveState;
-use crate::tables::indexes::{ASKS, BIDS, BookIndex};
+use crate::tables::book_and_ladder_ids::{ASKS, BIDS, BookIndex};
 use crate::tables::orders::{Order, Slot};
 use gavel_types::{Feature, Price, Side};
 

@@ -7,7 +7,7 @@
 
 use crate::book::{Book, Step, Task};
 use crate::reports::Emit;
-use crate::tables::indexes::{BUY_STOPS, BookIndex, LadderIndex, SELL_STOPS};
+use crate::tables::book_and_ladder_ids::{BUY_STOPS, BookIndex, LadderIndex, SELL_STOPS};
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{CancelReason, Price, TimeInForce};

@@ -29,7 +29,7 @@ use crate::book::{Book, Step, Task};
 use crate::ledger::Roles;
 use crate::matching::aggressor_terms::Terms;
 use crate::reports::{Aggressor, Emit, Match};
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{CancelReason, Event, EventKind, Price, Qty, StpInstruction, TimeInForce};

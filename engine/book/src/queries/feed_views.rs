@@ -6,7 +6,7 @@
 
 use crate::book::Book;
 use crate::instrument::move_state::MoveState;
-use crate::tables::indexes::{ASKS, BIDS, BookIndex};
+use crate::tables::book_and_ladder_ids::{ASKS, BIDS, BookIndex};
 use crate::tables::levels::LevelId;
 use crate::tables::orders::Slot;
 use gavel_contract::Indicative;

@@ -9,7 +9,7 @@
 use crate::MARKET_DATA_REQUEST_TEMPLATE;
 use crate::book::Book;
 use crate::reports::Emit;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use gavel_contract::Outbox;
 use gavel_types::limits::{MD_DEPTH_MAX, MD_LEVELS_PER_PART};
 use gavel_types::{

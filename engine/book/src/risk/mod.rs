@@ -27,7 +27,7 @@ use crate::risk::duplicate_orders::{Recent, Sender};
 use crate::risk::firms::Firms;
 use crate::risk::positions::{Key, Positions};
 use crate::tables::account_index::Sought;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::Slot;
 use alloc::vec;
 use alloc::vec::Vec;

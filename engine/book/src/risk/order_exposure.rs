@@ -12,7 +12,7 @@ use crate::instrument::symbol_book::SymbolBook;
 use crate::risk::duplicate_orders::{Fields, Hashed, Sender};
 use crate::risk::positions::{Key, Position};
 use crate::risk::{AccountIndex, Limits, Memory, Wish};
-use crate::tables::indexes::{BookIndex, resting};
+use crate::tables::book_and_ladder_ids::{BookIndex, resting};
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_types::{
     CancelRejectReason, Feature, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder, Side,

@@ -9,7 +9,7 @@
 
 use crate::Holder;
 use crate::risk::positions::Key;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::linear_probing;
 use alloc::vec;
 use alloc::vec::Vec;

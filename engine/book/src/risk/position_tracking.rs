@@ -15,7 +15,7 @@
 use crate::book::Book;
 use crate::risk::positions::{Key, Position};
 use crate::risk::{AccountIndex, Party};
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::BustedFill;
 use gavel_types::{Account, Feature, FirmId, Qty, Side, SteeringResult};

@@ -8,7 +8,7 @@
 
 use crate::risk::AccountIndex;
 use crate::risk::pending_positions::PendingPositions;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::linear_probing;
 use alloc::vec;
 use alloc::vec::Vec;

@@ -12,10 +12,10 @@
 
 use crate::book::Book;
 use crate::risk::AccountIndex;
-use crate::tables::indexes::LadderIndex;
+use crate::tables::book_and_ladder_ids::LadderIndex;
 use crate::tables::ladder::Ladder;
 use crate::tables::orders::{Order, Slot, flag};
-use crate::tables::pages::PAGES_PER_KEY_MAX;
+use crate::tables::price_radix_tree::PAGES_PER_KEY_MAX;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, FIRMS_MAX};

@@ -7,7 +7,7 @@
 use crate::book::Book;
 use crate::risk::firms::is_firm;
 use crate::risk::{AccountIndex, Limits, Wish};
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::Order;
 use gavel_contract::Additions;
 use gavel_types::{

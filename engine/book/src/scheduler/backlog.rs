@@ -5,7 +5,7 @@
 //! Invariants: a symbol trades only when no mass cancel and no expiry has anything left to do in
 //! it. Its deferred orders and phase changes take effect in the order of the log.
 //! Limits: [`CHANGES_MAX`] phase changes; as many deferred orders as there are order slots.
-//! Not here: budgets and timer records (steps.rs), the stages of a phase change
+//! Not here: budgets and timer records (work_budget.rs), the stages of a phase change
 //! (auction/phase_change.rs).
 //! Source: RULES.md, *Steps*.
 
@@ -15,8 +15,8 @@ use crate::budgets::LOOKS_PER_REPORT;
 use crate::matching::sweep::{Parked, Sweep};
 use crate::reports::Emit;
 use crate::scheduler::mass_cancel::Cursor;
-use crate::scheduler::steps::ACTIONS_PER_PAUSE;
-use crate::tables::indexes::BookIndex;
+use crate::scheduler::work_budget::ACTIONS_PER_PAUSE;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::levels::LevelId;
 use crate::tables::orders::{DEFERRED, Slot, flag};
 use gavel_contract::Outbox;

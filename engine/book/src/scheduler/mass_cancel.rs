@@ -6,13 +6,13 @@
 //! request changes nothing but the count of reports.
 //! Limits: a mass cancel reads the orders of its session and symbol, as far as it names them.
 //! Not here: deciding to cancel on disconnect (the session layer), kill switch state
-//! (admin/session_commands.rs).
+//! (admin/symbol_and_risk_commands.rs).
 
 use crate::book::{Book, Step, Task};
 use crate::budgets::LOOKS_PER_REPORT;
 use crate::reports::{Emit, Steered};
-use crate::scheduler::steps::{ACTIONS_PER_PAUSE, MASS_CANCELS_MAX};
-use crate::tables::indexes::BookIndex;
+use crate::scheduler::work_budget::{ACTIONS_PER_PAUSE, MASS_CANCELS_MAX};
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::limits::firm_accounts_max;

@@ -7,7 +7,7 @@
 
 use crate::book::Book;
 use crate::reports::Emit;
-use crate::scheduler::steps::ACTIONS_PER_PAUSE;
+use crate::scheduler::work_budget::ACTIONS_PER_PAUSE;
 use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::CancelReason;

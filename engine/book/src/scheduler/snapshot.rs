@@ -17,10 +17,10 @@
 use crate::book::Book;
 use crate::scheduler::backlog::{Backlog, CHANGES_MAX, Deferral};
 use crate::scheduler::mass_cancel::{Cursor, MassCancel};
-use crate::scheduler::steps::MASS_CANCELS_MAX;
+use crate::scheduler::work_budget::MASS_CANCELS_MAX;
 use crate::snapshot_sections::{Section, check, put_rows, take_rows};
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::id_skip::SKIPPED_MAX;
-use crate::tables::indexes::BookIndex;
 use crate::tables::orders::{Slot, flag};
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSink, StateSource};
@@ -30,8 +30,8 @@ use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, TryFromBytes};
 /// The largest serial number of a mass cancel or phase change to restore. No real log reaches it.
 const SERIAL_MAX: u64 = 1 << 60;
 
-/// The serial numbers of [`crate::scheduler::steps::Scheduler`], and the number of rows in each
-/// section.
+/// The serial numbers of [`crate::scheduler::work_budget::Scheduler`], and the number of rows in
+/// each section.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 pub(crate) struct WorkHead {

@@ -23,7 +23,7 @@ use crate::reports::Counters;
 use crate::scheduler::snapshot::WorkHead;
 use crate::snapshot_sections::{CHUNK_ROWS, Section};
 use crate::snapshot_sections::{check, take_rows};
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::Slot;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};

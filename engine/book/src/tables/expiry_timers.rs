@@ -8,7 +8,7 @@
 //! Not here: cancelling an expired order (scheduler/order_expiry.rs).
 //! Source: leftist trees, Knuth 5.2.3; trees of winners, Knuth 5.4.1.
 
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::{Extra, Slot};
 use alloc::vec;
 use alloc::vec::Vec;

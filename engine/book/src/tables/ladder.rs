@@ -2,11 +2,11 @@
 //!
 //! Inputs -> outputs: a price in ticks -> its level, or the next level; the best level.
 //! Invariants: one level per price; `first` is the level that trades (or triggers) first.
-//! Limits: `levels_max` levels, and the pages shared by all ladders (pages.rs).
+//! Limits: `levels_max` levels, and the pages shared by all ladders (price_radix_tree.rs).
 //! Not here: the orders in a level (levels.rs).
 
 use crate::tables::levels::LevelId;
-use crate::tables::pages::{PAGES_PER_KEY_MAX, Pages, Tree};
+use crate::tables::price_radix_tree::{PAGES_PER_KEY_MAX, Pages, Tree};
 
 /// The sort direction of a ladder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,7 +5,7 @@
 //! Limits: as many levels as orders, since every level holds one: the slab is never full.
 //! Not here: which prices there are, and in which order (ladder.rs).
 
-use crate::tables::indexes::{BIDS, BookIndex, LadderId};
+use crate::tables::book_and_ladder_ids::{BIDS, BookIndex, LadderId};
 use crate::tables::orders::{Node, Order, Orders, Slot};
 use crate::tables::read_counter::Meter;
 use alloc::vec::Vec;

@@ -2,19 +2,19 @@
 //! `Book`.
 
 pub(crate) mod account_index;
-pub(crate) mod auction_kind;
+pub(crate) mod book_and_ladder_ids;
 pub(crate) mod cl_ord_ids;
 pub(crate) mod ended_orders;
 pub(crate) mod expiry_timers;
 pub(crate) mod hash_table;
 pub(crate) mod id_skip;
-pub(crate) mod indexes;
 pub(crate) mod ladder;
 pub(crate) mod levels;
 pub(crate) mod linear_probing;
+pub(crate) mod order_auction_target;
 pub(crate) mod orders;
-pub(crate) mod pages;
 pub(crate) mod price_grid;
+pub(crate) mod price_radix_tree;
 pub(crate) mod read_counter;
 pub(crate) mod session_orders;
 pub(crate) mod simd_tags;

@@ -12,9 +12,9 @@ mod generations;
 mod restore;
 
 use crate::tables::account_index::AccountTags;
-use crate::tables::auction_kind::Call;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::levels::LevelId;
+use crate::tables::order_auction_target::Call;
 use crate::tables::read_counter::Meter;
 use alloc::vec;
 use alloc::vec::Vec;

@@ -12,7 +12,7 @@
 //! needs no search and no branch. Where all heads would take too much memory, some symbols of one
 //! session share a ring. An order fills its cache line already, so its two links are stored here.
 
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::Slot;
 use alloc::vec;
 use alloc::vec::Vec;

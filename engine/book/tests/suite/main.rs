@@ -2,13 +2,13 @@
 
 #![expect(clippy::unwrap_used, reason = "in a test, an unwrap that fails is a finding")]
 
-mod costs;
-mod day;
+mod capacity_limits;
+mod corrupted_snapshots;
 mod differential;
 mod examples;
 mod golden;
-mod limits;
-mod mass;
+mod mass_cancel;
+mod recorded_day;
 mod rules;
-mod state;
 mod support;
+mod worst_case_cost;

@@ -4,26 +4,26 @@
 //! record the fast book is saved and restored, which shows that snapshots lose nothing.
 
 mod adjustments;
+mod admin_commands;
 mod all_or_none;
 mod auction;
 mod auction_orders;
 mod bounds;
-mod day;
-mod entry;
 mod expiry;
-mod guards;
+mod fill_or_kill;
 mod ledger;
 mod matching;
-mod past;
+mod new_order;
+mod order_history;
 mod phases;
+mod price_guards;
 mod products;
-mod reach;
 mod replace;
 mod risk;
 mod self_trade;
-mod steering;
-mod steps;
-mod stops;
+mod stop_orders;
+mod trading_day;
+mod work_budget;
 
 use crate::support::{Subject, both as examples, limit, saved};
 use gavel_contract::{Amendment, BookPlan, Conventions, Slots, StepResult, SymbolSpec};

@@ -2,7 +2,7 @@
 //! the invariants that hold for every report stream.
 
 use crate::differential::report_invariants::ReportInvariants;
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 pub(crate) use gavel_contract::Slots;
 use gavel_contract::{BookPlan, Machine, OrderMachine, StepResult, SymbolSpec};
@@ -387,7 +387,7 @@ macro_rules! both {
             $(#[test] fn $name() { super::$name::<gavel_book::Book>(); })+
         }
         mod naive {
-            $(#[test] fn $name() { super::$name::<gavel_book::reference::ReferenceBook>(); })+
+            $(#[test] fn $name() { super::$name::<gavel_book::reference_book::ReferenceBook>(); })+
         }
     };
 }

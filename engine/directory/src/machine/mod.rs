@@ -10,9 +10,9 @@
 
 mod cache_leases;
 mod sessions;
-mod state;
+mod snapshot;
 
-pub(crate) use state::Item;
+pub(crate) use snapshot::Item;
 
 use crate::codec::{Message, take_frame};
 use crate::etcd::{Done, LockResponse};

@@ -5,7 +5,7 @@
 //! without a pass over them: a deadline is corrected when it comes up.
 
 use super::Store;
-use super::state::SavedLease;
+use super::snapshot::SavedLease;
 use crate::etcd::{Done, GrantRequest, LeaseId, LeaseResponse, LeasesResponse};
 use crate::limits::VERSION_OVERHEAD_BYTES;
 use crate::limits::{ETCD_TTL_MS_MIN, EXPIRIES_PER_ENTRY, TTL_MS_MAX, TTL_MS_MIN};

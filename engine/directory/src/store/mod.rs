@@ -8,12 +8,12 @@
 mod leases;
 mod range;
 mod scan;
-mod state;
+mod snapshot;
 mod txn;
 mod versions;
 
 pub(crate) use scan::Scan;
-pub(crate) use state::{SavedLease, SavedStore};
+pub(crate) use snapshot::{SavedLease, SavedStore};
 
 use crate::etcd::*;
 use crate::keys::{SERVING, shard_state_key};

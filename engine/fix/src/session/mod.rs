@@ -10,8 +10,8 @@
 //! when it finds another gateway's memo.
 //! Limits: [`PRIMARY_WAIT_NS`], [`DRAIN_NS`].
 
-mod amend;
 mod balances;
+mod cancel_and_replace;
 mod connection;
 mod delivery_tracking;
 mod drop_copy;

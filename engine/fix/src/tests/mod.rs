@@ -5,19 +5,19 @@
 
 mod acceptance;
 mod codec;
+mod delivery_tracking;
 mod dictionary;
 mod exports;
-mod following;
 mod identity;
 mod ledger;
-mod node;
+mod market_data;
 mod orders;
-mod prices;
 mod products;
-mod receipts;
 mod recovery;
 mod rollbacks;
 mod services;
+mod test_node;
+mod warm_takeover;
 
 use crate::codec::time_text;
 use crate::drop_copy::Stored;
@@ -27,9 +27,9 @@ use crate::{
 };
 use gavel_contract::BookPlan;
 use gavel_types::{Nanos, ReportNo};
-use node::Node;
 use std::collections::VecDeque;
 use std::path::PathBuf;
+use test_node::Node;
 
 /// 2026-06-21 12:00:00 UTC.
 const START_NS: u64 = 1_782_043_200 * SECOND_NS;

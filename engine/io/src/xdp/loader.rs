@@ -6,10 +6,10 @@
 //! never reads a frame.
 //! Limits: [`BUSY_TIMEOUT`].
 
-use super::driver::Ioctls;
+use super::feasibility::{Host, Plan};
+use super::interface_ioctls::Ioctls;
 use super::loader_protocol::{LoaderLink, READY, Report, Request, SOCKETS, greeting};
 use super::netlink::{self, Interface, Tag};
-use super::plan::{Host, Plan};
 use super::program::Program;
 use super::{MTU_MAX, Redirect, doing, failing};
 use rustix::io::Errno;

@@ -15,12 +15,12 @@
 
 mod counters;
 mod device;
-mod driver;
+mod feasibility;
+mod interface_ioctls;
 mod loader;
 mod loader_protocol;
 mod netlink;
 pub(crate) mod packet;
-mod plan;
 mod program;
 mod socket;
 mod socket_setup;
@@ -28,7 +28,7 @@ mod socket_setup;
 pub use counters::Counts;
 pub use device::Device;
 pub(crate) use device::{Link, frame_buffer};
-pub(crate) use driver::Ioctls;
+pub(crate) use interface_ioctls::Ioctls;
 pub use loader::Loader;
 pub(crate) use socket::{FRAME_BYTES, set_option};
 pub use socket_setup::{SocketSetup, State};

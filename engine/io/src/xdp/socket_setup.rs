@@ -7,7 +7,7 @@
 //! interval later, so that the TCP stack can still send its resets through them.
 //! Limits: [`INTERVAL`], [`BACKOFF`], [`DROPS_LAST`].
 
-use super::driver::Ioctls;
+use super::interface_ioctls::Ioctls;
 use super::loader_protocol::{LoaderLink, Message, READY, Report, Request, SOCKETS, greeting};
 use super::socket::Socket;
 use super::{Device, Redirect, failing};

@@ -1,7 +1,7 @@
 //! Examples of group commit, of full disks and of faults.
 
 use super::{Journal, JournalCounts, JournalLinks, JournalStart};
-use crate::memory::{MemoryDisk, Pace};
+use crate::simulated_disk::{MemoryDisk, Pace};
 use crate::tests::{MS, Rig, plan, record, records_of, scan_all};
 use gavel_contract::{Agent, JournalPlan, SegmentNo, StoreFaultKind};
 use gavel_link::{Counter, LogPosition, counter, flag, ring, watermark};
@@ -108,7 +108,7 @@ fn durable_rises_over_the_contiguous_prefix_only() {
         rig.cycle(0);
     }
     // The newest write completes first.
-    let mut last = crate::memory::Random::new(1);
+    let mut last = crate::simulated_disk::Random::new(1);
     while rig.disk.pending() == 3 {
         let before = rig.durable_index();
         rig.disk.complete_any(&mut last);
@@ -132,7 +132,7 @@ fn complete(rig: &Rig, which: usize) {
     let pending = rig.disk.pending();
     let mut seed = 0;
     let mut random = loop {
-        let random = crate::memory::Random::new(seed);
+        let random = crate::simulated_disk::Random::new(seed);
         if random.clone().below(pending) == which {
             break random;
         }

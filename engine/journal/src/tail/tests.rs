@@ -1,8 +1,8 @@
 //! Tests that the tail reader returns only whole durable blocks, and reports damage.
 
 use super::Tail;
-use crate::memory::{MemoryReader, Random};
 use crate::recovery::{Breach, Corruption, LogPoint, Refusal};
+use crate::simulated_disk::{MemoryReader, Random};
 use crate::tests::{Image, Placed, Rig, plan, records_of, scan_all};
 use core::cell::Cell;
 use gavel_contract::{JournalPlan, LogReader, SegmentInfo, SegmentNo, StoreFault};

@@ -5,7 +5,7 @@
 
 use crate::block::{BlockBuilder, BlockFrame};
 use crate::format::{BlockFields, BlockName, CHAIN_ORIGIN, DurableMark, UNIT_BYTES};
-use crate::memory::{MemoryDisk, MemoryStore, Random};
+use crate::simulated_disk::{MemoryDisk, MemoryStore, Random};
 use crate::{Journal, JournalLinks, JournalStart, LogPoint, Recovered, Refusal, recovery};
 use gavel_contract::{Agent, JournalPlan, Now, SegmentNo};
 use gavel_link::{

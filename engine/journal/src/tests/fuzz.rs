@@ -4,8 +4,8 @@ use super::{Image, plan, records_of, scan_all};
 use crate::block::{Decoder, strip};
 use crate::format::{BLOCK_BYTES_MAX, BlockKind, Probe, SECTOR_BYTES, UNIT_BYTES, probe};
 use crate::inspect;
-use crate::memory::MemoryDisk;
 use crate::recovery::{self, LogPoint};
+use crate::simulated_disk::MemoryDisk;
 use gavel_contract::SegmentNo;
 use std::sync::LazyLock;
 

@@ -2,8 +2,8 @@
 
 use super::{MS, Placed, plan, record};
 use crate::format::{DurableMark, LogId, Probe, UNIT_BYTES, probe};
-use crate::memory::{MemoryDisk, MemoryStore, Pace, Random};
 use crate::recovery::{Breach, Corruption, Damaged, Refusal, Step, scan, scan_member};
+use crate::simulated_disk::{MemoryDisk, MemoryStore, Pace, Random};
 use crate::{Journal, JournalLinks, JournalStart, LogPoint, LogTruncation, Recovered};
 use gavel_contract::{Agent, Now, SegmentNo};
 use gavel_link::{LogPosition, Watermark, Writer, counter, flag, ring, watermark};

@@ -4,8 +4,8 @@
 //! Terms: a *cut* is recovery dropping a torn end of the log.
 
 use super::{Image, Placed, plan, scan_from};
-use crate::memory::Random;
 use crate::recovery::{Corruption, LogPoint, Recovered, Refusal};
+use crate::simulated_disk::Random;
 use gavel_contract::SegmentNo;
 use gavel_types::LogRecord;
 

@@ -4,7 +4,7 @@ use super::{
     VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteLost, VoteRecord, encode, newest, slot_offset_bytes,
 };
 use crate::format::{DurableMark, UNIT_BYTES};
-use crate::memory::Random;
+use crate::simulated_disk::Random;
 use gavel_link::LogPosition;
 use gavel_types::Index;
 

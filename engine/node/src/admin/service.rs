@@ -11,7 +11,7 @@ use crate::observe::{Examiner, host};
 use crate::start::Start;
 use crate::start::override_files::REHEARSAL;
 use crate::venue::ReferenceDataHandle;
-use gavel_admin::health;
+use gavel_admin::health_rules;
 use gavel_api::model::{Host, Status};
 use gavel_api::{lock, unix_seconds};
 use gavel_io::clock::SystemClock;
@@ -109,7 +109,7 @@ impl Service {
         let capacity = f64::from(loaded.settings.capacity_per_s);
         status.rates.capacity_used_ratio =
             (capacity > 0.0).then(|| status.rates.records_per_s / capacity);
-        health::assess(&mut status, f64::from(loaded.settings.lag_ms_max) / 1e3);
+        health_rules::assess(&mut status, f64::from(loaded.settings.lag_ms_max) / 1e3);
         status
     }
 

@@ -1,6 +1,6 @@
 //! Values and states of the engine as the admin API writes them.
 
-use gavel_admin::health;
+use gavel_admin::health_rules;
 use gavel_api::Problem;
 use gavel_api::model::{Definition, Replication};
 use gavel_book::Book;
@@ -43,7 +43,7 @@ pub(crate) fn old_rules() -> Problem {
 
 /// The refusal of a change at a node that is not the primary.
 pub(crate) fn not_primary(node: u8, leader: Option<u8>) -> Problem {
-    let whose = health::not_primary(&Replication { node, leader, ..Replication::default() });
+    let whose = health_rules::not_primary(&Replication { node, leader, ..Replication::default() });
     let detail = format!("{whose} Send this request to the primary.");
     Problem { leader, ..Problem::conflict("not_primary", detail) }
 }

@@ -12,7 +12,7 @@
 //! Limits: a health issue that lasts less than `EVERY` may not be logged.
 //! Not here: the rules (gavel-admin, `health`); collecting the figures (status_builder.rs).
 
-pub use gavel_admin::health::{ProbeKind, failures};
+pub use gavel_admin::health_rules::{ProbeKind, failures};
 pub use gavel_api::model::{HealthIssue, Severity, Status};
 
 use super::health_events::Episodes;

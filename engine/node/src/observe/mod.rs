@@ -12,13 +12,13 @@
 mod agent_probe;
 pub(crate) mod agent_samples;
 pub(crate) mod api_values;
-pub(crate) mod bypass;
 mod cluster_view;
 mod data_directories;
 pub(crate) mod executor_queries;
 mod health_events;
 pub mod health_issues;
 pub(crate) mod host;
+pub(crate) mod kernel_bypass;
 mod latency;
 pub(crate) mod monitor;
 pub(crate) mod reload_result;

@@ -8,14 +8,14 @@ use super::agent_samples::Readers;
 use super::api_values::old_rules;
 use super::health_issues::Diagnosis;
 use super::monitor::{Agents, Monitor, STALL};
-use super::{bypass, host, reload_result};
+use super::{host, kernel_bypass, reload_result};
 use crate::cluster::network;
 use crate::cluster::start_member::Member;
 use crate::keys::Admitted;
 use crate::start::Start;
 use crate::start::admin_files::AdminFiles;
 use crate::wait::{CHANGE_TIMEOUT, wait, wait_eagerly};
-use gavel_admin::health;
+use gavel_admin::health_rules;
 use gavel_api::model::{Feed, HealthIssue, Link, Replication, Severity, Status, Venue};
 use gavel_api::{Problem, lock, unix_seconds};
 use gavel_io::clock::SystemClock;
@@ -84,7 +84,7 @@ impl Examiner {
     /// The status of a directory node.
     pub(crate) fn status(&self) -> Status {
         let mut status = self.figures(self.await_samples(false));
-        health::assess(&mut status, f64::from(self.loaded().settings.lag_ms_max) / 1e3);
+        health_rules::assess(&mut status, f64::from(self.loaded().settings.lag_ms_max) / 1e3);
         status
     }
 
@@ -165,7 +165,7 @@ impl Examiner {
                           the right one, revoke them. Otherwise correct the file.";
             status.issues.push(HealthIssue::new(Severity::Warning, "keys_differ", summary, action));
         }
-        status.bypass = bypass::figures();
+        status.bypass = kernel_bypass::figures();
         status.archive = facts.archive;
         status.feed = self.feed_figures(status.replication.primary);
         status.stopping = facts.is_stopping;

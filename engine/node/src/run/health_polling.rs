@@ -4,7 +4,7 @@ use super::clock_regression::ClockRegression;
 use super::clock_step::ClockStep;
 use super::log_messages;
 use crate::admin::Service;
-use crate::disk::disk_full::NoRoom;
+use crate::disk::hot_thread_errors::NoRoom;
 use crate::observe::health_issues::Diagnosis;
 use gavel_contract::Now;
 use gavel_link::Reader;

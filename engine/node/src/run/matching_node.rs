@@ -29,7 +29,7 @@ use crate::feed;
 use crate::keys::KeySender;
 use crate::observe::{Agents, Examiner};
 use crate::start::ready_file::ReadyFile;
-use crate::start::{Start, preflight, tuning};
+use crate::start::{Start, preflight, tuning_checks};
 use crate::venue::local_files::Found;
 use gavel_book::Book;
 use gavel_config::{HotAlloc, Tile};
@@ -61,7 +61,7 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     move_near_tiles(start)?;
     let verdict = preflight::check(start);
     verdict.warnings.iter().for_each(|warning| event!(HostLimit, "{warning}"));
-    let untuned = verdict.refusal.map_or_else(|| tuning::check(start), Err);
+    let untuned = verdict.refusal.map_or_else(|| tuning_checks::check(start), Err);
     let untuned = untuned.map_err(Failure::usage)?;
     let (mut storage, store) = Storage::open(start, open::for_matching(&settings.data_dir)?)?;
     banner.storage(start, &storage.directory, &store);

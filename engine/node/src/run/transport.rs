@@ -6,7 +6,7 @@
 use crate::events::{self, Kind, event};
 use crate::exit::{self, Failure};
 use crate::feed;
-use crate::observe::bypass;
+use crate::observe::kernel_bypass;
 use crate::start::Start;
 use gavel_config::Settings;
 use gavel_io::clock::SystemClock;
@@ -77,7 +77,7 @@ fn devices(Start { redirects, settings, .. }: &Start) -> Result<Vec<Device>, Fai
             None => log_drawback(&state),
         }
     }
-    bypass::watch(redirects, &devices);
+    kernel_bypass::watch(redirects, &devices);
     let keep = move || {
         loop {
             keeper.follow(log_change);

@@ -9,13 +9,13 @@ pub(crate) mod credentials;
 pub mod directory_files;
 mod inputs;
 pub(crate) mod override_files;
-pub(crate) mod parse_memory_limit;
+pub(crate) mod parser_memory_cap;
 pub(crate) mod paths;
 pub mod preflight;
 pub(crate) mod ready_file;
 pub(crate) mod resolve_args;
 mod topology;
-pub(crate) mod tuning;
+pub(crate) mod tuning_checks;
 pub(crate) mod warnings;
 mod xdp_checks;
 

@@ -3,7 +3,7 @@
 //! Invariants: every error names the flag, or the file and line, that caused it.
 //! Limits: a file must fit [`gavel_text::FILE_BYTES_MAX`] and the parser's memory budget.
 
-use super::parse_memory_limit;
+use super::parser_memory_cap;
 use gavel_config::{ConfigError, expand, line_of};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -72,10 +72,8 @@ impl Origin<'_> {
             let what = format!("names {shown}, which cannot be read: {why}");
             self.refuse(&what, fix)
         };
-        match gavel_text::read_at_most(path, parse_memory_limit::file_bytes_max()) {
-            Ok(text) => {
-                parse_memory_limit::check(&path.display().to_string(), &text).map(|()| text)
-            }
+        match gavel_text::read_at_most(path, parser_memory_cap::file_bytes_max()) {
+            Ok(text) => parser_memory_cap::check(&path.display().to_string(), &text).map(|()| text),
             Err(gavel_text::Error::Text { file, why }) => {
                 Err(ConfigError { file, line: Some(why.line), what: why.what, fix: why.fix.into() })
             }

@@ -7,7 +7,7 @@
 //! Not here: reading the limits (gavel-io).
 
 use super::inputs::Start;
-use super::parse_memory_limit;
+use super::parser_memory_cap;
 use gavel_book::Book;
 use gavel_config::{AdminListen, ClusterSettings, Idle, Settings};
 use gavel_contract::{BookPlan, Machine, Plan};
@@ -61,7 +61,7 @@ pub(crate) fn check(start: &Start) -> Verdict {
     let plan = &start.settings.plan;
     let needs = Needs {
         memory_bytes: memory_bytes(plan) + tcp_stack_bytes(&start.settings),
-        parse_bytes: parse_memory_limit::set(&start.text, start.keys.len()),
+        parse_bytes: parser_memory_cap::set(&start.text, start.keys.len()),
         threads: (tiles.len() + usize::from(plan.feed.is_some())) as u64
             + other_threads(&start.settings),
         busy: tiles.iter().filter(|tile| tile.idle != Idle::Park).count() as u64,

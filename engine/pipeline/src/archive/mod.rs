@@ -17,16 +17,16 @@
 
 mod archiver;
 mod format;
+mod head_pointer;
 mod initial_config;
-mod newest_file;
 mod read;
 mod source;
 mod writer;
 
 pub use archiver::Archiver;
 pub use format::{FileKind, Gap, HASH_BYTES, Hash, Head, Header};
+pub use head_pointer::Memo;
 pub use initial_config::Founding;
-pub use newest_file::Memo;
 pub use read::{BadFile, Reader};
 pub(crate) use source::Fed;
 

@@ -141,7 +141,8 @@ impl MemberHooks {
     pub(super) fn attach<M, P: PortTypes>(self, node: &mut Assembly<M, P>, member: Member<P>) {
         node.journal.follow_truncations(self.truncations);
         node.journal.linger_while(self.linger.0, self.linger.1);
-        let (target, source, resets) = crate::repair::links(self.verify.repairs_asked.clone());
+        let (target, source, resets) =
+            crate::standby_state_repair::links(self.verify.repairs_asked.clone());
         let (audit, auditor) = crate::state_digests::connect(self.verify, self.applied);
         node.executor.audit = Some(audit);
         node.executor.repair = Some(target);

@@ -13,10 +13,10 @@
 mod ack_gate;
 mod closing;
 mod connection;
+mod gateway_requests;
 mod leadership;
 mod partial_frame;
 mod reports;
-mod requests;
 mod resend;
 mod resend_window;
 mod send_scheduler;
@@ -94,7 +94,7 @@ pub struct EgressLinks {
 pub struct Egress<P> {
     links: EgressLinks,
     /// Session resets from the executor after a repair.
-    pub(crate) resets: Option<Reader<crate::repair::Reset>>,
+    pub(crate) resets: Option<Reader<crate::standby_state_repair::Reset>>,
     /// An empty ring, which has the place of the reports' ring while that is read.
     stand_in: Option<Reader<Report>>,
     port: CountingPort<P>,

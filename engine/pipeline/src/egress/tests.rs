@@ -11,7 +11,7 @@ use crate::snapshot::Plain;
 use crate::stored_report_requests::{Answer, Fetch, Fetched};
 use crate::testing::{plan, report, sessions, uuid};
 use gavel_contract::{Deadline, Sent};
-use gavel_journal::memory::{MemoryDisk, MemoryFiles, Random};
+use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, Random};
 use gavel_link::{LogPosition, WatermarkWriter, ring, watermark};
 use gavel_types::{
     EstablishmentAccepted, ExecNew, ExecRestated, Index, InstrumentNotice, Listing, Name, Price,

@@ -10,7 +10,8 @@
 //! Invariants: a request is overtaken only while its own connection is backlogged, or waits for an
 //! answer (paused_input.rs, authentication.rs).
 //! Limits: [`CLOSES_PER_CYCLE`].
-//! Not here: the budget of a cycle (input_quota.rs); the quota (queue.rs); reading (input.rs).
+//! Not here: the budget of a cycle (input_quota.rs); the quota (ready_connections.rs); reading
+//! (input.rs).
 //! Source: docs/concepts/guarantees.md, *Order of arrival*.
 
 use super::input::{Input, LastRead};

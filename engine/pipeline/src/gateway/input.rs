@@ -6,7 +6,7 @@
 //! unhandled input; while that many do, the others read at most [`HELD_BYTES`].
 //! Not here: whose turn it is (arrival_order.rs); what a frame means.
 
-use super::queue::Arrival;
+use super::ready_connections::Arrival;
 use super::{Conn, Gateway, HELD_BYTES};
 use alloc::boxed::Box;
 use alloc::vec;

@@ -280,7 +280,7 @@ fn a_shadow_that_is_far_behind_slows_clients_down_and_never_stops_them() {
     let mut bench = Bench::braked(Brake::new(shadowed.1, is_following.1));
     let conn = bench.client(0);
     let ([taken, ..], _) = bench.progress.as_mut().unwrap();
-    taken.raise(back_pressure::LAG_RECORDS_MAX - 300);
+    taken.raise(shadow_lag_throttle::LAG_RECORDS_MAX - 300);
     bench.round(1);
     (0..9_000).for_each(|_| bench.ask(conn));
     let taken = |bench: &mut Bench| (0..10).map(|_| bench.round(1).len() as u64).sum::<u64>();
@@ -288,7 +288,7 @@ fn a_shadow_that_is_far_behind_slows_clients_down_and_never_stops_them() {
     shadowed.0.raise(LogPosition { generation: 0, index: Index(700) });
     assert_eq!(taken(&mut bench), 700, "as many as the shadow has applied");
     bench.now.0 += 2_000_000;
-    assert_eq!(taken(&mut bench), back_pressure::FLOOR_PER_S / 500, "the shadow hangs");
+    assert_eq!(taken(&mut bench), shadow_lag_throttle::FLOOR_PER_S / 500, "the shadow hangs");
     is_following.0.set(false);
     assert!(taken(&mut bench) > 1_000, "the shadow has stopped");
 }
@@ -300,7 +300,7 @@ fn a_new_primary_whose_shadow_is_far_behind_trades_at_the_shadows_pace() {
     is_following.0.set(true);
     let mut brake = Brake::new(shadowed.1, is_following.1);
     let mut allowance = |applied| brake.allowance(Index(applied), 0, Nanos(0)) as u64;
-    let applied = 5 * back_pressure::LAG_RECORDS_MAX;
+    let applied = 5 * shadow_lag_throttle::LAG_RECORDS_MAX;
     let applied = applied + allowance(applied);
     assert_eq!(allowance(applied), 0);
     shadowed.0.raise(LogPosition { generation: 0, index: Index(700) });

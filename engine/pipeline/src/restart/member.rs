@@ -13,7 +13,7 @@
 //! Not here: the vote itself; the other members' copies of the log.
 
 use super::{Loaded, StartRefusal, admit, try_limits};
-use crate::batch::Batch;
+use crate::apply_batch::Batch;
 use crate::config_compatibility::Given;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;

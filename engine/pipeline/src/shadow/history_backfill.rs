@@ -3,7 +3,7 @@
 //! Invariants: a member lacks until it has everything, or every other member has *denied* having
 //! more. Silence is no denial. One member is asked for as long as it gives.
 //! Limits: [`PATIENCE_NS`], [`CLIENT_WAIT_NS`], [`ASK_AGAIN_NS`], [`BRIEF_NS`].
-//! Not here: what is asked (stores.rs).
+//! Not here: what is asked (history_copy_protocol.rs).
 
 use gavel_raft::NodeSet;
 use gavel_types::{Index, Nanos, NodeId};

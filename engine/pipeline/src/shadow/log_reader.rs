@@ -1,7 +1,7 @@
 //! The shadow's reader of the log.
 
 use super::TruncationLinks;
-use super::following::Origin;
+use super::apply_loop::Origin;
 use crate::committed_reader::DecidedTail;
 use alloc::boxed::Box;
 use gavel_contract::LogReader;

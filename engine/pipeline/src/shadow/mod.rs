@@ -15,14 +15,16 @@
 //! Invariants: it applies only durable and committed records (SAFETY 2). `floor` never passes the
 //! oldest kept snapshot, and rises only once the Plan's number of snapshots exist with durable
 //! names. If the newest is damaged, an older one and its log therefore remain. A failed snapshot is
-//! abandoned and the node keeps running; only a long lag delays orders (gateway/back_pressure.rs).
+//! abandoned and the node keeps running; only a long lag delays orders
+//! (gateway/shadow_lag_throttle.rs).
 //! Limits: [`BLOCKS_PER_CYCLE`], [`FETCHES_PER_CYCLE`]; one machine of the Plan's size, the store's
 //! bounds.
 //! Not here: running on a hot tile (the shadow blocks and allocates); recovery (restart.rs).
 
-mod following;
+mod apply_loop;
 pub(crate) mod history;
 pub(crate) mod history_backfill;
+pub(crate) mod history_copy_protocol;
 mod log_reader;
 mod log_retention;
 mod operator_events;
@@ -33,7 +35,6 @@ mod scrub;
 mod snapshot_retention;
 mod start;
 mod state_comparison;
-pub(crate) mod stores;
 #[cfg(test)]
 mod tests;
 mod to_archive;
@@ -43,11 +44,11 @@ pub(crate) use state_comparison::Auditor;
 pub(crate) use to_archive::ArchiverEnds;
 
 use crate::config_compatibility::Given;
-use crate::repair;
+use crate::standby_state_repair;
 use crate::stored_report_requests::{Fetch, Fetched};
 use crate::trades::{StoredTrades, SymbolNames};
 use alloc::string::String;
-use following::{Following, Origin};
+use apply_loop::{Following, Origin};
 use gavel_contract::{
     Agent, Clock, Codec, FileStore, LogReader, Now, OrderMachine, Plan, ReportStorePlan, SegmentNo,
     SessionPlan, SnapshotPlan,
@@ -185,7 +186,7 @@ pub struct Shadow<M, R, F, C> {
     new_machine: NewMachine<M>,
     state: State<M, R>,
     context: Context<F, C>,
-    repair: Option<repair::Source<M>>,
+    repair: Option<standby_state_repair::Source<M>>,
     report_server: ReportServer,
     care: history::Care,
     durable: Watermark,
@@ -199,7 +200,11 @@ pub struct Shadow<M, R, F, C> {
 }
 
 impl<M, R, F, C> Shadow<M, R, F, C> {
-    pub(crate) fn verify_with(&mut self, auditor: Auditor, repair: repair::Source<M>) {
+    pub(crate) fn verify_with(
+        &mut self,
+        auditor: Auditor,
+        repair: standby_state_repair::Source<M>,
+    ) {
         self.context.auditor = Some(auditor);
         self.repair = Some(repair);
     }

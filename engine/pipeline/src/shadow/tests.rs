@@ -5,7 +5,7 @@ use crate::snapshot::{self, Plain};
 use crate::stored_report_requests::{Answer, Flow, PAGE_BYTES, Page};
 use crate::testing::{LogRig, Tally, negotiate, order, plan, uuid};
 use gavel_contract::{FileName, Machine as _, SegmentNo, StoreFaultKind};
-use gavel_journal::memory::Random;
+use gavel_journal::simulated_disk::Random;
 use gavel_types::{ConnId, ReportNo, SessionSlot, Term};
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::Stamps;
@@ -133,7 +133,7 @@ fn a_request_for_damaged_reports_waits_until_a_peer_gives_or_denies_them() {
         assert!(fetch_all(&mut rig, 0).is_err_and(|oldest| oldest != NO_ANSWER), "the wait ends");
         while let Some((_, request)) = rig.shadow.history_request(peers) {
             let given = peer.shadow.give_history(&request).unwrap();
-            let answer = if is_given { &given[..] } else { &stores::NOTHING[..] };
+            let answer = if is_given { &given[..] } else { &history_copy_protocol::NOTHING[..] };
             assert!(rig.shadow.take_history(Some(answer)));
         }
         rig.turn();

@@ -8,8 +8,8 @@ use gavel_contract::{
     AckRule, Agent, BookPlan, Discard, JournalPlan, Machine, Now, Plan, ReportStorePlan,
     RetransmitPlan, RingPlan, SegmentNo, SessionPlan, SnapshotPlan,
 };
-use gavel_journal::memory::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, Pace};
 use gavel_journal::recovery::{self, LogPoint, Place};
+use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, Pace};
 use gavel_journal::{Journal, JournalLinks};
 use gavel_link::{
     Counter, CounterWriter, LogPosition, Reader, Watermark, Writer, counter, flag, ring, watermark,

@@ -11,7 +11,7 @@ use gavel_contract::{
     MemberRole, Now, Plan,
 };
 use gavel_journal::format::DurableMark;
-use gavel_journal::memory::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, Pace};
+use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, Pace};
 use gavel_link::LogPosition;
 use gavel_replication::{END_OF_TERM, FromReplicator, Standing};
 use gavel_types::{Index, LogRecord, Nanos, NodeId, Term};

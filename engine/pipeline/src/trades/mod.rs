@@ -15,11 +15,11 @@ mod chunk;
 mod collector;
 mod ledger_transfers;
 mod open;
+mod peer_copy;
 mod read;
 mod store;
 #[cfg(test)]
 mod tests;
-mod transfer;
 
 pub use chunk::{CHUNK_ROWS, Filter};
 pub use collector::{Collector, SymbolNames};

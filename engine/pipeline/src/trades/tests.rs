@@ -5,7 +5,7 @@ use super::*;
 use crate::snapshot::Plain;
 use crate::testing::{Tally, plan};
 use gavel_contract::{Discard, FileName, Machine, StoreFaultKind};
-use gavel_journal::memory::{MemoryDisk, MemoryFiles, Random};
+use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, Random};
 use gavel_session::Sessioned;
 use gavel_types::{Command, FirmId, LogRecord, Stamp, Term};
 use zerocopy::TryFromBytes;

@@ -146,8 +146,8 @@ fn a_state_restored_from_the_first_rules_evicts_like_the_original() {
     (1..=3).for_each(|uuid| came_and_went(&mut bench, uuid));
     bench.establish(1, 9, 1, (0, 0));
     bench.disconnect(9);
-    let bytes = state::saved(&bench);
-    let machine = state::restored(&bytes, 3).unwrap();
+    let bytes = snapshot::saved(&bench);
+    let machine = snapshot::restored(&bytes, 3).unwrap();
     let out = Out { reports: VecDeque::new(), room: 1_000 };
     let mut twin = Bench { machine, out, now: bench.now };
     for bench in [&mut bench, &mut twin] {

@@ -1,8 +1,8 @@
 //! Random orders between random changes: the fast book and the naive one agree, through restarts.
 
 use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, plan, zeroed};
-use crate::endings::{delist, list};
 use crate::quotas::sharing;
+use crate::slot_reuse::{delist, list};
 use crate::venue::{FIRMS, SECOND, bust, days, entry, firm, order, with_firms};
 use gavel_contract::BookPlan;
 use gavel_session::reference_data::Draft;

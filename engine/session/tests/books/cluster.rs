@@ -1,6 +1,6 @@
 //! A cluster's state: the fast book and the naive one, compared after every record.
 
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_book::{Book, Export};
 use gavel_contract::*;
 use gavel_session::symbol_move::{MoveState, commands_of};

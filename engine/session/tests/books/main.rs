@@ -3,22 +3,22 @@
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod calendars;
-mod calls;
 mod changes;
 mod changes_property;
 mod cluster;
-mod endings;
+mod emergency_controls;
 mod feed;
-mod feed_steps;
+mod feed_refresh;
 mod firm_orders;
 mod firms;
 mod fix;
+mod instrument_fingerprints;
 mod ledger;
-mod marks;
-mod moves;
-mod moves_property;
 mod products;
 mod quotas;
 mod rollbacks;
-mod stops;
+mod slot_reuse;
+mod symbol_moves;
+mod symbol_moves_property;
 mod venue;
+mod volatility_auctions;

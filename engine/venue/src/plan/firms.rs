@@ -8,7 +8,7 @@ use super::{EntryLocation, Planner, check_name, differences, would_cancel};
 use crate::accounts::{parse_range, shown_range};
 use crate::state::{ClientKey, FirmInForce};
 use crate::units::parse_price;
-use crate::{funding, show};
+use crate::{assets_and_fees, show};
 use gavel_api::Problem;
 use gavel_api::model::{AccountLimits, Firm, LimitChange};
 use gavel_book::Controls;
@@ -203,7 +203,7 @@ impl Planner<'_> {
             let hands_over = gained.len() + lost.len() > 0 && !self.before.assets.is_empty();
             let remarks = [
                 (leaves || is_stopping, " Its resting orders are cancelled."),
-                (!leaves && old.is_some_and(|it| it.fees != new.fees), funding::RATES_STAY),
+                (!leaves && old.is_some_and(|it| it.fees != new.fees), assets_and_fees::RATES_STAY),
                 (hands_over, " Balances stay with an account when it changes hands."),
             ];
             let remarks = String::from_iter(remarks.iter().filter(|it| it.0).map(|it| it.1));
@@ -308,7 +308,7 @@ fn overlay(
     };
     firm.controls.limits = overlay_limits(firm.controls.limits, given.limits.as_ref())?;
     firm.quotas = super::quotas::overlay(firm.quotas, given.quotas.as_ref());
-    firm.fees = funding::of_firm(firm.fees, given)?;
+    firm.fees = assets_and_fees::of_firm(firm.fees, given)?;
     if firm.has_left {
         firm.quotas = QuotaEntry::default();
         firm.range = None;

@@ -303,7 +303,7 @@ impl Planner<'_> {
         let label = self.after.label(new.definition.symbol);
         let mut change = format!("Instrument {label} {verb}: {fields}.");
         change.extend(phase.map(|phase| format!(" Its phase is {}.", snake_case(&phase))));
-        change.extend(has_new_rates.then_some(crate::funding::RATES_STAY));
+        change.extend(has_new_rates.then_some(crate::assets_and_fees::RATES_STAY));
         if rescales && self.before.rules.has(Feature::Adjustments) {
             change += " Its counted positions and its own limits are rounded to the new scale.";
         }

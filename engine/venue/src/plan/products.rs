@@ -7,7 +7,7 @@
 use super::definitions::{check_least_value, closed, definition, least_quantity, within_itch};
 use super::side_effects::Consent;
 use super::{EntryLocation, Expects, Planner, check_name};
-use crate::funding;
+use crate::assets_and_fees;
 use crate::price_ranges::with_bands;
 use crate::product::{is_signed, overlay, parse_expiry};
 use crate::state::{Entry, VenueState};
@@ -141,7 +141,7 @@ impl Planner<'_> {
         let old = self.before.symbol_settings(symbol);
         let was = old.map(|it| it.product).unwrap_or_default();
         let ticks = self.ticks(symbol, &was.ticks, given)?;
-        let contract = funding::overlay(was.contract, given, &self.after.assets)?;
+        let contract = assets_and_fees::overlay(was.contract, given, &self.after.assets)?;
         let mut product = Product { contract: overlay(contract, given)?, ticks };
         let mut definition = definition(symbol, old, (given, &product), self.before.orders_max)?;
         product.contract.qty_min = least_quantity(old, given, &definition)?;
@@ -150,7 +150,7 @@ impl Planner<'_> {
         }
         if old.is_none_or(|it| (it.definition, it.product) != (definition, product)) {
             check_least_value(&definition, &product.contract)?;
-            funding::check_funding(&definition, &product.contract)?;
+            assets_and_fees::check_funding(&definition, &product.contract)?;
         }
         let mut new = SymbolSettings {
             definition,

@@ -8,7 +8,7 @@
 //! here.
 
 use super::definitions::{check_definition, closed, draft_definition};
-use crate::funding::check_funding;
+use crate::assets_and_fees::check_funding;
 use crate::price_ranges::with_bands;
 use crate::{is_signed, parse_quantity, quantity};
 use gavel_api::Problem;

@@ -3,7 +3,7 @@
 
 use crate::flow::{Flow, SESSIONS, plan};
 use gavel_book::Book;
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_client::feed::{Body, Books, Instrument};
 use gavel_contract::*;
 use gavel_session::reference_data::Draft;

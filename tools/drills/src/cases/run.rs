@@ -10,7 +10,7 @@ use super::adapter::{Adapter, PRICE_MAX, PRICE_MIN, SYMBOL};
 use super::conventions::{REPLACE_TO_NOTHING, TABLE};
 use super::needs;
 use super::parse::{Case, Command, Step};
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_book::{Book, LiveOrder};
 use gavel_contract::{BookPlan, Conventions, Machine, SymbolSpec};
 use gavel_types::{LogRecord, Price, Qty, Report, Side, StpInstruction};

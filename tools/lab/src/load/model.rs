@@ -10,7 +10,7 @@
 
 use super::ledger::{Answered, Counts, Ledger};
 use super::report_digest::ReportDigest;
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_contract::{Conventions, Machine, OrderMachine, Plan};
 use gavel_session::Sessioned;
 use gavel_types::{

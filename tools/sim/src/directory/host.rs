@@ -11,7 +11,7 @@ use gavel_contract::{Agent, ClusterPlan, MemberPlan, Now};
 use gavel_directory::protocol::{Forward, Request, Response};
 use gavel_directory::service::{Channel, Identity, Outlet, Service};
 use gavel_directory::{Directory, Mutation, Quota};
-use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
+use gavel_journal::simulated_disk::{MemoryDisk, MemoryReader, MemoryStore};
 use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{Assembly, Handles, MemberPorts, NoOrders, PortTypes, Ports, Replica};
 use gavel_pipeline::{ReplicatorInputs, StartMode, StartRefusal, Vouched, assemble};

@@ -15,7 +15,7 @@ use crate::venue::archive::Archives;
 use crate::venue::world::{START_UTC_NS, Setting, cluster_plan};
 use gavel_contract::{Now, ReplicatedLog};
 use gavel_directory::Mutation;
-use gavel_journal::memory::Random as DiskRandom;
+use gavel_journal::simulated_disk::Random as DiskRandom;
 use gavel_pipeline::ShadowNews;
 use gavel_replication::memory::Net;
 use gavel_types::Nanos;

@@ -15,7 +15,7 @@ mod engine;
 mod gateway;
 #[path = "../../../drills/src/drill/fix_message.rs"]
 mod message;
-#[path = "../../../../engine/fix/src/tests/node.rs"]
+#[path = "../../../../engine/fix/src/tests/test_node.rs"]
 mod node;
 mod prices;
 mod reader;

@@ -17,7 +17,7 @@ use crate::shared::ports::{
 use crate::shared::timeline::Happened;
 use gavel_book::Book;
 use gavel_contract::{Agent, Now, SegmentNo};
-use gavel_journal::memory::MemoryDisk;
+use gavel_journal::simulated_disk::MemoryDisk;
 use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{Assembly, Handles, PortTypes, Ports, ShadowNews, StartMode, assemble};
 use gavel_types::Index;

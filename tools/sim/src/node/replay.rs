@@ -4,7 +4,7 @@
 //! Not here: several clients, whose order only the log knows.
 
 use crate::shared::check::{Once, uuid};
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_contract::{Discard, Machine, Plan};
 use gavel_types::{Index, LogRecord, Nanos, SeqNo, SessionSlot, Stamp, Term};
 use xxhash_rust::xxh3::xxh3_64;

@@ -24,7 +24,7 @@ use crate::shared::reduction::Reduction;
 use crate::shared::timeline::Happened;
 use gavel_client::initiator::Now as ClientNow;
 use gavel_contract::{Now, Plan};
-use gavel_journal::memory::{MemoryDisk, Random as DiskRandom};
+use gavel_journal::simulated_disk::{MemoryDisk, Random as DiskRandom};
 use gavel_types::Nanos;
 use gavel_types::Random;
 

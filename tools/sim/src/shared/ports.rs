@@ -17,7 +17,7 @@ use gavel_contract::{
     StoreFault, StoreFaultKind,
 };
 use gavel_journal::format::{Probe, UNIT_BYTES, probe};
-use gavel_journal::memory::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, heal};
+use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, heal};
 use gavel_types::{ConnId, Nanos};
 
 /// A clock that stands still, for recovery.

@@ -9,7 +9,7 @@ use super::world::World;
 use crate::shared::check::{Verdict, Violation};
 use gavel_contract::{LogReader, SegmentNo};
 use gavel_journal::format::{BlockFields, Probe, UNIT_BYTES, probe};
-use gavel_journal::memory::MemoryDisk;
+use gavel_journal::simulated_disk::MemoryDisk;
 use gavel_raft::HardState;
 
 /// A misdirected write hits one of this many newest blocks, so that recovery is likely to read it.

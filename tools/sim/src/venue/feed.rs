@@ -11,7 +11,7 @@ use super::bugs::Planted;
 use super::world::World;
 use crate::shared::check::{Sights, Verdict, Violation};
 use gavel_book::Book;
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_client::feed::{Arbiter, Books, SessionName, Source, decode, decode_product};
 use gavel_contract::{FeedPlan, ForEachMessage, Lines, Machine, Plan, VenueMachine};
 use gavel_pipeline::{FeedHistory, Rerequest};

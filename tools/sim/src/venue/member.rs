@@ -16,7 +16,7 @@ use crate::shared::net::Net;
 use crate::shared::ports::{PortContext, SimFiles, SimIngress, StartClock};
 use gavel_book::Book;
 use gavel_contract::{Agent, ClusterPlan, ClusterTiming, FileName, MemberPlan, Now};
-use gavel_journal::memory::{MemoryDisk, MemoryReader, MemoryStore};
+use gavel_journal::simulated_disk::{MemoryDisk, MemoryReader, MemoryStore};
 use gavel_link::Lease;
 use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{

@@ -10,7 +10,7 @@ use gavel_contract::{
     SegmentNo, Sent, StoreFault, TailArchive, VoteStore,
 };
 use gavel_journal::format::DurableMark;
-use gavel_journal::memory::MemoryStore;
+use gavel_journal::simulated_disk::MemoryStore;
 use gavel_link::Watermark;
 use gavel_raft::HardState;
 use gavel_replication::memory::Wire;

@@ -23,7 +23,7 @@ use crate::shared::reduction::Reduction;
 use crate::shared::timeline::Happened;
 use gavel_client::initiator::Now as ClientNow;
 use gavel_contract::{AckBounds, ClusterPlan, ClusterTiming, CopyRule, Now, Plan, VerifyPlan};
-use gavel_journal::memory::Random as DiskRandom;
+use gavel_journal::simulated_disk::Random as DiskRandom;
 use gavel_raft::NodeSet;
 use gavel_replication::Mutation;
 use gavel_replication::memory::Net as Wires;

@@ -48,7 +48,7 @@ fn book_imports(tree: &Tree) -> Vec<Finding> {
         let Some(path) = file.path.strip_prefix(BOOK) else { continue };
         let Some((folder, _)) = path.split_once('/') else { continue };
         let Some(rank) = BOOK_FOLDERS.iter().position(|it| *it == folder) else { continue };
-        let mut forbidden = vec!["reference"];
+        let mut forbidden = vec!["reference_book"];
         forbidden.extend(&BOOK_FOLDERS[rank + 1..]);
         if BOOK_DATA_FOLDERS.contains(&folder) {
             forbidden.extend(["book", "Book"]);
@@ -208,7 +208,7 @@ mod tests {
         };
         assert_eq!(found("risk/a.rs", "use crate::{book::Book, tables::X};\n"), 0);
         assert_eq!(found("risk/a.rs", "use crate::matching::X;\n"), 1);
-        assert_eq!(found("risk/mod.rs", "use super::reference::X;\n"), 1);
+        assert_eq!(found("risk/mod.rs", "use super::reference_book::X;\n"), 1);
         assert_eq!(found("tables/a.rs", "use crate::book::Book;\n"), 1);
     }
 

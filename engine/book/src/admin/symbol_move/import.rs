@@ -8,7 +8,7 @@ use super::rows::{DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, S
 use crate::book::Book;
 use crate::instrument::definition::Rules;
 use crate::instrument::symbol_book::Bands;
-use crate::tables::indexes::{BookIndex, resting, waiting};
+use crate::tables::book_and_ladder_ids::{BookIndex, resting, waiting};
 use crate::tables::orders::{Extra, Order, Slot, flag};
 use crate::tables::session_orders::about;
 use gavel_contract::{MoveRefusal as No, MoveRow};

@@ -2,8 +2,8 @@
 
 use crate::instrument::definition::Rules;
 use crate::instrument::price_guards::Guards;
-use crate::tables::auction_kind::Call;
 use crate::tables::ended_orders::EndedOrder;
+use crate::tables::order_auction_target::Call;
 use crate::tables::orders::flag;
 use gavel_contract::{MoveRefusal, MoveRow};
 use gavel_types::{

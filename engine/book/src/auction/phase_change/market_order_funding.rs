@@ -8,7 +8,7 @@
 use super::{RunningChange, Stage};
 use crate::book::Book;
 use crate::reports::Emit;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::{Price, Side};

@@ -6,7 +6,7 @@
 use super::{Change, RunningChange, Stage, phase_event};
 use crate::book::Book;
 use crate::reports::{Emit, Steered};
-use crate::tables::indexes::{ASKS, BIDS, BookIndex};
+use crate::tables::book_and_ladder_ids::{ASKS, BIDS, BookIndex};
 use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::{

@@ -7,7 +7,7 @@ use crate::risk::firms::{Firm, is_firm};
 use crate::risk::positions::Position;
 use crate::risk::{AccountIndex, Party};
 use crate::snapshot_sections::{Section, check, take_rows};
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
 use gavel_types::{Account, FirmId, Nanos, StpInstruction};

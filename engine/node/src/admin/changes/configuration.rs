@@ -7,7 +7,7 @@ use crate::events::event;
 use crate::observe::reload_result;
 use crate::start::admin_files::{AdminFiles, check_exposure, load};
 use crate::start::credentials::read_keys;
-use crate::start::parse_memory_limit;
+use crate::start::parser_memory_cap;
 use crate::start::paths::Origin;
 use gavel_api::model::{Applied, ConfigCheck, Configuration, Difference, Setting};
 use gavel_api::{Problem, lock};
@@ -85,7 +85,7 @@ impl Service {
     pub(in crate::admin) fn validate(&self, text: Option<&str>) -> ConfigCheck {
         let _one_at_a_time = lock(&PARSING);
         let source = text.map(|text| {
-            parse_memory_limit::check("text", text).map(|()| ("text".into(), text.into()))
+            parser_memory_cap::check("text", text).map(|()| ("text".into(), text.into()))
         });
         let parsed =
             source.unwrap_or_else(|| self.start.read_configuration()).and_then(|(file, text)| {

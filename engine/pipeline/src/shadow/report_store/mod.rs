@@ -22,13 +22,13 @@ mod chunk;
 mod disk_full;
 mod missing_start;
 mod open;
+mod peer_copy;
 pub(crate) mod read;
 mod retention;
 pub(crate) mod scan;
 mod serve;
 #[cfg(test)]
 mod tests;
-mod transfer;
 
 use crate::chunk_files::Inbox;
 pub(crate) use crate::stored_report_requests::PAGE_BYTES;
@@ -42,8 +42,8 @@ use gavel_contract::{Codec, FileName, FileStore, ReportStorePlan, StoreFault};
 use gavel_types::limits::MD_PARTS_MAX;
 use gavel_types::{AckRule, Index, Report, ReportNo, SessionSlot, SessionUuid};
 use gavel_wire::server::{self, Envelope, MAX_SERVER_FRAME_BYTES};
+pub(crate) use peer_copy::Want;
 pub(crate) use serve::Found;
-pub(crate) use transfer::Want;
 use zerocopy::IntoBytes;
 
 /// The minimum size that a chunk counts as against `bytes_max`.

@@ -6,7 +6,7 @@ use crate::snapshot::Plain;
 use crate::stored_report_requests::{Fetch, Flow, Page};
 use crate::testing::{report, uuid};
 use gavel_contract::StoreFaultKind;
-use gavel_journal::memory::{MemoryDisk, MemoryFiles, Random};
+use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, Random};
 use gavel_session::Session;
 use gavel_types::{ConnId, Nanos, Stamp, Term};
 use gavel_wire::numbers::Numbers;

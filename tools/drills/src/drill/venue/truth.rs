@@ -16,7 +16,7 @@ use super::site::{CUSTODIAN, FIRMS, PYTHON_FIRM, session_of};
 use super::statement::{Statement, product_words, received_words, settlement_words};
 use anyhow::{Result, ensure};
 use gavel_book::Book;
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_client::feed::SessionName;
 use gavel_contract::{Machine, OrderMachine, Plan, VenueMachine};
 use gavel_node::history::Amount;

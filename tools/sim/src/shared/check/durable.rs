@@ -11,7 +11,7 @@
 use super::{Verdict, Violation};
 use gavel_contract::LogWrite;
 use gavel_journal::format::{Probe, probe};
-use gavel_journal::memory::MemoryDisk;
+use gavel_journal::simulated_disk::MemoryDisk;
 use gavel_types::{ConnId, Index};
 use gavel_wire::frame::split_server;
 use gavel_wire::server::{self, ServerMessage};

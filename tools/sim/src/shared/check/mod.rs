@@ -39,7 +39,7 @@ pub use priority::{Captured, Priority, Tap};
 pub use snapshots::Snapshots;
 
 use crate::shared::timeline::{Happened, Timeline};
-use gavel_journal::memory::MemoryDisk;
+use gavel_journal::simulated_disk::MemoryDisk;
 use gavel_types::ConnId;
 use std::cell::RefCell;
 use std::collections::BTreeMap;

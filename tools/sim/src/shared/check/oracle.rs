@@ -10,10 +10,10 @@
 
 use super::ledger::ENVELOPE;
 use super::{Absence, Conserve, Priority, Sights, Verdict, Violation};
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_contract::{LogReader, Machine, OrderMachine, Outbox, Plan, SegmentNo};
-use gavel_journal::memory::MemoryDisk;
 use gavel_journal::recovery::{self, LogPoint, Recovered};
+use gavel_journal::simulated_disk::MemoryDisk;
 use gavel_journal::tail::Tail;
 use gavel_session::Sessioned;
 use gavel_types::{Body, Index, LogRecord, Nanos, Report, ReportBody, SessionUuid};

@@ -14,10 +14,10 @@
 use super::{Oracle, Verdict, Violation};
 use crate::shared::ports::StartClock;
 use gavel_book::Book;
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_contract::{Discard, FileName, LogReader, Machine, Now, Plan, SegmentNo};
-use gavel_journal::memory::MemoryDisk;
 use gavel_journal::recovery::LogPoint;
+use gavel_journal::simulated_disk::MemoryDisk;
 use gavel_pipeline::snapshot::{self, Plain};
 use gavel_pipeline::{Given, Restart};
 use gavel_session::Sessioned;

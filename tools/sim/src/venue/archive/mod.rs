@@ -16,7 +16,7 @@ use crate::shared::machine::SimBook;
 use crate::shared::ports::{PortContext, SimFiles};
 use folder::{Folder, Mounted};
 use gavel_contract::{Agent, Now};
-use gavel_journal::memory::MemoryReader;
+use gavel_journal::simulated_disk::MemoryReader;
 use gavel_pipeline::Assembly;
 use gavel_pipeline::archive::{
     ArchiveHandles, ArchivePlan, ArchivePorts, ArchiveStatus, Archiver, Author,

@@ -38,7 +38,11 @@ fn both_books_limit_the_same_orders_in_the_same_records() {
     let mut limited = 0;
     for seed in 0..100 {
         let lines = crowded_uncross::<gavel_book::Book>(seed);
-        assert_eq!(lines, crowded_uncross::<gavel_book::reference::ReferenceBook>(seed), "{seed}");
+        assert_eq!(
+            lines,
+            crowded_uncross::<gavel_book::reference_book::ReferenceBook>(seed),
+            "{seed}"
+        );
         limited += lines.iter().flatten().filter(|it| it.contains("restated")).count();
     }
     assert!(limited > 500, "{limited}");

@@ -1,6 +1,6 @@
 //! The simulated files do what a file system may do, and no more.
 
-use crate::memory::{MemoryDisk, MemoryFiles};
+use crate::simulated_disk::{MemoryDisk, MemoryFiles};
 use gavel_contract::{FileName, FileStore, StoreFaultKind};
 use gavel_types::Index;
 use std::collections::BTreeSet;

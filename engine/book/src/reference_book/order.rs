@@ -5,7 +5,7 @@
 
 use super::holds::Stake;
 use super::scheduler::Deferral;
-use crate::tables::auction_kind::Call;
+use crate::tables::order_auction_target::Call;
 use gavel_types::{
     Account, ClOrdId, FirmId, Nanos, NewOrder, OpenOrder, OrdStatus, OrdType, OrderId, Price, Qty,
     SessionSlot, Side, StpInstruction, SymbolId, TimeInForce, exec_inst,

@@ -13,7 +13,7 @@
 #[cfg(test)]
 mod tests;
 
-use super::driver::Driver;
+use super::interface_ioctls::Driver;
 use super::netlink::{Interface, Tag};
 use super::packet::{DOT1Q, TAGS_MAX};
 use super::{MTU_MAX, QUEUES_MAX, Redirect};

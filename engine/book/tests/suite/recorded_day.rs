@@ -4,7 +4,7 @@
 
 use crate::support::*;
 use gavel_book::Book;
-use gavel_book::reference::ReferenceBook;
+use gavel_book::reference_book::ReferenceBook;
 use gavel_types::*;
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader};

@@ -10,7 +10,7 @@ use super::capacity::Ladder;
 use super::fillable_quantity::PriceLimits;
 use super::order::Order;
 use super::self_trade::Aggressor;
-use crate::tables::auction_kind::Call;
+use crate::tables::order_auction_target::Call;
 use gavel_types::{CancelReason, OrdType, OrderId, Side, TimeInForce};
 
 impl ReferenceBook {

@@ -9,14 +9,14 @@
 //! probes.
 
 mod archive;
-mod bypass;
 mod capacity;
 mod cluster;
 mod data_directories;
 mod feed;
 mod issue_list;
+mod kernel_bypass;
 mod network;
-mod process;
+mod process_and_host;
 mod storage;
 #[cfg(test)]
 mod tests;
@@ -42,10 +42,10 @@ pub enum ProbeKind {
 /// Adds the health issues of all rules to those that `status` already has, and fills in `healthy`.
 pub fn assess(status: &mut Status, lag_max_seconds: f64) {
     let mut found = HealthIssues::new(std::mem::take(&mut status.issues));
-    process::check(&mut found, status);
+    process_and_host::check(&mut found, status);
     cluster::check(&mut found, &status.replication, lag_max_seconds);
     network::check(&mut found, &status.replication);
-    status.bypass.iter().for_each(|interface| bypass::check(&mut found, interface));
+    status.bypass.iter().for_each(|interface| kernel_bypass::check(&mut found, interface));
     data_directories::check(&mut found, &status.replication);
     venue::check(&mut found, status);
     capacity::check(&mut found, &status.venue);

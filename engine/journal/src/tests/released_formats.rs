@@ -12,8 +12,8 @@
 use super::{Rig, records_of, scan_from};
 use crate::format::{DurableMark, LogId};
 use crate::journal::LogTruncation;
-use crate::memory::MemoryDisk;
 use crate::recovery::{LogPoint, LogPointBytes, Recovered, Step, scan_member};
+use crate::simulated_disk::MemoryDisk;
 use crate::tail::Tail;
 use gavel_contract::{JournalPlan, LogReader, SegmentNo};
 use gavel_types::{Index, LogRecord};

@@ -5,8 +5,8 @@
 //! SteeringReport.
 //! Not here: the order of amendments, and making them all or nothing (the session layer).
 
-use crate::admin::operator_commands::as_set_risk;
-use crate::admin::session_commands::are_bands;
+use crate::admin::admin_api_commands::as_set_risk;
+use crate::admin::symbol_and_risk_commands::are_bands;
 use crate::auction::phase_change::Change;
 use crate::book::{Book, Step};
 use crate::reports::Emit;
@@ -331,7 +331,7 @@ impl Book {
 fn check_limits(command: &OperatorCommand) -> Result<(), No> {
     match command.action {
         OperatorAction::SetLimits => {
-            crate::admin::session_commands::check_risk(&as_set_risk(command)?)
+            crate::admin::symbol_and_risk_commands::check_risk(&as_set_risk(command)?)
         }
         _ => Ok(()),
     }

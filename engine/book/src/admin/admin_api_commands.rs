@@ -3,7 +3,7 @@
 //! Inputs -> outputs: [`OperatorCommand`] -> Canceled reports and a [`Receipt`].
 //! Invariants: a refused command changes nothing; stopping order entry and kill switches are
 //! independent; the receipt is not part of the saved state, and no rule reads it.
-//! Not here: kill switches and limits themselves (session_commands.rs), cancelling
+//! Not here: kill switches and limits themselves (symbol_and_risk_commands.rs), cancelling
 //! (scheduler/mass_cancel.rs).
 
 use crate::Holder;
@@ -12,7 +12,7 @@ use crate::instrument::interruptions::throw;
 use crate::instrument::symbol_book::Bands;
 use crate::reports::Emit;
 use crate::risk::Party;
-use crate::tables::indexes::{BookIndex, resting};
+use crate::tables::book_and_ladder_ids::{BookIndex, resting};
 use gavel_contract::Outbox;
 use gavel_types::{
     Account, DefineSymbol, Feature, FirmId, Kill, KillAction, KillScope, OperatorAction,

@@ -2,7 +2,7 @@
 //! segments that are recycled after snapshots.
 
 use super::Rig;
-use crate::memory::{MemoryDisk, MemoryReader, Random};
+use crate::simulated_disk::{MemoryDisk, MemoryReader, Random};
 use crate::tests::{record, scan_from};
 use crate::{JournalStart, LogPoint, Mutation, Refusal, Tail};
 use gavel_contract::{JournalPlan, LogReader, SegmentNo};

@@ -11,7 +11,6 @@
 mod adjustments;
 mod admin_commands;
 mod all_or_none;
-mod amendments;
 mod auction;
 mod auction_orders;
 mod cancel;
@@ -47,6 +46,7 @@ mod symbols;
 #[cfg(test)]
 mod tests;
 mod transfers;
+mod venue_changes;
 mod volatility_auction;
 
 use crate::Holder;

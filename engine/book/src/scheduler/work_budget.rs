@@ -17,7 +17,7 @@ use crate::budgets::LOOKS_PER_REPORT;
 use crate::reports::Emit;
 use crate::scheduler::backlog::Backlog;
 use crate::scheduler::mass_cancel::MassCancel;
-use crate::tables::indexes::BookIndex;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::Slot;
 use alloc::collections::VecDeque;
 use alloc::vec;

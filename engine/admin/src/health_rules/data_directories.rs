@@ -178,7 +178,7 @@ fn limits(found: &mut HealthIssues, view: &Replication) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::health::{ProbeKind, assess, failures};
+    use crate::health_rules::{ProbeKind, assess, failures};
     use gavel_api::model::{Peer, Status};
 
     /// The status of node 1 in a cluster of three. If node 1 leads, it sees node 2 as unreachable.

@@ -8,7 +8,7 @@ use super::cancel::Request;
 use super::capacity::Ladder;
 use super::order::{Order, some_price};
 use super::{ReferenceBook, ensure};
-use crate::tables::auction_kind::Call;
+use crate::tables::order_auction_target::Call;
 use gavel_types::{
     CancelReason, CancelRejectReason as No, Feature, OrderRejectReason, Price, ReplaceOrder,
     SessionSlot, TimeInForce, TradingPhase, exec_inst,

@@ -1,12 +1,12 @@
 //! The running shadow: applies the log, stores reports, and writes and prunes snapshots.
 
+use super::history_copy_protocol::Stores;
 use super::log_reader::Source;
 use super::report_server::ReportServer;
 use super::report_store::ReportStore;
 use super::scrub::{Damage, Files, Scrubber};
 use super::snapshot_retention::{Kept, KeptList};
 use super::start::{Restored, clean_up, restore};
-use super::stores::Stores;
 use super::{BLOCKS_PER_CYCLE, Context, ShadowNews, Sizes, TruncationLinks};
 use crate::config_compatibility::Given;
 use crate::snapshot::{self, Header, Written};
@@ -236,7 +236,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         let Self { machine, tail, run, store, collector, trades, given, .. } = self;
         let Context { files, codec, auditor, .. } = context;
         let mut out = Gather { run, store, files, codec };
-        for batch in tail.block().chunks(crate::batch::RECORDS) {
+        for batch in tail.block().chunks(crate::apply_batch::RECORDS) {
             machine.prefetch(batch);
             for record in batch {
                 let admitted = given.admit(record, machine);

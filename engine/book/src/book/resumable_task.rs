@@ -8,8 +8,8 @@ use crate::auction::phase_change::Change;
 use crate::matching::all_or_none::AonMatch;
 use crate::matching::all_or_none_retry::AonRetry;
 use crate::matching::sweep::Sweep;
-use crate::scheduler::steps::TimerStage;
-use crate::tables::indexes::BookIndex;
+use crate::scheduler::work_budget::TimerStage;
+use crate::tables::book_and_ladder_ids::BookIndex;
 use gavel_types::DefineSymbol;
 
 /// The unfinished work of the current record.
