@@ -196,7 +196,7 @@ fn a_table_or_a_share_is_a_finding_from_three_quarters_on() {
         [
             "book_nearly_full: Nearly full: orders (6 of 8).",
             "table_nearly_full: Nearly full: levels of ABC (6 of 8), audit trail (6 of 8).",
-            "share_nearly_used: Shares that are nearly used: sessions of alpha (6 of 8).",
+            "share_nearly_used: Quotas that are nearly used: sessions of alpha (6 of 8).",
         ]
     );
 }
