@@ -46,7 +46,7 @@ _ADVICE = {
         ". Live orders keep sessions: one client with cancel_only=True can cancel them."
         " A second such client gets in only when the first has closed"
     ),
-    "SESSION_BLOCKED": ". The firm has all the connections of its share: close one",
+    "SESSION_BLOCKED": ". The firm has all the connections of its quota: close one",
 }
 
 
