@@ -21,8 +21,8 @@ mod tree;
 mod width;
 mod words;
 
-pub(crate) use layers::core_packages;
 pub(crate) use documents::resolved;
+pub(crate) use layers::core_packages;
 
 pub(crate) use tree::{File, Tree};
 
