@@ -4,7 +4,6 @@
 //! term of the contract, price_ranges.rs for a band.
 
 use super::scalar::Scalar;
-use super::venue_file::Listing;
 use crate::field::{Kind, Section, column, flag};
 
 /// The values of `stp`.
@@ -175,6 +174,18 @@ instrument! {
 }
 
 documents! {
+    /// Whether an instrument may trade.
+    #[derive(Copy)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Listing {
+        /// The instrument trades by its calendar.
+        Listed,
+        /// The instrument is halted until it is listed again. Its resting orders stay.
+        Suspended,
+        /// The instrument is closed, and has no orders.
+        Delisted,
+    }
+
     /// What happens when an order breaches a band.
     #[derive(Copy)]
     #[serde(rename_all = "snake_case")]

@@ -47,18 +47,6 @@ documents! {
         #[serde(skip_serializing_if = "Vec::is_empty")]
         pub fix_session: Vec<FixSession>,
     }
-
-    /// Whether an instrument may trade.
-    #[derive(Copy)]
-    #[serde(rename_all = "snake_case")]
-    pub enum Listing {
-        /// The instrument trades by its calendar.
-        Listed,
-        /// The instrument is halted until it is listed again. Its resting orders stay.
-        Suspended,
-        /// The instrument is closed, and has no orders.
-        Delisted,
-    }
 }
 
 entries! {

@@ -41,7 +41,8 @@ pub(crate) struct Args {
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t)]
     pub(crate) log_format: LogFormat,
     /// Knobs that this host is allowed to leave untuned (`gavel-tune explain` lists them).
-    #[arg(long, value_name = "KNOB", value_delimiter = ',', value_parser = super::tuning_checks::knob)]
+    #[arg(long, value_name = "KNOB", value_delimiter = ',')]
+    #[arg(value_parser = super::tuning_checks::knob)]
     pub(crate) skip_tuning: Vec<String>,
     /// Run the privileged AF_XDP loader for a node with this configuration, in place of the node.
     #[arg(long, conflicts_with = "ready_file")]
