@@ -8,7 +8,7 @@
 
 pub use crate::block::Damage;
 use crate::block::{Decoded, Decoder, strip};
-use crate::format::{BlockFields, Probe, SECTOR_BYTES, UNIT_BYTES, probe};
+use crate::format::{BLOCK_BYTES_MAX, BlockFields, Probe, SECTOR_BYTES, UNIT_BYTES, probe};
 use crate::recovery::read_buffer::Window;
 use crate::recovery::room;
 use gavel_contract::{LogReader, SegmentNo, StoreFault};
@@ -46,9 +46,9 @@ pub fn blocks<R: LogReader>(
     reader: &mut R,
     show: &mut impl FnMut(&BlockSeen, RecordsSeen<'_>),
 ) -> Result<(), StoreFault> {
-    let mut room = room();
+    let mut room = room(BLOCK_BYTES_MAX);
     let mut decoder = Decoder::default();
-    let mut window = Window::new(reader);
+    let mut window = Window::new(reader, BLOCK_BYTES_MAX);
     for info in window.reader().segments()? {
         let segment = info.segment;
         let mut offset_bytes = 0;

@@ -262,8 +262,8 @@ pub fn scan<R: LogReader>(
 }
 
 /// Allocates a buffer for the largest block without its stamps.
-pub(crate) fn room() -> Box<[u8]> {
-    vec![0; BLOCK_BYTES_MAX / SECTOR_BYTES * SECTOR_ROOM_BYTES].into_boxed_slice()
+pub(crate) fn room(block_bytes_max: usize) -> Box<[u8]> {
+    vec![0; block_bytes_max / SECTOR_BYTES * SECTOR_ROOM_BYTES].into_boxed_slice()
 }
 
 struct Scan<'r, R> {
@@ -286,13 +286,14 @@ impl<'r, R: LogReader> Scan<'r, R> {
             segment_bytes > 0 && segment_bytes.is_multiple_of(unit),
             "segments are whole units"
         );
-        let mut window = Window::new(reader);
+        let block_bytes_max = BLOCK_BYTES_MAX.min(segment_bytes as usize);
+        let mut window = Window::new(reader, block_bytes_max);
         let layout = lay_out(&mut window, segment_bytes, from)?;
         let mut found = Recovered::at(from);
         found.segments = layout.last.map_or(0, |last| last.0 - from.end.segment.0 + 1);
         found.unprepared = layout.unprepared.map(|info| info.segment);
         let last_segment = layout.last.unwrap_or(SegmentNo(0));
-        let room = room();
+        let room = room(block_bytes_max);
         let decoder = Decoder::default();
         let unprepared = layout.unprepared;
         let point = *from;

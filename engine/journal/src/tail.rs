@@ -21,7 +21,7 @@
 mod tests;
 
 use crate::block::{self, Damage, Decoder};
-use crate::format::{BlockFields, Probe, UNIT_BYTES, probe};
+use crate::format::{BLOCK_BYTES_MAX, BlockFields, Probe, UNIT_BYTES, probe};
 pub use crate::recovery::read_buffer::READ_BYTES;
 use crate::recovery::read_buffer::Window;
 use crate::recovery::{Breach, Corruption, LogPoint, Place, Refusal, Step, room, view};
@@ -113,11 +113,12 @@ impl<R: LogReader> Tail<R> {
             "segments are whole units"
         );
         assert!(from.end.offset_bytes <= segment_bytes, "a point lies in its segment");
-        let window = Window::new(reader);
+        let window = Window::new(reader, BLOCK_BYTES_MAX);
+        let room = room(BLOCK_BYTES_MAX);
         let decoder = Decoder::default();
         let recent = Recent::ONE_ORDER;
         let read_bytes_max = READ_BYTES;
-        Self { window, room: room(), decoder, segment_bytes, recent, read_bytes_max, point: from }
+        Self { window, room, decoder, segment_bytes, recent, read_bytes_max, point: from }
     }
 
     /// Moves to another point of the same log.

@@ -28,13 +28,14 @@ pub(crate) struct Window<R> {
 }
 
 impl<R: LogReader> Window<R> {
-    pub(crate) fn new(reader: R) -> Self {
-        let bytes = vec![0; BLOCK_BYTES_MAX + UNIT_BYTES];
+    /// A window for blocks of up to `block_bytes_max`.
+    pub(crate) fn new(reader: R, block_bytes_max: usize) -> Self {
+        let bytes = vec![0; block_bytes_max + UNIT_BYTES];
         Self {
             reader,
             start: bytes.as_ptr().addr().wrapping_neg() % UNIT_BYTES,
             bytes,
-            read_bytes: READ_BYTES,
+            read_bytes: READ_BYTES.min(block_bytes_max),
             segment: SegmentNo(0),
             from: 0,
             filled: 0,
@@ -59,7 +60,7 @@ impl<R: LogReader> Window<R> {
 
     /// Reads `read_bytes` at a time from now on.
     pub(crate) fn read_in_pieces_of(&mut self, read_bytes: usize) {
-        assert!(read_bytes <= READ_BYTES, "a window holds no more");
+        assert!(read_bytes <= self.bytes.len() - UNIT_BYTES, "a window holds no more");
         self.read_bytes = read_bytes;
     }
 
