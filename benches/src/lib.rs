@@ -20,4 +20,4 @@ pub use gavel_matching::{figures, matching, workload};
 /// The benchmarks run nodes and books, so they use gaveld's allocator, which puts large arrays on
 /// huge pages.
 #[global_allocator]
-static ALLOCATOR: gavel_io::hot_alloc::HotGuard = gavel_io::hot_alloc::HotGuard;
+static ALLOCATOR: gavel_io::allocation_guard::HotGuard = gavel_io::allocation_guard::HotGuard;

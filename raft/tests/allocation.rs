@@ -1,6 +1,6 @@
 //! After its start a core does not allocate, in replication, heartbeats or elections.
 
-use gavel_io::hot_alloc::{self, HotGuard};
+use gavel_io::allocation_guard::{self, HotGuard};
 use gavel_raft::memory::Trio;
 
 #[global_allocator]
@@ -9,10 +9,10 @@ static GUARD: HotGuard = HotGuard;
 #[test]
 fn a_step_allocates_nothing() {
     let mut trio = Trio::new();
-    hot_alloc::mark_hot();
+    allocation_guard::mark_hot();
     let seen = Box::new(1);
     drop(seen);
-    let planted = hot_alloc::counted();
+    let planted = allocation_guard::counted();
     for entries in 1..2_000 {
         trio.round(entries % 300 + 1);
         if entries % 50 == 0 {
@@ -22,7 +22,7 @@ fn a_step_allocates_nothing() {
             trio.change_leaders();
         }
     }
-    hot_alloc::mark_cold();
+    allocation_guard::mark_cold();
     assert!(planted > 0, "the allocator counts");
-    assert_eq!(hot_alloc::counted(), planted);
+    assert_eq!(allocation_guard::counted(), planted);
 }

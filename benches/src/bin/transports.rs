@@ -56,7 +56,7 @@ fn main() -> ExitCode {
 fn measure(args: &Args) -> Result<()> {
     hosts::move_in()?;
     let [client_cpu, .., server_cpu] = cpu::allowed_cpus()[..] else { bail!("it needs two CPUs") };
-    gavel_io::open_files::raise_limit();
+    gavel_io::open_file_limit::raise_limit();
     let folder = node::folder(Some(&args.data), "transports-")?;
     let mut hosts = Hosts::new(6)?;
     cpu::pin_current(server_cpu)?;

@@ -1,11 +1,11 @@
 //! Changes that reach the node without HTTP. They use the same routes, so they get the same
 //! checks and the same audit records.
 
-use crate::access::{Role, User};
-use crate::changes::{Begin, Changes, Outcome, Until};
+use crate::access_control::{Role, User};
+use crate::change_pipeline::{Begin, Changes, Outcome, Until};
 use crate::request::Call;
-use crate::route::Handler;
-use crate::routes::ROUTES;
+use crate::route_definition::Handler;
+use crate::route_table::ROUTES;
 use gavel_api::Problem;
 use gavel_api::model::Applied;
 use std::sync::Arc;

@@ -1,10 +1,10 @@
 //! The handlers of the routes for FIX sessions and their gateways.
 
-use crate::exports::check;
 use crate::handler_state::Api;
-use crate::reads::consistency;
+use crate::read_handlers::consistency;
 use crate::request::{Call, Reply, ok};
-use crate::route::{Parameter, Values};
+use crate::route_definition::{Parameter, Values};
+use crate::trade_query_handlers::check;
 use crate::venue_routes::{change, name_in_path};
 use gavel_api::model::{
     Change, Consistency, Empty, FillsFrom, FixSession, FixSessionList, FixVenue, ReportsFrom,

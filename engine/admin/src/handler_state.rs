@@ -1,7 +1,7 @@
 //! The HTTP handlers' shared state. Applies the headers Idempotency-Key and If-Match to changes.
 
-use crate::access::Role;
-use crate::changes::{Begin, Changes, Outcome, Parse, Until};
+use crate::access_control::Role;
+use crate::change_pipeline::{Begin, Changes, Outcome, Parse, Until};
 use crate::fix_logon_tickets::Tickets;
 use crate::idempotency::Answers;
 use crate::node_trait::{Caller, Node};

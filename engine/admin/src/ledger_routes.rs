@@ -1,10 +1,10 @@
 //! The handlers of the routes for assets, transfers and balances.
 
-use crate::exports::{FORMAT, FROM, LIMIT, STALE, check};
 use crate::handler_state::Api;
-use crate::reads::consistency;
+use crate::read_handlers::consistency;
 use crate::request::{Call, Reply, ok};
-use crate::route::{JSON_LINES, Parameter, Values};
+use crate::route_definition::{JSON_LINES, Parameter, Values};
+use crate::trade_query_handlers::{FORMAT, FROM, LIMIT, STALE, check};
 use crate::venue_routes::change;
 use gavel_api::Problem;
 use gavel_api::client::CURSOR_HEADER;

@@ -2,18 +2,18 @@
 //!
 //! Inputs -> outputs: HTTP requests -> calls of a [`Node`] -> responses and audit records.
 //! Invariants: every request passes [`access`] first; every change takes the path of
-//! changes.rs; one table (routes.rs) yields both the router and the OpenAPI document.
-//! Limits: connections, body size and timeouts in server.rs; history in changes.rs and audit.rs.
+//! change_pipeline.rs; one table (route_table.rs) yields both the router and the OpenAPI document.
+//! Limits: connections, body size and timeouts in server.rs; history in change_pipeline.rs and
+//! audit.rs.
 //! Not here: agents, rings and the log; the documents and the client (gavel-api, re-exported).
 //! Source: RFC 9457 (errors), OpenAPI 3.1, the Prometheus text format 0.0.4.
 #![forbid(unsafe_code)]
 
-pub mod access;
+pub mod access_control;
 mod audit;
 mod audit_quotas;
-mod changes;
+mod change_pipeline;
 mod control_socket_adapter;
-mod exports;
 pub mod fix_logon_tickets;
 mod fix_routes;
 mod handler_state;
@@ -25,15 +25,16 @@ mod node_trait;
 mod openapi;
 #[cfg(test)]
 mod permissions_doc;
-mod reads;
+mod read_handlers;
 mod redact;
 mod request;
-mod route;
-mod routes;
+mod route_definition;
+mod route_table;
 mod server;
+mod trade_query_handlers;
 mod venue_routes;
 
-pub use changes::{Begin, Changes};
+pub use change_pipeline::{Begin, Changes};
 pub use control_socket_adapter::LocalRequest;
 pub use gavel_api::{
     Problem, Refusals, Text, URL_FILE, client, histogram, lock, model, tls, unix_seconds,

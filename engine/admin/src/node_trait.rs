@@ -1,7 +1,7 @@
 //! What the admin API asks of the node behind it. A read's parameter `how` is the *consistency*
 //! that it needs: whether it may be stale, or must show all that was acknowledged before it.
 
-use crate::access;
+use crate::access_control;
 use gavel_api::Problem;
 use gavel_api::model::{
     Applied, Book, Change, ConfigCheck, Configuration, Consistency, Note, Order, Sessions,
@@ -20,7 +20,7 @@ use std::time::Instant;
 /// Who asks for a change, and why.
 #[derive(Clone, Debug)]
 pub struct Caller {
-    pub(crate) user: access::User,
+    pub(crate) user: access_control::User,
     /// The note to log with the change, without its summary.
     pub(crate) note: Note,
     pub(crate) received: Instant,
@@ -43,7 +43,7 @@ impl Caller {
     ///
     /// # Errors
     /// 403 if the caller lacks it.
-    pub fn require(&self, role: access::Role) -> Result<(), Problem> {
+    pub fn require(&self, role: access_control::Role) -> Result<(), Problem> {
         self.user.require(role)
     }
 }
@@ -75,7 +75,7 @@ impl Progress {
 /// The node behind the API. Every method but `access` and `report_denial` may block.
 pub trait Node: Send + Sync {
     /// The users and certificates in force.
-    fn access(&self) -> Arc<access::Access>;
+    fn access(&self) -> Arc<access_control::Access>;
 
     /// Tells the node's event log of a request that was refused for its credentials or its role.
     fn report_denial(&self, what: &str);

@@ -1,8 +1,8 @@
 //! Writes the admin API's rows of "Who may do what" in the manual, from the table of routes.
 
-use crate::access::{Role, User};
-use crate::route::{Handler, Route};
-use crate::routes::ROUTES;
+use crate::access_control::{Role, User};
+use crate::route_definition::{Handler, Route};
+use crate::route_table::ROUTES;
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/concepts/security.md");
 const WHO: &str = "| a [user of the admin API](../reference/admin-api.md#access) |";

@@ -1,6 +1,6 @@
 //! A request that has been read and authenticated, and its reply.
 
-use crate::access::User;
+use crate::access_control::User;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, Response};
 use gavel_api::{JSON, Problem, sha256_hex, to_json};

@@ -4,14 +4,14 @@
 //! connections cannot lock out an operator, because a new one evicts the least recently used.
 //! Limits: the constants below.
 
-use crate::access::{self, Access, Remote, User};
-use crate::changes::{Changes, Until};
+use crate::access_control::{self, Access, Remote, User};
+use crate::change_pipeline::{Changes, Until};
 use crate::handler_state::{Api, READERS_MAX, STOPS_MAX};
 use crate::node_trait::Node;
-use crate::reads;
+use crate::read_handlers;
 use crate::request::{Call, Reply};
-use crate::route::{Handler, Route};
-use crate::routes::ROUTES;
+use crate::route_definition::{Handler, Route};
+use crate::route_table::ROUTES;
 use axum::Router;
 use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::http::{HeaderMap, Method};
@@ -207,7 +207,7 @@ fn answer(api: &Api, route: &Route, call: &Call) -> Result<Reply, Problem> {
     let seen = seen.map_err(|_| Problem::malformed(format!("{TERM_HEADER} is not a number.")))?;
     let term = seen.map(|seen| api.node.term_since(seen)).transpose()?.flatten();
     let reply = match route.handler {
-        Handler::Probe(kind) => reads::probe(api, call, kind),
+        Handler::Probe(kind) => read_handlers::probe(api, call, kind),
         Handler::Read(read) => {
             call.user().require(route.role)?;
             read(api, call).unwrap_or_else(Reply::from)
@@ -244,7 +244,7 @@ async fn read(
 ) -> Result<(Call, Option<OwnedSemaphorePermit>), Problem> {
     let (mut head, body) = request.into_parts();
     let received = Instant::now();
-    access::check_origin(&head.headers, head.method == Method::GET)?;
+    access_control::check_origin(&head.headers, head.method == Method::GET)?;
     let user = identify(access, route, &head.headers, connection)?;
     if user.is_some() {
         *lock(&connection.last_used) = Some(Instant::now());

@@ -1,8 +1,8 @@
 //! The handlers of the routes for instruments, calendars, firms and keys.
 
-use crate::access::Role;
+use crate::access_control::Role;
 use crate::handler_state::Api;
-use crate::reads::consistency;
+use crate::read_handlers::consistency;
 use crate::request::{Call, Reply, ok};
 use gavel_api::Problem;
 use gavel_api::model::{AccountLimits, Calendar, Change, Empty, Firm, VenueChange, VenueFile};

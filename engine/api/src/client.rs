@@ -5,7 +5,7 @@
 //! failover_client.rs.
 
 use crate::lock;
-use crate::problem::Problem;
+use crate::problem_details::Problem;
 use crate::tls::{self, Identity, Stream};
 use http::{HeaderMap, Method, Request, Uri};
 use http_body_util::{BodyExt, Limited};

@@ -12,17 +12,17 @@ mod document_macro;
 
 pub mod client;
 pub mod failover_client;
-pub mod field;
+pub mod flags_and_columns;
 pub mod histogram;
 pub mod model;
 mod primitives;
-mod problem;
+mod problem_details;
 mod prometheus;
 mod refusal_log_limit;
 pub mod tls;
 
 pub use primitives::{is_loopback, lock, sha256_hex, to_json, unix_seconds};
-pub use problem::Problem;
+pub use problem_details::Problem;
 pub use prometheus::Text;
 pub use refusal_log_limit::Refusals;
 

@@ -271,7 +271,7 @@ mod tests {
     use super::*;
     use crate::tables::book_and_ladder_ids::BIDS;
     use crate::tables::orders::Order;
-    use crate::testing::{order, plan};
+    use crate::test_fixtures::{order, plan};
     use gavel_types::ClOrdId;
 
     /// Two bids in one queue (slots 0 and 1), one ask (slot 2).

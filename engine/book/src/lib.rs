@@ -31,7 +31,6 @@ extern crate alloc;
 mod admin;
 mod auction;
 mod book;
-mod budgets;
 mod digest;
 mod instrument;
 mod invariants;
@@ -51,7 +50,8 @@ mod snapshot;
 mod snapshot_sections;
 mod tables;
 #[cfg(test)]
-mod testing;
+mod test_fixtures;
+mod work_limits;
 
 pub use admin::admin_api_commands::{
     Controls, CountedPosition, Receipt, SymbolSettings, SymbolSummary,

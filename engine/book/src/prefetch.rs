@@ -227,7 +227,7 @@ impl Book {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{limit, order, plan};
+    use crate::test_fixtures::{limit, order, plan};
     use gavel_contract::Machine;
     use gavel_types::limits::COMMAND_BODY_BYTES;
     use gavel_types::{

@@ -7,10 +7,10 @@
 mod admin_commands;
 #[path = "../examples/differential/flow.rs"]
 mod flow;
-#[path = "../examples/differential/funds.rs"]
-mod funds;
-#[path = "../examples/differential/orders.rs"]
-mod orders;
+#[path = "../examples/differential/ledger_flow.rs"]
+mod ledger_flow;
+#[path = "../examples/differential/random_orders.rs"]
+mod random_orders;
 
 use flow::Flow;
 use gavel_book::Book;
@@ -65,7 +65,7 @@ fn run<const EVENTS: bool>(seed: u64) -> u64 {
     let mut random = Random::new(seed);
     let step_reports = random.pick(&[4, 32, BookPlan::STEP_REPORTS]);
     let mut plan = BookPlan { step_reports, ..flow::plan(&mut random) };
-    let mut funds = seed.is_multiple_of(3).then(|| funds::Funds::new(seed, &mut plan));
+    let mut funds = seed.is_multiple_of(3).then(|| ledger_flow::Funds::new(seed, &mut plan));
     let mut flow = Flow::new(seed, &plan);
     let mut book = Book::new(&plan);
     book.look_ahead_always();

@@ -2,8 +2,8 @@
 //!
 //! Not here: reading the files that the section names (the node).
 
-use crate::file::{AdminUser, File};
-use crate::settings::Check;
+use crate::raw_config::{AdminUser, File};
+use crate::validated_config::Check;
 use crate::{ConfigError, DEFAULT_TOML};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

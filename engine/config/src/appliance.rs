@@ -7,7 +7,7 @@
 //! Limits: [`TILES_MIN`] to six tiles, all on one NUMA node.
 //! Not here: reading the host, and isolating CPUs (gavel-tuning).
 
-use crate::topology::REPLICATOR;
+use crate::thread_topology::REPLICATOR;
 use crate::{Idle, Settings, Tile, TileCpu, Topology};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

@@ -1,8 +1,8 @@
 //! The configuration's section `[archive]`: where and when the log is copied to the order archive.
 
 use crate::ConfigError;
-use crate::file::File;
-use crate::settings::Check;
+use crate::raw_config::File;
+use crate::validated_config::Check;
 use std::path::PathBuf;
 
 /// The validated values of `[archive]`. default.toml explains the keys.

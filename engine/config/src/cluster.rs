@@ -8,8 +8,8 @@
 //! not).
 
 use crate::ConfigError;
-use crate::file::{Cluster, File, Peer};
-use crate::settings::Check;
+use crate::raw_config::{Cluster, File, Peer};
+use crate::validated_config::Check;
 use gavel_contract::{
     AckBounds, Address, ClusterPlan, ClusterTiming, CopyRule, MemberAddress, MemberPlan,
     MemberRole, VerifyPlan,

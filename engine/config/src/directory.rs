@@ -1,8 +1,8 @@
 //! `[directory]`: where the node registers, and under which name.
 
 use crate::ConfigError;
-use crate::file::File;
-use crate::settings::Check;
+use crate::raw_config::File;
+use crate::validated_config::Check;
 use gavel_contract::Address;
 use std::path::PathBuf;
 

@@ -3,8 +3,8 @@
 //! Not here: reading the files that the section names (the node); what a role allows (the server).
 
 use crate::ConfigError;
-use crate::file::{AdminUser, DirectoryRole, File};
-use crate::settings::Check;
+use crate::raw_config::{AdminUser, DirectoryRole, File};
+use crate::validated_config::Check;
 use std::path::PathBuf;
 
 const SECTION: &str = "directory_server";

@@ -3,8 +3,8 @@
 //! Not here: the time zone's check, which needs the host's tz database (the node).
 
 use crate::ConfigError;
-use crate::file::File;
-use crate::settings::Check;
+use crate::raw_config::File;
+use crate::validated_config::Check;
 use gavel_contract::FeedPlan;
 use gavel_types::FeedChannel;
 use ipnet::Ipv4Net;

@@ -11,47 +11,47 @@
 mod admin;
 mod appliance;
 mod archive;
+mod client_key_file;
 mod cluster;
 mod decimal;
 mod directory;
 mod directory_server;
 mod error;
 mod feed;
-mod file;
 mod incompatible_changes;
-mod keys;
 mod lookalike_characters;
-mod path;
+mod path_expansion;
+mod raw_config;
 #[cfg(test)]
 mod reference_doc;
-mod settings;
 mod symbol;
-mod topology;
+mod thread_topology;
 mod trading_hours;
 mod transport;
+mod validated_config;
 
 pub use admin::{AdminListen, AdminSettings, effective_keys};
 pub use appliance::{Appliance, Core, Hardware, UnfitHost};
 pub use archive::ArchiveSettings;
+pub use client_key_file::{
+    ALL_FIX_SESSIONS, key_entry, parse_keys, parse_public_key, parse_role, parse_sessions,
+};
 pub use cluster::{ClusterSettings, FOUNDING_DISK, PEERS_MAX, PeerSettings};
 pub use decimal::{parse_decimal, parse_signed_decimal};
 pub use directory::{DirectoryLogin, DirectorySettings};
 pub use directory_server::DirectoryServerSettings;
 pub use error::{ConfigError, from_toml, line_of};
 pub use feed::{ChannelSettings, FeedSettings};
-pub use file::{AdminUser, DirectoryRole};
 pub use incompatible_changes::{changes, conventions_set};
-pub use keys::{
-    ALL_FIX_SESSIONS, key_entry, parse_keys, parse_public_key, parse_role, parse_sessions,
-};
-pub use path::{NoPath, expand};
-pub use settings::{DurableMode, HotAlloc, Settings};
+pub use path_expansion::{NoPath, expand};
+pub use raw_config::{AdminUser, DirectoryRole};
 pub use symbol::{
     InvalidField, QTY_SCALE_MAX, STP_NAMES, check_symbol, parse_stp, qty_most, stp_name,
 };
-pub use topology::{AGENTS, Host, Idle, Tile, TileCpu, Topology};
+pub use thread_topology::{AGENTS, Host, Idle, Tile, TileCpu, Topology};
 pub use trading_hours::WEEKDAYS;
 pub use transport::TransportSettings;
+pub use validated_config::{DurableMode, HotAlloc, Settings};
 
 /// The manual: every key at its default.
 pub const DEFAULT_TOML: &str = include_str!("../default.toml");

@@ -4,7 +4,7 @@
 //! Invariants: a symbol has one set of hours at most.
 //! Not here: when they are due (the sequencer's calendar).
 
-use crate::file::{Hours, Symbol};
+use crate::raw_config::{Hours, Symbol};
 use crate::symbol::InvalidField;
 use gavel_contract::TradingHours;
 use gavel_types::SymbolId;

@@ -3,8 +3,8 @@
 //! Not here: checks that need the command line or the topology (the node).
 
 use crate::ConfigError;
-use crate::file::File;
-use crate::settings::Check;
+use crate::raw_config::File;
+use crate::validated_config::Check;
 use std::path::PathBuf;
 
 /// Linux's limit on the name of an interface.

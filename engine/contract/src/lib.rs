@@ -14,22 +14,22 @@ mod ack_rule;
 mod address;
 mod agent;
 mod capacity_plan;
-mod cluster;
-#[cfg(feature = "suite")]
-pub mod conformance_suite;
+mod cluster_io;
+mod cluster_settings;
 mod credentials;
-mod files;
+mod file_store;
+#[cfg(feature = "suite")]
+pub mod file_store_conformance;
 mod ledger;
-mod machine;
+mod log_storage;
 mod order_machine;
+mod order_machine_stubs;
 mod outbox;
-mod peers;
-mod replicated;
-mod storage;
+mod replicated_log;
+mod state_machine;
 mod symbol_move;
 mod transport;
 mod venue_amendment;
-mod without_venue;
 
 pub use ack_rule::{BadCopyRule, Copies, CopyRule, CopyRuleAt};
 pub use address::{Address, BadAddress, HOST_BYTES_MAX, HostName};
@@ -38,28 +38,28 @@ pub use capacity_plan::{
     BookPlan, Conventions, FeedPlan, JournalPlan, MemoryLine, Plan, ReportStorePlan,
     RetransmitPlan, RingPlan, SessionPlan, SnapshotPlan, SymbolSpec, TradingHours,
 };
-pub use cluster::{
-    AckBounds, ClusterPlan, ClusterTiming, MemberAddress, MemberPlan, MemberRole, VerifyPlan,
-};
-pub use credentials::{SessionKey, Verifier};
-pub use files::{Codec, FileInfo, FileName, FileStore};
-pub use gavel_types::AckRule;
-pub use ledger::{AssetTotals, Ledger, LedgerStatus, TransferOutcome};
-pub use machine::{AuditedOrder, BadState, Machine, StateSink, StateSource, StepResult};
-pub use order_machine::{FeedSource, Indicative, OrderMachine, SessionOrders, VenueMachine};
-pub use outbox::{Discard, DynOutbox, EVENTS_PER_REPORT, ForEach, ForEachMessage, Outbox, Slots};
-pub use peers::{
+pub use cluster_io::{
     DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive,
     VoteStore,
 };
-pub use replicated::{Leadership, ReplicatedLog};
-pub use storage::{
+pub use cluster_settings::{
+    AckBounds, ClusterPlan, ClusterTiming, MemberAddress, MemberPlan, MemberRole, VerifyPlan,
+};
+pub use credentials::{SessionKey, Verifier};
+pub use file_store::{Codec, FileInfo, FileName, FileStore};
+pub use gavel_types::AckRule;
+pub use ledger::{AssetTotals, Ledger, LedgerStatus, TransferOutcome};
+pub use log_storage::{
     BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentInfo, SegmentNo, StoreFault,
     StoreFaultKind,
 };
+pub use order_machine::{FeedSource, Indicative, OrderMachine, SessionOrders, VenueMachine};
+pub use order_machine_stubs::{WithoutOrders, WithoutVenue};
+pub use outbox::{Discard, DynOutbox, EVENTS_PER_REPORT, ForEach, ForEachMessage, Outbox, Slots};
+pub use replicated_log::{Leadership, ReplicatedLog};
+pub use state_machine::{AuditedOrder, BadState, Machine, StateSink, StateSource, StepResult};
 pub use symbol_move::{MoveRefusal, MoveRow};
 pub use transport::{
     BATCH_PACKETS_MAX, Deadline, Egress, Ingress, IngressEvent, Lines, Received, Sent,
 };
 pub use venue_amendment::{Additions, Amendment, BustedFill, SymbolState};
-pub use without_venue::{WithoutOrders, WithoutVenue};

@@ -1,6 +1,6 @@
 //! One call of etcd's API, over gRPC or JSON: requests in, frames of response messages out.
 
-use crate::access::Caller;
+use crate::access_control::Caller;
 use crate::grpc::status_of;
 use crate::service_channel::{Framing, Port};
 use crate::shared_state::Hub;

@@ -9,7 +9,7 @@ use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::{HealthIssue, Severity};
 use gavel_contract::ReplicatedLog;
 use gavel_node::control::{Answer, Request};
-use gavel_node::members::Role;
+use gavel_node::membership_requests::Role;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 //!
 //! Invariants: only probes, /version, Authenticate and the list of members need no user.
 
-use crate::access::{Credential, Peer};
+use crate::access_control::{Credential, Peer};
 use crate::etcd_call::Exchange;
 use crate::json_gateway::{self, JsonCall, Refusal};
 use crate::listen::{Connection, GREETING};

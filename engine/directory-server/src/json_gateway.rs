@@ -4,7 +4,7 @@
 //! Source: RFC 6455 for the WebSocket.
 
 use crate::etcd_call::Exchange;
-use crate::json;
+use crate::json_transcoding;
 use crate::listen::GREETING;
 use crate::service_channel::Partial;
 use crate::shared_state::{Hub, race};
@@ -100,11 +100,11 @@ impl JsonCall {
         if self.lines.is_empty() {
             let bytes = ready!(self.exchange.poll_output(cx))?.unwrap_or_default();
             let mut rest = &bytes[..];
-            let fields = json::fields_of(Reply::descriptors(), self.tag);
+            let fields = json_transcoding::fields_of(Reply::descriptors(), self.tag);
             let around = if self.exchange.is_stream() { ["{\"result\":", "}\n"] } else { [""; 2] };
             while let Some(message) = take_frame(&mut rest) {
                 let mut line = around[0].into();
-                json::from_protobuf(message, fields, &mut line);
+                json_transcoding::from_protobuf(message, fields, &mut line);
                 self.lines.push_back(line + around[1]);
             }
         }
@@ -136,12 +136,12 @@ impl JsonCall {
         let input = std::mem::take(&mut self.input);
         let text = input.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&input);
         let mut values = serde_json::Deserializer::from_slice(text).into_iter::<Value>();
-        let fields = json::fields_of(Call::descriptors(), self.tag);
+        let fields = json_transcoding::fields_of(Call::descriptors(), self.tag);
         for value in values.by_ref() {
             if !is_complete && value.as_ref().is_err_and(serde_json::Error::is_eof) {
                 break;
             }
-            let message = json::to_protobuf(&value.map_err(Refusal::invalid)?, fields);
+            let message = json_transcoding::to_protobuf(&value.map_err(Refusal::invalid)?, fields);
             self.submit(&message.map_err(Refusal::invalid)?)?;
         }
         self.input = text[values.byte_offset()..].to_vec();

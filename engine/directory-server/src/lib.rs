@@ -6,17 +6,16 @@
 //! Not here: what requests mean (gavel-directory), the node's life cycle (gavel-node).
 #![forbid(unsafe_code)]
 
-mod access;
+mod access_control;
 mod authority_header;
-mod binary;
+mod binary_protocol_connection;
 mod etcd_call;
-mod forward;
 mod grpc;
 mod health_issues;
 mod http;
 mod http2;
-mod json;
 mod json_gateway;
+mod json_transcoding;
 mod listen;
 mod locks_and_elections;
 mod maintenance;
@@ -25,14 +24,15 @@ mod probes;
 mod roles;
 mod service_channel;
 mod shared_state;
+mod write_forwarding;
 
-use access::Access;
+use access_control::Access;
 use gavel_config::DirectoryServerSettings;
 use gavel_contract::ReplicatedLog;
 use gavel_directory::service::{Identity, Service};
 use gavel_directory::{Directory, Quota};
 use gavel_node::cli::Start;
-use gavel_node::directory_files::{self, Loaded};
+use gavel_node::directory_server_credentials::{self, Loaded};
 use gavel_node::matching_node::Failure;
 use gavel_node::{directory_node, exit};
 use gavel_pipeline::Replica;
@@ -81,7 +81,7 @@ impl directory_node::Service for Server<'_> {
     }
 
     fn reload(&self) -> Result<(), String> {
-        let files = directory_files::read_again(self.start);
+        let files = directory_server_credentials::read_again(self.start);
         let files = files.map_err(|error| format!("{error} Nothing was reloaded."))?;
         let is_done = self.running.order(Order::Reload(self.flags.access(files).into()));
         let late = "The service is busy, and has not taken the new files yet. Reload again.";
@@ -120,7 +120,8 @@ fn serve(start: &Start, flags: QuotaFlags) -> Result<(), Failure> {
         origin: RandomState::new().hash_one(0) >> 1,
         quota: Quota::DEFAULT,
     };
-    let files = directory_files::read(start).map_err(|error| usage(&error.to_string()))?;
+    let files =
+        directory_server_credentials::read(start).map_err(|error| usage(&error.to_string()))?;
     let address = start.settings.listen;
     let data = &start.settings.data_dir;
     let service: directory_node::StartService<'_> = Box::new(|mut hosted| {

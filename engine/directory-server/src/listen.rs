@@ -2,9 +2,9 @@
 //!
 //! Limits: [`CONNECTIONS_MAX`], [`GREETING`], [`DRAIN`].
 
-use crate::access::{Access, Peer};
+use crate::access_control::{Access, Peer};
 use crate::shared_state::{Bell, Counted, Hub, race};
-use crate::{binary, forward, health_issues, http, http2};
+use crate::{binary_protocol_connection, health_issues, http, http2, write_forwarding};
 use gavel_directory::protocol::PREFACE;
 use gavel_directory::service::Identity;
 use gavel_node::directory_node::Hosted;
@@ -80,7 +80,7 @@ pub(crate) fn start(
     identity: Identity,
     joining_file: Option<PathBuf>,
 ) -> io::Result<Running> {
-    let files = gavel_io::open_files::raise_limit() as usize;
+    let files = gavel_io::open_file_limit::raise_limit() as usize;
     let connections_max = CONNECTIONS_MAX.min(files - OTHER_FILES.min(files / 2));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
@@ -109,7 +109,7 @@ pub(crate) fn start(
         }
         let tasks = LocalSet::new();
         tasks.spawn_local(accept(Rc::clone(&hub), listener, connections_max));
-        tasks.spawn_local(forward::run(Rc::clone(&hub)));
+        tasks.spawn_local(write_forwarding::run(Rc::clone(&hub)));
         tasks.spawn_local(health_issues::monitor(Rc::clone(&hub), joining_file));
         tasks.spawn_local(obey(Rc::clone(&hub), ordered));
         tasks.spawn_local(hub.run());
@@ -155,7 +155,7 @@ async fn serve(counted: Counted, stream: TcpStream) -> io::Result<()> {
     // A shutdown need not wait for binary connections: the SDK retries its writes at another node,
     // where each is applied only once.
     if first == *PREFACE {
-        return binary::serve(hub, connection).await;
+        return binary_protocol_connection::serve(hub, connection).await;
     }
     drop(counted);
     let _counted = hub.count_connection(true);

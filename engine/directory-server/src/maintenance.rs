@@ -9,7 +9,7 @@ use gavel_directory::etcd::*;
 use gavel_directory::limits::REQUEST_TIMEOUT_MS;
 use gavel_directory::protocol::{Call, Reply, ServingStatus};
 use gavel_node::control::{Answer, Request};
-use gavel_node::members::Role;
+use gavel_node::membership_requests::Role;
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -5,10 +5,10 @@
 //! channel that the server has ended is sent only the error that ended it.
 //! Limits: [`MAILBOX_BYTES`], [`BUFFERED_BYTES_MAX`], [`RECEIVING_BYTES_MAX`].
 
-use crate::access::{Access, Caller, Credential};
-use crate::forward::Uplink;
+use crate::access_control::{Access, Caller, Credential};
 use crate::metrics::Tally;
 use crate::shared_state::Hub;
+use crate::write_forwarding::Uplink;
 use gavel_directory::Error;
 use gavel_directory::codec::Message;
 use gavel_directory::etcd::{WatchRequest, WatchResponse};

@@ -19,7 +19,6 @@
 #![forbid(unsafe_code)]
 
 mod codec;
-mod config;
 pub mod driver;
 pub mod drop_copy;
 mod export_fields;
@@ -28,20 +27,21 @@ mod logon;
 pub mod market_data;
 mod node_messages;
 mod session;
+mod session_config;
 mod session_state;
 mod spill_storage;
 #[cfg(test)]
 mod tests;
 
 pub use codec::{MESSAGE_BYTES_MAX, Version, for_log};
-#[cfg(feature = "mutate")]
-pub use config::Mutation;
-pub use config::{Config, Numbers, Rollback, Service, Void};
 pub use export_fields::{Identified, Identities, Identity, Lookup, Refused};
 pub use instruments::Instruments;
 pub use logon::{BadLogon, Logon};
 pub use node_messages::{Fee, Report, Request};
 pub use session::{Close, Session, Status};
+#[cfg(feature = "mutate")]
+pub use session_config::Mutation;
+pub use session_config::{Config, Numbers, Rollback, Service, Void};
 pub use session_state::{Execution, Recall, number_of};
 pub use spill_storage::{Block, Scratch};
 

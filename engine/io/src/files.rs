@@ -18,7 +18,7 @@
 //! Source: open(2), rename(2).
 
 use crate::faults::{self, Step};
-use crate::storage::fault::{attempt, fault, refusal};
+use crate::storage::error_diagnosis::{attempt, fault, refusal};
 use crate::write_back::{WriteBack, drop_pages};
 use gavel_contract::{FileInfo, FileName, FileStore, StoreFault, StoreFaultKind};
 use gavel_types::Index;

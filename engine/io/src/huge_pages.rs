@@ -6,7 +6,7 @@
 //! follows from the layout, so freeing needs no table.
 //! Limits: an allocation takes up to two extra huge pages of address space; untouched pages take no
 //! memory. Without huge pages, small ones are used.
-//! Not here: the global allocator (hot_alloc.rs).
+//! Not here: the global allocator (allocation_guard.rs).
 //!
 //! Why: on 4 KiB pages a book of a million orders misses the TLB on nearly every access. The
 //! offsets keep arrays from competing for the same cache sets.

@@ -7,11 +7,12 @@
 //! Not here: what bytes mean, who is a client, when to write.
 //! Source: the manual pages of the calls, named where they are used.
 
+pub mod allocation_guard;
 pub mod atomic_file;
 pub mod clock;
 pub mod cpu;
-pub mod credentials;
 pub mod doorbell;
+pub mod ed25519_auth;
 pub mod fast_exit;
 #[cfg(feature = "faults")]
 pub mod faults;
@@ -21,10 +22,9 @@ pub mod feed_sockets;
 pub mod files;
 pub mod free_ports;
 pub mod host_readings;
-pub mod hot_alloc;
 mod huge_pages;
-pub mod memory;
-pub mod open_files;
+pub mod memory_locking;
+pub mod open_file_limit;
 pub mod peers;
 pub mod resource_limits;
 pub mod service_user;

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-use gavel_io::hot_alloc::{self, HotGuard, HotMode};
+use gavel_io::allocation_guard::{self, HotGuard, HotMode};
 use std::hint::black_box;
 use std::os::unix::process::ExitStatusExt;
 use std::process::Command;
@@ -19,18 +19,18 @@ fn a_hot_thread_is_counted_and_others_are_not() {
         return;
     }
     // Both cases are in one test, because the tests of a process share the counter.
-    let before = hot_alloc::counted();
+    let before = allocation_guard::counted();
     drop(black_box(vec![1u8; 100]));
-    assert_eq!(hot_alloc::counted(), before, "a cold thread is not counted");
-    hot_alloc::mark_hot();
+    assert_eq!(allocation_guard::counted(), before, "a cold thread is not counted");
+    allocation_guard::mark_hot();
     let mut held = black_box(Vec::<u8>::with_capacity(10));
     held.reserve_exact(1000);
     drop(held);
-    let after = hot_alloc::counted();
-    hot_alloc::mark_cold();
+    let after = allocation_guard::counted();
+    allocation_guard::mark_cold();
     assert_eq!(after - before, 3, "an allocation, a reallocation, a free");
     std::thread::spawn(|| drop(black_box(vec![1u8; 100]))).join().unwrap();
-    assert_eq!(hot_alloc::counted(), after, "the mark is the thread's own");
+    assert_eq!(allocation_guard::counted(), after, "the mark is the thread's own");
 }
 
 /// Allocations of 4 MiB and more use huge pages. Reallocation across that size keeps the contents.
@@ -53,8 +53,8 @@ fn deed() {
     let Ok(deed) = std::env::var(DEED) else { return };
     let kept = Box::new(5u64);
     let mut grown = vec![0u8; 16];
-    hot_alloc::set_mode(HotMode::Abort);
-    hot_alloc::mark_hot();
+    allocation_guard::set_mode(HotMode::Abort);
+    allocation_guard::mark_hot();
     match deed.as_str() {
         "nothing" => {
             black_box(&kept);
@@ -65,7 +65,7 @@ fn deed() {
         "reallocate" => grown.resize(4096, 0),
         other => unreachable!("{other}"),
     }
-    hot_alloc::mark_cold();
+    allocation_guard::mark_cold();
     black_box(&grown);
 }
 

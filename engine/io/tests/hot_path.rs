@@ -7,8 +7,8 @@ use gavel_contract::{
     BufferId, Clock, Deadline, Egress, Ingress, IngressEvent, LogDone, LogStore, LogWrite,
     Received, SegmentNo, Sent,
 };
+use gavel_io::allocation_guard::{self, HotGuard};
 use gavel_io::clock::SystemClock;
-use gavel_io::hot_alloc::{self, HotGuard};
 use gavel_io::storage::{DurableMode, LogDirectory, StoreOptions, UringFlavour};
 use gavel_io::tcp;
 use std::io::{Read, Write};
@@ -22,11 +22,11 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// What `act` allocates and frees on this thread.
 fn counted(act: impl FnOnce()) -> u64 {
-    let before = hot_alloc::counted();
-    hot_alloc::mark_hot();
+    let before = allocation_guard::counted();
+    allocation_guard::mark_hot();
     act();
-    hot_alloc::mark_cold();
-    hot_alloc::counted() - before
+    allocation_guard::mark_cold();
+    allocation_guard::counted() - before
 }
 
 fn store_allocates(mode: DurableMode, uring: UringFlavour) -> u64 {

@@ -215,14 +215,14 @@ pub struct BlockHeader {
 /// The offset of the header's CRC, which covers all bytes before it.
 const HEADER_CRC_AT: usize = HEADER_BYTES - 4;
 
-mod fields;
+mod header_codec;
 #[cfg(test)]
 mod tests;
-mod truncation;
-pub use fields::{BlockFields, DurableMark};
+mod truncation_block;
 pub use gavel_types::LogId;
-pub use truncation::TruncationFields;
-pub(crate) use truncation::{TRUNCATION_BYTES, TruncationBytes};
+pub use header_codec::{BlockFields, DurableMark};
+pub use truncation_block::TruncationFields;
+pub(crate) use truncation_block::{TRUNCATION_BYTES, TruncationBytes};
 
 /// Head of a record.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]

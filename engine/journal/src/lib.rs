@@ -27,7 +27,7 @@ pub mod simulated_disk;
 pub mod tail;
 #[cfg(test)]
 mod tests;
-pub mod vote;
+pub mod vote_file_format;
 
 #[cfg(feature = "mutate")]
 pub use journal::Mutation;

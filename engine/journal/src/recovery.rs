@@ -73,11 +73,11 @@
 //! torn cannot be told from a torn write until a later block marks them durable; the seal block
 //! keeps that time short. The same holds if the last segments are lost entirely.
 
-mod layout;
-mod member;
+mod errors;
 pub(crate) mod read_buffer;
-mod refusal;
+mod replica_log;
 mod resume_point;
+mod segment_checks;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
@@ -91,14 +91,14 @@ use crate::format::{
 use crate::journal::JournalStart;
 use alloc::boxed::Box;
 use alloc::vec;
+pub use errors::{Breach, Corruption, Place, Refusal};
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo};
 use gavel_link::LogPosition;
 use gavel_types::{Index, LogRecord, Stamp};
-use layout::{lay_out, wrong_length};
-pub use member::{Damaged, scan_member};
 use read_buffer::Window;
-pub use refusal::{Breach, Corruption, Place, Refusal};
+pub use replica_log::{Damaged, scan_member};
 pub use resume_point::{LogPoint, LogPointBytes};
+use segment_checks::{lay_out, wrong_length};
 
 /// A torn tail that recovery cut off: never durable, so never acknowledged. For the operator's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

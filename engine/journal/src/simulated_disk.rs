@@ -16,7 +16,7 @@
 //! Not here: time; tears within a sector (the format assumes that there are none).
 
 mod disk;
-mod files;
+mod file_store;
 mod forge_checksum;
 #[cfg(test)]
 mod tests;
@@ -24,7 +24,7 @@ mod tests;
 use alloc::vec;
 use alloc::vec::Vec;
 use disk::{Disk, Operation};
-pub use files::MemoryFiles;
+pub use file_store::MemoryFiles;
 pub use forge_checksum::heal;
 use gavel_contract::{
     BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentInfo, SegmentNo, StoreFault,

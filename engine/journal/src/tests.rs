@@ -4,9 +4,9 @@ mod crash_loop;
 mod fixture;
 mod forged_headers;
 mod fuzz;
-mod member;
-mod packed;
-mod recycled;
+mod packed_blocks;
+mod recycled_segments;
 mod released_formats;
+mod replica_recovery;
 
 pub(crate) use fixture::{Image, MS, Placed, Rig, plan, record, records_of, scan_all, scan_from};

@@ -3,16 +3,16 @@
 use crate::events::{self, event};
 use crate::exit::{self, Failure};
 use crate::observe::reload_result;
-use crate::run::{matching_node, systemd, transport};
+use crate::run::{matching_node, order_transport_setup, systemd};
 pub use crate::start::Start;
 use crate::start::args::Args;
 use crate::start::paths::Origin;
 use crate::start::ready_file::ReadyFile;
 use crate::start::resolve_args::{prepare, prepare_loader};
-use crate::start::{directory_files, warnings};
+use crate::start::{config_warnings, directory_server_credentials};
 use clap::{CommandFactory, Parser};
 use gavel_config::{ConfigError, DEFAULT_TOML, TOPOLOGIES, key_entry};
-use gavel_io::credentials;
+use gavel_io::ed25519_auth;
 use std::ffi::OsString;
 use std::io::{ErrorKind, Write};
 use std::path::Path;
@@ -56,18 +56,20 @@ pub fn run_with(args: Vec<OsString>, life: LifeCycle<'_>) -> ExitCode {
         if let Some(Err(why)) = args.config.as_deref().map(gavel_io::service_user::assume) {
             event!(ConfigSuspect, "the files are checked as root, not as the unit's user: {why}");
         }
-        match prepare(args, Vec::new()).and_then(|it| directory_files::check(&it).map(|()| it)) {
+        match prepare(args, Vec::new())
+            .and_then(|it| directory_server_credentials::check(&it).map(|()| it))
+        {
             Ok(start) if prints_topology => print(&start.topology.to_string()),
             Ok(start) => {
-                warnings::log(&start);
-                warnings::warn_of_key(&start);
+                config_warnings::log(&start);
+                config_warnings::warn_of_key(&start);
                 let name = &start.topology.name;
                 print(&format!("configuration and topology \"{name}\" are valid\n"))
             }
             Err(error) => refuse(&error),
         }
     } else {
-        gavel_io::memory::share_heap_if_confined();
+        gavel_io::memory_locking::share_heap_if_confined();
         events::begin(args.log_format, args.quiet);
         serve(args, life)
     };
@@ -96,7 +98,8 @@ fn serve(mut args: Args, life: LifeCycle<'_>) -> u8 {
         }
     }
     let ended = if args.xdp_loader {
-        prepare_loader(&args).map(|(path, redirects)| transport::run_loader(&path, &redirects))
+        prepare_loader(&args)
+            .map(|(path, redirects)| order_transport_setup::run_loader(&path, &redirects))
     } else {
         prepare(args, notes).map(|start| {
             reload_result::prepare(&start.text);
@@ -137,7 +140,7 @@ fn make_key(written_path: &Path) -> u8 {
         Ok(path) => path,
         Err(error) => return refuse(&error),
     };
-    let public_key = match credentials::make_key(&path) {
+    let public_key = match ed25519_auth::make_key(&path) {
         Ok(public_key) => public_key,
         Err(error) => {
             let fix = match error.kind() {

@@ -27,6 +27,7 @@
 //! Not here: anything that the simulator must run too; that is in gavel-pipeline.
 #![forbid(unsafe_code)]
 
+mod accepted_client_keys;
 mod admin;
 pub mod balance_rows;
 pub mod cli;
@@ -37,17 +38,16 @@ pub mod events;
 pub mod exit;
 mod feed;
 pub mod history;
-mod keys;
 mod observe;
 mod run;
 mod start;
 mod venue;
 mod wait;
 
-pub use control::{digest_comparison, members};
+pub use accepted_client_keys::log_refusal;
+pub use control::{digest_comparison, membership_requests};
 pub use disk::{backup, force_single_node, state_digest, stored};
-pub use keys::log_refusal;
 pub use observe::health_issues;
 pub use run::{directory_node, matching_node};
-pub use start::{directory_files, preflight};
+pub use start::{directory_server_credentials, resource_checks};
 pub use venue::audit_trail::document as audit_entry;

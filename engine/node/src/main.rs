@@ -1,7 +1,7 @@
 //! gaveld: one durable node. Everything is in the library.
 #![forbid(unsafe_code)]
 
-use gavel_io::hot_alloc::HotGuard;
+use gavel_io::allocation_guard::HotGuard;
 use std::process::ExitCode;
 
 #[global_allocator]

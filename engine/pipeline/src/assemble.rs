@@ -8,12 +8,12 @@
 //! Limits: the Plan's.
 //! Not here: threads; the replicator.
 
-mod member;
-mod parts;
+mod cluster_member;
+mod inputs_and_outputs;
 mod recovered_state;
 
-pub use member::Member;
-pub use parts::{Assembly, Handles, MemberPorts, PortTypes, Ports, StartMode};
+pub use cluster_member::Member;
+pub use inputs_and_outputs::{Assembly, Handles, MemberPorts, PortTypes, Ports, StartMode};
 pub use recovered_state::{MemberFound, ReplicatorInputs};
 
 use crate::egress::{Egress, EgressStart};
@@ -29,6 +29,7 @@ use crate::term_start::admin_start;
 use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
+use cluster_member::{MemberHooks, MemberStart};
 use gavel_contract::{
     Clock, Egress as EgressPort, LogReader, LogStore, Machine, MemoryLine, OrderMachine, Outbox,
     Plan,
@@ -41,7 +42,6 @@ use gavel_session::Sessioned;
 use gavel_types::{
     CalendarId, FeedMessage, Index, Nanos, Report, SessionSlot, Stamp, SymbolId, Term, TermRun,
 };
-use member::{MemberHooks, MemberStart};
 
 /// The only term of a single node. A cluster's terms are higher, which tells the two kinds of log
 /// apart.
@@ -69,7 +69,7 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
 
     let began = clock.now().mono;
     let (wires, role) =
-        Role::wire(plan, mode, || member::points(plan, &mut files, log, loaded.point));
+        Role::wire(plan, mode, || cluster_member::points(plan, &mut files, log, loaded.point));
     let authority =
         (wires.outside.commit.clone(), wires.egress.speaker.as_ref().map(|it| it.lease.clone()));
     let feed = plan.feed.map(|feed| FeedLinks::new(&feed, &loaded.machine.feed(), authority));

@@ -8,16 +8,15 @@
 //! waiting records at a time.
 //! Not here: clocks, I/O, deciding when a report may be sent (egress checks `release`).
 
-mod completions;
+mod long_request_completions;
 #[cfg(test)]
 mod tests;
 mod timer_requests;
 
-pub(crate) use completions::{Answered, may_take_steps};
+pub(crate) use long_request_completions::{Answered, may_take_steps};
 
 use crate::Occupancy;
 use crate::state_digests::AuditLinks;
-use completions::Answers;
 use gavel_contract::{Agent, Machine, Now, OrderMachine, Outbox, StepResult};
 use gavel_link::{
     Counter, CounterWriter, LogPosition, Reader, WatermarkWriter, Writer, counter, ring,
@@ -26,6 +25,7 @@ use gavel_replication::marker_slice;
 use gavel_session::Sessioned;
 use gavel_types::limits::{BURST, FEED_BURST};
 use gavel_types::{CommandKind, FeedMessage, LogRecord, Nanos, Report};
+use long_request_completions::Answers;
 use timer_requests::{Outputs, TimerRequests};
 
 /// The work after which a duty cycle ends, so that the tile's other agents get their turn. A

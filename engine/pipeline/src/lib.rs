@@ -15,7 +15,7 @@ pub mod archive;
 mod assemble;
 mod authenticator;
 mod chunk_files;
-mod committed_reader;
+mod committed_log_reader;
 mod config_compatibility;
 mod connection_events;
 mod counters;
@@ -30,6 +30,7 @@ mod planted_bugs;
 mod restart;
 mod rings;
 mod sequencer;
+mod session_rate_limit;
 mod shadow;
 pub mod snapshot;
 mod standby_state_repair;
@@ -38,7 +39,6 @@ mod stored_report_requests;
 mod term_start;
 #[cfg(test)]
 mod testing;
-mod throttle;
 pub mod trades;
 mod trading_hours;
 
@@ -71,11 +71,11 @@ pub use sequencer::{
     COMMANDS_PER_CYCLE, MemberLinks, MemberTail, NextRecord, RestartCause, RestartRequest,
     Sequencer, SequencerLinks, StepGuard, TailLimits,
 };
-pub use shadow::history::HistoryState;
 pub use shadow::history_backfill::HistoryStage;
 pub use shadow::history_copy_protocol::{StoresFound, check_stores};
-pub use shadow::report_store::read::{ReportsFrom, StoredReports};
-pub use shadow::report_store::scan::scan_reports;
+pub use shadow::history_maintenance::HistoryState;
+pub use shadow::report_store::admin_api_reads::{ReportsFrom, StoredReports};
+pub use shadow::report_store::file_scan::scan_reports;
 pub use shadow::{
     BLOCKS_PER_CYCLE, FETCHES_PER_CYCLE, NEWS_MAX, NewMachine, Shadow, ShadowCounts, ShadowLinks,
     ShadowNews, ShadowPorts, TruncationLinks,

@@ -7,14 +7,14 @@
 //! Limits: [`BLOCKS_PER_CYCLE`]; one block's records are buffered.
 //! Not here: running on a hot tile (the supplier blocks in its ports).
 
-mod retention;
-mod snapshots;
+mod log_retention;
+mod snapshot_transfer;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use retention::Retention;
+pub(crate) use log_retention::Retention;
 
-use crate::committed_reader::DecidedTail;
+use crate::committed_log_reader::DecidedTail;
 use crate::config_compatibility::Given;
 use crate::rings::SupplyEnds;
 use alloc::collections::VecDeque;
@@ -24,7 +24,7 @@ use gavel_journal::{LogPoint, Tail};
 use gavel_link::{Reader, Watermark, Writer};
 use gavel_replication::{Needed, SnapshotEnds, Supply};
 use gavel_types::{Command, Index, LogRecord, Stamp};
-use snapshots::Snapshots;
+use snapshot_transfer::Snapshots;
 
 /// Most blocks read in one duty cycle.
 const BLOCKS_PER_CYCLE: usize = 16;

@@ -15,22 +15,22 @@
 //! Limits: one machine at a time.
 //! Not here: validating the log (the journal), the report store (the shadow).
 
-mod member;
-mod received;
+mod cluster_member;
+mod install_peer_snapshot;
 
 use crate::apply_batch::Batch;
 use crate::config_compatibility::{Difference, Given};
 use crate::snapshot::{self, BadSnapshot};
 use alloc::vec::Vec;
+pub(crate) use cluster_member::MemberLog;
+pub use cluster_member::Vouched;
 use gavel_contract::{
     BadState, Clock, Codec, FileStore, LogReader, OrderMachine, Outbox, Plan, StoreFault,
 };
 use gavel_journal::recovery::{self, Breach, LogPoint, Recovered, Refusal};
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Nanos, Regime};
-pub(crate) use member::MemberLog;
-pub use member::Vouched;
-pub(crate) use received::take_received;
+pub(crate) use install_peer_snapshot::take_received;
 
 /// A snapshot that was not used.
 #[derive(Clone, Debug, PartialEq, Eq)]

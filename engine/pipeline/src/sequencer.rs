@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: `control`, the calendar's due phase changes, `gateway_to_sequencer`, in that
 //! order, and a timer record when the executor's machine wants one -> the same `LogRecord` to
-//! journal and executor. For the sequencer in a cluster see member.rs.
+//! journal and executor. For the sequencer in a cluster see cluster_member.rs.
 //! Invariants: indexes are consecutive; times never fall; a record goes to all readers or to none;
 //! a timer record is logged only once its requested time has come, so a log without timers has
 //! none.
@@ -20,20 +20,20 @@
 //! log no receive time, because older builds must be able to read their records.
 
 mod clock_step_guard;
-mod member;
+mod cluster_member;
 
 use crate::connection_events::spoken_for;
 use crate::counters::Occupancy;
 use crate::trading_hours::Calendar;
 use alloc::boxed::Box;
 pub use clock_step_guard::StepGuard;
+use cluster_member::Member;
+pub use cluster_member::{MemberLinks, MemberTail, RestartCause, RestartRequest, TailLimits};
 use gavel_contract::{Agent, ClusterTiming, Now, TradingHours};
 use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Writer, counter};
 use gavel_replication::regime_of;
 use gavel_session::NEVER;
 use gavel_types::{Command, CommandKind, Feature, Index, LogRecord, Nanos, Stamp, Term};
-use member::Member;
-pub use member::{MemberLinks, MemberTail, RestartCause, RestartRequest, TailLimits};
 
 /// Most commands stamped in one duty cycle.
 pub const COMMANDS_PER_CYCLE: usize = 256;

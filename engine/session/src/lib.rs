@@ -262,7 +262,7 @@ pub struct Sessioned<M> {
     transitions: Transitions,
     notices: Notices,
     balance_notifier: sessions::ledger_requests::BalanceNotifier,
-    page: Option<sessions::open_orders::Page>,
+    page: Option<sessions::list_open_orders::Page>,
     order_quotas: OrderQuotas,
     feed: feed::Publisher,
     /// `None` without a venue, and while a record is applied.

@@ -2,9 +2,9 @@
 //! reports.
 
 mod eviction;
-mod expiry;
 mod fake_machine;
-mod rules;
+mod order_expiry;
+mod session_rules;
 mod snapshot;
 
 use super::*;

@@ -7,7 +7,7 @@
 //! Limits: items have 16 to 255 bytes.
 //! Not here: what is done with the bytes (gavel-delta).
 
-use crate::isa::{Isa, Kind};
+use crate::cpu_feature_detection::{Isa, Kind};
 use wide::u8x16;
 
 const LANES: usize = 16;

@@ -1,5 +1,5 @@
 //! Processor features that safe Rust does not offer: memory prefetching, and vector instructions
-//! that are chosen at run time (isa.rs).
+//! that are chosen at run time (cpu_feature_detection.rs).
 //!
 //! Inputs -> outputs: an element of a slice -> nothing; its cache line starts loading.
 //! Invariants: a prefetch has no visible effect except on timing.
@@ -10,11 +10,11 @@
 #![allow(clippy::inline_always, reason = "a few instructions, or compiled for the caller's CPU")]
 
 mod byte_gather;
-mod isa;
+mod cpu_feature_detection;
 mod tag_search;
 
 pub use byte_gather::{BytePicker, PickedBytes};
-pub use isa::Isa;
+pub use cpu_feature_detection::Isa;
 
 /// The size of a cache line.
 const LINE_BYTES: usize = 64;

@@ -4,7 +4,7 @@
 //! Invariants: every instruction set gives the same result as `Iterator::rposition`.
 //! Not here: what the tags mean; AVX-512, which was no faster than AVX2 (bench `scans`).
 
-use crate::isa::{Isa, Kind};
+use crate::cpu_feature_detection::{Isa, Kind};
 use wide::{i8x16, i16x16};
 
 /// The number of tags that are compared in one step: a cache line.

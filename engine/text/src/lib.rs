@@ -11,33 +11,33 @@
 //! Not here: what the text means.
 #![forbid(unsafe_code)]
 
+#[cfg(feature = "tables")]
+mod decompressing_reader;
+#[cfg(feature = "tables")]
+mod delimited_rows;
 mod encoding;
 mod lines;
-mod mask;
 mod number;
-mod secret;
-#[cfg(feature = "tables")]
-mod source;
-#[cfg(feature = "tables")]
-mod table;
+mod program_version;
+mod secret_key_file;
+mod secret_redaction;
 #[cfg(feature = "times")]
 mod time;
-mod version;
 
+#[cfg(feature = "tables")]
+pub use decompressing_reader::Source;
+#[cfg(feature = "tables")]
+pub use delimited_rows::{Row, Table};
 pub use encoding::{
     EncodingError, Error, FILE_BYTES_MAX, decode, read, read_at_most, read_table_or_text,
 };
 pub use lines::Lines;
-pub use mask::{MASK, names_secret, parser_message, shown_path, without_secrets};
 pub use number::{Separators, Whole, is_like_number, plain, typed, whole};
-pub use secret::secrets;
-#[cfg(feature = "tables")]
-pub use source::Source;
-#[cfg(feature = "tables")]
-pub use table::{Row, Table};
+pub use program_version::{set_commit, version};
+pub use secret_key_file::secrets;
+pub use secret_redaction::{MASK, names_secret, parser_message, shown_path, without_secrets};
 #[cfg(feature = "times")]
 pub use time::{parse_utc, utc, utc_now};
-pub use version::{set_commit, version};
 
 /// Most bytes of a line. A recorded trading day has an order's fills on one line, at 25 bytes each.
 pub const LINE_BYTES_MAX: usize = 1 << 20;

@@ -4,7 +4,7 @@
 //! order; Execute, Reduce, Delete and Replace take from it. An order with no displayed quantity is
 //! removed until it is added again.
 
-use crate::order::code;
+use crate::order_codes::code;
 use crate::{OrderId, Price, Qty, Stamp, SymbolId};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 

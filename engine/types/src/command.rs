@@ -5,7 +5,7 @@
 //! rejected malformed messages and skipped numbers are commands too.
 
 use crate::limits::COMMAND_BODY_BYTES;
-use crate::order::code;
+use crate::order_codes::code;
 use crate::{Nanos, SeqNo, SessionSlot};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
@@ -122,34 +122,34 @@ macro_rules! body {
     };
 }
 
-mod adjustments;
-mod admin;
-mod application;
-mod feed;
+mod admin_api;
+mod client_requests;
+mod feed_session_rollover;
 mod firm_orders;
 mod leading_fields;
 mod ledger;
-mod operator;
+mod limits_and_adjustments;
+mod market_admin;
 mod session;
 mod symbol_move;
-mod venue;
-pub use adjustments::{Centre, HolderId, Reprice, ScopedLimits, SetPosition, Split};
-pub use admin::{DefineSymbol, Kill, SetBands, SetPhase, SetRisk};
-pub use application::{
+mod venue_change;
+pub use admin_api::{OperatorAction, OperatorCommand, RiskLimits};
+pub use client_requests::{
     CancelOrder, MarketDataQuery, MassAction, Memo, NewOrder, OrderStatusQuery, ReduceOrder,
     ReplaceOrder,
 };
-pub use feed::FeedCommand;
+pub use feed_session_rollover::FeedCommand;
 pub use firm_orders::{OrderSelection, Participant};
 pub use leading_fields::Opening;
 pub use ledger::{BalanceQuery, Transfer, TransferKind, TransferResult};
-pub use operator::{OperatorAction, OperatorCommand, RiskLimits};
+pub use limits_and_adjustments::{Centre, HolderId, Reprice, ScopedLimits, SetPosition, Split};
+pub use market_admin::{DefineSymbol, Kill, SetBands, SetPhase, SetRisk};
 pub use session::{
     AdminStart, DisconnectSession, EstablishSession, FinishSending, NegotiateSession,
     RejectedMessage, SetAck, SkipSequence,
 };
 pub use symbol_move::{MoveCommand, MoveStep, routing};
-pub use venue::{InstrumentQuery, VenueCommand, VenueStep};
+pub use venue_change::{InstrumentQuery, VenueCommand, VenueStep};
 
 /// A command's body, typed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 //!
 //! Not here: the messages' formats (gavel-wire), what is published when (gavel-session).
 
-use crate::order::code;
+use crate::order_codes::code;
 use crate::{DefineSymbol, Index, Price};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 

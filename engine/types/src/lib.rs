@@ -13,26 +13,26 @@
 mod book_event;
 mod command;
 mod decimal;
-mod feature;
 mod feed;
 mod feed_time_zone;
 mod instrument_fingerprint;
 pub mod limits;
 mod log_position;
+mod log_record;
 mod money;
-mod number;
-mod order;
+mod numeric_newtypes;
+mod order_codes;
 mod planted_bugs;
 mod price_ranges;
-mod product;
+mod product_terms;
 mod quota;
 mod random;
-mod reason;
-mod record;
+mod reason_codes;
 mod reference_data;
 mod report;
+mod rule_version_features;
 mod rules_and_limits;
-mod session;
+mod session_codes;
 
 pub use book_event::{Event, EventKind};
 pub use command::{
@@ -46,7 +46,6 @@ pub use command::{
 pub use command::{BalanceQuery, Transfer, TransferKind, TransferResult};
 pub use command::{Centre, FeedCommand, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use decimal::Decimal;
-pub use feature::Feature;
 pub use feed::{
     CrossType, FEED_MESSAGE_BYTES_MAX, FeedChannel, FeedMessage, FeedSession, ITCH_NAME_BYTES,
     ITCH_PRICE_MAX, ITCH_PRICE_UNIT, ImbalanceSide, SystemEventCode, TradingState,
@@ -54,27 +53,27 @@ pub use feed::{
 pub use feed_time_zone::FeedZone;
 pub use instrument_fingerprint::SecurityMark;
 pub use log_position::{LogId, LogPosition, TermRun};
+pub use log_record::{LogRecord, Stamp};
 pub use money::{AccountRange, Asset, Fees, Funding, FundingFault, Money, TradeFunds};
-pub use number::{
+pub use numeric_newtypes::{
     Account, AssetId, CalendarId, ClOrdId, ConnId, ExecId, FirmId, Index, MdReqId, Nanos, NodeId,
     OrderId, Price, Qty, ReportNo, SeqNo, SessionSlot, SessionUuid, SymbolId, Term, TradingDay,
     TrdMatchId,
 };
-pub use order::{
+pub use order_codes::{
     BandAction, KillAction, KillScope, MassActionRejectReason, MassActionResponse, MassActionScope,
     MassActionType, OrdStatus, OrdType, RiskScope, Side, SteeringResult, StpInstruction,
     TimeInForce, TradingPhase, exec_inst,
 };
 pub use planted_bugs::never_planted;
 pub use price_ranges::{Ranges, Width};
-pub use product::{Contract, Product, TICK_ROWS_MAX, TickRow, TickTable};
+pub use product_terms::{Contract, Product, TICK_ROWS_MAX, TickRow, TickTable};
 pub use quota::Quota;
 pub use random::{Random, Xorshift};
-pub use reason::{
+pub use reason_codes::{
     BusinessRejectReason, CancelReason, CancelRejectReason, DisconnectCause,
     EstablishmentRejectCode, NegotiationRejectCode, OrderRejectReason, TerminationCode,
 };
-pub use record::{LogRecord, Stamp};
 pub use reference_data::{
     BustEntry, BustSide, FirmEntry, FixEntry, Imbalances, InstrumentEntry, KeyEntry, Listing, Name,
     QuotaEntry, ROW_BYTES, SessionControl, SettingsEntry, Sharing, Table, Transition,
@@ -88,12 +87,13 @@ pub use report::{
     OpenOrdersEnd, OrderState, ProductPart, Report, ReportBody, ReportKind, Settlement,
     SteeringReport, TransferReport,
 };
+pub use rule_version_features::Feature;
 pub use rules_and_limits::{NamedLimit, Regime, RulesVersion, StoredRegime, VenueLimits};
-pub use session::{
+pub use session_codes::{
     AckRule, ExecType, FlowType, Identity, IntakeReason, IntakeState, KeyRole, RetransmitRejectCode,
 };
 
 // Names of earlier releases. Client programs import them, so they stay.
-pub use session::{AckRule as AckRuleCode, KeyRole as Role};
+pub use session_codes::{AckRule as AckRuleCode, KeyRole as Role};
 
 const _: () = assert!(cfg!(target_endian = "little"), "layouts are little endian");

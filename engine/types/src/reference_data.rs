@@ -6,7 +6,7 @@
 //! Not here: the reference data itself (gavel-session), the text of calendars and keys
 //! (gavel-venue).
 
-use crate::order::code;
+use crate::order_codes::code;
 use crate::{
     Account, CalendarId, ClOrdId, ExecId, FirmId, KeyRole, KillScope, Nanos, OperatorAction,
     OperatorCommand, OrderId, Price, Qty, RiskLimits, SessionSlot, SessionUuid, StpInstruction,

@@ -3,7 +3,7 @@
 //! Reports are a function of the log: every node makes the same ones with the same numbers.
 
 use crate::limits::{MD_LEVELS_PER_PART, REPORT_BODY_BYTES};
-use crate::order::code;
+use crate::order_codes::code;
 use crate::{
     Account, BusinessRejectReason, CancelReason, CancelRejectReason, ClOrdId, ExecId,
     MassActionRejectReason, MassActionResponse, MassActionScope, MassActionType, MdReqId,
@@ -130,7 +130,7 @@ mod ledger;
 mod notice;
 mod open_order;
 mod receive_time;
-mod typed;
+mod typed_body;
 pub use connection::{
     ConnectionClosed, EstablishmentAccepted, EstablishmentRefused, FlowFinished,
     NegotiationAccepted, NegotiationRefused,
@@ -138,7 +138,7 @@ pub use connection::{
 pub use ledger::{Balance, BalancesEnd, Settlement, TransferReport};
 pub use notice::{ExecBust, InstrumentNotice, InstrumentsEnd, ProductPart};
 pub use open_order::{OpenOrder, OpenOrderPart, OpenOrdersEnd};
-pub use typed::ReportBody;
+pub use typed_body::ReportBody;
 
 body! {
     /// Client sequence numbers that were never received, and never will be accepted.

@@ -1,8 +1,8 @@
 //! An instrument's assets, and fee rates, as operators write and read them.
 
 use crate::Amount;
-use crate::product::parse_currency;
-use crate::units::{means_none, price, quantity};
+use crate::product_terms::parse_currency;
+use crate::value_formats::{means_none, price, quantity};
 use gavel_api::model::{Firm, Instrument, Scalar};
 use gavel_config::{InvalidField, parse_signed_decimal};
 use gavel_text::shown;

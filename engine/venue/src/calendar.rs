@@ -7,9 +7,9 @@
 //! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
 
 mod logged_transitions;
-mod night;
+mod night_session;
 mod past_transitions;
-mod special;
+mod special_hours;
 
 pub(crate) use logged_transitions::LoggedTransitions;
 pub(crate) use past_transitions::after_past;

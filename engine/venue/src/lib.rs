@@ -15,39 +15,39 @@
 //! Not here: logging a change (gavel-node), applying it (gavel-session).
 #![forbid(unsafe_code)]
 
-mod accounts;
 mod amount;
 mod assets_and_fees;
 mod calendar;
+mod change_plan;
 mod feed_day;
-pub mod fix;
-mod plan;
+mod firm_accounts;
+pub mod fix_sessions;
 mod price_ranges;
-mod product;
-mod retired_units;
+mod product_terms;
+mod renames_and_rescales;
 mod risk_recount;
-mod scoped_limits;
-mod show;
-mod state;
+mod show_scoped_limits;
+mod state_copy;
+mod state_to_documents;
 mod symbol_move_owners;
 #[cfg(test)]
 mod tests;
 mod time_zone;
-mod units;
+mod value_formats;
 pub mod venue_file;
 
 pub use amount::Amount;
 pub use assets_and_fees::shown_fees;
-pub use feed_day::{feed_day, feed_zone};
-pub use plan::{
+pub use change_plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition,
-    first_bust_day, plan, plan_ahead, plan_emergency, renewal, shared_connections, symbol_requests,
-    tzdata_difference,
+    define_and_bands, first_bust_day, plan, plan_ahead, plan_emergency, renewal,
+    shared_connections, tzdata_difference,
 };
+pub use feed_day::{feed_day, feed_zone};
 pub use price_ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands};
-pub use product::{is_signed, product_terms, shown_product};
-pub use show::{calendars, firms, keys, quotas, show};
-pub use state::{ClientKey, FixInForce, VenueState};
+pub use product_terms::{is_signed, product_terms, shown_product};
+pub use state_copy::{ClientKey, FixInForce, VenueState};
+pub use state_to_documents::{calendars, firms, keys, quotas, show};
 pub use symbol_move_owners::{FIRM_SETTING, Owners};
 pub use time_zone::check_zone;
-pub use units::{instant, parse_quantity, quantity, snake_case};
+pub use value_formats::{instant, parse_quantity, quantity, snake_case};

@@ -3,7 +3,7 @@
 //! Invariants: the seed of the calls' random ends is drawn here, and never shown.
 //! Limits: [`CALL_S_MAX`]; a percentage has at most four decimals.
 
-use crate::units::{means_none, parse_price, parse_signed, price};
+use crate::value_formats::{means_none, parse_price, parse_signed, price};
 use crate::{Plan, VenueState, is_signed};
 use gavel_api::model::{self, Instrument, Scalar};
 use gavel_book::SymbolSettings;

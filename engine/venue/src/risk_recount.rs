@@ -4,7 +4,7 @@
 //! order that needs the count would force all that work into one record, so counting goes first.
 
 use crate::VenueState;
-use crate::scoped_limits::{of_account, of_firm};
+use crate::show_scoped_limits::{of_account, of_firm};
 use gavel_session::reference_data::Draft;
 use gavel_types::{
     Account, Feature, FirmId, HolderId, KillScope, OperatorAction, OperatorCommand, Qty,

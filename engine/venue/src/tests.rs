@@ -365,7 +365,7 @@ const ACME: &str = "[[firm]]\nname = 'acme'\naccounts = [7]\n[[fix_session]]\nfi
 #[test]
 fn a_fix_session_is_added_changed_and_disabled_with_its_firm_and_no_change_shows_a_hash() {
     let mut venue = Venue::founded("", "");
-    let hash = || crate::fix::PasswordHash::new(b"secret").unwrap();
+    let hash = || crate::fix_sessions::PasswordHash::new(b"secret").unwrap();
     let more = "reset = 17:00:00\nreset_days = ['SUN']\naccounts = { HOUSE = 7 }";
     let file = format!("{ACME}sender_comp_id = 'A1'\npassword_hash = '{}'\n{more}", hash());
     assert_eq!(

@@ -5,7 +5,7 @@
 //! Not here: the instants that the log holds, which count even if this host would compute others.
 
 use crate::calendar::time_of_day;
-use crate::units::instant;
+use crate::value_formats::instant;
 use gavel_api::lock;
 use gavel_config::InvalidField;
 use gavel_types::Nanos;

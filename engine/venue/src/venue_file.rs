@@ -2,11 +2,11 @@
 //!
 //! Inputs -> outputs: a path -> a document with the lines of its entries; a document -> TOML.
 //! Limits: [`FILE_BYTES_MAX`].
-//! Not here: checking the values (the node does, by plan.rs).
+//! Not here: checking the values (the node does, by change_plan.rs).
 
 use crate::calendar::parse_date;
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use gavel_api::field::{Field, Fields, Kind};
+use gavel_api::flags_and_columns::{Field, Fields, Kind};
 use gavel_api::model::{Instrument, VenueFile};
 use gavel_config::{from_toml, line_of};
 use gavel_text::{Lines, Row, Separators, Source, Table, plain, shown, whole};
@@ -230,7 +230,7 @@ fn value(kind: Kind, text: &str, separators: Separators) -> Result<Value> {
         return Ok(format!("{}%", plain(percent.trim_end(), separators)?).into());
     }
     Ok(match kind {
-        Kind::PriceOrNone | Kind::Width if crate::units::means_none(text) => text.into(),
+        Kind::PriceOrNone | Kind::Width if crate::value_formats::means_none(text) => text.into(),
         Kind::Decimal | Kind::Price | Kind::PriceOrNone | Kind::Width | Kind::Rate => {
             plain(text, separators)?.into()
         }

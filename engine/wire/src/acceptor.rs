@@ -36,8 +36,8 @@
 //! authenticator); the server's heartbeat and retransmission (egress).
 //! Source: FIXP 1.1: session initiation, sequence, keep-alive, finalization.
 
+mod established_session;
 mod fast_path;
-mod flow;
 mod logon;
 
 use crate::client::{ClientMessage, Credentials, RetransmitRequest};

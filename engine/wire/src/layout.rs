@@ -6,7 +6,7 @@
 //! Not here: the schema (`schema/gavel.xml`), which a test compares with this.
 
 pub use crate::template::TEMPLATES;
-pub use crate::template::feed::TEMPLATES as FEED_TEMPLATES;
+pub use crate::template::wide_feed::TEMPLATES as FEED_TEMPLATES;
 
 /// One field of a block.
 #[derive(Clone, Copy, Debug)]

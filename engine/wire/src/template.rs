@@ -9,19 +9,19 @@
 
 #[macro_use]
 mod macros;
-mod answers;
-mod blocks;
-pub(crate) mod feed;
 mod ledger;
+mod pre_v6_reports;
+mod shared_blocks;
+pub(crate) mod wide_feed;
 
-pub(crate) use answers::{
+pub(crate) use ledger::{WireFunding, WireMoney, WireSettlement, WireTransfer};
+pub(crate) use pre_v6_reports::{
     BusinessRejectBlock, CancelRejectBlock, CanceledBlock, NewBlock, RejectedBlock, ReplacedBlock,
 };
-pub(crate) use blocks::{
+pub(crate) use shared_blocks::{
     Common, GroupSize, MdEntry, OrderBlock, Selection, TermRunEntry, TickRule, WireContract,
     WireCredentials, WirePrimary,
 };
-pub(crate) use ledger::{WireFunding, WireMoney, WireSettlement, WireTransfer};
 
 use crate::layout::{Field, GroupLayout, TemplateLayout};
 use crate::numbers::PARTIAL_DECLINE;

@@ -1,7 +1,7 @@
 //! The `gavel` binary. Everything is in the library.
 #![forbid(unsafe_code)]
 
-use gavel_io::hot_alloc::HotGuard;
+use gavel_io::allocation_guard::HotGuard;
 use std::process::ExitCode;
 
 // Private nodes run in this binary: they are to behave as gaveld does.

@@ -6,7 +6,7 @@
 
 use crate::outcome::Outcome;
 use anyhow::{Context, Result};
-use gavel_node::events::{Event, Kind, recorder};
+use gavel_node::events::{Event, Kind, flight_recorder};
 use gavel_text::printable;
 use std::path::PathBuf;
 
@@ -22,8 +22,8 @@ pub(crate) struct PostmortemArgs {
 
 /// Runs the verb.
 pub(crate) fn run(args: &PostmortemArgs) -> Result<Outcome> {
-    let recording = recorder::read(&args.dir).with_context(|| {
-        let file = args.dir.join(recorder::NAME);
+    let recording = flight_recorder::read(&args.dir).with_context(|| {
+        let file = args.dir.join(flight_recorder::NAME);
         format!("cannot read {}; name a node's data directory, as its owner", file.display())
     })?;
     if args.json {

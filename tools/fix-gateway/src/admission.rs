@@ -16,7 +16,7 @@ use gavel_api::model::{FixSession, FixTerms};
 use gavel_fix::Logon;
 use gavel_fix::driver::Direction;
 use gavel_types::FirmId;
-use gavel_venue::fix::{CompIds, fix_id};
+use gavel_venue::fix_sessions::{CompIds, fix_id};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};

@@ -18,7 +18,7 @@ use gavel_fix::driver::{Connection, Direction, Dismissal, End, Host, Next};
 use gavel_fix::drop_copy::DropCopy;
 use gavel_fix::{Now, Recall, Rollback, Session, Status};
 use gavel_types::{Nanos, SessionUuid};
-use gavel_venue::fix::{comp_ids, resets, withdraws};
+use gavel_venue::fix_sessions::{comp_ids, resets, withdraws};
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::SocketAddr;

@@ -16,7 +16,7 @@ use gavel_types::{
     Account, AckRule, EstablishmentRejectCode, Memo, NegotiationRejectCode, ReportNo, SeqNo,
     SessionUuid, TerminationCode,
 };
-use gavel_venue::fix::{CANCEL_TYPES, DEFAULT_CANCEL_AFTER_MS, RESET_AT_LOGON, comp_ids};
+use gavel_venue::fix_sessions::{CANCEL_TYPES, DEFAULT_CANCEL_AFTER_MS, RESET_AT_LOGON, comp_ids};
 use std::io;
 use std::ops::Deref;
 use std::time::Duration;

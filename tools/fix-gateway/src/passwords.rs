@@ -18,7 +18,7 @@ use crate::reference_data::CONFIRM_WAIT;
 use crate::turns::{Claimant, Turns};
 use gavel_api::lock;
 use gavel_api::model::FixTickets;
-use gavel_venue::fix::PasswordHash;
+use gavel_venue::fix_sessions::PasswordHash;
 use ring::{digest, hmac};
 use std::collections::HashMap;
 use std::sync::{Condvar, Mutex};

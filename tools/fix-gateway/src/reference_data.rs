@@ -10,7 +10,7 @@ use gavel_api::lock;
 use gavel_api::model::{FixRollback, FixTable, FixTerms, FixVenue};
 use gavel_fix::{Rollback, Void};
 use gavel_types::{ExecId, Nanos};
-use gavel_venue::fix::{CompIds, comp_ids};
+use gavel_venue::fix_sessions::{CompIds, comp_ids};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};

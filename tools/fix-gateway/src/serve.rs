@@ -176,7 +176,7 @@ fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
 
 fn raise_file_limit(connections_max: usize) {
     let needed = (connections_max as u64 + 64) * FILES_PER_CONNECTION;
-    let limit = gavel_io::open_files::raise_limit();
+    let limit = gavel_io::open_file_limit::raise_limit();
     if limit < needed {
         event(format_args!(
             "connections_max needs {needed} open files, and the limit is {limit}. Raise \

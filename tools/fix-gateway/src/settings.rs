@@ -15,7 +15,7 @@ use gavel_api::tls::{Identity, ServerTls, TlsFile};
 use gavel_client::Key;
 use gavel_config::{ConfigError, expand, from_toml};
 use gavel_fix::Scratch;
-use gavel_io::credentials::is_exposed;
+use gavel_io::ed25519_auth::is_exposed;
 use rustix::fs::{Access, access};
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::os::unix::fs::PermissionsExt;
@@ -87,7 +87,7 @@ impl Default for Keys {
             feed_itch: Addresses::default(),
             feed_wide: Addresses::default(),
             open: false,
-            open_target: gavel_venue::fix::DEFAULT_TARGET.into(),
+            open_target: gavel_venue::fix_sessions::DEFAULT_TARGET.into(),
             open_senders: Vec::new(),
             open_echo: false,
         }

@@ -10,7 +10,7 @@ use crate::gateway::Gateway;
 use crate::link;
 use crate::reference_data::CONFIRM_WAIT;
 use gavel_api::model::FixSessions;
-use gavel_venue::fix::comp_ids;
+use gavel_venue::fix_sessions::comp_ids;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::{Duration, Instant};

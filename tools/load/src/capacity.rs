@@ -110,7 +110,7 @@ fn size(args: &PlanArgs, usual: &Results, peak: Results) -> Result<Capacity> {
     let sent_bytes = usual.report_bytes_per_message.context(unread)? + shipped as f64;
     let top = peak.summary.rate as f64;
     let link_percent = 100.0 * top * sent_bytes * 8.0 / (args.link_gbit * 1e9);
-    let memory_gib = gavel_node::preflight::memory_bytes(&plan) as f64 / GIB;
+    let memory_gib = gavel_node::resource_checks::memory_bytes(&plan) as f64 / GIB;
     let log_gib_retained = log_gib_a_day * args.retention_days as f64;
     let memory = Confines::read().memory.iter().map(|bound| bound.bytes).min();
     let disk = rustix::fs::statvfs(args.scenario.logs())?;

@@ -1,7 +1,7 @@
 //! gavel-load: the latency harness. Everything is in the library.
 #![forbid(unsafe_code)]
 
-use gavel_io::hot_alloc::HotGuard;
+use gavel_io::allocation_guard::HotGuard;
 use std::process::ExitCode;
 
 // Private nodes run in this binary, with gaveld's allocator.

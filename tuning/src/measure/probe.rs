@@ -3,7 +3,7 @@
 use super::{jitter, joined};
 use crate::placement::Placement;
 use anyhow::{Context, Result};
-use gavel_io::{cpu, memory};
+use gavel_io::{cpu, memory_locking};
 use serde::Deserialize;
 use std::fs::File;
 use std::hint::black_box;
@@ -152,8 +152,8 @@ impl<'a> Site<'a> {
 
 fn random_reads() -> Result<Vec<u64>> {
     let mut bytes = vec![0_u8; BULK_MIB << 20];
-    memory::advise_huge(&mut bytes)?;
-    memory::prefault(&mut bytes)?;
+    memory_locking::advise_huge(&mut bytes)?;
+    memory_locking::prefault(&mut bytes)?;
     let bytes = black_box(bytes.as_slice());
     let mut state = 1_usize;
     sample(|| {

@@ -4,14 +4,14 @@
 //! takes its values from clients, so the number of series is bounded.
 
 mod archive;
-mod compat;
 mod feed;
 mod kernel_bypass;
 mod ledger;
+mod precomputed_rates;
 #[cfg(test)]
 mod reference_doc;
 
-pub(crate) use compat::compat;
+pub(crate) use precomputed_rates::compat;
 
 use crate::handler_state::Api;
 use crate::health_rules::{self, ProbeKind};

@@ -1,6 +1,6 @@
 //! Reads of a book, an order or the sessions, on any node.
 
-use super::venue::Session;
+use super::venue_controls::Session;
 
 /// Most price levels of one side that a read returns.
 pub const DEPTH_MAX: u8 = 64;

@@ -1,10 +1,11 @@
-//! The settings of an instrument, one row each. [`crate::field`] explains what a row gives.
+//! The settings of an instrument, one row each. [`crate::flags_and_columns`] explains what a row
+//! gives.
 //!
 //! To add a setting, add its row to the table below, and its rule to gavel-venue: product.rs for a
 //! term of the contract, price_ranges.rs for a band.
 
 use super::scalar::Scalar;
-use crate::field::{Kind, Section, column, flag};
+use crate::flags_and_columns::{Kind, Section, column, flag};
 
 /// The values of `stp`.
 pub const STP_MODES: [&str; 5] =

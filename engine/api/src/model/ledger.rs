@@ -2,7 +2,7 @@
 
 use super::book_queries::Consistency;
 use super::scalar::Scalar;
-use super::trades::RowFormat;
+use super::trade_queries::RowFormat;
 
 /// The method and path of [`Transfers`].
 pub const TRANSFERS_ROUTE: &str = "POST /admin/ledger/transfers";

@@ -2,12 +2,12 @@
 
 use super::digest_comparison::Verification;
 use super::instrument::Bands;
-use super::limits::Limits;
+use super::risk_limits::Limits;
 use super::symbol::{Definition, PhaseChange, SymbolSettings};
 use super::symbol_move::{MoveStatus, SymbolMove};
-use super::venue::{Scope, Target};
+use super::venue_controls::{Scope, Target};
 use super::venue_file::VenueChange;
-use crate::problem::Problem;
+use crate::problem_details::Problem;
 use std::collections::BTreeMap;
 
 /// A change that the node is asked to make.

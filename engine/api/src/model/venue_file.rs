@@ -1,12 +1,13 @@
 //! The venue as a document: instruments, calendars, firms, keys and limits. `gavel venue show`
 //! prints it as TOML. What a request leaves out stays as it is.
 //!
-//! Not here: the settings of an instrument (instrument.rs), how to read a row ([`crate::field`]).
+//! Not here: the settings of an instrument (instrument.rs), how to read a row
+//! ([`crate::flags_and_columns`]).
 
 use super::instrument::Instrument;
-use super::limits::LimitChange;
+use super::risk_limits::LimitChange;
 use super::scalar::Scalar;
-use crate::field::{Kind, flag};
+use crate::flags_and_columns::{Kind, flag};
 use std::collections::BTreeMap;
 
 /// The values of a FIX session's `cancel_on_disconnect`, in the order of CancelOnDisconnectType.

@@ -3,10 +3,10 @@
 use super::coverage::Coverage;
 use super::displayed_book::{DisplayedBook, displayed};
 use super::flow::{Flow, plan};
-use super::funds::Funds;
-use super::ledgers::is_funded;
-use super::market::Market;
-use super::price_guards::Guards;
+use super::ledger_comparison::is_funded;
+use super::ledger_flow::Funds;
+use super::market_rules_flow::Market;
+use super::price_guard_invariants::Guards;
 use gavel_book::reference_book::ReferenceBook;
 use gavel_book::{Book, Export, LiveOrder, Mutation};
 use gavel_contract::{

@@ -1,7 +1,7 @@
 //! Random commands of every kind, aimed at edge cases: few prices and parties, repeated ClOrdIDs,
 //! phase changes and tight limits.
 
-use super::orders::{Kind, TASTES};
+use super::random_orders::{Kind, TASTES};
 use gavel_contract::{BookPlan, Conventions, SymbolSpec};
 use gavel_types::Random;
 use gavel_types::TimeInForce::{Day, Fok, Gtc, Gtd, Ioc};

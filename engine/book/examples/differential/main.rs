@@ -4,17 +4,17 @@
 //! end. If the books disagree, it prints the seed and exits with status 1.
 
 mod admin_commands;
-mod both_paths;
 mod boundary_flow;
 mod coverage;
 mod displayed_book;
 mod driver;
+mod fast_path_comparison;
 mod flow;
-mod funds;
-mod ledgers;
-mod market;
-mod orders;
-mod price_guards;
+mod ledger_comparison;
+mod ledger_flow;
+mod market_rules_flow;
+mod price_guard_invariants;
+mod random_orders;
 mod report_invariants;
 
 use std::io::IsTerminal;
@@ -49,7 +49,7 @@ fn main() {
     for seed in from..from + seeds {
         running.store(seed, Ordering::Relaxed);
         driver::run(seed, commands, None, &mut coverage);
-        both_paths::run(seed, commands / 20, &mut coverage);
+        fast_path_comparison::run(seed, commands / 20, &mut coverage);
         let done = seed + 1 - from;
         if std::io::stderr().is_terminal() || done % 50 == 0 {
             let rate = coverage.commands as f64 / started.elapsed().as_secs_f64();

@@ -7,8 +7,8 @@
 //! Not here: which limits a log was written under (the pipeline).
 
 use crate::book::Book;
-use crate::budgets::Budgets;
 use crate::tables::book_and_ladder_ids::BookIndex;
+use crate::work_limits::Budgets;
 use gavel_contract::BadState;
 use gavel_types::{Feature, Regime};
 

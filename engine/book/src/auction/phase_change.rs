@@ -10,12 +10,12 @@ mod market_order_funding;
 mod stages;
 
 use crate::book::{Book, Step};
-use crate::budgets::LOOKS_PER_REPORT;
 use crate::instrument::interruptions::InterruptionStart;
 use crate::reports::{Emit, Steered};
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::{Slot, flag};
 use crate::tables::session_orders::about;
+use crate::work_limits::LOOKS_PER_REPORT;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;

@@ -6,8 +6,8 @@
 //! Not here: the rules themselves (one file each), the snapshot format (snapshot/mod.rs), adding
 //! and removing orders (order_lifecycle.rs).
 
-mod dispatch;
 mod order_machine;
+mod outbox_dispatch;
 mod resumable_task;
 
 pub(crate) use resumable_task::{Step, Task};
@@ -15,7 +15,6 @@ pub(crate) use resumable_task::{Step, Task};
 use crate::admin::AdminState;
 use crate::admin::slot_reuse::Reusable;
 use crate::auction::Auctions;
-use crate::budgets::Budgets;
 use crate::digest::StateDigest;
 use crate::instrument::interruptions::Interruptions;
 use crate::instrument::symbol_book::{SymbolBook, SymbolIndex};
@@ -35,9 +34,9 @@ use crate::tables::levels::Levels;
 use crate::tables::orders::Orders;
 use crate::tables::price_radix_tree::Pages;
 use crate::tables::session_orders::SessionOrders;
+use crate::work_limits::Budgets;
 use alloc::vec::Vec;
 use core::cell::Cell;
-use dispatch::Request;
 use gavel_contract::{
     AuditedOrder, BadState, BookPlan, Conventions, Machine, Outbox, StateSink, StateSource,
     StepResult,
@@ -47,6 +46,7 @@ use gavel_types::{
     Body, ExecId, Feature, LogRecord, Nanos, Participant, Price, Regime, RulesVersion, SessionSlot,
     Stamp, SymbolId, VenueLimits,
 };
+use outbox_dispatch::Request;
 
 /// The fast implementation of the matching state machine.
 #[derive(Debug)]

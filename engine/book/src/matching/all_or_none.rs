@@ -3,8 +3,8 @@
 //! Inputs -> outputs: an all-or-none order -> trades for its whole quantity, or the order rests.
 //! Invariants: an order that starts to trade fills completely.
 //! Limits: at most [`ROW_MAX`] resting orders (the *row*) trade before the one that completes the
-//! fill (the *closer*), because the search takes quadratic time. budgets.rs limits the orders that
-//! it reads.
+//! fill (the *closer*), because the search takes quadratic time. work_limits.rs limits the orders
+//! that it reads.
 //! Not here: trades against resting all-or-none orders (sweep.rs), retries (all_or_none_retry.rs).
 //! Source: the behaviour of Liquibook's tests of all-or-none orders.
 

@@ -3,14 +3,14 @@
 //! Inputs -> outputs: a newly resting order, a reduced all-or-none order, or the start of
 //! continuous trading -> trades of the all-or-none orders that can now be filled.
 //! Invariants: each order is tried once, in priority order.
-//! Limits: budgets.rs limits the orders that a pass reads, and those that it retries.
+//! Limits: work_limits.rs limits the orders that a pass reads, and those that it retries.
 //! Not here: how partners are found (all_or_none.rs).
 
 use crate::book::{Book, Step, Task};
-use crate::budgets::Budgets;
 use crate::reports::Emit;
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::{Slot, flag};
+use crate::work_limits::Budgets;
 use gavel_contract::Outbox;
 use gavel_types::Side;
 

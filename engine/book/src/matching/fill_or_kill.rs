@@ -6,12 +6,12 @@
 //! order that is larger than the levels' totals reads no order.
 
 use crate::book::Book;
-#[cfg(doc)]
-use crate::budgets::Budgets;
 use crate::ledger::paying;
 use crate::matching::aggressor_terms::Terms;
 use crate::tables::levels::{Level, LevelId};
 use crate::tables::orders::Slot;
+#[cfg(doc)]
+use crate::work_limits::Budgets;
 use gavel_types::{Price, Qty, Side, StpInstruction};
 
 /// The progress of a walk over the other side.

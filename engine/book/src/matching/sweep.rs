@@ -4,7 +4,7 @@
 //! Invariants: a trade is at the maker's price; its two reports are adjacent; between two steps the
 //! books are consistent except for the aggressor, so a sweep can pause there.
 //! Limits: a sweep pauses when the outbox has no room for the next trade, and is *parked* for later
-//! records when the budget is used up. budgets.rs limits its trades.
+//! records when the budget is used up. work_limits.rs limits its trades.
 //! Not here: validation (new_order.rs, replace.rs), all-or-none aggressors (all_or_none.rs),
 //! computing the fillable quantity in advance (fill_or_kill.rs).
 //!

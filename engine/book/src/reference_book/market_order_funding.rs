@@ -3,9 +3,9 @@
 //! Source: RULES.md, "Funds in an uncross".
 
 use super::ReferenceBook;
-use super::capacity::Ladder;
 use super::order::Order;
 use super::phases::{RunningChange, Stage};
+use super::price_level_capacity::Ladder;
 use super::scheduler::REPORT;
 use gavel_types::{OrdType, Price, Side, SymbolId};
 

@@ -6,9 +6,9 @@
 //! Source: RULES.md, "The aggressor".
 
 use super::ReferenceBook;
-use super::capacity::Ladder;
 use super::fillable_quantity::PriceLimits;
 use super::order::Order;
+use super::price_level_capacity::Ladder;
 use super::self_trade::Aggressor;
 use crate::tables::order_auction_target::Call;
 use gavel_types::{CancelReason, OrdType, OrderId, Side, TimeInForce};

@@ -4,9 +4,9 @@
 //! Invariants: the first failing check gives the reject reason. Side effects of the checks are kept
 //! (rate tokens taken, a halt after a band breach).
 
-use super::capacity::Ladder;
 use super::field_combinations::fields_go_together;
 use super::order::Order;
+use super::price_level_capacity::Ladder;
 use super::risk::is_within_collar;
 use super::symbols::Symbol;
 use super::{ReferenceBook, ensure};

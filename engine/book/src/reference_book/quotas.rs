@@ -5,8 +5,8 @@
 //! Source: RULES.md, "Quotas" and "What has ended".
 
 use super::ReferenceBook;
-use super::capacity::Ladder;
 use super::order::Order;
+use super::price_level_capacity::Ladder;
 use super::scheduler::{Backlog, Work};
 use super::symbols::Symbol;
 use crate::Holder;

@@ -5,8 +5,8 @@
 //! Source: RULES.md, "A replace".
 
 use super::cancel::Request;
-use super::capacity::Ladder;
 use super::order::{Order, some_price};
+use super::price_level_capacity::Ladder;
 use super::{ReferenceBook, ensure};
 use crate::tables::order_auction_target::Call;
 use gavel_types::{

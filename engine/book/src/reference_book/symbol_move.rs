@@ -3,9 +3,9 @@
 //! Not here: exporting, and checks of rows that no export can contain.
 //! Source: RULES.md, "Moves".
 
-use super::capacity::Ladder;
 use super::ended_orders::Remembered;
 use super::order::{Order, some_price};
+use super::price_level_capacity::Ladder;
 use super::risk::Party;
 use super::symbols::{Bands, Symbol};
 use super::volatility_auction::Guards;

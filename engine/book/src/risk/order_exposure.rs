@@ -7,13 +7,13 @@
 //! Not here: risk limits and kill switches (mod.rs).
 
 use crate::book::Book;
-use crate::budgets::ANY;
 use crate::instrument::symbol_book::SymbolBook;
 use crate::risk::duplicate_orders::{Fields, Hashed, Sender};
 use crate::risk::positions::{Key, Position};
 use crate::risk::{AccountIndex, Limits, Memory, Wish};
 use crate::tables::book_and_ladder_ids::{BookIndex, resting};
 use crate::tables::orders::{Order, Slot, flag};
+use crate::work_limits::ANY;
 use gavel_types::{
     CancelRejectReason, Feature, NewOrder, OrderRejectReason, Price, Qty, ReplaceOrder, Side,
     TradingPhase,

@@ -11,7 +11,6 @@
 
 use crate::auction::phase_change::{Change, RunningChange, Stage};
 use crate::book::{Book, Step, Task};
-use crate::budgets::LOOKS_PER_REPORT;
 use crate::matching::sweep::{Parked, Sweep};
 use crate::reports::Emit;
 use crate::scheduler::mass_cancel::Cursor;
@@ -19,6 +18,7 @@ use crate::scheduler::work_budget::ACTIONS_PER_PAUSE;
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::levels::LevelId;
 use crate::tables::orders::{DEFERRED, Slot, flag};
+use crate::work_limits::LOOKS_PER_REPORT;
 use gavel_contract::Outbox;
 use gavel_types::{CancelReason, Price, SessionSlot, TimeInForce, TradingPhase};
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};

@@ -9,11 +9,11 @@
 //! (admin/symbol_and_risk_commands.rs).
 
 use crate::book::{Book, Step, Task};
-use crate::budgets::LOOKS_PER_REPORT;
 use crate::reports::{Emit, Steered};
 use crate::scheduler::work_budget::{ACTIONS_PER_PAUSE, MASS_CANCELS_MAX};
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::Slot;
+use crate::work_limits::LOOKS_PER_REPORT;
 use gavel_contract::Outbox;
 use gavel_types::limits::firm_accounts_max;
 use gavel_types::{

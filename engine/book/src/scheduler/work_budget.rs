@@ -5,20 +5,20 @@
 //! backlogs.
 //! Invariants: a budget counts reports and *looks* (reads of orders), which follow from the log, so
 //! every node ends a step at the same place. Before version 5 of the rules no budget runs out.
-//! Limits: the budgets in budgets.rs.
+//! Limits: the budgets in work_limits.rs.
 //! Not here: the work itself (order_expiry.rs, mass_cancel.rs, backlog.rs); pauses for outbox
 //! space, which are within a record and change no outcome (book/mod.rs).
 //! Source: RULES.md, *Steps*.
 
 use crate::auction::phase_change::Change;
 use crate::book::{Book, Step, Task};
-use crate::budgets::ANY;
-use crate::budgets::LOOKS_PER_REPORT;
 use crate::reports::Emit;
 use crate::scheduler::backlog::Backlog;
 use crate::scheduler::mass_cancel::MassCancel;
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::Slot;
+use crate::work_limits::ANY;
+use crate::work_limits::LOOKS_PER_REPORT;
 use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;

@@ -6,7 +6,7 @@ use super::*;
 use crate::snapshot_sections::{Section, SectionHead, put_rows, take_rows};
 use crate::tables::ended_orders::EndedRow;
 use crate::tables::orders::{Slot, flag};
-use crate::testing::limit;
+use crate::test_fixtures::limit;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::BadState;

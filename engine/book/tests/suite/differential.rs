@@ -2,8 +2,6 @@
 
 #[path = "../../examples/differential/admin_commands.rs"]
 mod admin_commands;
-#[path = "../../examples/differential/both_paths.rs"]
-mod both_paths;
 #[path = "../../examples/differential/boundary_flow.rs"]
 mod boundary_flow;
 #[path = "../../examples/differential/coverage.rs"]
@@ -12,18 +10,20 @@ mod coverage;
 mod displayed_book;
 #[path = "../../examples/differential/driver.rs"]
 mod driver;
+#[path = "../../examples/differential/fast_path_comparison.rs"]
+mod fast_path_comparison;
 #[path = "../../examples/differential/flow.rs"]
 pub(crate) mod flow;
-#[path = "../../examples/differential/funds.rs"]
-mod funds;
-#[path = "../../examples/differential/ledgers.rs"]
-mod ledgers;
-#[path = "../../examples/differential/market.rs"]
-mod market;
-#[path = "../../examples/differential/orders.rs"]
-mod orders;
-#[path = "../../examples/differential/price_guards.rs"]
-mod price_guards;
+#[path = "../../examples/differential/ledger_comparison.rs"]
+mod ledger_comparison;
+#[path = "../../examples/differential/ledger_flow.rs"]
+mod ledger_flow;
+#[path = "../../examples/differential/market_rules_flow.rs"]
+mod market_rules_flow;
+#[path = "../../examples/differential/price_guard_invariants.rs"]
+mod price_guard_invariants;
+#[path = "../../examples/differential/random_orders.rs"]
+mod random_orders;
 #[path = "../../examples/differential/report_invariants.rs"]
 pub(crate) mod report_invariants;
 
@@ -96,7 +96,7 @@ fn both_paths_agree_on_boundary_values_and_meet_every_outcome() {
     for seed in 1..=400 {
         let commands = if seed % 50 == 0 { 4_000 } else { 150 };
         println!("seed {seed}");
-        both_paths::run(seed, commands, &mut coverage);
+        fast_path_comparison::run(seed, commands, &mut coverage);
     }
     let outcomes = "New|Trade|Replaced|Requested|ImmediateOrCancel|ReplacedToFilled|UnknownSymbol|\
         UnsupportedOrderCharacteristic|IncorrectQuantity|InvalidPriceIncrement|DuplicateOrder|\
@@ -155,7 +155,7 @@ fn each_bug_that_is_planted_in_the_ledger_is_found() {
         std::panic::catch_unwind(run).is_err()
     };
     let mut missed = gavel_book::Mutation::ALL.to_vec();
-    for seed in (0..400).filter(|it| ledgers::is_funded(*it)) {
+    for seed in (0..400).filter(|it| ledger_comparison::is_funded(*it)) {
         let found = missed.extract_if(.., |bug| fails(Some(*bug), seed)).count();
         assert!(found == 0 || !fails(None, seed), "seed {seed} fails without a bug");
     }
@@ -175,7 +175,7 @@ fn fuzz_books_agree() {
         // Printed first, so that a failure shows its seed.
         println!("seed {seed}");
         driver::run(seed, 2_000, None, &mut coverage);
-        both_paths::run(seed, 150, &mut coverage);
+        fast_path_comparison::run(seed, 150, &mut coverage);
         if started.elapsed() >= time {
             break;
         }

@@ -5,9 +5,9 @@
 mod capacity_limits;
 mod corrupted_snapshots;
 mod differential;
-mod examples;
 mod golden;
 mod mass_cancel;
+mod output_fields;
 mod recorded_day;
 mod rules;
 mod support;

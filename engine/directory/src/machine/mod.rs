@@ -9,8 +9,8 @@
 //! Not here: etcd's data model (store/).
 
 mod cache_leases;
-mod sessions;
 mod snapshot;
+mod write_deduplication;
 
 pub(crate) use snapshot::Item;
 
@@ -29,7 +29,7 @@ use gavel_contract::{
 };
 use gavel_types::{CommandKind, LogRecord, OrderId, Price, planted};
 use gavel_types::{SessionSlot, Stamp, SymbolId};
-use sessions::Sessions;
+use write_deduplication::Sessions;
 use xxhash_rust::xxh3::Xxh3Default;
 
 messages! {

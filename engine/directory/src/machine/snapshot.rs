@@ -2,7 +2,7 @@
 //! keys and the history that is not compacted.
 
 use super::cache_leases::SavedHold;
-use super::sessions::SavedSession;
+use super::write_deduplication::SavedSession;
 use super::{Directory, Entry};
 use crate::Bytes;
 use crate::codec::Message;

@@ -11,7 +11,7 @@ mod lease_clock;
 mod proposer;
 mod reads;
 mod watcher;
-mod watches;
+mod watcher_registry;
 mod writes;
 
 use crate::etcd::{Header, LeaseId, LockResponse, Op, TxnRequest};
@@ -27,7 +27,7 @@ use core::net::SocketAddr;
 use gavel_contract::{Now, ReplicatedLog};
 use proposer::Proposer;
 use reads::Reads;
-use watches::Watches;
+use watcher_registry::Watches;
 use writes::Writes;
 
 /// A connection of the binary protocol, or one call of etcd's API. Never used twice.

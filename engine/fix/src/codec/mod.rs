@@ -6,7 +6,7 @@
 
 mod dictionary;
 mod frame;
-mod log;
+mod log_format;
 mod message;
 pub(crate) mod msg_type;
 pub(crate) mod parties;
@@ -17,8 +17,8 @@ mod write;
 
 pub(crate) use dictionary::{is_header, is_trailer};
 pub(crate) use frame::{SKIPPED_BYTES_MAX, Split, split, stand_in};
-pub use log::for_log;
-pub(crate) use log::without_market_data;
+pub use log_format::for_log;
+pub(crate) use log_format::without_market_data;
 pub(crate) use message::{Field, Message};
 pub(crate) use validate::{Fault, Reason, validate};
 pub(crate) use value::{BadDecimal, decimal, integer, timestamp};

@@ -8,7 +8,7 @@
 //! does not read is disconnected. Every message that arrived before the socket closed is taken.
 //! Limits: [`INPUT_BYTES`], [`OUTPUT_BYTES`], [`STALL_NS_MAX`].
 
-use super::io_port::{Direction, Dismissal, Host};
+use super::host_trait::{Direction, Dismissal, Host};
 use super::primary_link::{BinarySession, Link};
 use super::rate_limit::Rate;
 use crate::codec::without_market_data;

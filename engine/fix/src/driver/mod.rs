@@ -10,12 +10,12 @@
 //! Not here: waiting, which the caller does between two turns; admitting a Logon.
 
 mod connection;
-mod io_port;
+mod host_trait;
 mod offline_session;
 mod primary_link;
 mod rate_limit;
 
 pub use connection::{Connection, End, Next};
-pub use io_port::{Direction, Dismissal, Host};
+pub use host_trait::{Direction, Dismissal, Host};
 pub use offline_session::Kept;
 pub use primary_link::{BinarySession, Event, Link};

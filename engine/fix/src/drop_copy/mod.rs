@@ -16,18 +16,18 @@
 //! behind the ports [`Reading`] and [`Port`].
 
 mod copier;
-mod days;
-mod port;
 mod reader;
 mod reader_io;
-mod source;
+mod reader_traits;
+mod session_report_source;
 #[cfg(test)]
 mod tests;
+mod trading_day_range;
 
 pub(crate) use copier::Copier;
-pub(crate) use days::Scope;
-pub use days::{Days, DaysOf};
-pub use port::{Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Units};
+pub use reader_traits::{Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Units};
+pub(crate) use trading_day_range::Scope;
+pub use trading_day_range::{Days, DaysOf};
 
 use crate::session_state::Order;
 use crate::{Instruments, Now, Report, Session};

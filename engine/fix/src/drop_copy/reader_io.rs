@@ -7,7 +7,7 @@
 //! every node that answers lacks them, and one that answers alone is believed only after a while.
 //! Limits: [`BATCH_ITEMS`], [`PATIENCE_NS`].
 
-use super::port::{Fills, Over, Port, Refusal, ReportsFrom, Stored, Units};
+use super::reader_traits::{Fills, Over, Port, Refusal, ReportsFrom, Stored, Units};
 use super::{Batch, Days, DaysOf, Item, Task};
 use crate::{Report, SECOND_NS};
 use gavel_types::{Nanos, SessionUuid, Stamp, planted};

@@ -2,7 +2,7 @@
 //! simulator tests it against whole clusters.
 
 use super::reader_io::Exchange;
-use super::source::Source;
+use super::session_report_source::Source;
 use super::*;
 use gavel_types::{ExecBust, ExecNew, ExecRestated, Index, OrderId, OrderState, Qty};
 use std::task::{Context, Poll, Waker};

@@ -6,11 +6,11 @@
 //! Invariants: an order gets its own identity or none, even if reports are missing.
 //! Limits: memory holds the live orders.
 
-mod lookup;
-mod texts;
+mod field_formatting;
+mod order_identity_lookup;
 
-pub use lookup::Lookup;
-pub use texts::{Identity, Refused};
+pub use field_formatting::{Identity, Refused};
+pub use order_identity_lookup::Lookup;
 
 use crate::Report;
 use crate::codec::{msg_type, tag};
@@ -75,7 +75,7 @@ impl Identities {
                 let asked = request.map(|(_, asked)| asked);
                 let order = follow(&mut self.live, report, asked);
                 let change = asked.filter(|it| it.kind != msg_type::NEW_ORDER_SINGLE);
-                let request = change.map(|it| texts::text(it.cl_ord_id).into());
+                let request = change.map(|it| field_formatting::text(it.cl_ord_id).into());
                 Identified { order, request, refused: None }
             }),
         }
@@ -107,11 +107,15 @@ impl Identities {
                 return None;
             }
             Entry::Refused(asked, code, why) => {
-                let fields = if received.is_empty() { texts::fields_of(&asked) } else { received };
-                (fields, Some(code), texts::text(why))
+                let fields = if received.is_empty() {
+                    field_formatting::fields_of(&asked)
+                } else {
+                    received
+                };
+                (fields, Some(code), field_formatting::text(why))
             }
             Entry::Send(message) if message.kind == msg_type::REJECT => {
-                (received, None, texts::reason_of(message.body))
+                (received, None, field_formatting::reason_of(message.body))
             }
             _ => return None,
         };

@@ -9,22 +9,22 @@
 //! Not here: sockets and orders (the gateway's subscriber), MsgSeqNums (session/market_data.rs).
 
 mod book;
+mod recent_trades;
 mod request;
 mod subscription;
-mod tape;
 
 pub use book::Level;
+pub use recent_trades::Trade;
 pub(crate) use request::{Rejection, Terms, instruments_of};
 pub(crate) use subscription::{Unnumbered, View};
-pub use tape::Trade;
 
 use crate::{Instruments, SECOND_NS};
 use book::Book;
 use gavel_types::{FeedChannel, InstrumentNotice, Name, Nanos, Price, Side, TrdMatchId};
 use gavel_wire::feed::mold::SessionName;
+use recent_trades::Tapes;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use tape::Tapes;
 
 /// A channel that has not reached a proof's position after this long is out of date.
 const LAG_NS_MAX: u64 = SECOND_NS;

@@ -4,7 +4,7 @@
 //! Limits: [`PRINTS_PER_MESSAGE`], [`WITHDRAW_NS`], [`GIVE_UP_NS`].
 
 use super::book::{Book, Difference, Level, LevelKey, Levels, Revision};
-use super::tape::{Kind, Print};
+use super::recent_trades::{Kind, Print};
 use super::{FeedName, Market, Rejection, Terms, feed_name};
 use crate::codec::{Put, Version, msg_type, tag, time_text};
 use crate::instruments::Instrument;

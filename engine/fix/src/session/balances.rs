@@ -7,11 +7,11 @@
 //! Limits: [`INQUIRIES_MAX`], [`UNSENT_MAX`], and the rate of lists (order_status.rs).
 
 use super::connection::Connected;
-use super::securities::REQUEST_ID_BYTES_MAX;
+use super::instrument_requests::REQUEST_ID_BYTES_MAX;
 use super::{Connection, Session};
 use crate::codec::{Message, Put, Reason, msg_type, tag};
 use crate::session_state::log_records::{Entry, Outgoing};
-use crate::session_state::reasons;
+use crate::session_state::reason_codes;
 use crate::{Now, Report};
 use gavel_types::{
     Account, AssetId, Balance, BalanceQuery, BalancesEnd, BusinessReject, BusinessRejectReason,
@@ -206,7 +206,7 @@ impl Connected<'_> {
     }
 
     fn on_page_refused(&mut self, reject: &BusinessReject) {
-        let other = reasons::business_rejected(reject).1;
+        let other = reason_codes::business_rejected(reject).1;
         let why = match reject.reason {
             BusinessRejectReason::ThrottleLimitExceeded => {
                 self.peer.balances.is_throttled = true;

@@ -2,7 +2,7 @@
 
 use super::order_entry::{Draft, Outcome, Refusal};
 use crate::codec::{Put, SOH, Tag, tag};
-use crate::session_state::reasons::order_rejected;
+use crate::session_state::reason_codes::order_rejected;
 use crate::session_state::{Order, number_of};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MassAction, MassActionScope, MassActionType, OrdType, OrderId,

@@ -2,10 +2,10 @@
 
 use super::balances::Balances;
 use super::delivery_tracking::Receipts;
+use super::instrument_requests::Subscriptions;
 use super::market_data::Prices;
 use super::pending_requests::Link;
 use super::rollback_detection::Evidence;
-use super::securities::Subscriptions;
 use super::transmit::Outflow;
 use super::{Close, Status};
 use crate::codec::{Fault, Message, Put, Version, msg_type, tag};

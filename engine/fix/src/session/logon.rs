@@ -3,7 +3,7 @@
 use super::Close;
 use super::connection::{Connected, Gap};
 use super::delivery_tracking::Receipts;
-use super::rollback::refusal;
+use super::rollback_lockout::refusal;
 use crate::Logon;
 use crate::codec::{Put, Version, msg_type, tag};
 use crate::logon::{CLOCK_ERROR_MAX_NS, NUMBER_MAX};

@@ -15,23 +15,23 @@ mod cancel_and_replace;
 mod connection;
 mod delivery_tracking;
 mod drop_copy;
-mod duplicates;
-mod inbound;
+mod duplicate_requests;
+mod inbound_sequencing;
 mod instrument_fields;
+mod instrument_requests;
 mod logon;
 mod market_data;
 mod order_entry;
 mod order_status;
 mod pending_requests;
 mod rejected_requests;
-mod rollback;
 mod rollback_detection;
-mod securities;
+mod rollback_lockout;
 mod status;
 mod transmit;
 mod unsupported_fields;
 
-pub(crate) use rollback::CLOSED_TEXT;
+pub(crate) use rollback_lockout::CLOSED_TEXT;
 pub use status::{Close, Status};
 
 use crate::codec::Field;

@@ -5,13 +5,13 @@
 //! Limits: [`TEXT_BYTES_MAX`], [`ECHO_BYTES_MAX`].
 
 use super::connection::{Buffers, Connected, Step};
-use super::duplicates::{digest, particulars};
+use super::duplicate_requests::{digest, particulars};
 use super::pending_requests::Link;
 use crate::codec::{
     BadDecimal, Message, PRICE_SCALE, Put, Reason, Tag, Version, decimal, msg_type, tag, timestamp,
 };
 use crate::session_state::log_records::{Appended, Asked, Entry, Particulars, Terms};
-use crate::session_state::reasons::{OTHER, UNKNOWN_ACCOUNT};
+use crate::session_state::reason_codes::{OTHER, UNKNOWN_ACCOUNT};
 use crate::session_state::{Fold, number_of};
 use crate::{Config, Instruments};
 use gavel_types::{

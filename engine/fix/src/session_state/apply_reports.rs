@@ -1,10 +1,10 @@
 //! Folds the node's reports and the gateway's own answers into orders and numbered messages.
 
 use super::execution_report::{Event, Execution};
+use super::live_orders::Origin;
 use super::log_records::{Asked, Outgoing};
-use super::orders::Origin;
 use super::rejects_and_status::Answer;
-use super::{Class, Fate, Fold, Order, Stored, number_of, reasons};
+use super::{Class, Fate, Fold, Order, Stored, number_of, reason_codes};
 use crate::codec::msg_type;
 use crate::{Config, Instruments, Report};
 use gavel_types::{ClOrdId, ExecId, MassActionResponse, OrderId, Stamp, planted};
@@ -47,10 +47,10 @@ impl Fold {
         let asked = request.map(|(_, asked)| asked);
         let reject = match report {
             Report::Rejected(exec) => Some(exec.order.detail),
-            Report::BusinessReject(reject) => Some(reasons::business_rejected(reject).0),
-            Report::CancelReject(_) => Some(reasons::OTHER),
+            Report::BusinessReject(reject) => Some(reason_codes::business_rejected(reject).0),
+            Report::CancelReject(_) => Some(reason_codes::OTHER),
             Report::MassAction(it) if it.response == MassActionResponse::Rejected => {
-                Some(reasons::OTHER)
+                Some(reason_codes::OTHER)
             }
             _ => None,
         };
@@ -73,7 +73,7 @@ impl Fold {
             Report::CancelReject(reject) => answer.cancel_reject(reject, order),
             Report::MassAction(report) => answer.mass_action(report),
             Report::BusinessReject(reject) => {
-                let (code, text) = reasons::business_rejected(reject);
+                let (code, text) = reason_codes::business_rejected(reject);
                 answer.refuse(code, text.as_bytes(), order)
             }
             _ => unreachable!("every other answer is an execution"),

@@ -4,8 +4,8 @@
 //! A checkpoint describes the fold after one report, and enters the log some reports later. Sent
 //! messages and ended orders are not in it: a gateway gets those by beginning at an earlier one.
 
+use super::live_orders::Origin;
 use super::log_records::{Closure, Item, item_of};
-use super::orders::Origin;
 use super::{Fold, Order, Store};
 use crate::Config;
 use crate::drop_copy::Scope;

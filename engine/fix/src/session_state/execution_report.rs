@@ -1,8 +1,8 @@
 //! Writes an ExecutionReport in each version.
 
+use super::live_orders::Order;
 use super::log_records::Terms;
-use super::orders::Order;
-use super::reasons;
+use super::reason_codes;
 use super::rejects_and_status::put_order_id;
 use crate::Fee;
 use crate::codec::{Put, Version, parties, tag};
@@ -182,19 +182,22 @@ impl<'a> Execution<'a> {
         let state = &self.order.state;
         let text = match self.event {
             Event::Rejected(code) => {
-                out.number(tag::ORD_REJ_REASON, reasons::ord_rej_reason(version, code));
-                reasons::order_rejected(code)
+                out.number(tag::ORD_REJ_REASON, reason_codes::ord_rej_reason(version, code));
+                reason_codes::order_rejected(code)
             }
             Event::Status if state.ord_status == OrdStatus::Rejected => {
-                out.number(tag::ORD_REJ_REASON, reasons::ord_rej_reason(version, state.detail));
-                reasons::order_rejected(state.detail)
+                out.number(
+                    tag::ORD_REJ_REASON,
+                    reason_codes::ord_rej_reason(version, state.detail),
+                );
+                reason_codes::order_rejected(state.detail)
             }
             Event::Canceled => {
                 let reason = CancelReason::from_code(state.detail);
                 if version == Version::Fixt11 && reason == Some(CancelReason::CancelOnDisconnect) {
                     out.number(tag::EXEC_RESTATEMENT_REASON, 12);
                 }
-                reason.map_or("", reasons::canceled)
+                reason.map_or("", reason_codes::canceled)
             }
             Event::Triggered => {
                 match version {

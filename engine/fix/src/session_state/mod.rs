@@ -10,25 +10,25 @@
 
 mod apply_reports;
 mod busted_order_lookup;
-mod busts;
+mod catch_up;
 mod checkpoint;
 mod execution_report;
+mod live_orders;
 pub(crate) mod log_records;
 mod message_queue;
-mod orders;
-pub(crate) mod reasons;
-mod rebuild;
+pub(crate) mod reason_codes;
 mod rejects_and_status;
 mod resend_store;
+mod unknown_order_busts;
 mod used_cl_ord_ids;
 
 pub use busted_order_lookup::Recall;
+pub(crate) use catch_up::{BLOCK_MAX, History};
 pub(crate) use checkpoint::orders_in;
 pub use execution_report::Execution;
+pub use live_orders::number_of;
+pub(crate) use live_orders::{Order, Orders};
 pub(crate) use message_queue::{Class, Stored};
-pub use orders::number_of;
-pub(crate) use orders::{Order, Orders};
-pub(crate) use rebuild::{BLOCK_MAX, History};
 pub(crate) use resend_store::Store;
 pub(crate) use used_cl_ord_ids::Fate;
 
@@ -129,7 +129,7 @@ pub(crate) struct Fold {
     moved: Vec<SymbolId>,
     pub(crate) orders: Orders,
     pub(crate) past: used_cl_ord_ids::Past,
-    pub(crate) busts: busts::Busts,
+    pub(crate) busts: unknown_order_busts::Busts,
     pub(crate) store: Store,
     /// The number of [`Entry::Reserve`] records since the session's first day.
     pub(crate) blocks: u64,
@@ -164,7 +164,7 @@ impl Fold {
             moved: Vec::new(),
             orders: Orders::default(),
             past: used_cl_ord_ids::Past::default(),
-            busts: busts::Busts::default(),
+            busts: unknown_order_busts::Busts::default(),
             store: Store::new(1, 0),
             blocks: 0,
             is_exact: true,

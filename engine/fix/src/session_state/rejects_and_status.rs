@@ -1,8 +1,8 @@
 //! Writes the answers that describe no change of an order: rejects, and reports of mass cancels.
 
+use super::live_orders::Order;
 use super::log_records::Asked;
-use super::orders::Order;
-use super::reasons::{self, OTHER};
+use super::reason_codes::{self, OTHER};
 use crate::codec::{Put, Version, msg_type, tag};
 use gavel_types::{
     CancelReject, CancelRejectReason, MassActionReport, MassActionResponse, OrdStatus, OrderId,
@@ -67,7 +67,7 @@ impl Answer<'_> {
         }
         out.code(tag::EXEC_TYPE, if is_status && version != Version::Fix42 { b'I' } else { b'8' });
         out.code(tag::ORD_STATUS, state.map_or(OrdStatus::Rejected, |it| it.ord_status).code())
-            .number(tag::ORD_REJ_REASON, reasons::ord_rej_reason(version, code));
+            .number(tag::ORD_REJ_REASON, reason_codes::ord_rej_reason(version, code));
         out.extend_from_slice(echo);
         out.code(tag::SIDE, side);
         if qty.0 != 0 {
@@ -88,7 +88,7 @@ impl Answer<'_> {
         order: Option<&Order>,
     ) -> &'static [u8] {
         let is_funded = self.asked.particulars.is_funded.0 == Some(true);
-        let text = reasons::cancel_rejected(reject.reason, is_funded).as_bytes();
+        let text = reason_codes::cancel_rejected(reject.reason, is_funded).as_bytes();
         let known = order.filter(|_| reject.ord_status == OrdStatus::Rejected).map(|it| it.state);
         let state =
             known.map_or((reject.order_id, reject.ord_status), |it| (it.order_id, it.ord_status));
@@ -105,7 +105,7 @@ impl Answer<'_> {
             tag::CXL_REJ_RESPONSE_TO,
             if asked.kind == msg_type::ORDER_CANCEL_REQUEST { b'1' } else { b'2' },
         );
-        out.number(tag::CXL_REJ_REASON, reasons::cxl_rej_reason(version, code))
+        out.number(tag::CXL_REJ_REASON, reason_codes::cxl_rej_reason(version, code))
             .text(tag::TEXT, text);
         msg_type::ORDER_CANCEL_REJECT
     }

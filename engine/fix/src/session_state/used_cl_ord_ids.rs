@@ -3,8 +3,8 @@
 //!
 //! Limits: [`KEPT_MIN`].
 
+use super::live_orders::{Order, Origin};
 use super::log_records::{Item, item_of};
-use super::orders::{Order, Origin};
 use crate::{Block, Config};
 use gavel_types::{ClOrdId, OrderId};
 use std::collections::VecDeque;

@@ -128,7 +128,7 @@ fn a_fill_is_repeated_if_the_engine_may_have_counted_the_answer_to_its_logout_fo
 fn a_fill_that_the_engine_may_have_skipped_comes_before_its_bust() {
     let mut rig = with_fill();
     rig.send("5").kill_gateway();
-    super::identity::bust_all(&mut rig);
+    super::order_identity::bust_all(&mut rig);
     rig.logon("").send("2|7=5|16=0");
     let types: Vec<_> = rig.received.iter().filter_map(|it| it.get("150")).collect();
     assert_eq!(types[..2], ["F", "H"]);

@@ -1,6 +1,6 @@
 //! Fees, lack of funds, orders by amount, and balances.
 
-use super::identity::bust_all;
+use super::order_identity::bust_all;
 use super::products::VERSIONS;
 use super::{Received, Rig};
 use crate::Version;

@@ -3,19 +3,19 @@
 //! Messages are written with `|` for SOH. Where GAVEL_DATA has QuickFIX's dictionaries, every
 //! message that a test receives is checked against them.
 
-mod acceptance;
 mod codec;
 mod delivery_tracking;
-mod dictionary;
+mod dictionary_validator;
 mod exports;
-mod identity;
 mod ledger;
 mod market_data;
+mod non_order_messages;
+mod order_identity;
 mod orders;
 mod products;
+mod quickfix_acceptance;
 mod recovery;
 mod rollbacks;
-mod services;
 mod test_node;
 mod warm_takeover;
 
@@ -293,7 +293,7 @@ impl Rig {
         }
         for message in Received::all(self.config.version, &out) {
             if self.is_checked {
-                dictionary::check(self.config.version, &message);
+                dictionary_validator::check(self.config.version, &message);
             }
             self.received.push_back(message);
         }

@@ -26,8 +26,8 @@ fn every_request_is_answered_in_every_version() {
             mass_requests_cover_the_matching_orders,
             a_bust_names_its_fill,
             every_reason_of_the_node_has_a_code_and_a_text,
-            super::services::instruments_are_described,
-            super::services::session_messages_are_valid,
+            super::non_order_messages::instruments_are_described,
+            super::non_order_messages::session_messages_are_valid,
         ] {
             let mut config = Config::new(version, "FIRM", "GAVEL");
             config.accounts.insert("HOUSE".into(), Account(7));

@@ -1,7 +1,7 @@
 //! Sessions after a restore, and after the start of an old image.
 
 use super::Rig;
-use super::identity::bust_all;
+use super::order_identity::bust_all;
 use super::recovery::{churn, small};
 use crate::codec::time_text;
 use crate::session::CLOSED_TEXT;

@@ -17,8 +17,8 @@
 //! Not here: secrecy: frames are not encrypted (docs/operating/cluster.md).
 //! Source: the BLAKE3 paper, keyed hashing and key derivation.
 
-use super::key::{ClusterKey, KEYS_MAX, Key};
-use super::refusal::Stranger;
+use super::cluster_key::{ClusterKey, KEYS_MAX, Key};
+use super::refused_connections::Stranger;
 use gavel_types::NodeId;
 use std::ops::RangeInclusive;
 use subtle::ConstantTimeEq;

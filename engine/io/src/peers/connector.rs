@@ -13,24 +13,24 @@
 //! proves that the process has ended (SAFETY 12, 13).
 //! Not here: frames.
 
-mod addresses;
+mod address_book;
 mod control_handle;
 mod dialler;
 pub(super) mod handshake;
 mod rpc;
 
-pub use addresses::{AddressBook, DialResult};
+pub use address_book::{AddressBook, DialResult};
 pub use control_handle::{PeerTrouble, PeerWatch};
 pub use handshake::ask_history;
 pub use rpc::CallLink;
 
 use super::authentication::Session;
-use super::key::{ClusterKey, KEYS_MAX, Key};
+use super::cluster_key::{ClusterKey, KEYS_MAX, Key};
 use super::node_label::Label;
-use super::refusal::{PeerCounts, Refusals};
+use super::refused_connections::{PeerCounts, Refusals};
 use super::{NODES_MAX, Peer, PeerOptions};
 use crate::doorbell;
-use addresses::{Slot, lock};
+use address_book::{Slot, lock};
 use gavel_types::NodeId;
 use std::io;
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};

@@ -3,7 +3,7 @@
 //! Invariants: the device is used towards a peer only while that peer's datagrams arrive through
 //! it, because the Ethernet addresses for sending are taken from those datagrams.
 
-use crate::xdp::packet::{Packet, Route};
+use crate::xdp::packet_headers::{Packet, Route};
 use crate::xdp::{Device, FRAME_BYTES, frame_buffer};
 use rustix::net::sockopt::{set_socket_recv_buffer_size, set_socket_send_buffer_size};
 use std::net::{SocketAddr, SocketAddrV4, UdpSocket};

@@ -18,28 +18,28 @@
 
 mod authentication;
 mod buffer;
+mod cluster_key;
 mod compression;
 mod connector;
 mod datagram_fast_path;
 mod datagrams;
 mod dns;
-mod key;
 mod node_label;
-mod refusal;
+mod refused_connections;
 #[cfg(test)]
 mod tests;
 mod udp_check;
 
+pub use cluster_key::{ClusterKey, KeyFault};
 pub use connector::{
     AddressBook, CallLink, DialResult, PeerFault, PeerTrouble, PeerWatch, ask_history,
 };
 pub use dns::{Lookup, listen_address};
-pub use key::{ClusterKey, KeyFault};
-pub use refusal::{PeerCounts, REHEARSAL_BITS, Refusal, Stranger};
+pub use refused_connections::{PeerCounts, REHEARSAL_BITS, Refusal, Stranger};
 
 use crate::clock::lease_clocks;
 use crate::xdp::Device;
-use crate::xdp::packet::Route;
+use crate::xdp::packet_headers::Route;
 use authentication::{DATAGRAM_HEAD_BYTES, DATAGRAM_LANE, DatagramHead, PROBE_LANE};
 use buffer::{Incoming, Outgoing};
 use connector::{Connector, News};

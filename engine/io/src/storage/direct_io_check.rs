@@ -6,10 +6,10 @@
 //! require a larger alignment than the log's.
 //! Limits: before Linux 6.1, or if the file system reports no alignment, the caller must try it
 //! out.
-//! Not here: the fallback (probe.rs, tailing.rs).
+//! Not here: the fallback (write_mode_probe.rs, tailing.rs).
 //! Source: open(2) O_DIRECT, statx(2) STATX_DIOALIGN.
 
-use super::buffers::ALIGNMENT_BYTES;
+use super::write_buffers::ALIGNMENT_BYTES;
 use rustix::fs::{AtFlags, StatxFlags, fstatfs, statx};
 use std::fs::File;
 use std::io;

@@ -8,31 +8,31 @@
 //! Not here: what the bytes mean (gavel-journal).
 //! Source: open(2) O_DIRECT, pwritev2(2) RWF_DSYNC, io_uring_setup(2), io_uring_enter(2).
 
-mod buffers;
-mod device_checks;
 mod direct_io_check;
-mod directory;
-pub(crate) mod fault;
-mod identity;
+mod durability_checks;
+pub(crate) mod error_diagnosis;
+mod log_directory;
+mod log_store;
+mod meta_file;
 mod overwrite_in_place;
-mod probe;
 mod read_ahead;
 mod segment;
 mod segment_preallocation;
 mod segment_recycling;
-mod store;
 mod tailing;
 mod thread_writer;
 mod tmpfs_writer;
-mod uring;
+mod uring_writer;
+mod write_buffers;
+mod write_mode_probe;
 
-pub use device_checks::{Keeps, Medium};
 pub use direct_io_check::is_in_memory;
-pub use directory::LogDirectory;
-pub use identity::Identity;
+pub use durability_checks::{Keeps, Medium};
+pub use log_directory::LogDirectory;
+pub use log_store::FileLogStore;
+pub use meta_file::Identity;
 pub use read_ahead::AheadReader;
 pub use segment::{SegmentReader, file_name as segment_file_name};
-pub use store::FileLogStore;
 pub use tailing::TailingReader;
 
 /// Segments that a store keeps open for writing: the one in use, the next, and those with writes

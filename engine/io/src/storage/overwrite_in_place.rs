@@ -15,7 +15,7 @@
 //! Source: fallocate(2) FALLOC_FL_UNSHARE_RANGE, ioctl_iflags(2) FS_NOCOW_FL, btrfs(5).
 
 use super::direct_io_check;
-use super::fault::{attempt, fault};
+use super::error_diagnosis::{attempt, fault};
 use crate::faults::{self, Step};
 use gavel_contract::StoreFault;
 use rustix::fs::{FallocateFlags, IFlags, fallocate, ioctl_getflags, ioctl_setflags};

@@ -12,7 +12,7 @@
 //! with the reader.
 //! Not here: logs that are being written (tailing.rs): a piece is read once.
 
-use super::fault::fault;
+use super::error_diagnosis::fault;
 use super::tailing::TailingReader;
 use crate::cpu;
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo, StoreFault};

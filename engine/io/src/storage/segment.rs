@@ -3,10 +3,11 @@
 //! Inputs -> outputs: a directory's path in; numbers, bytes and open files out.
 //! Invariants: a file named `wal-<16 hex digits>.seg` was complete when it got that name.
 //! Limits: none but the filesystem's.
-//! Not here: making a segment (segment_preallocation.rs), writing one (uring.rs, thread_writer.rs).
+//! Not here: making a segment (segment_preallocation.rs), writing one (uring_writer.rs,
+//! thread_writer.rs).
 
-use super::fault::{attempt, fault};
-use super::identity::sync_directory;
+use super::error_diagnosis::{attempt, fault};
+use super::meta_file::sync_directory;
 use crate::faults::{self, Step};
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo, StoreFault};
 use std::fs::{File, OpenOptions};

@@ -18,11 +18,11 @@
 //! Not here: when a segment is wanted (the journal asks), and which are kept
 //! (segment_recycling.rs).
 
-use super::buffers::Buffers;
 use super::direct_io_check::is_in_memory;
-use super::fault::{attempt, fault, refusal};
-use super::identity::sync_directory;
+use super::error_diagnosis::{attempt, fault, refusal};
+use super::meta_file::sync_directory;
 use super::segment_recycling::{self, Freed};
+use super::write_buffers::Buffers;
 use super::{overwrite_in_place, segment};
 use crate::cpu;
 use crate::faults::Step;

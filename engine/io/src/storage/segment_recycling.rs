@@ -8,7 +8,7 @@
 //! Limits: on a nearly full disk only `freed_segments_max` are kept.
 //! Not here: when a segment is removed (segment_preallocation.rs).
 
-use super::fault::attempt;
+use super::error_diagnosis::attempt;
 use super::segment;
 use super::segment_preallocation::Site;
 use crate::faults::Step;

@@ -8,10 +8,10 @@
 //! Not here: how far the log is durable, what is in it (gavel-journal's tail).
 //! Source: open(2) O_DIRECT.
 
-use super::buffers::{ALIGNMENT_BYTES, Buffers};
 use super::direct_io_check;
-use super::fault::fault;
+use super::error_diagnosis::fault;
 use super::segment::{file_name, list};
+use super::write_buffers::{ALIGNMENT_BYTES, Buffers};
 use crate::faults::{self, Step};
 use gavel_contract::{BufferId, LogReader, SegmentInfo, SegmentNo, StoreFault};
 use std::fs::{File, OpenOptions};

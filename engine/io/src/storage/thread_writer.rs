@@ -8,8 +8,8 @@
 //! [`GATHER_MAX`].
 //! Not here: short writes and errors (the store judges results).
 
-use super::buffers::ALIGNMENT_BYTES;
-use super::store::{Deed, Job, Landed};
+use super::log_store::{Deed, Job, Landed};
+use super::write_buffers::ALIGNMENT_BYTES;
 use crate::cpu;
 use std::io;
 use std::os::fd::RawFd;

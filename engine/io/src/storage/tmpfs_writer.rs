@@ -5,7 +5,7 @@
 //! Limits: one job for each of the log store's write buffers.
 //! Not here: short writes and errors (the store judges results).
 
-use super::store::{Deed, Job, Landed};
+use super::log_store::{Deed, Job, Landed};
 use super::thread_writer::write_all;
 use std::collections::VecDeque;
 

@@ -5,7 +5,7 @@
 //! Limits: fixed when a transport is made.
 //! Not here: frames, sessions.
 
-mod slots;
+mod connection_slots;
 pub mod tcp;
 mod user_tcp;
 

@@ -6,7 +6,7 @@
 //! Limits: [`DEFERRED_MAX`] UDP frames wait for their reader; more are dropped.
 
 use super::counters::{Counts, Meter};
-use super::packet::{Route, allow_fragments, is_udp};
+use super::packet_headers::{Route, allow_fragments, is_udp};
 use super::socket::{FRAME_BYTES, Socket};
 use super::{MTU_MAX, QUEUES_MAX, State, checked};
 use gavel_types::Nanos;

@@ -15,7 +15,7 @@ mod tests;
 
 use super::interface_ioctls::Driver;
 use super::netlink::{Interface, Tag};
-use super::packet::{DOT1Q, TAGS_MAX};
+use super::packet_headers::{DOT1Q, TAGS_MAX};
 use super::{MTU_MAX, QUEUES_MAX, Redirect};
 use std::net::Ipv4Addr;
 

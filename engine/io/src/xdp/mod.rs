@@ -20,7 +20,7 @@ mod interface_ioctls;
 mod loader;
 mod loader_protocol;
 mod netlink;
-pub(crate) mod packet;
+pub(crate) mod packet_headers;
 mod program;
 mod socket;
 mod socket_setup;

@@ -327,7 +327,7 @@ fn bpf<const WORDS: usize>(command: i32, mut attributes: [u64; WORDS]) -> io::Re
 
 #[cfg(test)]
 mod tests {
-    use super::super::packet::{DOT1Q, Packet};
+    use super::super::packet_headers::{DOT1Q, Packet};
     use super::*;
     use smoltcp::wire::Ipv4Packet;
 

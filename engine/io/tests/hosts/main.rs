@@ -4,4 +4,4 @@
 
 mod file_systems;
 mod full_disk;
-mod kernels;
+mod io_uring_support;

@@ -5,6 +5,6 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod data_files;
 mod faults;
+mod file_store;
 mod log_store;

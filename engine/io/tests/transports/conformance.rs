@@ -1,7 +1,7 @@
 //! What every transport must do, against clients on kernel sockets.
 
-use crate::network::can_bypass;
-use crate::server::{Kind, Server, TIMEOUT, connect, drain, send_all};
+use crate::server_fixture::{Kind, Server, TIMEOUT, connect, drain, send_all};
+use crate::veth_fixture::can_bypass;
 use gavel_contract::{Clock, Deadline, Egress, Ingress, IngressEvent, Received, Sent};
 use gavel_types::{ConnId, Nanos};
 use std::collections::{HashMap, HashSet};
@@ -22,7 +22,7 @@ macro_rules! for_each_transport {
 
             #[test]
             fn io_uring() {
-                if crate::server::has_multishot() {
+                if crate::server_fixture::has_multishot() {
                     $case(Kind::IoUring);
                 }
             }

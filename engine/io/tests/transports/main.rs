@@ -2,22 +2,22 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod arrival;
 mod conformance;
-mod interfaces;
-mod network;
-mod peers;
-mod server;
+mod receive_timestamps;
+mod server_fixture;
+mod veth_fixture;
 mod xdp;
+mod xdp_interfaces;
+mod xdp_peers;
 
 use gavel_contract::Ingress;
 use gavel_io::clock::SystemClock;
 use gavel_io::tcp::{self, ListenFault};
-use server::{Kind, Server};
+use server_fixture::{Kind, Server};
 use std::net::SocketAddr;
 
 #[global_allocator]
-static GUARD: gavel_io::hot_alloc::HotGuard = gavel_io::hot_alloc::HotGuard;
+static GUARD: gavel_io::allocation_guard::HotGuard = gavel_io::allocation_guard::HotGuard;
 
 #[test]
 fn a_taken_port_is_named_with_what_to_do() {

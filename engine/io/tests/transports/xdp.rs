@@ -1,7 +1,7 @@
 //! Tests specific to AF_XDP: raw frames, packet loss, and the loader.
 
-use crate::network::{CLIENT, ETHERNET, Network, ORDERS, can_bypass, kernel_count, run};
-use crate::server::{Kind, Server, TIMEOUT, connect, send_all};
+use crate::server_fixture::{Kind, Server, TIMEOUT, connect, send_all};
+use crate::veth_fixture::{CLIENT, ETHERNET, Network, ORDERS, can_bypass, kernel_count, run};
 use gavel_contract::{Ingress, Received};
 use gavel_io::xdp::{Loader, Redirect, SocketSetup};
 use gavel_types::ConnId;

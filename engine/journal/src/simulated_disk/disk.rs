@@ -5,7 +5,7 @@
 //! content; until the directory is synced, a crash may restore its old name.
 //! Not here: buffers, handles.
 
-use super::files::Files;
+use super::file_store::Files;
 use super::{FREED_KEPT, Pace, Random, VOLATILE_MAX};
 use crate::format::SECTOR_BYTES;
 use alloc::collections::{BTreeMap, VecDeque};

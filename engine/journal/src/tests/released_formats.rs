@@ -83,7 +83,7 @@ fn cases() -> Vec<Case> {
     cases.push(Case { version: 2, ..case("mended", &mended().disk) });
     let mut packed = written(&[]);
     packed.pack();
-    packed.push(&super::packed::orders(40));
+    packed.push(&super::packed_blocks::orders(40));
     packed.settle();
     cases.push(Case { version: 3, ..case("packed", &packed.disk) });
     cases.push(Case { version: 4, ..case("receive_times", &extended().disk) });
@@ -92,7 +92,7 @@ fn cases() -> Vec<Case> {
 
 /// A plain and a packed block with receive times, and between them a block without any.
 fn extended() -> Rig {
-    let records = super::packed::with_receive_times(super::packed::orders(45));
+    let records = super::packed_blocks::with_receive_times(super::packed_blocks::orders(45));
     let mut rig = written(&[]);
     rig.pack();
     for block in [&records[..4], &records[4..5], &records[5..]] {

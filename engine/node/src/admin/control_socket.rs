@@ -4,8 +4,8 @@
 //! Invariants: the caller is answered once the change is accepted, as every build of `gavel`
 //! expects. The caller then polls until the change is in force (control/await_completion.rs).
 
-use super::cluster::{Cluster, socket_text};
-use crate::control::members::{Change, Role};
+use super::cluster_changes::{Cluster, socket_text};
+use crate::control::membership_requests::{Change, Role};
 use crate::control::{Answer, Envelope, Request, socket};
 use crate::events::event;
 use gavel_admin::{Begin, Changes, LocalRequest};

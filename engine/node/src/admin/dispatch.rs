@@ -2,9 +2,9 @@
 
 use super::service::Service;
 use crate::events::event;
-use crate::observe::{host, reload_result};
+use crate::observe::{host_metrics, reload_result};
 use crate::wait::{CHANGE_TIMEOUT, wait};
-use gavel_admin::access::Access;
+use gavel_admin::access_control::Access;
 use gavel_admin::{Caller, Node, Progress};
 use gavel_api::client::OLDER_HISTORY;
 use gavel_api::model::{
@@ -175,7 +175,7 @@ impl Node for Service {
     }
 
     fn snapshots(&self) -> Vec<SnapshotFile> {
-        host::list(&self.start.settings.data_dir).1
+        host_metrics::list(&self.start.settings.data_dir).1
     }
 
     fn configuration(&self) -> Configuration {

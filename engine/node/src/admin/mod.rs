@@ -7,9 +7,9 @@
 //!
 //! Not here: HTTP, access and audit (gavel-admin); the documents (gavel-api).
 
-mod audit;
+mod audit_events;
 mod changes;
-mod cluster;
+mod cluster_changes;
 mod control_socket;
 mod dispatch;
 mod emergency_precedence;
@@ -21,12 +21,12 @@ mod service;
 pub(crate) use listen::{Listener, listen};
 pub(crate) use service::Service;
 
+use crate::accepted_client_keys::KeySender;
 use crate::cluster::start_member::Member;
-use crate::keys::KeySender;
 use crate::observe::Examiner;
-use crate::venue::local_files::Found;
+use crate::venue::configured_reference_data::Found;
 use crate::venue::shadow_query_server::Asker;
-use cluster::Cluster;
+use cluster_changes::Cluster;
 use control_socket::Control;
 use gavel_admin::Node;
 use gavel_pipeline::Handles;
@@ -35,7 +35,7 @@ use std::sync::Arc;
 /// Sets up the handling of operators' changes, which every kind of node has.
 pub(crate) fn control(examiner: Examiner, member: Option<&Member>) -> Control {
     let changes =
-        audit::changes(&examiner.start.settings.data_dir, Arc::clone(&examiner.diagnosis));
+        audit_events::changes(&examiner.start.settings.data_dir, Arc::clone(&examiner.diagnosis));
     let replicator = member.map(|member| Arc::clone(&member.control));
     Control { cluster: Arc::new(Cluster { examiner: Arc::new(examiner), replicator }), changes }
 }
@@ -65,7 +65,7 @@ pub(crate) fn start(
     let member = examiner.start.settings.cluster.as_ref().zip(listener.as_ref());
     let url = member.map(|(cluster, listener)| listener.url_at(&cluster.own().orders));
     if let Some(url) = &url {
-        crate::cluster::network::announce_admin_url(url);
+        crate::cluster::peer_network_maintenance::announce_admin_url(url);
     }
     let node = (Arc::clone(examiner), replicator.clone());
     let reference_handle = crate::venue::start(node, handles, ends, found, url)?;

@@ -2,12 +2,12 @@
 //!
 //! Not here: the dispatch of calls (dispatch.rs).
 
-use super::cluster::Cluster;
+use super::cluster_changes::Cluster;
 use super::emergency_precedence::EmergencyControls;
 use super::export_caches::{EndedUnits, Lookups};
-use crate::history::volumes::Volumes;
+use crate::history::daily_trade_statistics::Volumes;
 use crate::observe::symbol_move_export::Pages;
-use crate::observe::{Examiner, host};
+use crate::observe::{Examiner, host_metrics};
 use crate::start::Start;
 use crate::start::override_files::REHEARSAL;
 use crate::venue::ReferenceDataHandle;
@@ -95,7 +95,7 @@ impl Service {
             ended_units: Mutex::default(),
             tuning: Mutex::default(),
             start_time: unix_seconds(SystemTime::now()),
-            hugepage_bytes: host::hugepage_bytes(),
+            hugepage_bytes: host_metrics::hugepage_bytes(),
         }
     }
 
@@ -126,8 +126,8 @@ impl Service {
             (Instant::now(), wrong.ok().map(|wrong| wrong.len()))
         });
         figures.start_time = self.start_time;
-        figures.cpu_seconds = host::cpu_seconds();
-        figures.resident_bytes = host::resident_bytes();
+        figures.cpu_seconds = host_metrics::cpu_seconds();
+        figures.resident_bytes = host_metrics::resident_bytes();
         figures.hugepage_bytes = self.hugepage_bytes;
         let clock = gavel_io::host_readings::clock_discipline();
         figures.clock_synchronized = clock.is_synchronized;

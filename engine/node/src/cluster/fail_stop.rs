@@ -6,7 +6,7 @@ use crate::events::{self, event};
 use crate::exit;
 use crate::start::ready_file::ReadyFile;
 use gavel_contract::{Agent, Now};
-use gavel_io::hot_alloc;
+use gavel_io::allocation_guard;
 use gavel_io::peers::PeerNet;
 use gavel_pipeline::Difference;
 use gavel_replication::{Replicator, ReplicatorFault};
@@ -26,7 +26,7 @@ impl Agent for FailStop {
     fn duty_cycle(&mut self, now: Now) -> usize {
         let work = self.0.duty_cycle(now);
         if let Some(fault) = self.0.fault() {
-            hot_alloc::mark_cold();
+            allocation_guard::mark_cold();
             self.1.remove();
             event!(ReplicationFailed, "{}", describe(fault));
             events::finish();

@@ -4,8 +4,8 @@
 
 pub(crate) mod events;
 pub(crate) mod fail_stop;
-pub(crate) mod network;
-pub(crate) mod preconditions;
+pub(crate) mod operator_request_checks;
+pub(crate) mod peer_network_maintenance;
 pub(crate) mod replicator_handle;
 mod roster_updates;
 mod split_brain_guard;

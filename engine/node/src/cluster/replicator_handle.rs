@@ -3,7 +3,7 @@
 //! Limits: one request at a time, for [`TIMEOUT`] at most.
 
 use crate::control::socket::TIMEOUT;
-use crate::control::{Answer, Request, Status, refusals};
+use crate::control::{Answer, Request, Status, refusal_messages};
 use gavel_replication::{ControlAnswer, ControlEnds, ControlRequest, ReadIndex};
 use gavel_types::{Index, NodeId, SetAck};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -71,10 +71,12 @@ impl ReplicatorHandle {
         match self.ask(asked) {
             Some(ControlAnswer::Status(status)) => Answer::Status(Status::new(&status)),
             Some(ControlAnswer::Transferring(to)) => Answer::Transferring(to.0),
-            Some(ControlAnswer::Refused(why)) => Answer::Refused(refusals::transfer(why)),
+            Some(ControlAnswer::Refused(why)) => Answer::Refused(refusal_messages::transfer(why)),
             Some(ControlAnswer::Proposed) => Answer::Proposed,
-            Some(ControlAnswer::RuleRefused(why)) => Answer::Refused(refusals::rule(why)),
-            Some(ControlAnswer::MembersRefused(why)) => Answer::Refused(refusals::members(why)),
+            Some(ControlAnswer::RuleRefused(why)) => Answer::Refused(refusal_messages::rule(why)),
+            Some(ControlAnswer::MembersRefused(why)) => {
+                Answer::Refused(refusal_messages::members(why))
+            }
             Some(ControlAnswer::Resigned | ControlAnswer::Halted(_)) | None => {
                 Answer::Refused("the node is stopping, or does not keep up".into())
             }

@@ -3,8 +3,8 @@
 //! Invariants: the replicator is told that a roster is stored only once it is durable.
 //! Limits: [`POLL`], [`RETRY`].
 
-use super::network::OrderAddresses;
-use crate::control::members::Member;
+use super::peer_network_maintenance::OrderAddresses;
+use crate::control::membership_requests::Member;
 use crate::disk::members_file::{NAME, write};
 use crate::events::event;
 use gavel_io::peers::{AddressBook, PeerNet};

@@ -7,7 +7,7 @@
 
 use super::fail_stop::NodeReplicator;
 use super::replicator_handle::ReplicatorHandle;
-use super::{network, roster_updates, split_brain_guard};
+use super::{peer_network_maintenance, roster_updates, split_brain_guard};
 use crate::disk::agent_types::{Node, NodePorts};
 use crate::disk::{members_file, stored_config, truncated_records, vote_file};
 use crate::events::event;
@@ -114,7 +114,7 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
     let start = member.found.start(&inputs);
     let readiness = peers.readiness();
     let address_book = peers.address_book();
-    network::watch(peers.peer_watch());
+    peer_network_maintenance::watch(peers.peer_watch());
     let replicator = Replicator::new(&cluster.plan, &start, member.links, peers, votes, archive);
     let control = ReplicatorHandle::new(member.control, replicator.read_index());
     let member = Member {
@@ -131,7 +131,7 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
 /// Marks a data directory without a log as a rehearsal's, if its node has never been in a cluster
 /// and one of its own peers is a rehearsal. Returns true if it has: the node must then restart.
 pub(crate) fn join_rehearsal(data: &Path) -> Result<bool, String> {
-    if !network::peers().is_some_and(|peers| peers.has_dialled_rehearsal()) {
+    if !peer_network_maintenance::peers().is_some_and(|peers| peers.has_dialled_rehearsal()) {
         return Ok(false);
     }
     let marker = data.join(REHEARSAL);

@@ -11,13 +11,13 @@
 
 mod await_completion;
 pub mod digest_comparison;
-pub mod members;
+pub mod membership_requests;
 mod protocol;
-pub(crate) mod refusals;
+pub(crate) mod refusal_messages;
 pub(crate) mod socket;
 
 pub use await_completion::{Effect, Unfinished, await_effect, usual_timeout};
 pub(crate) use protocol::describe_impairment;
 pub use protocol::{Answer, Envelope, Peer, Request, Status};
-pub use refusals::TRY_AGAIN;
+pub use refusal_messages::TRY_AGAIN;
 pub use socket::{SOCKET, ask, send};

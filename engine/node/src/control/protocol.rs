@@ -1,7 +1,7 @@
 //! The requests and answers on the control socket.
 
 use super::digest_comparison::{self, Verification};
-use super::members::{Change, Member};
+use super::membership_requests::{Change, Member};
 use gavel_api::model::HealthIssue;
 use gavel_replication::{CopyRule, Impairment, MemberStatus, ROUNDS_OWED_MAX};
 use gavel_venue::snake_case;

@@ -1,6 +1,6 @@
 //! The types of a node's agents on real files and sockets.
 
-use super::hot_thread_errors::DiskFullRelay;
+use super::deferred_error_drop::DiskFullRelay;
 use gavel_contract::{Egress, Ingress};
 use gavel_io::files::DataFiles;
 use gavel_io::storage::{FileLogStore, TailingReader};

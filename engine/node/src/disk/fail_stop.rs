@@ -4,7 +4,7 @@ use crate::events::{self, event};
 use crate::exit;
 use crate::start::ready_file::ReadyFile;
 use gavel_contract::{Agent, LogStore, Now, StoreFault};
-use gavel_io::hot_alloc;
+use gavel_io::allocation_guard;
 use gavel_journal::Journal;
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ impl<S: LogStore> Agent for FailStop<S> {
 
 #[cold]
 fn fail_stop(fault: &StoreFault, ready: &ReadyFile) -> ! {
-    hot_alloc::mark_cold();
+    allocation_guard::mark_cold();
     ready.remove();
     event!(
         WriteFailed,

@@ -5,13 +5,13 @@
 pub(crate) mod agent_types;
 pub(crate) mod archive_folder;
 pub mod backup;
-pub(crate) mod bootstrap_file;
+pub(crate) mod deferred_error_drop;
 pub(crate) mod fail_stop;
 pub mod force_single_node;
-pub(crate) mod hot_thread_errors;
+pub(crate) mod lock_data_directory;
 pub(crate) mod members_file;
 pub(crate) mod node_kind;
-pub(crate) mod open;
+pub(crate) mod reference_data_seed;
 pub mod state_digest;
 pub mod stored;
 pub(crate) mod stored_config;

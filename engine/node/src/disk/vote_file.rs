@@ -9,7 +9,7 @@
 use gavel_contract::{StoreFault, StoreFaultKind, VoteStore};
 use gavel_io::atomic_file::{Care, replace};
 use gavel_journal::format::DurableMark;
-use gavel_journal::vote::{
+use gavel_journal::vote_file_format::{
     self, VOTE_BODY_BYTES, VOTE_FILE_BYTES, VOTE_SLOT_BYTES, VoteRecord, slot_offset_bytes,
 };
 use gavel_link::Watermark;
@@ -160,8 +160,8 @@ pub(crate) fn vote_of_restored(term: Term, generation: ClusterGeneration) -> Vec
     let body = member_bytes(&hard, Default::default());
     let record = VoteRecord { seq: 1, mark: Default::default(), body: &body };
     let mut file = vec![0; VOTE_FILE_BYTES];
-    let slot = vote::slot_offset_bytes(record.seq) as usize;
-    vote::encode(&record, &mut file[slot..][..VOTE_SLOT_BYTES]);
+    let slot = vote_file_format::slot_offset_bytes(record.seq) as usize;
+    vote_file_format::encode(&record, &mut file[slot..][..VOTE_SLOT_BYTES]);
     file
 }
 
@@ -204,7 +204,7 @@ pub(crate) fn read(path: &Path) -> Result<Vote, StoreFault> {
         );
         return Err(StoreFault { kind: StoreFaultKind::Io, facts });
     }
-    let newest = vote::newest(&bytes).map_err(|lost| StoreFault {
+    let newest = vote_file_format::newest(&bytes).map_err(|lost| StoreFault {
         kind: StoreFaultKind::Io,
         facts: format!("{}: {lost}", path.display()),
     })?;
@@ -229,7 +229,7 @@ fn write_all(
         }
         let record =
             VoteRecord { seq: write.seq, mark: write.mark, body: &write.body[..write.bytes] };
-        vote::encode(&record, &mut slot);
+        vote_file_format::encode(&record, &mut slot);
         let written = file
             .write_all_at(&slot, slot_offset_bytes(write.seq))
             .and_then(|()| file.sync_data())

@@ -4,20 +4,20 @@
 //! Invariants: the caller never waits for a terminal, a pipe or a disk; console and recorder each
 //! have a thread. An event is one line, whatever its message holds.
 //! Limits: those of a `Sink`; events lost to a full queue are counted by [`dropped`].
-//! Not here: the messages (run/log_messages.rs).
+//! Not here: the messages (run/lifecycle_messages.rs).
 
+mod background_writer;
 mod console;
 mod entry;
+pub mod flight_recorder;
 mod kinds;
-pub mod recorder;
-mod sink;
 
+use background_writer::Sink;
 pub(crate) use console::LogFormat;
 use console::{Console, Line};
 pub use entry::Event;
+use flight_recorder::Recorder;
 pub use kinds::{Kind, Level};
-use recorder::Recorder;
-use sink::Sink;
 use std::cell::RefCell;
 use std::path::Path;
 use std::sync::OnceLock;
@@ -48,7 +48,7 @@ pub(crate) fn begin(format: LogFormat, quiet: bool) {
     }
     let backtrace = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        gavel_io::hot_alloc::mark_cold();
+        gavel_io::allocation_guard::mark_cold();
         let thread = std::thread::current();
         emit(Kind::Panic, &format!("thread {} {panic}", thread.name().unwrap_or("(unnamed)")));
         finish();

@@ -8,8 +8,8 @@
 //! trades.
 
 use super::cursors::NamedCursor;
+use super::positions_and_summaries::{Page, Position, Summary};
 use super::reused_names::Namesakes;
-use super::totals::{Page, Position, Summary};
 use super::trade_filter::Selection;
 use super::trade_query::{all_transitions, select};
 use super::{FixOrders, Rows, Sides, TRADE_COLUMNS, parse_date, trades_with_fix_ids};

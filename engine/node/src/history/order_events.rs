@@ -11,9 +11,9 @@
 
 mod columns;
 mod csv_writer;
-mod fix;
-mod priorities;
+mod fix_columns;
 mod report_buffer;
+mod time_priority;
 mod tracker;
 
 use crate::disk::stored::{History, Played, Span};

@@ -3,7 +3,7 @@
 //! Limits: lag in seconds has the resolution of the samples, 20 ms.
 
 use super::agent_samples::ReplicatorSample;
-use super::data_directories::{directories, ids, pending_limits, transfer};
+use super::member_storage_status::{directories, ids, pending_limits, transfer};
 use crate::control::digest_comparison::{self, Verification};
 use gavel_api::model::{ClusterMember, Link, Peer, Replication, StateHash};
 use gavel_config::ClusterSettings;
@@ -128,7 +128,7 @@ impl ClusterView {
 fn member(entry: &gavel_replication::RosterEntry) -> ClusterMember {
     ClusterMember {
         node: entry.node.0,
-        state: crate::control::members::Member::from(entry).state,
+        state: crate::control::membership_requests::Member::from(entry).state,
         link: Link::Unknown,
         orders: (entry.role != MemberRole::Witness).then(|| entry.orders.to_string()),
         admin_url: None,

@@ -1,13 +1,13 @@
 //! Collects the probes' samples and turns them into a [`Status`].
 //!
 //! Invariants: nothing here touches the data directory, so a slow disk cannot block the lock.
-//! Not here: the health rules (gavel-admin), figures from files (host.rs).
+//! Not here: the health rules (gavel-admin), figures from files (host_metrics.rs).
 
 use super::agent_samples::Readers;
 use super::cluster_view::ClusterView;
-use super::host;
+use super::host_metrics;
+use crate::accepted_client_keys::{Admitted, log_refusal};
 use crate::events::event;
-use crate::keys::{Admitted, log_refusal};
 use crate::start::Start;
 use gavel_api::Refusals;
 use gavel_api::model::{
@@ -301,8 +301,8 @@ impl Monitor {
             totals: self.totals(),
             agents: self.agents(),
             writes: (writes.count, writes.sum),
-            cpu_seconds: host::cpu_seconds(),
-            io_wait_ticks: host::io_wait_ticks(),
+            cpu_seconds: host_metrics::cpu_seconds(),
+            io_wait_ticks: host_metrics::io_wait_ticks(),
         }
     }
 

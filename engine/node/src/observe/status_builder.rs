@@ -8,12 +8,12 @@ use super::agent_samples::Readers;
 use super::api_values::old_rules;
 use super::health_issues::Diagnosis;
 use super::monitor::{Agents, Monitor, STALL};
-use super::{host, kernel_bypass, reload_result};
-use crate::cluster::network;
+use super::{host_metrics, reload_result, xdp_status};
+use crate::accepted_client_keys::Admitted;
+use crate::cluster::peer_network_maintenance;
 use crate::cluster::start_member::Member;
-use crate::keys::Admitted;
 use crate::start::Start;
-use crate::start::admin_files::AdminFiles;
+use crate::start::admin_credentials::AdminFiles;
 use crate::wait::{CHANGE_TIMEOUT, wait, wait_eagerly};
 use gavel_admin::health_rules;
 use gavel_api::model::{Feed, HealthIssue, Link, Replication, Severity, Status, Venue};
@@ -165,7 +165,7 @@ impl Examiner {
                           the right one, revoke them. Otherwise correct the file.";
             status.issues.push(HealthIssue::new(Severity::Warning, "keys_differ", summary, action));
         }
-        status.bypass = kernel_bypass::figures();
+        status.bypass = xdp_status::figures();
         status.archive = facts.archive;
         status.feed = self.feed_figures(status.replication.primary);
         status.stopping = facts.is_stopping;
@@ -173,12 +173,12 @@ impl Examiner {
         status.host.clock_behind_seconds = facts.clock_behind.map(|by| by.as_secs_f64());
         status.host.clock_ahead_seconds = facts.clock_ahead.map(|by| by.as_secs_f64());
         let Status { storage, replication, venue, .. } = &mut status;
-        host::read_storage(storage, &self.start.settings, replication.last_index);
+        host_metrics::read_storage(storage, &self.start.settings, replication.last_index);
         storage.intake_stopped = facts.intake_error.is_some();
         storage.intake_error = facts.intake_error;
         storage.audit_error = facts.audit_error;
         storage.snapshot_error = facts.snapshot_failure.map(|(_, why)| why);
-        replication.link_troubles = network::troubles();
+        replication.link_troubles = peer_network_maintenance::troubles();
         storage.damage = facts.damage;
         storage.damage_found = facts.damage_found;
         storage.snapshot_interval_entries = self.start.settings.plan.snapshot.every_records;
@@ -192,7 +192,7 @@ impl Examiner {
         for member in &mut replication.members {
             let dial = self.peers.as_ref().and_then(|peers| peers.last_dial(NodeId(member.node)));
             member.link = dial.map_or(Link::Unknown, link);
-            member.admin_url = network::admin_url(NodeId(member.node));
+            member.admin_url = peer_network_maintenance::admin_url(NodeId(member.node));
         }
         status.issues.extend(self.start.rehearsal.clone());
         status.issues.extend(self.order_address_issue(&status.replication));

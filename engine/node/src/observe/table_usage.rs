@@ -14,7 +14,7 @@ use gavel_types::{
     TradingDay, VenueLimits,
 };
 use gavel_venue::VenueState;
-use gavel_venue::fix::FIX_SESSIONS_MAX;
+use gavel_venue::fix_sessions::FIX_SESSIONS_MAX;
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 

@@ -3,12 +3,12 @@
 //! Inputs -> outputs: agents and a clock -> their duty cycles, one after the other.
 //! Invariants: the clock is sampled once a round; after start no allocation (the thread is marked
 //! hot).
-//! Not here: what agents do; how a tile waits for work (idle.rs).
+//! Not here: what agents do; how a tile waits for work (idle_strategy.rs).
 
-use super::idle::Idler;
+use super::idle_strategy::Idler;
 use gavel_config::{Tile, TileCpu};
 use gavel_contract::{Agent, Clock};
-use gavel_io::{cpu, hot_alloc};
+use gavel_io::{allocation_guard, cpu};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::thread::{self, JoinHandle};
@@ -79,9 +79,9 @@ pub(super) fn start(
         }
         cpu::shorten_slice();
         let _end = AbortOnPanic;
-        hot_alloc::mark_hot();
+        allocation_guard::mark_hot();
         run(&mut agents, &clock, &mut idler, &stop, &published);
-        hot_alloc::mark_cold();
+        allocation_guard::mark_cold();
     })?;
     Ok(Running { name: tile.name.clone(), handle, progress })
 }

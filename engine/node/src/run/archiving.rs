@@ -4,7 +4,7 @@
 //! stalls nothing else. That thread is never joined.
 //! Limits: a stopping node waits at most [`DRAIN_TIME`] for its last records to be archived.
 
-use super::background::{self, AfterWork};
+use super::background_agent_thread::{self, AfterWork};
 use crate::disk::agent_types::Node;
 use crate::disk::archive_folder::{MEMO, OwnFolder};
 use crate::disk::stored::head_text;
@@ -97,7 +97,7 @@ impl Archiving {
     /// Starts the archiver's thread, which runs until the process ends.
     pub(super) fn start(&mut self, clock: &SystemClock) -> Result<(), Failure> {
         let Some(archiver) = self.archiver.take() else { return Ok(()) };
-        background::start(archiver, AfterWork::Yield, clock.clone(), Arc::default())
+        background_agent_thread::start(archiver, AfterWork::Yield, clock.clone(), Arc::default())
             .map_err(no_thread)
     }
 

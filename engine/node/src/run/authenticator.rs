@@ -5,7 +5,7 @@
 //! Limits: an idle thread polls every [`IDLE`].
 //! Not here: the credential rules (gavel-pipeline), the signature algorithm (gavel-io).
 
-use crate::keys::{Admitted, KeySender, log_refusal};
+use crate::accepted_client_keys::{Admitted, KeySender, log_refusal};
 use gavel_api::Refusals;
 use gavel_contract::{Agent, Clock, Verifier};
 use gavel_io::clock::SystemClock;

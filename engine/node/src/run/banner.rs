@@ -3,7 +3,7 @@
 use crate::events::{self, Kind, event};
 use crate::start::Start;
 use gavel_config::{DurableMode, Idle, TileCpu};
-use gavel_io::memory::MemoryFault;
+use gavel_io::memory_locking::MemoryFault;
 use gavel_io::storage::{self, FileLogStore, Keeps, LogDirectory};
 use gavel_pipeline::Handles;
 use gavel_types::Nanos;

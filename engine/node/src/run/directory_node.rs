@@ -5,13 +5,13 @@
 //! delays no heartbeat.
 //! Not here: the service's protocol; the admin API, which such a node does not have.
 
-use super::idle::Idler;
+use super::idle_strategy::Idler;
 use super::main_loop::{Life, Serving};
 use super::recover::{Recovered, Storage};
-use super::{agent_thread, log_messages};
-use crate::cluster::network;
+use super::{agent_thread, lifecycle_messages};
+use crate::cluster::peer_network_maintenance;
 use crate::disk::fail_stop::FailStop;
-use crate::disk::{node_kind, open};
+use crate::disk::{lock_data_directory, node_kind};
 use crate::events::{self, Kind, event};
 use crate::exit::{Failure, no_thread};
 use crate::observe::health_issues::Diagnosis;
@@ -57,7 +57,7 @@ pub trait Service {
 }
 
 fn reload(start: &Start, service: &dyn Service) {
-    network::reload_key(start);
+    peer_network_maintenance::reload_key(start);
     match service.reload() {
         Ok(()) => event!(Reloaded, "[directory_server] and its files are reloaded"),
         Err(why) => event!(ReloadFailed, "{why}"),
@@ -77,7 +77,8 @@ pub type StartService<'a> = Box<dyn FnOnce(Hosted) -> Result<Box<dyn Service + '
 /// If the configuration has no `[cluster]` section.
 pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     let mut life = Life::begin(start)?;
-    let (mut storage, store) = Storage::open(start, open::for_hosted(&start.settings.data_dir)?)?;
+    let (mut storage, store) =
+        Storage::open(start, lock_data_directory::for_hosted(&start.settings.data_dir)?)?;
     let plan = node_kind::hosted_plan(&start.settings);
     let clock = life.clock.clone();
     let make: NewMachine<Directory> = Box::new(Directory::default);
@@ -87,7 +88,7 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     replicator.0.announce_commits();
     events::announce(
         Kind::Startup,
-        &format!("  recovery    {}", log_messages::recovered(&node.handles)),
+        &format!("  recovery    {}", lifecycle_messages::recovered(&node.handles)),
     );
     let reads = replicator.0.read_index();
     let ReplicaParts { replica, sequencer, journal, shadow, mut handles } =

@@ -2,9 +2,9 @@
 
 use super::clock_regression::ClockRegression;
 use super::clock_step::ClockStep;
-use super::log_messages;
+use super::lifecycle_messages;
 use crate::admin::Service;
-use crate::disk::hot_thread_errors::NoRoom;
+use crate::disk::deferred_error_drop::NoRoom;
 use crate::observe::health_issues::Diagnosis;
 use gavel_contract::Now;
 use gavel_link::Reader;
@@ -44,11 +44,11 @@ impl Watch {
             self.diagnosis.note(|facts| facts.clock_behind = behind);
         }
         while let Some(news) = handles.news.pop() {
-            log_messages::shadow(&news);
+            lifecycle_messages::shadow(&news);
             if matches!(news, ShadowNews::Repaired { .. }) {
                 // Lock the executor's new memory. If locking is not allowed, that was reported at
                 // startup.
-                let _ = gavel_io::memory::lock_no_more();
+                let _ = gavel_io::memory_locking::lock_no_more();
             }
             match news {
                 ShadowNews::Snapshot { .. } => self.diagnosis.note(|it| it.snapshot_failure = None),

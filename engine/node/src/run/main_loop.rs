@@ -3,18 +3,18 @@
 //! Invariants: the ready file exists only while the node serves.
 
 use super::archiving::Archiving;
-use super::background::AfterWork::{GoOn, Yield};
+use super::background_agent_thread::AfterWork::{GoOn, Yield};
 use super::health_polling::Watch;
 use super::signals::{Signal, Signals};
 use super::systemd::Supervisor;
-use super::{agent_thread, background, log_messages};
+use super::{agent_thread, background_agent_thread, lifecycle_messages};
 use crate::admin::Service;
 use crate::cluster::start_member::{Member, join_rehearsal};
 use crate::events;
 use crate::exit::{self, Failure, no_thread};
 use crate::observe::reload_result;
 use crate::start::ready_file::ReadyFile;
-use crate::start::{Start, warnings};
+use crate::start::{Start, config_warnings};
 use gavel_contract::{Agent, Clock};
 use gavel_io::clock::SystemClock;
 use gavel_io::cpu;
@@ -55,7 +55,7 @@ impl<'a> Life<'a> {
     pub(super) fn begin(start: &'a Start) -> Result<Self, Failure> {
         let signals = Signals::install().map_err(no_thread)?;
         let supervisor = Supervisor::start().map_err(no_thread)?;
-        warnings::log(start);
+        config_warnings::log(start);
         Ok(Self { start, clock: SystemClock::new(), stop: Arc::default(), signals, supervisor })
     }
 
@@ -70,9 +70,10 @@ impl<'a> Life<'a> {
         self.supervisor.ready(node.address);
         let clock = &self.clock;
         let stop = &self.stop;
-        background::start(shadow, Yield, clock.clone(), Arc::clone(stop)).map_err(no_thread)?;
+        background_agent_thread::start(shadow, Yield, clock.clone(), Arc::clone(stop))
+            .map_err(no_thread)?;
         if let Some(supplier) = node.member.as_mut().and_then(|member| member.supplier.take()) {
-            background::start(supplier, GoOn, clock.clone(), Arc::clone(stop))
+            background_agent_thread::start(supplier, GoOn, clock.clone(), Arc::clone(stop))
                 .map_err(no_thread)?;
         }
         node.archive.as_mut().map_or(Ok(()), |archive| archive.start(clock))?;
@@ -81,7 +82,7 @@ impl<'a> Life<'a> {
             match signal {
                 Some(Signal::Snapshot) => node.handles.snapshot_asked.add(1),
                 Some(Signal::Reload) => reload_result::run(node.reload),
-                Some(Signal::Pause) => log_messages::pause_ignored(),
+                Some(Signal::Pause) => lifecycle_messages::pause_ignored(),
                 Some(Signal::Stop) | None => {}
             }
             // Poll before a stop too, so that a very recent clock step is saved for the next start.
@@ -97,7 +98,7 @@ impl<'a> Life<'a> {
                 && join_rehearsal(&self.start.settings.data_dir).map_err(Failure::directory)?;
             if joins || cause.is_some() {
                 node.ready.remove();
-                cause.into_iter().for_each(log_messages::restarting);
+                cause.into_iter().for_each(lifecycle_messages::restarting);
                 events::finish();
                 return Err(reexec(member.memory.take(), &self.start.cpus));
             }

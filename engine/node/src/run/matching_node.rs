@@ -9,35 +9,35 @@
 use super::archiving::Archiving;
 use super::banner::{Banner, Times};
 use super::duty_cycle_trace::Trace;
-use super::feed_thread::{self, FEED, News, Waker};
+use super::feed_thread_placement::{self, FEED, News, Waker};
 use super::health_polling::Watch;
-use super::idle::Idler;
+use super::idle_strategy::Idler;
 use super::main_loop::{Life, Serving};
+use super::order_transport_setup::{self, Transport};
 use super::recover::{Recovered, Storage};
 use super::signals::{Signal, Signals};
-use super::transport::{self, Transport};
-use super::{agent_thread, authenticator, directory_registration, log_messages, reload};
+use super::{agent_thread, authenticator, directory_registration, lifecycle_messages, reload};
+use crate::accepted_client_keys::KeySender;
 use crate::admin::{self, Listener};
 use crate::cluster::start_member::Member;
 use crate::disk::agent_types::Node;
 use crate::disk::fail_stop::FailStop;
-use crate::disk::open;
+use crate::disk::lock_data_directory;
 use crate::events::{self, Kind, event};
 pub use crate::exit::Failure;
 use crate::exit::no_thread;
 use crate::feed;
-use crate::keys::KeySender;
 use crate::observe::{Agents, Examiner};
 use crate::start::ready_file::ReadyFile;
-use crate::start::{Start, preflight, tuning_checks};
-use crate::venue::local_files::Found;
+use crate::start::{Start, resource_checks, tuning_checks};
+use crate::venue::configured_reference_data::Found;
 use gavel_book::Book;
 use gavel_config::{HotAlloc, Tile};
 use gavel_contract::{Agent, Clock};
-use gavel_io::credentials::Ed25519;
 use gavel_io::doorbell::Sleeper;
+use gavel_io::ed25519_auth::Ed25519;
 use gavel_io::tcp::{TcpEgress, TcpIngress};
-use gavel_io::{cpu, hot_alloc, memory};
+use gavel_io::{allocation_guard, cpu, memory_locking};
 use gavel_pipeline::{Assembly, Handles, NewMachine};
 use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
@@ -59,14 +59,15 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     let settings = &start.settings;
     let mut banner = Banner::begin(start);
     move_near_tiles(start)?;
-    let verdict = preflight::check(start);
+    let verdict = resource_checks::check(start);
     verdict.warnings.iter().for_each(|warning| event!(HostLimit, "{warning}"));
     let untuned = verdict.refusal.map_or_else(|| tuning_checks::check(start), Err);
     let untuned = untuned.map_err(Failure::usage)?;
-    let (mut storage, store) = Storage::open(start, open::for_matching(&settings.data_dir)?)?;
+    let (mut storage, store) =
+        Storage::open(start, lock_data_directory::for_matching(&settings.data_dir)?)?;
     banner.storage(start, &storage.directory, &store);
     let Transport { ingress, egress, peers, readiness, names } =
-        transport::open(start, &life.clock)?;
+        order_transport_setup::open(start, &life.clock)?;
     names.iter().for_each(|name| banner.add("transport", name));
     let address = ingress.local_address();
     let listener = admin::listen(start)?;
@@ -86,16 +87,16 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     let archive = Archiving::attach(&mut recovered.node, settings, &storage.directory)?;
     let handles = &recovered.node.handles;
     let locking = Instant::now();
-    let locked = memory::lock_all();
+    let locked = memory_locking::lock_all();
     let times = Times { whole: began.elapsed(), opening, locking: locking.elapsed() };
-    banner.add("recovery", &log_messages::recovered(handles));
+    banner.add("recovery", &lifecycle_messages::recovered(handles));
     banner.memory(handles, &locked);
     banner.times(handles, &times);
     untuned.inspect(|summary| banner.add("not tuned", summary));
     banner.print(start, address, listener.as_ref().map(|it| it.describe(start)).as_deref());
-    hot_alloc::set_mode(match settings.hot_alloc {
-        HotAlloc::Count => hot_alloc::HotMode::Count,
-        HotAlloc::Abort => hot_alloc::HotMode::Abort,
+    allocation_guard::set_mode(match settings.hot_alloc {
+        HotAlloc::Count => allocation_guard::HotMode::Count,
+        HotAlloc::Abort => allocation_guard::HotMode::Abort,
     });
     run(life, recovered, archive, &storage.ready, (address, listener, feed))
 }
@@ -137,7 +138,7 @@ fn run(
         return Ok(());
     }
     // Later allocations are not on the hot path, and must not count as locked memory.
-    let _ = memory::lock_no_more();
+    let _ = memory_locking::lock_no_more();
     directory_registration::start(start, address, listener.as_ref(), &handles.durable)
         .map_err(no_thread)?;
     archive.iter_mut().for_each(|archive| archive.poll(&watch.diagnosis));
@@ -173,7 +174,7 @@ fn run(
     archive.iter_mut().for_each(Archiving::drain);
     authenticator.join();
     trace.zip(start.trace.as_deref()).map_or(Ok(()), write_trace)?;
-    log_messages::stopped(handles, hot_alloc::counted());
+    lifecycle_messages::stopped(handles, allocation_guard::counted());
     Ok(())
 }
 
@@ -225,7 +226,7 @@ fn wait_for_log(member: &Member, handles: &Handles, signals: &Signals) {
             || handles.intake.is_set()
             || Instant::now() >= deadline;
         if gives_up && durable() < last {
-            return log_messages::unwritten(durable(), last);
+            return lifecycle_messages::unwritten(durable(), last);
         }
     }
 }
@@ -276,7 +277,7 @@ fn start_tiles(
 ) -> Result<Vec<agent_thread::Running>, Failure> {
     let topology = &life.start.topology;
     let mut tiles = Vec::new();
-    if let Some((news, (tile, idler))) = news.zip(feed_thread::tile(topology)) {
+    if let Some((news, (tile, idler))) = news.zip(feed_thread_placement::tile(topology)) {
         let feed = agents.extract_if(.., |agent| agent.name() == FEED).collect();
         let running = start_tile(life, &tile, feed, idler)?;
         agents.push(Box::new(Waker(news, running.thread())));

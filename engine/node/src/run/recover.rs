@@ -8,7 +8,7 @@ use super::health_polling::Watch;
 use crate::cluster::fail_stop::FailStop;
 use crate::cluster::start_member::{self, Member};
 use crate::disk::agent_types::{Node, NodePorts};
-use crate::disk::hot_thread_errors::relay_disk_full;
+use crate::disk::deferred_error_drop::relay_disk_full;
 use crate::disk::{stored_config, vote_file};
 use crate::events;
 use crate::exit::{self, Failure};

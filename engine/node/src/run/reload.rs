@@ -7,14 +7,14 @@
 //! (observe/reload_result.rs).
 
 use crate::admin::Service;
-use crate::cluster::network;
+use crate::cluster::peer_network_maintenance;
 use crate::events::event;
 use crate::start::Start;
 use crate::start::credentials::read_keys;
 
 /// Carries a reload out, on the main thread.
 pub(crate) fn run(start: &Start, service: &Service) {
-    network::reload_key(start);
+    peer_network_maintenance::reload_key(start);
     match start.settings.keys.as_deref().map(|path| (path, read_keys(path))) {
         None => event!(
             Reloaded,

@@ -148,7 +148,7 @@ mod tests {
             vec![Box::new(Stuck(stuck))],
             clock,
             Arc::clone(&stop),
-            crate::run::idle::Idler::new(tile.idle, None),
+            crate::run::idle_strategy::Idler::new(tile.idle, None),
             drop,
         );
         let tiles = [tile.unwrap()];

@@ -4,7 +4,7 @@ use super::paths::Origin;
 use gavel_api::tls::{Identity, ServerTls};
 use gavel_config::{AdminUser, ConfigError, parse_keys};
 use gavel_contract::SessionKey;
-use gavel_io::credentials;
+use gavel_io::ed25519_auth;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
@@ -13,7 +13,7 @@ const TOKEN_CHARS: std::ops::RangeInclusive<usize> = 16..=4_096;
 /// Reads the clients' key file for a reload. It may be empty: the last key can be withdrawn too.
 pub(crate) fn read_keys(path: &Path) -> Result<Vec<SessionKey>, ConfigError> {
     let text = Origin::flag("sessions.keys").text(path)?;
-    parse_keys(&path.display().to_string(), &text, credentials::is_public_key)
+    parse_keys(&path.display().to_string(), &text, ed25519_auth::is_public_key)
 }
 
 /// Loads the TLS files. `keys` are the configuration keys of the certificate, the private key and

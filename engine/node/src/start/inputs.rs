@@ -1,6 +1,6 @@
 //! Everything that a node is started with, read and checked.
 
-use super::admin_files::AdminFiles;
+use super::admin_credentials::AdminFiles;
 use super::paths::Origin;
 use gavel_api::model::HealthIssue;
 use gavel_config::{ConfigError, Settings, Topology};

@@ -3,20 +3,20 @@
 //! Inputs -> outputs: a command line -> a checked [`Start`].
 //! Not here: the data directory (disk), threads and ports (run).
 
-pub(crate) mod admin_files;
+pub(crate) mod admin_credentials;
 pub(crate) mod args;
+pub(crate) mod config_warnings;
 pub(crate) mod credentials;
-pub mod directory_files;
+pub mod directory_server_credentials;
 mod inputs;
 pub(crate) mod override_files;
 pub(crate) mod parser_memory_cap;
 pub(crate) mod paths;
-pub mod preflight;
 pub(crate) mod ready_file;
 pub(crate) mod resolve_args;
-mod topology;
+pub mod resource_checks;
+mod thread_topology;
 pub(crate) mod tuning_checks;
-pub(crate) mod warnings;
 mod xdp_checks;
 
 pub use inputs::Start;

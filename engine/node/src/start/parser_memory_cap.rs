@@ -3,7 +3,7 @@
 //! A TOML parser takes up to some hundred times the size of its text. The cost is estimated from
 //! the text's punctuation, before it is parsed.
 //!
-//! Invariants: the resource check at startup includes this budget (preflight.rs).
+//! Invariants: the resource check at startup includes this budget (resource_checks.rs).
 //! Limits: a reloaded file may cost [`BASE_BYTES`] plus twice the cost of the startup files.
 
 use gavel_config::ConfigError;

@@ -6,9 +6,10 @@
 use super::args::Args;
 use super::inputs::Start;
 use super::paths::{COMMAND_LINE, Origin, absolute};
-use super::{admin_files, override_files, topology, xdp_checks};
+use super::{admin_credentials, override_files, thread_topology, xdp_checks};
 use gavel_config::{ConfigError, Settings, parse_keys};
-use gavel_io::{cpu, credentials, xdp::Redirect};
+use gavel_io::xdp::Redirect;
+use gavel_io::{cpu, ed25519_auth};
 use std::path::{Path, PathBuf};
 
 /// Reads what the command line names, and checks it.
@@ -29,7 +30,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
             let origin = key("sessions.keys");
             let path = origin.path(written, &mut notes)?;
             let text = origin.text(&path)?;
-            let keys = parse_keys(&path.display().to_string(), &text, credentials::is_public_key)?;
+            let keys = parse_keys(&path.display().to_string(), &text, ed25519_auth::is_public_key)?;
             // An empty key file is an error only at a single node's first start. In any other case
             // the reference data may have keys.
             let is_new =
@@ -57,13 +58,13 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         Some(_) => Origin::flag("--topology"),
         None => key("node.topology"),
     };
-    let topology = topology::load(&origin, &settings, &mut notes)?;
+    let topology = thread_topology::load(&origin, &settings, &mut notes)?;
     let trace = args.trace.as_ref().map(|written| trace_path(written, &mut notes)).transpose()?;
     settings.transport.loader = key("xdp.loader").path(&settings.transport.loader, &mut notes)?;
     let cpus = cpu::allowed_cpus();
     let Args { ready_file, quiet, require_tuning, skip_tuning, .. } = args;
     Ok(Start {
-        admin: admin_files::load(&settings.admin, (&file, &text))?,
+        admin: admin_credentials::load(&settings.admin, (&file, &text))?,
         redirects: xdp_checks::redirects(&settings, Some(&topology), (&file, &text))?,
         config_file: args.config.map(|_| absolute(Path::new(&file))),
         flags,

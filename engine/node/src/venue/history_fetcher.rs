@@ -7,8 +7,8 @@
 
 use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_query_server::Committed;
-use crate::cluster::network;
-use crate::control::members::Role;
+use crate::cluster::peer_network_maintenance;
+use crate::control::membership_requests::Role;
 use gavel_api::lock;
 use gavel_api::model::{HealthIssue, Severity};
 use gavel_io::cpu;
@@ -43,7 +43,7 @@ struct Fetcher {
 pub(super) fn start(reference_handle: &Arc<ReferenceDataHandle>) -> io::Result<()> {
     let fetcher =
         Fetcher { reference_handle: Arc::clone(reference_handle), state: None, link: None };
-    if let Some(peers) = network::peers() {
+    if let Some(peers) = peer_network_maintenance::peers() {
         let giver = Arc::clone(reference_handle);
         peers.answer_calls(move |request| {
             // A request names records by their indexes, which the newer history uses again.
@@ -136,7 +136,9 @@ impl Fetcher {
     fn call(&mut self, node: NodeId, request: &[u8]) -> io::Result<Vec<u8>> {
         let link = match self.link.take().filter(|(linked, _)| *linked == node) {
             Some((_, link)) => link,
-            None => network::peers().ok_or(io::ErrorKind::NotConnected)?.connect_for_calls(node)?,
+            None => peer_network_maintenance::peers()
+                .ok_or(io::ErrorKind::NotConnected)?
+                .connect_for_calls(node)?,
         };
         self.link.insert((node, link)).1.call(request)
     }

@@ -13,22 +13,22 @@ pub(crate) mod audit_trail;
 pub(crate) mod bust_window;
 mod closed_fix_sessions;
 pub(crate) mod commit_change;
+pub(crate) mod configured_reference_data;
 mod feed_sessions;
 mod history_fetcher;
 mod idempotency;
+mod ledger_transfers;
 mod linearizable_reads;
-pub(crate) mod local_files;
 mod reference_data_cache;
 mod reference_data_handle;
 mod reference_data_sync;
 pub(crate) mod shadow_queries;
 pub(crate) mod shadow_query_server;
-mod transfers;
 
 pub(crate) use reference_data_handle::ReferenceDataHandle;
 
+use crate::accepted_client_keys::KeySender;
 use crate::cluster::replicator_handle::ReplicatorHandle;
-use crate::keys::KeySender;
 use crate::observe::Examiner;
 use gavel_pipeline::Handles;
 use std::sync::Arc;
@@ -39,7 +39,7 @@ pub(crate) fn start(
     node: (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
     handles: &mut Handles,
     (asker, authenticator): (shadow_query_server::Asker, KeySender),
-    found: local_files::Found,
+    found: configured_reference_data::Found,
     admin_url: Option<String>,
 ) -> std::io::Result<Arc<ReferenceDataHandle>> {
     let (keeper, requests) = std::sync::mpsc::channel();

@@ -4,7 +4,7 @@
 //!
 //! Invariants: every wait has a deadline; the monitor is not locked while waiting.
 
-use super::local_files::{Files, Found};
+use super::configured_reference_data::{Files, Found};
 use super::shadow_query_server::Asker;
 use crate::cluster::replicator_handle::ReplicatorHandle;
 use crate::observe::Examiner;

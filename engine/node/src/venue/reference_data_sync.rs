@@ -15,12 +15,12 @@
 
 use super::audit_trail;
 use super::commit_change::refusal;
-use super::local_files::{Files, context};
+use super::configured_reference_data::{Files, context};
 use super::reference_data_handle::{ReferenceDataHandle, Request};
 use super::shadow_queries::SHADOW_WAIT;
-use crate::disk::bootstrap_file;
+use crate::accepted_client_keys::KeySender;
+use crate::disk::reference_data_seed;
 use crate::events::event;
-use crate::keys::KeySender;
 use crate::start::credentials::read_keys;
 use crate::wait::wait_briefly;
 use gavel_api::model::{HealthIssue, Note, Severity};
@@ -167,7 +167,7 @@ impl SyncThread {
         let Ok(file) = read_keys(path) else { return };
         let Files { keys, last, .. } = &mut *lock(&self.reference_handle.files);
         last.follow_keys(keys, &file, venue);
-        bootstrap_file::store(&settings.data_dir, last);
+        reference_data_seed::store(&settings.data_dir, last);
     }
 
     /// Updates the node's cached copy of the reference data, if the executor has applied a change
@@ -303,7 +303,7 @@ impl SyncThread {
         }
         if may_log || !is_pending || venue.settings.is_none() {
             ignored.iter().for_each(|why| event!(ConfigSuspect, "{why}"));
-            bootstrap_file::store(&start.settings.data_dir, &taken);
+            reference_data_seed::store(&start.settings.data_dir, &taken);
             lock(&reference_handle.files).last = taken;
         }
         Ok(())

@@ -8,19 +8,19 @@
 #![allow(clippy::unwrap_used)]
 
 mod admin;
-mod boot;
-mod crash;
-mod faults;
+mod capacity_limits;
+mod crash_and_shutdown;
+mod disk_faults;
 mod full_disk;
-mod hostile;
-mod limits;
-mod mass;
-mod memory;
-mod process;
+mod hostile_clients;
+mod mass_cancel;
+mod memory_preallocation;
 mod receive_times;
-mod rules;
-mod session;
+mod session_protocol;
+mod session_rules;
 mod snapshot;
+mod startup_refusals;
 mod support;
-mod topology;
-mod transport;
+mod thread_placement;
+mod transport_selection;
+mod unix_process;

@@ -15,7 +15,7 @@
 
 mod resume;
 
-use super::source::{Dry, Source};
+use super::record_source::{Dry, Source};
 use super::writer::{Pending, Writer};
 use super::{
     ArchiveFolder, ArchiveHandles, ArchivePlan, ArchivePorts, ArchiveStatus, Author,

@@ -20,7 +20,7 @@ mod format;
 mod head_pointer;
 mod initial_config;
 mod read;
-mod source;
+mod record_source;
 mod writer;
 
 pub use archiver::Archiver;
@@ -28,7 +28,7 @@ pub use format::{FileKind, Gap, HASH_BYTES, Hash, Head, Header};
 pub use head_pointer::Memo;
 pub use initial_config::Founding;
 pub use read::{BadFile, Reader};
-pub(crate) use source::Fed;
+pub(crate) use record_source::Fed;
 
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -12,7 +12,7 @@
 
 mod schema_conversion;
 
-use super::ack_gate::Gate;
+use super::connection_ack_rule::Gate;
 use super::partial_frame::Unfinished;
 use super::resend::{Announce, Resend};
 use super::resend_window::{Cursor, Windows};

@@ -1,7 +1,7 @@
 //! What egress does with each request of the gateway.
 
-use super::ack_gate::Gate;
 use super::connection::LinkState;
+use super::connection_ack_rule::Gate;
 use super::{Egress, REQUESTS_PER_CYCLE};
 use crate::connection_events::ToEgress;
 use gavel_contract::Egress as Port;

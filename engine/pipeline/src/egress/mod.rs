@@ -10,17 +10,17 @@
 //! Not here: reading from clients, session rules, the content of reports.
 //! Source: FIXP 1.1, recoverable server flow.
 
-mod ack_gate;
 mod closing;
 mod connection;
+mod connection_ack_rule;
 mod gateway_requests;
 mod leadership;
 mod partial_frame;
-mod reports;
+mod report_dispatch;
 mod resend;
 mod resend_window;
 mod send_scheduler;
-mod stored_reports;
+mod stored_report_fetch;
 #[cfg(test)]
 mod tests;
 
@@ -37,8 +37,8 @@ use gavel_types::{ConnId, Index, Nanos, Report, ReportBody, ReportNo, SessionSlo
 use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, Stamps, TermRun};
 pub use leadership::SpeakerLinks;
 use resend_window::Windows;
-pub use stored_reports::FetchLinks;
-use stored_reports::Pages;
+pub use stored_report_fetch::FetchLinks;
+use stored_report_fetch::Pages;
 
 /// Most reports encoded in one duty cycle: more than the executor makes in one, so that a backlog
 /// shrinks.

@@ -1,6 +1,6 @@
 //! Begins a retransmission, or refuses it.
 //!
-//! Not here: sending its frames (connection.rs); fetching stored ones (stored_reports.rs).
+//! Not here: sending its frames (connection.rs); fetching stored ones (stored_report_fetch.rs).
 
 use super::Egress;
 use super::connection::LinkState;

@@ -2,8 +2,8 @@
 //! speed, while reports drop out of the windows.
 
 mod ledger;
-mod order;
 mod receive_times;
+mod send_order;
 
 use super::*;
 use crate::shadow::report_store::{Found, ReportStore};

@@ -8,22 +8,22 @@
 //! Limits: [`MESSAGES_PER_CYCLE`], [`PACKETS_PER_CYCLE`]; nothing is allocated after the start.
 //! Not here: the messages and their numbers (gavel-session), sockets.
 
-mod batch;
-mod history;
+mod packet_batch;
+mod retransmission_buffer;
 #[cfg(test)]
 mod tests;
 
-pub use history::{FeedHead, FeedHistory, Rerequest};
+pub use retransmission_buffer::{FeedHead, FeedHistory, Rerequest};
 
 use alloc::vec::Vec;
-use batch::{Batch, Writers};
 use gavel_contract::{Agent, FeedPlan, Lines, Now};
 use gavel_link::{Lease, Reader, Watermark, Writer, touched_ring};
 use gavel_session::FeedStatus;
 use gavel_types::limits::FEED_BURST;
 use gavel_types::{FeedChannel, FeedMessage, FeedSession, Nanos, planted};
 use gavel_wire::feed::mold::{END_OF_SESSION, Header};
-use history::Recorder;
+use packet_batch::{Batch, Writers};
+use retransmission_buffer::Recorder;
 
 /// Most messages taken in one duty cycle: as many as the executor makes in one.
 const MESSAGES_PER_CYCLE: usize = crate::WORK_PER_CYCLE as usize;

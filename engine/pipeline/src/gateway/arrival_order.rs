@@ -11,10 +11,10 @@
 //! answer (paused_input.rs, authentication.rs).
 //! Limits: [`CLOSES_PER_CYCLE`].
 //! Not here: the budget of a cycle (input_quota.rs); the quota (ready_connections.rs); reading
-//! (input.rs).
+//! (frame_reader.rs).
 //! Source: docs/concepts/guarantees.md, *Order of arrival*.
 
-use super::input::{Input, LastRead};
+use super::frame_reader::{Input, LastRead};
 use super::input_quota::QUANTUM_MAX;
 use super::{Conn, Gateway};
 use gavel_contract::{Ingress, Now};

@@ -9,7 +9,7 @@
 //! Invariants: nothing is taken while 1.5 quanta or more wait for the executor. The quantum adapts
 //! to the work that commands really caused, since an order's weight does not count its trades.
 //! Limits: [`QUANTUM_MAX`].
-//! Not here: whose turn it is (arrival_order.rs); refusing a message (throttle.rs).
+//! Not here: whose turn it is (arrival_order.rs); refusing a message (session_rate_limit.rs).
 
 use super::Brake;
 use crate::executor::WORK_PER_CYCLE;

@@ -3,7 +3,7 @@
 //!
 //! Invariants: a hold ends when the executor has answered the request, even if the record is not
 //! durable yet. A held connection is not timed out for silence.
-//! Not here: when a request counts as answered (executor/completions.rs).
+//! Not here: when a request counts as answered (executor/long_request_completions.rs).
 
 use super::{Conn, Gateway};
 use crate::executor::{Answered, may_take_steps};

@@ -1,6 +1,6 @@
 //! Tests of the gateway alone, with fake clients and rings that the test drains.
 
-mod arrival;
+mod arrival_order;
 
 use super::*;
 use crate::testing::Net;

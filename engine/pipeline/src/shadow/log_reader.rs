@@ -2,7 +2,7 @@
 
 use super::TruncationLinks;
 use super::apply_loop::Origin;
-use crate::committed_reader::DecidedTail;
+use crate::committed_log_reader::DecidedTail;
 use alloc::boxed::Box;
 use gavel_contract::LogReader;
 use gavel_journal::{LogPoint, Refusal, Tail};

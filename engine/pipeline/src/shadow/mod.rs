@@ -22,9 +22,10 @@
 //! Not here: running on a hot tile (the shadow blocks and allocates); recovery (restart.rs).
 
 mod apply_loop;
-pub(crate) mod history;
+mod archiver_links;
 pub(crate) mod history_backfill;
 pub(crate) mod history_copy_protocol;
+pub(crate) mod history_maintenance;
 mod log_reader;
 mod log_retention;
 mod operator_events;
@@ -37,11 +38,10 @@ mod start;
 mod state_comparison;
 #[cfg(test)]
 mod tests;
-mod to_archive;
 
+pub(crate) use archiver_links::ArchiverEnds;
 pub use operator_events::{NEWS_MAX, ShadowNews};
 pub(crate) use state_comparison::Auditor;
-pub(crate) use to_archive::ArchiverEnds;
 
 use crate::config_compatibility::Given;
 use crate::standby_state_repair;
@@ -49,6 +49,7 @@ use crate::stored_report_requests::{Fetch, Fetched};
 use crate::trades::{StoredTrades, SymbolNames};
 use alloc::string::String;
 use apply_loop::{Following, Origin};
+use archiver_links::ToArchive;
 use gavel_contract::{
     Agent, Clock, Codec, FileStore, LogReader, Now, OrderMachine, Plan, ReportStorePlan, SegmentNo,
     SessionPlan, SnapshotPlan,
@@ -64,8 +65,7 @@ use gavel_types::{Index, SessionSlot, planted};
 use log_retention::Floor;
 use read_pacing::{Backlog, Pace};
 use report_server::ReportServer;
-use report_store::read::{ReportsFrom, StoredReports};
-use to_archive::ToArchive;
+use report_store::admin_api_reads::{ReportsFrom, StoredReports};
 
 /// Most blocks of the log applied in one duty cycle.
 pub const BLOCKS_PER_CYCLE: usize = 16;
@@ -188,7 +188,7 @@ pub struct Shadow<M, R, F, C> {
     context: Context<F, C>,
     repair: Option<standby_state_repair::Source<M>>,
     report_server: ReportServer,
-    care: history::Care,
+    care: history_maintenance::Care,
     durable: Watermark,
     commit: Watermark,
     asked: Counter,
@@ -289,7 +289,7 @@ where
             },
             repair: None,
             report_server: ReportServer::new(fetches, fetched, plan.reports.pages),
-            care: history::Care::default(),
+            care: history_maintenance::Care::default(),
             durable,
             commit,
             asked,

@@ -11,7 +11,8 @@
 //! Invariants: the log reader's position is restored after each step.
 //! Limits: the Plan's read rate, [`LOG_STEP_BYTES`], [`REST_NS`]. A requested pass is not
 //! rate-limited.
-//! Not here: writing the snapshot (apply_loop.rs); stored reports and trades (history.rs).
+//! Not here: writing the snapshot (apply_loop.rs); stored reports and trades
+//! (history_maintenance.rs).
 
 use super::snapshot_retention::Kept;
 use super::{Context, ShadowNews};

@@ -14,19 +14,19 @@
 //! Not here: when snapshots are written and which are kept (the shadow), the content of the state
 //! (the machine), compression (the codec).
 
+mod adopt_from_peer;
 mod format;
 mod read;
-mod received;
 #[cfg(test)]
 mod tests;
 mod write;
 
+pub(crate) use adopt_from_peer::{adopt, check_received};
 pub use format::{
     CHUNK_BYTES, FORMAT_VERSION, Header, MACHINE_VERSION, MACHINE_VERSION_1, MACHINE_VERSION_2,
 };
 pub use read::{BadSnapshot, Contents, Read, check, header, restore};
 pub(crate) use read::{Progress, check_chunk};
-pub(crate) use received::{adopt, check_received};
 pub(crate) use write::{Written, write};
 
 use alloc::vec::Vec;

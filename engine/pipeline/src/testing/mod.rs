@@ -1,14 +1,14 @@
 //! What the tests of several agents share: a small machine, reports, a log with a shadow.
 
+mod clients;
+mod cluster_member;
 mod fake_machine;
-mod log;
-mod member;
-mod net;
+mod log_and_shadow;
 
+pub(crate) use clients::{Heard, Net};
+pub(crate) use cluster_member::{MemberRig, alone, orders, turns};
 pub(crate) use fake_machine::{Tally, report};
-pub(crate) use log::{LogRig, negotiate, order, plan};
-pub(crate) use member::{MemberRig, alone, orders, turns};
-pub(crate) use net::{Heard, Net};
+pub(crate) use log_and_shadow::{LogRig, negotiate, order, plan};
 
 use gavel_contract::{Discard, Machine, SessionPlan, StepResult};
 use gavel_types::{Index, LogRecord, Nanos, SessionUuid, Stamp, Term};

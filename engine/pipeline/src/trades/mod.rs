@@ -11,17 +11,17 @@
 //! What a store lacks is a [`Gap`], which its readers are told.
 //! Not here: text formats and sums (gavel-node).
 
-mod chunk;
+mod chunk_format;
 mod collector;
 mod ledger_transfers;
-mod open;
 mod peer_copy;
 mod read;
+mod rebuild_index;
 mod store;
 #[cfg(test)]
 mod tests;
 
-pub use chunk::{CHUNK_ROWS, Filter};
+pub use chunk_format::{CHUNK_ROWS, Filter};
 pub use collector::{Collector, SymbolNames};
 pub(crate) use read::Hole;
 pub use read::{Gap, Piece, StoredTrades};

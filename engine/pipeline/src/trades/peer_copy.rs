@@ -6,7 +6,7 @@
 //! Limits: [`HOLES_MAX`].
 //! Not here: whom to ask, and when (shadow/history_backfill.rs).
 
-use super::chunk::{CHUNK_ROWS, HEAD_BYTES, Head, StorePosition};
+use super::chunk_format::{CHUNK_ROWS, HEAD_BYTES, Head, StorePosition};
 use super::read::{ChunkAt, Hole};
 use super::store::TradeStore;
 use super::{Cursor, Trade};

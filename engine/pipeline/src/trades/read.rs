@@ -3,7 +3,7 @@
 //! Invariants: a copy never changes, and written chunks do not either. A chunk that has been
 //! removed or damaged since the copy was made is an error of the read, never an empty answer.
 
-use super::chunk::{Filter, HEAD_BYTES, Head, StorePosition};
+use super::chunk_format::{Filter, HEAD_BYTES, Head, StorePosition};
 use super::{Cursor, Trade};
 use crate::chunk_files::unreadable;
 use alloc::collections::BTreeMap;

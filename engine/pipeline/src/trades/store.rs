@@ -6,10 +6,10 @@
 //! snapshot fail, so the log is kept for them.
 //! Limits: `bytes_max` on disk, or twice that with damaged chunks. Once [`WAITING_ROWS_MAX`] rows
 //! wait in memory, they are dropped.
-//! Not here: opening (open.rs), reading (read.rs).
+//! Not here: opening (rebuild_index.rs), reading (read.rs).
 
 use super::Trade;
-use super::chunk::{CHUNK_ROWS, Head, StorePosition};
+use super::chunk_format::{CHUNK_ROWS, Head, StorePosition};
 use super::read::{ChunkAt, StoredTrades};
 use crate::chunk_files::{self, Inbox, Unread};
 use alloc::collections::BTreeMap;

@@ -106,10 +106,10 @@ fn after_any_crash_a_start_from_either_snapshot_has_every_trade_once() {
 #[test]
 fn rows_keep_the_released_layout_until_one_has_a_contract() {
     let sealed = |rows: &[Trade]| {
-        let (_, whole) =
-            chunk::Head::of(chunk::StorePosition::START, rows).sealed(rows, false, &mut Plain);
-        let (head, body) = whole.split_at(chunk::HEAD_BYTES);
-        assert_eq!(chunk::Head::read(head).unwrap().unpack(body, &mut Plain).unwrap(), rows);
+        let (_, whole) = chunk_format::Head::of(chunk_format::StorePosition::START, rows)
+            .sealed(rows, false, &mut Plain);
+        let (head, body) = whole.split_at(chunk_format::HEAD_BYTES);
+        assert_eq!(chunk_format::Head::read(head).unwrap().unpack(body, &mut Plain).unwrap(), rows);
         (head[7], body.len())
     };
     assert_eq!(sealed(&[trade(1), trade(2)]), (1, 2 * 392));

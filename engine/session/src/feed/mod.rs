@@ -17,14 +17,14 @@
 mod auction_crosses;
 mod book_refresh;
 mod busts;
-mod checker;
+mod consistency_checker;
 mod glimpse;
 mod publisher;
 mod saved_state;
-mod sessions;
+mod session_rollover;
 mod status_messages;
 
-pub use checker::FeedCheck;
+pub use consistency_checker::FeedCheck;
 pub(crate) use publisher::Publisher;
 
 use crate::Sessioned;

@@ -11,7 +11,7 @@ use super::FeedStatus;
 use super::auction_crosses::Cross;
 use super::book_refresh::{Cursor, STEPS_PER_RECORD};
 use super::busts::{PRINTED_MAX, Printed};
-use crate::reference_data::trading_blocks::shown_phase;
+use crate::reference_data::halt_publication::shown_phase;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: the steps of a change and the present state -> a [`ChangeRefusal`], or none.
 //! Invariants: checking changes nothing. A dry run and a Commit apply the same checks.
 
-use super::removals::kept_by;
+use super::slot_release::kept_by;
 use super::{accounts_in, gathered, transitions_in};
 use crate::Sessioned;
 use crate::symbol_move::MoveState;

@@ -5,7 +5,7 @@
 //! gets a notice. Subscribers are notified of a change by the same record that makes it.
 //! Limits: a change of a symbol costs a report for each subscriber.
 
-use super::trading_blocks::{Pass, shown_phase};
+use super::halt_publication::{Pass, shown_phase};
 use crate::sessions::report_numbering::Numbering;
 use crate::sessions::timers::Pause;
 use crate::{Session, Sessioned};

@@ -50,7 +50,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.delist(stamp, symbol, &entry);
         self.notices.changed = Some(symbol);
         feed::tell(out, symbol);
-        super::removals::tell(&mut self.machine, stamp, &Amendment::Delist(symbol));
+        super::slot_release::tell(&mut self.machine, stamp, &Amendment::Delist(symbol));
         self.amend(stamp, &Amendment::Expire(symbol), out)
     }
 

@@ -19,16 +19,16 @@ mod change_commit;
 mod change_validation;
 mod client_notices;
 mod contract_expiry;
-mod instrument_fingerprint;
+pub(crate) mod halt_publication;
+mod instrument_fingerprint_check;
 mod permissions;
 mod phase_transitions;
 mod quotas;
-mod removals;
 mod revisions;
-mod rows;
-mod session_control;
+mod row_store;
+mod session_risk_controls;
+mod slot_release;
 mod snapshot;
-pub(crate) mod trading_blocks;
 
 pub use audit_trail::{AuditCause, AuditEntry};
 pub use change_builder::Draft;
@@ -54,7 +54,7 @@ use gavel_types::{
     TradingDay, Transition, TrdMatchId, VenueCommand,
 };
 use revisions::Revisions;
-use rows::Rows;
+use row_store::Rows;
 use zerocopy::{FromBytes, IntoBytes, TryFromBytes};
 
 /// The entries in force, the audit trail, and the change that is being logged.

@@ -3,6 +3,6 @@
 pub(crate) mod connections;
 pub(crate) mod eviction;
 pub(crate) mod ledger_requests;
-pub(crate) mod open_orders;
+pub(crate) mod list_open_orders;
 pub(crate) mod report_numbering;
 pub(crate) mod timers;

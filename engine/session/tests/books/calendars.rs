@@ -1,7 +1,7 @@
 //! Tests that calendars change the phases of instruments on time.
 
-use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, plan, zeroed};
-use crate::venue::{SECOND, admit_firms, days, entry, order, with_firms};
+use crate::differential_harness::{ADMIN, Cluster, OTHER, SYMBOL, phase, plan, zeroed};
+use crate::venue_fixture::{SECOND, admit_firms, days, entry, order, with_firms};
 use gavel_contract::{BookPlan, Machine};
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::TradingPhase::*;

@@ -1,7 +1,7 @@
 //! An operator's stop gets through: in a busy venue, in a full one, and before a session's logon.
 
-use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, limits, phase, zeroed};
-use crate::venue::{bust, entry, key, order, with_firms};
+use crate::differential_harness::{ADMIN, Cluster, OTHER, SYMBOL, limits, phase, zeroed};
+use crate::venue_fixture::{bust, entry, key, order, with_firms};
 use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::OperatorAction::{Kill, Release, SetLimits};
 use gavel_types::limits::REFERENCE_DATA_ROWS_MAX;
@@ -130,10 +130,14 @@ fn rules_4_refuse_the_steps_that_they_do_not_have() {
 
 #[test]
 fn a_session_is_not_established_again_before_its_mass_cancel_is_answered() {
-    let plan = gavel_contract::BookPlan { step_reports: 4, ..crate::cluster::plan(&[SYMBOL]) };
-    let mut venue = crate::venue::admit_firms(crate::cluster::Cluster::new(plan));
+    let plan = gavel_contract::BookPlan {
+        step_reports: 4,
+        ..crate::differential_harness::plan(&[SYMBOL])
+    };
+    let mut venue =
+        crate::venue_fixture::admit_firms(crate::differential_harness::Cluster::new(plan));
     (1..=5).for_each(|name| _ = venue.enter(1, order(name, Side::Buy, 5, 0)));
-    venue.send(1, crate::cluster::cancel_all(MassActionScope::AllOrders));
+    venue.send(1, crate::differential_harness::cancel_all(MassActionScope::AllOrders));
     assert!(!venue.reconnect(1, 1, false));
     (0..5).for_each(|_| venue.apply(Command::tick()));
     assert!(venue.reconnect(1, 1, false));

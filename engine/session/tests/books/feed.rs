@@ -1,7 +1,7 @@
 //! What the feed tells of each kind of order, of auctions, instruments, moves and sessions.
 
-use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, limit, phase, plan, zeroed};
-use crate::venue::{bust, entry};
+use crate::differential_harness::{ADMIN, Cluster, OTHER, SYMBOL, limit, phase, plan, zeroed};
+use crate::venue_fixture::{bust, entry};
 use gavel_contract::{BookPlan, Machine};
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::*;

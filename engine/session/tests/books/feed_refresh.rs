@@ -1,8 +1,8 @@
 //! Tests that the feed republishes large, trading books in steps after a new session or a rename.
 
-use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, zeroed};
+use crate::differential_harness::{ADMIN, Cluster, OTHER, SYMBOL, phase, zeroed};
 use crate::feed::{on_itch, order};
-use crate::venue::entry;
+use crate::venue_fixture::entry;
 use gavel_contract::{BookPlan, Conventions, FeedSource, Machine};
 use gavel_types::*;
 use gavel_wire::client::Application;

@@ -1,7 +1,7 @@
 //! A session lists and cancels the orders of its firm's other sessions, and no others.
 
-use crate::cluster::{Cluster, OTHER, SYMBOL, plan};
-use crate::venue::{admit_firms, key, order, with_firms};
+use crate::differential_harness::{Cluster, OTHER, SYMBOL, plan};
+use crate::venue_fixture::{admit_firms, key, order, with_firms};
 use gavel_contract::{BookPlan, Machine};
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::limits::{PAGE_ORDERS_MAX, PAGE_SLOTS_MAX};

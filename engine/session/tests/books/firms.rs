@@ -1,7 +1,7 @@
 //! Firms, their keys, accounts and controls, and busts.
 
-use crate::cluster::{ADMIN, SYMBOL, zeroed};
-use crate::venue::{SECOND, bust, firm, key, order, with_firms};
+use crate::differential_harness::{ADMIN, SYMBOL, zeroed};
+use crate::venue_fixture::{SECOND, bust, firm, key, order, with_firms};
 use gavel_book::Holder;
 use gavel_session::reference_data::ChangeRefusal;
 use gavel_types::Side::{Buy, Sell};
@@ -119,7 +119,8 @@ fn once_keys_are_required_a_session_without_one_can_do_nothing() {
     venue.enter(ADMIN, order(1, Buy, 5, 0));
     venue.must(|draft| draft.settings(&SettingsEntry { requires_keys: true, ..zeroed() }));
     assert_eq!(venue.try_order(ADMIN, order(2, Buy, 5, 0)), ["9: NotAuthorized 0"]);
-    venue.send(ADMIN, Application::SetPhase(crate::cluster::phase(TradingPhase::Halt)));
+    venue
+        .send(ADMIN, Application::SetPhase(crate::differential_harness::phase(TradingPhase::Halt)));
     assert_eq!(venue.heard(), ["9: NotAuthorized 0"]);
     venue.connect(4, 44, 0);
     assert_eq!(venue.fast.slot(&SessionUuid([4; 16])), None);
@@ -165,7 +166,7 @@ fn a_bust_is_told_to_both_sides_once_and_corrects_only_positions_that_counted_it
         venue.must(|draft| draft.firm_control(FIRST, OperatorAction::SetLimits, limits));
     }
     venue.restart();
-    let net = |venue: &crate::cluster::Cluster| {
+    let net = |venue: &crate::differential_harness::Cluster| {
         let counted: Vec<_> = venue.fast.machine().counted_positions().collect();
         assert_eq!(counted[0].holder, Holder::Firm(FIRST));
         counted[0].net
@@ -243,7 +244,7 @@ fn a_finished_session_can_come_back_to_cancel_its_orders() {
         let finish = FinishSending { conn: ConnId(1), last_seq: SeqNo(1) };
         venue.apply(Command::finish(slot, SeqNo(0), &finish));
         assert!(venue.reconnect(1, 1, false));
-        venue.send(1, crate::cluster::cancel_all(MassActionScope::AllOrders));
+        venue.send(1, crate::differential_harness::cancel_all(MassActionScope::AllOrders));
         assert_eq!(venue.book().is_empty(), reopens);
         venue.apply(Command::finish(slot, SeqNo(0), &finish));
         assert!(venue.reconnect(1, 1, false));

@@ -1,7 +1,7 @@
 //! Marks: a request has the instrument and the units that its sender meant, or is refused.
 
-use crate::cluster::{Cluster, OTHER, SYMBOL, cancel_all};
-use crate::venue::{entry, order, with_firms};
+use crate::differential_harness::{Cluster, OTHER, SYMBOL, cancel_all};
+use crate::venue_fixture::{entry, order, with_firms};
 use gavel_types::*;
 use gavel_wire::client::Application;
 
@@ -60,7 +60,7 @@ fn a_quantity_is_not_read_in_a_new_scale() {
     let meant = rename(&mut venue, SYMBOL, "COIN");
     assert_eq!(refused_tags(&mut venue, &meant), [0; 4]);
     let definition = DefineSymbol { qty_scale: 3, ..venue.definition(SYMBOL) };
-    venue.send(crate::cluster::ADMIN, Application::DefineSymbol(definition));
+    venue.send(crate::differential_harness::ADMIN, Application::DefineSymbol(definition));
     let scale = SecurityMark::TAG_SCALE;
     assert_eq!(refused_tags(&mut venue, &meant), [scale, scale, scale, 0]);
 }

@@ -1,7 +1,7 @@
 //! Who may move money and see it, pages and news of balances, busts, ranges and rollbacks.
 
-use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, cancel_all, plan, zeroed};
-use crate::venue::{FIRMS, admit_firms, key, order};
+use crate::differential_harness::{ADMIN, Cluster, OTHER, SYMBOL, cancel_all, plan, zeroed};
+use crate::venue_fixture::{FIRMS, admit_firms, key, order};
 use gavel_contract::{Ledger, MoveRefusal};
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::TransferKind::{Deposit, Withdraw};

@@ -3,15 +3,13 @@
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by failing")]
 
 mod calendars;
-mod changes;
-mod changes_property;
-mod cluster;
+mod differential_harness;
 mod emergency_controls;
 mod feed;
 mod feed_refresh;
 mod firm_orders;
 mod firms;
-mod fix;
+mod fix_sessions;
 mod instrument_fingerprints;
 mod ledger;
 mod products;
@@ -20,5 +18,7 @@ mod rollbacks;
 mod slot_reuse;
 mod symbol_moves;
 mod symbol_moves_property;
-mod venue;
+mod venue_changes;
+mod venue_changes_property;
+mod venue_fixture;
 mod volatility_auctions;

@@ -1,8 +1,8 @@
 //! Contracts, tick tables, signed prices and auction orders, as subscribers and the feed hear them.
 
-use crate::cluster::{Cluster, OTHER, SYMBOL};
+use crate::differential_harness::{Cluster, OTHER, SYMBOL};
 use crate::feed::{UNIT, on_itch, order};
-use crate::venue::{SECOND, bust, days, entry};
+use crate::venue_fixture::{SECOND, bust, days, entry};
 use gavel_contract::{BookPlan, Machine, SessionOrders, VenueMachine};
 use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::Side::{Buy, Sell};

@@ -1,7 +1,7 @@
 //! No firm or key takes all of a table that others need.
 
-use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, phase, plan, zeroed};
-use crate::venue::{admit_firms, order, with_firms};
+use crate::differential_harness::{ADMIN, Cluster, OTHER, SYMBOL, phase, plan, zeroed};
+use crate::venue_fixture::{admit_firms, order, with_firms};
 use gavel_contract::BookPlan;
 use gavel_session::reference_data::{AuditCause, Draft};
 use gavel_types::limits::{AUDIT_BYTES_MAX, AUDIT_ENTRIES_KEPT, NOTE_BYTES_MAX};

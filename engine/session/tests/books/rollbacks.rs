@@ -1,7 +1,7 @@
 //! What a new history and an old image leave in the state.
 
-use crate::cluster::{Cluster, SYMBOL, limit, plan, zeroed};
-use crate::venue::{SECOND, admit_firms};
+use crate::differential_harness::{Cluster, SYMBOL, limit, plan, zeroed};
+use crate::venue_fixture::{SECOND, admit_firms};
 use gavel_contract::CopyRule;
 use gavel_session::Rollback;
 use gavel_session::reference_data::AuditCause;

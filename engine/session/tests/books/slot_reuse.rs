@@ -1,7 +1,7 @@
 //! Tests that the table slots of delisted instruments, their positions, and accounts are reused.
 
-use crate::cluster::{ADMIN, Cluster, OTHER, SYMBOL, plan, zeroed};
-use crate::venue::{admit_firms, bust, entry, firm, order};
+use crate::differential_harness::{ADMIN, Cluster, OTHER, SYMBOL, plan, zeroed};
+use crate::venue_fixture::{admit_firms, bust, entry, firm, order};
 use gavel_contract::{BookPlan, SessionOrders, VenueMachine};
 use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::AccountRange;

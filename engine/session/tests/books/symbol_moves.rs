@@ -1,6 +1,6 @@
 //! Refusals, the fence, and what happens to orders while they move.
 
-use crate::cluster::*;
+use crate::differential_harness::*;
 use gavel_contract::{BookPlan, MoveRefusal as No};
 use gavel_session::AWAITED_NS;
 use gavel_types::MoveStep::{Discard, Freeze, Open, Release, Thaw};

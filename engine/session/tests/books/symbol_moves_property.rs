@@ -1,7 +1,7 @@
 //! Property tests of moves. Movers race, pause, repeat steps and die, while three clusters restart
 //! and lose rows. The results must match those of a cluster whose symbol never moves.
 
-use crate::cluster::*;
+use crate::differential_harness::*;
 use gavel_contract::MoveRefusal as No;
 use gavel_session::symbol_move::MoveState;
 use gavel_types::*;

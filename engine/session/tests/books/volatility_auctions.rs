@@ -1,8 +1,8 @@
 //! Volatility auctions and extensions, in both books and on the feed.
 
-use crate::cluster::{Cluster, OTHER, SYMBOL, zeroed};
+use crate::differential_harness::{Cluster, OTHER, SYMBOL, zeroed};
 use crate::feed::{UNIT, order};
-use crate::venue::{SECOND, days, entry};
+use crate::venue_fixture::{SECOND, days, entry};
 use gavel_contract::Machine;
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::TradingPhase::*;

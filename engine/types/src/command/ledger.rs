@@ -1,7 +1,7 @@
 //! Requests to the ledger: money that enters, leaves or changes hands, and queries for balances.
 
 use crate::limits::{AMOUNT_MAX, COMMAND_BODY_BYTES};
-use crate::order::code;
+use crate::order_codes::code;
 use crate::{Account, Asset, Money, Name};
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 

@@ -2,7 +2,7 @@
 //! session. The symbol's state is copied in fixed-size *rows*.
 
 use crate::limits::COMMAND_BODY_BYTES;
-use crate::order::code;
+use crate::order_codes::code;
 use crate::{MdReqId, SessionUuid, SymbolId};
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 

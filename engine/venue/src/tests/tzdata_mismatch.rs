@@ -1,7 +1,7 @@
 //! Time zones, where the log was written by a host with another tz database.
 
 use super::*;
-use crate::fix::resets;
+use crate::fix_sessions::resets;
 use crate::{instant, tzdata_difference};
 use gavel_api::model::FixTerms;
 use gavel_types::{SessionUuid, Transition};

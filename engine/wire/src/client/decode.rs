@@ -130,9 +130,8 @@ fn application(frame: &Frame<'_>) -> Application {
         wire::OrderMassActionRequest::ID => mass_action(frame).map(Application::MassAction),
         wire::OrderStatusRequest::ID => order_status(frame).map(Application::OrderStatus),
         wire::MarketDataRequest::ID => market_data(frame).map(Application::MarketData),
-        wire::SecurityListRequest::ID => {
-            super::instruments::decode(frame).map(|query| Application::MarketData(query.logged()))
-        }
+        wire::SecurityListRequest::ID => super::security_list_request::decode(frame)
+            .map(|query| Application::MarketData(query.logged())),
         wire::OrderReduceRequest::ID => reduce(frame).map(Application::Reduce),
         _ => admin::decode(frame),
     };

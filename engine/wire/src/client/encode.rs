@@ -172,7 +172,7 @@ pub fn encode_order_status(query: &OrderStatusQuery, out: &mut [u8]) -> usize {
 /// Encodes MarketDataRequest.
 pub fn encode_market_data(query: &MarketDataQuery, out: &mut [u8]) -> usize {
     if let Some(query) = gavel_types::InstrumentQuery::of(query) {
-        return super::instruments::encode(&query, out);
+        return super::security_list_request::encode(&query, out);
     }
     let block = wire::MarketDataRequest {
         md_req_id: query.md_req_id.0.into(),

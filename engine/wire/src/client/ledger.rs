@@ -2,7 +2,7 @@
 
 use super::ClientMessage;
 use super::decode::{Refusal, absent, application_block, incorrect, name, refused};
-use super::instruments::{SNAPSHOT, UNSUBSCRIBE};
+use super::security_list_request::{SNAPSHOT, UNSUBSCRIBE};
 use crate::frame::{Frame, LEDGER_VERSION, put_as};
 use crate::template::{self as wire, Template, WireTransfer};
 use gavel_types::{Account, BalanceQuery, Name, Transfer, TransferKind};

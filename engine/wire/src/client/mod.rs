@@ -15,10 +15,10 @@ mod admin;
 mod decode;
 mod encode;
 mod firm_orders;
-mod instruments;
 mod ledger;
 mod memo;
 mod order_validation;
+mod security_list_request;
 
 pub use ack_rule::{decode_ack_rule_request, encode_ack_rule_request, is_memory_request};
 pub use admin::{

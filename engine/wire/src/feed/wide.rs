@@ -6,7 +6,7 @@
 use super::{Body, Buffer, Message, OrderRef, ProductBody, ProductMessage};
 use crate::frame::{PRODUCTS_VERSION, SCHEMA_ID};
 use crate::template::Template;
-use crate::template::feed::{
+use crate::template::wide_feed::{
     FeedContract, FeedCross, FeedHiddenTrade, FeedImbalance, FeedInstrument, FeedOrderAdded,
     FeedOrderCrossed, FeedOrderDeleted, FeedOrderExecuted, FeedOrderReduced, FeedOrderReplaced,
     FeedSnapshotEnd, FeedSystemEvent, FeedTickRule, FeedTradeBroken, FeedTradingAction, Lead,

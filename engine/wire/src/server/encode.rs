@@ -1,7 +1,7 @@
 //! Encodes server messages. Every encoder returns the frame's length, and panics if `out` is too
 //! short; [`MAX_SERVER_FRAME_BYTES`](super::MAX_SERVER_FRAME_BYTES) always suffices.
 
-mod answers;
+mod receive_time_reports;
 
 use super::{Envelope, Primary, Stamps, TERM_RUNS_MAX, TermRun, ledger, notice, receive_time};
 use crate::client::template_of;
@@ -10,7 +10,6 @@ use crate::numbers::{Numbered, Numbers, PARTIAL_DECLINE, status_reason_number};
 use crate::template::{
     self as wire, Common, GroupSize, MdEntry, OrderBlock, Template, TermRunEntry, WirePrimary,
 };
-use answers::{business_reject, cancel_reject, canceled, new, rejected, replaced};
 use core::net::IpAddr;
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{
@@ -19,6 +18,7 @@ use gavel_types::{
     MdLevel, Nanos, NegotiationAccepted, NegotiationRefused, OrderState, Report, ReportBody,
     ReportNo, RetransmitRejectCode, SessionUuid, SteeringReport, TerminationCode,
 };
+use receive_time_reports::{business_reject, cancel_reject, canceled, new, rejected, replaced};
 use zerocopy::IntoBytes;
 
 /// Encodes one sequenced report, given all its parts, as one frame. A null ReceiveTime is left

@@ -15,7 +15,7 @@ use gavel_api::client::{Client, Credentials, encode};
 use gavel_api::model::{FixSession, FixSessionList, FixSessionState};
 use gavel_fix_gateway::{ServeArgs, read_numbers};
 use gavel_types::{FirmId, SessionUuid};
-use gavel_venue::fix::{DEFAULT_TARGET, PasswordHash, VERSIONS, fix_id};
+use gavel_venue::fix_sessions::{DEFAULT_TARGET, PasswordHash, VERSIONS, fix_id};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::io::IsTerminal;

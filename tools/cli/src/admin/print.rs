@@ -5,7 +5,7 @@
 use super::answer::parse;
 use super::screen;
 use anyhow::Result;
-use gavel_api::field::{Fields, Section};
+use gavel_api::flags_and_columns::{Fields, Section};
 use gavel_api::model::{
     Applied, Audit, Bands, Book, ConfigCheck, Configuration, Difference, Instrument, KillSwitches,
     Level, Limits, Order, Scope, ScopedLimit, Sessions, Status, SymbolSettings, Symbols,

@@ -11,7 +11,7 @@ use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
 use gavel_contract::Address;
 use gavel_node::control::{Effect, Request, Unfinished};
-use gavel_node::members::{Change, Member, Role};
+use gavel_node::membership_requests::{Change, Member, Role};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::path::PathBuf;

@@ -50,7 +50,7 @@ pub(crate) fn run(verb: &ClusterVerb) -> Result<Outcome> {
         ClusterVerb::Alone(args) => alone::run(args),
         ClusterVerb::SwitchSite(args) => alone::switch_site(args),
         ClusterVerb::Key { file } => {
-            gavel_io::credentials::make_cluster_key(file)
+            gavel_io::ed25519_auth::make_cluster_key(file)
                 .with_context(|| format!("{} cannot be made", file.display()))?;
             println!("The key is in {}: copy it to every node of the cluster.", file.display());
             Ok(Outcome::Success)

@@ -11,8 +11,8 @@ mod feed;
 #[path = "../../../../engine/book/examples/differential/flow.rs"]
 mod flow;
 mod lossy;
-#[path = "../../../../engine/book/examples/differential/orders.rs"]
-mod orders;
+#[path = "../../../../engine/book/examples/differential/random_orders.rs"]
+mod random_orders;
 mod receive_times;
 mod rollbacks;
 mod rules;

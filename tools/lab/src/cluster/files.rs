@@ -17,7 +17,7 @@ pub(crate) fn prepare(dir: &Path) -> Result<PathBuf> {
     fs::create_dir_all(dir).with_context(|| format!("{} cannot be made", dir.display()))?;
     let key = dir.join("cluster.key");
     if !key.exists() {
-        gavel_io::credentials::make_cluster_key(&key).context("making the cluster's key")?;
+        gavel_io::ed25519_auth::make_cluster_key(&key).context("making the cluster's key")?;
     }
     Ok(key)
 }

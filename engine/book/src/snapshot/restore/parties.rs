@@ -65,7 +65,7 @@ pub(super) fn take(
         book.risk.parties_mut().for_each(|party| party.is_stale = true);
         book.risk.sought = crate::tables::account_index::Sought::ALL;
         book.risk.begin_recount();
-        book.recount_slots(crate::budgets::ANY);
+        book.recount_slots(crate::work_limits::ANY);
     }
     Ok(())
 }

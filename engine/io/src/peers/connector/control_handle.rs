@@ -4,10 +4,10 @@
 //! is the periodic check of datagrams and keys.
 //! Not here: health issues and events (the node).
 
-use super::super::key::ClusterKey;
-use super::super::refusal::Refusal;
+use super::super::cluster_key::ClusterKey;
+use super::super::refused_connections::Refusal;
 use super::super::udp_check::TICK;
-use super::addresses::lock;
+use super::address_book::lock;
 use super::handshake::challenge;
 use super::rpc::{CONNECT, CallLink};
 use super::{NODES_MAX, News, Shared};

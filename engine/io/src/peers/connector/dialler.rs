@@ -8,7 +8,7 @@
 //! Limits: [`DIAL`], [`LOOKUP_EVERY`].
 
 use super::super::dns::Lookup;
-use super::addresses::{DialResult, lock};
+use super::address_book::{DialResult, lock};
 use super::handshake::challenge;
 use super::{News, PAUSE, Shared};
 use gavel_contract::Address;

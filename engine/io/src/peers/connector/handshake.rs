@@ -8,9 +8,9 @@
 
 use super::super::authentication::{Answer, Hello, Proof, VERSIONS, Welcome};
 use super::super::dns::resolve;
-use super::super::refusal::{REHEARSAL_BITS, Stranger};
+use super::super::refused_connections::{REHEARSAL_BITS, Stranger};
 use super::super::{NODES_MAX, PeerOptions};
-use super::addresses::lock;
+use super::address_book::lock;
 use super::rpc::{CONNECT, CallLink};
 use super::{News, PAUSE, Shared};
 use gavel_contract::Address;
@@ -110,7 +110,7 @@ fn make_room(unproven: &mut Vec<(SocketAddr, TcpStream)>) {
 
 fn answer(configuration: u64) -> io::Result<Answer> {
     let configuration = configuration.into();
-    let nonce = *crate::credentials::random()?;
+    let nonce = *crate::ed25519_auth::random()?;
     Ok(Answer { configuration, nonce, version: *VERSIONS.end() })
 }
 

@@ -1,6 +1,6 @@
 //! The writing half of the TCP transport.
 
-use super::super::slots::SlotUser;
+use super::super::connection_slots::SlotUser;
 use super::super::user_tcp::SharedStack;
 use crate::clock::SystemClock;
 use gavel_contract::{Deadline, Egress, Sent};

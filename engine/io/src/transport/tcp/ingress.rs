@@ -1,9 +1,9 @@
 //! The reading half of the TCP transport: accepts, reads, closes.
 
-use super::super::slots::{SlotOwner, slot_of};
+use super::super::connection_slots::{SlotOwner, slot_of};
 use super::super::user_tcp::SharedStack;
 use super::multishot::Multishot;
-use super::timestamps::{self, ArrivalClock, Read, Stream, receive};
+use super::receive_timestamps::{self, ArrivalClock, Read, Stream, receive};
 use crate::clock::monotonic;
 use gavel_contract::{Ingress, IngressEvent, Now, Received};
 use gavel_types::{ConnId, Nanos};
@@ -159,7 +159,7 @@ impl TcpIngress {
     /// # Errors
     /// If the kernel refuses.
     pub fn use_card_timestamps(&mut self) -> io::Result<()> {
-        timestamps::enable(self.listener.as_raw_fd(), true)
+        receive_timestamps::enable(self.listener.as_raw_fd(), true)
     }
 
     pub(super) fn connections_max(&self) -> u32 {

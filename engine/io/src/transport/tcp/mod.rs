@@ -10,12 +10,12 @@
 mod egress;
 mod ingress;
 mod multishot;
-mod timestamps;
+mod receive_timestamps;
 
 pub use egress::TcpEgress;
 pub use ingress::{IngressCounters, TcpIngress};
 
-use super::slots;
+use super::connection_slots;
 use super::user_tcp::SharedStack;
 use crate::clock::SystemClock;
 use crate::xdp::Device;
@@ -91,8 +91,9 @@ pub fn listen(
         _ => system("binding")(error),
     })?;
     let bound = listener.local_addr().map_err(system("asking for the port"))?;
-    timestamps::enable(listener.as_raw_fd(), false).map_err(system("asking for timestamps"))?;
-    let (owner, user) = slots::slots(connections_max);
+    receive_timestamps::enable(listener.as_raw_fd(), false)
+        .map_err(system("asking for timestamps"))?;
+    let (owner, user) = connection_slots::slots(connections_max);
     let ingress = TcpIngress::new(listener, bound, owner, connections_max)
         .map_err(system("setting epoll up"))?;
     Ok((ingress, TcpEgress::new(user, clock.clone())))
@@ -122,7 +123,7 @@ pub fn bypass(
 /// [`ListenFault`] if the hard limit is lower.
 pub fn raise_file_limit(connections_max: u32) -> Result<(), ListenFault> {
     let needed = u64::from(connections_max) + ingress::LINGERING_MAX as u64 + OTHER_FILES;
-    match crate::open_files::raise_limit() {
+    match crate::open_file_limit::raise_limit() {
         limit if limit < needed => Err(ListenFault::TooFewFiles { connections_max, needed, limit }),
         _ => Ok(()),
     }

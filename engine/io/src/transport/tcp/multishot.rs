@@ -7,8 +7,8 @@
 //! Limits: Linux 6.0; [`BUFFERS`] of [`BUFFER_BYTES`] a connection; 65,536 connections.
 //! Source: io_uring_prep_recvmsg_multishot(3), io_uring_register_buf_ring(3).
 
-use super::super::slots::slot_of;
-use super::timestamps::{Read, Timestamps, message_header, receive};
+use super::super::connection_slots::slot_of;
+use super::receive_timestamps::{Read, Timestamps, message_header, receive};
 use crate::shared_memory::Mapping;
 use gavel_types::ConnId;
 use io_uring::types::{BufRingEntry, CancelBuilder, Fd, RecvMsgOut};

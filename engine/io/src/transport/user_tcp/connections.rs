@@ -5,10 +5,10 @@
 //! Invariants: nothing is allocated after construction; an open connection is never evicted.
 //! Limits: [`SPARE`].
 
-use super::super::slots::slot_of;
-use super::device::Acknowledgement;
+use super::super::connection_slots::slot_of;
 use super::receive_times::Arrivals;
-use crate::xdp::packet::Route;
+use super::smoltcp_device::Acknowledgement;
+use crate::xdp::packet_headers::Route;
 use gavel_types::{ConnId, Nanos};
 use smoltcp::iface::{SocketHandle, SocketSet};
 use smoltcp::socket::tcp::{Socket, SocketBuffer};

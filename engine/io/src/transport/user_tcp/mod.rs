@@ -8,20 +8,20 @@
 //! Not here: connections that the kernel accepts on the same port (tcp/).
 
 mod connections;
-mod device;
 mod receive_times;
+mod smoltcp_device;
 #[cfg(test)]
 mod tests;
 
-use crate::xdp::packet::{MERGED_BYTES_MAX, Packet, Route};
+use crate::xdp::packet_headers::{MERGED_BYTES_MAX, Packet, Route};
 use crate::xdp::{Device, Link, frame_buffer};
 use connections::{Phase, Table};
-use device::{Acknowledgement, Wire};
 use gavel_contract::{IngressEvent, Received, Sent};
 use gavel_types::{ConnId, Nanos};
 use smoltcp::iface::{Config, Interface, PollResult, SocketSet};
 use smoltcp::time::Instant;
 use smoltcp::wire::{HardwareAddress, IpCidr};
+use smoltcp_device::{Acknowledgement, Wire};
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddrV4;

@@ -2,12 +2,12 @@
 //! at a segment change, while recycling and while reading back. After each failure the next start
 //! must find all that was reported durable, and nothing that was never written.
 
-mod life;
+mod restart_harness;
 
 use gavel_contract::{LogDone, LogStore, SegmentNo, StoreFaultKind};
 use gavel_io::faults::{Failed, Failpoints, Failure, Step};
 use gavel_io::storage::{DurableMode, LogDirectory, StoreOptions};
-use life::{End, World};
+use restart_harness::{End, World};
 use std::collections::BTreeMap;
 
 /// Records written per run: about ten segments.
@@ -105,7 +105,9 @@ fn nothing_is_lost_whichever_operation_the_device_fails() {
 #[test]
 fn nothing_is_lost_whichever_operation_finds_no_room() {
     let tally = storm(DurableMode::Thread, libc::ENOSPC, [1, 2, 2, 2]);
-    let says = |text: &String| text.contains("No space left on device") || text == life::NO_ROOM;
+    let says = |text: &String| {
+        text.contains("No space left on device") || text == restart_harness::NO_ROOM
+    };
     assert!(tally.texts.iter().all(says), "{:#?}", tally.texts);
     assert!(tally.unharmed > tally.runs / 10, "a disk without room for a moment is waited for");
 }

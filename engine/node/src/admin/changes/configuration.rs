@@ -5,7 +5,7 @@
 use crate::admin::service::Service;
 use crate::events::event;
 use crate::observe::reload_result;
-use crate::start::admin_files::{AdminFiles, check_exposure, load};
+use crate::start::admin_credentials::{AdminFiles, check_exposure, load};
 use crate::start::credentials::read_keys;
 use crate::start::parser_memory_cap;
 use crate::start::paths::Origin;

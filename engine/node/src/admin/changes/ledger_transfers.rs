@@ -4,7 +4,7 @@
 
 use crate::admin::service::Service;
 use gavel_admin::Caller;
-use gavel_admin::access::Role;
+use gavel_admin::access_control::Role;
 use gavel_api::Problem;
 use gavel_api::model::{
     self, Applied, MoneyTransfer, TRANSFER_TEXT_BYTES_MAX, TRANSFERS_MAX, TransferAnswer, Transfers,

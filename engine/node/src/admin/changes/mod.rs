@@ -1,14 +1,14 @@
 //! The handlers of the routes that change the venue or this node. Each checks everything first,
 //! stops there in a dry run, and succeeds only once the change is in force.
 //!
-//! Not here: changes of the cluster, which a directory node takes too (cluster.rs).
+//! Not here: changes of the cluster, which a directory node takes too (admin/cluster_changes.rs).
 
 mod bust;
 mod bust_reference_prices;
 mod configuration;
-mod dry_run;
+mod dry_run_counts;
 mod ledger_transfers;
-mod old_rules;
+mod legacy_records;
 mod reference_data;
 mod risk_controls;
 mod snapshot_and_backup;

@@ -4,7 +4,7 @@
 //! whatever the acknowledgement rule; one command is under way at a time. None waits for the
 //! shadow, or is refused because the reference data has changed meanwhile.
 
-use super::dry_run::UNCOUNTED;
+use super::dry_run_counts::UNCOUNTED;
 use crate::admin::service::Service;
 use crate::observe::state_tables;
 use crate::venue::commit_change::{UNFINISHED, refusal};

@@ -8,7 +8,7 @@ use crate::admin::service::Service;
 use crate::observe::api_values::position_max;
 use crate::observe::executor_queries::Query;
 use crate::venue::commit_change::refusal;
-use crate::venue::local_files::context;
+use crate::venue::configured_reference_data::context;
 use gavel_admin::Caller;
 use gavel_api::model::{Calendar, Consistency, Instrument, Note, SymbolCopy, SymbolMove};
 use gavel_api::{Problem, lock};

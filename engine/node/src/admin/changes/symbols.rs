@@ -4,7 +4,7 @@
 //! only once the committed settings show the change.
 //! Not here: what a request for a definition or for bands means (gavel-venue).
 
-use super::old_rules::SymbolCommand;
+use super::legacy_records::SymbolCommand;
 use crate::admin::service::Service;
 use crate::observe::api_values::{definition, price};
 use crate::observe::executor_queries::Query;

@@ -3,9 +3,9 @@
 mod audit_trail;
 mod balances;
 mod drop_copy_units;
-mod fix;
 mod fix_order_ids;
-mod market;
+mod fix_sessions;
+mod market_overview;
 mod orders;
 mod postings;
 mod trades;

@@ -10,10 +10,10 @@
 
 use super::fix_order_ids::Search;
 use crate::admin::service::Service;
-use crate::control::members::Role;
+use crate::control::membership_requests::Role;
 use crate::history::cursors::{NamedCursor, basis, parse_basis};
+use crate::history::positions_and_summaries::{Page, Position, Summary};
 use crate::history::reused_names::Namesakes;
-use crate::history::totals::{Page, Position, Summary};
 use crate::history::trade_filter::{Days, Missing, Scanned, Selection, Store};
 use crate::history::trade_query::{current_days, id_words, lacks, named, select};
 use crate::history::{Rows, TRADE_COLUMNS};

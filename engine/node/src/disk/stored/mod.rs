@@ -8,7 +8,7 @@
 
 mod archive;
 mod history;
-mod records;
+mod log_reader;
 mod replay;
 
 pub use super::truncated_records::read as read_orphans;
@@ -29,7 +29,7 @@ use gavel_pipeline::{Given, StoresFound, Vouched, check_stores, snapshot};
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Stamp};
 pub use history::History;
-pub use records::read_records;
+pub use log_reader::read_records;
 pub use replay::{Moment, Played, Player, Span};
 use std::path::{Path, PathBuf};
 

@@ -1,7 +1,7 @@
 //! The columns of the export of order events (docs/operating/archive.md).
 
 use super::csv_writer::{Line, Second};
-use super::{Batch, Detail, Event, Reason, fix};
+use super::{Batch, Detail, Event, Reason, fix_columns};
 use gavel_book::OrderTerms;
 use gavel_config::STP_NAMES;
 use gavel_types::{
@@ -108,7 +108,7 @@ impl Columns {
         let refused = event.fix.as_ref().and_then(|it| it.refused.as_deref());
         match event.reason {
             Reason::None => match refused {
-                Some(refused) => fix::text(line, &refused.reason),
+                Some(refused) => fix_columns::text(line, &refused.reason),
                 None => line.raw(b","),
             },
             Reason::Cancel(code) => line.raw(self.cancels.of(code)),
@@ -118,18 +118,20 @@ impl Columns {
         }
         line.raw(&self.labels[event.party as usize]);
         match refused.filter(|_| event.phase.is_none()) {
-            Some(unknown) => [&unknown.symbol(), ""].into_iter().for_each(|it| fix::text(line, it)),
+            Some(unknown) => {
+                [&unknown.symbol(), ""].into_iter().for_each(|it| fix_columns::text(line, it))
+            }
             None => line.raw(&self.labels[event.instrument as usize]),
         }
         line.raw(event.phase.map_or(b",", |phase| self.phases.of(phase.code())));
         line.optional(event.order.order_id.0);
         match identity {
-            Some(identity) => fix::text(line, &identity.cl_ord_id),
+            Some(identity) => fix_columns::text(line, &identity.cl_ord_id),
             None => line.number(event.order.cl_ord_id.0),
         }
         if let Some((refused, identity)) = refused.zip(identity) {
-            fix::refused_terms(line, refused, identity);
-            return fix::texts(line, event.fix.as_deref());
+            fix_columns::refused_terms(line, refused, identity);
+            return fix_columns::texts(line, event.fix.as_deref());
         }
         line.code(if event.order.side == Side::Buy { b"BUYI" } else { b"SELL" });
         match &event.terms {
@@ -137,7 +139,7 @@ impl Columns {
             None => line.raw(NO_TERMS),
         }
         detail(line, event);
-        fix::texts(line, event.fix.as_deref());
+        fix_columns::texts(line, event.fix.as_deref());
     }
 
     /// Appends the columns from `status` on, and the line feed.
@@ -151,7 +153,7 @@ impl Columns {
             None => line.raw(b","),
         }
         let refused = event.fix.as_ref().and_then(|it| it.refused.as_deref());
-        match refused.map(fix::refused_auction).or(event.terms.map(|it| it.auction)) {
+        match refused.map(fix_columns::refused_auction).or(event.terms.map(|it| it.auction)) {
             Some(exec_inst::AT_OPEN) => line.raw(b"open,"),
             Some(exec_inst::AT_CLOSE) => line.raw(b"close,"),
             _ => line.raw(b","),

@@ -1,8 +1,8 @@
 //! Turns reports into events. A report does not repeat its order's account and terms, so they are
 //! kept for each live order.
 
-use super::priorities::{Priorities, Priority};
 use super::report_buffer::Spool;
+use super::time_priority::{Priorities, Priority};
 use super::{BATCH_EVENTS, Batch, Detail, Event, LABELS_MAX, Reason, moves_orders};
 use crate::disk::stored::{History, Player, Replayed};
 use crate::history::{FixOrders, csv_name};

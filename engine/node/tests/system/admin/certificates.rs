@@ -1,6 +1,6 @@
 //! Revocation lists as operators append them, and certificates as openssl makes them by default.
 
-use super::access::{TLS, TOKEN, USER, certify, revoke, write_token};
+use super::access_control::{TLS, TOKEN, USER, certify, revoke, write_token};
 use super::{Api, configure, url};
 use crate::support::{Config, Node, NodeDir, node};
 use gavel_admin::client::Credentials;

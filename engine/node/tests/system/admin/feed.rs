@@ -1,6 +1,6 @@
 //! The feed of a real single node: what it needs at the start, its links, and its clients.
 
-use super::bypass::{enter, namespace};
+use super::kernel_bypass::{enter, namespace};
 use super::{configure, eventually, start};
 use crate::support::node::run;
 use crate::support::{Client, Config, NodeDir, say};

@@ -1,20 +1,20 @@
 //! The admin API of a real single node. tools/cli/tests has the cluster and the verbs.
 
-mod access;
-mod arrival;
-mod bypass;
+mod access_control;
+mod arrival_order;
 mod certificates;
 mod emergency_controls;
 mod feed;
 mod foreign;
-mod hosts;
-mod market;
+mod host_differences;
+mod kernel_bypass;
+mod market_status;
 mod quotas;
 mod requests;
 mod roles;
 mod symbols;
 mod trades;
-mod venue;
+mod venue_changes;
 
 use crate::support::{Config, Node, NodeDir, WITHIN};
 use gavel_admin::client::{Client, Credentials};

@@ -1,6 +1,6 @@
 //! A symbol's definition, phase and bands, changed through the API.
 
-use super::venue::bid;
+use super::venue_changes::bid;
 use super::{Api, start};
 use crate::support::Client;
 use serde_json::json;

@@ -4,7 +4,7 @@
 //! Invariants: a gap is recorded only after every point that could avoid it has failed, and only
 //! in an archive that is known to be of this history.
 
-use super::super::source::Dry;
+use super::super::record_source::Dry;
 use super::super::{ArchiveFolder, Author, FileKind, Head, Header, Trouble};
 use super::Archiver;
 use crate::snapshot;

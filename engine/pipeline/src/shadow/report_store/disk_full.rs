@@ -4,7 +4,7 @@
 //! Invariants: chunks reach the disk in the order in which they were made.
 //! Limits: `gather_bytes_max` once more. Past that, the oldest file makes room.
 
-use super::chunk::Chunk;
+use super::chunk_format::Chunk;
 use super::{ChunkAt, History, ReportStore};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -17,16 +17,16 @@
 //! damaged chunks the files may take twice `bytes_max`.
 //! Not here: which connection is served when (egress), when a snapshot is due.
 
-mod before_snapshot;
-mod chunk;
+pub(crate) mod admin_api_reads;
+mod chunk_format;
 mod disk_full;
-mod missing_start;
-mod open;
+pub(crate) mod file_scan;
+mod missing_oldest_reports;
 mod peer_copy;
-pub(crate) mod read;
+mod pre_snapshot_salvage;
+mod rebuild_index;
+mod resend_reads;
 mod retention;
-pub(crate) mod scan;
-mod serve;
 #[cfg(test)]
 mod tests;
 
@@ -37,13 +37,13 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
-use chunk::{CHUNK_HEAD_BYTES, Chunk, ChunkBytes};
+use chunk_format::{CHUNK_HEAD_BYTES, Chunk, ChunkBytes};
 use gavel_contract::{Codec, FileName, FileStore, ReportStorePlan, StoreFault};
 use gavel_types::limits::MD_PARTS_MAX;
 use gavel_types::{AckRule, Index, Report, ReportNo, SessionSlot, SessionUuid};
 use gavel_wire::server::{self, Envelope, MAX_SERVER_FRAME_BYTES};
 pub(crate) use peer_copy::Want;
-pub(crate) use serve::Found;
+pub(crate) use resend_reads::Found;
 use zerocopy::IntoBytes;
 
 /// The minimum size that a chunk counts as against `bytes_max`.
@@ -167,7 +167,7 @@ pub(crate) struct ReportStore {
     inbox: Inbox,
     waiting: disk_full::Waiting,
     /// The reports from before an installed snapshot, while some may be needed
-    /// (before_snapshot.rs).
+    /// (pre_snapshot_salvage.rs).
     former: Option<Box<Self>>,
     /// The newest record of the files that were evicted since the start.
     evicted: Index,
@@ -318,7 +318,8 @@ impl ReportStore {
         if history.gathered_count == 0 {
             return;
         }
-        let codec = chunk::pack(&history.gathered, self.packs_deltas, codec, &mut self.packed);
+        let codec =
+            chunk_format::pack(&history.gathered, self.packs_deltas, codec, &mut self.packed);
         assert!(self.packed.len() <= PACKED_BYTES_MAX, "packing does not make much more of it");
         let chunk = Chunk {
             uuid: history.uuid,

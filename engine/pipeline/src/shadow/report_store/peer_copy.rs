@@ -6,7 +6,7 @@
 //! Limits: [`WANTS_MAX`].
 //! Not here: whom to ask, and when (shadow/history_backfill.rs).
 
-use super::chunk::{CHUNK_HEAD_BYTES, Chunk, ChunkBytes, pack, unpack};
+use super::chunk_format::{CHUNK_HEAD_BYTES, Chunk, ChunkBytes, pack, unpack};
 use super::{ChunkAt, FILES_IN_BOUND, ReportStore};
 use crate::chunk_files::{self, Unread};
 use alloc::collections::{BTreeSet, BinaryHeap};

@@ -3,7 +3,7 @@
 //! Invariants: files are evicted in the order of their newest records. A fault *tears* a session's
 //! history: the chunks before the hole are *stranded* until the hole is filled.
 
-use super::chunk::CHUNK_HEAD_BYTES;
+use super::chunk_format::CHUNK_HEAD_BYTES;
 use super::{
     CHUNK_WEIGHT_MIN, ChunkAt, FILES_IN_BOUND, History, PACKED_BYTES_MAX, ReportStore, StoredFile,
 };

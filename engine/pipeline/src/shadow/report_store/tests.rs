@@ -1,6 +1,6 @@
 //! Tests of the report store against a model: a list of every frame of each session.
 
-use super::serve::Found;
+use super::resend_reads::Found;
 use super::*;
 use crate::snapshot::Plain;
 use crate::stored_report_requests::{Fetch, Flow, Page};
@@ -127,7 +127,7 @@ const STAMPS: Stamps = Stamps::alone(Term(3), Index(1_000_000));
 
 #[test]
 fn a_reader_finds_a_report_by_its_number_or_by_its_record() {
-    use super::read::ReportsFrom::{After, Number};
+    use super::admin_api_reads::ReportsFrom::{After, Number};
     let mut bench = Bench::new(PLAN, 2);
     (0..3_000).for_each(|n| bench.tell(n % 2));
     let mut read = |from| bench.store.read((SessionSlot(1), from), &mut bench.files, &mut Plain);

@@ -11,7 +11,7 @@ use gavel_api::model::Bypass;
 use gavel_io::cpu;
 use gavel_lab::gateways::PrivateGateways;
 use gavel_lab::node::own_binary;
-use gavel_node::events::{Kind, recorder};
+use gavel_node::events::{Kind, flight_recorder};
 use std::net::SocketAddr;
 
 /// The number of the node's host, under AF_XDP.
@@ -74,7 +74,7 @@ impl PrivateVenue {
     /// Fails if the node serves a session by another transport than the one asked for, or has lost
     /// frames.
     pub(super) fn check_transport(&self) -> Result<()> {
-        let events = recorder::read(self.node.dir())?.events;
+        let events = flight_recorder::read(self.node.dir())?.events;
         if let Some(event) = events.iter().find(|it| it.id == Kind::TransportFallback.id()) {
             bail!("the node fell back to another transport: {}", event.message);
         }

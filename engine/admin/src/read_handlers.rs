@@ -1,0 +1,149 @@
+//! Handlers that change nothing.
+
+use crate::handler_state::Api;
+use crate::health_rules::{self, ProbeKind};
+use crate::request::{Call, Reply, ok};
+use crate::route_definition::{Parameter, Values};
+use base64::Engine;
+use gavel_api::Problem;
+use gavel_api::model::{
+    AllLimits, Audit, Configuration, Consistency, DEPTH_MAX, KillSwitches, Limits, MemberLimits,
+    Probe, SnapshotFile, StageLatency, Status, Symbols,
+};
+use schemars::JsonSchema;
+use serde::Serialize;
+use sha2::{Digest, Sha256};
+
+const PAGE: &str = include_str!("status.html");
+const SCRIPT: &str = concat!(include_str!("status.js"), include_str!("market.js"));
+const DEFAULT_DEPTH: u8 = 10;
+
+/// Defines response objects with one field each, so that more fields can be added later.
+macro_rules! envelopes {
+    ($($name:ident { $field:ident: $type:ty })+) => {
+        $(#[derive(Serialize, JsonSchema)]
+        pub(crate) struct $name { $field: $type })+
+    };
+}
+
+envelopes! {
+    Version { version: &'static str }
+    Latency { stages: Vec<StageLatency> }
+    Snapshots { snapshots: Vec<SnapshotFile> }
+}
+
+/// What a support request needs. It holds no orders and no secrets.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SupportBundle {
+    status: Status,
+    configuration: Configuration,
+    snapshots: Vec<SnapshotFile>,
+    audit: Audit,
+}
+
+pub(crate) fn probe(api: &Api, call: &Call, kind: ProbeKind) -> Reply {
+    let mut reasons = health_rules::failures(&api.node.health(), kind);
+    let ok = reasons.is_empty();
+    if call.user.is_none() {
+        reasons.clear();
+    }
+    Reply::json(if ok { 200 } else { 503 }, &Probe { ok, reasons })
+}
+
+/// Serves the status page, with a content security policy that allows only the page's own script.
+pub(crate) fn page(_: &Api, _: &Call) -> Result<Reply, Problem> {
+    let page = PAGE.replacen("<script>", &format!("<script>{SCRIPT}"), 1);
+    let digest = Sha256::digest(SCRIPT);
+    let policy = format!(
+        "default-src 'none'; script-src 'sha256-{}'; style-src 'unsafe-inline'; \
+         connect-src 'self'; img-src data:; frame-ancestors 'none'",
+        base64::engine::general_purpose::STANDARD.encode(digest)
+    );
+    let reply = Reply::new(200, "text/html; charset=utf-8", page.into_bytes());
+    Ok(reply.with("content-security-policy", policy))
+}
+
+pub(crate) fn version(_: &Api, _: &Call) -> Result<Reply, Problem> {
+    ok(&Version { version: gavel_text::version() })
+}
+
+pub(crate) fn latency(api: &Api, _: &Call) -> Result<Reply, Problem> {
+    ok(&Latency { stages: api.node.status().latency })
+}
+
+pub(crate) fn sessions(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.sessions(consistency(call)?)?)
+}
+
+pub(crate) fn book(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    let depth = call.query("depth")?.unwrap_or(DEFAULT_DEPTH);
+    if !(1..=DEPTH_MAX).contains(&depth) {
+        return Err(Problem::malformed(format!("depth is between 1 and {DEPTH_MAX}.")));
+    }
+    ok(&api.node.book(&call.parameter, depth, consistency(call)?)?)
+}
+
+pub(crate) fn order(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    let missing = || Problem::malformed("Name the order with ?cl_ord_id=ID.");
+    let cl_ord_id: String = call.query("cl_ord_id")?.ok_or_else(missing)?;
+    ok(&api.node.order(&call.parameter, &cl_ord_id, consistency(call)?)?)
+}
+
+pub(crate) fn consistency(call: &Call) -> Result<Consistency, Problem> {
+    let is_stale = call.query("stale")? == Some(true);
+    Ok(if is_stale { Consistency::Stale } else { Consistency::Linearizable })
+}
+
+/// The parameter of the reads that were released as stale ones, and stay so by default.
+pub(crate) const CONFIRM: &[Parameter] =
+    &[("stale", Values::Flag, "If false, the primary confirms that the answer is current")];
+
+fn confirm_if_asked(api: &Api, call: &Call) -> Result<(), Problem> {
+    if call.query("stale")? == Some(false) { api.node.catch_up() } else { Ok(()) }
+}
+
+pub(crate) fn symbols(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    confirm_if_asked(api, call)?;
+    ok(&Symbols { symbols: api.node.venue()?.symbols.clone() })
+}
+
+pub(crate) fn symbol(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    ok(&api.node.symbol(&call.parameter, consistency(call)?)?)
+}
+
+pub(crate) fn kill_switches(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    confirm_if_asked(api, call)?;
+    ok(&KillSwitches { kill_switches: api.node.venue()?.kill_switches() })
+}
+
+pub(crate) fn all_limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    confirm_if_asked(api, call)?;
+    let venue = api.node.venue()?;
+    let accounts =
+        venue.members.iter().map(|it| venue.account_limits(it.account, it.limits.clone()));
+    let sessions =
+        venue.sessions.iter().map(|it| MemberLimits::new(it.id.clone(), it.limits.clone()));
+    let has_any =
+        |it: &MemberLimits| it.limits != Limits::default() || !it.scoped_limits.is_empty();
+    let members = accounts.chain(sessions).filter(has_any).collect();
+    ok(&AllLimits { members })
+}
+
+pub(crate) fn limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    confirm_if_asked(api, call)?;
+    let limits = api.node.limits(&call.parameter)?;
+    Ok(Reply::json(200, &limits).with("etag", format!("\"{}\"", limits.version)))
+}
+
+pub(crate) fn snapshots(api: &Api, _: &Call) -> Result<Reply, Problem> {
+    ok(&Snapshots { snapshots: api.node.snapshots() })
+}
+
+pub(crate) fn support_bundle(api: &Api, _: &Call) -> Result<Reply, Problem> {
+    ok(&SupportBundle {
+        status: api.node.status(),
+        configuration: api.node.configuration(),
+        snapshots: api.node.snapshots(),
+        audit: api.changes.audit.read(None),
+    })
+}

@@ -1,0 +1,444 @@
+//! Changes of the cluster: leadership, maintenance, members, the acknowledgement rule, upgrades and
+//! verification. Every node accepts them, even a directory node or one without an admin API.
+//!
+//! Invariants: leadership goes only to a node that is reachable and caught up; no request here can
+//! make a primary without a majority.
+//! Not here: when a change counts as in force (control/await_completion.rs).
+
+use crate::cluster::operator_request_checks::objection;
+use crate::cluster::replicator_handle::ReplicatorHandle;
+use crate::control::membership_requests::{self, Role};
+use crate::control::{
+    Answer, Effect, Request, Status, Unfinished, await_effect, refusal_messages, usual_timeout,
+};
+use crate::observe::api_values::not_primary;
+use crate::observe::status_builder::Examiner;
+use crate::wait::OPERATION_TIMEOUT;
+use gavel_admin::Progress;
+use gavel_api::Problem;
+use gavel_api::model::{Applied, Change, Join, Peer, Replication};
+use gavel_contract::CopyRule;
+use gavel_replication::RuleRefusal;
+use gavel_types::{Feature, NodeId, RulesVersion, SetAck};
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+/// Present in the data directory while the node is in maintenance.
+const MAINTENANCE_FILE: &str = "maintenance";
+
+type Begun = Result<Progress, Problem>;
+
+pub(super) struct Cluster {
+    pub(super) examiner: Arc<Examiner>,
+    /// The handle for requests to the replicator; `None` on a single node.
+    pub(super) replicator: Option<Arc<ReplicatorHandle>>,
+}
+
+impl Cluster {
+    /// Checks a change of the cluster and begins it. A dry run only checks it.
+    pub(super) fn begin(self: &Arc<Self>, change: &Change, dry_run: bool) -> Begun {
+        match change {
+            Change::Transfer(transfer) => self.transfer(transfer.to, dry_run),
+            Change::Promote => self.promote(dry_run),
+            Change::Maintenance(maintenance) => self.maintain(maintenance.enabled, dry_run),
+            Change::Join(join) => self.change_members(addition(join)?, dry_run),
+            Change::Leave(leave) => self
+                .change_members(membership_requests::Change::Remove { node: leave.node }, dry_run),
+            Change::SetRole(change) => {
+                let role = if change.learner { Role::Learner } else { Role::Voter };
+                self.change_members(
+                    membership_requests::Change::SetRole { node: change.node, role },
+                    dry_run,
+                )
+            }
+            Change::SetAckRule(change) => self.set_rule(&change.rule, dry_run),
+            Change::Upgrade => self.upgrade(dry_run),
+            Change::Verify(verify) => self.verify(verify.wait_seconds, dry_run),
+            _ => unreachable!("{change:?} is not a change of the cluster"),
+        }
+    }
+
+    fn transfer(self: &Arc<Self>, to: Option<u8>, dry_run: bool) -> Begun {
+        let before = self.status()?;
+        if let Some(leader) = before.leader.filter(|_| to == before.leader) {
+            return Ok(self.led_by(leader, false).into());
+        }
+        require_leader(&before)?;
+        let request = Request::Transfer(to);
+        self.check(request, "no_successor")?;
+        let mut successor = successor(&self.examiner.replication(), to, self.lag_ms_max())?;
+        if dry_run {
+            return Ok(self.led_by(successor, true).into());
+        }
+        if let Answer::Transferring(chosen) = self.ask(request)? {
+            successor = chosen;
+        }
+        let summary = format!("Node {successor} is the primary.");
+        let expected = Applied { leader: Some(successor), ..Applied::new(true, summary) };
+        Ok(self.handover(request, before, expected))
+    }
+
+    fn promote(self: &Arc<Self>, dry_run: bool) -> Begun {
+        let view = self.examiner.replication();
+        if view.primary {
+            return Ok(self.led_by(view.node, false).into());
+        }
+        if view.leader.is_none() {
+            let detail = "There is no primary to take over from; a majority elects one by itself. \
+                          If the majority is lost for good, stop this node and run `gavel cluster alone`.";
+            return Err(Problem::conflict("no_leader", detail));
+        }
+        if self.examiner.is_in_maintenance.load(Relaxed) {
+            let detail = "Run `gavel cluster drain --undo` here first.";
+            return Err(Problem::conflict("maintenance", detail));
+        }
+        let before = self.status()?;
+        let own = before.members.iter().find(|member| member.node == view.node);
+        if own.is_some_and(|own| own.role != Role::Voter || own.state != "active") {
+            let detail = "Only an active voter can be the primary.";
+            return Err(Problem::conflict("no_successor", detail));
+        }
+        check_lag(view.node, view.lag_seconds, self.lag_ms_max())?;
+        let expected = self.led_by(view.node, true);
+        if dry_run {
+            return Ok(expected.into());
+        }
+        self.ask(Request::Promote)?;
+        Ok(self.handover(Request::Promote, before, expected))
+    }
+
+    fn maintain(self: &Arc<Self>, enabled: bool, dry_run: bool) -> Begun {
+        let view = self.examiner.replication();
+        let hands_over = enabled && view.role == "leader" && view.voters > 1;
+        let next = hands_over.then(|| successor(&view, None, self.lag_ms_max())).transpose()?;
+        let changed = self.examiner.is_in_maintenance.load(Relaxed) != enabled;
+        let result = move |leader: Option<u8>| {
+            let state = if enabled { "maintenance" } else { "service" };
+            let mut summary = format!("This node is in {state}. Its id is {}.", view.node);
+            summary.extend(leader.map(|leader| format!(" Node {leader} is the primary.")));
+            Applied { leader, ..Applied::new(changed, summary) }
+        };
+        let expected = result(next.or(view.leader));
+        if dry_run {
+            return Ok(expected.into());
+        }
+        let before = hands_over.then(|| self.status()).transpose()?;
+        let data = &self.examiner.start.settings.data_dir;
+        let file = data.join(MAINTENANCE_FILE);
+        let stored = match (enabled, file.exists()) {
+            (true, _) => std::fs::File::create(&file).and_then(|file| file.sync_all()),
+            (false, true) => std::fs::remove_file(&file),
+            (false, false) => Ok(()),
+        };
+        stored
+            .and_then(|()| std::fs::File::open(data)?.sync_all())
+            .map_err(|why| Problem::conflict("storage", format!("{}: {why}.", file.display())))?;
+        self.set_maintenance(enabled)?;
+        let Some(before) = before else { return Ok(expected.into()) };
+        let still_leads = "Leadership has not moved. This node is in maintenance, and hands over \
+                           as soon as it can.";
+        Ok(self.pending((Request::Maintenance(true), before, None), expected, move |_, effect| {
+            effect.result.map_err(|_| Problem::unconfirmed(still_leads))?;
+            Ok(result(effect.status.leader))
+        }))
+    }
+
+    /// Re-enters maintenance after a restart if the marker file exists.
+    pub(super) fn resume_maintenance(&self) {
+        if self.examiner.start.settings.data_dir.join(MAINTENANCE_FILE).exists() {
+            // Ignore a timeout: a replicator that answers late still carries out the request.
+            let _ = self.set_maintenance(true);
+        }
+    }
+
+    fn set_maintenance(&self, enabled: bool) -> Result<(), Problem> {
+        self.examiner.is_in_maintenance.store(enabled, Relaxed);
+        if self.replicator.is_some() {
+            self.ask(Request::Maintenance(enabled))?;
+        }
+        Ok(())
+    }
+
+    fn change_members(
+        self: &Arc<Self>,
+        change: membership_requests::Change,
+        dry_run: bool,
+    ) -> Begun {
+        let summary = match change {
+            membership_requests::Change::Add { node, replaces: None, .. } => {
+                format!("Node {node} is a member.")
+            }
+            membership_requests::Change::Add { node, replaces: Some(old), .. } => {
+                format!("Node {node} is a member in place of node {old}.")
+            }
+            membership_requests::Change::Remove { node } => {
+                format!("Node {node} has left the cluster; stop its process.")
+            }
+            membership_requests::Change::SetRole { node, role } => {
+                format!("Node {node} is a {}.", format!("{role:?}").to_lowercase())
+            }
+        };
+        let before = self.status()?;
+        if change.is_in_force(&before) {
+            return Ok(Applied::new(false, summary).into());
+        }
+        require_leader(&before)?;
+        let expected = Applied::new(true, summary);
+        if dry_run {
+            return self.ask(Request::CheckMembers(change)).map(|_| expected.into());
+        }
+        self.propose(Request::Members(change), before, expected)
+    }
+
+    fn set_rule(self: &Arc<Self>, text: &str, dry_run: bool) -> Begun {
+        let rule: CopyRule =
+            text.parse().map_err(|why| Problem::invalid(format!("rule: {why}.")))?;
+        if !self.examiner.has_venue && rule != CopyRule::QUORUM {
+            return Err(refused("refused", "a directory always acknowledges by the rule quorum"));
+        }
+        let before = self.status()?;
+        require_leader(&before)?;
+        let SetAck { durable, held, .. } = rule.into();
+        let request = Request::Rule { durable, held };
+        self.check(request, "refused")?;
+        let mut summary = format!("The acknowledgement rule is {rule}; it was {}.", before.ack);
+        if before.ack.parse().is_ok_and(|old| rule.is_weaker_than(old, before.voters)) {
+            summary += " It is WEAKER: fewer failures can lose an acknowledged order.";
+        }
+        let expected = Applied::new(before.ack != rule.to_string(), summary);
+        if !dry_run {
+            // Log the rule even if it is unchanged, so that it no longer depends on the
+            // configuration file.
+            return self.propose(request, before, expected);
+        }
+        let voters =
+            before.members.iter().filter(|it| it.role == Role::Voter && it.state != "removed");
+        let why = rule.check(voters.count()).err().map(RuleRefusal::Bad);
+        let is_early = rule == CopyRule::MEMORY
+            && !RulesVersion(before.matching_rules).has(Feature::MemoryAck);
+        let why = why.or(is_early.then_some(RuleRefusal::NotUpgraded));
+        dry(expected, why.or(before.old_build.map(|node| RuleRefusal::OldBuild(NodeId(node)))))
+    }
+
+    fn upgrade(self: &Arc<Self>, dry_run: bool) -> Begun {
+        let before = self.status()?;
+        require_leader(&before)?;
+        let newest = before.matching_rules_max;
+        let changed = before.matching_rules < before.matching_rules_max;
+        let rest = if changed { " Builds without it cannot return." } else { "" };
+        let summary = format!("The matching rules are at version {newest}.{rest}");
+        let expected = Applied::new(changed, summary);
+        if !dry_run {
+            return self.propose(Request::UpgradeRules, before, expected);
+        }
+        let silent = before.peers.iter().find(|peer| changed && !peer.answers);
+        dry(expected, silent.map(|peer| RuleRefusal::OldRules(NodeId(peer.node))))
+    }
+
+    /// Begins a comparison of all members' state. A standby passes the request on to the primary.
+    fn verify(self: &Arc<Self>, wait_seconds: Option<u32>, dry_run: bool) -> Begun {
+        let before = self.status()?;
+        before.leader.ok_or_else(|| not_primary(before.node, None))?;
+        let expected = Applied::new(false, "The members' state is compared.");
+        if dry_run {
+            return Ok(expected.into());
+        }
+        self.ask(Request::Verify)?;
+        let timeout = wait_seconds.map(|it| Duration::from_secs(it.into()).min(OPERATION_TIMEOUT));
+        Ok(self.pending((Request::Verify, before, timeout), expected, |_, effect| {
+            let found = *effect.status.verification;
+            let summary = match found.agree {
+                true => format!("All members agree at record {}.", found.index),
+                false => "NOT confirmed: a member differs, is damaged or has not reported.".into(),
+            };
+            Ok(Applied { verification: Some(found), ..Applied::new(false, summary) })
+        }))
+    }
+
+    /// Sends a request to the replicator. `expected` is the answer once it has taken effect.
+    fn propose(self: &Arc<Self>, request: Request, before: Status, expected: Applied) -> Begun {
+        self.ask(request)?;
+        Ok(self.pending((request, before, None), expected.clone(), move |_, effect| {
+            effect.result.map_err(|why| match why {
+                Unfinished::Lost(_) if matches!(request, Request::Members(_)) => {
+                    Problem::conflict("removed", sentence(&why))
+                }
+                _ => Problem::unconfirmed(sentence(&why)),
+            })?;
+            let index = matches!(request, Request::Rule { .. }).then_some(effect.status.ack_since);
+            Ok(Applied { index, ..expected })
+        }))
+    }
+
+    fn handover(self: &Arc<Self>, request: Request, before: Status, expected: Applied) -> Progress {
+        self.pending((request, before, None), expected, |own, Effect { status, result }| {
+            result.map_err(|why| Problem::unconfirmed(sentence(&why)))?;
+            Ok(own.led_by(status.leader.unwrap_or(status.node), true))
+        })
+    }
+
+    /// Builds a `Progress` that awaits a request's effect, which `conclude` turns into the answer.
+    fn pending(
+        self: &Arc<Self>,
+        (request, before, timeout): (Request, Status, Option<Duration>),
+        expected: Applied,
+        conclude: impl FnOnce(&Self, Effect) -> Result<Applied, Problem> + Send + 'static,
+    ) -> Progress {
+        let own = Arc::clone(self);
+        let timeout = timeout.unwrap_or(usual_timeout(request));
+        let wait = move |repeats: bool| {
+            // Ignore the answer: a repeated request is refused while the first is still under way.
+            let repeat = || _ = repeats.then(|| own.ask(request));
+            conclude(
+                &own,
+                await_effect((request, &before), timeout, &|| own.status().ok(), &repeat),
+            )
+        };
+        Progress { applied: expected, pending: Some(Box::new(wait)) }
+    }
+
+    fn led_by(&self, leader: u8, changed: bool) -> Applied {
+        if self.replicator.is_none() {
+            return Applied::new(changed, "This single node is the primary.");
+        }
+        let mut summary = format!("Node {leader} is the primary.");
+        if self.examiner.has_venue && self.examiner.venue().is_ok_and(|venue| venue.stopped) {
+            summary += " Order entry is still stopped: POST /admin/start_accepting_orders there.";
+        }
+        Applied { leader: Some(leader), ..Applied::new(changed, summary) }
+    }
+
+    fn lag_ms_max(&self) -> u32 {
+        self.examiner.loaded().settings.lag_ms_max
+    }
+
+    /// Refuses a request that needs a member which does not answer or cannot lead.
+    fn check(&self, request: Request, code: &str) -> Result<(), Problem> {
+        objection(request, || self.status().ok()).map_or(Ok(()), |why| Err(refused(code, &why)))
+    }
+
+    fn status(&self) -> Result<Status, Problem> {
+        let status = self.replicator()?.status();
+        status.ok_or_else(|| refused("refused", "the node is stopping, or does not keep up"))
+    }
+
+    fn ask(&self, request: Request) -> Result<Answer, Problem> {
+        match self.replicator()?.answer(request) {
+            Answer::Refused(why) => Err(refused("refused", &why)),
+            answer => Ok(answer),
+        }
+    }
+
+    fn replicator(&self) -> Result<&ReplicatorHandle, Problem> {
+        let single = || Problem::conflict("single_node", "This node has no [cluster] section.");
+        self.replicator.as_deref().ok_or_else(single)
+    }
+}
+
+/// Formats a problem as a control socket refusal. Older builds of `gavel` examine this text.
+pub(super) fn socket_text(problem: Problem) -> String {
+    let why = problem.detail.strip_prefix("Refused: ").and_then(|why| why.strip_suffix('.'));
+    match why {
+        _ if problem.code == "not_primary" => {
+            refusal_messages::not_leader(problem.leader.map(NodeId))
+        }
+        Some(why) => why.into(),
+        None => problem.detail,
+    }
+}
+
+fn refused(code: &str, why: &str) -> Problem {
+    Problem::conflict(code, format!("Refused: {why}."))
+}
+
+fn sentence(why: &Unfinished) -> String {
+    format!("Not done: {why}.")
+}
+
+/// Ends a dry run: fails with `refusal` if there is one, and else answers with `expected`.
+fn dry(expected: Applied, refusal: Option<RuleRefusal>) -> Begun {
+    refusal.map_or(Ok(expected.into()), |why| Err(refused("refused", &refusal_messages::rule(why))))
+}
+
+/// Refuses unless this node leads. A leader that does not serve clients yet is accepted, because it
+/// may be waiting for this very change.
+fn require_leader(status: &Status) -> Result<(), Problem> {
+    if status.role == "leader" { Ok(()) } else { Err(not_primary(status.node, status.leader)) }
+}
+
+fn addition(join: &Join) -> Result<membership_requests::Change, Problem> {
+    let parse = |text: &str| {
+        text.parse().map_err(|why| Problem::invalid(format!("{text:?} is not HOST:PORT: {why}.")))
+    };
+    let role = match (join.learner, join.witness) {
+        (false, false) => Role::Voter,
+        (true, false) => Role::Learner,
+        (false, true) => Role::Witness,
+        (true, true) => {
+            return Err(Problem::invalid("A node is a learner or a witness, not both."));
+        }
+    };
+    let address = parse(&join.address)?;
+    let orders = parse(&join.orders)?;
+    Ok(membership_requests::Change::Add {
+        node: join.node,
+        address,
+        orders,
+        role,
+        replaces: join.replaces,
+    })
+}
+
+/// Picks the next primary: `to`, or the reachable voter with the longest log. Fails if it lags.
+fn successor(view: &Replication, to: Option<u8>, lag_ms_max: u32) -> Result<u8, Problem> {
+    let fits = |peer: &&Peer| peer.voter && peer.reachable && to.is_none_or(|to| to == peer.node);
+    let best = view.peers.iter().filter(fits).max_by_key(|peer| peer.match_index);
+    let best = best.ok_or_else(|| {
+        let detail = match to {
+            Some(node) => format!("Node {node} is not a voter that answers."),
+            None => "No other voter answers.".into(),
+        };
+        Problem::conflict("no_successor", detail)
+    })?;
+    check_lag(best.node, best.lag_seconds, lag_ms_max).map(|()| best.node)
+}
+
+fn check_lag(node: u8, lag_seconds: f64, lag_ms_max: u32) -> Result<(), Problem> {
+    if lag_seconds * 1e3 <= f64::from(lag_ms_max) {
+        return Ok(());
+    }
+    let detail = format!("Node {node} is {lag_seconds:.1} s behind. Wait until it catches up.");
+    Err(Problem::conflict("lagging", detail))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::control::TRY_AGAIN;
+    use gavel_replication::MemberRefusal;
+
+    #[test]
+    fn a_successor_that_lags_more_than_allowed_is_refused() {
+        let peer = |node, match_index, lag_seconds| Peer {
+            node,
+            voter: true,
+            reachable: true,
+            match_index,
+            lag_seconds,
+            ..Peer::default()
+        };
+        let peers = vec![peer(2, 10, 3.0), peer(3, 20, 1.0)];
+        let view = Replication { peers, ..Replication::default() };
+        let choose = |to, lag_ms_max| successor(&view, to, lag_ms_max).map_err(socket_text);
+        assert_eq!(choose(None, 1_000), Ok(3));
+        assert!(choose(None, 999).unwrap_err().contains("Node 3 is 1.0 s behind"));
+        assert!(choose(Some(2), 1_000).unwrap_err().contains("Node 2 is 3.0 s behind"));
+    }
+
+    #[test]
+    fn a_temporary_refusal_keeps_the_ending_on_which_gavel_retries() {
+        let busy = refused("refused", &refusal_messages::members(MemberRefusal::Busy));
+        assert!(socket_text(busy).ends_with(TRY_AGAIN));
+    }
+}

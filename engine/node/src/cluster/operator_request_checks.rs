@@ -1,0 +1,72 @@
+//! Checks an operator's request against what the leader knows of its members, before the
+//! replicator acts on it.
+//!
+//! Invariants: a failed check is repeated for [`GRACE`], so that a member's momentary lag causes no
+//! refusal.
+//! Not here: what the replicator refuses by itself, such as a request to a standby.
+
+use crate::control::membership_requests::Role;
+use crate::control::{Request, Status};
+use std::time::{Duration, Instant};
+
+/// How long a member may take to answer and to catch up.
+const GRACE: Duration = Duration::from_millis(500);
+const POLL: Duration = Duration::from_millis(1);
+
+/// The reason to refuse the request, if it is known that it cannot succeed.
+pub(crate) fn objection(request: Request, status: impl Fn() -> Option<Status>) -> Option<String> {
+    if !matches!(request, Request::Transfer(Some(_)) | Request::Rule { .. }) {
+        return None;
+    }
+    let began = Instant::now();
+    let mut commit = None;
+    loop {
+        let status = status().filter(|status| status.role == "leader")?;
+        let why = match request {
+            Request::Transfer(Some(node)) => {
+                let commit = *commit.get_or_insert(status.commit);
+                unfit_role(&status, node).or_else(|| late(&status, node, commit))?
+            }
+            Request::Rule { durable, held } => too_few(&status, durable.max(held).into())?,
+            _ => return None,
+        };
+        if began.elapsed() >= GRACE {
+            return Some(why);
+        }
+        std::thread::park_timeout(POLL);
+    }
+}
+
+fn unfit_role(status: &Status, node: u8) -> Option<String> {
+    let member = status.members.iter().find(|member| member.node == node);
+    let why = match member.map(|member| (member.state.as_str(), member.role)) {
+        Some(("active", Role::Voter)) => return None,
+        None => "it is not a member. `gavel cluster status` lists the members",
+        Some(("removed" | "leaving", _)) => "it is removed from the cluster",
+        Some((_, Role::Learner)) => "it is a learner. Run `gavel cluster promote` first",
+        Some((_, Role::Witness)) => "it is a witness, which holds no log",
+        Some(_) => "it is joining and has no vote yet",
+    };
+    Some(format!("node {node} cannot lead: {why}"))
+}
+
+fn late(status: &Status, node: u8, commit: u64) -> Option<String> {
+    let peer = status.peers.iter().find(|peer| peer.node == node)?;
+    let why = match (peer.answers, peer.durable >= commit) {
+        (true, true) => return None,
+        (false, _) => "it does not answer",
+        (true, false) => "it has not caught up",
+    };
+    Some(format!("node {node} cannot lead: {why}. Node {} stays the primary", status.node))
+}
+
+/// The reason to refuse an acknowledgement rule if fewer than `copies` voters are reachable.
+fn too_few(status: &Status, copies: usize) -> Option<String> {
+    let up = 1 + status.peers.iter().filter(|peer| peer.votes && peer.answers).count();
+    (up < copies && copies <= status.voters).then(|| {
+        format!(
+            "the rule needs {copies} voters and only {up} answer, so no order would be \
+             acknowledged. Bring the others back first"
+        )
+    })
+}

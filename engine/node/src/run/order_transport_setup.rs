@@ -1,0 +1,123 @@
+//! Opens the order port with the configured transport, and runs the AF_XDP loader.
+//!
+//! Invariants: the kernel always listens too, so it serves whatever AF_XDP does not.
+//! Not here: the transports (gavel-io).
+
+use crate::events::{self, Kind, event};
+use crate::exit::{self, Failure};
+use crate::feed;
+use crate::observe::xdp_status;
+use crate::start::Start;
+use gavel_config::Settings;
+use gavel_io::clock::SystemClock;
+use gavel_io::tcp::{self, TcpEgress, TcpIngress};
+use gavel_io::xdp::{Device, Loader, Redirect, SocketSetup, State};
+use std::os::fd::RawFd;
+use std::path::Path;
+
+pub(crate) struct Transport {
+    pub(crate) ingress: TcpIngress,
+    pub(crate) egress: TcpEgress,
+    /// The AF_XDP device for the peer network, if any.
+    pub(crate) peers: Option<Device>,
+    /// The file descriptors whose readiness wakes a sleeping tile.
+    pub(crate) readiness: Vec<RawFd>,
+    /// The transports in use, for the start's output.
+    pub(crate) names: Vec<String>,
+}
+
+pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Failure> {
+    let Settings { listen, transport, plan, .. } = &start.settings;
+    if plan.feed.is_some() {
+        tcp::raise_file_limit(plan.session.connections() + feed::FILES_MAX)
+            .map_err(|fault| Failure::new(exit::ADDRESS, format!("with the feed's, {fault}")))?;
+    }
+    let (mut ingress, mut egress) = tcp::listen(*listen, plan.session.connections(), clock)
+        .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
+    if transport.uses_card_timestamps {
+        let failure =
+            |error| Failure::new(exit::ADDRESS, format!("orders.card_timestamps: {error}"));
+        ingress.use_card_timestamps().map_err(failure)?;
+    }
+    let mut readiness = vec![ingress.readiness()];
+    let mut peers = None;
+    let mut names = Vec::new();
+    for (redirect, device) in start.redirects.iter().zip(devices(start)?) {
+        names.extend(device.state().mode.map(|mode| format!("AF_XDP for {redirect} ({mode})")));
+        readiness.push(device.readiness());
+        if redirect.tcp.is_some() {
+            tcp::bypass(&mut ingress, &mut egress, device.clone(), transport.buffer_bytes);
+        }
+        peers = redirect.udp.map(|_| device).or(peers);
+    }
+    let ring = transport.uses_io_uring.then(|| ingress.use_io_uring()).transpose();
+    let ring = ring.unwrap_or_else(|error| {
+        event!(TransportFallback, "no io_uring for orders (Linux 6.0): {error}. epoll is used");
+        None
+    });
+    names.push(if ring.is_some() { "kernel TCP, io_uring" } else { "kernel TCP, epoll" }.into());
+    readiness.extend(ring);
+    Ok(Transport { ingress, egress, peers, readiness, names })
+}
+
+/// The AF_XDP device of each configured interface. Starts a thread that replaces lost sockets.
+fn devices(Start { redirects, settings, .. }: &Start) -> Result<Vec<Device>, Failure> {
+    if redirects.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut keeper = SocketSetup::start(&settings.transport.loader, redirects)
+        .map_err(|error| Failure::new(exit::ADDRESS, format!("AF_XDP: {error}")))?;
+    let devices = keeper.devices();
+    for (redirect, state) in redirects.iter().zip(devices.iter().map(Device::state)) {
+        match &state.obstacle {
+            Some(why) if settings.transport.requires_xdp && state.mode.is_none() => {
+                return Err(Failure::new(exit::ADDRESS, format!("AF_XDP is required: {why}")));
+            }
+            Some(_) => log_change(redirect, &state),
+            None => log_drawback(&state),
+        }
+    }
+    xdp_status::watch(redirects, &devices);
+    let keep = move || {
+        loop {
+            keeper.follow(log_change);
+        }
+    };
+    std::thread::Builder::new().name("gavel-xdp".into()).spawn(keep).map_err(exit::no_thread)?;
+    Ok(devices)
+}
+
+fn log_change(redirect: &Redirect, state: &State) {
+    match (&state.mode, &state.obstacle) {
+        (Some(mode), None) => {
+            event!(BypassInUse, "AF_XDP for {redirect} ({mode})");
+            log_drawback(state);
+        }
+        (Some(_), Some(why)) => event!(TransportFallback, "nothing reaches {redirect}: {why}"),
+        (None, why) => {
+            let why = why.as_deref().unwrap_or_default();
+            let name = &redirect.interface;
+            event!(TransportFallback, "no AF_XDP: {why}. The kernel's sockets are used on {name}");
+        }
+    }
+}
+
+fn log_drawback(state: &State) {
+    state.drawback.iter().for_each(|why| event!(TransportFallback, "no native XDP: {why}"));
+}
+
+/// `gaveld --xdp-loader`: runs until it is killed.
+pub(crate) fn run_loader(path: &Path, redirects: &[Redirect]) -> Result<(), Failure> {
+    let failure = |error| Failure::new(exit::ADDRESS, format!("AF_XDP loader: {error}"));
+    if redirects.is_empty() {
+        return Err(Failure::usage("--xdp-loader needs xdp.orders or xdp.peers"));
+    }
+    let mut loader = Loader::start(path, redirects).map_err(failure)?;
+    events::announce(Kind::Serving, &format!("AF_XDP loader at {}", path.display()));
+    // If the notification is lost, systemd acts on its own timeouts.
+    let _ = sd_notify::notify(&[sd_notify::NotifyState::Ready]);
+    loop {
+        let refused = |why: &str| event!(TransportFallback, "a node got no AF_XDP sockets: {why}");
+        loader.serve_one(refused).map_err(failure)?;
+    }
+}

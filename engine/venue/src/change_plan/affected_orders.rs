@@ -1,0 +1,195 @@
+//! Finds the orders that a change would trade or cancel on the side, and asks for consent to that.
+//!
+//! Inputs -> outputs: a plan and the book -> a sentence with each number of orders, or a refusal.
+//! Limits: an order that arrives between the count and the commit is not counted.
+
+use super::instruments::RESTING;
+use super::{EntryLocation, Plan, Planner, would_cancel};
+use crate::firm_accounts::overlapping;
+use gavel_api::Problem;
+use gavel_book::{Book, SymbolSettings};
+use gavel_config::InvalidField;
+use gavel_session::reference_data::Draft;
+use gavel_types::limits::PRE_CANCELS_MAX;
+use gavel_types::{
+    Account, AccountRange, Feature, KillScope, OperatorAction, RiskLimits, SetBands, SymbolId,
+    TradingPhase,
+};
+
+#[derive(Clone, Debug)]
+pub(super) enum Effect {
+    /// Orders beyond these bands are cancelled.
+    Bands(SetBands),
+    /// Orders that this definition and product do not allow are cancelled.
+    InvalidOrders(Box<SymbolSettings>),
+    /// The orders of these sorted accounts are cancelled by a step that is drafted already.
+    Cancel(Vec<AccountRange>),
+    Uncross(SymbolId),
+    /// Stop orders that the last trade has reached are triggered, and all-or-none orders retried.
+    Waiting(SymbolId),
+    /// Auction orders that this phase does not take end.
+    CallEnd(SymbolId, TradingPhase),
+    /// The instrument's Day orders expire.
+    DayEnd(SymbolId),
+    /// The orders of these sorted accounts, which their firm loses, are cancelled.
+    Disown(Vec<AccountRange>),
+}
+
+/// What an entry of a request allows.
+#[derive(Clone, Debug)]
+pub(super) struct Consent {
+    pub(super) place: EntryLocation,
+    pub(super) cancel_orders: Option<bool>,
+    pub(super) uncross: Option<bool>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct SideEffect {
+    effect: Effect,
+    /// The name of the instrument or the firm.
+    whose: String,
+    consent: Consent,
+}
+
+impl Planner<'_> {
+    pub(super) fn note(&mut self, effect: Effect, whose: String, consent: &Consent) {
+        self.plan.side_effects.push(SideEffect { effect, whose, consent: consent.clone() });
+    }
+
+    /// Notes what happens to an instrument's orders when it takes its calendar's phase.
+    pub(super) fn note_transition(
+        &mut self,
+        symbol: SymbolId,
+        to: TradingPhase,
+        consent: &Consent,
+    ) {
+        let Some(before) = self.before.symbol_settings(symbol) else { return };
+        // An extended closing auction ends its day before any other phase. A halt is never refused.
+        let closes_first = before.after_call == Some(TradingPhase::Closed);
+        let to = if closes_first && to != TradingPhase::Halt { TradingPhase::Closed } else { to };
+        if before.phase.phase == to {
+            return;
+        }
+        let closes = to == TradingPhase::Closed;
+        if to == TradingPhase::Continuous
+            || closes && !self.before.rules.has(Feature::SafePhaseChanges)
+        {
+            self.note(Effect::Uncross(symbol), self.after.label(symbol), consent);
+        }
+        if to == TradingPhase::Continuous {
+            self.note(Effect::Waiting(symbol), self.after.label(symbol), consent);
+        }
+        if to != TradingPhase::Halt {
+            self.note(Effect::CallEnd(symbol, to), self.after.label(symbol), consent);
+        }
+        if closes {
+            self.note(Effect::DayEnd(symbol), self.after.label(symbol), consent);
+        }
+    }
+}
+
+impl Plan {
+    /// True until [`Plan::weigh`] has looked at the orders that the change may touch.
+    #[must_use]
+    pub fn has_side_effects(&self) -> bool {
+        !self.side_effects.is_empty()
+    }
+
+    /// Completes the plan with what it does to the orders in `book`.
+    ///
+    /// # Errors
+    /// If it would trade or cancel orders without consent, or give new terms to a busy instrument.
+    pub fn weigh(mut self, book: &Book) -> Result<Self, Problem> {
+        let mut room = PRE_CANCELS_MAX;
+        for SideEffect { effect, whose, consent } in std::mem::take(&mut self.side_effects) {
+            let (count, what) = match &effect {
+                Effect::Bands(it) => (book.orders_beyond(it), "cancels the orders beyond the band"),
+                Effect::InvalidOrders(it)
+                    if book.redefinition_waits(&it.definition, &it.product) =>
+                {
+                    let detail = format!("The phase of {whose} is still changing. Try again.");
+                    return Err(Problem::conflict("busy", detail));
+                }
+                Effect::InvalidOrders(it) => (
+                    self.pre_cancel(it, book, &mut room),
+                    "cancels the orders that do not fit the new terms",
+                ),
+                Effect::Cancel(it) => (orders_in(it, book).0, "cancels the orders"),
+                Effect::Uncross(it) => (book.orders_in_uncross(*it), "may uncross the orders"),
+                Effect::Waiting(it) => (
+                    book.stops_reached(*it) + book.all_or_none_filled(*it),
+                    "may trade the stop or all-or-none orders",
+                ),
+                Effect::CallEnd(it, to) => {
+                    (book.orders_of_call(*it, *to), "ends the auction orders")
+                }
+                Effect::DayEnd(it) => (book.orders_of_day(*it), "ends the Day orders"),
+                Effect::Disown(it) => {
+                    (self.disown(it, book), "cancels the orders in lost accounts")
+                }
+            };
+            let what = format!("change {what} of {whose} ({count})");
+            match (effect, consent.uncross, consent.cancel_orders) {
+                _ if count == 0 => continue,
+                (Effect::Uncross(_) | Effect::Waiting(_), Some(true), _) => {}
+                (Effect::Uncross(_) | Effect::Waiting(_), ..) => {
+                    let fix =
+                        "Add --uncross to let them trade; `instrument resume` also takes --auction";
+                    let invalid =
+                        InvalidField::new("uncross", format!("is not set, and the {what}"), fix);
+                    return Err(consent.place.refuse(invalid));
+                }
+                (.., Some(true)) => {}
+                _ => return Err(consent.place.refuse(would_cancel(&format!("the {what}")))),
+            }
+            let own = format!("Instrument {whose} changes:");
+            for change in self.changes.iter_mut().filter(|it| it.starts_with(&own)) {
+                // This sentence would say that all orders stay.
+                change.truncate(change.find(RESTING).unwrap_or(change.len()));
+            }
+            self.changes.push(format!("The {what}."));
+        }
+        Ok(self)
+    }
+
+    /// Counts the orders that new settings do not allow. They are cancelled ahead, unless the
+    /// change's own record has `room` for them.
+    fn pre_cancel(&mut self, new: &SymbolSettings, book: &Book, room: &mut u32) -> u32 {
+        let count = book.invalid_orders(&new.definition, &new.product);
+        if count <= *room {
+            *room -= count;
+        } else {
+            let mut pre_cancel = Draft::default();
+            pre_cancel.pre_cancel(&new.definition, &new.product);
+            self.pre_cancels.push(pre_cancel.clone());
+            self.pre_cancels.extend(std::iter::repeat_n(
+                pre_cancel.sequel(),
+                ((count - 1) / PRE_CANCELS_MAX) as usize,
+            ));
+        }
+        count
+    }
+
+    /// Cancels the orders of these accounts, and returns their number. An account that has none
+    /// now, but has had some, may get one before the commit.
+    fn disown(&mut self, accounts: &[AccountRange], book: &Book) -> u32 {
+        let (count, used) = orders_in(accounts, book);
+        for scope in used.iter().map(|account| (KillScope::Account, account.0)) {
+            self.draft.control(scope, OperatorAction::MassCancel, RiskLimits::default());
+        }
+        count
+    }
+}
+
+/// As [`Book::orders_of_accounts`]. Of a range, it returns only the accounts with a live order.
+fn orders_in(spans: &[AccountRange], book: &Book) -> (u32, Vec<Account>) {
+    let (single, ranges): (Vec<AccountRange>, Vec<_>) =
+        spans.iter().partition(|it| it.first == it.last);
+    let is_ranged =
+        |&it: &Account| overlapping(&ranges, AccountRange { first: it, last: it }).next().is_some();
+    let ranged = book.accounts_of_orders().take_while(|_| !ranges.is_empty()).filter(is_ranged);
+    let mut accounts = Vec::from_iter(ranged.chain(single.iter().map(|it| it.first)));
+    accounts.sort_unstable();
+    accounts.dedup();
+    book.orders_of_accounts(&accounts)
+}
