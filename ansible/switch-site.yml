@@ -1,5 +1,5 @@
 ---
-# Makes gavel_target the venue after the main site is lost. No other host is contacted. The
+# Makes gavel_target the venue after the main site is lost. No task runs on another host. The
 # confirmation states that every voter is stopped for good. --check names the target's last record.
 - name: Check the inventory
   ansible.builtin.import_playbook: plays/inventory.yml
@@ -30,12 +30,17 @@
 
         - name: Show the last record
           ansible.builtin.debug:
-            msg: "{{ gavel_last_record.stdout }}"
+            msg: "{{ gavel_last_record.stdout_lines + gavel_last_record.stderr_lines }}"
 
         - name: Check the confirmation
           ansible.builtin.import_role:
             name: gavel
             tasks_from: confirm
+
+        - name: Refuse while the main site serves
+          ansible.builtin.fail:
+            msg: "{{ gavel_last_record.stderr }}"
+          when: "'would be refused' in gavel_last_record.stderr and not ansible_check_mode"
 
         - name: Stop the node
           ansible.builtin.systemd_service:
@@ -44,8 +49,16 @@
 
         - name: Make it the only voter
           ansible.builtin.command:
-            argv: "{{ gavel_switch_site + ['--name=' ~ gavel_confirm] }}"
+            argv: >-
+              {{ gavel_switch_site + ['--name=' ~ gavel_confirm]
+              + (['--closed'] if gavel_start_closed | default(false) | bool else []) }}
+          register: gavel_site_switch
           changed_when: true
+
+        - name: Show its warnings
+          ansible.builtin.debug:
+            msg: "{{ gavel_site_switch.stderr_lines }}"
+          when: gavel_site_switch.stderr | default('') != ''
 
     - name: Start the node
       ansible.builtin.systemd_service:

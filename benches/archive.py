@@ -29,11 +29,11 @@ snapshot_records = 1_000_000_000_000
 """
 
 
-def fill(args, folder):
+def fill(args: argparse.Namespace, folder: pathlib.Path, config: str = CONFIG) -> None:
     """Runs a node under load until its log has enough records."""
-    (folder / "gavel.toml").write_text(CONFIG)
+    (folder / "gavel.toml").write_text(config)
     ready = folder / "ready"
-    flags = ["--config", "gavel.toml", "--data", "data", "--ready-file", ready, "--quiet"]
+    flags = ["--config", "gavel.toml", "--data", "data", "--ready-file", str(ready), "--quiet"]
     node = subprocess.Popen([args.bin / "gavel", "node", *flags], cwd=folder, stdout=sys.stderr)
     try:
         while not ready.exists():

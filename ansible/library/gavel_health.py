@@ -99,6 +99,9 @@ def peer_problems(replication, members):
         peer = peers.get(member["id"], {})
         if not peer.get("reachable"):
             yield f"The primary does not reach {member['host']} on {member['address']}."
+        elif peer.get("failed_duties"):
+            causes = "; ".join(failed["cause"] for failed in peer["failed_duties"])
+            yield f"{member['host']} fails a duty: {causes}. Run `gavel status` there."
         elif member["role"] == "voter" and not peer["voter"]:
             yield f"{member['host']} has no vote yet. Wait until it has caught up."
 

@@ -83,6 +83,13 @@ impl NodeSet {
         Self(self.0 & !other.0)
     }
 
+    /// The nodes of this set that satisfy `keeps`.
+    #[must_use]
+    pub fn filter(self, keeps: impl Fn(NodeId) -> bool) -> Self {
+        let kept = self.iter().filter(|node| keeps(*node));
+        kept.fold(Self::EMPTY, |all, node| all.or(Self::one(node)))
+    }
+
     /// True if more than half of `self` is in `part`. An empty set has no majority.
     #[must_use]
     #[inline]

@@ -6,18 +6,21 @@
 //! Not here: access control and transport (the node's control socket).
 
 use crate::builds::READS_OPERATORS;
+use crate::duty_faults::DutyFaults;
 use crate::fitness::Impairment;
+use crate::health::ProbeResults;
 use crate::members::{MemberChange, MemberRefusal, Roster, Stage};
 use crate::replicator::Replicator;
 use crate::verify::VerifyStatus;
+use core::net::SocketAddr;
 use gavel_contract::{
     AckBounds, AckRule, BadCopyRule, CopyRule, CopyRuleAt, MemberRole, Peers, TailArchive,
     VoteStore,
 };
 use gavel_link::{Reader, Writer, ring};
 use gavel_raft::limits::MEMBERS_MAX;
-use gavel_raft::{Input, PeerState, Role};
-use gavel_types::{Index, NodeId, RulesVersion, Term};
+use gavel_raft::{Input, NodeSet, PeerState, Role};
+use gavel_types::{Index, NodeId, RulesVersion, Term, planted};
 
 /// Most requests that wait for their answers.
 const REQUESTS_MAX: usize = 4;
@@ -52,6 +55,8 @@ pub enum ControlRequest {
     UpgradeRules,
     /// Report that another hot thread of this node has stalled.
     TileStalled,
+    /// Report what this node's probes have found.
+    Probed(ProbeResults),
     /// The process is about to end: give up the lease, and do not lead again.
     Resign,
     /// After `Resign`: take no more records, and answer no more requests.
@@ -84,6 +89,8 @@ pub enum RuleRefusal {
     OldRules(NodeId),
     /// The matching rules in force still admit builds that lack the rule `memory`.
     NotUpgraded,
+    /// That node cannot store records.
+    CannotStore(NodeId),
 }
 
 /// The answer to a [`ControlRequest`].
@@ -119,6 +126,9 @@ pub struct PeerStatus {
     pub durable: Index,
     /// Heartbeat intervals whose rounds it has not answered.
     pub unanswered: u64,
+    pub faults: DutyFaults,
+    /// True if it would be handed the lead on request.
+    pub accepts_lead: bool,
 }
 
 /// The status of a cluster member.
@@ -154,6 +164,13 @@ pub struct MemberStatus {
     pub in_maintenance: bool,
     /// Why the member avoids leading although it could.
     pub impairment: Option<Impairment>,
+    pub faults: DutyFaults,
+    /// True if the other voters could commit and acknowledge while this member is stopped.
+    pub can_be_spared: bool,
+    /// The voters whose clocks are beyond the bound from this member's.
+    pub other_clocks: NodeSet,
+    /// The order addresses of this member and of those that answer its pings, without witnesses.
+    pub order_addresses: [Option<(NodeId, SocketAddr)>; MEMBERS_MAX],
     /// The version of the matching rules in the member's log.
     pub matching_rules: RulesVersion,
     /// The newest version of the matching rules that the member supports.
@@ -255,6 +272,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 self.fitness.impair(Impairment::TileStalled);
                 ControlAnswer::Proposed
             }
+            ControlRequest::Probed(results) => {
+                if !planted!(self, ProbesIgnored) {
+                    self.health.probed = results;
+                }
+                ControlAnswer::Proposed
+            }
             ControlRequest::Halt => {
                 self.fitness.is_halted = true;
                 let is_relied_on = !self.rules.stays_quorum();
@@ -279,6 +302,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         ControlAnswer::Proposed
     }
 
+    /// The other voters that stay voters, store the log, and are not suspected of a wrong state.
+    pub(crate) fn possible_successors(&self) -> NodeSet {
+        let config = self.raft.config();
+        let going = self.members.roster.nodes(|it| !it.stays() || it.role != MemberRole::Voter);
+        let unable = config.witnesses.or(going).or(self.verify.suspects).or(self.not_storing());
+        config.voters.without(unable.or(NodeSet::one(self.raft.id())))
+    }
+
     /// Validates or chooses the successor for a leadership transfer.
     pub(crate) fn successor_for(&self, to: Option<NodeId>) -> Result<NodeId, TransferRefusal> {
         let raft = self.raft();
@@ -289,10 +320,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return Err(TransferRefusal::UnderWay(successor));
         }
         let config = raft.config();
-        let going = self.members.roster.nodes(|it| !it.stays() || it.role != MemberRole::Voter);
-        let able = config.voters.without(config.witnesses.or(going).or(self.builds.declining()));
-        let able = able.without(self.verify.suspects);
-        let can_lead = |node: NodeId| able.has(node) && node != raft.id();
+        let able = self.possible_successors().without(self.builds.declining());
+        let can_lead = |node: NodeId| able.has(node);
         let successor = match to {
             Some(node) => Some(node).filter(|node| can_lead(*node)),
             None => {
@@ -318,11 +347,22 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         })
     }
 
+    fn order_addresses(&self) -> [Option<(NodeId, SocketAddr)>; MEMBERS_MAX] {
+        let is_up = |node| node == self.raft.id() || self.pings.pong(node).is_some();
+        let mut addresses = [None; MEMBERS_MAX];
+        for (node, place) in self.raft.config().replicas().filter(is_up).iter().zip(&mut addresses)
+        {
+            *place = self.orders_of(node).map(|address| (node, address));
+        }
+        addresses
+    }
+
     /// Returns this member's status.
     #[must_use]
     pub fn status(&self) -> MemberStatus {
         let raft = self.raft();
         let config = raft.config();
+        let successors = self.possible_successors().without(self.builds.declining());
         let peer = |node| {
             let peer = raft.peer(node)?;
             Some(PeerStatus {
@@ -332,6 +372,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 received: peer.received,
                 durable: peer.durable,
                 unanswered: self.heartbeats_owed(peer.round),
+                faults: self.faults_of(node),
+                accepts_lead: successors.has(node),
             })
         };
         let mut peers = [None; MEMBERS_MAX];
@@ -352,6 +394,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             is_fit: !self.fitness.is_disk_full,
             in_maintenance: self.fitness.in_maintenance,
             impairment: self.fitness.impairment(),
+            faults: self.faults_of(raft.id()),
+            can_be_spared: self.can_be_spared(),
+            other_clocks: self.pings.with_other_clock(config.voters),
+            order_addresses: self.order_addresses(),
             matching_rules: self.versions.logged,
             matching_rules_max: self.versions.newest(),
             old_build: self.builds.reading_less(config.members(), READS_OPERATORS),

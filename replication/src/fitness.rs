@@ -5,18 +5,20 @@
 //! | unfit | a full or stalled disk, a stalled tile, a wrong state or clock | never | hands over |
 //! | reluctant | maintenance, a recent [`Impairment`] | if no other node wins | hands over |
 //!
-//! A node that fetches stored reports or trades is reluctant too. A reluctant node must campaign
-//! in the end: it may have the only log that can win.
+//! A node is reluctant too while it fetches stored reports or trades, or while another voter is
+//! healthier (health.rs). A reluctant node must campaign in the end: it may have the only log that
+//! can win.
 //!
 //! Inputs -> outputs: this node's condition, what peers advertise -> the core's fitness, handovers.
-//! Invariants: a leader hands over by itself only to a fit and willing node, so the lead does not
-//! go back and forth between impaired nodes.
+//! Invariants: a leader hands over by itself only to a willing or a healthier node, so the lead
+//! does not go back and forth between impaired nodes.
 //! Not here: how a condition is advertised (builds.rs), the handover itself (handover.rs).
 //! Source: SAFETY 14.
 
 use crate::control::TransferRefusal;
 use crate::notes::Note;
 use crate::replicator::Replicator;
+use crate::summary::Fact;
 use gavel_contract::{ClusterTiming, Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::{Input, Role};
 use gavel_types::{Index, Nanos, NodeId, Term, planted};
@@ -25,7 +27,7 @@ use gavel_types::{Index, Nanos, NodeId, Term, planted};
 const RELUCTANT_TIMEOUTS: u64 = 4;
 
 /// Heartbeats for which a node stays reluctant after an impairment has passed.
-const HOLD_HEARTBEATS: u64 = 128;
+pub(crate) const HOLD_HEARTBEATS: u64 = 128;
 /// How long a node that was hard to reach stays reluctant, in heartbeats. Leading may have been the
 /// cause, so the time doubles with each episode, at most `REACH_DOUBLINGS_MAX` times.
 const REACH_HOLD_HEARTBEATS: u64 = 6_000;
@@ -61,13 +63,15 @@ pub(crate) struct Fitness {
     /// Why the node is reluctant, and until which value of `beats`.
     impaired: Option<(Impairment, u64)>,
     reach_spells: u32,
-    is_clock_off: bool,
+    pub(crate) is_clock_off: bool,
     lacks_history: bool,
-    /// The value of `beats` until which the node counts as stalled: unable to answer orders.
+    /// The value of `beats` until which the disk counts as stalled.
     stalled_until: u64,
+    /// The same for a tile.
+    tile_stalled_until: u64,
     /// A committed record that the disk lacks, and since when.
     awaited: (Index, u64),
-    stall_heartbeats: u64,
+    pub(crate) stall_heartbeats: u64,
     draining_for: u64,
 }
 
@@ -82,16 +86,20 @@ impl Fitness {
     }
 
     fn is_stalled(&self) -> bool {
-        self.beats < self.stalled_until
+        self.beats < self.stalled_until || self.is_tile_stalled()
+    }
+
+    pub(crate) fn is_tile_stalled(&self) -> bool {
+        self.beats < self.tile_stalled_until
     }
 
     pub(crate) fn impair(&mut self, why: Impairment) {
         let mut hold = HOLD_HEARTBEATS;
         match why {
-            Impairment::DiskStalled => self.stalled_until = self.stalled_until.max(self.beats + 1),
+            Impairment::DiskStalled => self.stalled_until = self.beats + 1,
             // A stalled tile is reported less often than once per heartbeat, so it counts for
             // longer.
-            Impairment::TileStalled => self.stalled_until = self.beats + hold,
+            Impairment::TileStalled => self.tile_stalled_until = self.beats + hold,
             Impairment::ClockOff | Impairment::HardToReach => {}
         }
         if why == Impairment::HardToReach {
@@ -116,6 +124,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// True if another node should lead rather than this one.
     pub(crate) fn declines_lead(&self) -> bool {
+        self.avoids_lead() || self.health.has_healthier_peer
+    }
+
+    /// True if this node would rather not lead, whatever the health of the others.
+    fn avoids_lead(&self) -> bool {
         self.is_unfit()
             || self.fitness.in_maintenance
             || self.fitness.lacks_history
@@ -157,7 +170,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn look_at_fitness(&mut self) {
         self.fitness.is_disk_full = self.links.intake.is_set();
         self.fitness.led_at.get_or_insert(self.mono);
-        let is_fit = !self.declines_lead() || (!self.is_unfit() && self.is_leaderless());
+        let is_fit = !self.declines_lead()
+            || (!self.is_unfit() && (self.health.must_take_over || self.is_leaderless()));
         let is_fit = is_fit && !self.restart_wait.is_running(self.mono);
         if is_fit != self.is_fit {
             self.is_fit = is_fit;
@@ -167,29 +181,40 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Hands over if this node leads and should not. Called once per heartbeat interval.
     pub(crate) fn shed_lead(&mut self) {
+        let healthier = self.healthier_successor();
         if self.raft.role() != Role::Leader {
             return;
         }
         self.fitness.led_at = Some(self.mono);
         // Limit the wait for the rings to drain: one that feeds a stalled or full disk never does.
-        let is_hindered = self.is_unfit() || self.fitness.impairment().is_some();
+        let is_hindered = self.is_unfit()
+            || self.fitness.impairment().is_some()
+            || !self.health.own.found.faults.can_store();
         let is_draining = is_hindered && self.successor.is_some() && !self.is_drained;
         self.fitness.draining_for = if is_draining { self.fitness.draining_for + 1 } else { 0 };
         if self.fitness.draining_for > DRAIN_HEARTBEATS && !planted!(self, DrainsForever) {
             return self.step_down();
         }
-        if self.declines_lead()
+        if let Some(successor) = healthier {
+            self.transfer(successor);
+        } else if self.avoids_lead()
             && let Ok(successor) = self.successor_for(None)
             && self.builds.willing().has(successor)
             && self.has_caught_up(successor)
         {
             self.transfer(successor);
         } else if self.successor.is_none()
-            && (self.fitness.is_stalled() || self.fitness.is_clock_off)
+            && (self.fitness.is_clock_off || (self.fitness.is_stalled() && self.has_fit_peer()))
         {
             // Even a reluctant node is a better leader than this one.
             self.step_down();
         }
+    }
+
+    /// True if another voter answers this leader, and has not said that it cannot lead.
+    fn has_fit_peer(&self) -> bool {
+        let unfit = self.summaries.saying(Fact::CannotLead);
+        !self.possible_successors().and(self.answering()).without(unfit).is_empty()
     }
 
     /// Asks the leader to hand over to this node.

@@ -21,8 +21,11 @@
 //! Not here: old copies within one history (incarnations.rs), founding (members.rs).
 //! Source: SAFETY 16.
 
+use crate::archive_check::ArchiveEnd;
 use crate::replicator::Replicator;
 use crate::summary::{Fact, Summary};
+use alloc::sync::Arc;
+use core::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use gavel_contract::{MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::TERMS_PER_GENERATION;
 use gavel_raft::{ClusterGeneration, DiskId, Input, Message, NodeSet};
@@ -130,8 +133,36 @@ pub struct Directories {
     pub absent: NodeSet,
 }
 
+/// Lets other threads compare a member's history with one that it has no connection to.
+#[derive(Clone, Debug, Default)]
+pub struct HistoryHandle(Arc<Generations>);
+
+#[derive(Debug, Default)]
+struct Generations {
+    /// The generation that this node tells its peers.
+    told: AtomicU32,
+    /// The newest generation that this node has seen a proof of.
+    proven: AtomicU32,
+}
+
+impl HistoryHandle {
+    /// The generation of the member's history, if that history replaces all older ones.
+    #[must_use]
+    pub fn replacing_generation(&self) -> Option<u32> {
+        Some(self.0.told.load(Relaxed)).filter(|told| *told >= DATED_GENERATIONS)
+    }
+
+    /// Stops the member for good at its next heartbeat, if its history is older than `generation`.
+    /// The caller has checked a proof of that generation under the cluster's key.
+    pub fn note_proven(&self, generation: u32) {
+        self.0.proven.fetch_max(generation, Relaxed);
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct History {
+    handle: HistoryHandle,
+    pub(crate) archive_end: Option<ArchiveEnd>,
     origin: Origin,
     /// The peers whose last summary was of another history.
     pub(crate) others: NodeSet,
@@ -145,7 +176,14 @@ pub(crate) struct History {
 
 impl History {
     pub(crate) fn new(origin: Origin) -> Self {
-        Self { origin, others: NodeSet::EMPTY, is_foreign: false, renamed_at: None }
+        Self {
+            handle: HistoryHandle::default(),
+            archive_end: None,
+            origin,
+            others: NodeSet::EMPTY,
+            is_foreign: false,
+            renamed_at: None,
+        }
     }
 }
 
@@ -154,6 +192,11 @@ fn is_empty(summary: &Summary) -> bool {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
+    #[must_use]
+    pub fn history_handle(&self) -> HistoryHandle {
+        self.history.handle.clone()
+    }
+
     /// True if this node belongs to no cluster yet.
     #[inline]
     pub(crate) fn is_outside(&self) -> bool {
@@ -222,13 +265,16 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         is_same
     }
 
-    /// Stops this member for good if a peer's connection handshake shows a newer history. This
-    /// covers peers that do not list this node, and so send it no summary.
+    /// Stops this member for good if a peer's connection handshake, or a proof that a tool has
+    /// brought, shows a newer history. This covers nodes that send this one no summary.
     pub(crate) fn compare_handshakes(&mut self) {
         let own = self.history_generation().0;
         let told = if self.began_empty() { undated(own) } else { own };
         self.peers.set_history(told);
-        if !self.telling(|told| told > own && !is_undated(told)).is_empty() {
+        let shared = &self.history.handle.0;
+        shared.told.store(told, Relaxed);
+        let is_proven_older = own > 0 && shared.proven.load(Relaxed) > own;
+        if is_proven_older || !self.telling(|told| told > own && !is_undated(told)).is_empty() {
             self.supersede();
         }
     }

@@ -186,7 +186,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 self.on_part(mark, (offset_bytes, file_bytes), config, bytes);
             }
             Some(Note::Advert(advert)) => self.on_advert(from, &advert),
-            Some(Note::Ping { number, durable }) => self.on_ping(from, number, durable),
+            Some(Note::Ping { number, durable, health }) => {
+                self.on_ping(from, number, durable, health)
+            }
             Some(Note::Pong(pong)) => {
                 self.pings.hear(from, pong, self.utc);
                 if self.raft.leader() == Some(from) {

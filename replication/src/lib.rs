@@ -15,14 +15,17 @@
 
 extern crate alloc;
 
+mod archive_check;
 mod builds;
 mod catch_up;
 mod control;
 mod copies;
+mod duty_faults;
 mod evidence;
 mod fitness;
 mod frame;
 mod handover;
+mod health;
 mod history;
 mod inbox;
 mod incarnations;
@@ -55,15 +58,18 @@ mod versions;
 mod votes;
 mod window;
 
+pub use archive_check::ArchiveEnd;
 pub use catch_up::Fetching;
 pub use control::{
     ControlAnswer, ControlEnds, ControlLinks, ControlRequest, MemberStatus, PeerStatus,
     ROUNDS_OWED_MAX, RuleRefusal, TransferRefusal, control_links,
 };
+pub use duty_faults::{DutyFault, DutyFaults, StallCounter};
 pub use fitness::Impairment;
 pub use frame::{BadFrame, FRAME_VERSION, HEAD_BYTES_MAX};
 pub use gavel_contract::{AckRule, CopyRule, CopyRuleAt};
-pub use history::{Directories, Origin, first_term};
+pub use health::{LOG_STALL_NS, ProbeResults};
+pub use history::{Directories, HistoryHandle, Origin, first_term};
 pub use inbox::HOLD_NS;
 pub use incarnations::drawn_disk;
 pub use links::{

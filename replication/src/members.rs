@@ -33,7 +33,7 @@ pub use sync::{RosterEnds, RosterLinks, RosterUpdate, roster_links};
 
 use crate::links::FromReplicator;
 use crate::notes::{Hello, Note};
-use crate::replicator::Replicator;
+use crate::replicator::{Replicator, ReplicatorFault};
 use crate::state::config_command;
 use crate::summary::Fact;
 use alloc::vec::Vec;
@@ -66,6 +66,9 @@ pub(crate) struct Members {
     /// The configuration that the core wants appended, and in which term.
     wanted: Option<(Term, Config)>,
     looked_at: Nanos,
+    /// While a voter waits to lose its vote: the term and index of the record that the remaining
+    /// voters must store first.
+    trial_write: Option<(Term, Index)>,
     /// The index of the newest configuration that is in the vote file, or being written to it.
     decided: Index,
     /// True while that configuration is being written.
@@ -120,6 +123,7 @@ impl Members {
             hellos: [None; NODES_MAX],
             wanted: None,
             looked_at: Nanos(0),
+            trial_write: None,
             decided,
             is_unwritten: false,
             is_complete: false,
@@ -185,8 +189,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.check_incarnations();
             self.go_on_with_members();
             self.look_at_digests();
-            self.ping();
             self.look_at_impairment();
+            self.look_at_health();
+            self.ping();
             self.advertise();
             self.renew_term();
             self.publish_needed();
@@ -211,7 +216,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.sync_roster();
         if self.is_uncounted() && self.votes.is_identity_durable() {
             self.say_hello(own);
-            if self.is_unfounded() && self.founder() == Some(own) {
+            if let Some(archived) = self.archived_without_log()
+                && self.are_all_empty()
+            {
+                return self.fail(ReplicatorFault::BehindArchive { last: Index(0), archived });
+            }
+            if self.agrees_to_found() && self.founder() == Some(own) {
                 self.found();
             }
         }
@@ -241,11 +251,34 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.is_outside() && !self.members.roster.is_edited()
     }
 
+    /// The last record of each other configured node; `None` for one that is silent or a member.
+    fn announced_logs(&self) -> impl Iterator<Item = Option<Index>> {
+        self.members.others(self.raft.id()).map(|it| Some(self.fresh_hello(it.node)?.last))
+    }
+
+    fn fresh_hello(&self, node: NodeId) -> Option<Hello> {
+        let (hello, at) = self.members.hellos[usize::from(node.0)]?;
+        (self.mono.since(at) <= 4 * HELLO_HEARTBEATS * self.heartbeat_ns).then_some(hello)
+    }
+
+    /// True if this node knows of no cluster, and every other node has announced an empty log.
+    fn are_all_empty(&self) -> bool {
+        self.is_unfounded() && self.announced_logs().all(|last| last == Some(Index(0)))
+    }
+
+    /// True if a cluster may be founded with this node. An empty node beside an archive agrees only
+    /// once another node has announced a log.
+    fn agrees_to_found(&self) -> bool {
+        self.is_unfounded()
+            && (self.archived_without_log().is_none()
+                || self.announced_logs().any(|last| last > Some(Index(0))))
+    }
+
     fn say_hello(&mut self, own: NodeId) {
         let hello = Hello {
             disk: self.raft.disk(),
             last: self.raft.log().last().index,
-            is_unfounded: self.is_unfounded(),
+            is_unfounded: self.agrees_to_found(),
             plan: self.members.plan_word,
         };
         for node in self.dialled().iter() {
@@ -257,7 +290,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The node that founds the cluster, once all nodes have declared that none exists.
     fn founder(&self) -> Option<NodeId> {
         let own = self.raft.id();
-        let fresh_ns = 4 * HELLO_HEARTBEATS * self.heartbeat_ns;
         let has_log = self.raft.log().last().index > Index(0);
         let mut all = NodeSet::one(own);
         let mut with_log = NodeSet::EMPTY;
@@ -269,10 +301,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             if hello.is_none() && planted!(self, FoundsAlone) {
                 continue;
             }
-            let (hello, at) = hello?;
-            let says_so = hello.is_unfounded && hello.plan == self.members.plan_word;
-            let is_fresh = self.mono.since(at) <= fresh_ns;
-            if !(says_so && is_fresh) {
+            let hello = self.fresh_hello(member.node)?;
+            if !hello.is_unfounded || hello.plan != self.members.plan_word {
                 return None;
             }
             all.insert(member.node);

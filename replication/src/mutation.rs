@@ -98,6 +98,18 @@ pub enum Mutation {
     LeaseUnchecked,
     /// A follower treats every record that it has received as committed.
     AppliesBeforeCommit,
+    /// A node ignores what its probes have found.
+    ProbesIgnored,
+    /// A leader with a fault hands over to a member that has the same fault.
+    HandsOverToEqual,
+    /// A leader that clients cannot reach stays while its standbys are in maintenance.
+    WaitsForWilling,
+    /// One peer's failure to reach an order address counts against the address.
+    OneProbeBelieved,
+    /// A voter that cannot store records counts in the checks of operators' changes.
+    FailedDiskCounts,
+    /// A voter is removed before the others have shown that they can still store a record.
+    RemovesWithoutWrite,
     /// A bug of the consensus core.
     Core(gavel_raft::Mutation),
 }

@@ -14,6 +14,7 @@
 //! Not here: consensus messages (frame.rs), handling of notes (catch_up.rs, members.rs).
 
 use crate::frame::FRAME_VERSION;
+use crate::health::HealthReport;
 use crate::snapshots::PART_BYTES;
 use crate::state::{CONFIG_AT_BYTES, config_at, config_at_bytes, is_sound};
 use crate::summary::Summary;
@@ -102,7 +103,7 @@ pub(crate) enum Note<'a> {
     /// The leader's newest snapshot; the cluster can commit without the receiver.
     SnapshotOffer(LogId),
     /// Requests an immediate `Pong`. The sender's log is committed and durable up to `durable`.
-    Ping { number: u64, durable: Index },
+    Ping { number: u64, durable: Index, health: HealthReport },
     /// The answer to a `Ping`.
     Pong(Pong),
     /// The digests of one part of the state of a sender whose digest differs from the majority's.
@@ -145,7 +146,10 @@ impl<'a> Note<'a> {
                     [it.reads, it.declines_lead.into(), index.0, digest, it.has_diverged.into()],
                 )
             }
-            Self::Ping { number, durable } => (PING, [*number, durable.0, 0, 0, 0]),
+            Self::Ping { number, durable, health } => {
+                let [own, peers] = health.words();
+                (PING, [*number, durable.0, own, peers, 0])
+            }
             Self::Pong(it) => {
                 let reach = u64::from(it.poor.word()) << 32 | u64::from(it.clean.word());
                 (PONG, [it.number, it.rules_max.0.into(), it.rules_next.0.into(), it.utc.0, reach])
@@ -215,7 +219,8 @@ impl<'a> Note<'a> {
                 Some(Self::Roster { term: mark.term, disk, bytes: rest })
             }
             PING if rest.is_empty() && is_low => {
-                Some(Self::Ping { number: word(0), durable: mark.index })
+                let health = HealthReport::from_words([word(2), word(3)]);
+                Some(Self::Ping { number: word(0), durable: mark.index, health })
             }
             PONG if rest.is_empty() => Some(Self::Pong(Pong {
                 number: word(0),
@@ -274,7 +279,11 @@ mod tests {
             }),
             Note::RoundWanted,
             Note::Linger(true),
-            Note::Ping { number: 9, durable: Index(8) },
+            Note::Ping {
+                number: 9,
+                durable: Index(8),
+                health: HealthReport::from_words([0x2_0041, 0x4_0000_0008]),
+            },
             Note::Pong(Pong {
                 number: 9,
                 utc: Nanos(u64::MAX),

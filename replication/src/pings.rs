@@ -4,13 +4,15 @@
 //! at fault. A node takes the blame only if a majority of the voters agrees against it.
 //!
 //! Inputs -> outputs: answers, and their absence -> verdicts on this node; each peer's durable
-//! index.
+//! index and health.
 //! Invariants: network delay never counts as a clock error; a silent peer does not count.
 //! Limits: the constants below.
 //! Not here: what follows from a verdict (fitness.rs).
 //! Source: SAFETY 14, 21.
 
 use crate::builds::READS_PINGS;
+use crate::duty_faults::DutyFaults;
+use crate::health::HealthReport;
 use crate::notes::{Note, Pong};
 use crate::replicator::Replicator;
 use core::cmp::Ordering;
@@ -20,7 +22,7 @@ use gavel_raft::{Config, NodeSet};
 use gavel_types::{Index, Nanos, NodeId};
 
 /// Heartbeats between two pings. An answer that takes longer is missed.
-const PING_HEARTBEATS: u64 = 4;
+pub(crate) const PING_HEARTBEATS: u64 = 4;
 /// Pings of one period. The last sixteen periods count.
 const PERIOD_PINGS: u64 = 16;
 /// A link is poor if the peer missed some pings in at least `POOR_PERIODS` periods, and good if it
@@ -44,6 +46,8 @@ struct Link {
     /// Whether the peer's clock is ahead, behind or within the bound, and for how many answers in a
     /// row.
     clock: Option<(Ordering, u32)>,
+    /// What the peer's last ping said.
+    health: HealthReport,
 }
 
 #[derive(Debug, Default)]
@@ -55,6 +59,8 @@ pub(crate) struct Pings {
     /// The newest ping, and UTC before it left.
     number: u64,
     sent_utc: Nanos,
+    /// The faults that the newest ping has told.
+    sent_faults: DutyFaults,
     offset_max_ns: u64,
 }
 
@@ -75,6 +81,26 @@ impl Pings {
 
     pub(crate) fn durable(&self, node: NodeId) -> Index {
         self.durable[usize::from(node.0)]
+    }
+
+    /// What a peer says of its health, unless it is silent.
+    pub(crate) fn health(&self, node: NodeId) -> Option<HealthReport> {
+        self.pong(node).map(|_| self.links[usize::from(node.0)].health)
+    }
+
+    /// The peers in `among` that answer pings, and whose reports satisfy `matches`.
+    pub(crate) fn reporting(
+        &self,
+        among: NodeSet,
+        matches: impl Fn(HealthReport) -> bool,
+    ) -> NodeSet {
+        self.matching(among, |link, _| matches(link.health))
+    }
+
+    /// The peers in `among` whose clocks are beyond the bound from this node's.
+    pub(crate) fn with_other_clock(&self, among: NodeSet) -> NodeSet {
+        let differs = |(side, samples)| side != Ordering::Equal && samples >= CLOCK_SAMPLES;
+        self.matching(among, |link, _| link.clock.is_some_and(differs))
     }
 
     fn begin(&mut self, utc: Nanos) {
@@ -110,8 +136,7 @@ impl Pings {
     /// The peers in `among` that answer pings and satisfy `matches`.
     fn matching(&self, among: NodeSet, matches: impl Fn(&Link, Pong) -> bool) -> NodeSet {
         let link = |node: NodeId| &self.links[usize::from(node.0)];
-        let is_one = |node: &NodeId| self.pong(*node).is_some_and(|it| matches(link(*node), it));
-        among.iter().filter(is_one).fold(NodeSet::EMPTY, |all, node| all.or(NodeSet::one(node)))
+        among.filter(|node| self.pong(node).is_some_and(|it| matches(link(node), it)))
     }
 
     fn poor_and_clean(&self, among: NodeSet) -> (NodeSet, NodeSet) {
@@ -156,13 +181,24 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         self.pings.begin(self.utc);
         let durable = self.raft.durable().index.min(self.raft.commit());
-        let note = Note::Ping { number: self.pings.number, durable };
+        let note = Note::Ping { number: self.pings.number, durable, health: self.health.own };
+        // A change of faults must not be lost, or the leader might hand over to this node.
+        let faults = self.health.own.found.faults;
+        let is_news = core::mem::replace(&mut self.pings.sent_faults, faults) != faults;
+        let lane = if is_news { Lane::Stream } else { Lane::Datagram };
         for node in self.dialled().and(self.builds.reading(READS_PINGS)).iter() {
-            self.peers.send(node, Lane::Datagram, note.head(self.raft.id(), node).bytes(), &[]);
+            self.peers.send(node, lane, note.head(self.raft.id(), node).bytes(), &[]);
         }
     }
 
-    pub(crate) fn on_ping(&mut self, from: NodeId, number: u64, durable: Index) {
+    pub(crate) fn on_ping(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        durable: Index,
+        health: HealthReport,
+    ) {
+        self.pings.links[usize::from(from.0)].health = health;
         self.pings.durable[usize::from(from.0)] = durable;
         let (poor, clean) = self.pings.poor_and_clean(self.raft.config().voters);
         let rules_max = self.versions.newest();
@@ -224,6 +260,20 @@ mod tests {
             assert_eq!(pings.pong(peer), Some(pong));
             assert_eq!(pings.is_clock_right(NodeId(1), &config), is_right);
         }
+    }
+
+    #[test]
+    fn two_nodes_find_that_their_clocks_differ_although_neither_is_blamed() {
+        let mut pings = Pings::new(SECOND);
+        let config = Config::of_voters(NodeSet::of(&[1, 2]), DiskId(1));
+        for number in 1..=CLOCK_SAMPLES.into() {
+            assert!(pings.with_other_clock(config.voters).is_empty());
+            pings.begin(Nanos(0));
+            let pong = Pong { number, utc: Nanos(9 * SECOND), ..Pong::default() };
+            pings.hear(NodeId(2), pong, Nanos(0));
+        }
+        assert_eq!(pings.with_other_clock(config.voters), NodeSet::of(&[2]));
+        assert!(!pings.is_clock_off(&config));
     }
 
     #[test]

@@ -15,6 +15,7 @@ use crate::builds::Builds;
 use crate::catch_up::CatchUp;
 use crate::evidence::RestartWait;
 use crate::fitness::Fitness;
+use crate::health::Health;
 use crate::history::History;
 use crate::inbox::Inbox;
 use crate::members::Members;
@@ -68,6 +69,8 @@ pub enum ReplicatorFault {
     OtherInstruments(Index),
     /// This record is of a kind that this build does not know, or is older than the one before it.
     UnreadableRecord(Index),
+    /// The cluster would serve a log that ends at `last`, though this node's archive goes further.
+    BehindArchive { last: Index, archived: Index },
 }
 
 /// The replicator's counters.
@@ -119,6 +122,7 @@ pub struct Replicator<P, V, A> {
     /// When the vote file's data on peers was last checked for changes.
     pub(crate) incarnations_stored_at: Nanos,
     pub(crate) fitness: Fitness,
+    pub(crate) health: Health,
     pub(crate) pings: Pings,
     pub(crate) reads: Reads,
     pub(crate) verify: Verify,
@@ -253,6 +257,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             history: History::new(start.origin),
             incarnations_stored_at: Nanos(0),
             fitness: Fitness::new(&plan.timing),
+            health: Health::default(),
             pings: Pings::new(plan.timing.clock_offset_max_ns),
             reads: Reads::default(),
             verify: Verify::new(plan.verify),

@@ -53,6 +53,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.cut(self.window.last(), self.generation());
         }
         if let Some(term) = leads {
+            if self.stop_if_behind_archive() {
+                return;
+            }
             self.leads_from = None;
             self.session_edge = Index(0);
             self.tail.changed();

@@ -112,6 +112,8 @@ pub(crate) struct Summaries {
     /// because a lease outlives its holder's connection.
     leases_ns: [(u64, u64); NODES_MAX],
     own_lease_ns: u64,
+    /// The last record that the executor has applied.
+    applied: Option<gavel_link::Watermark>,
     /// The peers to which a summary is still to be sent.
     due: NodeSet,
     heartbeats: u64,
@@ -220,9 +222,16 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// How far this node's log is committed and durable. The log never becomes shorter than that.
+    /// Has peers remember no record of this log that the executor has not applied. It may be a
+    /// poison record, and voiding that must not make the log look like an old copy.
+    pub fn follow_applied(&mut self, applied: gavel_link::Watermark) {
+        self.summaries.applied = Some(applied);
+    }
+
+    /// How far this node's log is committed, durable and applied. It never becomes shorter.
     pub(crate) fn kept(&self) -> Index {
-        self.raft.durable().index.min(self.raft.commit())
+        let kept = self.raft.durable().index.min(self.raft.commit());
+        self.summaries.applied.as_ref().map_or(kept, |applied| kept.min(applied.read().index))
     }
 
     #[cold]

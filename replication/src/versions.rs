@@ -239,6 +239,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if let Some(node) = members.without(NodeSet::one(self.raft.id())).iter().find(lacks) {
             return Err(RuleRefusal::OldRules(node));
         }
+        if let Some(node) = self.not_storing().iter().next() {
+            return Err(RuleRefusal::CannotStore(node));
+        }
         self.versions.announce(newest);
         Ok(())
     }

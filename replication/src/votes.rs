@@ -85,6 +85,11 @@ impl<V: VoteStore> Votes<V> {
         self.membership.config = Some(config);
     }
 
+    /// The sequence number of the newest write.
+    pub(crate) fn seq(&self) -> u64 {
+        self.seq
+    }
+
     /// True if nothing is left to be written.
     pub(crate) fn are_settled(&self) -> bool {
         self.writing.is_none() && self.next.is_none()

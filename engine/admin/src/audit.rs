@@ -1,6 +1,6 @@
 //! The audit trail: hash-chained JSON lines in the data directory.
 //!
-//! Invariants: a record is synced before its request is answered; the chain continues across
+//! Invariants: a record is synced before `append` returns; the chain continues across
 //! restarts and files; a line torn by a crash is skipped. The last record's number and hash are
 //! kept in a file of their own, so that a cut end stays a break in the chain after a restart.
 //! Limits: at [`FILE_BYTES_MAX`] the file replaces the previous one, so two are kept.

@@ -32,6 +32,8 @@ const OPERATIONS_MAX: usize = 256;
 const FOLLOWED_MAX: usize = 8;
 /// Longest time for which a caller of the control socket waits for its audit record.
 const AUDIT_WAIT: Duration = Duration::from_millis(500);
+/// The same for a caller of the admin API.
+const API_AUDIT_WAIT: Duration = Duration::from_secs(2);
 
 /// Stands in an audit record for a body that may hold anything.
 const NOT_UNDERSTOOD: &str = "(not understood, and not kept)";
@@ -143,7 +145,7 @@ impl Changes {
             }
             Until::InForce => {
                 let applied = begin(&change, caller, false)?.finish()?;
-                self.audit(&record, 200, &applied.summary);
+                self.audit_answer(&record, 200, &applied.summary);
                 Ok(Outcome::Applied(applied))
             }
         });
@@ -158,8 +160,10 @@ impl Changes {
         let result = &gavel_text::without_secrets(result);
         match until {
             _ if problem.status == 403 => self.audit_forbidden(record, result),
-            Until::Accepted => self.audit_aside(&record, problem.status, result, |_, _| ()),
-            _ => _ = self.audit(&record, problem.status, result),
+            Until::Accepted => {
+                self.audit_aside(&record, problem.status, result, AUDIT_WAIT, |_, _| ())
+            }
+            _ => self.audit_answer(&record, problem.status, result),
         }
         outcome
     }
@@ -217,12 +221,12 @@ impl Changes {
     fn follow(self: &Arc<Self>, progress: Progress, record: &AuditRecord) -> Applied {
         let Progress { applied, pending } = progress;
         let Some(wait) = pending else {
-            self.audit_aside(record, 200, &applied.summary, |_, _| ());
+            self.audit_aside(record, 200, &applied.summary, AUDIT_WAIT, |_, _| ());
             return applied;
         };
         let has_room = Arc::strong_count(&self.followers) <= FOLLOWED_MAX;
         let follower = has_room.then(|| Arc::clone(&self.followers));
-        self.audit_aside(record, 202, "Accepted.", move |own, record| {
+        self.audit_aside(record, 202, "Accepted.", AUDIT_WAIT, move |own, record| {
             if follower.is_some() {
                 own.conclude(&record, wait(false));
             }
@@ -230,13 +234,24 @@ impl Changes {
         applied
     }
 
-    /// Audits on another thread, and waits at most [`AUDIT_WAIT`] for it: an operator must be able
-    /// to take the lead away from a node whose disk has stalled. The thread then runs `next`.
+    /// Audits the answer to a call of the admin API. Only transfers wait for a stalled disk: they
+    /// are too many to get a thread each.
+    fn audit_answer(self: &Arc<Self>, record: &AuditRecord, status: u16, result: &str) {
+        if record.request == TRANSFERS_ROUTE {
+            self.audit(record, status, result);
+        } else {
+            self.audit_aside(record, status, result, API_AUDIT_WAIT, |_, _| ());
+        }
+    }
+
+    /// Audits on another thread, and waits at most `wait` for it: a kill switch or a handover must
+    /// be answered although the node's disk has stalled. The thread then runs `next`.
     fn audit_aside(
         self: &Arc<Self>,
         record: &AuditRecord,
         status: u16,
         result: &str,
+        wait: Duration,
         next: impl FnOnce(&Self, AuditRecord) + Send + 'static,
     ) {
         let (stored, is_stored) = mpsc::channel::<()>();
@@ -249,7 +264,7 @@ impl Changes {
             next(&own, AuditRecord { operation, ..copy });
         });
         match spawned {
-            Ok(_) => _ = is_stored.recv_timeout(AUDIT_WAIT),
+            Ok(_) => _ = is_stored.recv_timeout(wait),
             // The change still takes effect; only the record of its outcome is missing.
             Err(_) => _ = self.audit(record, status, result),
         }

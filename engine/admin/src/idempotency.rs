@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 const KEYS_MAX: usize = 4_096;
 pub(crate) const RECONCILE_ROUTE: &str = "POST /admin/ledger/reconcile";
+pub(crate) const OPEN_ROUTE: &str = "POST /admin/venue/open";
 
 #[derive(Default)]
 pub(crate) struct Answers(Mutex<VecDeque<Arc<Answer>>>);
@@ -28,9 +29,9 @@ struct Answer {
 
 /// Digests of the user's Idempotency-Key and of the request; `None` without a key, or in a dry run.
 /// Transfers have none either: their ids make a repeat safe, and their answers are large.
-/// Nor has a reconciliation: a restore undoes it, but would keep its key.
+/// Nor has a reconciliation or an opening: a restore undoes it, but would keep its key.
 pub(crate) fn digests(call: &Call) -> Option<[String; 2]> {
-    let is_exempt = [TRANSFERS_ROUTE, RECONCILE_ROUTE].contains(&&*call.request);
+    let is_exempt = [TRANSFERS_ROUTE, RECONCILE_ROUTE, OPEN_ROUTE].contains(&&*call.request);
     let counts = call.is_dry_run() == Ok(false) && !is_exempt;
     let key = call.header("idempotency-key").filter(|_| counts)?;
     Some([sha256_hex(format!("{}\n{key}", call.user().name).as_bytes()), call.hash(&call.body)])

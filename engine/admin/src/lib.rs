@@ -1,7 +1,7 @@
 //! The admin API: HTTP and JSON, Prometheus metrics and the status page.
 //!
 //! Inputs -> outputs: HTTP requests -> calls of a [`Node`] -> responses and audit records.
-//! Invariants: every request passes [`access`] first; every change takes the path of
+//! Invariants: every request passes [`access_control`] first; every change takes the path of
 //! change_pipeline.rs; one table (route_table.rs) yields both the router and the OpenAPI document.
 //! Limits: connections, body size and timeouts in server.rs; history in change_pipeline.rs and
 //! audit.rs.

@@ -91,8 +91,15 @@ pub trait Node: Send + Sync {
         false
     }
 
-    /// This node's term, for a caller that has seen the term `seen`. `None` if the node's terms do
-    /// not count as the venue's.
+    /// The proof of this node's history, if that history replaces older ones.
+    fn history_proof(&self) -> Option<String> {
+        None
+    }
+
+    /// Stops this node for good if `proof` is valid, and of a newer history of its cluster.
+    fn take_history_proof(&self, _proof: &str) {}
+
+    /// This node's term, for a caller that has seen the term `seen`. `None` if it has no terms.
     ///
     /// # Errors
     /// If `seen` is of a newer history than this node's.

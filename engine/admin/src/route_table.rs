@@ -162,6 +162,8 @@ pub(crate) static ROUTES: &[Route] = &[
         "Allow withdrawals after a restore",
         ledger_routes::reconcile,
     ),
+    change(crate::idempotency::OPEN_ROUTE, "Open the venue after a recovery", venue_routes::open)
+        .needs::<gavel_api::model::Open>(),
     read::<VenueFile>("GET /admin/venue", "The venue as a document", venue_routes::show)
         .stale()
         .slow(),

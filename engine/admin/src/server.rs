@@ -16,7 +16,7 @@ use axum::Router;
 use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::http::{HeaderMap, Method};
 use axum::routing::{MethodFilter, on};
-use gavel_api::client::{REHEARSAL_HEADER, TERM_HEADER};
+use gavel_api::client::{PROOF_HEADER, REHEARSAL_HEADER, TERM_HEADER};
 use gavel_api::model::{Change, TRANSFERS_ROUTE};
 use gavel_api::tls::{ClientChain, Stream};
 use gavel_api::{Problem, lock};
@@ -205,6 +205,12 @@ async fn handle(
 fn answer(api: &Api, route: &Route, call: &Call) -> Result<Reply, Problem> {
     let seen = call.header(TERM_HEADER).map(|it| it.parse::<u64>()).transpose();
     let seen = seen.map_err(|_| Problem::malformed(format!("{TERM_HEADER} is not a number.")))?;
+    if let Some(proof) = call.header(PROOF_HEADER).filter(|_| call.user.is_some()) {
+        api.node.take_history_proof(&proof);
+    }
+    // A rehearsal's high terms must not turn its callers away from the venue.
+    let wants_rehearsal = call.header(REHEARSAL_HEADER).is_some_and(|it| it == "true");
+    let seen = seen.filter(|_| wants_rehearsal == api.node.is_rehearsal());
     let term = seen.map(|seen| api.node.term_since(seen)).transpose()?.flatten();
     let reply = match route.handler {
         Handler::Probe(kind) => read_handlers::probe(api, call, kind),
@@ -216,8 +222,10 @@ fn answer(api: &Api, route: &Route, call: &Call) -> Result<Reply, Problem> {
         Handler::Operation(parse) => api.change(call, route.role, parse, Until::Started),
     };
     let reply = reply.with(REHEARSAL_HEADER, api.node.is_rehearsal().to_string());
-    Ok(match term {
-        Some(term) => reply.with(TERM_HEADER, term.to_string()),
+    let Some(term) = term else { return Ok(reply) };
+    let reply = reply.with(TERM_HEADER, term.to_string());
+    Ok(match api.node.history_proof().filter(|_| call.user.is_some()) {
+        Some(proof) => reply.with(PROOF_HEADER, proof),
         None => reply,
     })
 }

@@ -70,7 +70,8 @@ function leadership(view) {
 function showPeers(view) {
   const own = [view.cluster === null ? "This node" : `${view.node} (this)`, view.primary ? "primary" : "standby",
     ...(view.primary ? ["–", "–"] : [count(view.queue_entries), duration(view.lag_seconds * 1e6)])];
-  const others = view.peers.map(peer => [peer.node, peer.reachable ? (peer.voter ? "standby" : "learner") : alarm("down"),
+  const state = peer => peer.failed_duties.length > 0 ? alarm("unhealthy") : peer.voter ? "standby" : "learner";
+  const others = view.peers.map(peer => [peer.node, peer.reachable ? state(peer) : alarm("down"),
     count(peer.lag_entries), duration(peer.lag_seconds * 1e6)]);
   fill("peers", table(["Node", "State", "Records behind", "Lag"], [own, ...others]),
     note(`Log ${count(view.last_index)} · committed ${count(view.commit_index)} · applied ${count(view.applied_index)}`),

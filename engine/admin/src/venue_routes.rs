@@ -95,6 +95,10 @@ pub(crate) fn limit_account_in_scope(call: &Call) -> Parsed {
     change(VenueChange::Amend(VenueFile { account, ..VenueFile::default() }))
 }
 
+pub(crate) fn open(call: &Call) -> Parsed {
+    change(VenueChange::Open(call.json()?))
+}
+
 pub(crate) fn add_key(call: &Call) -> Parsed {
     change(VenueChange::Add(VenueFile { key: vec![call.json()?], ..VenueFile::default() }))
 }

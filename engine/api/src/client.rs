@@ -7,7 +7,8 @@
 use crate::lock;
 use crate::problem_details::Problem;
 use crate::tls::{self, Identity, Stream};
-use http::{HeaderMap, Method, Request, Uri};
+use http::request::Builder;
+use http::{HeaderMap, HeaderValue, Method, Request, Uri};
 use http_body_util::{BodyExt, Limited};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
@@ -36,7 +37,11 @@ pub const NAMESAKES_HEADERS: [&str; 2] = ["gavel-namesakes", "gavel-firm-namesak
 /// The HTTP header in which an answer gives its node's term, and a request the highest term that
 /// its caller has seen.
 pub const TERM_HEADER: &str = "gavel-term";
-/// The HTTP header in which an answer says whether its node is a rehearsal: `true` or `false`.
+/// The HTTP header in which an answer proves its node's history under the cluster's key, and a
+/// request passes such a proof on. A member of an older history stops for good when it gets one.
+pub const PROOF_HEADER: &str = "gavel-history-proof";
+/// The HTTP header in which an answer says whether its node is a rehearsal, and a request whether
+/// it is meant for one: `true` or `false`.
 pub const REHEARSAL_HEADER: &str = "gavel-rehearsal";
 /// The code with which a node refuses a caller that has seen a term of a newer history.
 pub const OLDER_HISTORY: &str = "older_history";
@@ -58,9 +63,61 @@ pub struct Credentials {
     pub identity: Option<Identity>,
 }
 
-/// The highest term in the answers of one venue's nodes. Clones share it.
+/// The highest term in the answers of one venue's nodes, and the proof of the newest history among
+/// them. Clones share both.
 #[derive(Clone, Debug, Default)]
-pub struct SeenTerm(Arc<AtomicU64>);
+pub struct SeenTerm {
+    term: Arc<AtomicU64>,
+    /// The proof, after the term of the answer that had it.
+    proof: Arc<Mutex<Option<(u64, HeaderValue)>>>,
+    /// Whether all answers must be a rehearsal's, or none may be. `None` accepts both.
+    wants_rehearsal: Option<bool>,
+}
+
+impl SeenTerm {
+    /// For a caller that takes answers only from a rehearsal (true), or only from the venue.
+    #[must_use]
+    pub fn only_of_rehearsal(wants_rehearsal: bool) -> Self {
+        Self { wants_rehearsal: Some(wants_rehearsal), ..Self::default() }
+    }
+
+    /// The highest term; `None` until a node has named one.
+    #[must_use]
+    pub fn term(&self) -> Option<u64> {
+        Some(self.term.load(SeqCst)).filter(|term| *term > 0)
+    }
+
+    pub(crate) fn proof(&self) -> Option<HeaderValue> {
+        lock(&self.proof).as_ref().map(|(_, proof)| proof.clone())
+    }
+
+    fn add_headers(&self, mut request: Builder) -> Builder {
+        if let Some(proof) = self.proof() {
+            request = request.header(PROOF_HEADER, proof);
+        }
+        if self.wants_rehearsal == Some(true) {
+            request = request.header(REHEARSAL_HEADER, "true");
+        }
+        request.header(TERM_HEADER, self.term.load(SeqCst))
+    }
+
+    fn learn(&self, response: &Response) -> Result<(), Error> {
+        match self.wants_rehearsal.zip(response.is_of_rehearsal()) {
+            Some((false, true)) => return Err("it is a rehearsal, and not the venue".into()),
+            Some((true, false)) => return Err("it is the venue, and no rehearsal".into()),
+            _ => {}
+        }
+        let Some(term) = response.term() else { return Ok(()) };
+        if let Some(proof) = response.headers.get(PROOF_HEADER) {
+            let mut newest = lock(&self.proof);
+            if newest.as_ref().is_none_or(|(known, _)| *known <= term) {
+                *newest = Some((term, proof.clone()));
+            }
+        }
+        self.term.fetch_max(term, SeqCst);
+        Ok(())
+    }
+}
 
 /// A response.
 #[derive(Clone, Debug)]
@@ -73,6 +130,10 @@ pub struct Response {
 }
 
 impl Response {
+    pub(crate) fn term(&self) -> Option<u64> {
+        self.headers.get(TERM_HEADER)?.to_str().ok()?.parse().ok()
+    }
+
     /// True if this is the stored answer to an earlier request with the same Idempotency-Key.
     #[must_use]
     pub fn is_replayed(&self) -> bool {
@@ -257,16 +318,14 @@ impl Client {
             request = request.header("authorization", format!("Bearer {token}"));
         }
         if let Some(seen) = &self.seen {
-            request = request.header(TERM_HEADER, seen.0.load(SeqCst));
+            request = seen.add_headers(request);
         }
         let request = request.header("content-type", crate::JSON).body(body.to_owned())?;
         let timed = async { tokio::time::timeout(timeout, self.exchange(request)).await };
         let response =
             self.runtime.block_on(timed).map_err(|_| format!("no answer in {timeout:?}"))??;
-        let term =
-            response.headers.get(TERM_HEADER).and_then(|it| it.to_str().ok()?.parse::<u64>().ok());
-        if let Some((seen, term)) = self.seen.as_ref().zip(term) {
-            seen.0.fetch_max(term, SeqCst);
+        if let Some(seen) = &self.seen {
+            seen.learn(&response)?;
         }
         Ok(response)
     }

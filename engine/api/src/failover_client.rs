@@ -3,11 +3,14 @@
 //!
 //! Invariants: nodes are asked in the order of the list, but one that answers after another has
 //! failed is asked first for the time `DETOUR`. A node that a [`Nodes::survey`] has found to be
-//! removed is asked last. Connections are kept between reads. Once a node has answered, nodes of an
-//! older history refuse every request (SAFETY 16).
+//! removed is asked last. Connections are kept between reads. All nodes are asked before the first
+//! is chosen, and those of an older history then refuse every request (SAFETY 16).
 //! Limits: the timeouts `SOON` for quick reads, `ELECTION` and `SILENCE` to find the primary.
 
+mod histories;
 mod members;
+
+pub use histories::GRACE;
 
 use crate::client::{Client, Credentials, OLDER_HISTORY, SeenTerm};
 use crate::model::Probe;
@@ -16,6 +19,7 @@ use members::{Members, Membership};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::path::Path;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
@@ -40,6 +44,7 @@ pub struct Nodes {
     timeout: Duration,
     known: Mutex<Known>,
     seen: SeenTerm,
+    has_compared: AtomicBool,
     /// The index of the place to ask first, and when it became the first.
     first: Mutex<(usize, Instant)>,
 }
@@ -87,7 +92,13 @@ impl Nodes {
     pub fn new(places: Vec<String>, credentials: Credentials, timeout: Duration) -> Self {
         assert!(!places.is_empty(), "a venue has a node");
         let known = Mutex::new(Known { credentials, members: Members::new(places) });
-        Self { timeout, known, seen: SeenTerm::default(), first: Mutex::new((0, Instant::now())) }
+        Self {
+            timeout,
+            known,
+            seen: SeenTerm::default(),
+            has_compared: AtomicBool::new(false),
+            first: Mutex::new((0, Instant::now())),
+        }
     }
 
     /// Shares the newest history seen with other readers of the same venue. Call it before the
@@ -185,6 +196,7 @@ impl Nodes {
         path: &str,
         body: &impl Serialize,
     ) -> Result<T, Problem> {
+        self.compare_histories(self.timeout)?;
         self.in_turn(|place| match self.post(place, path, body) {
             Err(problem) if is_unavailable(&problem) => Err(problem),
             answer => Ok(answer),
@@ -192,9 +204,10 @@ impl Nodes {
     }
 
     /// Finds the primary (true), or else the first node that answers (false). All nodes are asked
-    /// at once, so that a frozen one does not delay an urgent change. A rehearsal counts only if
-    /// no node of the venue answers.
+    /// at once, so that a frozen one delays an urgent change by no more than [`GRACE`]. A rehearsal
+    /// counts only if no node of the venue answers.
     fn probe(&self) -> Result<(Arc<Client>, bool), Problem> {
+        self.compare_histories(self.timeout)?;
         let (sender, answers) = mpsc::channel();
         let mut awaited = Vec::new();
         let mut found: Vec<_> = self.each().map(|it| it.map(|client| (client, false))).collect();
@@ -256,6 +269,7 @@ impl Nodes {
         timeout: Duration,
         path: &str,
     ) -> Result<T, Problem> {
+        self.compare_histories(timeout)?;
         self.in_turn(|place| self.send(place, timeout, (&format!("GET /admin/{path}"), "")))
     }
 
@@ -373,7 +387,8 @@ mod tests {
         let places = vec!["./no-such-directory".into(), server()];
         let nodes = Nodes::new(places, Credentials::default(), Duration::from_secs(60));
         let connection = || nodes.read::<u8>("status").unwrap();
-        assert_eq!([connection(), connection(), connection()], [1, 1, 2]);
+        // The comparison of histories takes the first answer.
+        assert_eq!([connection(), connection()], [1, 2]);
         nodes.set_credentials(Credentials::default());
         assert_eq!(connection(), 3);
     }

@@ -50,6 +50,7 @@ pub(crate) enum Section {
     Ids = 37,
     Numbers = 38,
     Claims = 39,
+    RecoveryHalts = 40,
 }
 
 /// The header of a section.

@@ -224,6 +224,8 @@ impl Check<'_> {
         let session = self.session(raw)?;
         let trades_mib = self.range(("trades", "store_mib"), raw.trades.store_mib, (0, 1 << 20));
         Ok(Plan {
+            starts_closed: false,
+            is_recovered: false,
             book: self.book(raw, session.sessions_max)?,
             hours: self.hours(raw)?.by_symbol,
             retransmit: self.retransmit(raw, session.sessions_max)?,

@@ -332,6 +332,10 @@ pub struct Plan {
     /// The addresses to which clients are redirected while this node does not lead; empty on a
     /// single node.
     pub members: Vec<MemberAddress>,
+    /// True if the venue is closed when this node begins a new history.
+    pub starts_closed: bool,
+    /// True if an operator has restored this data directory, or switched the venue to it.
+    pub is_recovered: bool,
 }
 
 /// One line of the memory table that a node prints at start.

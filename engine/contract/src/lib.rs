@@ -13,10 +13,12 @@ extern crate alloc;
 mod ack_rule;
 mod address;
 mod agent;
+mod apply_probe;
 mod capacity_plan;
 mod cluster_io;
 mod cluster_settings;
 mod credentials;
+mod failpoint;
 mod file_store;
 #[cfg(feature = "suite")]
 pub mod file_store_conformance;
@@ -34,6 +36,7 @@ mod venue_amendment;
 pub use ack_rule::{BadCopyRule, Copies, CopyRule, CopyRuleAt};
 pub use address::{Address, BadAddress, HOST_BYTES_MAX, HostName};
 pub use agent::{Agent, Clock, Now};
+pub use apply_probe::{ApplyProbe, Applying};
 pub use capacity_plan::{
     BookPlan, Conventions, FeedPlan, JournalPlan, MemoryLine, Plan, ReportStorePlan,
     RetransmitPlan, RingPlan, SessionPlan, SnapshotPlan, SymbolSpec, TradingHours,
@@ -46,6 +49,7 @@ pub use cluster_settings::{
     AckBounds, ClusterPlan, ClusterTiming, MemberAddress, MemberPlan, MemberRole, VerifyPlan,
 };
 pub use credentials::{SessionKey, Verifier};
+pub use failpoint::failpoint;
 pub use file_store::{Codec, FileInfo, FileName, FileStore};
 pub use gavel_types::AckRule;
 pub use ledger::{AssetTotals, Ledger, LedgerStatus, TransferOutcome};
@@ -62,4 +66,4 @@ pub use symbol_move::{MoveRefusal, MoveRow};
 pub use transport::{
     BATCH_PACKETS_MAX, Deadline, Egress, Ingress, IngressEvent, Lines, Received, Sent,
 };
-pub use venue_amendment::{Additions, Amendment, BustedFill, SymbolState};
+pub use venue_amendment::{Additions, Amendment, BustedFill, HaltCause, SymbolState};

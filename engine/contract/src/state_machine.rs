@@ -1,6 +1,6 @@
 //! A deterministic state machine.
 
-use crate::Outbox;
+use crate::{ApplyProbe, Outbox};
 use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{ExecId, LogRecord, Nanos, OrderId, Price, SessionSlot, Stamp, SymbolId};
@@ -127,10 +127,20 @@ pub trait Machine {
     /// Applies one record completely, resuming as often as needed. For replay, where the outbox
     /// always has room.
     fn apply_whole(&mut self, record: &LogRecord, out: &mut impl Outbox) {
+        self.probe().inspect(|probe| probe.begin(record));
         let mut progress = self.apply(record, out);
         while progress == StepResult::Paused {
+            self.probe().inspect(|probe| probe.resume());
             progress = self.resume(out);
         }
+        self.probe().inspect(|probe| probe.leave());
+    }
+
+    /// Where the machine shows the instrument that it works on, if anybody watches. The caller of
+    /// [`Machine::apply`] and [`Machine::resume`] shows the record there.
+    #[inline]
+    fn probe(&self) -> Option<&ApplyProbe> {
+        None
     }
 
     /// Prefetches the memory that these upcoming records need, so that their cache misses overlap.

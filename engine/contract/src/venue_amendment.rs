@@ -2,8 +2,8 @@
 
 use gavel_types::{
     Account, AccountRange, Asset, DefineSymbol, Fees, FirmId, HolderId, Nanos, OperatorCommand,
-    Product, Qty, Ranges, Reprice, ScopedLimits, SetBands, SetPhase, SetPosition, Side, Split,
-    StpInstruction, SymbolId, TradeFunds, TradingPhase, TrdMatchId,
+    Product, Qty, Quarantine, Ranges, Reprice, ScopedLimits, SetBands, SetPhase, SetPosition, Side,
+    Split, StpInstruction, SymbolId, TradeFunds, TradingPhase, TrdMatchId,
 };
 
 /// One part of a change of the venue. It has no report of its own.
@@ -71,10 +71,28 @@ pub enum Amendment {
     Fees(FirmId, Option<Fees>),
     /// Sets or removes a firm's range of accounts.
     Range(FirmId, Option<AccountRange>),
-    /// Lets withdrawals pass again after a rollback.
+    /// Lets withdrawals pass and funded symbols trade again after a rollback.
     Reconcile,
+    /// Keeps symbols from trading, and their timers from firing, until the cause has ended.
+    RecoveryHalt(HaltCause),
+    /// Opens a closed venue, or ends one symbol's quarantine.
+    Open {
+        symbol: Option<SymbolId>,
+        by_auction: bool,
+    },
     /// The last amendment of a change. It must follow whenever any other amendment was applied.
     End,
+}
+
+/// Why symbols are halted after a disaster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HaltCause {
+    /// The venue has started closed. This halts all symbols.
+    Closed,
+    /// Transfers may be lost. This halts the funded symbols.
+    Unreconciled,
+    /// A poison record has failed in this symbol.
+    Poison(SymbolId, Quarantine),
 }
 
 /// One side of a busted trade.
@@ -124,9 +142,9 @@ pub struct Additions {
 pub struct SymbolState {
     pub definition: DefineSymbol,
     pub phase: TradingPhase,
-    /// True if a stop of order entry or a kill switch of the venue or the symbol refuses
-    /// everybody's orders.
+    /// True if a stop of order entry, a kill switch or a recovery halt refuses everybody's orders.
     pub is_blocked: bool,
+    pub quarantine: Quarantine,
     /// True in a call that ends by itself.
     pub has_timed_call: bool,
     /// When its contract expires; 0 for never.

@@ -127,6 +127,9 @@ impl Outlet {
     }
 }
 
+/// What [`link_fault`] says of an address that is not this host's.
+pub const ADDRESS_MISSING: &str = "no interface has this address";
+
 /// Why no packet can leave from this host's `address`; `None` if no cause is known. A send does not
 /// tell: it succeeds without a carrier. This call blocks while an interface is being changed.
 #[must_use]
@@ -138,7 +141,7 @@ pub fn link_fault(address: Ipv4Addr) -> Option<&'static str> {
         // A route can make an address local that no interface lists, such as 127.0.0.2.
         None => {
             let probe = Socket::new(Domain::IPV4, Type::DGRAM, None).ok()?;
-            probe.set_multicast_if_v4(&address).is_err().then_some("no interface has this address")
+            probe.set_multicast_if_v4(&address).is_err().then_some(ADDRESS_MISSING)
         }
     }
 }

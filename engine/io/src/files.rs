@@ -19,6 +19,7 @@
 
 use crate::faults::{self, Step};
 use crate::storage::error_diagnosis::{attempt, fault, refusal};
+use crate::thread_progress::count_step;
 use crate::write_back::{WriteBack, drop_pages};
 use gavel_contract::{FileInfo, FileName, FileStore, StoreFault, StoreFaultKind};
 use gavel_types::Index;
@@ -137,6 +138,7 @@ impl FileStore for DataFiles {
 
     fn append(&mut self, name: FileName, bytes: &[u8]) -> Result<(), StoreFault> {
         self.pace(bytes.len());
+        count_step();
         let path = self.path(name);
         let writing = self.writer(name)?;
         attempt(Step::Write, "writing", &path, || writing.append(bytes))
@@ -145,6 +147,7 @@ impl FileStore for DataFiles {
     fn sync(&mut self, name: FileName) -> Result<(), StoreFault> {
         let path = self.path(name);
         let writing = self.writer(name)?;
+        count_step();
         let synced = faults::call(Step::Sync, &path, || writing.sync());
         self.writing.retain(|(writing, _)| *writing != name);
         synced.map_err(|e| fault("syncing", &path, &e))
@@ -161,6 +164,7 @@ impl FileStore for DataFiles {
     fn remove(&mut self, name: FileName) -> Result<(), StoreFault> {
         self.forget(name);
         let path = self.path(name);
+        count_step();
         attempt(Step::Remove, "removing", &path, || std::fs::remove_file(&path))
     }
 
@@ -177,6 +181,7 @@ impl FileStore for DataFiles {
     ) -> Result<usize, StoreFault> {
         let path = self.path(name);
         let file = self.reader(name)?;
+        count_step();
         attempt(Step::Read, "reading", &path, || read_at(file, offset_bytes, into))
     }
 

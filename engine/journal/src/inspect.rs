@@ -8,11 +8,15 @@
 
 pub use crate::block::Damage;
 use crate::block::{Decoded, Decoder, strip};
-use crate::format::{BLOCK_BYTES_MAX, BlockFields, Probe, SECTOR_BYTES, UNIT_BYTES, probe};
+use crate::format::{
+    BLOCK_BYTES_MAX, BlockFields, BlockKind, Probe, SECTOR_BYTES, TruncationBytes,
+    TruncationFields, UNIT_BYTES, probe,
+};
 use crate::recovery::read_buffer::Window;
 use crate::recovery::room;
 use gavel_contract::{LogReader, SegmentNo, StoreFault};
 use gavel_types::{Index, LogRecord};
+use zerocopy::FromBytes;
 
 /// A block as found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,6 +27,8 @@ pub struct BlockSeen {
     pub fields: BlockFields,
     /// The block's damage, if any.
     pub damage: Option<Damage>,
+    /// The payload of an intact truncation block.
+    pub truncation: Option<TruncationFields>,
 }
 
 /// The records of a block, in order; none if the block is damaged.
@@ -69,7 +75,11 @@ pub fn blocks<R: LogReader>(
                 strip(block, &fields, &mut room)
             };
             let damage = payload.err();
-            let seen = BlockSeen { segment, offset_bytes, fields, damage };
+            let truncation = payload
+                .ok()
+                .filter(|_| fields.kind == BlockKind::Truncation)
+                .and_then(|bytes| TruncationBytes::read_from_bytes(bytes).ok()?.fields());
+            let seen = BlockSeen { segment, offset_bytes, fields, damage, truncation };
             let decoded = payload.map(|payload| decoder.decode(&fields, payload));
             show(&seen, RecordsSeen(decoded.unwrap_or_default()));
             let step = if damage.is_none() { fields.block_bytes() } else { UNIT_BYTES };

@@ -355,10 +355,13 @@ impl<S: LogStore> Journal<S> {
         self.tell_mark();
     }
 
-    /// The commit index to put into a block that is issued now.
+    /// The commit index to put into a block that is issued now. It never rises beyond the block's
+    /// own records, so that a log can be cut before a poison record and go on with others.
     fn commit(&self) -> Index {
         let commit = self.links.commit.read();
-        if commit.generation > self.generation() { self.issued.1 } else { commit.index }
+        let is_newer = commit.generation > self.generation();
+        let highest = self.builder.last().index.max(self.issued.1);
+        if is_newer { self.issued.1 } else { commit.index.min(highest) }
     }
 
     /// Asks for the segment that is wanted next; opens or stops intake.

@@ -21,7 +21,9 @@ mod block;
 pub mod format;
 pub mod inspect;
 mod journal;
+pub mod offline_append;
 pub mod recovery;
+pub mod replace_tail;
 #[cfg(any(test, feature = "sim"))]
 pub mod simulated_disk;
 pub mod tail;

@@ -25,6 +25,7 @@
 //! | wrong length, not the last, or with a block in it   | refused        |
 //! | wrong length, and the log goes up to its beginning  | refused        |
 //! | wrong length, the last, beyond the end, no block    | made again     |
+//! | one empty unit, or none, after a restored state     | made again     |
 //! | right length beyond the end, whatever it holds      | used as it is  |
 //! | two swapped; one copied over another                | corrupt        |
 //! | cannot be listed or read                            | refused        |
@@ -303,7 +304,9 @@ impl<'r, R: LogReader> Scan<'r, R> {
     /// Reads all blocks, then checks that the apparent end is not caused by corruption.
     fn read(&mut self, visit: &mut impl FnMut(Step<'_>)) -> Result<(), Refusal> {
         while self.is_there() && self.take_block(visit)? {}
-        if let Some(info) = self.unprepared.filter(|_| !self.is_there()) {
+        let is_placeholder = self.point.is_restored()
+            && self.unprepared.is_some_and(|info| info.bytes == UNIT_BYTES as u64);
+        if let Some(info) = self.unprepared.filter(|_| !self.is_there() && !is_placeholder) {
             return Err(wrong_length(&info, self.segment_bytes));
         }
         self.look_ahead()?;

@@ -11,7 +11,7 @@ pub const RECOVERY: u8 = 4;
 /// The address cannot be listened on.
 pub const ADDRESS: u8 = 5;
 /// A write or sync of the log failed while running: never retried (ARCHITECTURE.md, invariant
-/// 7).
+/// 7). Or a member has stopped before its disk had the records that it had confirmed.
 pub const STORAGE: u8 = 6;
 
 /// Why a node did not start, or ended.

@@ -13,8 +13,10 @@
 //! | `history` | trades, positions, summaries and order events as CSV and JSON lines       |
 //! | `keys`    | the clients' keys that this node accepts                                  |
 //! | `feed`    | the feed's sockets, and its re-request and GLIMPSE servers                |
+//! | `void`    | voiding a poison record                                                   |
 //! | `cluster` | a member's replicator and peer network                                    |
 //! | `disk`    | the files of a data directory; backups; read-only access for tools        |
+//! | `poison`  | detecting a record at which the machine panics or hangs                   |
 //! | `control` | the control socket's messages, and its client                             |
 //! | `start`   | flags and files -> a checked `Start`; checks of the host                  |
 //! | `events`  | the event log                                                             |
@@ -39,15 +41,18 @@ pub mod exit;
 mod feed;
 pub mod history;
 mod observe;
+pub mod poison;
 mod run;
 mod start;
 mod venue;
+pub mod void;
 mod wait;
 
 pub use accepted_client_keys::log_refusal;
+pub use cluster::takeover_checks;
 pub use control::{digest_comparison, membership_requests};
 pub use disk::{backup, force_single_node, state_digest, stored};
 pub use observe::health_issues;
 pub use run::{directory_node, matching_node};
-pub use start::{directory_server_credentials, resource_checks};
+pub use start::{closed, directory_server_credentials, resource_checks};
 pub use venue::audit_trail::document as audit_entry;

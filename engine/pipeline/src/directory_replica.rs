@@ -85,7 +85,7 @@ impl<M, P: PortTypes> Assembly<M, P> {
     /// Replaces a member's gateway and egress by a [`Replica`].
     pub fn into_replica(self, reads: ReadIndex) -> ReplicaParts<M, P> {
         let Self { gateway, mut sequencer, journal, executor, egress, shadow, handles, .. } = self;
-        sequencer.execute_committed_only();
+        sequencer.execute_committed_only(gavel_session::NEVER);
         let replica = Replica {
             executor,
             commands: gateway.into_commands(),

@@ -185,6 +185,7 @@ impl<M: OrderMachine> Executor<M> {
                 if may_take_steps(record.command.kind) {
                     answers.iter_mut().for_each(|answers| answers.begin(record));
                 }
+                machine.probe().inspect(|probe| probe.begin(record));
                 self.paused = machine.apply(record, reports) == StepResult::Paused;
                 taken += 1;
                 if self.paused
@@ -206,6 +207,7 @@ impl<M: OrderMachine> Executor<M> {
         while work < WORK_PER_CYCLE && self.reports.fit_a_step() {
             let before = work_of(&self.machine, &self.reports);
             let made = if self.paused {
+                self.machine.probe().inspect(|probe| probe.resume());
                 self.paused = self.machine.resume(&mut self.reports) == StepResult::Paused;
                 1
             } else if let records @ 1.. = self.apply_run(WORK_PER_CYCLE - work) {
@@ -213,6 +215,7 @@ impl<M: OrderMachine> Executor<M> {
             } else {
                 break;
             };
+            self.machine.probe().inspect(|probe| probe.leave());
             let of_calls = made as u64 + if self.paused { PAUSE_WORK - 1 } else { 0 };
             let cost = work_of(&self.machine, &self.reports) - before + of_calls;
             calls += made;

@@ -177,6 +177,7 @@ pub struct Gateway<P> {
     timers_checked_at: Nanos,
     intake_stopped: bool,
     is_stopping: bool,
+    is_rehearsal: bool,
     #[cfg(feature = "mutate")]
     mutation: Option<crate::Mutation>,
 }
@@ -221,6 +222,7 @@ impl<P: Ingress> Gateway<P> {
             timers_checked_at: Nanos(0),
             intake_stopped: false,
             is_stopping: false,
+            is_rehearsal: false,
             #[cfg(feature = "mutate")]
             mutation: None,
         }

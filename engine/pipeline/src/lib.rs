@@ -74,6 +74,7 @@ pub use sequencer::{
 pub use shadow::history_backfill::HistoryStage;
 pub use shadow::history_copy_protocol::{StoresFound, check_stores};
 pub use shadow::history_maintenance::HistoryState;
+pub use shadow::offline_replay::OfflineReplay;
 pub use shadow::report_store::admin_api_reads::{ReportsFrom, StoredReports};
 pub use shadow::report_store::file_scan::scan_reports;
 pub use shadow::{

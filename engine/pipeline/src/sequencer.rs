@@ -167,9 +167,10 @@ impl Sequencer {
         self.member.as_ref().map_or(self.progress().0, |member| member.given.index)
     }
 
-    /// The executor gets committed records only, also while this node leads.
-    pub(crate) fn execute_committed_only(&mut self) {
-        self.member.as_mut().expect("a member's sequencer").executes_ahead = false;
+    /// Until the monotone time `until`, a member's executor gets committed records only, also while
+    /// this node leads.
+    pub fn execute_committed_only(&mut self, until: Nanos) {
+        self.member.iter_mut().for_each(|member| member.executes_ahead_from = until);
     }
 
     /// The index of the last record, and how many entries were taken from the gateway's ring.
@@ -287,6 +288,7 @@ impl Sequencer {
     /// Runs one duty cycle of a cluster member.
     fn take_part(&mut self) -> usize {
         let Some(mut member) = self.member.take() else { return 0 };
+        member.executes_ahead = self.mono >= Some(member.executes_ahead_from);
         let work = member.take_part(self);
         self.member = Some(member);
         work

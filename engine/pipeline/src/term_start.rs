@@ -21,6 +21,7 @@ impl NodeOpenings {
     pub(crate) fn new(plan: &Plan, incarnation: u64, rules_max: RulesVersion) -> Self {
         let given = Given::of(plan);
         let idle_expiry_ms = plan.session.idle_expiry_ms;
+        let incarnation = incarnation | if plan.starts_closed { AdminStart::CLOSED } else { 0 };
         Self { given, rules_max, incarnation, idle_expiry_ms }
     }
 }

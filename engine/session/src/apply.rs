@@ -4,8 +4,8 @@ use super::sessions::report_numbering::Numbering;
 use super::sessions::timers::Pause;
 use super::{Sessioned, TERM_RUNS_MAX};
 use gavel_contract::{
-    BadState, CopyRuleAt, DynOutbox, Machine, OrderMachine, Outbox, StateSink, StateSource,
-    StepResult,
+    ApplyProbe, BadState, CopyRuleAt, DynOutbox, Machine, OrderMachine, Outbox, StateSink,
+    StateSource, StepResult,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
@@ -41,6 +41,11 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
         self.machine.prefetch(records);
     }
 
+    #[inline]
+    fn probe(&self) -> Option<&ApplyProbe> {
+        self.machine.probe()
+    }
+
     fn due(&self) -> Nanos {
         self.deadlines.due().min(self.machine.due()).min(self.transitions.next).min(self.feed.due())
     }
@@ -58,6 +63,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
         self.restore_sessions(from)?;
         self.machine.restore(from)?;
         self.await_expiries();
+        self.review_quarantine();
         if self.has_feed() {
             self.feed.restore(self.feed_works_in_steps(), from)?;
         }
@@ -129,6 +135,7 @@ impl Right {
             | Body::Move(_)
             | Body::Venue(_)
             | Body::Feed(_)
+            | Body::Void(_)
             | Body::Fragment(_)
             | Body::Memo(_)
             | Body::OpenOrders(_)
@@ -175,6 +182,9 @@ impl<M: OrderMachine> Sessioned<M> {
         assert!(record.stamp.index == self.applied.next(), "records are applied in log order");
         if self.term_runs.last().is_none_or(|run| run.term != record.stamp.term) {
             self.begin_term(record);
+            if record.command.kind == CommandKind::Void.code() {
+                return self.apply_void(record, out);
+            }
         }
         let progress = if record.stamp.time < self.transitions.next {
             self.dispatch(record, out)
@@ -182,6 +192,15 @@ impl<M: OrderMachine> Sessioned<M> {
             self.transition_then(record, out)
         };
         self.finish(record.stamp, progress, out)
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn apply_void(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+        if let Body::Void(void) = parse(&record.command) {
+            self.void(record, void, out);
+        }
+        self.finish(record.stamp, StepResult::Done, out)
     }
 
     /// Continues what [`Self::apply_unpublished`] has paused.
@@ -329,6 +348,8 @@ impl<M: OrderMachine> Sessioned<M> {
                 self.rollbacks.note_rule((**ack).into());
                 StepResult::Done
             }
+            // It counts only as the first record of a term.
+            Body::Void(_) => StepResult::Done,
             Body::Tick => self.tick(stamp, out),
             Body::Skip(skip) => self.skip(stamp, slot, skip.until, out),
             Body::Rejected(rejected) => self.rejected(record, rejected, out),
@@ -474,7 +495,9 @@ impl<M: OrderMachine> Sessioned<M> {
         body: &Body<'_>,
         out: &mut impl Outbox,
     ) -> StepResult {
-        if !self.take_seq(record, out) {
+        if !self.take_seq(record, out)
+            || self.has_quarantine && self.refuses_quarantined(record, out)
+        {
             return StepResult::Done;
         }
         let session = &self.sessions[record.command.session.0 as usize];

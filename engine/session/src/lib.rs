@@ -59,7 +59,7 @@ pub mod symbol_move;
 mod tests;
 
 pub use feed::{FeedCheck, FeedStatus};
-pub use rollbacks::{Break, Rollback};
+pub use rollbacks::{Break, Poison, ROLLED_BACK_NOTE, Rollback, VOID_NOTE};
 pub use sessions::timers::TICK_NS;
 
 use alloc::vec::Vec;
@@ -269,6 +269,8 @@ pub struct Sessioned<M> {
     staged: Option<alloc::boxed::Box<feed::Staged>>,
     term_runs: Vec<TermRun>,
     rollbacks: rollbacks::Rollbacks,
+    /// False only if no symbol is quarantined. It is not saved.
+    has_quarantine: bool,
     applied: Index,
     pause: Option<Pause>,
     #[cfg(feature = "mutate")]
@@ -303,6 +305,7 @@ impl<M: OrderMachine> Sessioned<M> {
             order_quotas: OrderQuotas::new(places),
             term_runs: Vec::with_capacity(TERM_RUNS_MAX),
             rollbacks: rollbacks::Rollbacks::new(),
+            has_quarantine: false,
             applied: Index(0),
             pause: None,
             #[cfg(feature = "mutate")]

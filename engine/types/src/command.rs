@@ -30,6 +30,8 @@ code! {
         Finish = 8,
         /// Changes the cluster's acknowledgement rule.
         SetAck = 9,
+        /// Takes the place of a poison record; from version 6 of the rules on.
+        Void = 10,
         /// NewOrderSingle.
         NewOrder = 16,
         /// OrderCancelRequest.
@@ -130,6 +132,7 @@ mod leading_fields;
 mod ledger;
 mod limits_and_adjustments;
 mod market_admin;
+mod recovery;
 mod session;
 mod symbol_move;
 mod venue_change;
@@ -144,6 +147,7 @@ pub use leading_fields::Opening;
 pub use ledger::{BalanceQuery, Transfer, TransferKind, TransferResult};
 pub use limits_and_adjustments::{Centre, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use market_admin::{DefineSymbol, Kill, SetBands, SetPhase, SetRisk};
+pub use recovery::{Quarantine, VoidRecord};
 pub use session::{
     AdminStart, DisconnectSession, EstablishSession, FinishSending, NegotiateSession,
     RejectedMessage, SetAck, SkipSequence,
@@ -166,6 +170,8 @@ pub enum Body<'a> {
     Finish(&'a FinishSending),
     /// A change of the acknowledgement rule.
     SetAck(&'a SetAck),
+    /// A poison record is voided.
+    Void(&'a VoidRecord),
     /// The client skipped sequence numbers.
     Skip(&'a SkipSequence),
     /// The gateway refused a message.
@@ -246,6 +252,8 @@ constructors! {
     skip(Skip, SkipSequence),
     /// The gateway refused a message.
     rejected(Rejected, RejectedMessage),
+    /// A poison record is voided.
+    void(Void, VoidRecord),
     /// NewOrderSingle.
     new_order(NewOrder, NewOrder),
     /// OrderCancelRequest.
@@ -394,6 +402,7 @@ impl Command {
             CommandKind::Disconnect => view!(Disconnect, DisconnectSession),
             CommandKind::Finish => view!(Finish, FinishSending),
             CommandKind::SetAck => view!(SetAck, SetAck),
+            CommandKind::Void => view!(Void, VoidRecord),
             CommandKind::Skip => view!(Skip, SkipSequence),
             CommandKind::Rejected => view!(Rejected, RejectedMessage),
             CommandKind::Tick => Ok(Body::Tick),

@@ -45,6 +45,7 @@ pub use command::{
 };
 pub use command::{BalanceQuery, Transfer, TransferKind, TransferResult};
 pub use command::{Centre, FeedCommand, HolderId, Reprice, ScopedLimits, SetPosition, Split};
+pub use command::{Quarantine, VoidRecord};
 pub use decimal::Decimal;
 pub use feed::{
     CrossType, FEED_MESSAGE_BYTES_MAX, FeedChannel, FeedMessage, FeedSession, ITCH_NAME_BYTES,

@@ -113,6 +113,14 @@ impl Term {
         }
     }
 
+    /// The term of the record that voids one of this term. It is above every term that elections
+    /// have reached since. Decisions that differ get different terms by their `variant`.
+    #[must_use]
+    pub const fn after_void(self, is_lossless: bool, variant: u8) -> Self {
+        let base = (self.0 + 2 * Self::HISTORY_TERMS).next_multiple_of(Self::HISTORY_TERMS);
+        Self(base + variant as u64 + if is_lossless { 0 } else { Self::LOSSLESS_TERMS })
+    }
+
     /// True if records may be lost between one of the term `last` and the next, of this term.
     #[must_use]
     pub const fn follows_rollback(self, last: Self) -> bool {

@@ -91,6 +91,10 @@ features! {
     PackedStorage since 5,
     /// Records and answers carry the receive time of their request.
     ReceiveTimes since 6,
+    /// A recovered venue can start closed, and a poison record can be voided.
+    RecoveryHalts since 6,
+    /// The audit trail names each client that is told of a rollback.
+    RollbackAudit since 6,
 }
 
 impl RulesVersion {

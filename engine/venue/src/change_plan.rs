@@ -19,6 +19,7 @@ mod instrument_definitions;
 mod instruments;
 mod products;
 mod quotas;
+mod reopening;
 mod schedule_renewal;
 mod scoped_limits;
 mod splits_and_positions;
@@ -177,6 +178,7 @@ fn planned<'a>(
         VenueChange::Split(word, split) => return planner.split(word, split).map(|()| planner),
         VenueChange::Position(word, new) => return planner.position(word, new).map(|()| planner),
         VenueChange::Reconcile => return Ok(planner.reconcile()),
+        VenueChange::Open(asked) => return planner.open(asked).map(|()| planner),
         VenueChange::AdoptTzdata => {
             planner.adopt_tzdata()?;
             return Ok(planner);

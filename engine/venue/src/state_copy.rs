@@ -10,9 +10,9 @@ use gavel_session::Sessioned;
 use gavel_session::reference_data::ReferenceData;
 use gavel_session::symbol_move::MoveState;
 use gavel_types::{
-    Account, AccountRange, Asset, AssetId, CalendarId, Fees, FirmId, Identity, Nanos, QuotaEntry,
-    RiskLimits, RulesVersion, ScopedLimits, SessionUuid, SettingsEntry, StpInstruction, SymbolId,
-    Table, TickTable, Transition,
+    Account, AccountRange, Asset, AssetId, CalendarId, Fees, FirmId, Identity, Nanos, Quarantine,
+    QuotaEntry, RiskLimits, RulesVersion, ScopedLimits, SessionUuid, SettingsEntry, StpInstruction,
+    SymbolId, Table, TickTable, Transition,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,6 +40,10 @@ pub struct VenueState {
     pub(crate) orders_max: u32,
     pub(crate) assets: Vec<Asset>,
     pub(crate) is_unreconciled: bool,
+    /// True if the venue has started closed, and no operator has opened it yet.
+    pub is_closed: bool,
+    /// The symbols that are halted because a poison record has failed in them.
+    pub quarantined: BTreeMap<SymbolId, Quarantine>,
     /// Each defined symbol, with the number of its live orders.
     pub(crate) symbols: BTreeMap<SymbolId, (SymbolSettings, u32)>,
     /// The reference data's entry of each symbol. An entry can exist before its symbol is defined,
@@ -176,6 +180,7 @@ impl VenueState {
             orders_max: machine.regime().limits.orders_max,
             symbols: symbols.collect(),
             is_unreconciled: book.ledger().is_some_and(|it| it.status().is_unreconciled),
+            is_closed: book.is_closed(),
             scoped: book.scoped_limits().to_vec(),
             account_limits: accounts.map(|(id, controls)| (id, controls.limits)).collect(),
             configured: configured.map(|spec| (spec.symbol, spec.name.clone())).collect(),
@@ -183,6 +188,8 @@ impl VenueState {
         };
         let has_moved = |id: &SymbolId| machine.move_state(*id).0 != MoveState::Open;
         venue.moved = venue.symbols.keys().copied().filter(has_moved).collect();
+        let quarantines = venue.symbols.keys().map(|id| (*id, machine.quarantine(*id)));
+        venue.quarantined = quarantines.filter(|(_, it)| *it != Quarantine::None).collect();
         venue.take_entries(reference_data);
         for (id, firm) in &mut venue.firms {
             (firm.controls, firm.orders) = book.firm_controls(*id);

@@ -3,7 +3,7 @@
 //!
 //! Inputs -> outputs: a [`MemberChange`] -> an edited roster, or a [`MemberRefusal`].
 //! Invariants: repeating a change has no further effect. No accepted change leaves the cluster
-//! unable to commit with the nodes that answer now.
+//! unable to commit with the nodes that answer and store records now.
 //! Limits: [`MEMBERS_MAX`] members.
 //! Not here: carrying the change out (reconcile.rs).
 
@@ -53,11 +53,11 @@ pub enum MemberRefusal {
     WitnessRole,
     /// No voter with a copy of the log would be left.
     LastVoter,
-    /// Too few of the resulting voters answer and hold a copy.
+    /// Too few of the resulting voters answer and can store records.
     NoMajority {
         /// The voters after the change.
         voters: NodeSet,
-        /// The voters that answer heartbeats and hold a copy of the log.
+        /// The voters that answer heartbeats and can store records.
         live: NodeSet,
     },
     /// The acknowledgement rule asks for more copies than would be left.
@@ -115,7 +115,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     ) -> Result<(), MemberRefusal> {
         let copies = voters.without(witnesses);
         let rule = self.rules.now().rule;
-        let live = copies.and(self.answering());
+        let live = copies.and(self.answering()).without(self.not_storing());
         if copies.is_empty() {
             return Err(MemberRefusal::LastVoter);
         }

@@ -16,11 +16,12 @@
 //! Source: Raft thesis 4.2.1, 4.2.2; SAFETY 15.
 
 use super::roster::{Roster, RosterEntry, Stage};
+use crate::links::FromReplicator;
 use crate::replicator::Replicator;
 use crate::summary::Fact;
 use gavel_contract::{MemberRole, Peers, TailArchive, VoteStore};
 use gavel_raft::{Change, Config, DiskId, Input, NodeSet, PeerState};
-use gavel_types::{Index, NodeId, planted};
+use gavel_types::{Command, Index, NodeId, Term, planted};
 
 /// Unanswered heartbeat rounds after which a member counts as silent.
 const SILENT_ROUNDS: u64 = 8;
@@ -54,6 +55,7 @@ fn role_in(config: &Config, node: NodeId) -> Option<MemberRole> {
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Takes the next step, if there is one. Only on a leader.
     pub(super) fn reconcile(&mut self) {
+        let trial_write = self.members.trial_write.take();
         if self.raft.config().is_joint() || self.raft.cannot_change().is_some() {
             return;
         }
@@ -64,6 +66,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         let node = NodeSet::one(entry.node);
+        let voters = self.raft.config().voters;
+        let takes_vote = matches!(step, Step::Demote | Step::Remove) && voters.has(entry.node);
+        if takes_vote && !self.has_stored_anew(voters.without(node), trial_write) {
+            return;
+        }
         let mut change = Change::default();
         if let Step::AddLearner(disk) | Step::AddWitness(disk) = step {
             change.disks[usize::from(entry.node.0)] = disk;
@@ -79,6 +86,29 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             }
         }
         self.step(Input::Change(&change));
+    }
+
+    /// True once a majority of `voters` has stored a record that is logged for this purpose. A disk
+    /// that has just failed, or failed under an idle log, is not known as faulty yet.
+    fn has_stored_anew(&mut self, voters: NodeSet, begun: Option<(Term, Index)>) -> bool {
+        if planted!(self, RemovesWithoutWrite) || planted!(self, MajorityUnchecked) {
+            return true;
+        }
+        let term = self.raft.term();
+        let Some((_, index)) = begun.filter(|(then, _)| *then == term) else {
+            if self.leads == Some(term) && self.links.inputs.has_room(1) {
+                self.links.inputs.push(FromReplicator::Propose(Command::tick()));
+                self.members.trial_write = Some((term, self.raft.log().last().index.next()));
+            }
+            return false;
+        };
+        let stored = voters.filter(|node| match node == self.raft.id() {
+            true => self.raft.durable().index >= index,
+            false => self.raft.peer(node).is_some_and(|peer| peer.durable >= index),
+        });
+        let is_stored = voters.has_majority(stored);
+        self.members.trial_write = begun.filter(|_| !is_stored);
+        is_stored
     }
 
     fn step_for(&self, entry: &RosterEntry) -> Option<Step> {
@@ -160,7 +190,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             let is_near = peer.durable.0 + BEHIND_MAX > self.raft.commit().0;
             peer.state == PeerState::Replicate && peer.durable > Index(0) && is_near
         });
-        (is_near && self.answering().has(node)) || planted!(self, PromotedEmpty)
+        (is_near && self.answering().has(node) && self.faults_of(node).can_store())
+            || planted!(self, PromotedEmpty)
     }
 
     /// This leader and the members that answer its heartbeats.

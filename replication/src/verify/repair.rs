@@ -194,7 +194,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let config = self.raft.config();
         let others = self.answering().without(config.witnesses.or(NodeSet::one(from)));
         // Two members that are rebuilt at one time must not count on each other.
-        let can_spare = config.is_quorum(others.without(self.verify.diverged));
+        let can_spare =
+            config.is_quorum(others.without(self.verify.diverged.or(self.not_storing())));
         if self.leads.is_none() || self.has_diverged() {
             return;
         }

@@ -78,7 +78,7 @@ mod tests {
         let mut gavel = Args::command();
         gavel.build();
         let verbs = gavel.find_subcommand("venue").unwrap().get_subcommands();
-        assert!(verbs.filter(|it| !it.is_hide_set()).count() <= 24);
+        assert!(verbs.filter(|it| !it.is_hide_set() && it.get_name() != "help").count() <= 24);
     }
 
     #[test]

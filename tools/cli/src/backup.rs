@@ -1,15 +1,21 @@
 //! `gavel data backup` and `gavel data restore`.
 //!
-//! Inputs -> outputs: two directories -> a backup or a data directory, and what it holds.
+//! Inputs -> outputs: a data directory -> a backup; sources -> a data directory; what each holds.
 //! Not here: the copying and its checks (gavel-node).
 
+use crate::journal::period::When;
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Context, Result};
-use gavel_node::backup::{self, Manifest};
+use gavel_node::backup::{self, Counts, Manifest, Rebuilt, Request, Restored};
+use gavel_node::closed::OPEN_WARNING;
+use gavel_node::stored::Moment;
 use gavel_text::printable;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Instant;
+
+const COPYING: &str = "copying and replaying";
 
 /// Options of `gavel data backup`.
 #[derive(Clone, Debug, clap::Args)]
@@ -36,14 +42,33 @@ pub(crate) struct BackupArgs {
     on ONE node, start all. Exit status 1 if the backup is damaged."
 )]
 pub(crate) struct RestoreArgs {
-    /// The backup.
-    backup_dir: PathBuf,
+    /// A backup, an archive, or the data directory of a stopped node. It is not changed.
+    source: PathBuf,
     /// The data directory to fill: new or empty. Run as root, the files get its owner.
-    #[arg(required_unless_present = "check")]
+    #[arg(required_unless_present_any = ["check", "dry_run"])]
     data_dir: Option<PathBuf>,
+    /// Also take records from this archive; may be repeated.
+    #[arg(long, value_name = "DIR")]
+    archive: Vec<PathBuf>,
+    /// Also take records from this data directory of a stopped node; may be repeated.
+    #[arg(long, value_name = "DIR")]
+    log: Vec<PathBuf>,
+    /// The last record to keep: its index, a day in UTC, or a time (RFC 3339).
+    #[arg(long, value_name = "WHEN")]
+    until: Option<When>,
+    /// The node's configuration. An archive does not tell how large the stores of reports and
+    /// trades may be.
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Only say what would be kept and what would be lost.
+    #[arg(long)]
+    dry_run: bool,
     /// Only prove that the backup restores, in a directory under TMPDIR.
-    #[arg(long, conflicts_with = "data_dir")]
+    #[arg(long, conflicts_with_all = ["data_dir", "archive", "log", "until", "config", "dry_run"])]
     check: bool,
+    /// Start closed: firms can log on and cancel, but nothing matches until `gavel venue open`.
+    #[arg(long, conflicts_with = "check")]
+    closed: bool,
     /// This copy is the venue now. Otherwise its node uses no archive, feed or directory.
     #[arg(long, conflicts_with = "check")]
     as_venue: bool,
@@ -54,10 +79,11 @@ pub(crate) struct RestoreArgs {
 
 /// Runs `gavel data backup`.
 pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
-    let manifest =
-        report(&format!("backed up to {}", args.backup_dir.display()), args.json, || {
-            backup::create_under(&args.data_dir, args.config.as_deref(), &args.backup_dir)
-        })?;
+    let began = Instant::now();
+    let create = || backup::create_under(&args.data_dir, args.config.as_deref(), &args.backup_dir);
+    let manifest = progress::during(COPYING, create)?;
+    let done = format!("backed up to {}", args.backup_dir.display());
+    report_backup(&done, began, args.json, &manifest)?;
     let is_accepted = manifest.stale.is_none() || args.allow_stale;
     if !is_accepted {
         eprintln!("gavel: back up another member, or accept this backup with --allow-stale");
@@ -67,13 +93,34 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
 
 /// Runs `gavel data restore`.
 pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
-    let Some(data) = &args.data_dir else {
+    let began = Instant::now();
+    if args.check {
         let scratch = tempfile::tempdir().context("no temporary directory: set TMPDIR")?;
-        report("checked", args.json, || backup::check(&args.backup_dir, scratch.path()))?;
+        let manifest = progress::during(COPYING, || backup::check(&args.source, scratch.path()))?;
+        report_backup("checked", began, args.json, &manifest)?;
+        return Ok(Outcome::Success);
+    }
+    let Some(data) = args.data_dir.as_ref().filter(|_| !args.dry_run) else {
+        let rebuilt = with_progress(args, backup::dry_run)?;
+        report_rebuilt("dry run, nothing written,", began, args.json, &rebuilt)?;
         return Ok(Outcome::Success);
     };
     let done = format!("restored to {}", data.display());
-    report(&done, args.json, || backup::restore(&args.backup_dir, data, args.as_venue))?;
+    match with_progress(args, |request| backup::restore(request, data))? {
+        Restored::Unpacked(manifest) => report_backup(&done, began, args.json, &manifest)?,
+        Restored::Rebuilt(rebuilt) => {
+            report_rebuilt(&done, began, args.json, &rebuilt)?;
+            if args.as_venue && !args.json {
+                println!(
+                    "If a node's archive does not end with record {}, move it away and keep it.",
+                    rebuilt.index
+                );
+            }
+        }
+    }
+    if args.as_venue && !args.closed {
+        eprintln!("gavel: WARNING: {OPEN_WARNING}");
+    }
     if !args.as_venue {
         eprintln!(
             "gavel: without --as-venue this copy is a rehearsal: its node writes no archive, sends \
@@ -88,16 +135,83 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     Ok(Outcome::Success)
 }
 
-fn report(done: &str, json: bool, work: impl FnOnce() -> Result<Manifest>) -> Result<Manifest> {
-    let began = Instant::now();
-    let manifest = progress::during("copying and replaying", work)?;
+/// Runs a restore or its dry run under a spinner, which counts the replayed records.
+fn with_progress<T>(args: &RestoreArgs, work: impl FnOnce(&Request) -> T) -> T {
+    let bar = indicatif::ProgressBar::new_spinner().with_message(COPYING);
+    bar.enable_steady_tick(std::time::Duration::from_millis(100));
+    let shown = bar.clone();
+    let progress = Arc::new(move |done: u64, total: u64| {
+        let [done, total] = [done, total].map(indicatif::HumanCount);
+        shown.set_message(format!("replayed {done} of {total} records"));
+    });
+    let done = work(&Request {
+        sources: [&args.source]
+            .into_iter()
+            .chain(&args.log)
+            .chain(&args.archive)
+            .cloned()
+            .collect(),
+        until: args.until.map_or(Moment::END, |when| when.0.until),
+        config: args.config.clone(),
+        is_venue: args.as_venue,
+        is_closed: args.closed,
+        progress,
+    });
+    bar.finish_and_clear();
+    done
+}
+
+fn print_json(result: &impl serde::Serialize, elapsed_s: f64) -> Result<()> {
+    let mut fields = serde_json::to_value(result)?;
+    fields["elapsed_s"] = elapsed_s.into();
+    println!("{fields}");
+    Ok(())
+}
+
+fn counted(Counts { trades, busts, transfers, .. }: Counts) -> String {
+    format!("trades {trades}, busts {busts}, transfers {transfers}")
+}
+
+fn report_rebuilt(done: &str, began: Instant, json: bool, rebuilt: &Rebuilt) -> Result<()> {
     let elapsed_s = began.elapsed().as_secs_f64();
     if json {
-        let mut fields = serde_json::to_value(&manifest)?;
-        fields["elapsed_s"] = elapsed_s.into();
-        println!("{fields}");
+        print_json(rebuilt, elapsed_s)?;
     } else {
-        let Manifest { index, time, created, digest, files, bytes, .. } = &manifest;
+        let Rebuilt { index, time, digest, snapshot, sources_end, .. } = rebuilt;
+        let before = match snapshot {
+            0 => String::new(),
+            _ => format!("all up to the snapshot of record {snapshot}, and after it: "),
+        };
+        let later = format!("records {} to {sources_end}", index + 1);
+        let lost = match rebuilt.lost {
+            _ if index == sources_end => "nothing that the sources hold".to_owned(),
+            Some(lost) if index + lost.records == *sources_end => {
+                format!("{later}: {}", counted(lost))
+            }
+            Some(lost) => format!("{later}, at least: {}", counted(lost)),
+            None => later,
+        };
+        println!("{} in {elapsed_s:.1} s", printable(done));
+        println!("  state   record {index}, as of {time}");
+        println!("  kept    {before}{}", counted(rebuilt.kept));
+        println!("  lost    {lost}");
+        println!("  digest  {digest}");
+    }
+    for warning in &rebuilt.warnings {
+        eprintln!("gavel: WARNING: {}", printable(warning));
+    }
+    if rebuilt.rehearsal {
+        eprintln!("gavel: WARNING: the sources hold a rehearsal's orders and trades.");
+    }
+    Ok(())
+}
+
+fn report_backup(done: &str, began: Instant, json: bool, manifest: &Manifest) -> Result<()> {
+    let elapsed_s = began.elapsed().as_secs_f64();
+    if json {
+        print_json(manifest, elapsed_s)?;
+    } else {
+        let Manifest { index, time, created, digest, files, bytes, .. } = manifest;
         println!("{} in {elapsed_s:.1} s", printable(done));
         println!("  state   record {index}, as of {time}");
         println!("  copied  {}", printable(created));
@@ -108,11 +222,19 @@ fn report(done: &str, json: bool, work: impl FnOnce() -> Result<Manifest>) -> Re
         let why = printable(why);
         eprintln!("gavel: WARNING: this backup may lack acknowledged records or history. {why}");
     }
+    if let Some(poison) = manifest.poison {
+        eprintln!(
+            "gavel: WARNING: the build that made this backup cannot apply record {poison}. The \
+             backup holds the whole log, but its digest is of the state before that record. After \
+             a restore, void the record with `gavel data void`, or restore with --until {}.",
+            manifest.digested()
+        );
+    }
     if manifest.rehearsal {
         eprintln!(
             "gavel: WARNING: this is a backup of a rehearsal. It holds the rehearsal's orders and \
              trades, which the venue never had."
         );
     }
-    Ok(manifest)
+    Ok(())
 }

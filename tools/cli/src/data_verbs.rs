@@ -9,6 +9,7 @@ use crate::journal::trace::{self, TraceArgs};
 use crate::journal::{self, JournalVerb};
 use crate::outcome::Outcome;
 use crate::snapshot::{self, SnapshotVerb};
+use crate::void::{self, VoidArgs};
 use anyhow::Result;
 
 #[derive(Debug, clap::Subcommand)]
@@ -32,8 +33,10 @@ pub(crate) enum DataVerb {
     Audit(AuditArgs),
     /// Back up a node, running or not, and verify the backup.
     Backup(BackupArgs),
-    /// Make a data directory from a backup, and verify it by its digest.
+    /// Make a data directory from a backup, an archive or logs, up to a chosen record.
     Restore(RestoreArgs),
+    /// Void a poison record, at which every node fails, and halt its instrument.
+    Void(VoidArgs),
 }
 
 pub(crate) fn run(verb: &DataVerb) -> Result<Outcome> {
@@ -45,6 +48,7 @@ pub(crate) fn run(verb: &DataVerb) -> Result<Outcome> {
         DataVerb::Audit(args) => audit::run(args),
         DataVerb::Trace(args) => trace::run(args),
         DataVerb::State(args) => replay_log::run(args),
+        DataVerb::Void(args) => void::run(args),
         DataVerb::Backup(args) => backup::backup(args),
         DataVerb::Restore(args) => backup::restore(args),
     }

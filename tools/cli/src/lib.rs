@@ -32,6 +32,7 @@ mod reference;
 mod snapshot;
 mod steer;
 mod trade;
+mod void;
 
 use args::{Args, Verb};
 use clap::{CommandFactory, FromArgMatches};

@@ -20,7 +20,7 @@ use crate::initiator::{Cluster, Initiator, Now};
 use crate::route::{Ended, Follow, Route};
 use elsewhere::Elsewhere;
 pub use elsewhere::Probes;
-use gavel_types::{AckRule, Nanos, SeqNo};
+use gavel_types::{AckRule, Nanos, SeqNo, Term};
 use gavel_wire::client::Application;
 use gavel_wire::frame::MAX_CLIENT_FRAME_BYTES;
 use mio::net::TcpStream;
@@ -123,6 +123,14 @@ impl Client {
     /// If the client is already connected: call this before the first [`Client::poll`].
     pub fn require_ack(&mut self, rule: AckRule) {
         self.session.require_ack(rule);
+    }
+
+    /// Accepts only nodes of the history that has this term, and leaves a node of any other. This
+    /// is for a program that learns the venue's term elsewhere, such as from the admin API. With
+    /// `None`, the default, the client refuses only histories that are older than one that it has
+    /// seen.
+    pub fn require_history(&mut self, term: Option<Term>) {
+        self.session.require_history(term);
     }
 
     /// True while the session is established on a connection.

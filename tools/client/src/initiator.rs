@@ -397,6 +397,9 @@ impl Initiator {
                 }
             }
             State::Established { keepalive_ns } => {
+                if self.is_unwanted(self.hearsay.serves) {
+                    return Err(Close::Deposed);
+                }
                 if now.mono.since(self.heard) > SILENCE_INTERVALS * keepalive_ns {
                     return Err(Close::KeepaliveTimeout);
                 }

@@ -80,5 +80,5 @@ pub use route::Follow;
 pub use steer::{Bands, KillParty, RiskLimits, RiskParty, Steer, SymbolRules};
 pub use transfer::{Amount, BatchError, TransferError, TransferId, TransferRequest};
 
-pub use gavel_wire::client::{Application, LastReport};
+pub use gavel_wire::client::{Application, HISTORY_PROBE_PREFIX, LastReport};
 pub use gavel_wire::server::{Levels, MarketDataSnapshot, NoticeBody, Sequenced, SequencedBody};

@@ -7,6 +7,7 @@
 #![forbid(unsafe_code)]
 
 pub mod feed;
+pub mod order_port_probe;
 pub mod outcome;
 pub mod pause;
 pub mod progress;

@@ -41,6 +41,9 @@ use std::time::Duration;
 /// Sessions that trade.
 const SESSIONS: usize = 2;
 
+/// How long members take to rely on an order address again that they had lost.
+const ADDRESS_RETURN: Duration = Duration::from_secs(4);
+
 /// Without frequent snapshots, each trial would wait longer than the last for a node to restart.
 const DEFAULT_CONFIG: &str = "[snapshots]\nevery_records = 10_000\n";
 
@@ -157,7 +160,7 @@ pub fn run(verb: &DrillVerb) -> Result<Outcome> {
         DrillVerb::Race(args) => return race::run(args),
         DrillVerb::Watch(args) => return watch::run(args),
     };
-    if args.kill == Kill::Partition {
+    if args.kill.needs_hosts() {
         hosts::move_in()?;
     }
     let report = failover(args)?;
@@ -166,7 +169,7 @@ pub fn run(verb: &DrillVerb) -> Result<Outcome> {
 }
 
 fn failover(args: &DrillArgs) -> Result<DrillReport> {
-    let mut runner = if args.kill == Kill::Partition {
+    let mut runner = if args.kill.needs_hosts() {
         let keys = format!("local_ms_max = {}\n", fault::ALONE_MAX.as_millis());
         args.cluster.start(Some(Hosts::new(args.cluster.nodes)?), &keys)?
     } else {
@@ -175,6 +178,9 @@ fn failover(args: &DrillArgs) -> Result<DrillReport> {
     let mut trials = Vec::new();
     let bar = progress::bar(u64::from(args.trials), "drill");
     for _ in 0..args.trials {
+        if args.kill == Kill::OrderSwitch && !trials.is_empty() {
+            runner.trade_for(ADDRESS_RETURN)?;
+        }
         fault::await_healthy(&mut runner)?;
         trials.push(trial(args.kill, &mut runner)?);
         bar.inc(1);

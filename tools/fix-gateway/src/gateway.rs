@@ -11,11 +11,12 @@ use crate::sessions::Sessions;
 use crate::settings::{Loaded, Settings};
 use crate::status::Counts;
 use gavel_api::Refusals;
+use gavel_api::client::SeenTerm;
 use gavel_api::failover_client::Nodes;
 use gavel_api::tls::ServerTls;
-use gavel_client::{ClientConfig, Key};
+use gavel_client::{Client, ClientConfig, Key};
 use gavel_fix::{Config, Now, Scratch};
-use gavel_types::{Nanos, SessionUuid};
+use gavel_types::{Nanos, SessionUuid, Term};
 use std::io::Write;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -42,6 +43,7 @@ pub(crate) struct Gateway {
     pub(crate) passwords: Passwords,
     pub(crate) refusals: Mutex<Refusals>,
     pub(crate) nodes: Nodes,
+    seen: SeenTerm,
     pub(crate) reference_data: ReferenceData,
     pub(crate) listing: Listing,
     pub(crate) market: SharedMarket,
@@ -59,13 +61,16 @@ pub(crate) struct Gateway {
 
 impl Gateway {
     pub(crate) fn new(settings: Settings, loaded: Loaded) -> Self {
+        let seen = SeenTerm::only_of_rehearsal(settings.keys.rehearsal);
         Self {
             tls: Mutex::new(loaded.tls.map(Arc::new)),
             reloads: AtomicU64::default(),
             has_reload_failed: AtomicBool::default(),
             passwords: loaded.passwords,
             refusals: Mutex::default(),
-            nodes: Nodes::new(settings.keys.admin.clone(), loaded.credentials, ADMIN_TIMEOUT),
+            nodes: Nodes::new(settings.keys.admin.clone(), loaded.credentials, ADMIN_TIMEOUT)
+                .sharing(&seen),
+            seen,
             reference_data: ReferenceData::default(),
             listing: Listing::default(),
             market: SharedMarket::default(),
@@ -108,6 +113,13 @@ impl Gateway {
             scratch: self.scratch.clone().unwrap_or(own.scratch),
             ..own
         }
+    }
+
+    /// Gives a client the current order ports, and keeps it to the newest history that the admin
+    /// APIs have shown. So it uses neither a former site's order port nor a rehearsal's.
+    pub(crate) fn update_client(&self, client: &mut Client, ports_seen: &mut u64) {
+        self.order_ports.update(client, ports_seen);
+        client.require_history(self.seen.term().map(Term));
     }
 
     /// The client configuration for a binary session at the primary. It retries connecting forever.

@@ -121,7 +121,7 @@ fn subscribe(
     let mut lost_at = gateway.now().mono;
     let mut ports_seen = 0;
     loop {
-        gateway.order_ports.update(&mut client, &mut ports_seen);
+        gateway.update_client(&mut client, &mut ports_seen);
         let mut is_new = false;
         let mut is_taken = false;
         let polled = client.poll(&mut |event| match event {

@@ -160,7 +160,7 @@ fn translate(event: Event<'_>, settlements: &Settlements) -> Option<driver::Even
 
 impl BinarySession for Binary<'_> {
     fn poll(&mut self, sink: &mut impl FnMut(driver::Event)) {
-        self.gateway.order_ports.update(&mut self.client, &mut self.ports_seen);
+        self.gateway.update_client(&mut self.client, &mut self.ports_seen);
         let settlements = self.client.settlements();
         let polled = self
             .client

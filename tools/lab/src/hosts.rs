@@ -227,6 +227,15 @@ impl Hosts {
         set(host, nets, "disabled")
     }
 
+    /// Gives or takes the carrier of a host's link, as plugging its cable in or out does.
+    ///
+    /// # Errors
+    /// If the system refuses.
+    pub fn set_carrier(&self, host: u8, net: Net, is_on: bool) -> Result<()> {
+        let state = if is_on { "up" } else { "down" };
+        batch(&mut Command::new("ip"), &format!("link set {}-{host} {state}\n", net.name()))
+    }
+
     /// Undoes [`Hosts::cut`] for all links of a host.
     ///
     /// # Errors

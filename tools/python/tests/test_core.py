@@ -433,9 +433,10 @@ def test_a_confirmation_holds_across_a_failover() -> None:
     assert (stage.orders_heard(link), stage.session.takes_requests) == ([4], True)
 
 
-def test_a_replaced_history_is_named_once() -> None:
+@pytest.mark.parametrize("term", [2**20, 2**32])
+def test_a_replaced_history_is_named_once(term: int) -> None:
     stage = Stage(A)
-    stage.say(stage.begin(), redirect(A, term=2**32, generation=1))
+    stage.say(stage.begin(), redirect(A, term=term, generation=term // 2**32))
     for _ in range(3):
         stage.ack(stage.accept(A), report=1, expected=1)
     assert ["replaced" in it.reason for it in stage.events(gavel.Disconnected)] == [False, True]

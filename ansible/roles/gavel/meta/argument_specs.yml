@@ -84,6 +84,9 @@ argument_specs:
       gavel_confirm:
         type: str
         description: The cluster's name, for destructive playbooks. Give it with -e.
+      gavel_start_closed:
+        type: bool
+        description: After restore.yml or switch-site.yml, nothing matches until `gavel venue open`.
       gavel_accept_history_loss:
         type: bool
         description: Go on although another member lacks stored reports or trades. Give it with -e.

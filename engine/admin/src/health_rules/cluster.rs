@@ -74,7 +74,10 @@ fn leadership(found: &mut HealthIssues, view: &Replication) {
 fn fitness(found: &mut HealthIssues, view: &Replication) {
     if view.repairing {
         let summary = "Part of this node's log was damaged and is being fetched again.";
-        found.add(Critical, "log_repair", summary, "Keep the other nodes up; check this disk.");
+        let action = "Keep the other nodes up; check this disk. If all nodes run and none becomes \
+                      the primary, stop them and merge their logs: `gavel data restore DIR1 NEW_DIR \
+                      --log DIR2 --log DIR3 --as-venue --closed`.";
+        found.add(Critical, "log_repair", summary, action);
     }
     if let Some(why) = &view.impaired {
         let summary = format!("This node avoids leading: {why}.");
@@ -109,7 +112,11 @@ fn peers(found: &mut HealthIssues, view: &Replication, lag_max_seconds: f64) {
 }
 
 fn quorum(found: &mut HealthIssues, view: &Replication) {
-    let (Some(up), voters) = (view.voters_up(), view.voters) else { return };
+    let Some(up) = view.voters_up() else { return };
+    // `view.voters` omits a voter whose removal is held back.
+    let is_leaving = |node| view.member(node).is_some_and(|it| it.state == "leaving");
+    let voters =
+        view.voters + view.peers.iter().filter(|it| it.voter && is_leaving(it.node)).count();
     if up < view.ack_copies {
         let summary = format!(
             "Nothing is acknowledged: the rule {} needs {} voters, and {up} are up.",

@@ -12,6 +12,7 @@ mod archive;
 mod capacity;
 mod cluster;
 mod data_directories;
+mod duties;
 mod feed;
 mod issue_list;
 mod kernel_bypass;
@@ -44,6 +45,7 @@ pub fn assess(status: &mut Status, lag_max_seconds: f64) {
     let mut found = HealthIssues::new(std::mem::take(&mut status.issues));
     process_and_host::check(&mut found, status);
     cluster::check(&mut found, &status.replication, lag_max_seconds);
+    duties::check(&mut found, &status.replication);
     network::check(&mut found, &status.replication);
     status.bypass.iter().for_each(|interface| kernel_bypass::check(&mut found, interface));
     data_directories::check(&mut found, &status.replication);

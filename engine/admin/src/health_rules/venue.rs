@@ -10,6 +10,17 @@ const NAMED_MAX: usize = 3;
 pub(super) fn check(found: &mut HealthIssues, status: &Status) {
     let venue = &status.venue;
     check_ledger(found, &venue.ledger);
+    if venue.closed {
+        let summary = "The venue is closed after a recovery; cancels still work.";
+        let action = "Repeat the changes that were lost, and then run `gavel venue open`.";
+        found.add(Warning, "venue_closed", summary, action);
+    }
+    if let Some(names) = first_names(&venue.quarantined) {
+        let summary = format!("A poison record has halted {names}.");
+        let action = "Upgrade to a build without the bug, and then run `gavel venue open --symbol \
+                      SYMBOL`.";
+        found.add(Warning, "symbols_quarantined", summary, action);
+    }
     if venue.stopped {
         let summary = "Order entry is stopped; cancels still work.";
         found.add(Warning, "orders_stopped", summary, "To resume, run `gavel venue start-orders`.");
@@ -67,7 +78,8 @@ pub(super) fn check(found: &mut HealthIssues, status: &Status) {
 
 fn check_ledger(found: &mut HealthIssues, ledger: &LedgerSummary) {
     if ledger.unreconciled && !ledger.assets.is_empty() {
-        let summary = "Withdrawals are refused, because the venue was restored or rolled back.";
+        let summary = "Withdrawals are refused, because the venue was restored or rolled back. \
+                       After a restore or a site switch, funded instruments are halted too.";
         let action = "Enter the custodian's lost transfers again with --reenter, and then run \
                       `gavel ledger reconcile`.";
         found.add(Warning, "ledger_unreconciled", summary, action);

@@ -80,6 +80,8 @@ fn orders(page: &mut Text, Status { totals, venue, rates, .. }: &Status) {
     }
     page.gauge("gavel_symbols_halted", "Halted symbols, suspended ones apart.")
         .value(venue.halted.len());
+    page.counter("gavel_clients_rolled_back_total", "Clients that were told of a rollback.")
+        .value(venue.clients_rolled_back);
     page.gauge("gavel_sessions", "Known sessions.");
     page.labelled(&[("state", "connected")], venue.sessions_connected);
     page.labelled(&[("state", "disconnected")], venue.sessions_disconnected);
@@ -184,7 +186,7 @@ fn raft(page: &mut Text, Status { replication: view, totals, .. }: &Status) {
         .value(view.term as u32);
     page.gauge("gavel_raft_has_leader", "1 if a leader is known.").flag(view.has_leader());
     page.gauge("gavel_raft_voters", "Voting members.").value(view.voters);
-    page.gauge("gavel_raft_voters_up", "Voters that the leader reaches.")
+    page.gauge("gavel_raft_voters_up", "Voters that answer the leader and can store records.")
         .optional(view.voters_up());
     page.gauge("gavel_raft_commit_index", "Last committed record.").value(view.commit_index);
     page.gauge("gavel_raft_applied_index", "Last applied record.").value(view.applied_index);

@@ -72,6 +72,10 @@ documents! {
         /// They are for a rehearsal. The venue refuses those, and a rehearsal others.
         #[serde(default)]
         pub rehearsal: bool,
+        /// The `position` of the sender's last answer. A node whose log lacks it makes no transfer.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[schemars(regex(pattern = "^[0-9]{1,19}-[0-9]{1,19}-[0-9]{1,19}$"))]
+        pub after: Option<String>,
         /// From 1 to 8,192.
         pub transfers: Vec<MoneyTransfer>,
     }

@@ -133,6 +133,18 @@ documents! {
         pub repairing: bool,
         /// Why this node avoids leading although it is not in maintenance.
         pub impaired: Option<String>,
+        /// The duties in which this node makes no progress.
+        #[serde(default)]
+        pub failed_duties: Vec<FailedDuty>,
+        /// The other voters could not acknowledge orders if this member stopped.
+        #[serde(default)]
+        pub indispensable: bool,
+        /// The running members to whose order addresses this node can no longer connect.
+        #[serde(default)]
+        pub lost_order_addresses: Vec<u8>,
+        /// The voters whose clocks are beyond `cluster.clock_offset_ms_max` from this node's.
+        #[serde(default)]
+        pub other_clocks: Vec<u8>,
         /// The snapshot that this node is fetching.
         #[serde(default)]
         pub fetching: Option<SnapshotTransfer>,
@@ -155,6 +167,17 @@ documents! {
         /// What is wrong between this node and others.
         #[serde(default)]
         pub link_troubles: Vec<LinkTrouble>,
+    }
+
+    /// A duty in which a node makes no progress.
+    #[derive(Eq)]
+    pub struct FailedDuty {
+        /// store, apply, orders, shadow, feed or clock.
+        pub duty: String,
+        /// A stable name of the cause.
+        pub code: String,
+        /// The cause in words.
+        pub cause: String,
     }
 
     /// A fault between this node and another, with a known cause.
@@ -243,6 +266,12 @@ documents! {
         pub voter: bool,
         /// The peer sent a message within the last second or election timeout.
         pub reachable: bool,
+        /// The duties in which the peer makes no progress.
+        #[serde(default)]
+        pub failed_duties: Vec<FailedDuty>,
+        /// The peer would not be handed the lead on request.
+        #[serde(default)]
+        pub declines_lead: bool,
         /// The last record in its memory.
         pub received_index: u64,
         /// The last record on its disk.
@@ -269,6 +298,15 @@ documents! {
         /// The names of the listed symbols that are halted.
         #[serde(default)]
         pub halted: Vec<String>,
+        /// The venue has started closed after a recovery, and no operator has opened it yet.
+        #[serde(default)]
+        pub closed: bool,
+        /// The names of the symbols that a poison record has halted.
+        #[serde(default)]
+        pub quarantined: Vec<String>,
+        /// How often a client was told of a rollback, in the records that this process has applied.
+        #[serde(default)]
+        pub clients_rolled_back: u64,
         /// The names of the symbols whose call was extended again.
         #[serde(default)]
         pub calls_overdue: Vec<String>,
@@ -453,6 +491,23 @@ documents! {
     }
 }
 
+impl FailedDuty {
+    /// The duty to store the log and votes.
+    pub const STORE: &str = "store";
+
+    /// True if a node that fails these duties can still store records.
+    #[must_use]
+    pub fn can_store(failed: &[Self]) -> bool {
+        failed.iter().all(|it| it.duty != Self::STORE)
+    }
+
+    /// The causes, as part of a sentence.
+    #[must_use]
+    pub fn causes(failed: &[Self]) -> String {
+        failed.iter().map(|it| it.cause.as_str()).collect::<Vec<_>>().join("; ")
+    }
+}
+
 impl Replication {
     /// The member with this id.
     #[must_use]
@@ -460,11 +515,13 @@ impl Replication {
         self.members.iter().find(|member| member.node == node)
     }
 
-    /// Voters that the leader can reach, itself included; `None` at other nodes.
+    /// Voters that answer the leader and can store records, itself included; `None` at other nodes.
     #[must_use]
     pub fn voters_up(&self) -> Option<usize> {
-        let others = self.peers.iter().filter(|peer| peer.voter && peer.reachable).count();
-        (self.role == "leader").then_some(others + 1)
+        let answering = self.peers.iter().filter(|peer| peer.voter && peer.reachable);
+        let failed = answering.map(|peer| &peer.failed_duties).chain([&self.failed_duties]);
+        let up = failed.filter(|it| FailedDuty::can_store(it)).count();
+        (self.role == "leader").then_some(up)
     }
 
     /// True for a single node, and for a member that knows its leader.

@@ -177,6 +177,9 @@ documents! {
         /// What has become of each transfer of money, in the request's order.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub transfers: Option<Vec<super::TransferAnswer>>,
+        /// The log position of those transfers, for `after` in the sender's next request.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub position: Option<String>,
     }
 
     /// The state of a long operation.

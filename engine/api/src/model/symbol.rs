@@ -89,6 +89,17 @@ documents! {
         pub product: Option<Box<super::Instrument>>,
     }
 
+    /// Opens a venue that has started closed, or an instrument that a poison record has halted.
+    #[serde(deny_unknown_fields)]
+    pub struct Open {
+        /// The name or id of that instrument. Without it, the venue opens.
+        #[serde(default)]
+        pub symbol: Option<String>,
+        /// Continuous trading begins with an auction, which ends by itself.
+        #[serde(default)]
+        pub auction: bool,
+    }
+
     /// A split or like event: `old` units of an instrument become `new` ones.
     #[serde(deny_unknown_fields)]
     pub struct Split {

@@ -173,6 +173,10 @@ pub struct Venue {
     pub blocked_firms: Vec<BlockedFirm>,
     /// The symbols.
     pub symbols: Vec<Symbol>,
+    /// The venue has started closed, and no operator has opened it yet.
+    pub closed: bool,
+    /// The names of the symbols that a poison record has halted.
+    pub quarantined: Vec<String>,
     /// The names of the symbols whose call was extended again.
     pub calls_overdue: Vec<String>,
     /// The names of the symbols whose day has ended without its auction in the last hour.

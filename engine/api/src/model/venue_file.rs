@@ -394,4 +394,6 @@ pub enum VenueChange {
     AdoptTzdata,
     /// Let withdrawals pass again after a restore or a rollback.
     Reconcile,
+    /// Open a venue that has started closed, or a quarantined instrument.
+    Open(super::Open),
 }

@@ -48,7 +48,7 @@ impl DisplayedBook {
         }
     }
 
-    /// Forgets the phases of the symbols that have lost their places.
+    /// Forgets the phases of all other symbols.
     pub(crate) fn keep_symbols(&mut self, is_known: impl Fn(SymbolId) -> bool) {
         self.phases.retain(|symbol, _| is_known(*symbol));
     }

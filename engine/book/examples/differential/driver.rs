@@ -250,6 +250,11 @@ impl Pair {
         }
         for amendment in change.iter().chain([&Amendment::End]) {
             reports.extend(self.give(Input::Amend(stamp, amendment), room, coverage));
+            if matches!(amendment, Amendment::RecoveryHalt(_)) {
+                // It begins a history, whose new session of the feed announces the halts.
+                let is_blocked = |it| self.naive.symbol_state(it).is_some_and(|it| it.is_blocked);
+                self.displayed.keep_symbols(|symbol| !is_blocked(symbol));
+            }
         }
         reports
     }

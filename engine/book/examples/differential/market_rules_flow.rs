@@ -2,12 +2,12 @@
 
 use super::flow::{ACCOUNTS, Flow};
 use gavel_book::Book;
-use gavel_contract::{Amendment, BookPlan, BustedFill, OrderMachine, VenueMachine};
+use gavel_contract::{Amendment, BookPlan, BustedFill, HaltCause, OrderMachine, VenueMachine};
 use gavel_types::{
     Account, AccountRange, BandAction, Body, Centre, Command, DefineSymbol, FirmId, HolderId, Name,
-    Nanos, NewOrder, OrdType, Price, Product, Qty, Random, Ranges, Reprice, ScopedLimits, SetBands,
-    SetPosition, Side, Split, StpInstruction, SymbolId, TickRow, TickTable, TimeInForce,
-    TradingPhase, TrdMatchId, Width, exec_inst,
+    Nanos, NewOrder, OrdType, Price, Product, Qty, Quarantine, Random, Ranges, Reprice,
+    ScopedLimits, SetBands, SetPosition, Side, Split, StpInstruction, SymbolId, TickRow, TickTable,
+    TimeInForce, TradingPhase, TrdMatchId, Width, exec_inst,
 };
 
 const CURRENCIES: [&str; 3] = ["", "EUR", "USD"];
@@ -22,6 +22,10 @@ pub(crate) struct Market {
     /// The middle of all prices while the first symbol is signed, if the seed has signed prices.
     signed_mid: Option<i64>,
     has_begun: bool,
+    /// The recovery halts in force, and the random numbers that begin and end them. One seed in
+    /// four has any.
+    halts: Vec<HaltCause>,
+    of_recovery: Option<Random>,
 }
 
 impl Market {
@@ -35,7 +39,15 @@ impl Market {
         if changes > 0 && random.one_in(4) {
             plan.pages_max = random.between(6, 16) as u32;
         }
-        Self { random, changes, auction_orders, signed_mid, has_begun: changes == 0 }
+        Self {
+            random,
+            changes,
+            auction_orders,
+            signed_mid,
+            has_begun: changes == 0,
+            halts: Vec::new(),
+            of_recovery: (seed % 4 == 3).then(|| Random::new(seed ^ 0x7A17)),
+        }
     }
 
     /// Moves most prices of a command onto their tick table, and makes some auction orders.
@@ -102,11 +114,40 @@ impl Market {
             vec![Amendment::Bands(*bands, self.ranges())]
         } else if has_market_rules && !core::mem::replace(&mut self.has_begun, true) {
             flow.ticks.iter().map(|it| self.specify(*it, flow.mid, book)).collect()
+        } else if let Some(step) =
+            has_market_rules.then(|| self.recovery_step(flow, book)).flatten()
+        {
+            vec![step]
         } else if has_market_rules && self.random.below(1_000) < self.changes {
             (0..self.random.pick(&[1, 1, 1, 2, 3])).map(|_| self.amendment(flow, book)).collect()
         } else {
             Vec::new()
         }
+    }
+
+    /// Begins a recovery halt now and then, mostly amid unfinished work, and soon ends it.
+    fn recovery_step(&mut self, flow: &Flow, book: &Book) -> Option<Amendment> {
+        let random = self.of_recovery.as_mut()?;
+        let by_auction = random.one_in(4);
+        if let Some(cause) = self.halts.pop_if(|_| random.one_in(12)) {
+            return Some(match cause {
+                HaltCause::Closed => Amendment::Open { symbol: None, by_auction },
+                HaltCause::Unreconciled => Amendment::Reconcile,
+                HaltCause::Poison(symbol, _) => {
+                    Amendment::Open { symbol: Some(symbol), by_auction }
+                }
+            });
+        }
+        let open = Amendment::Open { symbol: None, by_auction };
+        book.check_amendment(&open, &mut <_>::default()).ok()?;
+        random.one_in(if book.changing_since().is_some() { 300 } else { 2_000 }).then_some(())?;
+        let poison = HaltCause::Poison(random.pick(&flow.ticks).0, Quarantine::CancelOnly);
+        let cause = random.pick(&[HaltCause::Closed, HaltCause::Unreconciled, poison]);
+        // A second halt would freeze the symbol, which only the session layer can guard.
+        self.halts.iter().all(|it| *it != cause).then(|| {
+            self.halts.push(cause);
+            Amendment::RecoveryHalt(cause)
+        })
     }
 
     fn amendment(&mut self, flow: &mut Flow, book: &Book) -> Amendment {

@@ -219,8 +219,12 @@ impl Book {
     /// True if a symbol is halted, or in a call that ends by itself.
     #[must_use]
     pub fn is_interrupted(&self, symbol: SymbolId) -> bool {
-        let book = self.book_of(symbol).map(|place| &self.books[place.index()]);
-        book.is_some_and(|it| it.phase == TradingPhase::Halt || it.guards.call_ends.0 != 0)
+        let Some(place) = self.book_of(symbol) else { return false };
+        if self.recovery.of(place).is_on {
+            return self.intended_phase(place) == TradingPhase::Halt;
+        }
+        let book = &self.books[place.index()];
+        book.phase == TradingPhase::Halt || book.guards.call_ends.0 != 0
     }
 
     /// The phase of the auction trades that the last record has made in a symbol.
@@ -241,7 +245,7 @@ impl Book {
         let definition = rules.definition();
         let product = rules.product();
         let reference = book.reference;
-        let phase = self.coming_phase(place);
+        let phase = self.intended_phase(place);
         let phase = SetPhase { request_id, reference, symbol, phase, reserved };
         let bands = SetBands { request_id, low, high, dynamic, symbol, action, reserved };
         let ranges = book.guards.ranges;
@@ -262,7 +266,7 @@ impl Book {
         let levels = |side| book.ladders[resting(side).index()].len();
         Some(SymbolSummary {
             symbol: book.rules.symbol,
-            phase: self.coming_phase(BookIndex(nth as u32)),
+            phase: self.intended_phase(BookIndex(nth as u32)),
             is_killed: book.is_killed,
             orders: book.live,
             levels: levels(Side::Buy) + levels(Side::Sell),

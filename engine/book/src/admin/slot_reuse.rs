@@ -118,6 +118,7 @@ impl Book {
         let backlog = *self.backlog(place);
         backlog.changes().for_each(|(change, ended)| self.scheduler.finished(change.serial, ended));
         self.scheduler.backlog_mut(place).drop_changes();
+        self.forget_recovery_halt(place);
         self.symbol_index.remove(former);
         self.reusable.replaced = Some(former);
         place

@@ -53,6 +53,10 @@ impl Book {
         self.scheduler.stop_metering();
         let is_funded = self.book_of(row.symbol).is_some_and(|it| self.is_funded(it));
         require(!is_funded, MoveRefusal::Funded)?;
+        let is_halted =
+            self.book_of(row.symbol).map_or(self.is_closed(), |it| self.has_halt_cause(it));
+        let gives_up = matches!(row.step, MoveStep::Thaw | MoveStep::Discard);
+        require(!is_halted || gives_up, MoveRefusal::Killed)?;
         if row.step == MoveStep::Definition {
             self.import_definition(row)?;
         }
@@ -89,7 +93,8 @@ impl Book {
             // Mass cancels that began before now have passed over the staged orders.
             self.scheduler.exempt_from_mass_cancels(place);
         }
-        self.timers.suspend(place, row.step == MoveStep::Definition);
+        self.timers
+            .suspend(place, row.step == MoveStep::Definition || self.recovery.of(place).is_on);
         let stage = Stage::Orders(self.first_from(place, Some(BIDS)));
         Ok(self.continue_with(Task::Handover(Handover { book: place, step: row.step, stage })))
     }

@@ -65,6 +65,8 @@ impl Book {
             | Amendment::Expire(_)
             | Amendment::Reprice(_)
             | Amendment::Reconcile => valid(self.has(Feature::Ledger)),
+            Amendment::Open { symbol, .. } => valid(self.has(Feature::RecoveryHalts))
+                .and(need(symbol.is_none_or(|it| self.has_symbol(it)), No::UnknownSymbol)),
             Amendment::Keep(symbol) => {
                 need(!is_spare(*symbol) || self.claim_place(additions), No::NoRoom)
             }
@@ -98,6 +100,7 @@ impl Book {
             | Amendment::Close(_)
             | Amendment::Delist(_)
             | Amendment::Unwind(_)
+            | Amendment::RecoveryHalt(_)
             | Amendment::End => Ok(()),
         }
     }
@@ -201,8 +204,19 @@ impl Book {
             Amendment::Asset(asset) if !is_refused() => self.funds.add_asset(asset),
             Amendment::Fees(firm, fees) if !is_refused() => self.funds.set_fees(firm, fees),
             Amendment::Range(firm, range) if !is_refused() => self.set_range(firm, range),
-            Amendment::Reconcile => self.funds.is_unreconciled = false,
+            Amendment::Reconcile => self.reconcile(),
+            Amendment::RecoveryHalt(cause) => self.begin_recovery_halt(cause),
+            Amendment::Open { symbol, by_auction } if !is_refused() => {
+                let book = symbol.and_then(|it| self.book_of(it));
+                let frozen = book.filter(|it| self.recovery.is_frozen(*it));
+                self.open_after_recovery(book, by_auction);
+                // Cancels and kill switches have passed over a frozen symbol's orders.
+                if let Some(book) = frozen {
+                    return self.begin_mass_cancel(MassCancel::of_symbol(book));
+                }
+            }
             Amendment::End => {
+                self.halt_newly_funded();
                 self.recount();
                 self.scheduler.watch();
             }

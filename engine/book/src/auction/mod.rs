@@ -2,6 +2,7 @@
 
 pub(crate) mod auction_orders;
 pub(crate) mod phase_change;
+pub(crate) mod recovery_halt;
 pub(crate) mod uncross;
 pub(crate) mod volatility_auction;
 

@@ -31,7 +31,7 @@ use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 const ASKED_CHANGES_MAX: usize = 4;
 /// Once this many phase changes wait, those from the order port are refused. The remaining places
 /// are kept for the admin API and for calendars.
-const STEERED_CHANGES_MAX: usize = 6;
+pub(crate) const STEERED_CHANGES_MAX: usize = 6;
 
 /// A phase change that was asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
@@ -51,8 +51,10 @@ pub(crate) struct Change {
     /// True if it ends a timed call.
     pub(crate) is_timed: bool,
     /// True if it closes a contract that has expired.
-    is_expiry: bool,
-    reserved: [u8; 7],
+    pub(crate) is_expiry: bool,
+    /// True if its phase is a call that ends by itself.
+    pub(crate) begins_timed_call: bool,
+    reserved: [u8; 6],
 }
 
 impl Change {
@@ -67,9 +69,21 @@ impl Change {
         spares_halt: false,
         is_timed: false,
         is_expiry: false,
-        reserved: [0; 7],
+        begins_timed_call: false,
+        reserved: [0; 6],
     };
     pub(crate) const EXPIRY: Self = Self { is_expiry: true, ..Self::NONE };
+
+    pub(crate) fn to(phase: TradingPhase, begins_timed_call: bool) -> Self {
+        Self { phase, begins_timed_call, ..Self::NONE }
+    }
+
+    /// A halt with this change's answer and reference price.
+    pub(crate) fn as_halt(&self) -> Self {
+        let Self { serial, asked_at, request_id, reference, answer_to, .. } = *self;
+        let halt = Self::to(TradingPhase::Halt, false);
+        Self { serial, asked_at, request_id, reference, answer_to, ..halt }
+    }
 
     /// The end of a timed call.
     pub(crate) fn timed(closes: bool, is_late: bool) -> Self {
@@ -84,7 +98,7 @@ impl Change {
 
     /// True if the change leaves a symbol in this phase alone. Trading hours open only closed
     /// symbols.
-    fn passes_over(&self, phase: TradingPhase) -> bool {
+    pub(crate) fn passes_over(&self, phase: TradingPhase) -> bool {
         self.is_by_hours && self.phase != TradingPhase::Closed && phase != TradingPhase::Closed
             || self.spares_halt && phase == TradingPhase::Halt
     }
@@ -97,7 +111,7 @@ impl Change {
     }
 
     /// The phase that follows `phase`. Trading hours never lift a halt.
-    fn after(&self, phase: TradingPhase) -> TradingPhase {
+    pub(crate) fn after(&self, phase: TradingPhase) -> TradingPhase {
         let stays = self.passes_over(phase) || self.is_by_hours && phase == TradingPhase::Halt;
         if stays { phase } else { self.phase }
     }
@@ -167,6 +181,12 @@ impl RunningChange {
         is_cleared: false,
     };
 
+    /// What is left of a change that a recovery halt has interrupted: its answer.
+    pub(crate) fn answering(interrupted: &Self) -> Self {
+        let change = interrupted.change.as_halt();
+        Self { change, ended: interrupted.ended, stage: Stage::Answer, ..Self::NONE }
+    }
+
     /// True from the end of a call until its last trade.
     pub(crate) fn is_uncrossing(&self) -> bool {
         self.stage == Stage::Price || self.is_priced()
@@ -182,7 +202,7 @@ impl RunningChange {
         self.change.after(self.from)
     }
 
-    fn ends_day(&self) -> bool {
+    pub(crate) fn ends_day(&self) -> bool {
         self.change.phase == TradingPhase::Closed && self.from != TradingPhase::Closed
             || self.change.is_expiry
     }

@@ -198,6 +198,7 @@ impl Book {
         at_ticks: u64,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> bool {
+        self.failpoint("uncross");
         // Going on from the last trade's orders passes over each all-or-none order once.
         let [bid, ask] = [(Side::Buy, BIDS), (Side::Sell, ASKS)].map(|(side, ladder)| {
             if let Some(level) = self.market_orders(book, side) {

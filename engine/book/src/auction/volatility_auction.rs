@@ -45,7 +45,7 @@ impl Book {
     }
 
     /// Gives a symbol's call a new end, after which it closes or trades continuously.
-    fn time_call(&mut self, place: BookIndex, call_closes: bool) {
+    pub(crate) fn time_call(&mut self, place: BookIndex, call_closes: bool) {
         let book = &self.books[place.index()];
         let mut guards = book.guards;
         guards.call_ends = guards.draw_end(book.rules.symbol, self.now);
@@ -110,6 +110,7 @@ impl Book {
     pub(crate) fn end_due_call(&mut self) -> Option<Step> {
         let (ends, symbol) = *self.auctions.calls.front().filter(|(ends, _)| *ends <= self.now)?;
         let place = self.book_of(symbol).expect("a symbol's call is dropped with it");
+        self.turn_to(place);
         let book = &self.books[place.index()];
         let closes = book.guards.call_closes;
         let is_late = self.now.since(ends) > AUCTION_DELAY_NS_MAX;

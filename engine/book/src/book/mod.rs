@@ -15,6 +15,7 @@ pub(crate) use resumable_task::{Step, Task};
 use crate::admin::AdminState;
 use crate::admin::slot_reuse::Reusable;
 use crate::auction::Auctions;
+use crate::auction::recovery_halt::RecoveryHalts;
 use crate::digest::StateDigest;
 use crate::instrument::interruptions::Interruptions;
 use crate::instrument::symbol_book::{SymbolBook, SymbolIndex};
@@ -35,11 +36,12 @@ use crate::tables::orders::Orders;
 use crate::tables::price_radix_tree::Pages;
 use crate::tables::session_orders::SessionOrders;
 use crate::work_limits::Budgets;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::Cell;
 use gavel_contract::{
-    AuditedOrder, BadState, BookPlan, Conventions, Machine, Outbox, StateSink, StateSource,
-    StepResult,
+    ApplyProbe, AuditedOrder, BadState, BookPlan, Conventions, Machine, Outbox, StateSink,
+    StateSource, StepResult,
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
@@ -79,6 +81,8 @@ pub struct Book {
     pub(crate) scheduler: Scheduler,
     pub(crate) activity: Activity,
     pub(crate) auctions: Auctions,
+    pub(crate) recovery: RecoveryHalts,
+    pub(crate) probe: Option<Arc<ApplyProbe>>,
     pub(crate) admin: AdminState,
     /// The symbol whose phase a price guard changed last, until the session layer takes it. It is
     /// not saved.
@@ -135,6 +139,8 @@ impl Book {
             scheduler: Scheduler::new(&limits),
             activity: Activity::IDLE,
             auctions: Auctions::new(plan.limits().symbols_max),
+            recovery: RecoveryHalts::new(symbols_max),
+            probe: None,
             admin: AdminState::default(),
             quotas: Quotas::new(plan.levels_max, plan.accounts_max),
             reusable: Reusable::new(symbols_max, plan.accounts_max, plan.symbols.len()),
@@ -164,6 +170,26 @@ impl Book {
         self.cl_ord_ids.take_key(key);
         self.risk.recent.take_key(key);
         self
+    }
+
+    /// Has the book show its work in `probe`, so that a poison record can be named.
+    #[must_use]
+    pub fn with_probe(self, probe: Option<Arc<ApplyProbe>>) -> Self {
+        Self { probe, ..self }
+    }
+
+    /// A place at which tests make the book fail.
+    #[inline]
+    pub(crate) fn failpoint(&self, name: &str) {
+        gavel_contract::failpoint(self.probe(), name);
+    }
+
+    /// Shows that the work turns to a symbol which the record may not name.
+    #[inline]
+    pub(crate) fn turn_to(&self, book: BookIndex) {
+        if let Some(probe) = &self.probe {
+            probe.turn_to(Some(self.books[book.index()].rules.symbol));
+        }
     }
 
     /// True if the rules in force have this feature.
@@ -251,6 +277,7 @@ impl Book {
             Task::Command if !emit.has_room(BURST) => Step::Paused,
             Task::Command => {
                 let record = self.held.take().expect("a record is held for its command");
+                self.probe().inspect(|probe| probe.turn_to(record.command.symbol()));
                 self.command(&record, emit)
             }
             Task::Timer(stage) => self.continue_timer(stage, emit),
@@ -378,6 +405,11 @@ impl Machine for Book {
         self.dispatch(Request::Resume(stamp, Step::Continue), out)
     }
 
+    #[inline]
+    fn probe(&self) -> Option<&ApplyProbe> {
+        self.probe.as_deref()
+    }
+
     fn prefetch(&self, records: &[LogRecord]) {
         self.prefetch_records(records);
     }
@@ -425,6 +457,7 @@ impl Machine for Book {
         size_of::<Self>()
             + self.books.capacity() * size_of::<SymbolBook>()
             + self.auctions.memory_bytes()
+            + self.recovery.memory_bytes()
             + self.symbol_index.memory_bytes()
             + self.pages.memory_bytes()
             + self.levels.memory_bytes()

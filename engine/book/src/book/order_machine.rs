@@ -172,11 +172,13 @@ impl VenueMachine for Book {
         let place = self.book_of(symbol)?;
         let book = &self.books[place.index()];
         let is_blocked = self.risk.is_venue_killed || self.risk.is_venue_stopped || book.is_killed;
+        let halt = self.recovery.of(place);
         Some(SymbolState {
             definition: book.rules.definition(),
-            phase: self.coming_phase(place),
-            is_blocked,
-            has_timed_call: book.guards.after_call().is_some(),
+            phase: self.intended_phase(place),
+            is_blocked: is_blocked || self.has_halt_cause(place),
+            quarantine: halt.quarantine,
+            has_timed_call: book.guards.after_call().is_some() || halt.has_timed_call,
             expires: book.rules.contract.expires,
         })
     }
@@ -206,6 +208,8 @@ impl FeedSource for Book {
     }
 
     fn indicative(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative> {
-        self.indicative_of(self.book_of(symbol)?, counts_hidden)
+        let book = self.book_of(symbol).filter(|it| !self.recovery.of(*it).is_on)?;
+        self.turn_to(book);
+        self.indicative_of(book, counts_hidden)
     }
 }

@@ -164,6 +164,7 @@ impl Book {
     /// Takes the hold of a new order, or of the replace of a live one, that has passed its checks.
     #[inline(never)]
     pub(crate) fn hold(&mut self, slot: Slot, order: &Order, stop_px: Price, is_new: bool) {
+        self.failpoint("hold");
         let old = (!is_new).then_some(slot);
         let from = old.map_or([0; 2], |it| self.held_by(it));
         let (stake, to) = self.claim(order, stop_px, old);

@@ -56,6 +56,7 @@ impl Book {
 
 impl Ledger for Book {
     fn transfer(&mut self, asked: &Transfer) -> TransferOutcome {
+        self.failpoint("transfer");
         self.apply_transfer(asked)
     }
 

@@ -54,6 +54,7 @@ impl Book {
         asked: &CancelOrder,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
+        self.failpoint("cancel");
         let target = target!(asked, b'1');
         let Some(slot) = self.target(session, &target, emit) else {
             return Step::Done;

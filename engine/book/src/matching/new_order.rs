@@ -49,6 +49,7 @@ impl Book {
         asked: &NewOrder,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
+        self.failpoint("enter");
         match (asked.qty == Qty(0)).then(|| self.sized(session, asked)).flatten() {
             Some(Ok(sized)) => return self.enter(session, &sized, emit),
             Some(Err(reason)) => {

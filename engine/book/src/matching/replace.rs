@@ -44,6 +44,7 @@ impl Book {
         asked: &ReplaceOrder,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
+        self.failpoint("replace");
         let target = target!(asked, b'2');
         let Some(slot) = self.target(session, &target, emit) else {
             return Step::Done;

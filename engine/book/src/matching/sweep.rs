@@ -133,6 +133,7 @@ impl Book {
 
     /// Continues a sweep until it is done, out of budget, or the outbox has no room for a trade.
     pub(crate) fn sweep(&mut self, mut sweep: Sweep, emit: &mut Emit<'_, impl Outbox>) -> Step {
+        self.failpoint("sweep");
         let slot = sweep.slot;
         let book = sweep.terms.book;
         loop {

@@ -35,6 +35,7 @@ mod price_level_capacity;
 mod products;
 mod quotas;
 mod quote_amount_orders;
+mod recovery_halt;
 mod replace;
 mod reports;
 mod risk;
@@ -112,6 +113,7 @@ pub struct ReferenceBook {
     /// The order history of each session that has one.
     past: BTreeMap<SessionSlot, Memory>,
     work: Work,
+    recovery: recovery_halt::RecoveryHalts,
     quotas: quotas::Quotas,
     /// The venue's kill switch.
     killed: bool,
@@ -142,6 +144,7 @@ impl ReferenceBook {
             made_for: plan.limits(),
             symbols: symbols.collect(),
             live: Vec::new(),
+            recovery: Default::default(),
             participants: BTreeMap::new(),
             free_slots: (0..plan.orders_max).rev().collect(),
             generations: alloc::vec![1; plan.orders_max as usize],

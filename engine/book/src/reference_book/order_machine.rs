@@ -199,12 +199,14 @@ impl VenueMachine for ReferenceBook {
 
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
         let known = self.symbols.get(&symbol)?;
+        let put_off = self.put_off(symbol);
         Some(SymbolState {
             expires: known.terms.product.contract.expires,
             definition: known.terms.definition(symbol),
-            phase: self.coming_phase(symbol),
-            is_blocked: self.killed || self.stopped || known.killed,
-            has_timed_call: known.guards.call_ends.0 != 0,
+            phase: put_off.map_or(self.coming_phase(symbol), |it| it.phase),
+            is_blocked: self.killed || self.stopped || known.killed || self.has_halt_cause(symbol),
+            quarantine: self.quarantine(symbol),
+            has_timed_call: put_off.map_or(known.guards.call_ends.0 != 0, |it| it.is_timed),
         })
     }
 
@@ -232,6 +234,7 @@ impl FeedSource for ReferenceBook {
     }
 
     fn indicative(&self, symbol: SymbolId, counts_hidden: bool) -> Option<Indicative> {
-        self.symbols.get(&symbol).and_then(|_| self.indicate(symbol, counts_hidden))
+        self.symbols.get(&symbol).filter(|_| self.put_off(symbol).is_none())?;
+        self.indicate(symbol, counts_hidden)
     }
 }

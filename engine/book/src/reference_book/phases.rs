@@ -25,6 +25,7 @@ pub(super) struct Change {
     pub(super) is_timed: bool,
     /// True if the contract has expired.
     pub(super) is_expiry: bool,
+    pub(super) begins_timed_call: bool,
 }
 
 /// A phase change that is under way.
@@ -65,13 +66,13 @@ pub(super) enum Stage {
 impl Change {
     /// "Trading hours open Closed symbols only", and "a calendar's transition passes over a symbol
     /// that is halted by then."
-    fn passes_over(&self, phase: TradingPhase) -> bool {
+    pub(super) fn passes_over(&self, phase: TradingPhase) -> bool {
         self.by_hours && ![self.phase, phase].contains(&TradingPhase::Closed)
             || self.spares_halt && phase == TradingPhase::Halt
     }
 
     /// "At a day's end a symbol in Halt stays in Halt."
-    fn after(&self, phase: TradingPhase) -> TradingPhase {
+    pub(super) fn after(&self, phase: TradingPhase) -> TradingPhase {
         if self.passes_over(phase) || self.by_hours && phase == TradingPhase::Halt {
             phase
         } else {
@@ -81,7 +82,7 @@ impl Change {
 }
 
 impl RunningChange {
-    fn to(&self) -> TradingPhase {
+    pub(super) fn to(&self) -> TradingPhase {
         self.change.after(self.from)
     }
 
@@ -90,7 +91,7 @@ impl RunningChange {
         self.ends_day() || self.to() != self.from && self.to() != TradingPhase::Halt
     }
 
-    fn ends_day(&self) -> bool {
+    pub(super) fn ends_day(&self) -> bool {
         self.change.phase == TradingPhase::Closed
             && (self.from != TradingPhase::Closed || self.change.is_expiry)
     }
@@ -131,6 +132,7 @@ impl ReferenceBook {
     }
 
     pub(super) fn queue_change(&mut self, symbol: SymbolId, change: Change) {
+        let Some(change) = self.unless_halted(symbol, change) else { return };
         if self.backlog(symbol).waiting.len() == 8 {
             self.work.stop = None;
             self.work.awaits_halt = change.phase == TradingPhase::Halt;
@@ -286,6 +288,9 @@ impl ReferenceBook {
             (Stage::DayEnd, None) => Stage::Answer,
             (Stage::Answer, _) => {
                 let change = leaving.change;
+                if change.begins_timed_call {
+                    self.time_call(symbol, change.phase == TradingPhase::ClosingAuction);
+                }
                 let outcome = (SteeringResult::Done, leaving.ended);
                 self.steered(change.answer_to, change.request_id, CommandKind::SetPhase, outcome);
                 if leaving.from != TradingPhase::Continuous && self.symbol(symbol).is_continuous() {

@@ -163,6 +163,8 @@ impl ReferenceBook {
         } else {
             let former = self.spare_symbols()[0];
             self.symbols.remove(&former);
+            self.recovery.put_off.remove(&former);
+            self.recovery.quarantined.remove(&former);
             self.quotas.delisted.remove(&former);
             let parties = self.sessions.values_mut().chain(self.accounts.values_mut());
             for party in parties.chain(self.firms.values_mut()) {

@@ -12,8 +12,8 @@ use super::phases::{Change, RunningChange};
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use gavel_types::{
-    Account, CancelReason, Feature, FirmId, Index, OrderId, SessionSlot, SymbolId, TimeInForce,
-    TradingPhase,
+    Account, CancelReason, Feature, FirmId, Index, OrderId, Quarantine, SessionSlot, SymbolId,
+    TimeInForce, TradingPhase,
 };
 
 /// "Eight looks cost as much as one execution report."
@@ -173,6 +173,9 @@ impl ReferenceBook {
 
     /// The symbol's next action, by the order of priority in RULES.md.
     fn next_action(&self, symbol: SymbolId) -> Option<Action> {
+        if self.quarantine(symbol) == Quarantine::Frozen {
+            return None;
+        }
         let backlog = self.backlog(symbol);
         let first = self.deferred(symbol).first().map(|&at| (at, self.live[at].deferral));
         let first = first.and_then(|(at, deferral)| Some((at, deferral?)));

@@ -29,12 +29,18 @@ impl ReferenceBook {
     /// "No order of a frozen or staged symbol expires."
     pub(super) fn expiry(&self, order: &Order) -> Option<Nanos> {
         let is_own = |symbol: &Symbol| symbol.move_state == MoveState::Own;
-        order.expire_time.filter(|_| self.symbols.get(&order.symbol).is_none_or(is_own))
+        order.expire_time.filter(|_| {
+            self.put_off(order.symbol).is_none()
+                && self.symbols.get(&order.symbol).is_none_or(is_own)
+        })
     }
 
     /// False for a staged symbol, whose orders no mass cancel ends. A cancel in a frozen symbol
     /// outdates its copy.
     pub(super) fn admit_mass_cancel(&mut self, id: SymbolId) -> bool {
+        if self.quarantine(id) == gavel_types::Quarantine::Frozen {
+            return false;
+        }
         let symbol = self.symbol_mut(id);
         match symbol.move_state {
             MoveState::Staged => return false,
@@ -47,6 +53,8 @@ impl ReferenceBook {
     pub(super) fn move_step(&mut self, row: &MoveRow) -> Result<(), No> {
         let id = row.symbol;
         ensure(!self.is_funded(id), No::Funded)?;
+        let gives_up = [MoveStep::Thaw, MoveStep::Discard].contains(&row.step);
+        ensure(gives_up || !self.has_halt_cause(id), No::Killed)?;
         if row.step == MoveStep::Definition {
             let terms = self.defined_terms(&definition(id, &read(row)?));
             ensure(self.has(Feature::Products) || !terms.is_signed(), No::Damaged)?;

@@ -82,6 +82,11 @@ impl ReferenceBook {
             | Amendment::Delist(_)
             | Amendment::Unwind(_)
             | Amendment::End => Ok(()),
+            Amendment::RecoveryHalt(_) => Ok(()),
+            Amendment::Open { symbol, .. } => {
+                ensure(self.has(Feature::RecoveryHalts), No::ValueIncorrect)?;
+                ensure(symbol.is_none_or(|id| self.symbols.contains_key(&id)), No::UnknownSymbol)
+            }
             _ if !self.has(Feature::Products) => Err(No::ValueIncorrect),
             Amendment::Specify { definition, product, cancels } => {
                 let terms = Terms::asked(&definition, &product);
@@ -228,7 +233,19 @@ impl ReferenceBook {
             Amendment::Fees(firm, None) => _ = self.funds.rates.remove(&firm),
             Amendment::Range(firm, Some(range)) => _ = self.ranges.insert(firm, range),
             Amendment::Range(firm, None) => _ = self.ranges.remove(&firm),
-            Amendment::Reconcile => self.funds.is_unreconciled = false,
+            Amendment::Reconcile => {
+                self.funds.is_unreconciled = false;
+                if core::mem::take(&mut self.recovery.awaits_reconciliation) {
+                    self.review_recovery_halts();
+                }
+            }
+            Amendment::RecoveryHalt(cause) => self.begin_recovery_halt(cause),
+            Amendment::Open { symbol, by_auction } => self.open_after_recovery(symbol, by_auction),
+            Amendment::End
+                if self.recovery.awaits_reconciliation && !self.funds.assets.is_empty() =>
+            {
+                self.review_recovery_halts()
+            }
             Amendment::End => {}
         }
     }

@@ -78,7 +78,7 @@ impl ReferenceBook {
     }
 
     /// A call lasts its minimum length, plus a random time that is shorter than that length.
-    fn time_call(&mut self, id: SymbolId, closes: bool) {
+    pub(super) fn time_call(&mut self, id: SymbolId, closes: bool) {
         let now = self.now.0;
         let guards = &mut self.symbol_mut(id).guards;
         let length_s = match guards.ranges.call_s {
@@ -178,6 +178,7 @@ impl Change {
             spares_halt: false,
             is_timed: false,
             is_expiry: false,
+            begins_timed_call: false,
         }
     }
 }

@@ -78,6 +78,11 @@ impl Backlog {
         leaving.into_iter().chain(self.waiting().iter().map(|change| (change, 0)))
     }
 
+    pub(crate) fn push_change(&mut self, change: Change) {
+        self.waiting[usize::from(self.waiting_count)] = change;
+        self.waiting_count += 1;
+    }
+
     /// Drops all unfinished phase changes. No session may be waiting for an answer to one.
     pub(crate) fn drop_changes(&mut self) {
         self.leaving = RunningChange::NONE;
@@ -132,21 +137,25 @@ enum Action {
 
 impl Book {
     /// Puts a phase change behind its symbol's work, and goes on with that work.
-    pub(crate) fn queue_change(&mut self, book: BookIndex, mut change: Change) -> Step {
+    pub(crate) fn queue_change(&mut self, book: BookIndex, change: Change) -> Step {
+        let Some(change) = self.unless_halted(book, change) else { return Step::Done };
         let count = self.backlog(book).waiting().len();
         self.scheduler.awaits_halt = count == CHANGES_MAX && change.phase == TradingPhase::Halt;
         if count == CHANGES_MAX {
             self.lift_budget();
             return self.first_then(Task::Work(book), Task::Change(book, change));
         }
+        self.append_change(book, change);
+        self.activity.set_busy();
+        self.continue_with(Task::Work(book))
+    }
+
+    /// Puts a phase change behind its symbol's work. Fewer than [`CHANGES_MAX`] must wait there.
+    pub(crate) fn append_change(&mut self, book: BookIndex, mut change: Change) {
         change.serial = self.next_serial();
         change.asked_at = self.now;
         self.scheduler.owe(change.answer_to, 1);
-        let backlog = &mut self.scheduler.backlogs[book.index()];
-        backlog.waiting[count] = change;
-        backlog.waiting_count += 1;
-        self.activity.set_busy();
-        self.continue_with(Task::Work(book))
+        self.scheduler.backlog_mut(book).push_change(change);
     }
 
     /// True if a request for the symbol must wait behind its work.
@@ -165,7 +174,9 @@ impl Book {
     pub(crate) fn has_forgotten_work(&self, book: BookIndex) -> bool {
         let backlog = self.backlog(book);
         let has_work = backlog.head != Slot::NIL || backlog.changes().next().is_some();
-        !backlog.is_listed && (has_work || self.elected(book).is_some())
+        !backlog.is_listed
+            && !self.recovery.is_frozen(book)
+            && (has_work || self.elected(book).is_some())
     }
 
     #[inline]
@@ -180,6 +191,9 @@ impl Book {
     }
 
     fn next_action(&self, book: BookIndex) -> Option<Action> {
+        if self.recovery.is_frozen(book) {
+            return None;
+        }
         let backlog = self.backlog(book);
         if backlog.leaving.is_uncrossing() {
             return Some(Action::Leave);
@@ -222,6 +236,7 @@ impl Book {
             if !emit.has_room(self.trade_slots()) {
                 break;
             }
+            self.turn_to(book);
             self.charge_for(book, action);
             match action {
                 Action::Leave if self.leave(book, emit) => {

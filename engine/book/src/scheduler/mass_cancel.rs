@@ -339,9 +339,14 @@ impl Book {
     ) -> bool {
         let mass = self.scheduler.cancels[at];
         let order = *self.orders.order(slot);
-        let ends =
-            self.condemns(&mass, slot) && self.books[order.book.index()].move_state.admit_cancel();
+        let ends = self.condemns(&mass, slot)
+            && !self.recovery.is_frozen(order.book)
+            && self.books[order.book.index()].move_state.admit_cancel();
         if ends {
+            if let Some(probe) = &self.probe {
+                probe.mass_cancel_in(self.books[order.book.index()].rules.symbol);
+            }
+            self.failpoint("mass-cancel");
             let is_request = mass.why == CancelReason::MassAction && !mass.has_participant;
             let request = if is_request { ClOrdId(mass.request_id) } else { order.cl_ord_id };
             self.cancel_resting(slot, mass.why, request, emit);

@@ -19,6 +19,7 @@ impl Book {
         let mut actions = 0;
         while let Some(slot) = self.timers.first_due(self.now).filter(|_| self.has_budget()) {
             let book = self.orders.order(slot).book;
+            self.turn_to(book);
             // The trades of an uncross were decided when the call ended, so they come first.
             let is_uncrossing = self.backlog(book).leaving.is_uncrossing();
             actions += usize::from(is_uncrossing);

@@ -46,7 +46,9 @@ pub(crate) struct WorkHead {
     pub(crate) skipped: u32,
     scoped: u32,
     /// 1 if the snapshot has the sections of the ledger.
-    pub(crate) has_ledger: u32,
+    pub(crate) has_ledger: u16,
+    /// 1 if it has the section of recovery halts.
+    pub(crate) has_recovery_halts: u16,
 }
 
 #[derive(Clone, Copy, Debug, TryFromBytes, IntoBytes, Immutable)]
@@ -67,20 +69,22 @@ impl WorkHead {
         let has_since = book.risk.positions.list().iter().any(|it| it.since != 0);
         let skipped = book.orders.skipped();
         let scoped = book.risk.scoped.len() as u32;
-        let has_ledger = u32::from(book.has_ledger());
-        (work.serial != 0 || work.is_pending() || has_since || skipped | scoped | has_ledger != 0)
-            .then(|| Self {
-                serial: work.serial,
-                served: work.served,
-                cancels: work.cancels.len() as u32,
-                backlogs: backlog_rows(book).count() as u32,
-                deferred: deferred(book).count() as u32,
-                listed: work.listed.len() as u32,
-                disowned: work.disowned.len() as u32,
-                skipped,
-                scoped,
-                has_ledger,
-            })
+        let has_ledger = u16::from(book.has_ledger());
+        let has_recovery_halts = u16::from(book.recovery.is_any());
+        let has_sections = skipped | scoped != 0 || has_ledger | has_recovery_halts != 0;
+        (work.serial != 0 || work.is_pending() || has_since || has_sections).then(|| Self {
+            serial: work.serial,
+            served: work.served,
+            cancels: work.cancels.len() as u32,
+            backlogs: backlog_rows(book).count() as u32,
+            deferred: deferred(book).count() as u32,
+            listed: work.listed.len() as u32,
+            disowned: work.disowned.len() as u32,
+            skipped,
+            scoped,
+            has_ledger,
+            has_recovery_halts,
+        })
     }
 
     pub(crate) fn save_sections(&self, book: &Book, out: &mut impl StateSink) {
@@ -108,7 +112,7 @@ impl WorkHead {
             && work.cancels as usize <= MASS_CANCELS_MAX
             && work.deferred <= live_orders
             && work.skipped <= SKIPPED_MAX
-            && work.has_ledger <= 1;
+            && work.has_ledger | work.has_recovery_halts <= 1;
         check(fits, "a counter is out of range").map(|()| work)
     }
 

@@ -87,6 +87,9 @@ pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<()
     book.entries = head2.entries;
     book.now = Nanos(head2.now);
     work.map_or(Ok(()), |work| work.take_sections(book, from))?;
+    if work.is_some_and(|it| it.has_recovery_halts == 1) {
+        book.take_recovery_halts(from)?;
+    }
     let is_served = book.book_indices().all(|place| !book.has_forgotten_work(place));
     check(is_served, "a symbol has work that no timer record would do")?;
     book.end_call();

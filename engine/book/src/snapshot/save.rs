@@ -100,6 +100,9 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
         put_rows(out, Section::Recent, head2.recent, recent_rows(book));
     }
     work.iter().for_each(|work| work.save_sections(book, out));
+    if book.recovery.is_any() {
+        book.save_recovery_halts(out);
+    }
 }
 
 fn save_slots(book: &Book, head: &Head, out: &mut impl StateSink) {

@@ -17,11 +17,12 @@ mod address_book;
 mod control_handle;
 mod dialler;
 pub(super) mod handshake;
+mod history_proof;
 mod rpc;
 
 pub use address_book::{AddressBook, DialResult};
 pub use control_handle::{PeerTrouble, PeerWatch};
-pub use handshake::ask_history;
+pub use handshake::{ask_history, connect_for_calls};
 pub use rpc::CallLink;
 
 use super::authentication::Session;

@@ -33,6 +33,7 @@ mod udp_check;
 pub use cluster_key::{ClusterKey, KeyFault};
 pub use connector::{
     AddressBook, CallLink, DialResult, PeerFault, PeerTrouble, PeerWatch, ask_history,
+    connect_for_calls,
 };
 pub use dns::{Lookup, listen_address};
 pub use refused_connections::{PeerCounts, REHEARSAL_BITS, Refusal, Stranger};

@@ -9,6 +9,7 @@ use std::net::Ipv4Addr;
 use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixDatagram;
 
+const ETHTOOL_GLINK: u32 = 0x0A;
 const ETHTOOL_GFLAGS: u32 = 0x25;
 const ETHTOOL_GGRO: u32 = 0x2B;
 const ETHTOOL_GCHANNELS: u32 = 0x3C;
@@ -74,8 +75,12 @@ impl Ioctls {
         let found = all.iter().find(|it| it.value[0].to_ne_bytes()[4..] == address.octets());
         let Some(found) = found else { return Ok(None) };
         let name = std::ffi::CStr::from_bytes_until_nul(&found.name).map_err(io::Error::other)?;
-        let flags = self.ask(name.to_str().map_err(io::Error::other)?, libc::SIOCGIFFLAGS, 0)?;
-        Ok(Some(flags as i32))
+        let name = name.to_str().map_err(io::Error::other)?;
+        // Linux may clear IFF_RUNNING a second after the carrier is lost. The driver knows at once.
+        let mut link: [u32; 2] = [ETHTOOL_GLINK, 1];
+        let _ = self.ask(name, libc::SIOCETHTOOL, &raw mut link as u64);
+        let flags = self.ask(name, libc::SIOCGIFFLAGS, 0)? as i32;
+        Ok(Some(if link[1] == 0 { flags & !libc::IFF_RUNNING } else { flags }))
     }
 
     /// Reads an interface's ethtool settings. One that the driver does not report counts as off.

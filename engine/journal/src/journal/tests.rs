@@ -412,7 +412,7 @@ fn a_generation_is_kept() {
 }
 
 #[test]
-fn commit_as_known_is_in_the_block() {
+fn a_block_has_the_known_commit_index_up_to_its_own_records() {
     let (mut commit, commit_reader) = watermark(LogPosition::default());
     let (durable, _) = watermark(LogPosition::default());
     let (intake, _) = flag();
@@ -427,7 +427,7 @@ fn commit_as_known_is_in_the_block() {
     records_of(1, 3).into_iter().for_each(|r| writer.push(r));
     while journal.duty_cycle(now) > 0 || journal.counts().records < 3 {}
     let (found, _) = scan_all(&disk, plan().segment_bytes).unwrap();
-    assert_eq!(found.commit, Index(77));
+    assert_eq!(found.commit, Index(3));
 }
 
 #[test]

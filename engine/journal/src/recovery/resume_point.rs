@@ -56,6 +56,23 @@ impl LogPoint {
         floor: LogId::ORIGIN,
     };
 
+    /// The beginning of a log that continues a restored state, whose last record is `last`. It lies
+    /// in segment 2, so that a reader without the snapshot finds the log's origin missing.
+    #[must_use]
+    pub const fn restored(last: Stamp) -> Self {
+        let index = Index(last.index.0 + 1);
+        let end = Place { segment: SegmentNo(2), offset_bytes: 0, block_seq: 2, index };
+        let marked = LogPosition { generation: 0, index: last.index };
+        Self { end, last, marked, commit: last.index, ..Self::ORIGIN }
+    }
+
+    /// True for a point of [`LogPoint::restored`]. A restore may not know the size of segments, so
+    /// it leaves one of a single empty unit, which the first start replaces.
+    #[must_use]
+    pub fn is_restored(&self) -> bool {
+        *self == Self::restored(self.last)
+    }
+
     /// The next block's number, and the lowest incarnation that it may have.
     pub(crate) const fn expected(&self) -> BlockName {
         BlockName { incarnation: self.incarnation, block_seq: self.end.block_seq }
@@ -148,7 +165,7 @@ impl LogPoint {
     }
 
     /// Moves the point to just after an accepted block.
-    fn pass(&mut self, place: Place, fields: &BlockFields) {
+    pub(crate) fn pass(&mut self, place: Place, fields: &BlockFields) {
         self.chain = fields.chain_after();
         self.incarnation = fields.name.incarnation;
         self.marked = self.marked.max(fields.durable.position);

@@ -62,7 +62,7 @@ fn check_row(listed: &[SegmentInfo], from: &LogPoint) -> Result<(), Refusal> {
     match listed.first().map(|info| info.segment) {
         Some(first) if first == from.end.segment => {}
         Some(first) if origin => return Err(Refusal::FirstMissing { first }),
-        None if origin => return Ok(()),
+        None if origin || from.is_restored() => return Ok(()),
         next => return Err(Refusal::PointMissing { place: from.end, next }),
     }
     let numbers: Vec<SegmentNo> = listed.iter().map(|info| info.segment).collect();

@@ -16,7 +16,7 @@ use crate::observe::status_builder::Examiner;
 use crate::wait::OPERATION_TIMEOUT;
 use gavel_admin::Progress;
 use gavel_api::Problem;
-use gavel_api::model::{Applied, Change, Join, Peer, Replication};
+use gavel_api::model::{Applied, Change, FailedDuty, Join, Peer, Replication};
 use gavel_contract::CopyRule;
 use gavel_replication::RuleRefusal;
 use gavel_types::{Feature, NodeId, RulesVersion, SetAck};
@@ -117,6 +117,9 @@ impl Cluster {
             let state = if enabled { "maintenance" } else { "service" };
             let mut summary = format!("This node is in {state}. Its id is {}.", view.node);
             summary.extend(leader.map(|leader| format!(" Node {leader} is the primary.")));
+            if enabled && view.indispensable {
+                summary += " DO NOT STOP IT: too few other voters answer and can store records.";
+            }
             Applied { leader, ..Applied::new(changed, summary) }
         };
         let expected = result(next.or(view.leader));
@@ -233,7 +236,9 @@ impl Cluster {
             return self.propose(Request::UpgradeRules, before, expected);
         }
         let silent = before.peers.iter().find(|peer| changed && !peer.answers);
-        dry(expected, silent.map(|peer| RuleRefusal::OldRules(NodeId(peer.node))))
+        let failed = before.peers.iter().find(|peer| changed && !peer.is_up());
+        let why = silent.map(|peer| RuleRefusal::OldRules(NodeId(peer.node)));
+        dry(expected, why.or(failed.map(|peer| RuleRefusal::CannotStore(NodeId(peer.node)))))
     }
 
     /// Begins a comparison of all members' state. A standby passes the request on to the primary.
@@ -390,10 +395,13 @@ fn addition(join: &Join) -> Result<membership_requests::Change, Problem> {
     })
 }
 
-/// Picks the next primary: `to`, or the reachable voter with the longest log. Fails if it lags.
+/// Picks the next primary: `to`, or the reachable voter with the longest log. Fails if it lags,
+/// or declines the lead because it fails a duty.
 fn successor(view: &Replication, to: Option<u8>, lag_ms_max: u32) -> Result<u8, Problem> {
+    let is_ruled_out = |peer: &Peer| peer.declines_lead && !peer.failed_duties.is_empty();
     let fits = |peer: &&Peer| peer.voter && peer.reachable && to.is_none_or(|to| to == peer.node);
-    let best = view.peers.iter().filter(fits).max_by_key(|peer| peer.match_index);
+    let best =
+        view.peers.iter().filter(fits).max_by_key(|peer| (!is_ruled_out(peer), peer.match_index));
     let best = best.ok_or_else(|| {
         let detail = match to {
             Some(node) => format!("Node {node} is not a voter that answers."),
@@ -401,6 +409,11 @@ fn successor(view: &Replication, to: Option<u8>, lag_ms_max: u32) -> Result<u8, 
         };
         Problem::conflict("no_successor", detail)
     })?;
+    if is_ruled_out(best) {
+        let causes = FailedDuty::causes(&best.failed_duties);
+        let detail = format!("Node {} cannot lead: {causes}.", best.node);
+        return Err(Problem::conflict("no_successor", detail));
+    }
     check_lag(best.node, best.lag_seconds, lag_ms_max).map(|()| best.node)
 }
 

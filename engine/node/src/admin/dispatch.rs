@@ -1,6 +1,7 @@
 //! Dispatches the calls of the admin API, and of the main thread, to the parts of [`Service`].
 
 use super::service::Service;
+use crate::cluster::peer_network_maintenance::peers;
 use crate::events::event;
 use crate::observe::{host_metrics, reload_result};
 use crate::wait::{CHANGE_TIMEOUT, wait};
@@ -60,11 +61,21 @@ impl Node for Service {
         self.is_rehearsal
     }
 
-    fn term_since(&self, seen: u64) -> Result<Option<u64>, Problem> {
-        // A rehearsal's high terms must not turn its callers away from the venue.
-        if self.is_rehearsal {
-            return Ok(None);
+    fn history_proof(&self) -> Option<String> {
+        let replicator =
+            self.reference_handle.replicator.as_ref().filter(|_| !self.is_rehearsal)?;
+        Some(peers()?.prove_history(replicator.history.replacing_generation()?))
+    }
+
+    fn take_history_proof(&self, proof: &str) {
+        if let Some(replicator) = &self.reference_handle.replicator
+            && let Some(generation) = peers().and_then(|it| it.proven_history(proof))
+        {
+            replicator.history.note_proven(generation);
         }
+    }
+
+    fn term_since(&self, seen: u64) -> Result<Option<u64>, Problem> {
         let is_older = |own: u64| own < seen && Term(own).is_of_other_history(Term(seen));
         let mut own = self.examiner.monitor().replication(&self.start).term;
         if is_older(own) {

@@ -23,7 +23,7 @@ pub(crate) use service::Service;
 
 use crate::accepted_client_keys::KeySender;
 use crate::cluster::start_member::Member;
-use crate::observe::Examiner;
+use crate::observe::{Examiner, duty_probes};
 use crate::venue::configured_reference_data::Found;
 use crate::venue::shadow_query_server::Asker;
 use cluster_changes::Cluster;
@@ -45,6 +45,7 @@ pub(crate) fn control(examiner: Examiner, member: Option<&Member>) -> Control {
 pub(crate) fn start_hosted(control: &Control) {
     let Cluster { examiner, replicator } = &*control.cluster;
     control.serve();
+    duty_probes::start(Arc::clone(examiner), replicator.clone());
     let examined = Arc::clone(examiner);
     examiner.diagnosis.start(move || examined.status(), replicator.clone());
 }
@@ -74,6 +75,7 @@ pub(crate) fn start(
         control.cluster.resume_maintenance();
         gavel_admin::serve(listener.socket, service.clone(), Arc::clone(&control.changes))?;
     }
+    duty_probes::start(Arc::clone(examiner), replicator.clone());
     let examined = Arc::clone(&service);
     examiner.diagnosis.start(move || examined.health(), replicator.clone());
     Ok(service)

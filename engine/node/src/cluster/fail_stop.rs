@@ -1,5 +1,6 @@
 //! Ends the process when the replicator meets a fault.
 
+use crate::disk::archive_check;
 use crate::disk::truncated_records::OrphanFiles;
 use crate::disk::vote_file::VoteFile;
 use crate::events::{self, event};
@@ -41,6 +42,7 @@ impl Agent for FailStop {
 fn status_of(fault: &ReplicatorFault) -> u8 {
     match fault {
         ReplicatorFault::LargerLimits { .. }
+        | ReplicatorFault::BehindArchive { .. }
         | ReplicatorFault::OtherInstruments(_)
         | ReplicatorFault::UnreadableRecord(_) => exit::RECOVERY,
         _ => exit::STORAGE,
@@ -69,6 +71,9 @@ fn describe(fault: &ReplicatorFault) -> String {
              to the primary's version; if it has that, run `gavel data journal verify` on the \
              primary"
         ),
+        ReplicatorFault::BehindArchive { last, archived } => {
+            archive_check::refusal(*last, *archived)
+        }
         ReplicatorFault::Contradiction(node) => format!(
             "node {node} violates the consensus protocol: it would truncate committed records, \
              or two nodes lead. Stop it, and check whether two clusters share a name and a key"

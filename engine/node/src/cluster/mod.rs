@@ -4,9 +4,12 @@
 
 pub(crate) mod events;
 pub(crate) mod fail_stop;
+pub(crate) mod log_repair;
 pub(crate) mod operator_request_checks;
+pub(crate) mod peer_calls;
 pub(crate) mod peer_network_maintenance;
 pub(crate) mod replicator_handle;
 mod roster_updates;
 mod split_brain_guard;
 pub(crate) mod start_member;
+pub mod takeover_checks;

@@ -60,13 +60,13 @@ fn late(status: &Status, node: u8, commit: u64) -> Option<String> {
     Some(format!("node {node} cannot lead: {why}. Node {} stays the primary", status.node))
 }
 
-/// The reason to refuse an acknowledgement rule if fewer than `copies` voters are reachable.
+/// The reason to refuse an acknowledgement rule if fewer than `copies` voters are up.
 fn too_few(status: &Status, copies: usize) -> Option<String> {
-    let up = 1 + status.peers.iter().filter(|peer| peer.votes && peer.answers).count();
+    let up = 1 + status.peers.iter().filter(|peer| peer.votes && peer.is_up()).count();
     (up < copies && copies <= status.voters).then(|| {
         format!(
-            "the rule needs {copies} voters and only {up} answer, so no order would be \
-             acknowledged. Bring the others back first"
+            "the rule needs {copies} voters and only {up} answer and can store records, so no \
+             order would be acknowledged. Bring the others back first"
         )
     })
 }

@@ -4,7 +4,9 @@
 
 use crate::control::socket::TIMEOUT;
 use crate::control::{Answer, Request, Status, refusal_messages};
-use gavel_replication::{ControlAnswer, ControlEnds, ControlRequest, ReadIndex};
+use gavel_replication::{
+    ControlAnswer, ControlEnds, ControlRequest, HistoryHandle, ProbeResults, ReadIndex,
+};
 use gavel_types::{Index, NodeId, SetAck};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
@@ -18,11 +20,12 @@ const POLL: Duration = Duration::from_micros(50);
 pub(crate) struct ReplicatorHandle {
     ends: Mutex<ControlEnds>,
     pub(crate) reads: ReadIndex,
+    pub(crate) history: HistoryHandle,
 }
 
 impl ReplicatorHandle {
-    pub(crate) fn new(ends: ControlEnds, reads: ReadIndex) -> Arc<Self> {
-        Arc::new(Self { ends: Mutex::new(ends), reads })
+    pub(crate) fn new(ends: ControlEnds, reads: ReadIndex, history: HistoryHandle) -> Arc<Self> {
+        Arc::new(Self { ends: Mutex::new(ends), reads, history })
     }
 
     /// Sends a request and waits for the answer; `None` if the replicator does not respond.
@@ -86,6 +89,11 @@ impl ReplicatorHandle {
     /// Tells the replicator that another hot thread has stalled, so that a primary hands over.
     pub(crate) fn report_stall(&self) {
         let _ = self.ask(ControlRequest::TileStalled);
+    }
+
+    /// Tells the replicator what the probes have found. False if it does not respond.
+    pub(crate) fn report_probes(&self, results: ProbeResults) -> bool {
+        self.ask(ControlRequest::Probed(results)).is_some()
     }
 
     /// Called before the process exits. A leader hands over, so that clients need not wait for an

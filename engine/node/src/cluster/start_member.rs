@@ -116,7 +116,8 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
     let address_book = peers.address_book();
     peer_network_maintenance::watch(peers.peer_watch());
     let replicator = Replicator::new(&cluster.plan, &start, member.links, peers, votes, archive);
-    let control = ReplicatorHandle::new(member.control, replicator.read_index());
+    let control =
+        ReplicatorHandle::new(member.control, replicator.read_index(), replicator.history_handle());
     let member = Member {
         readiness,
         supplier: Some(member.supplier),
@@ -178,7 +179,7 @@ fn hold_memory() -> Option<MemoryHolder> {
     held.ok()
 }
 
-fn peer_options(
+pub(super) fn peer_options(
     cluster: &ClusterSettings,
     roster: &Roster,
     key: ClusterKey,

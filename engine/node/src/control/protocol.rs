@@ -1,8 +1,9 @@
 //! The requests and answers on the control socket.
 
 use super::digest_comparison::{self, Verification};
+use super::failed_duties::failed_duties;
 use super::membership_requests::{Change, Member};
-use gavel_api::model::HealthIssue;
+use gavel_api::model::{FailedDuty, HealthIssue};
 use gavel_replication::{CopyRule, Impairment, MemberStatus, ROUNDS_OWED_MAX};
 use gavel_venue::snake_case;
 use serde::{Deserialize, Serialize};
@@ -126,6 +127,9 @@ pub struct Status {
     /// Why the member avoids leading although it is not in maintenance.
     #[serde(default)]
     pub impaired: Option<String>,
+    /// The duties in which the member makes no progress.
+    #[serde(default)]
+    pub failed_duties: Vec<FailedDuty>,
     /// The version of the matching rules in the member's log.
     #[serde(default)]
     pub matching_rules: u32,
@@ -159,6 +163,17 @@ pub struct Peer {
     pub durable: u64,
     /// The number of records that the peer has not received yet.
     pub behind: u64,
+    /// The duties in which the peer makes no progress.
+    #[serde(default)]
+    pub failed_duties: Vec<FailedDuty>,
+}
+
+impl Peer {
+    /// True if the peer answers and can store records.
+    #[must_use]
+    pub fn is_up(&self) -> bool {
+        self.answers && FailedDuty::can_store(&self.failed_duties)
+    }
 }
 
 impl Status {
@@ -168,6 +183,7 @@ impl Status {
             votes: peer.is_voter,
             answers: peer.unanswered <= ROUNDS_OWED_MAX,
             durable: peer.durable.0,
+            failed_duties: failed_duties(peer.faults),
             behind: match status.is_witness(peer.node) {
                 true => 0,
                 false => status.last.0.saturating_sub(peer.received.0),
@@ -196,7 +212,8 @@ impl Status {
             durable: status.durable.0,
             commit: status.commit.0,
             serves: status.is_open,
-            writes: status.is_fit,
+            writes: status.is_fit && status.faults.can_store(),
+            failed_duties: failed_duties(status.faults),
             unsure: status.is_unsure,
             peers: peers.collect(),
             members: members.collect(),

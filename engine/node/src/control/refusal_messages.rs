@@ -42,6 +42,9 @@ pub(crate) fn rule(why: RuleRefusal) -> String {
         RuleRefusal::NotUpgraded => {
             "memory needs version 5 of the matching rules: run `gavel cluster upgrade` first".into()
         }
+        RuleRefusal::CannotStore(node) => {
+            format!("node {node} cannot store records: see `gavel status` there, or remove it")
+        }
         RuleRefusal::OldRules(node) => format!(
             "node {node} does not answer, or lacks the primary's newest matching rules: start it \
              with the new build, or remove it"
@@ -89,7 +92,7 @@ pub(crate) fn members(refusal: MemberRefusal) -> String {
         }
         MemberRefusal::NoMajority { voters, live } => format!(
             "the majority would be lost: voters ({voters}) need {} copies, and only ({live}) \
-             answer and hold one. Bring back or remove the silent members first",
+             answer and can store one. Bring back or remove the failed members first",
             voters.len() / 2 + 1
         ),
         MemberRefusal::Rule(rule) => format!(

@@ -293,6 +293,12 @@ fn sync(directory: &Path) -> io::Result<()> {
     File::open(directory)?.sync_all()
 }
 
+/// The digest by which an archive names a cluster or a folder. It is never 0.
+pub(crate) fn digest(bytes: &[u8]) -> u64 {
+    let hash = blake3::hash(bytes);
+    hash.as_bytes().first_chunk().map_or(1, |word| u64::from_le_bytes(*word)).max(1)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -92,6 +92,26 @@ pub fn question(directory: &Path) -> Result<Question, String> {
     Ok(Question { others: others.map(|id| id.0).collect(), cluster: cluster.name })
 }
 
+/// True if the data directory is that of a node of the directory service.
+#[must_use]
+pub fn is_directory_node(directory: &Path) -> bool {
+    node_kind::is_hosted(directory)
+}
+
+/// Checks the name that the operator typed. No node starts on the data directory while the returned
+/// lock is held.
+///
+/// # Errors
+/// If `typed` is not the cluster's name, or a node runs on the data directory.
+pub fn check(directory: &Path, typed: &str) -> Result<LogDirectory, String> {
+    if typed.trim() != question(directory)?.cluster {
+        return Err(format!(
+            "{typed:?} is not the name of this node's cluster: nothing is changed"
+        ));
+    }
+    LogDirectory::open(directory).map_err(|fault| fault.to_string())
+}
+
 /// Takes the member on this data directory out of its cluster. `typed` is the name that the
 /// operator typed, as a statement that every other node was stopped for good.
 ///
@@ -99,13 +119,7 @@ pub fn question(directory: &Path) -> Result<Question, String> {
 /// If `typed` is not the cluster's name, a node runs on the data directory, or a write fails.
 pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
     let Question { cluster, others } = question(directory)?;
-    if typed.trim() != cluster {
-        return Err(format!(
-            "{typed:?} is not the name of this node's cluster: nothing is changed"
-        ));
-    }
-    // The lock ensures that no node runs on the data directory or starts meanwhile.
-    let _lock = LogDirectory::open(directory).map_err(|fault| fault.to_string())?;
+    let _lock = check(directory, typed)?;
     last_record(directory)?;
     let others = others.iter().map(u8::to_string).collect::<Vec<_>>().join(", ");
     let text = format!(

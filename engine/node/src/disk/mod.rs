@@ -3,15 +3,18 @@
 //! Not here: the formats of the log and of snapshots (gavel-journal, gavel-pipeline).
 
 pub(crate) mod agent_types;
+pub(crate) mod archive_check;
 pub(crate) mod archive_folder;
 pub mod backup;
 pub(crate) mod deferred_error_drop;
 pub(crate) mod fail_stop;
 pub mod force_single_node;
 pub(crate) mod lock_data_directory;
+pub(crate) mod log_repair;
 pub(crate) mod members_file;
 pub(crate) mod node_kind;
 pub(crate) mod reference_data_seed;
+pub(crate) mod salvage;
 pub mod state_digest;
 pub mod stored;
 pub(crate) mod stored_config;

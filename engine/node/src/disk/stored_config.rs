@@ -27,8 +27,13 @@ pub(crate) fn store(directory: &Path, text: &str) {
 
 /// The `[cluster]` settings of the last start in this data directory, if it had any.
 pub(crate) fn cluster(directory: &Path) -> Option<ClusterSettings> {
+    settings(directory)?.cluster
+}
+
+/// The settings of the last start in this data directory, without its flags.
+pub(crate) fn settings(directory: &Path) -> Option<Settings> {
     let kept = std::fs::read_to_string(directory.join(NAME)).ok()?;
-    Settings::parse(NAME, &kept).ok()?.cluster
+    Settings::parse(NAME, &kept).ok()
 }
 
 /// The failure for a log that recovery refused, with the keys that have changed since it was
@@ -40,8 +45,7 @@ pub(crate) fn refusal(data: &Path, given: &BookPlan, why: &dyn std::fmt::Display
 
 /// The changed keys, as the end of a sentence; empty if unknown.
 fn changed(directory: &Path, given: &BookPlan) -> String {
-    let kept = std::fs::read_to_string(directory.join(NAME));
-    let kept = kept.ok().and_then(|text| Settings::parse(NAME, &text).ok());
+    let kept = settings(directory);
     let found = kept.map_or_else(Vec::new, |kept| changes(&kept.plan.book, given));
     if found.is_empty() { String::new() } else { format!(". What differs: {}", found.join("; ")) }
 }

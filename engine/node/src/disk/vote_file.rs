@@ -157,8 +157,38 @@ pub(crate) fn vouched_by(data: &Path, vote: &Vote) -> Result<Option<Vouched>, St
 /// generation. The first start, alone or in a new cluster, begins a new history above them.
 pub(crate) fn vote_of_restored(term: Term, generation: ClusterGeneration) -> Vec<u8> {
     let hard = HardState { term, generation, ..HardState::default() };
-    let body = member_bytes(&hard, Default::default());
-    let record = VoteRecord { seq: 1, mark: Default::default(), body: &body };
+    unmarked_file(&member_bytes(&hard, Default::default()))
+}
+
+/// Brings the votes in line with a log whose record of the term `voided` was replaced by one of the
+/// term `new`. Their durable marks would name blocks that are gone.
+pub(crate) fn follow_void(data: &Path, voided: Term, new: Term) -> Result<(), String> {
+    let write = |name: &str, file: &[u8]| {
+        replace(&data.join(name), file, Care::DurablePrivate)
+            .map_err(|why| format!("{name}: {why}"))
+    };
+    if data.join(NAME).exists() {
+        let vote = read(&data.join(NAME)).map_err(|fault| fault.to_string())?;
+        if vote.seq > 0 {
+            write(NAME, &unmarked_file(&vote.body))?;
+        }
+    }
+    if is_member(data) {
+        return Ok(());
+    }
+    // Without this file, a single node refuses a log with any term but 1.
+    let file = match read_vouched(data, FORMER)? {
+        None => vote_of_restored(Term(0), ClusterGeneration(0)),
+        // The rollback of a restore or a site switch is yet to be logged, after the Void record.
+        Some(left) if voided <= left.term => vote_of_restored(left.term.max(new), left.generation),
+        Some(left) => vote_of_restored(left.term, left.generation),
+    };
+    write(FORMER, &file)
+}
+
+/// The contents of a vote file with one record, which says nothing of the log.
+fn unmarked_file(body: &[u8]) -> Vec<u8> {
+    let record = VoteRecord { seq: 1, mark: Default::default(), body };
     let mut file = vec![0; VOTE_FILE_BYTES];
     let slot = vote_file_format::slot_offset_bytes(record.seq) as usize;
     vote_file_format::encode(&record, &mut file[slot..][..VOTE_SLOT_BYTES]);

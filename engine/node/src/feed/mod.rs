@@ -27,6 +27,7 @@ use gavel_replication::ReadIndex;
 use gavel_session::FeedStatus;
 use gavel_types::{FeedChannel, FeedSession};
 use output_status::Outlet;
+pub(crate) use output_status::OutletHealth;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::sync::Arc;
@@ -207,6 +208,12 @@ impl Channel {
 impl Figures {
     pub(crate) fn session(&self) -> Option<FeedSession> {
         self.channels[0].session()
+    }
+
+    /// The health of each channel's outlets.
+    pub(crate) fn outlets(&self, is_primary: bool) -> Vec<Vec<OutletHealth>> {
+        let health = |outlet: &Outlet| outlet.health(is_primary);
+        self.channels.iter().map(|it| it.outlets.iter().map(health).collect()).collect()
     }
 
     /// Each channel's figures. `made` is the executor's position in the feed, which includes

@@ -32,6 +32,14 @@ struct Link {
     dropped: u64,
 }
 
+/// What the probe of the feed needs to know of an outlet.
+pub(crate) struct OutletHealth {
+    pub(crate) sent: u64,
+    pub(crate) has_link: bool,
+    /// True without a link, or if the kernel has refused the last packet.
+    pub(crate) is_failing: bool,
+}
+
 impl Outlet {
     pub(super) fn new(
         line: &'static str,
@@ -55,6 +63,12 @@ impl Outlet {
             errors: self.counts.errors.load(Relaxed) + link.dropped,
             error: link.fault.map(String::from).or(refusal),
         }
+    }
+
+    pub(super) fn health(&self, is_primary: bool) -> OutletHealth {
+        let FeedOutlet { packets, error, .. } = self.figures(is_primary);
+        let has_link = self.link().fault.is_none();
+        OutletHealth { sent: packets, has_link, is_failing: error.is_some() }
     }
 
     /// The link's state, with the packets since the last call counted as sent or as dropped.

@@ -219,6 +219,7 @@ pub(crate) struct ExecutorSample {
     pub(crate) changed_at: u64,
     /// The revision at which an entry of the reference data changed last.
     pub(crate) entry_changed_at: u64,
+    pub(crate) clients_rolled_back: u64,
     pub(crate) feed: gavel_session::FeedStatus,
     pub(crate) next_thaw: Option<(Nanos, MoveCommand)>,
     pub(crate) ring: Occupancy,
@@ -267,6 +268,7 @@ impl Observer<Executor<Book>> for ExecutorObserver {
             rules: machine.regime().logged_rules(),
             changed_at: machine.changed_at().0,
             entry_changed_at: machine.changed_at().1,
+            clients_rolled_back: machine.clients_rolled_back(),
             feed: machine.feed(),
             next_thaw: machine.next_thaw(),
             ring: executor.occupancy(),

@@ -5,6 +5,7 @@
 use super::agent_samples::ReplicatorSample;
 use super::member_storage_status::{directories, ids, pending_limits, transfer};
 use crate::control::digest_comparison::{self, Verification};
+use crate::control::failed_duties::failed_duties;
 use gavel_api::model::{ClusterMember, Link, Peer, Replication, StateHash};
 use gavel_config::ClusterSettings;
 use gavel_contract::{Copies, MemberRole};
@@ -70,6 +71,8 @@ impl ClusterView {
                 node: peer.node.0,
                 voter: peer.is_voter,
                 reachable: counts.heard_at.0 > 0 && answers,
+                failed_duties: failed_duties(peer.faults),
+                declines_lead: !peer.accepts_lead,
                 received_index: peer.received.0,
                 match_index: peer.durable.0,
                 lag_entries: status.last.0.saturating_sub(reached.0),
@@ -106,6 +109,9 @@ impl ClusterView {
                 .max()
                 .and_then(heard),
             impaired: status.impairment.map(crate::control::describe_impairment),
+            failed_duties: failed_duties(status.faults),
+            indispensable: !status.can_be_spared,
+            other_clocks: ids(status.other_clocks),
             catching_up: (!self.has_caught_up || status.fetching.is_some())
                 && status.role != Role::Leader,
             fetching: status.fetching.map(transfer),

@@ -37,6 +37,8 @@ pub(crate) enum Query {
     Change,
     /// Asks for the outcomes of so many transfers from this tag on, in [`Queries::outcomes`].
     Transfers(SeqNo, usize),
+    /// Asks whether the log has this record.
+    HoldsRecord(Stamp),
     /// Asks only for the applied index.
     Position,
 }
@@ -62,6 +64,7 @@ pub(crate) struct Answer {
     pub(crate) change: Option<ChangeReceipt>,
     /// The newest transfer, if the outcomes that were asked for are all there.
     pub(crate) transferred: Option<Stamp>,
+    pub(crate) holds_record: bool,
     /// `None` if the matching rules in force do not support symbol moves.
     pub(crate) symbol_move: Option<((MoveState, u32), MoveReceipt)>,
 }
@@ -131,6 +134,7 @@ impl Responder {
             beyond_bands: 0,
             change: None,
             transferred: None,
+            holds_record: false,
             symbol_move: None,
         };
         match query {
@@ -179,6 +183,7 @@ impl Responder {
             Query::Export(symbol, of_move) => self.exporter.begin(number, symbol, of_move),
             Query::Change => answer.change = machine.change_receipt(),
             Query::Transfers(tag, count) => answer.transferred = self.outcomes(machine, tag, count),
+            Query::HoldsRecord(record) => answer.holds_record = machine.holds_record(record),
             Query::Position => {}
         }
         self.answers.push(answer);

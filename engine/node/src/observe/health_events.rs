@@ -19,6 +19,7 @@ const AT_ONCE: &[&str] = &[
     "clock_ahead",
     "clock_behind",
     "disk_full",
+    "duty_failed",
     "impaired",
     "kill_switch",
     "log_repair",
@@ -33,6 +34,8 @@ const AT_ONCE: &[&str] = &[
     "state_mismatch",
     "store_full",
     "symbols_halted",
+    "symbols_quarantined",
+    "venue_closed",
     "udp_dropped",
     "two_histories",
 ];

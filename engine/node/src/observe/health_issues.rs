@@ -34,6 +34,8 @@ type Examine = Box<dyn Fn() -> Status + Send + Sync>;
 #[derive(Clone, Default)]
 pub(crate) struct Facts {
     pub(crate) is_stopping: bool,
+    pub(crate) has_shadow_stopped: bool,
+    pub(crate) probed: gavel_replication::ProbeResults,
     /// The OS error message, while the disk is full.
     pub(crate) intake_error: Option<String>,
     /// Why the last audit record could not be stored.
@@ -70,6 +72,7 @@ pub struct Diagnosis {
     examine: OnceLock<Examine>,
     latest: Mutex<Option<Arc<Status>>>,
     thread: OnceLock<Thread>,
+    pub(super) shadow_thread: OnceLock<gavel_io::thread_progress::ThreadProgress>,
 }
 
 impl Diagnosis {

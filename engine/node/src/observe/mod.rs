@@ -13,6 +13,7 @@ mod agent_probe;
 pub(crate) mod agent_samples;
 pub(crate) mod api_values;
 mod cluster_view;
+pub(crate) mod duty_probes;
 pub(crate) mod executor_queries;
 mod health_events;
 pub mod health_issues;

@@ -256,6 +256,9 @@ impl Tables {
                     self.partial.quotas_undecided = tally.is_undecided(&counts);
                     self.partial.ledger = tally.ledger(&counts);
                     self.partial.quotas = tally.quotas;
+                    self.partial.closed = in_force.is_closed;
+                    self.partial.quarantined =
+                        in_force.quarantined.keys().map(|it| in_force.label(*it)).collect();
                     self.partial.stopped = venue.is_stopped;
                     self.partial.killed = venue.is_killed;
                     self.venue = Arc::new(std::mem::take(&mut self.partial));

@@ -7,11 +7,13 @@
 use super::agent_samples::Readers;
 use super::api_values::old_rules;
 use super::health_issues::Diagnosis;
+use super::member_storage_status::ids;
 use super::monitor::{Agents, Monitor, STALL};
 use super::{host_metrics, reload_result, xdp_status};
 use crate::accepted_client_keys::Admitted;
 use crate::cluster::peer_network_maintenance;
 use crate::cluster::start_member::Member;
+use crate::control::failed_duties::failed_duties;
 use crate::start::Start;
 use crate::start::admin_credentials::AdminFiles;
 use crate::wait::{CHANGE_TIMEOUT, wait, wait_eagerly};
@@ -179,6 +181,10 @@ impl Examiner {
         storage.audit_error = facts.audit_error;
         storage.snapshot_error = facts.snapshot_failure.map(|(_, why)| why);
         replication.link_troubles = peer_network_maintenance::troubles();
+        replication.lost_order_addresses = ids(facts.probed.lost);
+        if replication.cluster.is_none() {
+            replication.failed_duties = failed_duties(facts.probed.faults);
+        }
         storage.damage = facts.damage;
         storage.damage_found = facts.damage_found;
         storage.snapshot_interval_entries = self.start.settings.plan.snapshot.every_records;

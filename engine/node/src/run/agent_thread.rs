@@ -78,6 +78,9 @@ pub(super) fn start(
             return;
         }
         cpu::shorten_slice();
+        if agents.iter().any(|agent| agent.name() == "executor") {
+            crate::poison::crash_report::runs_executor();
+        }
         let _end = AbortOnPanic;
         allocation_guard::mark_hot();
         run(&mut agents, &clock, &mut idler, &stop, &published);

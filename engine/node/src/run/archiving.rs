@@ -6,6 +6,7 @@
 
 use super::background_agent_thread::{self, AfterWork};
 use crate::disk::agent_types::Node;
+use crate::disk::archive_folder::digest;
 use crate::disk::archive_folder::{MEMO, OwnFolder};
 use crate::disk::stored::head_text;
 use crate::events::event;
@@ -197,9 +198,4 @@ impl Archiving {
             Trouble::Lost(what) => format!("A gap is about to be recorded: {what}."),
         }
     }
-}
-
-fn digest(bytes: &[u8]) -> u64 {
-    let hash = blake3::hash(bytes);
-    hash.as_bytes().first_chunk().map_or(1, |word| u64::from_le_bytes(*word)).max(1)
 }

@@ -50,6 +50,9 @@ impl Watch {
                 // startup.
                 let _ = gavel_io::memory_locking::lock_no_more();
             }
+            if matches!(news, ShadowNews::Stopped { .. }) {
+                self.diagnosis.note(|facts| facts.has_shadow_stopped = true);
+            }
             match news {
                 ShadowNews::Snapshot { .. } => self.diagnosis.note(|it| it.snapshot_failure = None),
                 ShadowNews::GaveUp { why, .. } | ShadowNews::Stopped { why } => {

@@ -14,7 +14,9 @@ pub(crate) fn recovered(handles: &Handles) -> String {
              file if you want to know why; the next snapshot takes its place"
         );
     }
-    if let Some(segment) = handles.recovered.unprepared {
+    if let Some(segment) = handles.recovered.unprepared
+        && !handles.recovered.point().is_restored()
+    {
         event!(
             SegmentRemoved,
             "segment {} of the log had a wrong length. The log ends before it, and nothing \

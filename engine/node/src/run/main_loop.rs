@@ -9,9 +9,11 @@ use super::signals::{Signal, Signals};
 use super::systemd::Supervisor;
 use super::{agent_thread, background_agent_thread, lifecycle_messages};
 use crate::admin::Service;
+use crate::cluster::log_repair;
 use crate::cluster::start_member::{Member, join_rehearsal};
 use crate::events;
 use crate::exit::{self, Failure, no_thread};
+use crate::observe::duty_probes::shadow::WatchedShadow;
 use crate::observe::reload_result;
 use crate::start::ready_file::ReadyFile;
 use crate::start::{Start, config_warnings};
@@ -70,6 +72,7 @@ impl<'a> Life<'a> {
         self.supervisor.ready(node.address);
         let clock = &self.clock;
         let stop = &self.stop;
+        let shadow = WatchedShadow(shadow, Arc::clone(&node.watch.diagnosis));
         background_agent_thread::start(shadow, Yield, clock.clone(), Arc::clone(stop))
             .map_err(no_thread)?;
         if let Some(supplier) = node.member.as_mut().and_then(|member| member.supplier.take()) {
@@ -77,6 +80,10 @@ impl<'a> Life<'a> {
                 .map_err(no_thread)?;
         }
         node.archive.as_mut().map_or(Ok(()), |archive| archive.start(clock))?;
+        let log = &node.handles.recovered;
+        let is_damaged = log.damaged.is_some() || log.point().is_unsure();
+        let repair = |it: &Member| log_repair::start(&self.start.settings, &it.control, is_damaged);
+        let can_repair = node.member.as_deref().map(repair).transpose().map_err(no_thread)?;
         loop {
             let signal = self.signals.wait(Watch::EVERY);
             match signal {
@@ -96,7 +103,8 @@ impl<'a> Life<'a> {
             let cause = member.must_restart.cause();
             let joins = node.handles.durable.read().index.0 == 0
                 && join_rehearsal(&self.start.settings.data_dir).map_err(Failure::directory)?;
-            if joins || cause.is_some() {
+            let repairs = can_repair.as_ref().is_some_and(|it| it.load(Ordering::Acquire));
+            if joins || repairs || cause.is_some() {
                 node.ready.remove();
                 cause.into_iter().for_each(lifecycle_messages::restarting);
                 events::finish();
@@ -113,12 +121,13 @@ impl<'a> Life<'a> {
     pub(super) fn end(&self, tiles: Vec<agent_thread::Running>) {
         self.stop.store(true, Ordering::Release);
         tiles.into_iter().for_each(agent_thread::Running::join);
+        crate::poison::furthest_record::note(&self.start.settings.data_dir);
     }
 }
 
 /// Restarts this process with exec, which keeps its pid: state can be rebuilt only by recovery.
 /// Returns only if exec fails.
-fn reexec(memory: Option<MemoryHolder>, cpus: &[usize]) -> Failure {
+pub(super) fn reexec(memory: Option<MemoryHolder>, cpus: &[usize]) -> Failure {
     // End the helper process that would keep the old memory allocated: the new start needs it.
     drop(memory);
     gavel_io::signals::ignore_requests();

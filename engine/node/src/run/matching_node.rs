@@ -12,10 +12,11 @@ use super::duty_cycle_trace::Trace;
 use super::feed_thread_placement::{self, FEED, News, Waker};
 use super::health_polling::Watch;
 use super::idle_strategy::Idler;
-use super::main_loop::{Life, Serving};
+use super::main_loop::{Life, Serving, reexec};
 use super::order_transport_setup::{self, Transport};
 use super::recover::{Recovered, Storage};
 use super::signals::{Signal, Signals};
+use super::systemd;
 use super::{agent_thread, authenticator, directory_registration, lifecycle_messages, reload};
 use crate::accepted_client_keys::KeySender;
 use crate::admin::{self, Listener};
@@ -28,9 +29,11 @@ pub use crate::exit::Failure;
 use crate::exit::no_thread;
 use crate::feed;
 use crate::observe::{Agents, Examiner};
+use crate::poison::{crash_report, furthest_record};
 use crate::start::ready_file::ReadyFile;
 use crate::start::{Start, resource_checks, tuning_checks};
 use crate::venue::configured_reference_data::Found;
+use crate::void::startup::{self, Next};
 use gavel_book::Book;
 use gavel_config::{HotAlloc, Tile};
 use gavel_contract::{Agent, Clock};
@@ -39,6 +42,7 @@ use gavel_io::ed25519_auth::Ed25519;
 use gavel_io::tcp::{TcpEgress, TcpIngress};
 use gavel_io::{allocation_guard, cpu, memory_locking};
 use gavel_pipeline::{Assembly, Handles, NewMachine};
+use gavel_types::Nanos;
 use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
 use std::sync::{Arc, mpsc};
@@ -65,6 +69,14 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     let untuned = untuned.map_err(Failure::usage)?;
     let (mut storage, store) =
         Storage::open(start, lock_data_directory::for_matching(&settings.data_dir)?)?;
+    crash_report::install(&settings.data_dir).map_err(no_thread)?;
+    let next = startup::before_recovery(settings, systemd::failed)
+        .map_err(|why| Failure::new(crate::exit::RECOVERY, format!("{why:#}")))?;
+    if next == Next::Restart {
+        drop((storage, store));
+        events::finish();
+        return Err(reexec(None, &start.cpus));
+    }
     banner.storage(start, &storage.directory, &store);
     let Transport { ingress, egress, peers, readiness, names } =
         order_transport_setup::open(start, &life.clock)?;
@@ -76,11 +88,20 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     let opening = began.elapsed();
     let plan = settings.plan.book.clone();
     let hash_key = RandomState::new().hash_one(());
-    let make: NewMachine<Book> = Box::new(move || Book::new(&plan).with_hash_key(hash_key));
+    let make: NewMachine<Book> = Box::new(move || {
+        Book::new(&plan).with_hash_key(hash_key).with_probe(Some(crash_report::own_probe()))
+    });
     let ports = (store, ingress, egress);
     let mut recovered =
         storage.recover((start, &life.clock), (&settings.plan, make), ports, peers)?;
     recovered.readiness.extend(readiness);
+    crash_report::follow_commit(recovered.node.handles.commit.clone());
+    furthest_record::keep_noting(&settings.data_dir).map_err(no_thread)?;
+    startup::answer_peers(&settings.data_dir);
+    if next == Next::RecoverCautiously {
+        let until = Nanos(life.clock.now().mono.0 + startup::CAUTION_NS);
+        recovered.node.sequencer.execute_committed_only(until);
+    }
     if recovered.member.is_some() {
         recovered.node.shadow.fetch_history();
     }
@@ -169,13 +190,13 @@ fn run(
     member.iter().for_each(|member| member.control.step_down());
     handles.stop.set(true);
     wait_for_clients(&life.signals);
-    member.iter().for_each(|member| wait_for_log(member, handles, &life.signals));
+    let written = member.iter().try_for_each(|member| wait_for_log(member, handles, &life.signals));
     life.end(tiles);
     archive.iter_mut().for_each(Archiving::drain);
     authenticator.join();
     trace.zip(start.trace.as_deref()).map_or(Ok(()), write_trace)?;
     lifecycle_messages::stopped(handles, allocation_guard::counted());
-    Ok(())
+    written
 }
 
 fn write_trace((trace, path): (Trace, &std::path::Path)) -> Result<(), Failure> {
@@ -217,8 +238,8 @@ fn wait_for_clients(signals: &Signals) {
 
 /// Lets the journal write what a member has received: a weak rule has counted on those copies. A
 /// full disk or a second signal cuts it short.
-fn wait_for_log(member: &Member, handles: &Handles, signals: &Signals) {
-    let Some(last) = member.control.halt() else { return };
+fn wait_for_log(member: &Member, handles: &Handles, signals: &Signals) -> Result<(), Failure> {
+    let Some(last) = member.control.halt() else { return Ok(()) };
     let deadline = Instant::now() + STOP_WRITE_WAIT;
     let durable = || handles.durable.read().index;
     while durable() < last {
@@ -226,9 +247,12 @@ fn wait_for_log(member: &Member, handles: &Handles, signals: &Signals) {
             || handles.intake.is_set()
             || Instant::now() >= deadline;
         if gives_up && durable() < last {
-            return lifecycle_messages::unwritten(durable(), last);
+            lifecycle_messages::unwritten(durable(), last);
+            let what = "the node has stopped before its disk had all records. Check the disk";
+            return Err(Failure::new(crate::exit::STORAGE, what));
         }
     }
+    Ok(())
 }
 
 /// Boxes an agent for a tile, with tracing of its duty cycles if requested.

@@ -5,11 +5,12 @@
 
 use super::clock_step::ClockStep;
 use super::health_polling::Watch;
+use super::main_loop::reexec;
 use crate::cluster::fail_stop::FailStop;
 use crate::cluster::start_member::{self, Member};
 use crate::disk::agent_types::{Node, NodePorts};
 use crate::disk::deferred_error_drop::relay_disk_full;
-use crate::disk::{stored_config, vote_file};
+use crate::disk::{archive_check, log_repair, stored_config, vote_file};
 use crate::events;
 use crate::exit::{self, Failure};
 use crate::start::Start;
@@ -36,6 +37,8 @@ pub(super) struct Storage {
     pub(super) directory: LogDirectory,
     pub(super) ready: Arc<ReadyFile>,
     incarnation: u64,
+    /// True if this start has repaired the log.
+    is_repaired: bool,
 }
 
 /// A node whose agents are ready to run.
@@ -55,10 +58,12 @@ impl Storage {
         mut directory: LogDirectory,
     ) -> Result<(Self, FileLogStore), Failure> {
         let ready = ReadyFile::claim(start.ready_file.as_deref()).map_err(Failure::usage)?;
-        let incarnation = directory.next_incarnation().map_err(Failure::directory)?;
         events::record_in(&start.settings.data_dir);
+        let is_repaired = log_repair::apply(&mut directory)
+            .map_err(|why| Failure::new(exit::RECOVERY, format!("{why:#}")))?;
+        let incarnation = directory.next_incarnation().map_err(Failure::directory)?;
         let store = directory.store(&store_options(start)).map_err(Failure::directory)?;
-        Ok((Self { directory, ready, incarnation }, store))
+        Ok((Self { directory, ready, incarnation, is_repaired }, store))
     }
 
     /// Restores the newest snapshot, replays the log after it, and assembles the agents. `peers` is
@@ -81,12 +86,16 @@ impl Storage {
         let log = self.directory.ahead_reader(&start.topology.housekeeping);
         let mut log = log.map_err(Failure::directory)?;
         let incarnation = self.incarnation;
+        let archive_end = archive_check::end(settings, Some(self.directory.node_id()));
         let (mut node, member) = match &settings.cluster {
-            None => (single((data, plan), make, &mut log, incarnation, clock, ports)?, None),
+            None => {
+                let node = single((data, plan), make, &mut log, incarnation, clock, ports);
+                (node.map_err(|refusal| self.repair_from_archive(start, refusal))?, None)
+            }
             Some(cluster) => {
                 let logs = (&mut log, tail()?);
                 let ports = (ports, peers);
-                let (node, replicator, member) = start_member::assemble(
+                let (node, mut replicator, member) = start_member::assemble(
                     cluster,
                     (data, plan),
                     make,
@@ -95,10 +104,17 @@ impl Storage {
                     clock,
                     ports,
                 )?;
+                replicator.set_archive_end(archive_end);
+                replicator.follow_applied(node.handles.applied.clone());
                 readiness.push(member.readiness);
                 (node, Some((FailStop(replicator, Arc::clone(&self.ready)), member)))
             }
         };
+        if let Some(end) = archive_end.filter(|_| member.is_none()) {
+            archive_check::check_single(data, node.handles.recovered.last, end)
+                .map_err(|why| Failure::new(exit::RECOVERY, why))?;
+        }
+        node.gateway.set_rehearsal(start.rehearsal.is_some());
         stored_config::store(data, &start.text);
         // Recovery is done: free the read-ahead thread and its buffers.
         drop(log);
@@ -113,6 +129,29 @@ impl Storage {
         let step = ClockStep::resume(data, node.sequencer.step_guard(), clock.now());
         let watch = Watch::new(&node.handles, full_disk, step);
         Ok(Recovered { node, member, watch, readiness })
+    }
+
+    /// Restarts a single node whose log was refused, if its archive has the damaged records.
+    /// Otherwise returns the refusal.
+    fn repair_from_archive(&self, start: &Start, refusal: Failure) -> Failure {
+        let settings = &start.settings;
+        if self.is_repaired
+            || settings.archive.is_none()
+            || vote_file::is_member(&settings.data_dir)
+        {
+            return refusal;
+        }
+        let Ok(Some(mut search)) = log_repair::Search::begin(settings) else { return refusal };
+        if let Err(why) = search.finish(&|_| Vec::new()) {
+            let what = format!("{} The archive cannot repair it: {why:#}", refusal.what);
+            return Failure { what, ..refusal };
+        }
+        events::event!(
+            DiskDamage,
+            "the log is damaged. This node restarts to repair it from its archive"
+        );
+        events::finish();
+        reexec(None, &start.cpus)
     }
 }
 

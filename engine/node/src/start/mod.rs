@@ -5,6 +5,7 @@
 
 pub(crate) mod admin_credentials;
 pub(crate) mod args;
+pub mod closed;
 pub(crate) mod config_warnings;
 pub(crate) mod credentials;
 pub mod directory_server_credentials;

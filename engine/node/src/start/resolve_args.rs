@@ -23,6 +23,8 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     });
     let flags = apply_flags(&args, &mut settings)?;
     override_files::follow_site_switch(&mut settings);
+    super::closed::follow(&mut settings)
+        .map_err(|why| key("cluster.matching_rules_max").refuse("is too low", &why))?;
     let rehearsal = override_files::confine_rehearsal(&mut settings);
     let keys = match &settings.keys {
         None => Vec::new(),

@@ -12,6 +12,8 @@ use std::collections::BTreeMap;
 
 /// The `request` of a note in which a node says where its admin API is.
 const ANNOUNCEMENT: &str = "admin address";
+/// The `request` of a note on a client that was told of a rollback.
+const CLIENT_ROLLED_BACK: &str = "client rolled back";
 
 /// The `user` of the changes that a node makes by itself.
 pub(crate) fn node_name(node: u8) -> String {
@@ -86,9 +88,9 @@ pub fn document(
     }
     let note = match cause {
         AuditCause::Change(bytes) => serde_json::from_slice(&bytes).unwrap_or_else(|_| Note {
-            // The machine notes an expiry as plain text.
+            // The machine makes its own notes as plain text.
             user: node_name(0),
-            request: "clock".into(),
+            request: kind_of_text(&bytes).into(),
             summary: String::from_utf8_lossy(&bytes).into(),
             ..Note::default()
         }),
@@ -102,6 +104,28 @@ pub fn document(
     };
     let note = Note { idempotency: None, ended_units: Vec::new(), ..note };
     VenueAuditEntry { number, index, time, stands_to: None, note }
+}
+
+/// The `request` of a note that the machine has made.
+fn kind_of_text(text: &[u8]) -> &'static str {
+    if text.starts_with(gavel_session::VOID_NOTE.as_bytes()) {
+        "void"
+    } else if text.starts_with(gavel_session::ROLLED_BACK_NOTE.as_bytes()) {
+        CLIENT_ROLLED_BACK
+    } else {
+        "clock"
+    }
+}
+
+/// The notes on clients that were told of a rollback, in the entries numbered above `after`.
+pub(super) fn clients_rolled_back(reference_data: &ReferenceData, after: u64) -> Vec<String> {
+    let text = |entry: AuditEntry| match entry.cause {
+        AuditCause::Change(text) if kind_of_text(&text) == CLIENT_ROLLED_BACK => {
+            String::from_utf8(text).ok()
+        }
+        _ => None,
+    };
+    reference_data.audit(after).filter_map(text).collect()
 }
 
 /// An administrative request of the order port, in words.

@@ -212,6 +212,13 @@ pub(crate) fn refusal(why: ChangeRefusal, venue: &VenueState) -> Problem {
                 venue.label(symbol)
             ),
         ),
+        ChangeRefusal::Frozen(symbol) => (
+            "symbol_frozen",
+            format!(
+                "A poison record has frozen instrument {}: open it first.",
+                venue.label(symbol)
+            ),
+        ),
         ChangeRefusal::NotListed(symbol) => ("not_listed", not_listed(&venue.label(symbol))),
         ChangeRefusal::Refused { step: VenueStep::Phase, why: NoRoom, .. } => (
             "busy",

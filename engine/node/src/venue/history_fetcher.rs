@@ -1,13 +1,14 @@
 //! The thread that carries the shadow's requests for stored reports and trades to the other
-//! members, and makes health issues of what the stores lack.
+//! members or to the archive, and makes health issues of what the stores lack.
 //!
 //! Invariants: no hot thread takes part. An empty answer means "ask again later".
 //! Limits: [`BYTES_PER_S`], [`MAKE_UP`], [`POLL`], [`RETRY`], [`SHADOW_TIMEOUT`].
 //! Not here: what is asked, and of whom (gavel-pipeline); the connection (gavel-io).
 
+use super::history_from_archive::ArchivedHistory;
 use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_query_server::Committed;
-use crate::cluster::peer_network_maintenance;
+use crate::cluster::{peer_calls, peer_network_maintenance};
 use crate::control::membership_requests::Role;
 use gavel_api::lock;
 use gavel_api::model::{HealthIssue, Severity};
@@ -37,15 +38,20 @@ struct Fetcher {
     /// `None` until the stores are open.
     state: Option<HistoryState>,
     link: Option<(NodeId, CallLink)>,
+    archived: ArchivedHistory,
 }
 
 /// Starts the thread on the caller's CPUs, and begins to answer other members.
 pub(super) fn start(reference_handle: &Arc<ReferenceDataHandle>) -> io::Result<()> {
-    let fetcher =
-        Fetcher { reference_handle: Arc::clone(reference_handle), state: None, link: None };
-    if let Some(peers) = peer_network_maintenance::peers() {
+    let fetcher = Fetcher {
+        reference_handle: Arc::clone(reference_handle),
+        state: None,
+        link: None,
+        archived: ArchivedHistory::default(),
+    };
+    if peer_network_maintenance::peers().is_some() {
         let giver = Arc::clone(reference_handle);
-        peers.answer_calls(move |request| {
+        peer_calls::answer(peer_calls::HISTORY, move |request| {
             // A request names records by their indexes, which the newer history uses again.
             if giver.is_superseded() {
                 return Vec::new();
@@ -84,7 +90,8 @@ impl Fetcher {
             let state = *lock(&self.reference_handle.asker.history);
             let state = state.inspect(|state| self.show(*state)).unwrap_or_default();
             let began = Instant::now();
-            due = match state.has_request.then(|| self.exchange()).flatten() {
+            let has_request = state.has_request || self.archived.is_ready();
+            due = match has_request.then(|| self.exchange()).flatten() {
                 Some(bytes) => {
                     let forgone = began.duration_since(due).saturating_sub(MAKE_UP);
                     due + forgone + Duration::from_secs_f64(bytes as f64 / BYTES_PER_S)
@@ -117,9 +124,21 @@ impl Fetcher {
                 peers.insert(NodeId(member.node));
             }
         }
+        // The archive is asked like one more member, under this node's own id.
+        let own = NodeId(status.node);
+        if self.archived.is_ready() {
+            peers.insert(own);
+        }
+        let next = on_shadow(&self.reference_handle, move |shadow| {
+            Some(shadow.history_request(peers).ok_or_else(|| shadow.denied_history()))
+        })?;
+        let settings = &self.reference_handle.start.settings;
         let (node, request) =
-            on_shadow(&self.reference_handle, move |shadow| shadow.history_request(peers))?;
-        let answer = self.call(node, &request);
+            next.map_err(|denied| self.archived.prepare(settings, denied)).ok()?;
+        let answer = match node == own {
+            true => Ok(self.archived.give(&request).unwrap_or_default()),
+            false => self.call(node, &request),
+        };
         if answer.as_ref().is_err_and(|why| why.kind() == io::ErrorKind::Unsupported) {
             return on_shadow(&self.reference_handle, |shadow| {
                 shadow.note_outdated_giver();

@@ -11,7 +11,7 @@ use gavel_api::model::{Consistency, TRANSFERS_MAX};
 use gavel_api::{Problem, lock};
 use gavel_contract::{Clock, TransferOutcome};
 use gavel_types::limits::TRANSFER_WINDOW_MAX;
-use gavel_types::{Command, Feature, Index, SeqNo, SessionSlot, Transfer};
+use gavel_types::{Command, Feature, SeqNo, SessionSlot, Stamp, Transfer};
 use std::sync::Arc;
 
 const _: () = assert!(TRANSFERS_MAX <= TRANSFER_WINDOW_MAX as usize, "all receipts are kept");
@@ -29,11 +29,33 @@ impl ReferenceDataHandle {
             .ok_or_else(|| Problem::conflict("old_rules", detail))
     }
 
+    /// Refuses unless the log has this record, which a sender of transfers has seen committed.
+    pub(crate) fn require_record(&self, seen: Stamp) -> Result<(), Problem> {
+        let ask = || self.query(Query::HoldsRecord(seen), Consistency::Stale);
+        if ask()?.holds_record {
+            return Ok(());
+        }
+        // A new primary may not have applied the record yet, and a deposed one never gets it.
+        self.catch_up(Consistency::Linearizable)?;
+        if ask()?.holds_record {
+            return Ok(());
+        }
+        let detail = format!(
+            "This node's log lacks record {} of {}, which the sender has seen, so no transfer is \
+             made. If the node runs on an old disk image, stop it: see \"An old image\" in \
+             docs/operating/backup.md. After a restore, enter the lost transfers again with \
+             --reenter --after 0.",
+            seen.index,
+            gavel_venue::instant(seen.time)
+        );
+        Err(Problem::conflict("position_lost", detail))
+    }
+
     /// Returns a committed record that is not before the last transfer's, and each outcome.
     pub(crate) fn transfer(
         &self,
         asked: &[&Transfer],
-    ) -> Result<(Index, Vec<TransferOutcome>), Problem> {
+    ) -> Result<(Stamp, Vec<TransferOutcome>), Problem> {
         let mut free = lock(&self.transferring);
         let first = self.clock.now().utc.0.max(*free);
         *free = first + asked.len() as u64;
@@ -49,7 +71,7 @@ impl ReferenceDataHandle {
         &self,
         asked: &[&Transfer],
         first: u64,
-    ) -> Option<(Index, Vec<TransferOutcome>)> {
+    ) -> Option<(Stamp, Vec<TransferOutcome>)> {
         let view = || self.monitor().replication(&self.start);
         let began = view();
         let is_deposed = || began.cluster.is_some() && view().term != began.term;
@@ -66,15 +88,14 @@ impl ReferenceDataHandle {
         let outcomes = Arc::clone(&lock(&self.queries).outcomes);
         let query = Query::Transfers(SeqNo(first), asked.len());
         let mut applied = None;
-        let index = wait_closely(CHANGE_TIMEOUT, || {
+        let record = wait_closely(CHANGE_TIMEOUT, || {
             applied = applied.or_else(|| self.query(query, Consistency::Stale).ok()?.transferred);
             let committed = applied.filter(|it| it.index <= self.commit.read().index);
             if is_deposed() {
                 return Some(None);
             }
-            committed
-                .map(|it| (began.cluster.is_none() || it.term.0 == began.term).then_some(it.index))
+            committed.map(|it| (began.cluster.is_none() || it.term.0 == began.term).then_some(it))
         })??;
-        Some((index, lock(&outcomes).clone()))
+        Some((record, lock(&outcomes).clone()))
     }
 }

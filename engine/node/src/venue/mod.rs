@@ -16,6 +16,7 @@ pub(crate) mod commit_change;
 pub(crate) mod configured_reference_data;
 mod feed_sessions;
 mod history_fetcher;
+mod history_from_archive;
 mod idempotency;
 mod ledger_transfers;
 mod linearizable_reads;

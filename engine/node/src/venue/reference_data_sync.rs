@@ -187,11 +187,13 @@ impl SyncThread {
             (
                 VenueState::of(machine, &symbols),
                 audit_trail::admin_urls(machine.reference_data(), after),
+                audit_trail::clients_rolled_back(machine.reference_data(), after),
             )
         };
         // Ignore a timeout: a health rule reports a slow shadow, and the next round tries again.
         let copied = reference_handle.ask_within(SHADOW_WAIT, move |machine, _| read(machine));
-        let Ok((venue, urls)) = copied else { return false };
+        let Ok((venue, urls, rolled_back)) = copied else { return false };
+        rolled_back.iter().for_each(|note| event!(ClientRolledBack, "{note}"));
         self.scanned = venue.revision;
         lock(&reference_handle.admin_urls).extend(urls);
         reference_handle.take_in_force(Arc::new(venue));

@@ -24,6 +24,7 @@ pub(crate) trait Committed {
     fn history_request(&mut self, peers: NodeSet) -> Option<(NodeId, Vec<u8>)>;
     fn give_history(&mut self, request: &[u8]) -> Option<Vec<u8>>;
     fn take_history(&mut self, answer: Option<&[u8]>) -> bool;
+    fn denied_history(&self) -> Option<[Index; 2]>;
     fn note_outdated_giver(&mut self);
     fn check_trades(&mut self, place: Cursor);
 }
@@ -55,6 +56,10 @@ impl<R: LogReader, F: FileStore, C: Codec> Committed for Shadow<Book, R, F, C> {
 
     fn take_history(&mut self, answer: Option<&[u8]>) -> bool {
         Shadow::take_history(self, answer)
+    }
+
+    fn denied_history(&self) -> Option<[Index; 2]> {
+        Shadow::denied_history(self)
     }
 
     fn note_outdated_giver(&mut self) {

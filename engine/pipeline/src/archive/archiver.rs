@@ -95,8 +95,11 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
     ) -> (Self, ArchiveHandles) {
         assert!(plan.file_records <= FILE_RECORDS_MAX, "a reader has room for a file");
         let segment_bytes = node_plan.journal.segment_bytes;
-        let ArchiverEnds { fed, needed, asks, confirmed } =
-            node.shadow.feed_archive(plan.feed_slots, plan.hold_bytes / segment_bytes);
+        let ArchiverEnds { fed, needed, asks, confirmed } = node.shadow.feed_archive(
+            plan.feed_slots,
+            plan.hold_bytes / segment_bytes,
+            node.handles.applied.clone(),
+        );
         let (status_in, status) = ring(STATUS_SLOTS);
         let (drain_in, drain) = flag();
         let snapshot = node.handles.snapshot.clone();

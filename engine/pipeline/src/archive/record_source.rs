@@ -5,6 +5,7 @@
 //! late.
 //!
 //! Invariants: records are handed out in order, each once, and only if durable and committed.
+//! Until the node stops, they must have been applied too.
 
 use crate::committed_log_reader::DecidedTail;
 use alloc::boxed::Box;
@@ -26,6 +27,8 @@ pub(crate) struct Fed {
     pub(crate) blocks: Reader<(usize, LogPoint)>,
     pub(crate) durable: Watermark,
     pub(crate) commit: Watermark,
+    /// The last record that the executor has applied.
+    pub(crate) applied: Watermark,
     /// On a cluster member: the sequence number of the log's last durable block.
     pub(crate) marks: Option<Watermark>,
 }
@@ -120,7 +123,19 @@ impl<R: LogReader> Source<R> {
             self.catch_up = limit;
             self.served = now;
         }
-        if last < self.catch_up { self.read(limit, block) } else { Ok(false) }
+        let applied = if is_urgent { limit } else { self.fed.applied.read().index };
+        if last >= self.catch_up.min(applied) {
+            return Ok(false);
+        }
+        let before = self.point;
+        let is_taken = self.read(limit, block)?;
+        // A record that nobody has applied yet may be a poison record, which will be voided.
+        if !is_urgent && self.point.last.index > applied {
+            self.point = before;
+            block.clear();
+            return Ok(false);
+        }
+        Ok(is_taken)
     }
 
     fn read(&mut self, limit: Index, block: &mut Vec<LogRecord>) -> Result<bool, Dry> {

@@ -25,7 +25,7 @@ use gavel_link::{Flag, LogPosition, Reader, Watermark};
 use gavel_replication::{
     ControlEnds, Needed, ReplicatorLinks, RosterEnds, VerifyEnds, verify_links,
 };
-use gavel_types::{Index, LogRecord};
+use gavel_types::{AssetId, Feature, Index, LogRecord};
 
 /// The parts that a cluster member has in addition to a single node's agents.
 pub struct Member<P: PortTypes> {
@@ -89,8 +89,15 @@ impl<'a, P: PortTypes> MemberStart<'a, P> {
         let snapshot = loaded.point.last;
         let base = points.first().map_or(snapshot, |point| point.last);
         let openings = Arc::new(NodeOpenings::new(plan, incarnation, cluster.rules_max));
-        let found =
+        let mut found =
             MemberFound::new(openings, &loaded.machine, &log, (base, snapshot), vote, generation);
+        let ledger = loaded.machine.machine().ledger();
+        let has_assets = ledger.is_some_and(|it| it.totals(AssetId(1)).is_some());
+        let needs_halt = plan.starts_closed || plan.is_recovered && has_assets;
+        if needs_halt && cluster.rules_max.has(Feature::RecoveryHalts) {
+            // Older rules can neither close a venue nor halt its funded instruments.
+            found.regime.rules = found.regime.rules.max(Feature::RecoveryHalts.since());
+        }
 
         let MemberLog { recovered, commit, applied, tail, .. } = log;
         let limits = TailLimits::new(cluster.window_records, REPLICATOR_SLOTS);

@@ -10,7 +10,18 @@ use gavel_wire::client::{self, ClientMessage};
 use gavel_wire::frame::{Frame, MEMORY_VERSION};
 use gavel_wire::numbers::Numbers;
 
+fn is_history_probe(message: &ClientMessage) -> bool {
+    let ClientMessage::Establish(asked) = message else { return false };
+    asked.uuid.0.starts_with(&client::HISTORY_PROBE_PREFIX)
+}
+
 impl<P: Ingress> Gateway<P> {
+    /// Says whether the node is a restored copy that is not the venue. Such a node refuses
+    /// transfers, because a custodian would pay out real money for them.
+    pub fn set_rehearsal(&mut self, is_rehearsal: bool) {
+        self.is_rehearsal = is_rehearsal;
+    }
+
     /// Decodes a frame; None if it is invalid.
     pub(super) fn hear(&mut self, conn: &mut Conn, frame: &Frame<'_>) -> Option<ClientMessage> {
         let message = client::decode(frame).ok()?;
@@ -18,6 +29,9 @@ impl<P: Ingress> Gateway<P> {
         let opens = matches!(message, ClientMessage::Negotiate(_) | ClientMessage::Establish(_));
         let opens = opens && conn.acceptor.slot().is_none();
         if opens {
+            if self.is_rehearsal && is_history_probe(&message) {
+                return None;
+            }
             conn.version = frame.version;
             conn.acceptor.set_version(frame.version);
         }
@@ -31,7 +45,8 @@ impl<P: Ingress> Gateway<P> {
         if matches!(message, ClientMessage::Memo(_)) && !conn.takes_memos {
             return Some(client::refuse_memo(BusinessRejectReason::UnsupportedMessageType));
         }
-        if !conn.takes_firm_orders
+        let is_barred = self.is_rehearsal && matches!(message, ClientMessage::Transfer(_));
+        if (is_barred || !conn.takes_firm_orders)
             && let Some(refusal) = client::refuse_newer(frame.template, &message)
         {
             return Some(refusal);

@@ -35,7 +35,7 @@ use core::cmp::Ordering;
 use gavel_journal::LogTruncation;
 use gavel_link::{Counter, CounterWriter, LogPosition, WatermarkWriter, Writer, counter};
 use gavel_replication::{END_OF_TERM, FromReplicator, SequencerEnds};
-use gavel_types::{Command, Index, LogRecord, Stamp, Term};
+use gavel_types::{Command, Index, LogRecord, Nanos, Stamp, Term};
 use gavel_wire::server::TermRun;
 
 /// The additional links of a cluster member's sequencer.
@@ -155,6 +155,8 @@ pub(super) struct Member {
     is_over: bool,
     /// Whether this node, as leader, executes records before they commit.
     pub(super) executes_ahead: bool,
+    /// The monotone time from which it does.
+    pub(super) executes_ahead_from: Nanos,
 }
 
 impl Member {
@@ -176,6 +178,7 @@ impl Member {
             heard: None,
             is_over: false,
             executes_ahead: true,
+            executes_ahead_from: Nanos(0),
         }
     }
 

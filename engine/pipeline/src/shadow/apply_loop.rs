@@ -74,11 +74,11 @@ pub(super) struct Following<M, R> {
 
 /// An outbox that passes the shadow machine's reports to the report store, in runs. The machine
 /// then writes each report in place, and no read waits for that write.
-struct Gather<'a, F, C> {
-    run: &'a mut Vec<Report>,
-    store: &'a mut ReportStore,
-    files: &'a mut F,
-    codec: &'a mut C,
+pub(super) struct Gather<'a, F, C> {
+    pub(super) run: &'a mut Vec<Report>,
+    pub(super) store: &'a mut ReportStore,
+    pub(super) files: &'a mut F,
+    pub(super) codec: &'a mut C,
 }
 
 impl<F: FileStore, C: Codec> Outbox for Gather<'_, F, C> {
@@ -99,7 +99,7 @@ impl<F: FileStore, C: Codec> Outbox for Gather<'_, F, C> {
 
 impl<F: FileStore, C: Codec> Gather<'_, F, C> {
     #[inline(never)]
-    fn flush(&mut self) {
+    pub(super) fn flush(&mut self) {
         for report in self.run.iter() {
             if report.is_sequenced() {
                 self.store.gather(report, self.files, self.codec);
@@ -403,32 +403,9 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
     }
 
     fn header(&self, reports_file: u64, codec: u8) -> Header {
-        let sessions = self.machine.sessions().len() as u32;
-        let live = |slot| u64::from(self.machine.machine().live_orders(SessionSlot(slot)));
-        let regime = self.machine.regime();
-        let says_regime = regime.rules > RulesVersion::FIRST;
-        let newest = match self.machine.ack() {
-            Some(_) => snapshot::MACHINE_VERSION,
-            None => snapshot::MACHINE_VERSION_2,
-        };
-        let (machine, configuration) = if says_regime {
-            (newest, self.given.instruments())
-        } else {
-            let limits = if regime.has_limits() { regime.limits } else { self.given.limits() };
-            (snapshot::MACHINE_VERSION_1, self.given.digest(&Regime { limits, ..*regime }))
-        };
-        Header {
-            machine,
-            configuration,
-            node_digest: self.machine.node_digest(),
-            book_digest: self.machine.book_digest(),
-            point: self.tail.point(),
-            reports_file,
-            live_orders: (0..sessions).map(live).sum(),
-            sessions,
-            codec,
-            begins_log: self.scrubber.damage() == Some(Damage::Log),
-        }
+        let point = self.tail.point();
+        let header = snapshot_header(&self.machine, &self.given, point, reports_file, codec);
+        Header { begins_log: self.scrubber.damage() == Some(Damage::Log), ..header }
     }
 
     /// Removes the snapshots that are no longer kept. One that a member is fetching stays, unless
@@ -494,6 +471,42 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         if planted!(context, FloorBeforeDurable) {
             context.links.floor.raise(kept.point.end.segment);
         }
+    }
+}
+
+/// The header of a snapshot of `machine`, after which the log continues at `point`.
+pub(super) fn snapshot_header<M: OrderMachine>(
+    machine: &Sessioned<M>,
+    given: &Given,
+    point: LogPoint,
+    reports_file: u64,
+    codec: u8,
+) -> Header {
+    let sessions = machine.sessions().len() as u32;
+    let live = |slot| u64::from(machine.machine().live_orders(SessionSlot(slot)));
+    let regime = machine.regime();
+    let says_regime = regime.rules > RulesVersion::FIRST;
+    let newest = match machine.ack() {
+        Some(_) => snapshot::MACHINE_VERSION,
+        None => snapshot::MACHINE_VERSION_2,
+    };
+    let (version, configuration) = if says_regime {
+        (newest, given.instruments())
+    } else {
+        let limits = if regime.has_limits() { regime.limits } else { given.limits() };
+        (snapshot::MACHINE_VERSION_1, given.digest(&Regime { limits, ..*regime }))
+    };
+    Header {
+        machine: version,
+        configuration,
+        node_digest: machine.node_digest(),
+        book_digest: machine.book_digest(),
+        point,
+        reports_file,
+        live_orders: (0..sessions).map(live).sum(),
+        sessions,
+        codec,
+        begins_log: false,
     }
 }
 

@@ -4,7 +4,7 @@ use super::{Shadow, State};
 use crate::archive::Fed;
 use gavel_contract::SegmentNo;
 use gavel_journal::LogPoint;
-use gavel_link::{Counter, CounterWriter, Writer, counter, ring};
+use gavel_link::{Counter, CounterWriter, Watermark, Writer, counter, ring};
 use gavel_types::LogRecord;
 
 /// The shadow's ends of the links.
@@ -38,7 +38,12 @@ impl ToArchive {
 impl<M, R, F, C> Shadow<M, R, F, C> {
     /// From now on the shadow offers its records to an archiver, and keeps up to `segments_max`
     /// segments of the log for it.
-    pub(crate) fn feed_archive(&mut self, slots: usize, segments_max: u64) -> ArchiverEnds {
+    pub(crate) fn feed_archive(
+        &mut self,
+        slots: usize,
+        segments_max: u64,
+        applied: Watermark,
+    ) -> ArchiverEnds {
         let State::Fresh(origin) = &self.state else { panic!("an archiver is added before a run") };
         let marks = origin.truncation.as_ref().map(|links| links.marks.clone());
         let (records_in, records) = ring(slots);
@@ -51,7 +56,7 @@ impl<M, R, F, C> Shadow<M, R, F, C> {
         let durable = self.durable.clone();
         let commit = self.commit.clone();
         ArchiverEnds {
-            fed: Fed { records, blocks, durable, commit, marks },
+            fed: Fed { records, blocks, durable, commit, applied, marks },
             needed: needed_in,
             asks,
             confirmed: self.context.auditor.as_ref().map(|it| it.confirmed.clone()),

@@ -15,7 +15,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore, LogReader, Now, OrderMachine};
 use gavel_raft::NodeSet;
-use gavel_types::{Nanos, NodeId, TrdMatchId, planted};
+use gavel_types::{Index, Nanos, NodeId, TrdMatchId, planted};
 
 /// Bytes that are checked in one duty cycle; exceeded by one chunk at most.
 const SCRUB_STEP_BYTES: u64 = 256 << 10;
@@ -123,6 +123,24 @@ impl<M: OrderMachine, R: LogReader, F: FileStore, C: Codec> Shadow<M, R, F, C> {
         }
         search.next_slot = next_slot;
         Some((node, following.stores(&mut self.context).request(search.as_of, &wants)))
+    }
+
+    /// If every other member has denied having what is absent: the record after which it was made,
+    /// and the record by which.
+    #[must_use]
+    pub fn denied_history(&self) -> Option<[Index; 2]> {
+        let State::Following(following) = &self.state else { return None };
+        let is_denied = self.care.stage() == HistoryStage::Whole;
+        let search = self.care.search.as_ref().filter(|_| is_denied)?;
+        let (wants, _) = following.store.wants(0, &BTreeSet::new());
+        let of_reports = wants.iter().map(|want| want.before.max(following.store.horizon()));
+        let of_trades = self.trades().and_then(|stored| {
+            let kept = stored.evicted().map_or(Cursor::START, |gap| gap.to);
+            stored.gaps(kept).first().map(|gap| gap.from.index)
+        });
+        // A gap may begin within a record.
+        let after = of_reports.chain(of_trades).min()?.0.saturating_sub(1);
+        Some([Index(after), search.as_of])
     }
 
     /// Answers another member's request. `None` if it should ask again later.

@@ -28,6 +28,7 @@ pub(crate) mod history_copy_protocol;
 pub(crate) mod history_maintenance;
 mod log_reader;
 mod log_retention;
+pub(crate) mod offline_replay;
 mod operator_events;
 mod read_pacing;
 mod report_server;

@@ -27,6 +27,8 @@ const BLOCK_BYTES: usize = 4 << 10;
 pub(crate) fn plan() -> Plan {
     let keepalive_ms = (100, 60_000);
     Plan {
+        starts_closed: false,
+        is_recovered: false,
         book: BookPlan { sessions_max: 4, ..BookPlan::for_orders(16) },
         hours: Vec::new(),
         session: SessionPlan {

@@ -150,7 +150,9 @@ impl Collector {
             let trades = self.fills.len() / 2;
             self.fills.drain(..2 * trades);
             self.earlier += trades as u32;
+            machine.probe().inspect(|probe| probe.resume());
         } else {
+            machine.probe().inspect(|probe| probe.begin(record));
             self.begin(machine, record);
         }
         let tap = &mut Tap {
@@ -161,8 +163,10 @@ impl Collector {
         let mut progress =
             if is_resumed { machine.resume(tap) } else { machine.apply(record, tap) };
         while progress == StepResult::Paused && tap.fills.len() + 2 * BURST <= FILLS_MAX {
+            machine.probe().inspect(|probe| probe.resume());
             progress = machine.resume(tap);
         }
+        machine.probe().inspect(|probe| probe.leave());
         self.is_paused = progress == StepResult::Paused;
         progress
     }

@@ -120,6 +120,16 @@ impl Draft {
         self.step(VenueStep::Reconcile, 0, &[])
     }
 
+    /// Opens a venue that has started closed, or ends one symbol's quarantine.
+    pub fn open(&mut self, symbol: Option<SymbolId>, by_auction: bool) -> &mut Self {
+        let step = match symbol {
+            Some(symbol) => VenueCommand::new(VenueStep::OpenSymbol, symbol.0.into(), &[]),
+            None => VenueCommand::new(VenueStep::Open, 0, &[]),
+        };
+        self.steps.push(VenueCommand { part: by_auction.into(), ..step });
+        self
+    }
+
     /// Stores a key, and text about it that the machine keeps but does not read.
     pub fn key(&mut self, key_id: u64, entry: &KeyEntry, text: &str) -> &mut Self {
         self.put(Table::Key, key_id, &[entry.as_bytes(), text.as_bytes()])

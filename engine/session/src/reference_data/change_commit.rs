@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use gavel_contract::{Amendment, Discard, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::BURST;
 use gavel_types::{
-    AccountRange, CancelReason, Feature, FirmEntry, FirmId, LogRecord, OperatorAction,
+    AccountRange, CancelReason, Feature, FirmEntry, FirmId, KillScope, LogRecord, OperatorAction,
     OperatorCommand, SessionSlot, Stamp, StpInstruction, SymbolId, Table, TrdMatchId, VenueCommand,
     VenueStep, planted,
 };
@@ -255,6 +255,10 @@ impl<M: OrderMachine> Sessioned<M> {
             self.set_firm_quotas();
         }
         self.give_back(stamp);
+        if self.has_quarantine {
+            self.review_quarantine();
+            self.await_expiries();
+        }
         if of_keys {
             self.review_sessions();
             self.release_removed_sessions(stamp);
@@ -289,6 +293,7 @@ impl<M: OrderMachine> Sessioned<M> {
         if !matches!(step.step, VenueStep::Bands | VenueStep::Sift) {
             applying.changed = symbol;
         }
+        self.machine.probe().inspect(|probe| probe.turn_to(symbol));
         let parts = core::mem::take(&mut applying.parts);
         if let Some((done, progress)) = self.cancel_for(stamp, &step, parts, out) {
             applying.parts = done;
@@ -301,6 +306,12 @@ impl<M: OrderMachine> Sessioned<M> {
                 if !allows(self.reference_data.listing(asked.symbol), asked.phase) => {}
             (_, Some(amendment @ Amendment::Control(command))) => {
                 self.note_control(&command, out);
+                return self.amend(stamp, &amendment, out);
+            }
+            (_, Some(amendment @ (Amendment::Open { .. } | Amendment::Reconcile)))
+                if self.has(Feature::RecoveryHalts) =>
+            {
+                self.note_switch((KillScope::Venue, 0), out);
                 return self.amend(stamp, &amendment, out);
             }
             (_, Some(amendment)) => return self.amend(stamp, &amendment, out),

@@ -13,8 +13,9 @@ use gavel_types::limits::{
 };
 use gavel_types::{
     Account, AccountRange, Asset, BustEntry, BustSide, DefineSymbol, Feature, FirmEntry, FirmId,
-    FixEntry, InstrumentEntry, KeyEntry, Listing, Product, Ranges, SetBands, SettingsEntry,
-    SteeringResult, SymbolId, Table, TradeFunds, TradingPhase, TrdMatchId, VenueCommand, VenueStep,
+    FixEntry, InstrumentEntry, KeyEntry, Listing, Product, Quarantine, Ranges, SetBands,
+    SettingsEntry, SteeringResult, SymbolId, Table, TradeFunds, TradingPhase, TrdMatchId,
+    VenueCommand, VenueStep,
 };
 use zerocopy::{FromBytes, IntoBytes, TryFromBytes};
 
@@ -38,6 +39,8 @@ pub enum ChangeRefusal {
     Moving(SymbolId),
     /// A step asks for a phase that a suspended or delisted symbol may not have.
     NotListed(SymbolId),
+    /// A poison record has frozen the symbol, so its orders cannot be touched.
+    Frozen(SymbolId),
     /// The trade is busted already.
     Busted(TrdMatchId),
 }
@@ -204,6 +207,9 @@ impl<M: OrderMachine> Sessioned<M> {
             if step.step == VenueStep::Align {
                 return Ok(());
             }
+            if step.step != VenueStep::Phase && self.quarantine(symbol) == Quarantine::Frozen {
+                return Err(ChangeRefusal::Frozen(symbol));
+            }
         }
         let amendment = amendment_of(step, before).ok_or(invalid(step))?;
         if let Amendment::Phase(asked) = amendment {
@@ -268,6 +274,10 @@ pub(super) fn amendment_of(step: &VenueCommand, before: &[VenueCommand]) -> Opti
         VenueStep::Split => Amendment::Split(step.read()?),
         VenueStep::Reprice => Amendment::Reprice(step.read()?),
         VenueStep::Reconcile => Amendment::Reconcile,
+        VenueStep::Open => Amendment::Open { symbol: None, by_auction: step.part == 1 },
+        VenueStep::OpenSymbol => {
+            Amendment::Open { symbol: Some(SymbolId(step.id as u32)), by_auction: step.part == 1 }
+        }
         VenueStep::Phase => Amendment::Phase(step.read()?),
         VenueStep::Control => Amendment::Control(step.read()?),
         VenueStep::FirmControl => Amendment::FirmControl(step.read()?),

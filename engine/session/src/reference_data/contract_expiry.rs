@@ -2,21 +2,23 @@
 //!
 //! Invariants: no record from that time on finds it open. A calendar's transition at the same time
 //! comes first, so its closing auction trades. A symbol that is moving expires when its move has
-//! ended.
+//! ended, and a quarantined one when it is opened.
 //! Limits: each expiry costs a pass over all symbols. A pass that finds none due changes nothing.
 
 use crate::symbol_move::MoveState;
 use crate::{NEVER, Sessioned, feed};
 use gavel_contract::{Amendment, OrderMachine, Outbox, StepResult};
 use gavel_types::{
-    InstrumentEntry, Listing, Nanos, ROW_BYTES, Stamp, SymbolId, Table, VenueCommand, VenueStep,
+    InstrumentEntry, Listing, Nanos, Quarantine, Stamp, SymbolId, Table, VenueCommand, VenueStep,
 };
 use zerocopy::IntoBytes;
 
 impl<M: OrderMachine> Sessioned<M> {
     /// When an instrument that trades here expires, and its entry.
     pub(super) fn expiry_of(&self, symbol: SymbolId) -> Option<(Nanos, InstrumentEntry)> {
-        let expires = Some(self.machine.symbol_state(symbol)?.expires).filter(|it| it.0 != 0)?;
+        let state =
+            self.machine.symbol_state(symbol).filter(|it| it.quarantine == Quarantine::None)?;
+        let expires = Some(state.expires).filter(|it| it.0 != 0)?;
         let entry = self.reference_data.instrument(symbol)?;
         (entry.listing != Listing::Delisted && self.move_state(symbol).0 == MoveState::Open)
             .then_some((expires, entry))
@@ -47,6 +49,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let later = expiry.map(|it| it.0).filter(|expires| *expires > stamp.time);
         self.transitions.expiring = Some((nth + 1, next.min(later.unwrap_or(NEVER))));
         let Some((_, entry)) = expiry.filter(|_| later.is_none()) else { return StepResult::Done };
+        self.machine.probe().inspect(|probe| probe.turn_to(Some(symbol)));
         self.delist(stamp, symbol, &entry);
         self.notices.changed = Some(symbol);
         feed::tell(out, symbol);
@@ -56,14 +59,13 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Marks an entry as delisted, and says so in the audit trail.
     fn delist(&mut self, stamp: Stamp, symbol: SymbolId, entry: &InstrumentEntry) {
+        gavel_contract::failpoint(self.machine.probe(), "expire-contract");
         let delisted = InstrumentEntry { listing: Listing::Delisted, ..*entry };
         let row = VenueCommand::new(VenueStep::Put, symbol.0.into(), delisted.as_bytes());
         self.reference_data.rows.revise(Table::Instrument, &row);
-        let words = ["Instrument ", entry.name.as_str(), " has expired, and is delisted."];
-        let mut note = [0; 2 * ROW_BYTES];
-        let bytes = words.into_iter().flat_map(str::bytes);
-        note.iter_mut().zip(bytes.clone()).for_each(|(place, byte)| *place = byte);
-        self.reference_data.add_note(stamp, &note[..bytes.count()]);
+        let mut note = super::AuditText::new();
+        note.add(format_args!("Instrument {} has expired, and is delisted.", entry.name.as_str()));
+        self.reference_data.add_note(stamp, note.as_bytes());
         self.reference_data.revisions.entries = self.reference_data.revision();
     }
 }

@@ -1,4 +1,5 @@
-//! Makes *blocks* public: stops, kill switches and moves that refuse all orders in a symbol.
+//! Makes *blocks* public: stops, kill switches, recovery halts and moves that refuse all orders
+//! in a symbol.
 //!
 //! Inputs -> outputs: a switch that is about to change -> notices, and an event for the feed.
 //! Invariants: from version 5 of the rules on, notices and the feed show a blocked symbol as
@@ -38,7 +39,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// Notes a stop of order entry or a kill switch that the machine is about to set or lift.
-    pub(super) fn note_switch(&mut self, (scope, target): (KillScope, u32), out: &mut impl Outbox) {
+    pub(crate) fn note_switch(&mut self, (scope, target): (KillScope, u32), out: &mut impl Outbox) {
         match scope {
             _ if !self.has(Feature::CompleteMarketData) => {}
             KillScope::Venue => {
@@ -55,8 +56,13 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Publishes the blocks that are in force when a venue gets version 5 of the rules.
     pub(crate) fn show_older_blocks(&mut self, out: &mut impl Outbox) {
-        self.notices.pass = Some(Pass { next: 0, only_blocked: true });
+        self.notify_of_blocks();
         feed::tell_of_all(out);
+    }
+
+    /// Tells subscribers of every symbol that is blocked.
+    pub(crate) fn notify_of_blocks(&mut self) {
+        self.notices.pass = Some(Pass { next: 0, only_blocked: true });
     }
 
     /// The next symbol of a pass, which then goes on; `None` at its end.

@@ -13,6 +13,7 @@
 //! Not here: time zones, files and the uniqueness of names. The node checks those before it drafts
 //! a change, and the change's revision makes sure that no other entry changed meanwhile.
 
+mod audit_text;
 mod audit_trail;
 mod change_builder;
 mod change_commit;
@@ -30,6 +31,7 @@ mod session_risk_controls;
 mod slot_release;
 mod snapshot;
 
+pub(crate) use audit_text::AuditText;
 pub use audit_trail::{AuditCause, AuditEntry};
 pub use change_builder::Draft;
 pub use change_commit::ChangeReceipt;
@@ -109,7 +111,13 @@ impl ReferenceData {
 
     /// Adds an entry to the audit trail that the machine itself has caused.
     pub(crate) fn add_note(&mut self, stamp: Stamp, note: &[u8]) {
-        self.trail.add_change(stamp, Some(0), note);
+        self.add_note_by(stamp, 0, note);
+    }
+
+    /// As [`Self::add_note`], for a note that a client causes. A full trail drops the entries of
+    /// its most talkative authors first.
+    pub(crate) fn add_note_by(&mut self, stamp: Stamp, author: u64, note: &[u8]) {
+        self.trail.add_change(stamp, Some(author), note);
         self.revisions.note_change(self.trail.last, &[]);
     }
 

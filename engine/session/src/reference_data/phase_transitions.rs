@@ -150,6 +150,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 break;
             }
             if self.transitions.next > stamp.time {
+                self.machine.probe().inspect(|probe| probe.turn_to(record.command.symbol()));
                 return self.dispatch(record, out);
             }
             let progress = match self.transitions.due <= stamp.time {
@@ -207,6 +208,7 @@ impl<M: OrderMachine> Sessioned<M> {
         (phase, opens): (TradingPhase, bool),
         out: &mut impl Outbox,
     ) -> StepResult {
+        self.machine.probe().inspect(|probe| probe.turn_to(Some(symbol)));
         let Some(state) = self.machine.symbol_state(symbol) else { return StepResult::Done };
         let before = state.phase;
         let asked =

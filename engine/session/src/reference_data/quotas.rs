@@ -130,7 +130,7 @@ impl<M: OrderMachine> Sessioned<M> {
         asked: &NewOrder,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let NewOrder { cl_ord_id, price, qty, symbol, side, time_in_force, .. } = *asked;
+        let NewOrder { symbol, time_in_force, .. } = *asked;
         if asked.ord_type == OrdType::Market
             && matches!(time_in_force, TimeInForce::Day | TimeInForce::Gtc)
             && !self.machine.has_deferred(symbol)
@@ -144,6 +144,19 @@ impl<M: OrderMachine> Sessioned<M> {
                 false => self.enter_for_other(&record, &order, out),
             };
         }
+        self.reject_order(record, asked, OrderRejectReason::BookFull, out);
+        StepResult::Done
+    }
+
+    /// Rejects an order that does not reach the inner machine.
+    pub(crate) fn reject_order(
+        &mut self,
+        record: &LogRecord,
+        asked: &NewOrder,
+        reason: OrderRejectReason,
+        out: &mut impl Outbox,
+    ) {
+        let NewOrder { cl_ord_id, price, qty, symbol, side, .. } = *asked;
         let order = OrderState {
             order_id: OrderId(0),
             cl_ord_id,
@@ -154,12 +167,11 @@ impl<M: OrderMachine> Sessioned<M> {
             symbol,
             side,
             ord_status: OrdStatus::Rejected,
-            detail: OrderRejectReason::BookFull.code(),
+            detail: reason.code(),
             reserved: 0,
         };
         let body = ExecRejected { order, exec_id: self.machine.take_exec_id() };
         let report = Report::exec_rejected(record.stamp, record.command.session, &body);
         Numbering::answering(out, &mut self.sessions, record.command.received).push(report);
-        StepResult::Done
     }
 }

@@ -12,10 +12,13 @@
 
 mod closed_fix_sessions;
 mod outages;
+mod recovery;
 
 pub use outages::Break;
+pub use recovery::{Poison, VOID_NOTE};
 
 use crate::apply::Right;
+use crate::reference_data::AuditText;
 use crate::{Session, Sessioned};
 use alloc::vec::Vec;
 use closed_fix_sessions::Closed;
@@ -33,6 +36,11 @@ const ROLLBACKS_MAX: usize = 1_024;
 const NO_WITNESS: [u64; 2] = [u64::MAX; 2];
 const NO_TERM: Term = Term(u64::MAX);
 
+/// How the audit trail's note begins when a client is told of a rollback.
+pub const ROLLED_BACK_NOTE: &str = "A client was told of a rollback: ";
+
+const VOIDED: &[u8] = b"A new history begins: a poison record was voided. Any report that it had \
+    made before it failed is undone.";
 const NEW_HISTORY: &[u8] = b"A new history begins: the venue was restored from a backup, switched \
     to another site, or went on with one node. Whatever had followed the previous record is \
     undone.";
@@ -62,7 +70,9 @@ impl Rollback {
     #[must_use]
     pub fn read_note(note: &[u8]) -> Option<(&[u8], u64)> {
         let (text, number) = note.split_last_chunk::<8>()?;
-        (text == NEW_HISTORY || text == OLD_IMAGE).then_some((text, u64::from_le_bytes(*number)))
+        [NEW_HISTORY, OLD_IMAGE, VOIDED]
+            .contains(&text)
+            .then_some((text, u64::from_le_bytes(*number)))
     }
 }
 
@@ -77,6 +87,8 @@ pub(crate) struct Rollbacks {
     witness: [u64; 2],
     /// The term since which only committed records were reported, or [`NO_TERM`].
     quorum_since: Term,
+    /// How often clients were told of a rollback. It is not saved.
+    told: u64,
 }
 
 impl Rollbacks {
@@ -88,6 +100,7 @@ impl Rollbacks {
             started: Stamp::default(),
             witness: NO_WITNESS,
             quorum_since: NO_TERM,
+            told: 0,
         }
     }
 
@@ -210,15 +223,50 @@ impl<M: OrderMachine> Sessioned<M> {
         if !self.rules_at(first).has(Feature::Rollbacks) {
             return;
         }
+        let is_void = matches!(first.command.parse(), Ok(Body::Void(_)));
         if first.stamp.term.follows_rollback(last) {
             self.rollbacks.quorum_since = NO_TERM;
             let rollback = Rollback::at(first.stamp);
             self.rollbacks.breaks.make_void(first.stamp.time, first.stamp.index);
             self.machine.begin_history(rollback.name);
-            self.note_rollback(rollback, first.stamp, NEW_HISTORY);
-        } else {
+            self.note_rollback(rollback, first.stamp, if is_void { VOIDED } else { NEW_HISTORY });
+            self.halt_after_rollback(last, first);
+        } else if !is_void {
             // A single node has become a cluster. All that it had reported was committed.
             self.rollbacks.quorum_since = last;
+        }
+    }
+
+    /// How often this copy of the machine has told a client of a rollback.
+    #[must_use]
+    pub fn clients_rolled_back(&self) -> u64 {
+        self.rollbacks.told
+    }
+
+    /// Counts and audits the refusal of `ask`, if it tells the client that its reports are lost.
+    #[cold]
+    pub(crate) fn note_client_told(
+        &mut self,
+        stamp: Stamp,
+        ask: &EstablishSession,
+        code: EstablishmentRejectCode,
+    ) {
+        let is_lost_whole = code == EstablishmentRejectCode::Unnegotiated
+            && ask.last_number.0 > 0
+            && !self.holds(ask.last_term, ask.last_index);
+        if code != EstablishmentRejectCode::RolledBack && !is_lost_whole {
+            return;
+        }
+        self.rollbacks.told += 1;
+        if M::HAS_VENUE && self.has(Feature::RollbackAudit) {
+            let mut note = AuditText::new();
+            note.add(format_args!(
+                "{ROLLED_BACK_NOTE}session {} of key {} had report {}, from record {} of term {}, \
+                 which the log lacks.",
+                ask.uuid, ask.key_id, ask.last_number, ask.last_index, ask.last_term.0
+            ));
+            // Author 0 is the machine itself, whose own notes a client must not push out.
+            self.reference_data.add_note_by(stamp, !ask.key_id, note.as_bytes());
         }
     }
 

@@ -5,8 +5,9 @@
 //! void, if it is not known which of them hides the lost history.
 //! Limits: [`BREAKS_MAX`].
 
+use crate::Sessioned;
 use alloc::vec::Vec;
-use gavel_contract::{BadState, StateSink, StateSource};
+use gavel_contract::{BadState, OrderMachine, StateSink, StateSource};
 use gavel_types::{ExecId, Index, Nanos, Stamp};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
@@ -28,6 +29,16 @@ pub struct Break {
     is_before_start: u32,
     /// 1 if a lost history may lie in the break.
     is_void: u32,
+}
+
+impl<M: OrderMachine> Sessioned<M> {
+    /// True if the log has this record. An old image may have reused the record's term and index,
+    /// but only after a start that is later than the record's time.
+    #[must_use]
+    pub fn holds_record(&self, record: Stamp) -> bool {
+        self.holds(record.term, record.index)
+            && self.rollbacks.breaks.last_end(record.index) <= record.time
+    }
 }
 
 #[derive(Debug)]

@@ -167,6 +167,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 if self.shows_lost_report(ask, code) {
                     self.note_lost_report(stamp, known, ask);
                 }
+                self.note_client_told(stamp, ask, code);
                 let (next_number, expected_seq) = known.map_or((ReportNo(0), SeqNo(0)), |slot| {
                     let session = &self.sessions[slot.0 as usize];
                     (session.next_number, session.expected_seq)

@@ -16,9 +16,9 @@ use alloc::vec::Vec;
 use gavel_contract::{OrderMachine, Outbox, StepResult, TransferOutcome};
 use gavel_types::limits::{BURST, PAGE_BALANCES_MAX, TRANSFER_WINDOW_MAX};
 use gavel_types::{
-    Account, AssetId, Balance, BalanceQuery, BalancesEnd, BusinessRejectReason, Feature, FirmId,
-    LogRecord, RejectedMessage, Report, SeqNo, SessionSlot, Stamp, Transfer, TransferReport,
-    TransferResult,
+    Account, AssetId, Balance, BalanceQuery, BalancesEnd, BusinessRejectReason, Command, Feature,
+    FirmId, KillScope, LogRecord, OperatorAction, OperatorCommand, RejectedMessage, Report,
+    RiskLimits, SeqNo, SessionSlot, Stamp, Transfer, TransferReport, TransferResult,
 };
 use gavel_wire::client::refusal;
 
@@ -116,14 +116,18 @@ impl<M: OrderMachine> Sessioned<M> {
         let outcome = self.machine.ledger_mut().filter(|_| may).map(|it| it.transfer(&asked));
         self.balance_notifier.last =
             outcome.map(|it| (record.stamp, it)).or(self.balance_notifier.last);
-        self.balance_notifier.done += u64::from(
-            outcome == Some(TransferOutcome { result: TransferResult::Done, is_repeat: false }),
-        );
+        let is_booked =
+            outcome == Some(TransferOutcome { result: TransferResult::Done, is_repeat: false });
+        self.balance_notifier.done += u64::from(is_booked);
         match outcome {
             Some(outcome) if is_own => {
                 let receipts = &mut self.balance_notifier.receipts;
                 receipts.drain(..usize::from(receipts.len() == RECEIPTS_MAX));
                 receipts.push_back((record.command.client_seq, outcome));
+                let is_reentered = asked.is_reentry && is_booked;
+                if is_reentered && self.has(Feature::RecoveryHalts) && self.owes_after(&asked) {
+                    return self.cancel_unfunded(record.stamp, asked.account, out);
+                }
             }
             Some(TransferOutcome { result, is_repeat }) => {
                 let report = TransferReport::of(&asked, result, is_repeat);
@@ -136,6 +140,34 @@ impl<M: OrderMachine> Sessioned<M> {
             }
         }
         StepResult::Done
+    }
+
+    /// True if the transfer's account has holds in its asset that its balance does not cover.
+    fn owes_after(&self, transfer: &Transfer) -> bool {
+        let Some(ledger) = self.machine.ledger() else { return false };
+        let mut assets = (1..).map_while(|id| ledger.totals(AssetId(id)));
+        assets.find(|it| it.asset.name == transfer.asset).is_some_and(|it| {
+            let balance = ledger.balance(transfer.account, it.asset.id);
+            balance.available.get() < 0 && balance.held.get() > 0
+        })
+    }
+
+    /// Cancels the orders of an account whose money has left in a history that was rolled back.
+    fn cancel_unfunded(
+        &mut self,
+        stamp: Stamp,
+        account: Account,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        let command = Command::operator(&OperatorCommand {
+            request_id: 0,
+            limits: RiskLimits::default(),
+            target: account.0,
+            scope: KillScope::Account,
+            action: OperatorAction::MassCancel,
+            reserved: [0; 2],
+        });
+        self.pass_on(&LogRecord { stamp, command }, out)
     }
 
     /// Answers BalanceRequest. Called again after each pause.

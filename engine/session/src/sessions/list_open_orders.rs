@@ -38,6 +38,7 @@ impl<M: OrderMachine> Sessioned<M> {
         asked: &OrderSelection,
         out: &mut impl Outbox,
     ) -> StepResult {
+        gavel_contract::failpoint(self.machine.probe(), "list-orders");
         let Some(mut page) = self.page.take().or_else(|| self.begin_page(record, asked, out))
         else {
             return StepResult::Done;

@@ -253,6 +253,22 @@ fn after_a_restore_only_an_operator_withdraws_until_it_reconciles() {
 }
 
 #[test]
+fn after_a_restore_money_that_was_paid_out_buys_nothing() {
+    let mut venue = funded();
+    venue.enter(1, order(1, Buy, 50, 0));
+    venue.term = Term(1_800_000_000_000_000);
+    venue.start(RulesVersion::CURRENT);
+    venue.restart();
+    assert_eq!(venue.try_order(2, order(1, Sell, 50, 0)), ["2: ExchangeClosed"]);
+    assert_eq!(venue.try_order(2, NewOrder { symbol: OTHER, ..order(2, Sell, 50, 0) }), ["2: new"]);
+    let lost = Transfer { is_reentry: true, ..cash(Withdraw, "lost", 10, 999) };
+    venue.apply(Command::transfer(SessionSlot::NONE, SeqNo(7), &lost));
+    assert_eq!(venue.heard(), ["1: canceled Killed"]);
+    venue.must(|draft| draft.reconcile());
+    assert_eq!(venue.try_order(2, order(3, Sell, 50, 0)), ["2: new"]);
+}
+
+#[test]
 fn a_funded_instrument_is_neither_moved_nor_split() {
     let mut venue = funded();
     assert_eq!(venue.step(MoveStep::Freeze, 1), Err(MoveRefusal::Funded));

@@ -14,6 +14,7 @@ mod instrument_fingerprints;
 mod ledger;
 mod products;
 mod quotas;
+mod recovery;
 mod rollbacks;
 mod slot_reuse;
 mod symbol_moves;

@@ -10,7 +10,8 @@ use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 body! {
     /// A leader begins its term on this node.
     AdminStart {
-        /// The node's process incarnation, and the bit [`AdminStart::UNDER_QUORUM`].
+        /// The node's process incarnation, and the bits [`AdminStart::UNDER_QUORUM`] and
+        /// [`AdminStart::CLOSED`].
         incarnation: u64,
         /// The digest of the configuration that affects reports: instruments and limits. A node
         /// with another digest must not replay this log; 0 = not recorded.
@@ -28,6 +29,9 @@ impl AdminStart {
     /// Set from version 5 of the rules on if a cluster's term begins under the acknowledgement rule
     /// `quorum`. The log does not show a rule that only the configuration gives.
     pub const UNDER_QUORUM: u64 = 1 << 63;
+    /// Closes the venue if the record is the first after a rollback; from version 6 of the rules
+    /// on.
+    pub const CLOSED: u64 = 1 << 62;
 }
 
 body! {

@@ -66,6 +66,10 @@ code! {
         Reprice = 36,
         /// Lets withdrawals pass again after a rollback.
         Reconcile = 37,
+        /// Opens a venue that has started closed; by auctions if `part` is 1.
+        Open = 38,
+        /// Ends the quarantine of symbol `id`; by an auction if `part` is 1.
+        OpenSymbol = 39,
     }
 }
 

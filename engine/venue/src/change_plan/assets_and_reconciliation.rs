@@ -53,7 +53,11 @@ impl Planner<'_> {
     pub(super) fn reconcile(mut self) -> Self {
         if std::mem::take(&mut self.after.is_unreconciled) {
             self.plan.draft.reconcile();
-            self.say("The ledger is reconciled, and withdrawals pass again.".into());
+            self.say(
+                "The ledger is reconciled, and withdrawals pass again. Funded \
+                      instruments may trade."
+                    .into(),
+            );
         }
         self
     }

@@ -96,6 +96,10 @@ pub fn refuse_newer(ref_template: u16, message: &ClientMessage) -> Option<Client
     Some(ClientMessage::Application(Application::Refused(why)))
 }
 
+/// The first bytes of the session id in an Establish that asks only which history a node serves. A
+/// rehearsal closes such a connection, so that no tool prefers it to the venue.
+pub const HISTORY_PROBE_PREFIX: [u8; 8] = *b"history?";
+
 /// A client's proof of identity: a challenge signed with Ed25519. All zero if none is offered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Credentials {
@@ -266,6 +270,7 @@ pub const fn template_of(kind: CommandKind) -> Option<u16> {
         | CommandKind::Move
         | CommandKind::Venue
         | CommandKind::Feed
+        | CommandKind::Void
         | CommandKind::Fragment
         | CommandKind::SetAck => return None,
     })

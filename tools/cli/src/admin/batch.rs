@@ -58,6 +58,8 @@ struct Tally {
     rows: Rows,
     lines: usize,
     refused: usize,
+    /// With `--after`: the newest log position that the sender has seen.
+    position: Option<String>,
 }
 
 pub(crate) fn run(BatchArgs { file, sending }: &BatchArgs) -> Result<Outcome> {
@@ -68,23 +70,35 @@ pub(crate) fn run(BatchArgs { file, sending }: &BatchArgs) -> Result<Outcome> {
     let node = Node::find(&sending.connection, TIMEOUT)?;
     let is_json = sending.connection.json;
     let format = if is_json { RowFormat::Jsonl } else { RowFormat::Csv };
-    let mut tally = Tally { rows: Rows::new(format, OUTCOME_COLUMNS), lines: 0, refused: 0 };
+    let mut tally = Tally {
+        rows: Rows::new(format, OUTCOME_COLUMNS),
+        lines: 0,
+        refused: 0,
+        position: sending.after.clone(),
+    };
     let (parts, waiting) = sync_channel(1);
     let ended = std::thread::scope(|scope| {
         let sender = scope.spawn(|| tally.send(node, sending, waiting));
         let read = read(&mut table, &columns, parts);
         sender.join().expect("sending does not panic").and(read)
     });
-    let Tally { rows, lines, refused } = tally;
+    let Tally { rows, lines, refused, position } = tally;
     let verb = if sending.dry_run { "well formed" } else { "done" };
     eprintln!("{} {verb}, {refused} refused.", lines - refused);
+    if let Some(position) = &position {
+        eprintln!("Position: {}", gavel_text::printable(position));
+    }
     let error = ended.err().map(|why| {
         format!("the lines without an outcome must be sent again, with the same ids: {why:#}")
     });
     if is_json {
         let all = rows.text.trim_end().replace('\n', ",");
         let error = serde_json::json!(error);
-        println!(r#"{{"lines":{lines},"refused":{refused},"error":{error},"outcomes":[{all}]}}"#);
+        let position = position.map(|it| format!(r#""position":{},"#, serde_json::json!(it)));
+        let position = position.unwrap_or_default();
+        println!(
+            r#"{{"lines":{lines},"refused":{refused},"error":{error},{position}"outcomes":[{all}]}}"#
+        );
     }
     let Some(error) = error else { return Ok(Outcome::success_if(refused == 0)) };
     eprintln!("gavel: {}", gavel_text::printable(&error));
@@ -176,8 +190,9 @@ fn read_id(text: &str) -> Result<String> {
 impl Tally {
     fn send(&mut self, mut node: Node, sending: &Sending, parts: Receiver<Part>) -> Result<()> {
         for Part { lines, transfers } in parts {
-            let applied =
-                (!transfers.is_empty()).then(|| sending.send(&mut node, transfers)).transpose()?;
+            let applied = (!transfers.is_empty())
+                .then(|| sending.send(&mut node, transfers, &mut self.position))
+                .transpose()?;
             let mut answers = applied.and_then(|it| it.transfers).into_iter().flatten();
             for (line, id, unread) in lines {
                 let answer =

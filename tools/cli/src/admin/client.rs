@@ -181,6 +181,18 @@ impl Node {
     }
 }
 
+/// The newest history at these places, for a reader that then asks them one at a time.
+pub(super) fn newest_history(places: Vec<Option<String>>, user: &UserArgs) -> Result<SeenTerm> {
+    let seen = SeenTerm::default();
+    let urls: Vec<_> = places.into_iter().flat_map(url_at).collect();
+    if !urls.is_empty() {
+        // If no node answers, the reader's own requests say why.
+        let _ =
+            Nodes::new(urls, user.credentials()?, QUICK).sharing(&seen).compare_histories(QUICK);
+    }
+    Ok(seen)
+}
+
 /// Starts a thread that follows the members of the cluster at these places until the process ends.
 pub(super) fn follow_members(
     places: Vec<Option<String>>,

@@ -1,7 +1,7 @@
 //! The feed, as the admin API reports it.
 
 use super::args::{ChangeArgs, Connection, UserArgs};
-use super::client::{Node, QUICK, url_at};
+use super::client::{Node, QUICK, newest_history, url_at};
 use super::print::{Lines, table};
 use crate::outcome::Outcome;
 use anyhow::{Result, anyhow, ensure};
@@ -37,8 +37,9 @@ pub(crate) fn of_nodes(connection: &Connection) -> Result<Vec<Feed>> {
 pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
     let mut feeds = Vec::new();
     let mut failure = anyhow!("--admin names no node");
+    let seen = newest_history(Node::places(admin.clone()), user)?;
     for place in Node::places(admin.clone()) {
-        let node = Node::among(vec![place], user, QUICK);
+        let node = Node::among_since(vec![place], user, QUICK, &seen);
         match node.and_then(|node| Ok((Feed::deserialize(node.read("feed")?)?, node))) {
             // Subscribers ask the first node for the session, and only the primary's is current.
             Ok((feed, node)) if node.call("GET /primary", &[], "").is_ok() => feeds.insert(0, feed),
@@ -50,7 +51,7 @@ pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
         return Err(failure);
     }
     // The other members' servers keep a subscriber going when the given nodes stop.
-    let nodes = nodes(admin, user)?;
+    let nodes = nodes(admin, user)?.sharing(&seen);
     feeds.extend(of_members(&nodes, nodes.count()));
     Ok(feeds)
 }

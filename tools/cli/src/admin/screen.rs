@@ -128,6 +128,9 @@ fn peers(view: &Replication) -> Lines {
         .iter()
         .map(|each| match (each.reachable, each.voter) {
             (false, _) => peer(each.node, "DOWN", each.lag_entries, each.lag_seconds).red(),
+            _ if !each.failed_duties.is_empty() => {
+                peer(each.node, "UNHEALTHY", each.lag_entries, each.lag_seconds).red()
+            }
             (true, true) => peer(each.node, "standby", each.lag_entries, each.lag_seconds),
             (true, false) => peer(each.node, "learner", each.lag_entries, each.lag_seconds),
         })

@@ -6,7 +6,7 @@
 //! Limits: one page in memory.
 
 use super::args::{ChangeArgs, UserArgs};
-use super::client::{Node, follow_members};
+use super::client::{Node, follow_members, newest_history};
 use super::{post, refused};
 use crate::archive;
 use crate::outcome::Outcome;
@@ -224,7 +224,7 @@ impl<'a> Reader<'a> {
         field: &'static str,
         follows: Option<String>,
     ) -> Result<Self> {
-        let seen = SeenTerm::default();
+        let seen = newest_history(args.places(), &args.source.user)?;
         let members =
             follows.is_some().then(|| follow_members(args.places(), &args.source.user, &seen));
         let members = members.transpose()?;

@@ -15,6 +15,8 @@ use gavel_types::Account;
 use serde_json::json;
 
 const UNKNOWN: &str = "the outcome is not known, so repeat with the same id";
+/// The value of `--after` for a sender that has seen no position yet.
+const NO_POSITION: &str = "0";
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum TransferVerb {
@@ -97,6 +99,9 @@ pub(super) struct Sending {
     /// The node is a rehearsal, which takes no transfer without this.
     #[arg(long)]
     rehearsal: bool,
+    /// The position in your last answer, or 0 at first. A node that lacks it moves no money.
+    #[arg(long, value_name = "POSITION")]
+    pub(super) after: Option<String>,
     /// Check only the form, and move nothing.
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -143,7 +148,9 @@ pub(crate) fn run(verb: &TransferVerb) -> Result<Outcome> {
         reservation_number: ending.and_then(|it| it.reservation_number),
     };
     let connection = &money.sending.connection;
-    let applied = match money.sending.send(&mut Node::find(connection, TIMEOUT)?, vec![transfer]) {
+    let mut position = money.sending.after.clone();
+    let mut node = Node::find(connection, TIMEOUT)?;
+    let applied = match money.sending.send(&mut node, vec![transfer], &mut position) {
         Ok(applied) => applied,
         Err(error) => {
             // An earlier attempt under this id may have been done.
@@ -160,19 +167,32 @@ pub(crate) fn run(verb: &TransferVerb) -> Result<Outcome> {
         None => {}
     }
     if connection.json {
-        println!("{}", json!(answer));
+        let mut answer = json!(answer);
+        if let Some(position) = position {
+            answer["position"] = position.into();
+        }
+        println!("{answer}");
+    } else if let Some(position) = position {
+        println!("Position: {}", printable(&position));
     }
     Ok(Outcome::success_if(answer.error.is_none()))
 }
 
 impl Sending {
-    /// Sends one request. If `--admin` lists several nodes, `node` follows the primary.
-    pub(super) fn send(&self, node: &mut Node, transfers: Vec<MoneyTransfer>) -> Result<Applied> {
+    /// Sends one request. If `--admin` lists several nodes, `node` follows the primary. A
+    /// `position` is sent along, and replaced by that of the answer.
+    pub(super) fn send(
+        &self,
+        node: &mut Node,
+        transfers: Vec<MoneyTransfer>,
+        position: &mut Option<String>,
+    ) -> Result<Applied> {
         let mut request = format!("{TRANSFERS_ROUTE}?dry_run={}", self.dry_run);
         request.extend(self.reason.as_ref().map(|it| format!("&reason={}", encode(it))));
         let body = serde_json::to_string(&Transfers {
             reenter: self.reenter,
             rehearsal: self.rehearsal,
+            after: position.clone().filter(|it| it != NO_POSITION),
             transfers,
         })?;
         let response = node.insist(&request, &body, true).context(UNKNOWN)?;
@@ -180,6 +200,10 @@ impl Sending {
             response.json()?;
             bail!(UNKNOWN);
         }
-        serde_json::from_str(&response.body).context(UNKNOWN)
+        let applied: Applied = serde_json::from_str(&response.body).context(UNKNOWN)?;
+        if let Some((position, reached)) = position.as_mut().zip(applied.position.as_ref()) {
+            position.clone_from(reached);
+        }
+        Ok(applied)
     }
 }

@@ -89,6 +89,17 @@ pub(crate) enum VenueVerb {
     StopOrders(OrderEntryArgs),
     /// Accept new orders again.
     StartOrders(OrderEntryArgs),
+    /// Open a venue that has started closed, or an instrument that a poison record has halted.
+    Open {
+        /// The name or id of that instrument.
+        #[arg(long, value_name = "SYMBOL")]
+        symbol: Option<String>,
+        /// Begin continuous trading with an auction, which ends by itself.
+        #[arg(long)]
+        auction: bool,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
     /// Activate, release or list kill switches.
     #[command(subcommand)]
     KillSwitch(KillVerb),
@@ -153,6 +164,9 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
         V::SetPosition(args) => scoped::set_position(args),
         V::StopOrders(args) => post(&args.change, "stop_accepting_orders", json!(args.scope())),
         V::StartOrders(args) => post(&args.change, "start_accepting_orders", json!(args.scope())),
+        V::Open { symbol, auction, change } => {
+            post(change, "venue/open", json!({ "symbol": symbol, "auction": auction }))
+        }
         V::KillSwitch(KillVerb::On(args)) => post(&args.change, "kill_switch", json!(args.scope())),
         V::KillSwitch(KillVerb::Off(args)) => {
             send(&args.change, "DELETE /admin/kill_switch", json!(args.scope()))

@@ -3,16 +3,23 @@
 //! Inputs -> outputs: a data directory, and the cluster's name as the operator types it -> a single
 //! node's directory.
 //! Invariants: typing the name confirms that every other node is stopped (SAFETY 16), so it has no
-//! default.
+//! default. It does not count while other nodes are seen to serve.
 //! Not here: recording the decision (gavel-node, `alone`).
 
 use crate::outcome::Outcome;
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use gavel_command::order_port_probe::serving_primary;
 use gavel_contract::{Clock, Now};
 use gavel_io::clock::SystemClock;
 use gavel_node::force_single_node::{self, Question, last_record, next_step, question};
+use gavel_node::takeover_checks::Survivor;
+use gavel_node::{backup, closed};
+use gavel_types::{Nanos, Stamp};
 use std::io::Write;
 use std::path::{Path, PathBuf};
+
+const SECOND_NS: u64 = 1_000_000_000;
+const DAY_NS: u64 = 86_400 * SECOND_NS;
 
 /// Arguments of `gavel cluster alone`.
 #[derive(Clone, Debug, clap::Args)]
@@ -23,6 +30,10 @@ pub(crate) struct AloneArgs {
     /// for if left out.
     #[arg(long, value_name = "NAME")]
     pub name: Option<String>,
+    /// Start closed: firms can log on, list and cancel, but nothing matches until `gavel venue
+    /// open`.
+    #[arg(long)]
+    pub closed: bool,
     /// Print one line of JSON.
     #[arg(long)]
     pub json: bool,
@@ -33,7 +44,7 @@ pub(crate) struct AloneArgs {
 pub(crate) struct SwitchSiteArgs {
     #[command(flatten)]
     member: AloneArgs,
-    /// Only name the member's last record. Its node may be running.
+    /// Only say what the member has and lacks. Its node may be running.
     #[arg(long)]
     dry_run: bool,
 }
@@ -67,9 +78,15 @@ fn leave(
          ones. Of several survivors, choose the highest term, and within it the highest record.",
         last.term.0
     );
+    let survivor = Survivor::read(&member.dir);
+    let archived = survivor.as_ref().and_then(Survivor::last_archived);
+    let mut lacks = describe_loss(last, archived, SystemClock::new().now().utc);
+    if dry_run && let Some(why) = backup::why_stale(&member.dir) {
+        lacks = format!("{lacks} {why}");
+    }
     match member.json {
-        true => eprintln!("{has}"),
-        false => println!("{has}"),
+        true => eprintln!("{has}\n{lacks}"),
+        false => println!("{has}\n{lacks}"),
     }
     if force_single_node::is_superseded(&member.dir) {
         eprintln!(
@@ -77,15 +94,20 @@ fn leave(
              member undoes all that happened in the newer one."
         );
     }
-    if !dry_run {
-        let typed = member.name.clone().map_or_else(|| ask(&asked), Ok)?;
-        let now = SystemClock::new().now();
-        decide(&member.dir, &typed, now).map_err(|why| anyhow!(why))?;
+    let typed =
+        (!dry_run).then(|| member.name.clone().map_or_else(|| ask(&asked), Ok)).transpose()?;
+    let obstacle = survivor.as_ref().and_then(obstacle);
+    match (typed, &obstacle) {
+        (Some(_), Some(why)) => bail!("{why}. Nothing is changed"),
+        (Some(typed), None) => take_over(member, &typed, decide)?,
+        (None, Some(why)) => eprintln!("gavel: WARNING: the switch would be refused: {why}."),
+        (None, None) => {}
     }
     if member.json {
         let answer = serde_json::json!({
             "cluster": asked.cluster, "stopped": asked.others, "changed": !dry_run,
             "index": index, "term": last.term.0, "time": time,
+            "lacks": lacks, "obstacle": obstacle, "closed": member.closed,
         });
         println!("{answer}");
     } else if !dry_run {
@@ -95,8 +117,69 @@ fn leave(
     Ok(Outcome::Success)
 }
 
+fn take_over(
+    member: &AloneArgs,
+    typed: &str,
+    decide: impl FnOnce(&Path, &str, Now) -> Result<(), String>,
+) -> Result<()> {
+    let is_directory_node = force_single_node::is_directory_node(&member.dir);
+    ensure!(!(member.closed && is_directory_node), "a directory node has no market to close");
+    // A refused command must leave no marker, which would close the venue at a later start.
+    force_single_node::check(&member.dir, typed).map_err(|why| anyhow!(why))?;
+    // The marker comes first, so that no crash leaves a venue that opens against the operator's
+    // will.
+    closed::set(&member.dir, member.closed).with_context(|| member.dir.display().to_string())?;
+    decide(&member.dir, typed, SystemClock::new().now()).map_err(|why| anyhow!(why))?;
+    if !member.closed && !is_directory_node {
+        eprintln!("gavel: WARNING: {}", closed::OPEN_WARNING);
+    }
+    Ok(())
+}
+
+/// An observation that contradicts the statement that all other nodes are stopped, and its remedy.
+fn obstacle(survivor: &Survivor) -> Option<String> {
+    let seen = match serving_primary(survivor.order_ports()) {
+        Some(address) => format!("a primary serves clients at {address}"),
+        None => format!(
+            "a majority of the voters runs (nodes {})",
+            listed(&survivor.running_majority()?)
+        ),
+    };
+    Some(format!(
+        "{seen}. Stop the other nodes first. To move a running venue without loss, use `gavel \
+         cluster promote` and `gavel cluster transfer`"
+    ))
+}
+
+/// Says what a member lacks whose log ends with the record `last`.
+fn describe_loss(last: Stamp, archived: Option<Stamp>, now: Nanos) -> String {
+    let age_s = now.0.saturating_sub(last.time.0) / SECOND_NS;
+    let mut sentences = vec![format!(
+        "It lacks all orders, trades and transfers of the last {} h {} min {} s.",
+        age_s / 3_600,
+        age_s / 60 % 60,
+        age_s % 60
+    )];
+    if last.time.0 / DAY_NS < now.0 / DAY_NS {
+        sentences.push("It has none of today's trades (UTC).".into());
+    }
+    if let Some(archived) = archived.filter(|it| it.index > last.index) {
+        sentences.push(format!(
+            "Its archive has {} more records, up to {}: `gavel data restore ARCHIVE DIR --as-venue \
+             --closed` keeps them.",
+            archived.index.0 - last.index.0,
+            gavel_venue::instant(archived.time)
+        ));
+    }
+    sentences.join(" ")
+}
+
+fn listed(nodes: &[u8]) -> String {
+    nodes.iter().map(u8::to_string).collect::<Vec<_>>().join(", ")
+}
+
 fn ask(asked: &Question) -> Result<String> {
-    let others = asked.others.iter().map(u8::to_string).collect::<Vec<_>>().join(", ");
+    let others = listed(&asked.others);
     eprintln!(
         "If one of the nodes {others} still runs, or is ever started again, clients are told two \
          different histories."
@@ -106,4 +189,17 @@ fn ask(asked: &Question) -> Result<String> {
     let mut typed = String::new();
     std::io::stdin().read_line(&mut typed).context("cannot read a confirmation: give --name")?;
     Ok(typed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_learner_that_was_cut_off_yesterday_is_said_to_lack_todays_trades() {
+        let last = Stamp { time: Nanos(DAY_NS - 61 * SECOND_NS), ..Stamp::default() };
+        let said = describe_loss(last, None, Nanos(DAY_NS + DAY_NS / 2));
+        assert!(said.contains("12 h 1 min 1 s") && said.contains("today's trades"), "{said}");
+        assert!(!describe_loss(last, None, last.time).contains("today"));
+    }
 }

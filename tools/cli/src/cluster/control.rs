@@ -137,10 +137,16 @@ fn print_node(status: &Status, issues: &[HealthIssue]) {
     );
     status.impaired.iter().for_each(|why| println!("      AVOIDS LEADING: {why}"));
     for peer in &status.peers {
+        let state = match (peer.answers, &peer.failed_duties[..]) {
+            (false, _) => "SILENT".into(),
+            (true, []) => "answers".into(),
+            (true, failed) => {
+                format!("UNHEALTHY ({})", gavel_api::model::FailedDuty::causes(failed))
+            }
+        };
         println!(
-            "      node {}: {}, {} records behind{}",
+            "      node {}: {state}, {} records behind{}",
             peer.node,
-            if peer.answers { "answers" } else { "SILENT" },
             peer.behind,
             if peer.votes { "" } else { ", has no vote" },
         );

@@ -121,8 +121,9 @@ pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
         );
         let mut lines: Vec<_> = status.members.iter().map(Member::to_string).collect();
         lines.push(if done { tolerance(&status.members) } else { UNFINISHED.into() });
-        for peer in status.peers.iter().filter(|peer| peer.votes && !peer.answers) {
-            lines.push(format!("Node {} does not answer, and counts as failed.", peer.node));
+        for peer in status.peers.iter().filter(|peer| peer.votes && !peer.is_up()) {
+            let why = if peer.answers { "cannot store records" } else { "does not answer" };
+            lines.push(format!("Node {} {why}, and counts as failed.", peer.node));
         }
         let changed = !change.is_in_force(before);
         let answer = json!({ "done": done, "changed": changed, "members": status.members });

@@ -5,7 +5,7 @@
 
 use gavel_contract::CopyRule;
 use gavel_types::{
-    BalanceQuery, Body, LogRecord, Nanos, OrderSelection, Price, SessionSlot, Transfer,
+    AdminStart, BalanceQuery, Body, LogRecord, Nanos, OrderSelection, Price, SessionSlot, Transfer,
 };
 use serde_json::{Value, json};
 
@@ -78,7 +78,7 @@ fn said(body: &Body<'_>) -> (&'static str, Value) {
         Body::AdminStart(b) => (
             "start",
             json!({
-                "incarnation": b.incarnation & !gavel_types::AdminStart::UNDER_QUORUM,
+                "incarnation": b.incarnation & !(AdminStart::UNDER_QUORUM | AdminStart::CLOSED),
                 "configuration": format!("{:016x}", b.configuration),
                 "idle_expiry_ms": b.idle_expiry_ms,
                 "rules": b.regime.rules.0,
@@ -258,6 +258,13 @@ pub(super) fn steered(body: &Body<'_>) -> (&'static str, Value) {
         Body::Move(b) => ("move", symbol_move(b)),
         Body::Venue(b) => ("venue", super::venue_words::step(b)),
         Body::Memo(b) => ("memo", json!({ "hex": gavel_text::hex(&b.bytes) })),
+        Body::Void(b) => (
+            "void",
+            json!({
+                "voided_term": b.term.0, "voided_kind": b.kind, "symbol": b.symbol.0,
+                "quarantine": format!("{:?}", b.quarantine), "closes_venue": b.closes_venue,
+            }),
+        ),
         Body::Feed(b) => ("feed", json!({ "day": b.day, "midnight": b.midnight.0 })),
         Body::Fragment(b) => ("fragment", json!({ "hex": gavel_text::hex(&b[..]) })),
         Body::Kill(b) => (

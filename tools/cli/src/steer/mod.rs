@@ -16,6 +16,7 @@ use crate::outcome::{self, Broken, Outcome};
 use crate::session;
 use anyhow::{Context, Result, bail, ensure};
 use gavel_client::{Application, Client, ClientConfig, Event, Follow, Sequenced, SequencedBody};
+use gavel_command::order_port_probe::newest_history;
 use gavel_types::{MarketDataQuery, MdReqId, SteeringResult};
 use serde::Serialize;
 use std::time::Duration;
@@ -133,8 +134,11 @@ fn connect(args: &SteerArgs) -> Result<Client> {
         answer_timeout_ms: args.timeout_ms,
         ..ClientConfig::new(addrs[0], session::new_operator_uuid())
     };
-    let client = Client::connect_following(ClientConfig { addrs, ..config }, Follow::Any);
+    let config = ClientConfig { addrs, ..config };
+    let history = newest_history(&config);
+    let client = Client::connect_following(config, Follow::Any);
     let mut client = client.context("cannot create a client")?;
+    client.require_history(history);
     client.read_notices();
     let polled = client.poll_until(args.timeout(), &mut |_| {}, Client::is_established);
     let ready = polled.map_err(outcome::judge).with_context(|| no_session(args))?;

@@ -22,6 +22,7 @@ use blotter::{BOOK_REQUEST, Blotter, Tone};
 use command::{Command, HELP};
 use gavel_client::{Application, Client, ClientConfig, Event, Follow, Instruments};
 use gavel_command::feed::{FeedArgs, parse_channel};
+use gavel_command::order_port_probe::newest_history;
 use gavel_text::Lines;
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{Account, FeedChannel, MarketDataQuery, MdReqId, SessionUuid};
@@ -127,7 +128,10 @@ impl<'a> Desk<'a> {
         };
         let nodes = args.connect.clone();
         let names = Lookups::follow(addrs.clone(), move || session::look_up(&nodes));
-        let mut client = Client::connect_following(ClientConfig { addrs, ..config }, Follow::Any)?;
+        let config = ClientConfig { addrs, ..config };
+        let history = newest_history(&config);
+        let mut client = Client::connect_following(config, Follow::Any)?;
+        client.require_history(history);
         client.read_notices();
         blotter.settlements = client.settlements();
         let mut why = String::from("no answer");
@@ -143,6 +147,8 @@ impl<'a> Desk<'a> {
              status` there says which",
             args.connect
         );
+        // From here on the client refuses older histories by itself, and may follow a recovery.
+        client.require_history(None);
         let (listed, notices) =
             Listed::ask(&mut client, ANSWER_WITHIN, &mut |it| blotter.on_event(&it))?;
         (blotter.symbol, blotter.chosen_name) = listed.choose(&args.symbol)?;

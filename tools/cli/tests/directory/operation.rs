@@ -188,6 +188,7 @@ fn a_port_beyond_loopback_without_tls_and_users_is_a_finding() {
 fn a_node_of_a_replaced_history_refuses_reads_of_its_own_copy() {
     let (_dir, mut cluster) = start(3);
     let old = cluster.endpoints()[0];
+    cluster.nodes[1].stop().unwrap();
     let survivor = &mut cluster.nodes[2];
     survivor.stop().unwrap();
     succeed(gavel("cluster switch-site --name private").arg(survivor.data()));

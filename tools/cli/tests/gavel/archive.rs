@@ -127,6 +127,8 @@ fn an_archive_survives_a_crash_answers_alone_and_shows_every_kind_of_damage() {
     }
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     wait_for_error(&venue, "data", "not as this node left it");
+    let config = fs::read_to_string(venue.path("venue.toml")).unwrap();
+    fs::write(venue.path("venue.toml"), config.replace("'0.25'", "'0.5'")).unwrap();
     let _other = venue.node("other");
     wait_for_error(&venue, "other", "another venue or history");
     assert!(!file(&venue, 3).exists());

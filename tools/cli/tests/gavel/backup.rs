@@ -159,7 +159,7 @@ fn damage_is_refused_and_leaves_nothing_behind() {
     node.stop().unwrap();
     let made = venue.json(0, "backup data backup");
     venue.refuses(2, "backup data backup", "is not empty");
-    venue.refuses(2, "restore data new", "no complete backup");
+    venue.refuses(2, "restore nowhere new", "no complete backup");
     let text = fs::read_to_string(venue.path("backup/manifest.json")).unwrap();
     let edited = |from: &str, to| ("manifest.json", text.replace(from, to).into_bytes());
     let segment = "wal-0000000000000001.seg.zst";

@@ -49,7 +49,7 @@ fn heal(dir: &Path, nodes: &PrivateCluster) {
     operate(dir, "verify nodes --wait 30");
 }
 
-fn copy(from: &Path, to: &Path) {
+pub(crate) fn copy(from: &Path, to: &Path) {
     let mut cp = std::process::Command::new("cp");
     assert!(cp.arg("-a").args([from, to]).status().unwrap().success());
 }
@@ -101,7 +101,7 @@ fn start_alone(data: &Path, config: PathBuf) -> PrivateNode {
     node
 }
 
-fn list_only_node_1(own: &Path) {
+pub(crate) fn list_only_node_1(own: &Path) {
     let text = std::fs::read_to_string(own.with_extension("toml")).unwrap();
     let mut config: toml::Table = text.parse().unwrap();
     config["cluster"]["peers"].as_array_mut().unwrap().truncate(1);
@@ -181,11 +181,11 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
     assert!(format!("{text:?}").contains(&term), "{text:?}");
     assert_eq!(switch_site("--name=other").0, 2);
     assert_eq!(switch_site("--name=private").1["index"], last);
+    let again = gavel(dir, &["cluster", "switch-site", "nodes/node-2", "--name=private"]);
+    assert!(again.status.success(), "{again:?}");
     nodes.restart(addrs[2]).unwrap();
     trade(vec![addrs[2]], 2, 4);
     // No second member takes over beside it, however often it is started.
-    let again = gavel(dir, &["cluster", "switch-site", "nodes/node-2", "--name=private"]);
-    assert!(again.status.success(), "{again:?}");
     for _ in 0..2 {
         nodes.restart(addrs[1]).unwrap();
         assert!(wait("it refuses", &mut || nodes.ended().unwrap()).starts_with("node 2"));

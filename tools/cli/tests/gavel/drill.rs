@@ -48,6 +48,20 @@ fn what_a_primary_acknowledged_alone_is_rolled_back_by_name() {
 }
 
 #[test]
+fn a_primary_that_clients_cannot_reach_hands_over() {
+    for kill in ["order-cable", "order-switch"] {
+        // With this timeout, a busy machine causes no election that could pass for the handover.
+        let args = ["--kill", kill, "--trials", "1", "--election-ms", "600", "--lease-ms", "200"];
+        let (status, report) = drill(place().path(), &args);
+        if status == 2 && report["error"].as_str().unwrap().contains("may not make") {
+            return println!("SKIPPED: {}", report["error"]);
+        }
+        assert_eq!(status, 0, "{kill}: {report}");
+        assert!(report["outage_ms"]["max"].as_f64().unwrap() < 5_000.0, "{kill}: {report}");
+    }
+}
+
+#[test]
 fn a_partition_drill_names_the_missing_tool_or_permission() {
     let dir = place();
     let tools = dir.path().join("tools");

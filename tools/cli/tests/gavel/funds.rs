@@ -23,7 +23,7 @@ fn fund(venue: &Venue) {
     }
 }
 
-fn usd(amount: &str) -> Amount {
+pub(crate) fn usd(amount: &str) -> Amount {
     Amount::parse(amount, "USD").unwrap()
 }
 

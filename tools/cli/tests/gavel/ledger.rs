@@ -1,12 +1,15 @@
 //! `gavel ledger`, and the listing of funded instruments, at real nodes.
 
 use crate::consent::{consents, run};
+use crate::funds::usd;
 use crate::gavel;
 use crate::rule::leader;
 use crate::transcript::{run_step, steps};
-use crate::venue::{CONFIG, GAVEL, Venue, trade_with, wait};
+use crate::venue::{CONFIG, GAVEL, Venue, WITHIN, trade_with, wait};
+use gavel_client::{TransferError, TransferId, TransferRequest};
 use gavel_lab::Signal;
 use gavel_lab::node::PrivateNode;
+use gavel_types::Account;
 use serde_json::Value;
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -287,6 +290,10 @@ fn a_rehearsal_does_not_answer_for_the_venue() {
     venue.refuses(2, "ledger withdraw 1 1 USD --id try --admin other", "is a rehearsal");
     venue.refuses(2, "ledger withdraw 1 1 USD --id try --rehearsal --admin data", "is the venue");
     venue.json(0, "ledger withdraw 1 1 USD --id try --rehearsal --admin other");
+    let asked = TransferRequest::withdraw(TransferId::text("binary"), Account(1), usd("1"));
+    let answer =
+        crate::firm_orders::start(other.addr(), 1, true).transfer(asked, WITHIN, &mut |_| {});
+    assert!(matches!(answer, Err(TransferError::Rejected(_))), "{answer:?}");
     (0..10).for_each(|id| {
         _ = venue.json(0, &format!("ledger withdraw 1 2 USD --id {id} --admin other,data"))
     });

@@ -12,7 +12,7 @@ fn run(venue: &Venue, lines: &[&str]) {
     lines.iter().for_each(|line| _ = venue.json(0, &format!("{line} --admin data")));
 }
 
-fn fund(venue: &Venue) {
+pub(crate) fn fund(venue: &Venue) {
     run(
         venue,
         &[
@@ -25,7 +25,7 @@ fn fund(venue: &Venue) {
     );
 }
 
-fn cross(node: &PrivateNode) {
+pub(crate) fn cross(node: &PrivateNode) {
     for (account, order) in [("1", "sell 20 @ 10 gtc"), ("2", "buy 20 @ 11")] {
         let flags = ["--symbol", "X", "--account", account];
         assert_eq!(trade_with(node.addr(), &flags, order.as_bytes()).0, 0);

@@ -37,6 +37,10 @@ pub(super) struct Hearsay {
     pub(super) numbered_in: Term,
     /// A term of the history that a confirmed rollback described; `None` once established again.
     pub(super) confirmed_in: Option<Term>,
+    /// The newest term that a node has named. Unlike the term of reports, it is never forgotten.
+    newest: Term,
+    /// A term of the only history that the application accepts, if it has named one.
+    required: Option<Term>,
     /// Since when only a deposed leader has answered (monotonic time).
     doubts_since: Option<Nanos>,
 }
@@ -57,6 +61,33 @@ impl Initiator {
         let term = self.inflow.term();
         let generation = self.hearsay.heard.generation.max(generation_of(term));
         Cluster { generation, term, ..self.hearsay.heard }
+    }
+
+    /// The newest term that a node has named or served in; 0 if none has.
+    #[must_use]
+    pub fn newest_term(&self) -> Term {
+        self.hearsay.newest.max(self.inflow.term())
+    }
+
+    /// As [`Client::require_history`](crate::Client::require_history).
+    pub fn require_history(&mut self, term: Option<Term>) {
+        self.hearsay.required = term;
+    }
+
+    /// True if the application has required another history than that of `term`. A newer one
+    /// that has lost nothing continues the required history.
+    pub(super) fn is_unwanted(&self, term: Term) -> bool {
+        self.hearsay.required.is_some_and(|required| match term < required {
+            true => required.is_of_other_history(term),
+            false => term.follows_rollback(required),
+        })
+    }
+
+    /// True if the history of `term` is unwanted, or older than one that this client has seen. Two
+    /// histories that began within about an hour may have the same generation.
+    fn refuses_history(&self, term: Term) -> bool {
+        let newest = self.newest_term();
+        self.is_unwanted(term) || (term < newest && term.is_of_other_history(newest))
     }
 
     /// Handles a Redirect, and returns the reason to close the connection.
@@ -84,7 +115,10 @@ impl Initiator {
             return reason;
         }
         let known = self.cluster();
-        if primary.generation < known.generation || primary.term < known.term {
+        if primary.generation < known.generation
+            || primary.term < known.term
+            || self.refuses_history(primary.term)
+        {
             self.hearsay.heard.deposed += 1;
             return Close::Deposed;
         }
@@ -100,7 +134,8 @@ impl Initiator {
     pub(super) fn check_leader(&mut self, now: Now, runs: TermRuns<'_>) -> Result<(), Close> {
         let Some(newest) = runs.iter().last() else { return Ok(()) };
         let known = self.cluster();
-        let is_replaced = generation_of(newest.term) < known.generation;
+        let is_replaced =
+            generation_of(newest.term) < known.generation || self.refuses_history(newest.term);
         if newest.term < known.term || is_replaced {
             let since = *self.hearsay.doubts_since.get_or_insert(now.mono);
             if is_replaced || now.mono.since(since) <= ns(self.config.answer_timeout_ms) {
@@ -111,6 +146,7 @@ impl Initiator {
         }
         self.hearsay.doubts_since = None;
         self.hearsay.serves = newest.term;
+        self.hearsay.newest = self.hearsay.newest.max(newest.term);
         Ok(())
     }
 

@@ -127,7 +127,8 @@ impl Initiator {
     /// node has not answered Establish, its term is unknown, so any leader that is not outdated is.
     fn outranks_connection(&self, term: Term) -> bool {
         let served = self.inflow.term().max(self.hearsay.serves);
-        term > served || term == served && !self.is_established()
+        let is_newer = term > served || term == served && !self.is_established();
+        is_newer && !self.is_unwanted(term)
     }
 }
 

@@ -111,3 +111,31 @@ fn a_new_leader_that_lacks_the_tail_names_it_and_gets_the_rest_again() {
     client.receive(&new_from(2, 4, 2)).unwrap();
     assert_eq!(numbers(&client.events()), [2]);
 }
+
+#[test]
+fn an_older_history_of_the_same_generation_stays_refused() {
+    let mut client = established();
+    ask(&mut client, &ack_of(1, 1, &[(1, 1), (40, 1 << 20)])).unwrap();
+    for _ in 0..2 {
+        assert_eq!(ask(&mut client, &ack_of(1, 1, &[(1, 2)])), Err(DisconnectReason::Deposed));
+        client.now.mono.0 += 60_000_000_000;
+    }
+}
+
+#[test]
+fn a_client_leaves_and_refuses_all_but_the_required_history() {
+    let mut client = established();
+    client.initiator.require_history(Some(Term(1 << 20)));
+    assert_eq!(client.initiator.on_timer(client.now), Err(DisconnectReason::Deposed));
+    let restored = ack_of(1, 1, &[(1, 1), (40, Term(1 << 21).for_history(false).0)]);
+    assert_eq!(ask(&mut client, &restored), Err(DisconnectReason::Deposed));
+    ask(&mut client, &ack_of(1, 1, &[(1, 1), (40, (1 << 20) + 1)])).unwrap();
+}
+
+#[test]
+fn a_history_that_has_lost_nothing_continues_the_required_one() {
+    let mut client = established();
+    client.initiator.require_history(Some(Term(1)));
+    let voided = ack_of(1, 1, &[(1, 1), (40, Term(1).after_void(true, 0).0)]);
+    assert!(ask(&mut client, &voided).is_ok());
+}

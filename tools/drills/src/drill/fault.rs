@@ -6,6 +6,7 @@
 //! | host | nothing at all | started again |
 //! | pause | nothing at all | resumed after [`AWAY`] |
 //! | partition | nothing at all | reconnected after [`AWAY`] at least |
+//! | order-cable, order-switch | clients nothing; peers still hear it | as after a partition |
 //! | transfer | a redirect to the new primary | as a follower |
 //!
 //! Limits: [`OUTAGE_MAX`], [`CALM_MAX`].
@@ -53,6 +54,17 @@ pub enum Kill {
     Pause,
     /// It transfers leadership as planned.
     Transfer,
+    /// Its interface for orders loses the carrier. Each node gets a network namespace.
+    OrderCable,
+    /// The clients' network drops its packets, and the carrier stays. Each node gets a namespace.
+    OrderSwitch,
+}
+
+impl Kill {
+    /// True for a failure of the network, for which each node needs a network namespace.
+    pub(super) fn needs_hosts(self) -> bool {
+        matches!(self, Self::Partition | Self::OrderCable | Self::OrderSwitch)
+    }
 }
 
 /// The times of one failure, counted from its start.
@@ -93,12 +105,13 @@ pub(crate) fn trial(kill: Kill, runner: &mut Runner) -> Result<Trial> {
     let outage = answered.duration_since(failed);
     let detected = noticed.unwrap_or(outage).min(outage);
     let refused = refused.and_then(|thread| thread.join().ok().flatten());
-    if is_paused || kill == Kill::Partition {
+    if is_paused || kill.needs_hosts() {
         runner.trade_for(AWAY.saturating_sub(failed.elapsed()))?;
     }
     match kill {
         Kill::Pause if is_paused => runner.cluster.signal(primary, Signal::CONT)?,
-        Kill::Partition => runner.cluster.reconnect(primary)?,
+        Kill::Partition | Kill::OrderSwitch => runner.cluster.reconnect(primary)?,
+        Kill::OrderCable => set_order_carrier(&runner.cluster, primary, true)?,
         Kill::Crash | Kill::Host => {
             if kill == Kill::Host {
                 runner.cluster.send_kill(primary)?;
@@ -125,16 +138,18 @@ pub(super) fn await_healthy(runner: &mut Runner) -> Result<()> {
     runner.trade_for(POLL)
 }
 
-/// True if every node is in the primary's term, and has all committed records on its disk.
+/// True if every node is healthy, is in the primary's term, and has stored all committed records.
 pub(super) fn is_whole(cluster: &PrivateCluster) -> bool {
     let status = |addr: &SocketAddr| cluster.status(*addr);
     let addrs = cluster.addrs();
     let Some(leader) = addrs.iter().filter_map(status).find(|node| node.serves) else {
         return false;
     };
-    addrs.iter().all(|addr| {
-        status(addr).is_some_and(|node| node.term == leader.term && node.durable >= leader.commit)
-    })
+    leader.peers.iter().all(|peer| peer.failed_duties.is_empty())
+        && addrs.iter().all(|addr| {
+            status(addr)
+                .is_some_and(|node| node.term == leader.term && node.durable >= leader.commit)
+        })
 }
 
 /// Injects the failure, and returns its time. For a crash it also returns a thread that measures
@@ -158,9 +173,16 @@ fn fail(
         }
         Kill::Host | Kill::Pause => runner.cluster.suspend(primary)?,
         Kill::Partition => runner.cluster.cut(primary, &Net::ALL)?,
+        Kill::OrderCable => set_order_carrier(&runner.cluster, primary, false)?,
+        Kill::OrderSwitch => runner.cluster.cut(primary, &[Net::Orders])?,
         Kill::Transfer => {}
     }
     Ok((failed, None))
+}
+
+fn set_order_carrier(cluster: &PrivateCluster, node: SocketAddr, is_on: bool) -> Result<()> {
+    let (hosts, host) = cluster.host(node)?;
+    hosts.set_carrier(host, Net::Orders, is_on)
 }
 
 /// Makes the primary hand over under load. The outage is the longest pause between two answers,

@@ -12,6 +12,7 @@ use crate::runner::Runner;
 use crate::{output, progress};
 use anyhow::{Context, Result};
 use serde::Serialize;
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
@@ -37,6 +38,8 @@ struct SteadyReport {
     seconds: u64,
     busy_threads: u64,
     false_failovers: u64,
+    /// The duties that a node was seen to fail, which is checked once a second.
+    failed_duties: BTreeSet<String>,
     answered: u64,
     longest_silence_ms: f64,
     lost: u64,
@@ -53,7 +56,7 @@ pub(super) fn run(args: &SteadyArgs) -> Result<Outcome> {
     let first = term(&runner.cluster)?;
     runner.longest_gap = Duration::ZERO;
     let is_over = AtomicBool::new(false);
-    thread::scope(|scope| {
+    let failed_duties = thread::scope(|scope| {
         let spin = || while !std::hint::black_box(&is_over).load(Ordering::Relaxed) {};
         let start = |_| thread::Builder::new().spawn_scoped(scope, spin).map(drop);
         let started = (0..busy_threads).try_for_each(start).context("starting a busy thread");
@@ -67,6 +70,7 @@ pub(super) fn run(args: &SteadyArgs) -> Result<Outcome> {
         seconds: args.seconds,
         busy_threads,
         false_failovers: term(&runner.cluster)? - first,
+        failed_duties,
         answered: counts.answered,
         longest_silence_ms: runner.longest_gap.as_secs_f64() * 1e3,
         lost,
@@ -78,12 +82,19 @@ pub(super) fn run(args: &SteadyArgs) -> Result<Outcome> {
     Ok(Outcome::success_if(report.false_failovers + lost + report.duplicated == 0))
 }
 
-fn trade(runner: &mut Runner, seconds: u64) -> Result<()> {
+/// Returns the duties that nodes have failed meanwhile.
+fn trade(runner: &mut Runner, seconds: u64) -> Result<BTreeSet<String>> {
+    let mut failed_duties = BTreeSet::new();
     let bar = progress::bar(seconds, "drill");
     let mut known = term(&runner.cluster)?;
     for second in 1..=seconds {
         runner.trade_for(Duration::from_secs(1))?;
-        let now = term(&runner.cluster).unwrap_or(known);
+        let mut now = known;
+        for status in runner.cluster.addrs().into_iter().filter_map(|it| runner.cluster.status(it))
+        {
+            now = now.max(status.term);
+            failed_duties.extend(status.failed_duties.into_iter().map(|failed| failed.duty));
+        }
         if now > known {
             bar.suspend(|| {
                 eprintln!("gavel: an election in second {second}: term {}", gavel_types::Term(now))
@@ -93,7 +104,7 @@ fn trade(runner: &mut Runner, seconds: u64) -> Result<()> {
         bar.inc(1);
     }
     bar.finish_and_clear();
-    Ok(())
+    Ok(failed_duties)
 }
 
 /// The newest term that a node knows.
@@ -109,6 +120,7 @@ impl SteadyReport {
             "{seconds} s beside {busy_threads} busy threads: {false_failovers} false failovers"
         );
         println!("answered {answered}, longest silence {:.1} ms", self.longest_silence_ms);
+        self.failed_duties.iter().for_each(|duty| println!("a node has failed the duty {duty}"));
         println!("lost {}, duplicated {}", self.lost, self.duplicated);
         println!("timeout {} ms, lease {} ms", self.timeout_ms, self.lease_ms);
     }

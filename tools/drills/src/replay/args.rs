@@ -42,6 +42,9 @@ pub struct ReplayArgs {
     /// every running node gives the same.
     #[arg(long, value_name = "FILE")]
     pub trades_out: Option<PathBuf>,
+    /// Have the private nodes write an order archive into this folder.
+    #[arg(long, value_name = "DIR", conflicts_with = "connect")]
+    pub archive_out: Option<PathBuf>,
     /// Trade for money: the instrument gets assets and fees, and the orders funded accounts.
     #[arg(long, conflicts_with = "connect")]
     pub funded: bool,

@@ -266,6 +266,7 @@ impl<'a> Run<'a> {
     fn new(args: &'a ReplayArgs, day: Day) -> Result<Self> {
         let is_needed = args.config.is_some()
             || args.topology.is_some()
+            || args.archive_out.is_some()
             || args.itch_out.is_some()
             || args.network != Network::Loopback;
         let config = is_needed.then(|| venue::configuration(args)).transpose()?;

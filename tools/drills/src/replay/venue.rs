@@ -14,6 +14,9 @@ use gavel_types::{FeedChannel, SymbolId};
 use std::time::Duration;
 use tempfile::NamedTempFile;
 
+/// The shortest delay, because a whole day is replayed within seconds.
+const ARCHIVE_DELAY_S: i64 = 1;
+
 /// The configuration sections that apply to a replay.
 const SECTIONS: &[&str] = &[
     "node",
@@ -29,7 +32,7 @@ const SECTIONS: &[&str] = &[
 ];
 
 /// Writes the private node's configuration to a temporary file: that at `path`, or the defaults,
-/// with the topology and the feed that the flags ask for.
+/// with the topology, the feed and the archive that the flags ask for.
 ///
 /// # Errors
 /// If the file at `path` is invalid, with the line number.
@@ -38,6 +41,11 @@ pub(super) fn configuration(args: &super::ReplayArgs) -> Result<NamedTempFile> {
     let mut venue = for_a_replay(&text, args.topology.as_deref())?;
     if args.itch_out.is_some() {
         super::itch::configure(&mut venue)?;
+    }
+    if let Some(folder) = &args.archive_out {
+        let archive = config::section(&mut venue, "archive")?;
+        archive.insert("dir".to_owned(), std::path::absolute(folder)?.display().to_string().into());
+        archive.insert("delay_s".to_owned(), ARCHIVE_DELAY_S.into());
     }
     let text = toml::to_string(&venue)?;
     ensure_on_itch(args, &Settings::parse("--config", &text)?)?;

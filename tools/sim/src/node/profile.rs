@@ -220,6 +220,8 @@ impl Profile {
         };
         let orders_max = if self.is_tight { 64 } else { 1_024 };
         Plan {
+            starts_closed: false,
+            is_recovered: false,
             book: BookPlan {
                 symbols: (1..=SYMBOLS).map(symbol).collect(),
                 levels_max: 64,

@@ -32,6 +32,7 @@ impl CrashPoint {
     #[must_use]
     pub fn call(&self) -> bool {
         match self.0.get() {
+            _ if super::poison::has_killed() => false,
             Fate::Lives => true,
             Fate::Dead => false,
             Fate::DiesAfter(calls) => {

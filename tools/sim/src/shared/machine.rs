@@ -116,6 +116,7 @@ impl<O: Outbox> Outbox for Leaky<'_, O> {
 
 impl Machine for SimBook {
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
+        super::poison::meet(record);
         if matches!(self.divergence.get(), Divergence::DropsAfter(at) if record.stamp.index.0 > at)
             && matches!(record.command.parse(), Ok(Body::NewOrder(_)))
         {

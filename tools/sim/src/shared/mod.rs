@@ -12,6 +12,7 @@ pub mod machine;
 pub mod mutation;
 pub mod net;
 pub mod outcome;
+pub(crate) mod poison;
 pub mod ports;
 pub mod reduction;
 pub mod timeline;

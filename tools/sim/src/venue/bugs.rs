@@ -39,6 +39,10 @@ pub(crate) enum Planted {
     BoundNotEnforced,
     /// A member keeps running after its executor has applied records that were truncated.
     RestartIgnored,
+    /// The record that voids another has the same term.
+    VoidInOldTerm,
+    /// One member replays a voided record, with a build that no longer fails at it.
+    VoidNotLearnt,
 }
 
 impl From<gavel_raft::Mutation> for Planted {
@@ -105,6 +109,14 @@ pub const BUGS: &[Bug] = &[
     bug("clock-trusted", "venue-grey", Mutation::ClockTrusted),
     bug("stall-ignored", "venue-grey", Mutation::StallIgnored),
     bug("drains-forever", "venue-grey", Mutation::DrainsForever),
+    bug("probes-ignored", "venue-partial", Mutation::ProbesIgnored),
+    bug("hands-over-to-equal", "venue-partial", Mutation::HandsOverToEqual),
+    bug("waits-for-willing", "venue-partial", Mutation::WaitsForWilling),
+    bug("one-probe-believed", "venue-partial", Mutation::OneProbeBelieved),
+    bug("failed-disk-counts", "venue-partial", Mutation::FailedDiskCounts),
+    bug("removes-without-write", "venue-partial", Mutation::RemovesWithoutWrite),
+    host_bug("void-in-old-term", "venue-poison", Planted::VoidInOldTerm),
+    host_bug("void-not-learnt", "venue-poison", Planted::VoidNotLearnt),
     bug("repair-skipped", "venue-diverge", Mutation::RepairSkipped),
     bug("old-copy-trusted", "venue-hardware", Mutation::OldCopyTrusted),
     bug("peers-forgotten", "venue-hardware", Mutation::PeersForgotten),

@@ -40,6 +40,10 @@ pub(super) enum Class {
     Divergence,
     /// The primary is impaired, and must be replaced.
     Grey,
+    /// Members fail one of their duties, and go on with the others.
+    Partial,
+    /// An order kills every process that applies it.
+    Poison,
     /// Members begin with the first matching rules.
     Upgrade,
     /// Limits and leases are changed node by node.
@@ -84,6 +88,7 @@ pub(super) enum Timed {
     Replaced(usize, Term),
     Disk(super::disks::Step),
     GoOnFrom(usize),
+    Partial(super::partial_failures::Step),
 }
 
 /// A fault's targets and duration.
@@ -165,6 +170,8 @@ const FAULTS: &[Fault] = &[
     ("clock_jump", Class::ClockJump, 40, World::jump_clocks),
     ("jump_in_hold_back", Class::ClockJump, 20, World::jump_in_hold_back),
     ("blackout", Class::Blackout, 12, World::black_out),
+    ("duty_fails", Class::Partial, 1, World::fail_duty),
+    ("poison", Class::Poison, 12, World::plant_poison),
 ];
 
 /// The names of all faults of venues.
@@ -190,6 +197,7 @@ impl World {
             Timed::EndMaintenance(at) => _ = self.ask(at, ControlRequest::Maintenance(false)),
             Timed::Replaced(at, term) => return self.check_replaced(at, term),
             Timed::Disk(step) => return self.take_step(step),
+            Timed::Partial(step) => return self.take_partial_step(step),
             Timed::GoOnFrom(at) => self.go_on_from(at),
         }
         Ok(())

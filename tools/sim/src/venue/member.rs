@@ -133,6 +133,10 @@ pub(super) struct Member {
     /// When its next process starts (ns); never if None.
     pub(super) starts_at: Option<u64>,
     pub(super) incarnation: u64,
+    /// Its last process has died at a poison record.
+    pub(super) is_cautious: bool,
+    /// How many decisions to void a record it has followed.
+    pub(super) voids_known: usize,
     mono: Rc<Cell<Nanos>>,
     random: Random,
 }
@@ -168,6 +172,8 @@ impl Member {
             paused_until: 0,
             starts_at: None,
             incarnation: 0,
+            is_cautious: false,
+            voids_known: 0,
             mono: Rc::default(),
             random,
         }
@@ -240,6 +246,9 @@ impl Member {
         if let Some(Planted::Shadow(mutation)) = setting.planted {
             node.shadow.plant(mutation);
         }
+        if std::mem::take(&mut self.is_cautious) {
+            node.sequencer.execute_committed_only(Nanos(now.mono.0 + super::poison::CAUTION_NS));
+        }
         node.shadow.fetch_history();
         let mut parts = node.member.take().expect("the node was assembled as a member");
         let vote = self.votes.borrow().stored.clone();
@@ -278,6 +287,7 @@ impl Member {
         if let Some(Planted::Replicator(mutation)) = setting.planted {
             replicator.plant(mutation);
         }
+        replicator.follow_applied(node.handles.applied.clone());
         self.process = Some(Process {
             archiving: self.attach_archiver(&mut node, setting, &crash),
             feed: self.attach_feed(&mut node, setting),

@@ -23,6 +23,8 @@ mod grey;
 mod ledger;
 mod member;
 mod operator;
+mod partial_failures;
+mod poison;
 pub(crate) mod ports;
 mod products;
 mod profile;

@@ -68,6 +68,18 @@ pub const PROFILES: &[Profile] = &[
         ..QUORUM
     },
     Profile {
+        name: "venue-partial",
+        about: "members fail single duties; the lead must move exactly if another is healthier",
+        faults: &[Class::Partial],
+        ..QUORUM
+    },
+    Profile {
+        name: "venue-poison",
+        about: "faults of single members, and poison records that an operator voids",
+        faults: &[Class::Single, Class::Poison],
+        ..QUORUM
+    },
+    Profile {
         name: "venue-upgrade",
         about: "as venue-quorum, while members get newer matching rules one by one",
         faults: &[Class::Single, Class::Correlated, Class::DiskLoss, Class::Upgrade],

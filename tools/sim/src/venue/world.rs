@@ -76,6 +76,7 @@ pub(super) struct World {
     pub(super) clients: Vec<(SimClient, usize)>,
     pub(super) history: History,
     pub(super) operator: Operator,
+    pub(super) voiding: super::poison::Voiding,
     /// The operator of the market, in profiles that have one.
     pub(super) clerk: Option<super::changes::Clerk>,
     /// The judge and the subscriber of the feed, in profiles that have one.
@@ -188,6 +189,7 @@ impl World {
             clients: (0..Reduction::of(reduction.clients, CLIENTS)).map(client).collect(),
             history: History::default(),
             operator: Operator { members: founders, ..Operator::default() },
+            voiding: Default::default(),
             clerk: None,
             audience: None,
             schedule: FaultSchedule::new(seed, &reduction),
@@ -300,6 +302,7 @@ impl World {
             self.happen(timed)?;
         }
         self.disturb_archives();
+        self.decide_on_poison();
         let mut worked = self.clerk_turn()?;
         for at in 0..self.members.len() {
             worked |= self.member_turn(at)?;
@@ -340,6 +343,7 @@ impl World {
                 continue;
             }
             worked |= member.turn(agent, now, &self.setting);
+            self.note_poisoning(at);
             if agent == SHADOW {
                 self.carry_history(at);
             }
@@ -366,6 +370,7 @@ impl World {
         let now = self.now(at);
         self.note(format!("node {} starts", at + 1));
         self.history.restart(at);
+        self.follow_voiding(at)?;
         match self.members[at].start(&self.setting, now) {
             Err(why) if self.members[at].is_damaged => {
                 self.note(why);
@@ -374,7 +379,7 @@ impl World {
                 Ok(())
             }
             Err(why) => Err(Violation::new("recovery", why)),
-            Ok(()) => self.check_kept(at),
+            Ok(()) => self.check_kept(at).map(|()| self.note_poisoning(at)),
         }
     }
 

@@ -22,23 +22,26 @@ const FIRST_SEEDS: &[(&str, u64)] = &[
     ("archive-holds-nothing", 43),
     ("commit-untold", 6),
     ("compacts-own-revision", 3),
+    ("failed-disk-counts", 3),
     ("file-sync-retried", 4),
     ("fix-avg-px-forgotten", 17),
     ("fix-memo-counts-as-order", 5),
     ("fix-takeover-ignored", 12),
     ("lease-unchecked", 3),
-    ("majority-of-few", 5),
+    ("majority-of-few", 9),
     ("majority-unchecked", 4),
     ("never-scrubs", 4),
     ("one-copy-less", 3),
     ("own-lease-waited", 9),
-    ("promoted-empty", 3),
+    ("promoted-empty", 4),
     ("read-before-applied", 5),
     ("reads-join-late", 4),
+    ("removes-without-write", 3),
     ("silence-supports", 40),
     ("starts-inherited", 102),
     ("torn-tail-trusted", 3),
     ("transfer-unheld", 12),
+    ("waits-for-willing", 3),
 ];
 
 fn find_from_known_seed(bug: Bug) -> &'static str {
@@ -116,14 +119,15 @@ fn checkers_of(bug: &venue::Bug) -> &'static [&'static str] {
         // Only the executor has this bug, so it may differ from its shadow before a packet does.
         "feed-misses-midnight" => &["feed", "divergence"],
         name if name.starts_with("feed-") => &["feed"],
+        _ if bug.profile == "venue-partial" => &["duties"],
         _ if bug.profile == "venue-disks" => &["kept", "recovery", "liveness"],
         _ => &[],
     }
 }
 
-/// Plants every second bug of the venue's table, so that two tests share the work.
+/// Plants every fourth bug of the venue's table, so that four tests share the work.
 fn find_venue_bugs(first: usize) {
-    for bug in venue::BUGS.iter().skip(first).step_by(2) {
+    for bug in venue::BUGS.iter().skip(first).step_by(4) {
         let checker = find_from_known_seed(Bug::Venue(bug));
         let allowed = checkers_of(bug);
         assert!(allowed.is_empty() || allowed.contains(&checker), "{}: {checker}", bug.name);
@@ -131,13 +135,23 @@ fn find_venue_bugs(first: usize) {
 }
 
 #[test]
-fn every_even_bug_of_a_venue_is_found() {
+fn the_first_quarter_of_the_bugs_of_a_venue_is_found() {
     find_venue_bugs(0);
 }
 
 #[test]
-fn every_odd_bug_of_a_venue_is_found() {
+fn the_second_quarter_of_the_bugs_of_a_venue_is_found() {
     find_venue_bugs(1);
+}
+
+#[test]
+fn the_third_quarter_of_the_bugs_of_a_venue_is_found() {
+    find_venue_bugs(2);
+}
+
+#[test]
+fn the_fourth_quarter_of_the_bugs_of_a_venue_is_found() {
+    find_venue_bugs(3);
 }
 
 #[test]

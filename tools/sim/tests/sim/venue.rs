@@ -40,6 +40,8 @@ profiles! {
     members: ["member_change"],
     diverge: ["repaired in place", "a peer's difference is located"],
     grey: ["impair"],
+    partial: ["the primary fails a duty", "all fail a duty alike"],
+    poison: ["a poison record kills a node", "a record is voided"],
     upgrade: ["upgrade_rules"],
     hardware: ["lost_write"],
     restore: ["a backup is restored"],

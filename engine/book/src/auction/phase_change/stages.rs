@@ -20,6 +20,7 @@ impl Book {
     pub(crate) fn leave(&mut self, book: BookIndex, emit: &mut Emit<'_, impl Outbox>) -> bool {
         let mut leaving = self.backlog(book).leaving;
         let live = self.orders.live();
+        self.turn_to(book);
         self.look(1);
         leaving.stage = match leaving.stage {
             // A band that has changed meanwhile could otherwise leave the book crossed.
@@ -180,6 +181,9 @@ impl Book {
     ) -> bool {
         let Change { serial, request_id, answer_to: session, .. } = leaving.change;
         self.scheduler.backlog_mut(book).leaving = RunningChange::NONE;
+        if leaving.change.begins_timed_call && leaving.to().is_collecting() {
+            self.time_call(book, leaving.to() == TradingPhase::ClosingAuction);
+        }
         self.scheduler.owe(session, -1);
         self.scheduler.finished(serial, leaving.ended);
         let steered = Steered { session, command: CommandKind::SetPhase, request_id };

@@ -172,13 +172,35 @@ fn say_hello(hello: &Hello, mut stream: &TcpStream) -> io::Result<Welcome> {
 /// accepted as a peer. That node sees a liveness check. Blocks while the name is looked up.
 #[must_use]
 pub fn ask_history(own: &PeerOptions, node: NodeId, address: &Address) -> Option<u32> {
+    let (_, _, session) = dial_once(own, node, address, false)?;
+    session.history
+}
+
+/// Opens a connection for calls without a peer network, if the node is reached and would be
+/// accepted as a peer. Blocks while the name is looked up.
+#[must_use]
+pub fn connect_for_calls(own: &PeerOptions, node: NodeId, address: &Address) -> Option<CallLink> {
+    let (mut stream, proof, session) = dial_once(own, node, address, true)?;
+    // An older build would take the proof for the start of a replication stream.
+    session.is_for_calls.then_some(())?;
+    stream.write_all(&proof).ok()?;
+    CallLink::new(stream, session).ok()
+}
+
+/// Connects, and does the handshake up to the proof, which is not sent yet.
+fn dial_once(
+    own: &PeerOptions,
+    node: NodeId,
+    address: &Address,
+    is_for_calls: bool,
+) -> Option<(TcpStream, Proof, super::Session)> {
     let connect = |at| TcpStream::connect_timeout(&at, CONNECT).ok();
     let stream = resolve(address).ok()?.into_iter().find_map(connect)?;
-    let hello =
-        Hello::new(&own.cluster, own.id, node, answer(own.configuration).ok()?.for_calls(false));
+    let answer = answer(own.configuration).ok()?.for_calls(is_for_calls);
+    let hello = Hello::new(&own.cluster, own.id, node, answer);
     let welcome = say_hello(&hello, &stream).ok()?;
-    let (_, session) = hello.accept(&own.key, &welcome).ok()?;
-    session.history.filter(|_| welcome.answer.configuration.get() == own.configuration)
+    let (proof, session) = hello.accept(&own.key, &welcome).ok()?;
+    (welcome.answer.configuration.get() == own.configuration).then_some((stream, proof, session))
 }
 
 /// The dialling node's side of the handshake. Returns its proof, which the caller has yet to send,

@@ -10,7 +10,9 @@ use gavel_api::model::{
     self, Applied, MoneyTransfer, TRANSFER_TEXT_BYTES_MAX, TRANSFERS_MAX, TransferAnswer, Transfers,
 };
 use gavel_contract::TransferOutcome;
-use gavel_types::{Account, Money, Name, Transfer, TransferKind, TransferResult};
+use gavel_types::{
+    Account, Index, Money, Name, Nanos, Stamp, Term, Transfer, TransferKind, TransferResult,
+};
 use gavel_venue::snake_case;
 
 impl Service {
@@ -36,11 +38,14 @@ impl Service {
             return Err(Problem::conflict("other_copy", detail));
         }
         self.reference_handle.require_ledger()?;
+        if let Some(position) = &asked.after {
+            self.reference_handle.require_record(parse_position(position)?)?;
+        }
         let read = Vec::from_iter(asked.transfers.iter().map(|it| read(it, asked.reenter)));
         let valid = Vec::from_iter(read.iter().flatten().filter(|_| !dry_run));
         let logged =
             (!valid.is_empty()).then(|| self.reference_handle.transfer(&valid)).transpose()?;
-        let (index, outcomes) = logged.unzip();
+        let (record, outcomes) = logged.unzip();
         let mut outcomes = outcomes.into_iter().flatten();
         let unlogged =
             || TransferAnswer { result: "well_formed".into(), repeat: false, error: None };
@@ -61,10 +66,25 @@ impl Service {
             ),
         };
         Ok(Applied {
-            index: index.map(|it| it.0),
+            index: record.map(|it| it.index.0),
+            position: record.map(position_of),
             transfers: Some(answers),
             ..Applied::new(done > 0, summary)
         })
+    }
+}
+
+/// A record as `TERM-INDEX-TIME`. An old image reuses terms and indexes, but not times.
+fn position_of(record: Stamp) -> String {
+    format!("{}-{}-{}", record.term.0, record.index.0, record.time.0)
+}
+
+fn parse_position(text: &str) -> Result<Stamp, Problem> {
+    match Vec::from_iter(text.splitn(3, '-').map(str::parse::<u64>))[..] {
+        [Ok(term), Ok(index), Ok(time)] => {
+            Ok(Stamp { term: Term(term), index: Index(index), time: Nanos(time) })
+        }
+        _ => Err(Problem::invalid("Give `after` the position of an earlier answer, unchanged.")),
     }
 }
 

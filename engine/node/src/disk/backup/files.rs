@@ -87,6 +87,17 @@ impl Target {
         Ok(())
     }
 
+    /// Moves all files of `folder` here. They must be durable, and on the same file system.
+    pub(super) fn take_all(&mut self, folder: &Path) -> io::Result<()> {
+        for entry in fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()? {
+            let path = self.path.join(entry.file_name());
+            give_to_owner(&self.path, &entry.path())?;
+            fs::rename(entry.path(), &path)?;
+            self.written.push(path);
+        }
+        Ok(())
+    }
+
     /// Size of the files written so far.
     pub(super) fn bytes(&self) -> io::Result<u64> {
         self.written.iter().map(|path| Ok(path.metadata()?.len())).sum()

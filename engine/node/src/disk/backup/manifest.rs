@@ -2,6 +2,7 @@
 
 use crate::disk::{node_kind, stored_config};
 use anyhow::{Context, Result, ensure};
+use gavel_types::Index;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
@@ -51,6 +52,10 @@ pub struct Manifest {
     /// build made the backup.
     #[serde(default)]
     pub history: u32,
+    /// The first record that the build could not apply. The backup holds it and all later ones, but
+    /// its digests are of the state before it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub poison: Option<u64>,
     /// Digest of all state at `index`: `node_digest` of `gavel data journal digest`.
     pub digest: String,
     /// Digest of the live orders.
@@ -73,6 +78,12 @@ pub struct FileEntry {
 }
 
 impl Manifest {
+    /// The record after which the digests were taken.
+    #[must_use]
+    pub fn digested(&self) -> Index {
+        Index(self.poison.map_or(self.index, |poison| poison.saturating_sub(1)))
+    }
+
     pub(super) fn read(backup: &Path) -> Result<Self> {
         let path = backup.join(NAME);
         let text = std::fs::read(&path).with_context(|| {

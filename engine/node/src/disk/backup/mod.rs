@@ -10,10 +10,14 @@
 mod files;
 mod freshness;
 mod manifest;
+mod rebuild;
 mod restore;
+mod selection;
+mod sources;
 
 use super::stored::{self, StoredLog};
 use super::{node_kind, stored_config};
+use crate::poison::guard::Poisoned;
 use crate::start::override_files::REHEARSAL;
 use anyhow::{Context, Result, anyhow, ensure};
 use files::Target;
@@ -25,8 +29,10 @@ use gavel_journal::LogPoint;
 use gavel_pipeline::snapshot;
 use gavel_types::Index;
 pub use manifest::{Damaged, FileEntry, Manifest};
+pub use rebuild::{Counts, Rebuilt, dry_run};
 pub(crate) use restore::is_unfinished;
-pub use restore::{check, restore};
+pub use restore::{Restored, check, restore};
+pub use sources::Request;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -141,7 +147,12 @@ fn attempt(
         ..Manifest::default()
     };
     let mut copy = Target::new(&to.join("check.tmp"))?;
-    let proved = restore::unpack(to, &mut manifest, &mut copy);
+    let unpacked = restore::unpack(to, &manifest, &mut copy);
+    let mut proved = unpacked.and_then(|()| restore::replay(&copy.path, &mut manifest));
+    if let Some(poisoned) = proved.as_ref().err().and_then(|it| it.downcast_ref::<Poisoned>()) {
+        manifest.poison = Some(poisoned.at.record.index.0);
+        proved = restore::replay(&copy.path, &mut manifest);
+    }
     [manifest.digest, manifest.book_digest] = proved.context("the copy cannot be replayed")?;
     let found = StoredLog::open(&copy.path)?.check_stores(Some(data))?;
     drop(copy);

@@ -1,14 +1,19 @@
-//! Restores a backup into a data directory that starts as a single node or founds a new cluster.
+//! Makes a data directory that starts as a single node or founds a new cluster. One whole backup is
+//! unpacked as it is. From all other sources, the state is rebuilt (rebuild.rs).
 //!
-//! A restored log lacks what was acknowledged after the backup, and will reuse those indexes. It
-//! therefore begins a history of its own at its first start (SAFETY 16): a returning client is told
-//! of the rollback, and does not take the node for a deposed leader.
+//! A restored log lacks what was acknowledged after its last record, and will reuse those indexes.
+//! It therefore begins a history of its own at its first start (SAFETY 16): a returning client is
+//! told of the rollback, and does not take the node for a deposed leader.
 
 use super::files::Target;
 use super::freshness::LACKING;
 use super::manifest::{Damaged, Manifest};
-use crate::disk::stored::{self, StoredLog};
-use crate::disk::vote_file;
+use super::rebuild::{Rebuilt, advise_until, rebuild};
+use super::sources::{Request, is_packed};
+use crate::disk::stored::{self, Moment, StoredLog};
+use crate::disk::{node_kind, vote_file};
+use crate::poison::guard;
+use crate::start::closed;
 use crate::start::override_files::REHEARSAL;
 use anyhow::{Result, ensure};
 use gavel_io::storage::Identity;
@@ -21,20 +26,40 @@ use std::path::Path;
 /// A marker file that exists during a restore, so that no node starts on a partial one.
 const UNFINISHED: &str = "restore-unfinished";
 
-/// Restores a backup into a new or empty data directory. Unless `is_venue`, a node on it leaves
-/// the archive, the feed and the directory alone.
+/// What a restore has made.
+#[derive(Clone, Debug)]
+pub enum Restored {
+    /// The files of one whole backup.
+    Unpacked(Manifest),
+    Rebuilt(Rebuilt),
+}
+
+/// Fills a new or empty data directory.
 ///
 /// # Errors
-/// [`Damaged`] if the backup fails a check; others if the directory cannot be written.
-pub fn restore(backup: &Path, data: &Path, is_venue: bool) -> Result<Manifest> {
-    let (manifest, mut target) = prove(backup, data)?;
-    if !is_venue {
+/// [`Damaged`] if a backup fails a check; others if the sources disagree or lack a record, or if
+/// the directory cannot be written.
+pub fn restore(request: &Request, data: &Path) -> Result<Restored> {
+    let mut target = begin(data)?;
+    let is_whole = request.until == Moment::END && request.config.is_none();
+    let restored = match &request.sources[..] {
+        [backup] if is_whole && is_packed(backup) => {
+            Restored::Unpacked(prove(backup, &mut target)?)
+        }
+        _ => Restored::Rebuilt(rebuild(request, &mut target)?),
+    };
+    if !request.is_venue {
         target.write(REHEARSAL, b"")?;
     }
+    ensure!(
+        !request.is_closed || !node_kind::is_hosted(data),
+        "a directory node has no market to close: leave out --closed"
+    );
+    closed::set(data, request.is_closed)?;
     target.sync()?;
     std::fs::remove_file(data.join(UNFINISHED))?;
     target.keep()?;
-    Ok(manifest)
+    Ok(restored)
 }
 
 /// Restores a backup into `scratch`, and removes it again.
@@ -42,7 +67,13 @@ pub fn restore(backup: &Path, data: &Path, is_venue: bool) -> Result<Manifest> {
 /// # Errors
 /// As [`restore`]. Damaged or absent reports or trades fail this check, but prevent no restore.
 pub fn check(backup: &Path, scratch: &Path) -> Result<Manifest> {
-    let (manifest, target) = prove(backup, scratch)?;
+    ensure!(
+        is_packed(backup),
+        "{} is no complete backup. To try another source, use --dry-run",
+        backup.display()
+    );
+    let mut target = begin(scratch)?;
+    let manifest = prove(backup, &mut target)?;
     let was_lacking = manifest.stale.as_ref().is_some_and(|why| why.ends_with(LACKING));
     match StoredLog::open(&target.path)?.check_stores(None)? {
         StoresFound::Damaged(what) => Err(Damaged(what).into()),
@@ -56,12 +87,17 @@ pub(crate) fn is_unfinished(data: &Path) -> bool {
     data.join(UNFINISHED).exists()
 }
 
-fn prove(backup: &Path, data: &Path) -> Result<(Manifest, Target)> {
-    let mut manifest = Manifest::read(backup)?;
+fn begin(data: &Path) -> Result<Target> {
     let mut target = Target::new(data)?;
     target.write(UNFINISHED, b"")?;
     target.sync()?;
-    let [digest, book_digest] = unpack(backup, &mut manifest, &mut target)?;
+    Ok(target)
+}
+
+fn prove(backup: &Path, target: &mut Target) -> Result<Manifest> {
+    let mut manifest = Manifest::read(backup)?;
+    unpack(backup, &manifest, target)?;
+    let [digest, book_digest] = replay(&target.path, &mut manifest).map_err(advise_until)?;
     ensure!(
         digest == manifest.digest && book_digest == manifest.book_digest,
         Damaged(format!(
@@ -69,16 +105,10 @@ fn prove(backup: &Path, data: &Path) -> Result<(Manifest, Target)> {
             manifest.digest, manifest.book_digest
         ))
     );
-    Ok((manifest, target))
+    Ok(manifest)
 }
 
-/// Unpacks and replays a backup, and sets the manifest's `time`. Returns the digests of all state
-/// and of the books.
-pub(super) fn unpack(
-    backup: &Path,
-    manifest: &mut Manifest,
-    target: &mut Target,
-) -> Result<[String; 2]> {
+pub(super) fn unpack(backup: &Path, manifest: &Manifest, target: &mut Target) -> Result<()> {
     for entry in &manifest.files {
         target.unpack(backup, entry)?;
     }
@@ -86,11 +116,19 @@ pub(super) fn unpack(
     ensure!(identity.is_some(), Damaged("it has no file `meta`".into()));
     let vote =
         vote_file::vote_of_restored(Term(manifest.term), ClusterGeneration(manifest.history));
-    target.write(vote_file::FORMER, &vote)?;
-    let log = StoredLog::open(&target.path)?;
-    let (_, settings) = stored::configuration(&target.path, None)?;
+    target.write(vote_file::FORMER, &vote)
+}
+
+/// Replays an unpacked backup, but no poison record that its manifest names, and sets the
+/// manifest's `time`. Returns the digests of all state and of the books.
+pub(super) fn replay(data: &Path, manifest: &mut Manifest) -> Result<[String; 2]> {
+    let log = StoredLog::open(data)?;
+    let (_, settings) = stored::configuration(data, None)?;
     let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);
-    let (last, digests) = log.digests(&settings, &start)?;
+    let until = manifest.poison.map(|_| manifest.digested());
+    let end = until.map(|_| log.read(&start, &mut |_| ())).transpose()?;
+    let (applied, digests) = guard::run(move || log.digests(&settings, (&start, until)))?;
+    let last = end.map_or(applied, |end| end.last);
     ensure!(
         last.index.0 == manifest.index,
         Damaged(format!("its log ends at record {}, not at {}", last.index, manifest.index))

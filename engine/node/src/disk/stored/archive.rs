@@ -21,7 +21,7 @@ use gavel_pipeline::Given;
 use gavel_pipeline::archive::{ArchiveFiles, FileKind, Head, Header, Reader};
 use gavel_session::Sessioned;
 use gavel_text::hex;
-use gavel_types::{Index, LogRecord, Nanos, TradingDay};
+use gavel_types::{Index, LogRecord, Nanos, Stamp, TradingDay};
 use std::ops::{ControlFlow, RangeInclusive};
 use std::path::Path;
 
@@ -60,6 +60,22 @@ impl StoredArchive {
         let first = prune::first_kept(&folder)?;
         ensure!(first <= newest, "{name} lacks its files from number {first} on: restore them");
         Ok(Self { folder, files: first..=newest })
+    }
+
+    /// The numbers of the files, from the first that was not pruned to the newest.
+    pub(crate) fn numbers(&self) -> RangeInclusive<u64> {
+        self.files.clone()
+    }
+
+    /// The first file that is needed to replay from the newest snapshot for which `is_early` holds.
+    pub(crate) fn first_file_from(&self, is_early: impl Fn(&Stamp) -> bool) -> Result<u64> {
+        let files = &mut self.reader()?;
+        let first = *self.files.start();
+        let later = self.first_beyond(files, |header| is_early(&header.snapshot))?;
+        let naming = self.readable_from(files, first.max(later - 1))?;
+        // The file before the first records tells the term that they follow.
+        let before = self.first_after(files, naming.snapshot.index)? - 1;
+        Ok(before.min(naming.snapshot_file).max(first))
     }
 
     /// True if an operator has removed the archive's beginning.

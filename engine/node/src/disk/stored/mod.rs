@@ -13,6 +13,7 @@ mod replay;
 
 pub use super::truncated_records::read as read_orphans;
 use super::{node_kind, stored_config, vote_file};
+use crate::poison::guard;
 use crate::start::paths::Origin;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 pub use archive::{Expected, Pruned, StoredArchive, Verified, head_text};
@@ -144,24 +145,24 @@ impl StoredLog {
         range: (&LogPoint, Option<Index>),
     ) -> Result<Replayed> {
         node_kind::refuse_hosted(&self.directory).map_err(|why| anyhow!(why))?;
-        self.replay_into(Book::new(&settings.plan.book), &settings.plan, range)
+        self.replay_into(guard::book(&settings.plan.book), &settings.plan, range)
     }
 
-    /// Replays the log from `from` to its end, with the kind of machine that wrote it. Returns the
-    /// last record's stamp, the digest of all state, and the digest of the book or directory alone.
+    /// As [`Self::replay`], with the kind of machine that wrote the log. Returns the last record's
+    /// stamp, the digest of all state, and the digest of the book or directory alone.
     pub(crate) fn digests(
         &self,
         settings: &Settings,
-        from: &LogPoint,
+        range: (&LogPoint, Option<Index>),
     ) -> Result<(Stamp, [u64; 2])> {
         fn of<M: OrderMachine>(Replayed { machine, last }: Replayed<M>) -> (Stamp, [u64; 2]) {
             (last, [machine.node_digest(), machine.book_digest()])
         }
         if !node_kind::is_hosted(&self.directory) {
-            return self.replay(settings, (from, None)).map(of);
+            return self.replay(settings, range).map(of);
         }
         let plan = node_kind::hosted_plan(settings);
-        self.replay_into(Directory::default(), &plan, (from, None)).map(of)
+        self.replay_into(Directory::default(), &plan, range).map(of)
     }
 
     /// Reads the stored reports and trades that a start would use. It removes the others, so it is

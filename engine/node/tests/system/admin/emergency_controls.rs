@@ -1,7 +1,7 @@
 //! Emergency stops and logons while the shadow's thread is frozen, which these tests do by ptrace.
 
 use super::{Api, eventually, start, url};
-use crate::rules::{challenged, sign};
+use crate::session_rules::{challenged, sign};
 use crate::support::{Config, Node, NodeDir, say};
 use ed25519_dalek::SigningKey;
 use gavel_types::NegotiationRejectCode::{Credentials, DuplicateId};
@@ -175,6 +175,32 @@ fn a_new_primary_takes_no_keyed_release_until_its_shadow_is_back_and_then_follow
         std::fs::read_to_string(place.data().join("taken.json"))
             .is_ok_and(|it| it.contains("added"))
     });
+}
+
+#[test]
+fn a_primary_whose_shadow_hangs_is_unhealthy_and_hands_over() {
+    let members = cluster(&Config::default(), |_| ());
+    let [(_, node, old), (.., second), (.., third)] = &members;
+    old.ok("POST /admin/firms", r#"{"name":"first"}"#);
+    if !hold_shadow(node.id()) {
+        return eprintln!("SKIPPED: a child cannot be traced");
+    }
+    eventually("another node serves", || {
+        [second, third].iter().any(|api| api.status("GET /primary", "") == 200)
+    });
+    let (status, probe) = old.send("GET /healthz", &[], "");
+    release_shadow(node.id());
+    assert!(status == 503 && probe.to_string().contains("its shadow hangs"), "{probe}");
+    eventually("it is healthy again", || old.status("GET /healthz", "") == 200);
+}
+
+#[test]
+fn a_kill_switch_is_answered_while_its_audit_record_cannot_be_written() {
+    let (place, _node, api) = start("");
+    // Opening a pipe that has no other end blocks, as a frozen disk does.
+    let pipe = place.data().join("audit.head");
+    assert!(std::process::Command::new("mkfifo").arg(pipe).status().unwrap().success());
+    assert_eq!(api.ok("POST /admin/kill_switch", r#"{"scope":"venue"}"#)["changed"], true);
 }
 
 #[test]

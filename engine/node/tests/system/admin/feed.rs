@@ -92,6 +92,7 @@ fn a_line_that_is_late_or_dead_is_told_and_is_used_when_its_interface_is_made_an
     TcpStream::connect(itch()["glimpse"].as_str().unwrap()).unwrap();
     enter(&host, "ip link set wire down");
     shows("no carrier", "errors");
+    eventually("its only line is a failed duty", || api.status("GET /healthz", "") == 503);
     enter(&host, &format!("ip link delete eth0; {plug_in}"));
     shows("null", "packets");
     enter(&host, "tc qdisc add dev eth0 root pfifo limit 0");

@@ -29,7 +29,7 @@ pub(crate) struct Want {
     until: u64,
     /// The record of the asker's report before `from`. It shows whether that report is of this
     /// session, or of an earlier one with the same id.
-    before: Index,
+    pub(crate) before: Index,
     slot: u32,
     /// 1 if a client waits for these reports.
     urgency: u32,

@@ -111,6 +111,7 @@ impl Rollback<'_> {
         if self.truth.last_order >= began {
             found.push(format!("record {} enters an old order again", self.truth.last_order));
         }
+        self.site.insist("venue open")?;
         // While the new log is shorter than the lost one, the cursor's index alone is refused.
         while found.is_empty() {
             found = self.trade()?;

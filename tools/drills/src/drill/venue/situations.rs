@@ -383,6 +383,14 @@ pub(super) const ROLLBACKS: &[Situation] = &[
         Run("data restore backup-{n} node-{node} --as-venue"),
         RevertArchive, Recover,
     ]),
+    ("restore-archive", &[
+        CopyArchive, Recover,
+        Trade,
+        KillAll, Wipe, Next, Wipe, Next, Wipe, Next,
+        RevertArchive,
+        Run("data restore archive node-{node} --as-venue --closed"),
+        Recover,
+    ]),
     ("alone", &[
         CopyArchive, Recover, Stop,
         Trade,
@@ -398,7 +406,7 @@ pub(super) const ROLLBACKS: &[Situation] = &[
         Stop,
         Trade,
         Next, Kill, Wipe, Next, Kill, Wipe, Next,
-        Run("cluster switch-site node-{node} --name private"),
+        Run("cluster switch-site node-{node} --name private --closed"),
         RevertArchive, Start,
         Next, Start, Run("cluster add . {node} --address {peers} --orders {orders}"),
         Next, Start, Run("cluster add . {node} --address {peers} --orders {orders}"),
@@ -418,6 +426,8 @@ mod tests {
     /// The verbs that change a venue and that no situation uses, each with the reason.
     const UNUSED: &[(&str, &str)] = &[
         ("data archive prune", "the judge compares the whole archive's trades"),
+        ("data void", "it needs a bug in the build; the tests of poison records plant some"),
+        ("venue open", "it follows every rollback"),
         ("ledger batch", "it follows every rollback"),
         ("ledger reconcile", "it follows every rollback"),
     ];

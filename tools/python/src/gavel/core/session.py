@@ -320,7 +320,11 @@ class Session:
         if not runs:
             return
         term = runs[-1].run_term
-        is_replaced = term // TERMS_PER_GENERATION < self._known_generation()
+        # Two histories that began within about an hour may have the same generation.
+        is_replaced = (
+            term // TERMS_PER_GENERATION < self._known_generation()
+            or term + TERMS_PER_HISTORY <= max(self.inflow.term, self._serving_term)
+        )
         if is_replaced or term < self.inflow.term:
             self._doubts_since = min(self._doubts_since, now.mono)
             if is_replaced or now.mono - self._doubts_since <= self.options.answer_timeout_s:

@@ -1,0 +1,146 @@
+//! Decides which records a restore keeps.
+//!
+//! Invariants: the log that ends with the highest term, and then the highest index, counts, as in
+//! an election. A restore ends before that log's end only if the operator has said where.
+
+use crate::disk::salvage::{Chain, Leg, Source, merge};
+use crate::disk::stored::Moment;
+use anyhow::{Error, Result, anyhow, ensure};
+use gavel_types::{Index, LogId};
+
+/// What a restore replays.
+#[derive(Clone)]
+pub(super) struct Selection {
+    /// The part of the replay that makes the restored state.
+    pub(super) leg: Leg,
+    /// The last record that the sources are known to have had.
+    pub(super) end: LogId,
+    /// What the sources hold beside the chosen log, in sentences for the operator.
+    pub(super) warnings: Vec<String>,
+}
+
+pub(super) fn select(sources: &[Source], until: Moment) -> Result<Selection> {
+    let end = sources.iter().map(|source| source.reach).max().unwrap_or_default();
+    let newest = Chain::ending_with(sources, end);
+    let chains: Vec<Chain> =
+        std::iter::successors(Some(newest), |chain| chain.before(sources, sources)).collect();
+    let last = match until {
+        Moment::END => end.index,
+        Moment::Index(index) => index,
+        Moment::Time(_) => last_covered(sources, &chains, until)?,
+    };
+    ensure!(last > Index(0), "--until lies before the first record");
+    ensure!(last <= end.index, "--until {last}: the sources end with record {}", end.index);
+    // A deposed primary may have another record with the index of the end.
+    let usable = if last == end.index { &chains[..1] } else { &chains[..] };
+    let leg = usable.iter().find_map(|chain| Leg::to(sources, chain, last, until));
+    let leg = leg.ok_or_else(|| out_of_reach(sources, &chains, last, until))?;
+    ensure!(
+        sources.len() == 1 || !leg.chain.last.term.is_of_other_history(end.term),
+        "a source has a newer history, which may have undone record {last}, and no source shows \
+         where it begins. Add one that does, or leave out the sources of the newer history"
+    );
+    let mut warnings = Vec::new();
+    for source in sources {
+        warnings.extend(compare(source, sources, &leg)?);
+        if source.is_end_hidden {
+            warnings.push(format!(
+                "The end of {} is damaged: it may have had records after {}.",
+                source.name, source.reach.index
+            ));
+        }
+    }
+    compare_at(sources, &leg, leg.snapshot.last.index)?;
+    Ok(Selection { leg, end, warnings })
+}
+
+/// The record before the first intact one that is later than `until`.
+fn last_covered(sources: &[Source], chains: &[Chain], until: Moment) -> Result<Index> {
+    let mut last = chains[0].last.index;
+    for source in sources {
+        for extent in source.extents().filter(|extent| !until.covers(&extent.last)) {
+            let part = chains.iter().find_map(|chain| chain.part_of(extent));
+            let Some(part) = part.filter(|_| extent.first <= last) else { continue };
+            source.read(extent, |record| {
+                if part.contains(&record.stamp.index) && !until.covers(&record.stamp) {
+                    last = last.min(Index(record.stamp.index.0 - 1));
+                }
+            })?;
+        }
+    }
+    Ok(last)
+}
+
+/// Says why no replay leads to the record `last`, and how far one does.
+fn out_of_reach(sources: &[Source], chains: &[Chain], last: Index, until: Moment) -> Error {
+    let damage: String = sources.iter().flat_map(Source::damage).map(|it| it + ". ").collect();
+    let mut earlier = chains.iter().filter(|chain| chain.last.index < last);
+    match earlier.find_map(|chain| Leg::to(sources, chain, chain.last.index, until)) {
+        Some(Leg { last: reached, .. }) => anyhow!(
+            "{damage}the sources reach record {}, but none has an intact record that continues \
+             record {reached}. Add a source that has it with --archive or --log, or give up all \
+             later records with --until {reached}",
+            chains[0].last.index
+        ),
+        None => anyhow!(
+            "{damage}no source has an intact snapshot from which its records lead to record \
+             {last}. Add an older backup, an archive or another member's data directory"
+        ),
+    }
+}
+
+/// Refuses a source that contradicts the chosen log. Returns a warning if it parts from that log
+/// for a good reason, or has nothing to compare.
+fn compare(source: &Source, sources: &[Source], leg: &Leg) -> Result<Option<String>> {
+    let chain = &leg.chain;
+    let name = &source.name;
+    let shared = source.extents().filter_map(|it| chain.part_of(it)).map(|it| *it.end()).max();
+    if let Some(index) = shared {
+        // The replay compares only the records that it applies.
+        compare_at(sources, leg, index.min(leg.snapshot.last.index))?;
+    }
+    let is_related = shared.is_some()
+        || source.snapshots().any(|it| it.last.index > Index(0) && chain.has(it.last.into()));
+    let parting = source.extents().find_map(|extent| {
+        let first = chain.part_of(extent).map_or(extent.first, |part| part.end().next());
+        let first = first.max(chain.after.index.next());
+        let term = chain.term_at(first).filter(|_| first <= extent.last.index)?;
+        Some((extent, first, term))
+    });
+    let Some((extent, first, term)) = parting else {
+        let unconnected =
+            format!("{name} is not used: its records do not connect to the restored ones.");
+        return Ok((!is_related).then_some(unconnected));
+    };
+    let is_replaced = term.is_of_other_history(extent.last.term);
+    ensure!(
+        is_related && (is_replaced || first > extent.commit),
+        "{name} and the other sources differ in record {first}, so they are of different venues \
+         or histories: leave one of them out"
+    );
+    let why = match is_replaced {
+        true => "another source has a newer history, which has undone them",
+        false => "they were never committed, and a later primary has replaced them",
+    };
+    Ok(Some(format!(
+        "The records {first} to {} of {name} are left out: {why}.",
+        source.reach.index
+    )))
+}
+
+/// Compares the copies of one record with each other, and with the snapshot if it is of that one.
+fn compare_at(sources: &[Source], leg: &Leg, index: Index) -> Result<()> {
+    if index <= leg.chain.after.index {
+        return Ok(());
+    }
+    let saved = leg.snapshot.last;
+    merge(sources, &leg.chain, &(index..=index), &mut |records| {
+        ensure!(
+            index != saved.index || records[0].stamp == saved,
+            "the snapshot in {} and the other sources differ in record {index}, so they are of \
+             different venues or histories: leave one of them out",
+            sources[leg.source].name
+        );
+        Ok(())
+    })
+}

@@ -1,0 +1,184 @@
+//! Opens the sources of a restore, and checks that they are of one venue.
+
+use super::files::Target;
+use super::manifest::{self, Manifest};
+use crate::disk::archive_folder::digest;
+use crate::disk::salvage::Source;
+use crate::disk::stored::{self, Moment, StoredArchive};
+use crate::disk::{node_kind, stored_config};
+use crate::start::override_files::REHEARSAL;
+use anyhow::{Result, bail, ensure};
+use gavel_config::Settings;
+use gavel_contract::Plan;
+use gavel_pipeline::Given;
+use gavel_raft::ClusterGeneration;
+use gavel_replication::each_limit;
+use gavel_types::{Index, Term};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// What to restore.
+#[derive(Clone)]
+pub struct Request {
+    /// Backups, archives and data directories. The replay begins in the first that it can.
+    pub sources: Vec<PathBuf>,
+    /// The last record to keep.
+    pub until: Moment,
+    /// The node's configuration, in place of those that the sources keep.
+    pub config: Option<PathBuf>,
+    /// Unless this is set, the restored node leaves the archive, the feed and the directory alone.
+    pub is_venue: bool,
+    /// True if nothing is to match until an operator opens the venue.
+    pub is_closed: bool,
+    /// Is told how many records were replayed, and how many there are in all.
+    pub progress: Arc<dyn Fn(u64, u64) + Send + Sync>,
+}
+
+/// The sources of a restore, in the order in which the operator has named them.
+pub(super) struct Sources {
+    pub(super) all: Vec<Source>,
+    /// The manifests of the backups, each with its source's position.
+    pub(super) manifests: Vec<(usize, Manifest)>,
+    /// The text of the newest configuration; `None` if there are only archives.
+    pub(super) configuration: Option<String>,
+    /// A plan under which the records of every source can be replayed.
+    pub(super) plan: Plan,
+    pub(super) is_rehearsal: bool,
+}
+
+/// What a source says about its venue.
+struct Identity {
+    /// The digest of the configured instruments and conventions.
+    instruments: Option<u64>,
+    /// The digest of the cluster's name.
+    cluster: Option<u64>,
+    is_rehearsal: bool,
+}
+
+/// True if the folder is a backup, even an incomplete one.
+pub(super) fn is_packed(folder: &Path) -> bool {
+    folder.join(manifest::NAME).exists() || folder.join("meta.zst").exists()
+}
+
+impl Sources {
+    /// Opens each source. Backups are unpacked into `scratch`.
+    pub(super) fn open(request: &Request, scratch: &Path) -> Result<Self> {
+        let mut all = Vec::new();
+        let mut manifests = Vec::new();
+        let mut identities = Vec::new();
+        let mut configurations = Vec::new();
+        for (nth, folder) in request.sources.iter().enumerate() {
+            let (source, manifest) = open_one(folder, &scratch.join(format!("source-{nth}")))?;
+            let kept = request.config.is_none() && source.folder.join(stored_config::NAME).exists();
+            let kept = kept.then(|| stored::configuration(&source.folder, None)).transpose()?;
+            identities.push(Identity::of(
+                &source,
+                kept.as_ref().map(|it| &it.1),
+                manifest.as_ref(),
+            ));
+            configurations.extend(kept.map(|it| (source.reach, it)));
+            manifests.extend(manifest.map(|it| (nth, it)));
+            all.push(source);
+        }
+        compare(&all, &identities)?;
+        let newest = match &request.config {
+            Some(file) => Some(stored::configuration(scratch, Some(file))?),
+            None => configurations.into_iter().rev().max_by_key(|it| it.0).map(|it| it.1),
+        };
+        let (configuration, settings) = newest.unzip();
+        let plan = plan_for(&all, settings)?;
+        let is_rehearsal = identities.iter().any(|it| it.is_rehearsal);
+        Ok(Self { all, manifests, configuration, plan, is_rehearsal })
+    }
+
+    /// The newest term and the newest history that any source knows.
+    pub(super) fn newest(&self) -> (Term, ClusterGeneration) {
+        let votes = self.all.iter().filter_map(|it| it.vote).map(|it| (it.term.0, it.generation.0));
+        let backups = self.manifests.iter().map(|(_, it)| (it.term, it.history));
+        let logs = self.all.iter().map(|it| (it.reach.term.0, 0));
+        let known = votes.chain(backups).chain(logs);
+        let (term, history) = known.fold((0, 0), |a, b| (a.0.max(b.0), a.1.max(b.1)));
+        (Term(term), ClusterGeneration(history))
+    }
+}
+
+fn open_one(folder: &Path, unpacked: &Path) -> Result<(Source, Option<Manifest>)> {
+    let name = folder.display();
+    let nothing =
+        || format!("{name} is no complete backup, no archive, and no data directory with records");
+    ensure!(folder.is_dir(), nothing());
+    let manifest = is_packed(folder).then(|| Manifest::read(folder)).transpose()?;
+    if let Some(manifest) = &manifest {
+        let mut target = Target::new(unpacked)?;
+        manifest.files.iter().try_for_each(|entry| target.unpack(folder, entry))?;
+        target.keep()?;
+    }
+    let data = if manifest.is_some() { unpacked } else { folder };
+    ensure!(
+        !node_kind::is_hosted(data),
+        "{name} is of a directory node, which is restored only from one whole backup. `--check` \
+         tries that"
+    );
+    let mut source = Source::of_log(data)?;
+    if source.reach.index == Index(0) && StoredArchive::is_in(folder) {
+        source = Source::of_archive(folder)?;
+    }
+    ensure!(source.reach.index > Index(0), nothing());
+    source.name = name.to_string();
+    Ok((source, manifest))
+}
+
+impl Identity {
+    fn of(source: &Source, settings: Option<&Settings>, manifest: Option<&Manifest>) -> Self {
+        let configured = settings.map(|it| Given::of(&it.plan).instruments());
+        let named =
+            settings.and_then(|it| it.cluster.as_ref()).map(|it| digest(it.name.as_bytes()));
+        Self {
+            instruments: source.head.map(|head| head.venue).or(configured),
+            cluster: source.head.map(|head| head.cluster).filter(|it| *it != 0).or(named),
+            is_rehearsal: manifest.is_some_and(|it| it.rehearsal)
+                || source.folder.join(REHEARSAL).exists(),
+        }
+    }
+}
+
+fn compare(sources: &[Source], identities: &[Identity]) -> Result<()> {
+    let differ = |a: Option<u64>, b: Option<u64>| a.zip(b).is_some_and(|(a, b)| a != b);
+    for (nth, (source, one)) in sources.iter().zip(identities).enumerate() {
+        for (earlier, other) in sources.iter().zip(&identities[..nth]) {
+            let why = if differ(one.instruments, other.instruments) {
+                "their configured instruments or conventions differ"
+            } else if differ(one.cluster, other.cluster) {
+                "their clusters have different names"
+            } else if one.is_rehearsal != other.is_rehearsal {
+                "only one of them is a rehearsal"
+            } else {
+                continue;
+            };
+            bail!(
+                "{} and {} are not of one venue: {why}. Leave one of them out",
+                earlier.name,
+                source.name
+            );
+        }
+    }
+    Ok(())
+}
+
+/// The configured plan or the default one, with the instruments and limits that archives record.
+fn plan_for(sources: &[Source], settings: Option<Settings>) -> Result<Plan> {
+    let configured = settings.as_ref().map(|it| Given::of(&it.plan));
+    let plan = settings.unwrap_or_else(Settings::embedded).plan;
+    let archived = sources.iter().filter_map(|it| it.head).map(|head| head.venue_limits());
+    let limits = archived.chain(configured.as_ref().map(Given::limits));
+    let limits = limits.reduce(|one, other| each_limit(&one, &other, u32::max));
+    let Some((founding, limits)) = sources.iter().find_map(Source::founding).zip(limits) else {
+        return Ok(plan);
+    };
+    let plan = founding.plan(limits, plan);
+    ensure!(
+        configured.is_none_or(|it| it.instruments() == Given::of(&plan).instruments()),
+        "the archive was written with other instruments or conventions than --config has"
+    );
+    Ok(plan)
+}

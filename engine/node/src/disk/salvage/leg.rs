@@ -1,0 +1,109 @@
+//! Chooses the snapshots from which a replay begins, and runs it.
+
+use super::{Chain, Snapshot, Source, merge};
+use crate::disk::stored::Moment;
+use anyhow::{Context, Error, Result};
+use gavel_book::Book;
+use gavel_contract::{FileName, FileStore, Plan};
+use gavel_io::files::{DataFiles, text};
+use gavel_io::zstd_codec::Zstd;
+use gavel_pipeline::OfflineReplay;
+use gavel_types::{Index, LogRecord};
+use std::fs::{self, File};
+use std::path::Path;
+
+pub(crate) type Replay = OfflineReplay<Book, DataFiles, Zstd>;
+
+/// A part of a replay without a gap: a snapshot, and the records after it up to `last`.
+#[derive(Clone, Debug)]
+pub(crate) struct Leg {
+    /// The position, among the sources, of the one that has the snapshot.
+    pub(crate) source: usize,
+    pub(crate) snapshot: Snapshot,
+    pub(crate) chain: Chain,
+    pub(crate) last: Index,
+}
+
+impl Leg {
+    /// The leg to a chain's record `last`, from the first source that has a snapshot for it. A data
+    /// directory has the reports and trades before its snapshots, so its newest is taken. Those of
+    /// an archive must be made again, so its oldest is.
+    pub(crate) fn to(
+        sources: &[Source],
+        chain: &Chain,
+        last: Index,
+        until: Moment,
+    ) -> Option<Self> {
+        chain.term_at(last)?;
+        sources.iter().enumerate().find_map(|(nth, source)| {
+            let mut usable = source.snapshots().filter(|it| {
+                it.last.index <= last && until.covers(&it.last) && chain.has(it.last.into())
+            });
+            let snapshot = *if source.is_archive() { usable.next() } else { usable.next_back() }?;
+            Some(Self { source: nth, snapshot, chain: chain.clone(), last })
+        })
+    }
+
+    /// This leg, after those that its archive has before gaps. They add reports and trades.
+    pub(crate) fn with_earlier(self, sources: &[Source]) -> Vec<Self> {
+        let source = self.source;
+        let archive = &sources[source..=source];
+        let before =
+            |chain: &Chain| chain.before(sources, archive).filter(|_| archive[0].is_archive());
+        let chains = std::iter::successors(before(&self.chain), before);
+        let earlier = chains.filter_map(|it| Self::to(archive, &it, it.last.index, Moment::END));
+        let mut legs: Vec<Self> = earlier.map(|leg| Self { source, ..leg }).collect();
+        legs.reverse();
+        legs.push(self);
+        legs
+    }
+
+    /// The number of records to replay.
+    pub(crate) fn records(&self) -> u64 {
+        self.last.0 - self.snapshot.last.index.0
+    }
+
+    /// Replays legs in turn, with stores in the empty `folder`. `apply` must apply the records.
+    pub(crate) fn replay_all(
+        legs: &[Self],
+        sources: &[Source],
+        (plan, folder): (&Plan, &Path),
+        apply: &mut dyn FnMut(&mut Replay, &[LogRecord]) -> Result<()>,
+    ) -> Result<Replay> {
+        let mut done: Option<Replay> = None;
+        for leg in legs {
+            let made = done.take().map_or(Ok(0), |mut it| it.settle()).map_err(Error::msg)?;
+            let source = &sources[leg.source];
+            let (machine, stored) = source.load(&leg.snapshot, plan)?;
+            if let Some(reports_file) = stored {
+                copy_stores(&source.folder, folder, plan, reports_file)?;
+            }
+            let ports = (DataFiles::new(folder, 0), Zstd::new()?);
+            let from = leg.snapshot.last;
+            let replay =
+                done.insert(Replay::open(plan, (machine, from), stored.unwrap_or(made), ports)?);
+            let wanted = from.index.next()..=leg.last;
+            merge(sources, &leg.chain, &wanted, &mut |records| apply(replay, records))?;
+        }
+        done.context("there is nothing to replay")
+    }
+}
+
+/// Copies the stored reports and trades that go with a snapshot, if the plan has such stores.
+fn copy_stores(from: &Path, to: &Path, plan: &Plan, reports_file: u64) -> Result<()> {
+    for file in DataFiles::new(from, 0).list()? {
+        let is_needed = match file.name {
+            FileName::Reports(number) if plan.reports.bytes_max > 0 => {
+                number <= reports_file || (FileName::FETCHED..FileName::FORMER).contains(&number)
+            }
+            FileName::Trades(_) => plan.trades_bytes_max > 0,
+            _ => false,
+        };
+        if is_needed {
+            let [original, copy] = [from, to].map(|folder| folder.join(text(file.name)));
+            let copied = fs::copy(&original, &copy).and_then(|_| File::open(&copy)?.sync_all());
+            copied.with_context(|| format!("cannot copy {}", original.display()))?;
+        }
+    }
+    Ok(())
+}

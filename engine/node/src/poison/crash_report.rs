@@ -1,0 +1,135 @@
+//! Names the record at which a node's machine panics or hangs, and notes it for the next start.
+//!
+//! Invariants: a machine that hangs ends the process, as one that panics does.
+//! Not here: whether the record fails again, and what follows from that (void).
+
+use super::hang_detector::{HangDetector, POLL};
+use crate::events::{self, event};
+use gavel_contract::{ApplyProbe, Applying};
+use gavel_io::atomic_file::{Care, replace};
+use gavel_link::Watermark;
+use gavel_types::{CommandKind, Index, LogId, SessionSlot};
+use serde::{Deserialize, Serialize};
+use std::cell::OnceCell;
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, LazyLock, Once, OnceLock};
+use std::{fs, io, panic, thread};
+
+/// The file in the data directory that holds a [`Suspect`].
+const NAME: &str = "failed-record.json";
+
+/// What to do about a failure that voiding cannot end.
+pub(crate) const RESTORE_ADVICE: &str = "If it recurs at every node, go back to a time before it \
+    with `gavel data restore DIR NEW-DIR --until TIME --as-venue --closed`";
+
+/// The probe of the machine that recovery fills, and that the executor then takes over.
+static EXECUTOR: LazyLock<Arc<ApplyProbe>> = LazyLock::new(Arc::default);
+/// The commit position; unset during recovery, which applies only committed records.
+static COMMIT: OnceLock<Watermark> = OnceLock::new();
+
+thread_local! {
+    static OWN: OnceCell<Arc<ApplyProbe>> = const { OnceCell::new() };
+}
+
+/// The record at which the last process has failed.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Suspect {
+    pub(crate) index: u64,
+    pub(crate) term: u64,
+    /// True if the process knew that, even if its log does not say so yet.
+    pub(crate) is_committed: bool,
+}
+
+impl Suspect {
+    pub(crate) fn read(data: &Path) -> Option<Self> {
+        serde_json::from_slice(&fs::read(data.join(NAME)).ok()?).ok()
+    }
+
+    pub(crate) fn forget(data: &Path) {
+        // If the file stays, the next start only checks the record again.
+        let _ = fs::remove_file(data.join(NAME));
+    }
+}
+
+/// Begins to watch the machines of a matching node. Call it on the thread that recovers.
+pub(crate) fn install(data: &Path) -> io::Result<()> {
+    runs_executor();
+    let of_hook = PathBuf::from(data);
+    let other_panics = panic::take_hook();
+    panic::set_hook(Box::new(move |panic| {
+        gavel_io::allocation_guard::mark_cold();
+        let own = OWN.try_with(|it| it.get().map(|probe| probe.read())).ok().flatten();
+        match own.filter(|at| at.is_inside) {
+            Some(at) => report(&of_hook, at, "panicked"),
+            None => event!(Failed, "no single record explains the panic. {RESTORE_ADVICE}"),
+        }
+        other_panics(panic);
+    }));
+    let data = PathBuf::from(data);
+    let watch = move || {
+        let mut detector = HangDetector::default();
+        while !detector.poll(EXECUTOR.read()) {
+            thread::park_timeout(POLL);
+        }
+        report(&data, EXECUTOR.read(), "hung");
+        events::finish();
+        std::process::abort()
+    };
+    thread::Builder::new().name("gavel-hangs".into()).spawn(watch).map(drop)
+}
+
+/// Says that the calling thread runs the executor's machine.
+pub(crate) fn runs_executor() {
+    OWN.with(|own| _ = own.set(Arc::clone(&EXECUTOR)));
+}
+
+/// The probe for a machine that the calling thread will run.
+pub(crate) fn own_probe() -> Arc<ApplyProbe> {
+    OWN.with(|own| Arc::clone(own.get_or_init(Arc::default)))
+}
+
+/// Ends recovery: from now on, a record is committed only if `commit` has passed it.
+pub(crate) fn follow_commit(commit: Watermark) {
+    COMMIT.get_or_init(|| commit);
+}
+
+/// The record that the executor has begun last.
+pub(crate) fn last_begun() -> LogId {
+    EXECUTOR.read().record
+}
+
+/// The command that voids a record of this data directory.
+pub(crate) fn void_command(data: &Path, index: Index) -> String {
+    let path = data.display().to_string();
+    let is_plain = path.chars().all(|it| it.is_alphanumeric() || "/._-+".contains(it));
+    let word = if is_plain { path } else { format!("'{}'", path.replace('\'', r"'\''")) };
+    format!("gavel data void {word} {index}")
+}
+
+fn report(data: &Path, at: Applying, how: &str) {
+    // The executor and the shadow may fail at the same record. The second waits for the first.
+    static ONCE: Once = Once::new();
+    ONCE.call_once(|| {
+        let LogId { term, index } = at.record;
+        let is_committed = COMMIT.get().is_none_or(|commit| commit.read().index >= index);
+        let suspect = Suspect { index: index.0, term: term.0, is_committed };
+        let text = serde_json::to_vec(&suspect).expect("it is only numbers");
+        // A sync would delay the failover. Without the file, the record is met once more.
+        let _ = replace(&data.join(NAME), &text, Care::Visible);
+        let kind = CommandKind::from_code(at.kind);
+        let mut what = kind.map_or("unknown".into(), |kind| format!("{kind:?}"));
+        if at.session != SessionSlot::NONE {
+            let _ = write!(what, " of session {}", at.session);
+        }
+        if let Some(symbol) = at.symbol {
+            let _ = write!(what, ", in instrument {symbol}");
+        }
+        event!(
+            PoisonRecord,
+            "the engine {how} at record {index} ({what}). If the venue does not come back by \
+             itself, run `{}`, and start the nodes",
+            void_command(data, index)
+        );
+    });
+}

@@ -1,0 +1,9 @@
+//! Detects a *poison record*: one at which the machine panics or hangs. Every replica has the same
+//! bug, so replication is no help.
+//!
+//! Not here: voiding such a record (void).
+
+pub(crate) mod crash_report;
+pub(crate) mod furthest_record;
+pub mod guard;
+mod hang_detector;

@@ -1,0 +1,50 @@
+//! The file by which a restored or switched venue starts closed.
+//!
+//! Invariants: the file counts only for the first record of a new history, so it need not be
+//! removed when the venue is opened.
+
+use gavel_config::Settings;
+use gavel_io::atomic_file::{Care, replace};
+use gavel_types::Feature;
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+const NAME: &str = "start-closed";
+/// The file of a venue that was recovered without `--closed`.
+const OPEN: &str = "start-open";
+
+/// The warning for an operator who recovers a venue without `--closed`.
+pub const OPEN_WARNING: &str = "without --closed, the venue trades as soon as it starts, with \
+    orders that may have been cancelled since. Funded instruments wait for `gavel ledger \
+    reconcile`.";
+
+/// Says whether the next history that begins in this data directory starts closed.
+///
+/// # Errors
+/// If the directory cannot be written.
+pub fn set(data: &Path, is_closed: bool) -> io::Result<()> {
+    if is_closed {
+        return replace(&data.join(NAME), b"", Care::Durable);
+    }
+    replace(&data.join(OPEN), b"", Care::Durable)?;
+    match std::fs::remove_file(data.join(NAME)) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    }
+}
+
+/// Puts the file's meaning into the settings.
+pub(super) fn follow(settings: &mut Settings) -> Result<(), String> {
+    settings.plan.starts_closed = settings.data_dir.join(NAME).exists();
+    settings.plan.is_recovered =
+        settings.plan.starts_closed || settings.data_dir.join(OPEN).exists();
+    let rules_max = settings.cluster.as_ref().map(|cluster| cluster.plan.rules_max);
+    if settings.plan.starts_closed && rules_max.is_some_and(|it| !it.has(Feature::RecoveryHalts)) {
+        return Err(format!(
+            "a venue can start closed only from version {} of the matching rules on: raise \
+             cluster.matching_rules_max",
+            Feature::RecoveryHalts.since()
+        ));
+    }
+    Ok(())
+}

@@ -1,0 +1,167 @@
+//! The decision to void a record: how it is made, kept in a data directory, and told to peers.
+
+use super::Diagnosis;
+use crate::cluster::peer_calls::{self, Others, PATIENCE};
+use crate::disk::vote_file;
+use crate::poison::crash_report;
+use anyhow::{Context, Result, bail, ensure};
+use gavel_config::Settings;
+use gavel_io::atomic_file::{Care, replace};
+use gavel_replication::state::membership;
+use gavel_types::{Body, Feature, Index, LogRecord, NodeId, Stamp, Term};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+use zerocopy::{FromBytes, IntoBytes};
+
+/// The file with the Void record that an operator has decided on.
+const PENDING: &str = "void-pending";
+/// The file with the Void records that this node has put into its log.
+const DONE: &str = "voided";
+const TOPIC: &[u8] = b"voided records\n";
+
+/// A Void record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Decision(pub(super) LogRecord);
+
+impl Decision {
+    /// The stamp of the poison record.
+    pub(super) fn voids(&self) -> Stamp {
+        let Ok(Body::Void(void)) = self.0.command.parse() else { unreachable!("it was checked") };
+        Stamp { term: void.term, ..self.0.stamp }
+    }
+
+    pub(super) fn list(bytes: &[u8]) -> impl Iterator<Item = Self> {
+        let records = bytes.chunks_exact(size_of::<LogRecord>()).filter_map(LogRecord::from_stored);
+        records.filter(|it| matches!(it.command.parse(), Ok(Body::Void(_)))).map(Self)
+    }
+
+    pub(super) fn pending(data: &Path) -> Option<Self> {
+        Self::list(&read(data, PENDING)).next()
+    }
+
+    pub(super) fn drop_pending(data: &Path) {
+        // A decision that stays is harmless: it names a record that the log lacks.
+        let _ = fs::remove_file(data.join(PENDING));
+    }
+
+    pub(super) fn is_done(&self, data: &Path) -> bool {
+        Self::list(&read(data, DONE)).any(|done| done == *self)
+    }
+
+    pub(super) fn note_done(&self, data: &Path) -> io::Result<()> {
+        let all = [&read(data, DONE), self.0.as_bytes()].concat();
+        replace(&data.join(DONE), &all, Care::Durable)
+    }
+}
+
+fn read(data: &Path, name: &str) -> Vec<u8> {
+    fs::read(data.join(name)).unwrap_or_default()
+}
+
+/// What the other members say.
+#[derive(Default)]
+pub(super) struct PeerView {
+    /// The term and the index of the record that each executor has begun last.
+    begun: Vec<(NodeId, Term, Index)>,
+    pub(super) done: Vec<Decision>,
+    pub(super) pending: Vec<Decision>,
+}
+
+impl PeerView {
+    /// Empty on a single node, and if the cluster's key cannot be read.
+    pub(super) fn ask(data: &Path, settings: &Settings) -> Self {
+        let cluster = settings.cluster.as_ref().filter(|_| vote_file::is_member(data));
+        let others = cluster.and_then(|cluster| Others::of(data, cluster, &settings.plan).ok());
+        let mut view = Self::default();
+        for (node, answer) in others.iter().flat_map(|it| it.ask(TOPIC, &[], PATIENCE)) {
+            let Ok(([term, index, done], rest)) = <[u64; 3]>::read_from_prefix(&answer) else {
+                continue;
+            };
+            view.begun.push((node, Term(term), Index(index)));
+            view.done.extend(Decision::list(rest).take(done as usize));
+            view.pending.extend(Decision::list(rest).skip(done as usize));
+        }
+        view
+    }
+
+    /// Answers the other members from now on.
+    pub(super) fn answer(data: &Path) {
+        let data = PathBuf::from(data);
+        peer_calls::answer(TOPIC, move |_| {
+            let begun = crash_report::last_begun();
+            let done = read(&data, DONE);
+            let head = [begun.term.0, begun.index.0, Decision::list(&done).count() as u64];
+            [head.as_bytes(), &done, &read(&data, PENDING)].concat()
+        });
+    }
+
+    /// Refuses a decision that would undo what a running member has answered.
+    pub(super) fn check(&self, decision: &Decision) -> Result<()> {
+        let voided = decision.voids();
+        for (node, term, index) in &self.begun {
+            ensure!(
+                *index <= voided.index || term.is_of_other_history(voided.term),
+                "node {node} has gone on to record {index}, so record {} is not voided. Start \
+                 this node, with the build of node {node}",
+                voided.index
+            );
+        }
+        Ok(())
+    }
+}
+
+/// Decides to void a diagnosed record, unless `is_dry_run`. The node on this data directory, and
+/// then each other member, does it at its next start, or at once if it waits at that record.
+///
+/// # Errors
+/// If voiding could lose more than the record, or the decision cannot be written.
+pub fn decide(
+    data: &Path,
+    settings: &Settings,
+    diagnosis: &Diagnosis,
+    closes_venue: bool,
+    is_dry_run: bool,
+) -> Result<()> {
+    let index = diagnosis.record.stamp.index;
+    let restore = format!(
+        "Run `gavel data restore {} NEW-DIR --until {} --as-venue --closed` instead",
+        data.display(),
+        index.0 - 1
+    );
+    ensure!(
+        diagnosis.can_be_voided,
+        "voiding needs version {} of the matching rules. {restore}",
+        Feature::RecoveryHalts.since()
+    );
+    ensure!(!has_later_members(data, index), "the members have changed since. {restore}");
+    let symbol = diagnosis.instrument.as_ref().map(|(symbol, _)| *symbol).unwrap_or_default();
+    let failure = gavel_session::Poison {
+        symbol,
+        quarantine: diagnosis.quarantine,
+        has_reported: diagnosis.has_reported,
+    };
+    let closes_venue = closes_venue || diagnosis.starts_closed;
+    let decision = Decision(failure.void(&diagnosis.record, closes_venue));
+    let peers = PeerView::ask(data, settings);
+    peers.check(&decision)?;
+    let mut known = peers.done.iter().chain(&peers.pending);
+    if known.any(|other| other.voids() == decision.voids() && *other != decision) {
+        bail!("another member has a different decision on record {index}. Start this node");
+    }
+    if is_dry_run {
+        return Ok(());
+    }
+    let path = data.join(PENDING);
+    let written = replace(&path, decision.0.as_bytes(), Care::Durable);
+    // The node must be able to read the file, whatever the operator's user and umask.
+    let readable = || fs::set_permissions(&path, fs::Permissions::from_mode(0o644));
+    written.and_then(|()| readable()).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// True if the vote file has a membership from this record or a later one.
+pub(super) fn has_later_members(data: &Path, index: Index) -> bool {
+    let vote = vote_file::read(&data.join(vote_file::NAME)).ok();
+    let members = vote.and_then(|vote| membership(&vote.body)?.config);
+    members.is_some_and(|members| members.index >= index)
+}

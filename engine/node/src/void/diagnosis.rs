@@ -1,0 +1,181 @@
+//! Finds out by a replay whether a record is a poison record, and what voiding it means.
+
+use crate::disk::stored::{Replayed, StoredLog};
+use crate::poison::crash_report::RESTORE_ADVICE;
+use crate::poison::furthest_record;
+use crate::poison::guard::{self, Poisoned};
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use gavel_config::Settings;
+use gavel_contract::{Applying, Machine, Outbox};
+use gavel_journal::LogPoint;
+use gavel_pipeline::Given;
+use gavel_types::{
+    AdminStart, Body, CommandKind, Feature, Index, LogRecord, Quarantine, Report, SymbolId, Term,
+};
+use gavel_venue::VenueState;
+use std::fmt;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, mpsc};
+
+/// A record at which this build fails.
+#[derive(Clone, Debug)]
+pub struct Diagnosis {
+    pub record: LogRecord,
+    /// The panic's place and message, or that the machine hangs.
+    pub how: String,
+    /// The sender's session, with the name of its key.
+    pub session: Option<String>,
+    /// The instrument in which the record fails, with its name.
+    pub instrument: Option<(SymbolId, String)>,
+    pub quarantine: Quarantine,
+    /// True if the record makes a report before it fails, which a client may have got, or if it
+    /// announces a rollback. Voiding it is then a rollback.
+    pub has_reported: bool,
+    /// True if the record is the first of a venue that starts closed.
+    pub(super) starts_closed: bool,
+    /// How many records follow it in this log. None of them was answered.
+    pub later_records: u64,
+    pub(super) can_be_voided: bool,
+}
+
+impl fmt::Display for Diagnosis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let LogRecord { stamp, command } = &self.record;
+        write!(f, "record {} of {}", stamp.index, gavel_venue::instant(stamp.time))?;
+        if let Some(kind) = CommandKind::from_code(command.kind) {
+            write!(f, " ({kind:?})")?;
+        }
+        if let Some(session) = &self.session {
+            write!(f, " from session {session}")?;
+        }
+        f.write_str(" fails")?;
+        if let Some((_, name)) = &self.instrument {
+            write!(f, " in instrument {name}")?;
+        }
+        write!(f, ": the engine {}", self.how)
+    }
+}
+
+/// A record's surroundings in a log.
+pub(super) struct Located {
+    pub(super) log: StoredLog,
+    /// The newest snapshot's position, and the log's end.
+    pub(super) start: LogPoint,
+    pub(super) end: LogPoint,
+    /// `None` if the record is not between the two.
+    pub(super) record: Option<LogRecord>,
+    /// The term of the record before it.
+    term_before: Term,
+}
+
+impl Located {
+    pub(super) fn of(data: &Path, index: Index) -> Result<Self> {
+        let log = StoredLog::open(data)?;
+        let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);
+        let mut record = None;
+        let mut term_before = start.last.term;
+        let end = log.read(&start, &mut |it| {
+            if it.stamp.index == index {
+                record = Some(*it);
+            } else if it.stamp.index < index {
+                term_before = it.stamp.term;
+            }
+        })?;
+        Ok(Self { log, start, end: end.point(), record, term_before })
+    }
+}
+
+/// Replays a data directory's log up to the record `index`.
+///
+/// # Errors
+/// Unless that is the first record at which the machine fails. If it is, the process keeps the
+/// memory of one machine.
+pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagnosis> {
+    let Located { log, start, end, record, term_before } = Located::of(data, index)?;
+    ensure!(index > start.last.index, "record {index} is in a snapshot, so it was applied");
+    let record = record.with_context(|| {
+        format!(
+            "the log ends at record {}, so record {index} never reached this disk. Start the \
+             nodes: if the request is repeated, they name its new record",
+            end.last.index
+        )
+    })?;
+    let has_reported = Arc::new(AtomicBool::new(false));
+    let mut out = NotesReports(Arc::clone(&has_reported));
+    let (reached, before) = mpsc::channel();
+    let settings = settings.clone();
+    let replayed = guard::run(move || {
+        let Replayed { mut machine, .. } =
+            log.replay(&settings, (&start, Some(Index(index.0 - 1))))?;
+        let session = machine.sessions().get(record.command.session.0 as usize).copied();
+        let venue = VenueState::of(&machine, &settings.plan.book.symbols);
+        reached.send((venue, session)).expect("the caller waits");
+        Given::of(&settings.plan).admit(&record, &mut machine).map_err(|why| anyhow!("{why}"))?;
+        machine.apply_whole(&record, &mut out);
+        Ok(())
+    });
+    let Err(error) = replayed else {
+        bail!("this build applies record {index} without a failure. {RESTORE_ADVICE}");
+    };
+    let Ok((venue, session)) = before.try_recv() else { return Err(error) };
+    let Poisoned { at, how } = error.downcast()?;
+    if let Some(furthest) = furthest_record::beyond(data, record.stamp) {
+        bail!(
+            "this node has applied record {index} before, and gone on to record {furthest}, so a \
+             void would lose what was acknowledged. Start the build that ran then. {RESTORE_ADVICE}"
+        );
+    }
+    let begins_rollback = record.stamp.term.follows_rollback(term_before);
+    let asks_closed = matches!(
+        record.command.parse(),
+        Ok(Body::AdminStart(start)) if start.incarnation & AdminStart::CLOSED != 0
+    );
+    let symbol = at.symbol.filter(|symbol| venue.symbol_settings(*symbol).is_some());
+    Ok(Diagnosis {
+        record,
+        how,
+        session: session.map(|it| match venue.keys.get(&it.key_id) {
+            Some(key) => format!("{} (key {})", it.uuid, key.key.name),
+            None => it.uuid.to_string(),
+        }),
+        instrument: symbol.map(|symbol| (symbol, venue.label(symbol))),
+        quarantine: symbol.map_or(Quarantine::None, |it| quarantine(it, &record, &at, &venue)),
+        has_reported: has_reported.load(Ordering::Acquire) || begins_rollback,
+        starts_closed: begins_rollback && asks_closed,
+        later_records: end.last.index.0 - index.0,
+        can_be_voided: venue.rules.has(Feature::RecoveryHalts),
+    })
+}
+
+/// Cancels stay possible, unless they are what fails.
+fn quarantine(
+    symbol: SymbolId,
+    record: &LogRecord,
+    at: &Applying,
+    venue: &VenueState,
+) -> Quarantine {
+    let is_cancel = matches!(record.command.parse(), Ok(Body::Cancel(it)) if it.symbol == symbol);
+    let is_second = venue.quarantined.contains_key(&symbol);
+    if is_cancel || at.is_mass_cancel || is_second {
+        Quarantine::Frozen
+    } else {
+        Quarantine::CancelOnly
+    }
+}
+
+/// Notes that there was a report, in a place that outlives the replay.
+struct NotesReports(Arc<AtomicBool>);
+
+impl Outbox for NotesReports {
+    // The failure may lie in the encoding of the feed.
+    const KEEPS_MESSAGES: bool = true;
+
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, _: Report) {
+        self.0.store(true, Ordering::Release);
+    }
+}

@@ -1,0 +1,36 @@
+//! Plans the opening of a venue that has started closed, or of a quarantined instrument.
+
+use super::Planner;
+use gavel_api::{Problem, model};
+use gavel_types::Quarantine;
+
+impl Planner<'_> {
+    pub(super) fn open(&mut self, asked: &model::Open) -> Result<(), Problem> {
+        let how = if asked.auction { " by auction" } else { "" };
+        if let Some(word) = &asked.symbol {
+            let symbol = self.after.symbol(word)?;
+            let name = self.after.label(symbol);
+            match self.after.quarantined.remove(&symbol) {
+                None if self.after.is_closed => {
+                    return Err(Problem::invalid(format!(
+                        "The whole venue is closed. To open only {name}, halt the other \
+                         instruments, and run `gavel venue open`."
+                    )));
+                }
+                None => return Ok(()),
+                Some(Quarantine::Frozen) => {
+                    self.say(format!("All orders of {name} are cancelled, and it opens{how}."));
+                }
+                Some(_) => self.say(format!("{name} opens{how}.")),
+            }
+            self.plan.draft.open(Some(symbol), asked.auction);
+        } else if std::mem::take(&mut self.after.is_closed) {
+            self.say(format!("The venue opens{how}."));
+            self.plan.draft.open(None, asked.auction);
+            if self.after.is_unreconciled && !self.after.assets.is_empty() {
+                self.say("The ledger still waits for `gavel ledger reconcile`.".into());
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,85 @@
+//! `gavel data void`: gets a venue past a record at which every node fails.
+//!
+//! Not here: the replay that confirms the failure, and the change of the log (gavel-node).
+
+use crate::outcome::Outcome;
+use crate::progress;
+use anyhow::Result;
+use gavel_node::void::{Diagnosis, decide, diagnose};
+use gavel_text::printable;
+use gavel_types::{Index, Quarantine};
+use std::path::PathBuf;
+
+/// Options of `gavel data void`.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct VoidArgs {
+    /// The data directory of a node that has failed at the record. The node may be waiting.
+    data_dir: PathBuf,
+    /// The record's index, as the node's event `poison_record` names it.
+    record: u64,
+    /// Halt all instruments until `gavel venue open`, and not just the one that fails.
+    #[arg(long)]
+    closed: bool,
+    /// Only say what fails, and what voiding would do.
+    #[arg(long)]
+    dry_run: bool,
+    /// Print one line of JSON.
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+pub(crate) fn run(args: &VoidArgs) -> Result<Outcome> {
+    let data = &args.data_dir;
+    let (_, settings) = gavel_node::stored::configuration(data, None)?;
+    let found = progress::during("replaying", || diagnose(data, &settings, Index(args.record)))?;
+    decide(data, &settings, &found, args.closed, args.dry_run)?;
+    if args.json {
+        let answer = serde_json::json!({
+            "index": args.record,
+            "failure": found.how,
+            "session": found.session,
+            "instrument": found.instrument.as_ref().map(|(_, name)| name),
+            "frozen": found.quarantine == Quarantine::Frozen,
+            "rollback": found.has_reported,
+            "later_records": found.later_records,
+            "changed": !args.dry_run,
+        });
+        println!("{answer}");
+    } else {
+        print(&found, args);
+    }
+    Ok(Outcome::Success)
+}
+
+fn print(found: &Diagnosis, args: &VoidArgs) {
+    println!("{}", printable(&found.to_string()));
+    if found.session.is_some() {
+        println!("Its sender gets a rejection.");
+    }
+    println!("Later records, none of which was answered, are dropped: {}.", found.later_records);
+    match &found.instrument {
+        Some((id, name)) => {
+            println!("{} is halted until `gavel venue open --symbol {id}`.", printable(name));
+        }
+        None => println!("No instrument is at fault, so keep the sender from repeating it."),
+    }
+    if found.quarantine == Quarantine::Frozen {
+        println!("Its orders cannot be cancelled until then. Opening it cancels them all.");
+    }
+    if args.closed {
+        println!("The venue is closed until `gavel venue open`.");
+    }
+    if found.has_reported {
+        println!(
+            "A report of the record may have left, so this is a rollback. FIX sessions must \
+             confirm it, and withdrawals wait for `gavel ledger reconcile`."
+        );
+    } else {
+        println!("Nothing that was acknowledged is lost.");
+    }
+    if args.dry_run {
+        println!("This was a dry run: nothing is changed.");
+    } else {
+        println!("Decided. Nodes that wait at the record go on by themselves. Start the others.");
+    }
+}

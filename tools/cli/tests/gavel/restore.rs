@@ -1,0 +1,302 @@
+//! Point-in-time recovery, and the repair of logs and stores from other copies.
+
+use crate::archive::{self, text};
+use crate::postings::{cross, fund};
+use crate::recovery_site::ADMINS;
+use crate::rule::leader;
+use crate::venue::{GAVEL, Venue, trade, trade_with, wait};
+use gavel_journal::format::{Probe, UNIT_BYTES, probe};
+use gavel_lab::Signal;
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::node::PrivateNode;
+use serde_json::{Value, json};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+const FIRST_SEGMENT: &str = "wal-0000000000000001.seg";
+const A_TRADE: &str = "sell 1 @ 5\nbuy 1 @ 5\n";
+/// Places within a block.
+const IN_HEADER: usize = 40;
+const IN_RECORDS: usize = 140;
+
+fn restart(node: &mut PrivateNode) {
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+}
+
+fn flip(file: &Path, at: usize) {
+    let mut bytes = fs::read(file).unwrap();
+    bytes[at] ^= 1;
+    fs::write(file, bytes).unwrap();
+}
+
+/// Flips a bit in the block that holds a record.
+fn damage(data: &Path, record: u64, within: usize) {
+    let file = data.join(FIRST_SEGMENT);
+    let holds =
+        |unit: &[u8]| matches!(probe(unit), Probe::Header(it) if it.last_index().0 >= record);
+    let nth = fs::read(&file).unwrap().chunks(UNIT_BYTES).position(holds).unwrap();
+    flip(&file, nth * UNIT_BYTES + within);
+}
+
+fn files(folder: &Path) -> Vec<(PathBuf, Vec<u8>)> {
+    let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let mut paths: Vec<_> = paths.filter(|path| path.is_file()).collect();
+    paths.sort();
+    paths.into_iter().map(|path| (path.clone(), fs::read(path).unwrap())).collect()
+}
+
+fn state(venue: &Venue, words: &str) -> Value {
+    venue.json(0, &format!("data state {words}"))
+}
+
+fn warns(restored: &Value, part: &str) {
+    assert!(restored["warnings"].to_string().contains(part), "{restored}");
+}
+
+#[test]
+fn an_archive_restores_alone_or_brings_a_backup_forward_up_to_a_chosen_record() {
+    let venue = archive::venue("");
+    let mut node = venue.node("data");
+    fund(&venue);
+    cross(&node);
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    let backup = venue.json(0, "data backup data backup");
+    cross(&node);
+    venue.json(0, "ledger deposit 2 5 USD --id late --admin data");
+    let exports = || {
+        ["venue trades --after 0", "ledger postings --day all", "ledger balances"]
+            .map(|words| text(&venue, &format!("{words} --admin data")))
+    };
+    let before = exports();
+    assert_eq!(before[0].lines().count(), 3);
+    let trades = venue.json(0, "venue trades --after 0 --admin data")["trades"].clone();
+    node.stop().unwrap();
+    fs::rename(venue.path("data"), venue.path("dead")).unwrap();
+    let dead = files(&venue.path("dead"));
+
+    let counts = |of: &Value| json!([of["trades"], of["transfers"]]);
+    for until in [&backup["index"].to_string(), trades[0]["time"].as_str().unwrap()] {
+        let dry = venue.json(0, &format!("data restore archive data --dry-run --until {until}"));
+        assert_eq!([counts(&dry["kept"]), counts(&dry["lost"])], [json!([1, 2]), json!([1, 1])]);
+        assert_eq!(
+            dry["digest"],
+            state(&venue, &format!("archive --until {until}"))["node_digest"]
+        );
+    }
+    venue.refuses(2, "data restore archive data --until 99999", "the sources end with record");
+    assert!(!venue.path("data").exists());
+
+    let digest = &state(&venue, "dead")["node_digest"];
+    for sources in ["backup data --archive archive", "dead data", "archive data --as-venue"] {
+        let _ = fs::remove_dir_all(venue.path("data"));
+        let restored = venue.json(0, &format!("data restore {sources}"));
+        assert_eq!((&restored["digest"], &restored["warnings"]), (digest, &json!([])));
+        restart(&mut node);
+        assert_eq!(exports(), before, "{sources}");
+        trade(node.addr(), A_TRADE);
+        node.stop().unwrap();
+    }
+    assert!(files(&venue.path("dead")) == dead, "a source is not changed");
+    // The restored venue has continued its archive, in a new history.
+    let again = venue.json(0, "data restore archive --log data --dry-run");
+    assert_eq!(counts(&again["kept"]), json!([3, 3]));
+    assert!(again["term"].as_u64() > backup["term"].as_u64());
+    venue.json(0, "data archive verify archive --replay");
+    venue.json(0, "data backup data second");
+
+    flip(&venue.path("archive/000000000/000000000002.gva"), 250);
+    venue.refuses(2, "data restore archive new", "does not match its hash");
+    let mended = venue.json(0, "data restore archive new --log dead");
+    warns(&mended, "file 2 of the archive");
+    assert_eq!(mended["digest"], again["digest"]);
+}
+
+#[test]
+fn another_venue_is_refused_and_an_older_history_is_cut_where_it_parts() {
+    let venue = Venue::new();
+    let [mut node, mut other] = ["data", "other"].map(|data| venue.node(data));
+    trade(other.addr(), A_TRADE);
+    other.stop().unwrap();
+    trade(node.addr(), A_TRADE);
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    let index = state(&venue, "data")["index"].as_u64().unwrap();
+    trade(node.addr(), &A_TRADE.repeat(9));
+    node.stop().unwrap();
+    venue.refuses(2, "data restore data new --log other", "differ in record");
+    venue.refuses(2, "data restore other new --log data", "differ in record");
+
+    fs::rename(venue.path("data"), venue.path("old")).unwrap();
+    venue.json(0, &format!("data restore old data --until {index} --as-venue"));
+    restart(&mut node);
+    trade(node.addr(), A_TRADE);
+    assert_eq!(text(&venue, "venue trades --after 0 --admin data").lines().count(), 3);
+    node.stop().unwrap();
+    let merged = venue.json(0, "data restore old new --log data");
+    warns(&merged, &format!("The records {} to", index + 1));
+    assert_eq!(merged["digest"], state(&venue, "data")["node_digest"]);
+    venue.refuses(2, "data restore new --log data --dry-run", "is a rehearsal");
+}
+
+#[test]
+fn three_logs_with_a_bad_block_each_restore_everything_and_repair_each_other() {
+    let venue = Venue::new();
+    let mut nodes = venue.cluster(GAVEL.as_ref());
+    let addrs = nodes.addrs();
+    // After each verification, all members begin a new block.
+    let places = [IN_HEADER, IN_RECORDS, IN_HEADER, IN_RECORDS].map(|within| {
+        trade(leader(&nodes), &A_TRADE.repeat(3));
+        venue.json(0, "cluster verify nodes --wait 30");
+        (state(&venue, "nodes/node-1")["index"].as_u64().unwrap(), within)
+    });
+    addrs.iter().for_each(|addr| nodes.kill(*addr).unwrap());
+    let merge = "data restore nodes/node-1 --log nodes/node-2 --log nodes/node-3 --dry-run";
+    let whole = venue.json(0, merge);
+    assert_eq!(whole["kept"]["trades"], 12);
+    for (addr, (record, within)) in addrs.iter().zip(places) {
+        damage(nodes.data(*addr).unwrap(), record, within);
+    }
+    venue.refuses(2, "data restore nodes/node-1 new", "give up all later records with --until");
+    assert_eq!(venue.json(0, merge)["digest"], whole["digest"]);
+
+    // What an interrupted repair has left may be damaged too.
+    fs::write(venue.path("nodes/node-1/log-repair"), "damaged").unwrap();
+    addrs.iter().for_each(|addr| nodes.restart(*addr).unwrap());
+    trade(leader(&nodes), A_TRADE);
+    for id in 1..=3 {
+        let export = format!("venue trades --after 0 --admin nodes/node-{id}");
+        wait(&export, || text(&venue, &export).lines().count() == 1 + 13);
+    }
+}
+
+#[test]
+fn a_single_node_repairs_a_block_from_its_archive_and_keeps_what_is_not_archived() {
+    let venue = archive::venue("");
+    let mut node = venue.node("data");
+    trade(node.addr(), &A_TRADE.repeat(3));
+    node.stop().unwrap();
+    let archived = state(&venue, "archive")["index"].as_u64().unwrap();
+    restart(&mut node);
+    trade(node.addr(), A_TRADE);
+    node.kill().unwrap();
+    let before = state(&venue, "data");
+    damage(node.data(), archived - 2, IN_HEADER);
+    restart(&mut node);
+    node.stop().unwrap();
+    let after = state(&venue, &format!("data --until {}", before["index"]));
+    assert_eq!(after["node_digest"], before["node_digest"]);
+    venue.json(0, "data journal verify data");
+    assert_eq!(venue.json(0, "data restore data --archive archive --dry-run")["kept"]["trades"], 4);
+}
+
+#[test]
+fn members_get_the_history_that_all_have_lost_from_the_archive() {
+    let venue = archive::venue("delay_s = 1\n");
+    let mut nodes = venue.cluster(GAVEL.as_ref());
+    let addrs = nodes.addrs();
+    trade(leader(&nodes), &A_TRADE.repeat(3));
+    venue.json(0, "cluster verify nodes --wait 30");
+    for (id, addr) in (1..).zip(&addrs) {
+        venue.snapshot(&format!("nodes/node-{id}"), || nodes.signal(*addr, Signal::USR1).unwrap());
+    }
+    let export = || text(&venue, "venue trades --after 0 --admin nodes/node-1");
+    let before = export();
+    assert_eq!(before.lines().count(), 1 + 3);
+    nodes.stop().unwrap();
+    for addr in &addrs {
+        for store in ["rep-0000000000000001.gvr", "trd-0000000000000001.gvt"] {
+            fs::remove_file(nodes.data(*addr).unwrap().join(store)).unwrap();
+        }
+        nodes.restart(*addr).unwrap();
+    }
+    wait("the trades are back", || export() == before);
+    assert!(venue.path("nodes/node-1/rep-f000000000000000.gvf").exists());
+}
+
+#[test]
+fn the_trades_before_a_gap_in_the_archive_are_restored_too() {
+    let venue = archive::venue("snapshot_records = 1000\n");
+    let mut node = venue.node("data");
+    for _ in 0..2 {
+        trade(node.addr(), A_TRADE);
+        node.stop().unwrap();
+        restart(&mut node);
+    }
+    trade(node.addr(), &"orders\n".repeat(1_000));
+    wait("a snapshot is archived", || {
+        node.signal(Signal::USR1).unwrap();
+        venue.json(0, "data archive verify archive --replay")["snapshots_compared"].as_u64()
+            > Some(0)
+    });
+    trade(node.addr(), A_TRADE);
+    node.stop().unwrap();
+    let digest = &state(&venue, "data")["node_digest"];
+    fs::remove_dir_all(node.data()).unwrap();
+    fs::remove_file(venue.path("archive/000000000/000000000003.gva")).unwrap();
+    let restored = venue.json(0, "data restore archive data");
+    warns(&restored, "their reports and trades are absent");
+    assert_eq!((&restored["digest"], &restored["kept"]["trades"]), (digest, &json!(2)));
+    restart(&mut node);
+    let export = text(&venue, "venue trades --after 0 --partial --admin data");
+    assert_eq!(archive::columns(&export, "trade_id"), ["1", "3"]);
+}
+
+#[test]
+fn a_poison_record_is_backed_up_and_a_restore_names_the_record_before_it() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    trade(node.addr(), &format!("{A_TRADE}firm orders\n{A_TRADE}"));
+    node.stop().unwrap();
+    fs::write(venue.path("failpoint"), "list-orders panics 0 1").unwrap();
+    let with_bug = |status: i32, line: &str| -> Value {
+        let mut gavel = Command::new(GAVEL);
+        gavel.current_dir(venue.path("")).env("GAVEL_FAILPOINT_FILE", venue.path("failpoint"));
+        let ended = gavel.arg("data").args(line.split(' ')).arg("--json").output().unwrap();
+        assert_eq!(ended.status.code(), Some(status), "{ended:?}");
+        serde_json::from_slice(&ended.stdout).unwrap()
+    };
+    let made = with_bug(0, "backup data backup");
+    let until = format!("--until {}", made["poison"].as_u64().unwrap() - 1);
+    assert_eq!(made["digest"], state(&venue, &format!("data {until}"))["node_digest"]);
+    with_bug(0, "restore backup --check");
+    with_bug(0, "restore backup whole");
+    assert_eq!(state(&venue, "whole"), state(&venue, "data"));
+
+    assert!(with_bug(2, "restore data new")["error"].as_str().unwrap().ends_with(&until));
+    assert!(!venue.path("new").exists());
+    warns(&with_bug(0, &format!("restore data --dry-run {until}")), "cannot be applied");
+    assert_eq!(with_bug(0, &format!("restore backup new {until}"))["digest"], made["digest"]);
+}
+
+#[test]
+fn funded_instruments_wait_after_the_restore_of_a_cluster_under_older_rules() {
+    const OLD_RULES: &str = "matching_rules_max = 5\n";
+    let venue = Venue::new();
+    let dir = Some(venue.path("nodes"));
+    let config = Some(venue.path("venue.toml"));
+    let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
+    let mut nodes = PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, OLD_RULES).unwrap();
+    for line in [
+        "ledger asset add BTC --decimals 8",
+        "ledger asset add USD --decimals 2",
+        "venue instrument add BTC-USD --tick 1 --lot 1 --base BTC --quote USD",
+        "ledger deposit 1 1000 USD --id dollars",
+    ] {
+        wait(line, || venue.attempt(&format!("{line} --admin {ADMINS}")).0 == 0);
+    }
+    nodes.stop().unwrap();
+    for id in 1..=3 {
+        let data = venue.path(&format!("nodes/node-{id}"));
+        fs::rename(&data, venue.path(&format!("dead-{id}"))).unwrap();
+        let config = data.with_extension("toml");
+        fs::write(&config, fs::read_to_string(&config).unwrap().replace(OLD_RULES, "")).unwrap();
+    }
+    venue.json(0, "data restore dead-1 nodes/node-1 --log dead-2 --as-venue");
+    nodes.addrs().into_iter().for_each(|addr| nodes.restart(addr).unwrap());
+    trade(leader(&nodes), A_TRADE);
+    let flags = ["--symbol", "BTC-USD", "--account", "1"];
+    let bid = || trade_with(leader(&nodes), &flags, b"buy 1 @ 10\n").1;
+    assert!(bid().contains("rejected"));
+    venue.json(0, &format!("ledger reconcile --admin {ADMINS}"));
+    wait("the instrument opens", || bid().contains("#1 new"));
+}
