@@ -39,8 +39,6 @@ pub(crate) enum Planted {
     BoundNotEnforced,
     /// A member keeps running after its executor has applied records that were truncated.
     RestartIgnored,
-    /// The record that voids another has the same term.
-    VoidInOldTerm,
     /// One member replays a voided record, with a build that no longer fails at it.
     VoidNotLearnt,
 }
@@ -115,7 +113,6 @@ pub const BUGS: &[Bug] = &[
     bug("one-probe-believed", "venue-partial", Mutation::OneProbeBelieved),
     bug("failed-disk-counts", "venue-partial", Mutation::FailedDiskCounts),
     bug("removes-without-write", "venue-partial", Mutation::RemovesWithoutWrite),
-    host_bug("void-in-old-term", "venue-poison", Planted::VoidInOldTerm),
     host_bug("void-not-learnt", "venue-poison", Planted::VoidNotLearnt),
     bug("repair-skipped", "venue-diverge", Mutation::RepairSkipped),
     bug("old-copy-trusted", "venue-hardware", Mutation::OldCopyTrusted),

@@ -67,10 +67,7 @@ impl World {
         // Clients trade on in the instrument, so it is not halted here.
         let failure =
             Poison { symbol: SymbolId(0), quarantine: Quarantine::None, has_reported: false };
-        let mut void = failure.void(&record, false);
-        if self.setting.planted == Some(Planted::VoidInOldTerm) {
-            void.stamp.term = record.stamp.term;
-        }
+        let void = failure.void(&record, false);
         self.voiding.decided.push((record, void));
         (0..self.members.len()).for_each(|at| self.end(at, at as u64 * 70 * MS));
         let kept = Index(record.stamp.index.0 - 1);

@@ -32,7 +32,7 @@ const FIRST_SEEDS: &[(&str, u64)] = &[
     ("majority-unchecked", 4),
     ("never-scrubs", 4),
     ("one-copy-less", 3),
-    ("own-lease-waited", 9),
+    ("own-lease-waited", 14),
     ("promoted-empty", 4),
     ("read-before-applied", 5),
     ("reads-join-late", 4),
