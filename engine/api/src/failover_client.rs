@@ -7,15 +7,15 @@
 //! is chosen, and those of an older history then refuse every request (SAFETY 16).
 //! Limits: the timeouts `SOON` for quick reads, `ELECTION` and `SILENCE` to find the primary.
 
-mod histories;
-mod members;
+mod member_discovery;
+mod newest_history;
 
-pub use histories::GRACE;
+pub use newest_history::GRACE;
 
 use crate::client::{Client, Credentials, OLDER_HISTORY, SeenTerm};
 use crate::model::Probe;
 use crate::{Problem, URL_FILE, lock};
-use members::{Members, Membership};
+use member_discovery::{Members, Membership};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::path::Path;

@@ -11,19 +11,19 @@
 extern crate alloc;
 
 mod ack_rule;
-mod address;
 mod agent;
-mod apply_probe;
 mod capacity_plan;
 mod cluster_io;
 mod cluster_settings;
 mod credentials;
+mod current_record_probe;
 mod failpoint;
 mod file_store;
 #[cfg(feature = "suite")]
 pub mod file_store_conformance;
 mod ledger;
 mod log_storage;
+mod member_address;
 mod order_machine;
 mod order_machine_stubs;
 mod outbox;
@@ -34,9 +34,7 @@ mod transport;
 mod venue_amendment;
 
 pub use ack_rule::{BadCopyRule, Copies, CopyRule, CopyRuleAt};
-pub use address::{Address, BadAddress, HOST_BYTES_MAX, HostName};
 pub use agent::{Agent, Clock, Now};
-pub use apply_probe::{ApplyProbe, Applying};
 pub use capacity_plan::{
     BookPlan, Conventions, FeedPlan, JournalPlan, MemoryLine, Plan, ReportStorePlan,
     RetransmitPlan, RingPlan, SessionPlan, SnapshotPlan, SymbolSpec, TradingHours,
@@ -49,6 +47,7 @@ pub use cluster_settings::{
     AckBounds, ClusterPlan, ClusterTiming, MemberAddress, MemberPlan, MemberRole, VerifyPlan,
 };
 pub use credentials::{SessionKey, Verifier};
+pub use current_record_probe::{ApplyProbe, Applying};
 pub use failpoint::failpoint;
 pub use file_store::{Codec, FileInfo, FileName, FileStore};
 pub use gavel_types::AckRule;
@@ -57,6 +56,7 @@ pub use log_storage::{
     BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentInfo, SegmentNo, StoreFault,
     StoreFaultKind,
 };
+pub use member_address::{Address, BadAddress, HOST_BYTES_MAX, HostName};
 pub use order_machine::{FeedSource, Indicative, OrderMachine, SessionOrders, VenueMachine};
 pub use order_machine_stubs::{WithoutOrders, WithoutVenue};
 pub use outbox::{Discard, DynOutbox, EVENTS_PER_REPORT, ForEach, ForEachMessage, Outbox, Slots};

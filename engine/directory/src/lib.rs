@@ -15,7 +15,7 @@
 extern crate alloc;
 
 #[macro_use]
-pub mod codec;
+pub mod protobuf_macros;
 mod error;
 pub mod etcd;
 pub mod keys;
@@ -27,7 +27,7 @@ pub mod protocol;
 #[cfg(any(test, feature = "sim"))]
 pub mod random_calls;
 #[cfg(any(test, feature = "sim"))]
-pub mod reference;
+pub mod reference_model;
 pub mod service;
 mod store;
 #[cfg(test)]

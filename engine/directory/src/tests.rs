@@ -1,12 +1,12 @@
 //! The machine, driven by log records.
 
-use crate::codec::Message;
 use crate::etcd::*;
 use crate::limits::*;
 use crate::machine::{Entry, Notice};
+use crate::protobuf_macros::Message;
 use crate::protocol::{Call, HoldRequest, Reply, Request, SessionCursor};
 use crate::random_calls::RandomCalls;
-use crate::reference::Reference;
+use crate::reference_model::Reference;
 use crate::validate::puts_into_open_delete;
 use crate::{Bytes, Directory, Error, Quota};
 use gavel_contract::{Machine, Slots};

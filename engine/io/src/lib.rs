@@ -19,9 +19,9 @@ pub mod faults;
 #[cfg(not(feature = "faults"))]
 mod faults;
 pub mod feed_sockets;
-pub mod files;
+pub mod file_store;
 pub mod free_ports;
-pub mod host_readings;
+pub mod host_statistics;
 mod huge_pages;
 pub mod memory_locking;
 pub mod open_file_limit;

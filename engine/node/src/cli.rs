@@ -6,7 +6,7 @@ use crate::observe::reload_result;
 use crate::run::{matching_node, order_transport_setup, systemd};
 pub use crate::start::Start;
 use crate::start::args::Args;
-use crate::start::paths::Origin;
+use crate::start::path_expansion::Origin;
 use crate::start::ready_file::ReadyFile;
 use crate::start::resolve_args::{prepare, prepare_loader};
 use crate::start::{config_warnings, directory_server_credentials};

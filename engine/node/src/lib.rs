@@ -2,26 +2,26 @@
 //!
 //! The modules form layers, and each imports only those listed below it:
 //!
-//! | module    | has                                                                       |
-//! |-----------|---------------------------------------------------------------------------|
-//! | `cli`     | what `gaveld` does for each flag                                          |
-//! | `run`     | the life cycle: open, recover, serve, stop; threads and signals           |
-//! | `admin`   | the handlers of the admin API and of the control socket                   |
-//! | `venue`   | the reference data: its reads, its changes, and its sync thread           |
-//! | `observe` | probes on the hot threads; the status and the health issues               |
-//! | `balances` | balances and reservations as CSV and JSON lines                          |
-//! | `history` | trades, positions, summaries and order events as CSV and JSON lines       |
-//! | `keys`    | the clients' keys that this node accepts                                  |
-//! | `feed`    | the feed's sockets, and its re-request and GLIMPSE servers                |
-//! | `void`    | voiding a poison record                                                   |
-//! | `cluster` | a member's replicator and peer network                                    |
-//! | `disk`    | the files of a data directory; backups; read-only access for tools        |
-//! | `poison`  | detecting a record at which the machine panics or hangs                   |
-//! | `control` | the control socket's messages, and its client                             |
-//! | `start`   | flags and files -> a checked `Start`; checks of the host                  |
-//! | `events`  | the event log                                                             |
-//! | `wait`    | polling with a deadline                                                   |
-//! | `exit`    | exit statuses, and `Failure`                                              |
+//! | module | has |
+//! |---|---|
+//! | `cli` | what `gaveld` does for each flag |
+//! | `run` | the life cycle: open, recover, serve, stop; threads and signals |
+//! | `admin` | the handlers of the admin API and of the control socket |
+//! | `venue` | the reference data: its reads, its changes, and its sync thread |
+//! | `observe` | probes on the hot threads; the status and the health issues |
+//! | `balance_rows` | balances and reservations as CSV and JSON lines |
+//! | `history` | trades, positions, summaries and order events as CSV and JSON lines |
+//! | `accepted_client_keys` | the clients' keys that this node accepts |
+//! | `feed` | the feed's sockets, and its re-request and GLIMPSE servers |
+//! | `void_poison_record` | voiding a poison record |
+//! | `cluster` | a member's replicator and peer network |
+//! | `disk` | the files of a data directory; backups; read-only access for tools |
+//! | `poison` | detecting a record at which the machine panics or hangs |
+//! | `control` | the control socket's messages, and its client |
+//! | `start` | flags and files -> a checked `Start`; checks of the host |
+//! | `events` | the event log |
+//! | `poll_with_deadline` | polling with a deadline |
+//! | `exit` | exit statuses, and `Failure` |
 //!
 //! Inputs -> outputs: a command line -> a serving process and its exit status.
 //! Invariants: no client is served before recovery has ended; a failed log write ends the node.
@@ -42,17 +42,17 @@ mod feed;
 pub mod history;
 mod observe;
 pub mod poison;
+mod poll_with_deadline;
 mod run;
 mod start;
 mod venue;
-pub mod void;
-mod wait;
+pub mod void_poison_record;
 
 pub use accepted_client_keys::log_refusal;
 pub use cluster::takeover_checks;
 pub use control::{digest_comparison, membership_requests};
-pub use disk::{backup, force_single_node, state_digest, stored};
+pub use disk::{backup, force_single_node, offline, state_digest};
 pub use observe::health_issues;
 pub use run::{directory_node, matching_node};
-pub use start::{closed, directory_server_credentials, resource_checks};
+pub use start::{closed_venue_marker, directory_server_credentials, resource_checks};
 pub use venue::audit_trail::document as audit_entry;

@@ -23,10 +23,12 @@ mod directory_replica;
 mod egress;
 mod executor;
 mod feed;
+mod first_record_of_term;
 mod gateway;
 mod peer_catch_up;
 #[cfg(feature = "mutate")]
 mod planted_bugs;
+mod resend_fetch_messages;
 mod restart;
 mod rings;
 mod sequencer;
@@ -35,8 +37,6 @@ mod shadow;
 pub mod snapshot;
 mod standby_state_repair;
 mod state_digests;
-mod stored_report_requests;
-mod term_start;
 #[cfg(test)]
 mod testing;
 pub mod trades;

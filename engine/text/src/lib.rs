@@ -17,7 +17,7 @@ mod decompressing_reader;
 mod delimited_rows;
 mod encoding;
 mod lines;
-mod number;
+mod number_parsing;
 mod program_version;
 mod secret_key_file;
 mod secret_redaction;
@@ -32,7 +32,7 @@ pub use encoding::{
     EncodingError, Error, FILE_BYTES_MAX, decode, read, read_at_most, read_table_or_text,
 };
 pub use lines::Lines;
-pub use number::{Separators, Whole, is_like_number, plain, typed, whole};
+pub use number_parsing::{Separators, Whole, is_like_number, plain, typed, whole};
 pub use program_version::{set_commit, version};
 pub use secret_key_file::secrets;
 pub use secret_redaction::{MASK, names_secret, parser_message, shown_path, without_secrets};

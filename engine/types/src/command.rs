@@ -126,34 +126,34 @@ macro_rules! body {
 
 mod admin_api;
 mod client_requests;
+mod common_order_fields;
 mod feed_session_rollover;
 mod firm_orders;
-mod leading_fields;
 mod ledger;
 mod limits_and_adjustments;
 mod market_admin;
-mod recovery;
 mod session;
 mod symbol_move;
 mod venue_change;
+mod void_poison_record;
 pub use admin_api::{OperatorAction, OperatorCommand, RiskLimits};
 pub use client_requests::{
     CancelOrder, MarketDataQuery, MassAction, Memo, NewOrder, OrderStatusQuery, ReduceOrder,
     ReplaceOrder,
 };
+pub use common_order_fields::Opening;
 pub use feed_session_rollover::FeedCommand;
 pub use firm_orders::{OrderSelection, Participant};
-pub use leading_fields::Opening;
 pub use ledger::{BalanceQuery, Transfer, TransferKind, TransferResult};
 pub use limits_and_adjustments::{Centre, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use market_admin::{DefineSymbol, Kill, SetBands, SetPhase, SetRisk};
-pub use recovery::{Quarantine, VoidRecord};
 pub use session::{
     AdminStart, DisconnectSession, EstablishSession, FinishSending, NegotiateSession,
     RejectedMessage, SetAck, SkipSequence,
 };
 pub use symbol_move::{MoveCommand, MoveStep, routing};
 pub use venue_change::{InstrumentQuery, VenueCommand, VenueStep};
+pub use void_poison_record::{Quarantine, VoidRecord};
 
 /// A command's body, typed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 //!
 //! A set of accounts is given as *spans*: ranges that ascend and do not overlap.
 
-use crate::state_copy::{FirmInForce, VenueState};
+use crate::reference_data_copy::{FirmInForce, VenueState};
 use crate::value_formats::means_none;
 use gavel_config::InvalidField;
 use gavel_types::{Account, AccountRange};

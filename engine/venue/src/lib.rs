@@ -19,15 +19,15 @@ mod amount;
 mod assets_and_fees;
 mod calendar;
 mod change_plan;
-mod feed_day;
+mod feed_session_date;
 mod firm_accounts;
 pub mod fix_sessions;
 mod price_ranges;
 mod product_terms;
+mod reference_data_copy;
 mod renames_and_rescales;
 mod risk_recount;
 mod show_scoped_limits;
-mod state_copy;
 mod state_to_documents;
 mod symbol_move_owners;
 #[cfg(test)]
@@ -43,10 +43,10 @@ pub use change_plan::{
     define_and_bands, first_bust_day, plan, plan_ahead, plan_emergency, renewal,
     shared_connections, tzdata_difference,
 };
-pub use feed_day::{feed_day, feed_zone};
+pub use feed_session_date::{feed_day, feed_zone};
 pub use price_ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands};
 pub use product_terms::{is_signed, product_terms, shown_product};
-pub use state_copy::{ClientKey, FixInForce, VenueState};
+pub use reference_data_copy::{ClientKey, FixInForce, VenueState};
 pub use state_to_documents::{calendars, firms, keys, quotas, show};
 pub use symbol_move_owners::{FIRM_SETTING, Owners};
 pub use time_zone::check_zone;

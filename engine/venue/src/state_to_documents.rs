@@ -2,8 +2,8 @@
 
 use crate::calendar::{date_of, unless_empty};
 use crate::product_terms::{shown_table, with_product};
+use crate::reference_data_copy::{ClientKey, FirmInForce, VenueState};
 use crate::show_scoped_limits::{of_account, of_firm};
-use crate::state_copy::{ClientKey, FirmInForce, VenueState};
 use crate::value_formats::{instant, price, quantity, snake_case};
 use gavel_api::model::{
     self, AccountLimits, CalendarState, Calendars, Firm, FirmState, Firms, Instrument, Key, Keys,

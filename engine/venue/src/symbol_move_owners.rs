@@ -6,8 +6,8 @@
 //! Invariants: an order's account has the same firm in both clusters. A FIX order arrives only in a
 //! session to which its firm can log on.
 
+use crate::reference_data_copy::VenueState;
 use crate::show_scoped_limits::{of_account, of_firm};
-use crate::state_copy::VenueState;
 use gavel_api::Problem;
 use gavel_book::moving_account;
 use gavel_types::{Account, FirmId, HolderId, MoveCommand, SessionUuid};

@@ -14,9 +14,9 @@ use gavel_book::Book;
 use gavel_config::Settings;
 use gavel_contract::{Codec, FileStore};
 use gavel_io::clock::SystemClock;
-use gavel_io::files::{self, DataFiles};
+use gavel_io::file_store::{self, DataFiles};
 use gavel_io::zstd_codec::Zstd;
-use gavel_node::stored::{self, StoredLog};
+use gavel_node::offline::{self, StoredLog};
 use gavel_pipeline::Given;
 use gavel_pipeline::snapshot::{self, BadSnapshot};
 use gavel_session::Sessioned;
@@ -103,7 +103,7 @@ pub(crate) fn run(verb: &SnapshotVerb) -> Result<Outcome> {
         SnapshotVerb::Inspect { path, .. } => look(path, None)?,
         SnapshotVerb::Verify { path, config, .. } => {
             let directory = path.parent().filter(|_| path.is_file()).unwrap_or(path);
-            look(path, Some(&stored::configuration(directory, config.as_deref())?.1))?
+            look(path, Some(&offline::configuration(directory, config.as_deref())?.1))?
         }
     };
     let (SnapshotVerb::Inspect { json, .. } | SnapshotVerb::Verify { json, .. }) = verb;
@@ -125,7 +125,7 @@ pub(crate) fn look(path: &Path, settings: Option<&Settings>) -> Result<Snapshots
     let (directory, found) = if is_directory {
         (path.to_owned(), snapshot::list(&mut DataFiles::new(path, 0))?)
     } else {
-        files::snapshot_at(path).map(|(directory, index)| (directory, vec![index]))?
+        file_store::snapshot_at(path).map(|(directory, index)| (directory, vec![index]))?
     };
     let mut store = DataFiles::new(&directory, 0);
     ensure!(!found.is_empty(), "{} holds no snapshots", directory.display());
@@ -148,7 +148,7 @@ pub(crate) fn look(path: &Path, settings: Option<&Settings>) -> Result<Snapshots
 }
 
 fn inspect(files: &mut impl FileStore, codec: &mut impl Codec, index: Index) -> Inspected {
-    let file = files::text(gavel_contract::FileName::Snapshot(index));
+    let file = file_store::text(gavel_contract::FileName::Snapshot(index));
     let mut one = Inspected { file, index: index.0, ..Inspected::default() };
     if let Err(bad) = one.read(files, codec) {
         one.wrong.push(bad.to_string());

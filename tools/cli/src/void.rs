@@ -5,7 +5,7 @@
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::Result;
-use gavel_node::void::{Diagnosis, decide, diagnose};
+use gavel_node::void_poison_record::{Diagnosis, decide, diagnose};
 use gavel_text::printable;
 use gavel_types::{Index, Quarantine};
 use std::path::PathBuf;
@@ -30,7 +30,7 @@ pub(crate) struct VoidArgs {
 
 pub(crate) fn run(args: &VoidArgs) -> Result<Outcome> {
     let data = &args.data_dir;
-    let (_, settings) = gavel_node::stored::configuration(data, None)?;
+    let (_, settings) = gavel_node::offline::configuration(data, None)?;
     let found = progress::during("replaying", || diagnose(data, &settings, Index(args.record)))?;
     decide(data, &settings, &found, args.closed, args.dry_run)?;
     if args.json {

@@ -4,7 +4,7 @@
 //! To add a setting, add its row to the table below, and its rule to gavel-venue: product.rs for a
 //! term of the contract, price_ranges.rs for a band.
 
-use super::scalar::Scalar;
+use super::number_date_or_time::Scalar;
 use crate::flags_and_columns::{Kind, Section, column, flag};
 
 /// The values of `stp`.

@@ -1,7 +1,7 @@
 //! Transfers of money, the totals of assets, and requests for balances.
 
 use super::book_queries::Consistency;
-use super::scalar::Scalar;
+use super::number_date_or_time::Scalar;
 use super::trade_queries::RowFormat;
 
 /// The method and path of [`Transfers`].

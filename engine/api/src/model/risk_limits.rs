@@ -1,6 +1,6 @@
 //! Pre-trade risk limits: the document that replaces all of them, and the one that changes some.
 
-use super::scalar::{DECIMAL, Scalar};
+use super::number_date_or_time::{DECIMAL, Scalar};
 
 /// Declares [`Limits`] and [`LimitChange`] from one list of fields, each written as `name: type in
 /// Limits => type in LimitChange`.

@@ -1,7 +1,7 @@
 //! A symbol's definition, trading phase and price bands. Prices are decimal strings.
 
 use super::instrument::Bands;
-use super::scalar::{DECIMAL, Scalar};
+use super::number_date_or_time::{DECIMAL, Scalar};
 
 /// A decimal that may be negative.
 const PRICE: &str = r"^-?[0-9]{1,11}(\.[0-9]{1,9})?$";

@@ -5,8 +5,8 @@
 //! ([`crate::flags_and_columns`]).
 
 use super::instrument::Instrument;
+use super::number_date_or_time::Scalar;
 use super::risk_limits::LimitChange;
-use super::scalar::Scalar;
 use crate::flags_and_columns::{Kind, flag};
 use std::collections::BTreeMap;
 

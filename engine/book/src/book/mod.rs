@@ -30,7 +30,7 @@ use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::cl_ord_ids::ClOrdIds;
 use crate::tables::ended_orders::Ended;
 use crate::tables::expiry_timers::Timers;
-use crate::tables::id_skip;
+use crate::tables::id_gap_after_restore;
 use crate::tables::levels::Levels;
 use crate::tables::orders::Orders;
 use crate::tables::price_radix_tree::Pages;
@@ -448,8 +448,13 @@ impl Machine for Book {
 
     fn begin_history(&mut self, began_us: u64) {
         let Counters { exec, trd_match, mass } = &mut self.counters;
-        [*exec, *trd_match, *mass] = id_skip::counters([*exec, *trd_match, *mass], began_us);
-        self.orders.skip_ids(id_skip::generations(self.orders.skipped(), self.now, began_us));
+        [*exec, *trd_match, *mass] =
+            id_gap_after_restore::counters([*exec, *trd_match, *mass], began_us);
+        self.orders.skip_ids(id_gap_after_restore::generations(
+            self.orders.skipped(),
+            self.now,
+            began_us,
+        ));
         self.funds.is_unreconciled = true;
     }
 

@@ -2,7 +2,7 @@
 
 pub(crate) mod asset_amounts;
 pub(crate) mod definition;
-pub(crate) mod fast_path_window;
+pub(crate) mod fast_path_bounds;
 pub(crate) mod interruptions;
 pub(crate) mod move_state;
 pub(crate) mod price_guards;

@@ -5,7 +5,7 @@
 //! share.
 
 use crate::instrument::definition::Rules;
-use crate::instrument::fast_path_window::Window;
+use crate::instrument::fast_path_bounds::Window;
 use crate::instrument::interruptions::Interruptions;
 use crate::instrument::move_state::MoveState;
 use crate::instrument::price_guards::Guards;

@@ -7,15 +7,15 @@
 //! Not here: who may move money or see it (the session layer).
 //! Source: RULES.md, *The ledger*.
 
+mod auction_reservations;
 mod balances;
 mod fast_path;
 pub(crate) mod holds;
+mod queries_and_invariants;
 mod settlement;
 mod snapshot;
-mod transfer_ids;
+mod transfer_deduplication;
 mod transfers;
-mod trial_reservations;
-mod views;
 
 pub(crate) use holds::paying;
 pub(crate) use settlement::Roles;
@@ -23,6 +23,7 @@ pub(crate) use settlement::Roles;
 use crate::book::Book;
 use crate::tables::hash_table::{Table, zeroed};
 use alloc::vec::Vec;
+use auction_reservations::TrialReservation;
 use balances::{Balances, Key};
 use fast_path::Pledge;
 use gavel_contract::{Additions, AssetTotals};
@@ -31,9 +32,8 @@ use gavel_types::{
     Account, Asset, AssetId, Feature, Fees, FirmId, Funding, Name, Price, SteeringResult as No,
     VenueLimits,
 };
-use transfer_ids::Ids;
+use transfer_deduplication::Ids;
 use transfers::Reservation;
-use trial_reservations::TrialReservation;
 
 #[derive(Debug)]
 pub(crate) struct Funds {

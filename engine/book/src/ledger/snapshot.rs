@@ -16,10 +16,10 @@
 use crate::book::Book;
 use crate::instrument::asset_amounts::LENT_MAX;
 use crate::instrument::asset_amounts::Stake;
+use crate::ledger::auction_reservations::TrialReservation;
 use crate::ledger::balances::{Key, with_reserve};
-use crate::ledger::transfer_ids::{Numbered, Text};
+use crate::ledger::transfer_deduplication::{Numbered, Text};
 use crate::ledger::transfers::Reservation;
-use crate::ledger::trial_reservations::TrialReservation;
 use crate::risk::firms::is_firm;
 use crate::snapshot_sections::{Section, put_rows, take_rows};
 use crate::tables::hash_table::Row;

@@ -20,7 +20,7 @@ mod expiry;
 mod field_combinations;
 mod fillable_quantity;
 mod holds;
-mod id_skip;
+mod id_gap_after_restore;
 mod invariants;
 mod ledger;
 mod market_order_funding;

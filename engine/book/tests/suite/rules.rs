@@ -8,7 +8,6 @@ mod admin_commands;
 mod all_or_none;
 mod auction;
 mod auction_orders;
-mod bounds;
 mod expiry;
 mod fill_or_kill;
 mod ledger;
@@ -24,6 +23,7 @@ mod self_trade;
 mod stop_orders;
 mod trading_day;
 mod work_budget;
+mod work_limits;
 
 use crate::support::{Subject, both as examples, limit, saved};
 use gavel_contract::{Amendment, BookPlan, Conventions, Slots, StepResult, SymbolSpec};

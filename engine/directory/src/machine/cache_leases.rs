@@ -6,10 +6,10 @@
 //! Limits: [`HOLDS_MAX`], [`PARKED_MAX`], [`PARKED_BYTES_MAX`].
 
 use super::{Entry, Item, Notice};
-use crate::codec::Message;
 use crate::keys::Span;
 use crate::limits::{EXPIRIES_PER_ENTRY, HOLD_MS_MAX, HOLDS_MAX, HOT_KEY_BYTES_MAX};
 use crate::limits::{PARKED_BYTES_MAX, PARKED_MAX};
+use crate::protobuf_macros::Message;
 use crate::protocol::{HoldRequest, Request};
 use crate::validate::{may_write, require};
 use crate::{Bytes, Error};

@@ -14,8 +14,8 @@ mod write_deduplication;
 
 pub(crate) use snapshot::Item;
 
-use crate::codec::{Message, take_frame};
 use crate::etcd::{Done, LockResponse};
+use crate::protobuf_macros::{Message, take_frame};
 use crate::protocol::{Call, HoldResponse, Reply, Request};
 use crate::store::{Store, Usage};
 use crate::validate::validate;

@@ -6,11 +6,11 @@
 //! Limits: [`SESSION_IDLE_MS`], [`SESSIONS_BYTES_MAX`], [`KEPT_REPLY_BYTES_MAX`].
 
 use super::Item;
-use crate::codec::Message;
 use crate::etcd::{Header, PutResponse};
 use crate::limits::{
     EXPIRIES_PER_ENTRY, KEPT_REPLY_BYTES_MAX, SESSION_IDLE_MS, SESSIONS_BYTES_MAX,
 };
+use crate::protobuf_macros::Message;
 use crate::protocol::{KeptReply, Reply, Request, Response};
 use crate::protocol::{SessionCursor, SessionPage, SessionState};
 use crate::validate::require;

@@ -5,11 +5,11 @@
 //! for a read index that was asked for after it came; a poll does a bounded amount of work.
 //! Not here: status, members, locks and elections (gavel-directory-server).
 
-mod catch_up;
 mod hot_keys;
 mod lease_clock;
 mod proposer;
 mod reads;
+mod wait_until_caught_up;
 mod watcher;
 mod watcher_registry;
 mod writes;
@@ -22,11 +22,11 @@ use crate::validate::{may_write, puts_into_open_delete, require, validate};
 use crate::{Bytes, Directory, Error, Quota};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use catch_up::Joining;
 use core::net::SocketAddr;
 use gavel_contract::{Now, ReplicatedLog};
 use proposer::Proposer;
 use reads::Reads;
+use wait_until_caught_up::Joining;
 use watcher_registry::Watches;
 use writes::Writes;
 

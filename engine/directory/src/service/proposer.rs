@@ -6,9 +6,9 @@
 use super::lease_clock::LeaseClock;
 use super::{Identity, Log};
 use crate::Quota;
-use crate::codec::Message;
 use crate::limits::PENDING_BYTES_MAX;
 use crate::machine::Entry;
+use crate::protobuf_macros::Message;
 use crate::protocol::Forward;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -2,9 +2,9 @@
 
 use super::Store;
 use super::versions::Version;
-use crate::codec::Message;
 use crate::etcd::{HashResponse, KeyValue, RangeRequest, RangeResponse, SortOrder, SortTarget};
 use crate::keys::Span;
+use crate::protobuf_macros::Message;
 use crate::validate::require;
 use crate::{Bytes, Error};
 use alloc::vec::Vec;

@@ -27,12 +27,12 @@ mod pending_requests;
 mod rejected_requests;
 mod rollback_detection;
 mod rollback_lockout;
-mod status;
+mod status_for_monitoring;
 mod transmit;
 mod unsupported_fields;
 
 pub(crate) use rollback_lockout::CLOSED_TEXT;
-pub use status::{Close, Status};
+pub use status_for_monitoring::{Close, Status};
 
 use crate::codec::Field;
 use crate::session_state::History;

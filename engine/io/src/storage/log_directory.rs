@@ -11,7 +11,7 @@
 use super::error_diagnosis::{attempt, fault, refusal};
 use super::log_store::FileLogStore;
 use super::meta_file::{self, Identity};
-use super::{AheadReader, Medium, SegmentReader, StoreOptions, TailingReader, segment};
+use super::{AheadReader, Medium, SegmentReader, StoreOptions, TailingReader, segment_file};
 use crate::faults::{self, Step};
 use gavel_contract::{SegmentNo, StoreFault, StoreFaultKind};
 use rustix::fs::{Access, AtFlags, CWD, accessat};
@@ -41,7 +41,7 @@ impl LogDirectory {
         check_owner(path)?;
         let lock = take_lock(path)?;
         remove_leftovers(path)?;
-        segment::settle(path)?;
+        segment_file::settle(path)?;
         let identity = match meta_file::load(path)? {
             Some(identity) => identity,
             None => found(path)?,
@@ -120,7 +120,7 @@ impl LogDirectory {
         segment_bytes: u64,
     ) -> Result<(), StoreFault> {
         assert!(self.started, "an incarnation is durable before anything else is written");
-        let path = self.path.join(segment::file_name(segment));
+        let path = self.path.join(segment_file::file_name(segment));
         let found = attempt(Step::Look, "looking at", &path, || std::fs::metadata(&path))?;
         if found.len() == segment_bytes {
             let facts = format!("{} is whole, and is not removed", path.display());
@@ -141,7 +141,7 @@ impl LogDirectory {
         assert!(self.started, "an incarnation is durable before anything else is written");
         // Wait for earlier writes again: a store that this process just dropped may have left some
         // in flight.
-        segment::settle(&self.path)?;
+        segment_file::settle(&self.path)?;
         let lock =
             self.lock.try_clone().map_err(|e| fault("keeping the lock of", &self.path, &e))?;
         FileLogStore::open(&self.path, lock, options)
@@ -176,7 +176,8 @@ fn take_lock(directory: &Path) -> Result<File, StoreFault> {
     let mut how = OpenOptions::new();
     how.read(true).write(true).create(true).truncate(false).mode(0o600);
     let mut file = attempt(Step::Create, "opening", &path, || how.open(&path))?;
-    let locked = attempt(Step::Lock, "locking", &path, || segment::try_lock(&file, libc::LOCK_EX))?;
+    let locked =
+        attempt(Step::Lock, "locking", &path, || segment_file::try_lock(&file, libc::LOCK_EX))?;
     if !locked {
         let mut holder = String::new();
         // Ignore the error: the lock holder's process id only improves the error message.
@@ -213,7 +214,7 @@ fn remove_leftovers(directory: &Path) -> Result<(), StoreFault> {
 
 /// Gives a new directory its identity.
 fn found(directory: &Path) -> Result<Identity, StoreFault> {
-    let segments = segment::list(directory)?;
+    let segments = segment_file::list(directory)?;
     if !segments.is_empty() {
         let facts = format!(
             "{} holds {} segments but no file `meta`, so it is not known whose log this is; \

@@ -16,7 +16,8 @@ use super::uring_writer::Uring;
 use super::write_buffers::{ALIGNMENT_BYTES, Buffers};
 use super::write_mode_probe;
 use super::{
-    DurableMode, OPEN_SEGMENTS_MAX, StoreOptions, durability_checks, overwrite_in_place, segment,
+    DurableMode, OPEN_SEGMENTS_MAX, StoreOptions, durability_checks, overwrite_in_place,
+    segment_file,
 };
 use crate::faults::{self, Step};
 use gavel_contract::{
@@ -171,7 +172,7 @@ impl FileLogStore {
             direct,
             freed_segments_max: options.freed_segments_max,
             remove_after_idle: options.remove_after_idle,
-            is_short_of_room: crate::host_readings::is_short_of_room,
+            is_short_of_room: crate::host_statistics::is_short_of_room,
             housekeeping_cpus: options.housekeeping_cpus.clone(),
         };
         let mut store = Self {
@@ -231,7 +232,7 @@ impl FileLogStore {
     }
 
     fn path(&self, segment: SegmentNo) -> PathBuf {
-        self.site.directory.join(segment::file_name(segment))
+        self.site.directory.join(segment_file::file_name(segment))
     }
 
     fn slot_of(&self, segment: SegmentNo) -> Option<usize> {
@@ -320,7 +321,7 @@ impl FileLogStore {
 
 /// The segments that are most likely written to next, newest first.
 fn newest(directory: &Path, segment_bytes: u64) -> Result<Vec<SegmentNo>, StoreFault> {
-    let found = segment::list(directory)?;
+    let found = segment_file::list(directory)?;
     let whole = found.iter().rev().filter(|info| info.bytes == segment_bytes);
     Ok(whole.take(OPEN_SEGMENTS_MAX - 1).map(|info| info.segment).collect())
 }
@@ -333,7 +334,7 @@ fn secure_newest(
 ) -> Result<(), StoreFault> {
     let mut is_renamed = false;
     for segment in newest(directory, segment_bytes)? {
-        match overwrite_in_place::secure(&directory.join(segment::file_name(segment))) {
+        match overwrite_in_place::secure(&directory.join(segment_file::file_name(segment))) {
             Ok(renamed) => is_renamed |= renamed,
             Err(why) => notes.push(format!(
                 "{why}. On a full disk a write may find no room there, though the segment is whole: \

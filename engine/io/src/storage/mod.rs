@@ -16,7 +16,7 @@ mod log_store;
 mod meta_file;
 mod overwrite_in_place;
 mod read_ahead;
-mod segment;
+mod segment_file;
 mod segment_preallocation;
 mod segment_recycling;
 mod tailing;
@@ -32,7 +32,7 @@ pub use log_directory::LogDirectory;
 pub use log_store::FileLogStore;
 pub use meta_file::Identity;
 pub use read_ahead::AheadReader;
-pub use segment::{SegmentReader, file_name as segment_file_name};
+pub use segment_file::{SegmentReader, file_name as segment_file_name};
 pub use tailing::TailingReader;
 
 /// Segments that a store keeps open for writing: the one in use, the next, and those with writes

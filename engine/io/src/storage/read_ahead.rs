@@ -216,7 +216,7 @@ impl Drop for AheadReader {
 
 #[cfg(test)]
 mod tests {
-    use super::super::segment::file_name;
+    use super::super::segment_file::file_name;
     use super::*;
     use crate::storage::SegmentReader;
 

@@ -23,7 +23,7 @@ use super::error_diagnosis::{attempt, fault, refusal};
 use super::meta_file::sync_directory;
 use super::segment_recycling::{self, Freed};
 use super::write_buffers::Buffers;
-use super::{overwrite_in_place, segment};
+use super::{overwrite_in_place, segment_file};
 use crate::cpu;
 use crate::faults::Step;
 use gavel_contract::{BufferId, SegmentNo, StoreFault, StoreFaultKind};
@@ -239,7 +239,7 @@ fn work(shared_state: &SharedState, site: &Site, mut zeros: Buffers) {
 }
 
 fn make(site: &Site, wanted: Wanted, zeros: &[u8], shared_state: &SharedState) -> Answer {
-    let path = site.directory.join(segment::file_name(wanted.segment));
+    let path = site.directory.join(segment_file::file_name(wanted.segment));
     if attempt(Step::Look, "looking at", &path, || path.try_exists())? {
         // A failed earlier attempt may have renamed the file without syncing the directory.
         sync_names(&site.directory)?;
@@ -247,7 +247,7 @@ fn make(site: &Site, wanted: Wanted, zeros: &[u8], shared_state: &SharedState) -
     }
     if let Some(oldest) = Freed::list(site, wanted.free_below)?.oldest() {
         assert!(oldest < wanted.segment, "what is wanted is needed");
-        let from = site.directory.join(segment::file_name(oldest));
+        let from = site.directory.join(segment_file::file_name(oldest));
         // If unsharing its blocks fails, reuse it anyway: a write that finds no space is retried.
         let _ = overwrite_in_place::secure(&from);
         give_name(&from, &path)?;
@@ -320,7 +320,7 @@ impl<'a> Quiet<'a> {
 
 /// Opens an existing segment for writing, and checks its size.
 pub(super) fn open(site: &Site, path: &Path) -> Answer {
-    let file = segment::open_for_writing(path, site.direct)
+    let file = segment_file::open_for_writing(path, site.direct)
         .map_err(|e| fault("opening for writing", path, &e))?;
     let bytes = attempt(Step::Look, "looking at", path, || file.metadata())?.len();
     if bytes != site.segment_bytes {
@@ -464,7 +464,7 @@ mod tests {
         (1..=6).for_each(|segment| prepare(&mut preparer, (segment, 0), |_| ()));
         (7..=8).for_each(|segment| prepare(&mut preparer, (segment, 6), |_| ()));
         drop(preparer);
-        let left = segment::list(place.path()).unwrap();
+        let left = segment_file::list(place.path()).unwrap();
         assert_eq!(left.iter().map(|it| it.segment.0).collect::<Vec<_>>(), [3, 4, 5, 6, 7, 8]);
     }
 
@@ -474,7 +474,7 @@ mod tests {
         let mut preparer = preparer(place.path(), Duration::ZERO);
         (1..=4).for_each(|segment| prepare(&mut preparer, (segment, 0), |_| ()));
         prepare(&mut preparer, (5, 3), |_| ());
-        let kept = place.path().join(segment::file_name(SegmentNo(2)));
+        let kept = place.path().join(segment_file::file_name(SegmentNo(2)));
         assert!(kept.exists());
         std::fs::write(place.path().join("short"), "").unwrap();
         let since = Instant::now();

@@ -9,7 +9,7 @@
 //! Not here: when a segment is removed (segment_preallocation.rs).
 
 use super::error_diagnosis::attempt;
-use super::segment;
+use super::segment_file;
 use super::segment_preallocation::Site;
 use crate::faults::Step;
 use gavel_contract::{SegmentInfo, SegmentNo, StoreFault};
@@ -29,7 +29,7 @@ impl Freed {
         if free_below.0 <= 1 {
             return Ok(Self::default());
         }
-        Ok(Self::among(&segment::list(&site.directory)?, free_below, site.segment_bytes))
+        Ok(Self::among(&segment_file::list(&site.directory)?, free_below, site.segment_bytes))
     }
 
     fn among(listed: &[SegmentInfo], free_below: SegmentNo, segment_bytes: u64) -> Self {
@@ -58,7 +58,7 @@ impl Freed {
 }
 
 pub(super) fn remove(site: &Site, segment: SegmentNo) -> Result<(), StoreFault> {
-    let path = site.directory.join(segment::file_name(segment));
+    let path = site.directory.join(segment_file::file_name(segment));
     attempt(Step::Remove, "removing", &path, || std::fs::remove_file(&path))
 }
 

@@ -10,7 +10,7 @@
 
 use super::direct_io_check;
 use super::error_diagnosis::fault;
-use super::segment::{file_name, list};
+use super::segment_file::{file_name, list};
 use super::write_buffers::{ALIGNMENT_BYTES, Buffers};
 use crate::faults::{self, Step};
 use gavel_contract::{BufferId, LogReader, SegmentInfo, SegmentNo, StoreFault};

@@ -12,7 +12,7 @@ use super::thread_writer::{Habits, Writer};
 use super::tmpfs_writer::Inline;
 use super::uring_writer::Uring;
 use super::write_buffers::{ALIGNMENT_BYTES, Buffers};
-use super::{DurableMode, StoreOptions, direct_io_check, overwrite_in_place, segment};
+use super::{DurableMode, StoreOptions, direct_io_check, overwrite_in_place, segment_file};
 use crate::faults::{self, Step};
 use gavel_contract::{BufferId, StoreFault};
 use std::fs::{File, OpenOptions};
@@ -26,8 +26,9 @@ const NAME: &str = "probe.tmp";
 
 /// True if the log can use direct I/O. Probes an existing segment if there is one.
 pub(super) fn direct(directory: &Path, notes: &mut Vec<String>) -> Result<bool, StoreFault> {
-    let there = segment::list(directory)?.pop();
-    let path = directory.join(there.map_or(NAME.to_owned(), |i| segment::file_name(i.segment)));
+    let there = segment_file::list(directory)?.pop();
+    let path =
+        directory.join(there.map_or(NAME.to_owned(), |i| segment_file::file_name(i.segment)));
     let open = |flags| {
         faults::call(Step::Open, &path, || {
             let mut how = OpenOptions::new();

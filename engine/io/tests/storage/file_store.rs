@@ -2,7 +2,7 @@
 
 use gavel_contract::{FileName, FileStore, StoreFaultKind, file_store_conformance};
 use gavel_io::faults::{Failpoints, Failure};
-use gavel_io::files::{DataFiles, text};
+use gavel_io::file_store::{DataFiles, text};
 use gavel_types::Index;
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};

@@ -11,9 +11,9 @@ use crate::control::membership_requests::{self, Role};
 use crate::control::{
     Answer, Effect, Request, Status, Unfinished, await_effect, refusal_messages, usual_timeout,
 };
-use crate::observe::api_values::not_primary;
+use crate::observe::api_conversions::not_primary;
 use crate::observe::status_builder::Examiner;
-use crate::wait::OPERATION_TIMEOUT;
+use crate::poll_with_deadline::OPERATION_TIMEOUT;
 use gavel_admin::Progress;
 use gavel_api::Problem;
 use gavel_api::model::{Applied, Change, FailedDuty, Join, Peer, Replication};

@@ -4,7 +4,7 @@ use super::service::Service;
 use crate::cluster::peer_network_maintenance::peers;
 use crate::events::event;
 use crate::observe::{host_metrics, reload_result};
-use crate::wait::{CHANGE_TIMEOUT, wait};
+use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use gavel_admin::access_control::Access;
 use gavel_admin::{Caller, Node, Progress};
 use gavel_api::client::OLDER_HISTORY;

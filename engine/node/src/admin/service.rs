@@ -129,7 +129,7 @@ impl Service {
         figures.cpu_seconds = host_metrics::cpu_seconds();
         figures.resident_bytes = host_metrics::resident_bytes();
         figures.hugepage_bytes = self.hugepage_bytes;
-        let clock = gavel_io::host_readings::clock_discipline();
+        let clock = gavel_io::host_statistics::clock_discipline();
         figures.clock_synchronized = clock.is_synchronized;
         figures.clock_offset_seconds = clock.offset_ns.map(|ns| ns as f64 / 1e9);
     }

@@ -11,7 +11,7 @@
 //! Limits: [`LEADERLESS`], [`PATIENCE`], [`SURVEY_LIFE`].
 //! Not here: the search for the records, and the repair itself (disk/log_repair.rs).
 
-use super::peer_calls::{self, Others};
+use super::peer_rpc::{self, Others};
 use super::replicator_handle::ReplicatorHandle;
 use crate::disk::log_repair::{Part, Search};
 use crate::disk::salvage::Source;
@@ -48,7 +48,7 @@ pub(crate) fn start(
 ) -> io::Result<Arc<AtomicBool>> {
     let data = settings.data_dir.clone();
     let survey = Mutex::default();
-    peer_calls::answer(TOPIC, move |request| {
+    peer_rpc::answer(TOPIC, move |request| {
         answer(&data, &mut lock(&survey), &request).unwrap_or_default()
     });
     let must_restart = Arc::<AtomicBool>::default();

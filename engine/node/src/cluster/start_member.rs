@@ -18,7 +18,7 @@ use gavel_contract::{Egress, Ingress, LogReader, OrderMachine, Plan};
 use gavel_io::atomic_file::{Care, replace};
 use gavel_io::clock::{SystemClock, lease_clocks};
 use gavel_io::fast_exit::MemoryHolder;
-use gavel_io::files::DataFiles;
+use gavel_io::file_store::DataFiles;
 use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions, REHEARSAL_BITS, listen_address};
 use gavel_io::storage::TailingReader;
 use gavel_io::zstd_codec::Zstd;

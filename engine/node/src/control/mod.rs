@@ -11,7 +11,7 @@
 
 mod await_completion;
 pub mod digest_comparison;
-pub(crate) mod failed_duties;
+pub(crate) mod health_fault_messages;
 pub mod membership_requests;
 mod protocol;
 pub(crate) mod refusal_messages;

@@ -1,7 +1,7 @@
 //! The requests and answers on the control socket.
 
 use super::digest_comparison::{self, Verification};
-use super::failed_duties::failed_duties;
+use super::health_fault_messages::failed_duties;
 use super::membership_requests::{Change, Member};
 use gavel_api::model::{FailedDuty, HealthIssue};
 use gavel_replication::{CopyRule, Impairment, MemberStatus, ROUNDS_OWED_MAX};

@@ -2,7 +2,7 @@
 
 use super::deferred_error_drop::DiskFullRelay;
 use gavel_contract::{Egress, Ingress};
-use gavel_io::files::DataFiles;
+use gavel_io::file_store::DataFiles;
 use gavel_io::storage::{FileLogStore, TailingReader};
 use gavel_io::zstd_codec::Zstd;
 use gavel_pipeline::{Assembly, PortTypes, Ports};

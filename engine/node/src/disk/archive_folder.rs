@@ -16,7 +16,7 @@
 
 use gavel_contract::{StoreFault, StoreFaultKind};
 use gavel_io::atomic_file::{Care, replace};
-use gavel_io::files::read_at;
+use gavel_io::file_store::read_at;
 use gavel_io::write_back::WriteBack;
 use gavel_pipeline::archive::{ArchiveFiles, ArchiveFolder, ChainHash, Hash};
 use rustix::fs::{CWD, OFlags, RenameFlags, renameat_with};

@@ -13,7 +13,7 @@
 //! Not here: recovery of a former member's log (`StartMode::FormerMember`).
 //! Source: SAFETY 16.
 
-use super::stored::StoredLog;
+use super::offline::StoredLog;
 pub use super::vote_file::{is_member, is_superseded, vouched};
 use super::{members_file, node_kind, stored_config, vote_file};
 use crate::start::override_files;

@@ -6,13 +6,13 @@
 //! Limits: memory for one state machine, as configured.
 //! Not here: repair.
 
-use super::{force_single_node, stored};
+use super::{force_single_node, offline};
 use anyhow::{Result, bail, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
 use gavel_contract::{Discard, LogReader, Machine};
 use gavel_io::clock::SystemClock;
-use gavel_io::files::DataFiles;
+use gavel_io::file_store::DataFiles;
 use gavel_io::storage::{LogDirectory, SegmentReader};
 use gavel_io::zstd_codec::Zstd;
 use gavel_journal::recovery::{self, LogPoint};
@@ -90,7 +90,7 @@ pub fn digest(dir: &Path, settings: &Settings, mut on_record: impl FnMut()) -> R
     }
     let mut reader = SegmentReader::new(dir);
     let segment_bytes =
-        stored::usual_bytes(&reader.segments()?).unwrap_or(settings.plan.journal.segment_bytes);
+        offline::usual_bytes(&reader.segments()?).unwrap_or(settings.plan.journal.segment_bytes);
     let mut differs = None;
     let mut apply = |record: &LogRecord| {
         on_record();
@@ -106,7 +106,7 @@ pub fn digest(dir: &Path, settings: &Settings, mut on_record: impl FnMut()) -> R
     let read = match force_single_node::vouched(dir).map_err(|why| anyhow::anyhow!(why))? {
         None => recovery::scan(&mut reader, segment_bytes, &point, &mut apply).map(|end| (end, 0)),
         Some(vote) => {
-            stored::read_records(&mut reader, segment_bytes, &point, Some(&vote.mark), &mut apply)
+            offline::read_records(&mut reader, segment_bytes, &point, Some(&vote.mark), &mut apply)
         }
     };
     if let Some((stamp, difference)) = differs {

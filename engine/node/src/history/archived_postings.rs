@@ -2,7 +2,7 @@
 
 use super::postings::{POSTING_COLUMNS, period};
 use super::{RowFormat, Rows};
-use crate::disk::stored::{History, Moment, Played, Player, Span};
+use crate::disk::offline::{History, Moment, Played, Player, Span};
 use anyhow::{Result, bail, ensure};
 use gavel_book::Book;
 use gavel_contract::{Discard, Plan, StepResult};

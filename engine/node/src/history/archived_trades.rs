@@ -13,7 +13,7 @@ use super::reused_names::Namesakes;
 use super::trade_filter::Selection;
 use super::trade_query::{all_transitions, select};
 use super::{FixOrders, Rows, Sides, TRADE_COLUMNS, parse_date, trades_with_fix_ids};
-use crate::disk::stored::{History, Moment, Played, Player, Replayed, Span};
+use crate::disk::offline::{History, Moment, Played, Player, Replayed, Span};
 use crate::venue::bust_window::{BustDays, CLOSE_BUST_NS};
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::model::{Export, TradeQuery};

@@ -4,13 +4,13 @@
 //! further back until it meets their entries or a checkpoint of their session. Where a data
 //! directory's log is gone, its stored reports stand in.
 
-use crate::disk::stored::{History, Moment, Player, Replayed, Span};
+use crate::disk::offline::{History, Moment, Player, Replayed, Span};
 use anyhow::{Result, anyhow};
 use gavel_book::Book;
 use gavel_contract::{FileName, FileStore, ForEach, Machine};
 use gavel_fix::drop_copy::Stored;
 use gavel_fix::{Identified, Identities, Identity};
-use gavel_io::files::DataFiles;
+use gavel_io::file_store::DataFiles;
 use gavel_io::zstd_codec::Zstd;
 use gavel_pipeline::{scan_reports, snapshot};
 use gavel_session::Sessioned;

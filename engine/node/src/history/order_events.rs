@@ -16,7 +16,7 @@ mod report_buffer;
 mod time_priority;
 mod tracker;
 
-use crate::disk::stored::{History, Played, Span};
+use crate::disk::offline::{History, Played, Span};
 use anyhow::{Context, Result, anyhow};
 use gavel_book::OrderTerms;
 use gavel_fix::Identified;

@@ -4,7 +4,7 @@
 //! trade. Wanted trades that the store lacks are always reported as [`Missing`].
 
 use super::date;
-use gavel_io::files::DataFiles;
+use gavel_io::file_store::DataFiles;
 use gavel_io::zstd_codec::Zstd;
 use gavel_pipeline::trades::{Cursor, Filter, Gap, StoredTrades, Trade};
 use gavel_types::{FirmId, Index, SymbolId, TradingDay};

@@ -2,8 +2,8 @@
 
 use super::agent_probe::{Feed, Observer, Probe, probe};
 use super::executor_queries::{self, Queries, Responder};
+use super::executor_state_paging::{self, Scanner, Tables};
 use super::latency::{self, Latency, Stamper};
-use super::state_tables::{self, Scanner, Tables};
 use crate::cluster::fail_stop::FailStop as Replicating;
 use crate::disk::fail_stop::FailStop as Journaling;
 use gavel_api::histogram::{BATCH, Histogram};
@@ -62,7 +62,7 @@ pub(crate) struct Readers {
 pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
     let ([read, sequenced, matched, submitted, written, replicated, sent], latency) =
         latency::links(clock);
-    let (scanner, tables) = state_tables::links();
+    let (scanner, tables) = executor_state_paging::links();
     let (responder, queries) = executor_queries::links();
     let (disconnects, requests) = ring(8);
     let journal = JournalObserver {

@@ -5,7 +5,7 @@
 use super::agent_samples::ReplicatorSample;
 use super::member_storage_status::{directories, ids, pending_limits, transfer};
 use crate::control::digest_comparison::{self, Verification};
-use crate::control::failed_duties::failed_duties;
+use crate::control::health_fault_messages::failed_duties;
 use gavel_api::model::{ClusterMember, Link, Peer, Replication, StateHash};
 use gavel_config::ClusterSettings;
 use gavel_contract::{Copies, MemberRole};

@@ -11,10 +11,11 @@
 
 mod agent_probe;
 pub(crate) mod agent_samples;
-pub(crate) mod api_values;
+pub(crate) mod api_conversions;
 mod cluster_view;
 pub(crate) mod duty_probes;
 pub(crate) mod executor_queries;
+pub(crate) mod executor_state_paging;
 mod health_events;
 pub mod health_issues;
 pub(crate) mod host_metrics;
@@ -22,7 +23,6 @@ mod latency;
 mod member_storage_status;
 pub(crate) mod monitor;
 pub(crate) mod reload_result;
-pub(crate) mod state_tables;
 pub(crate) mod status_builder;
 pub(crate) mod symbol_move_export;
 mod table_usage;

@@ -5,7 +5,7 @@
 //! Not here: figures that only the admin API has (service.rs); the health rules (gavel-admin).
 
 use super::agent_samples::Readers;
-use super::api_values::old_rules;
+use super::api_conversions::old_rules;
 use super::health_issues::Diagnosis;
 use super::member_storage_status::ids;
 use super::monitor::{Agents, Monitor, STALL};
@@ -13,10 +13,10 @@ use super::{host_metrics, reload_result, xdp_status};
 use crate::accepted_client_keys::Admitted;
 use crate::cluster::peer_network_maintenance;
 use crate::cluster::start_member::Member;
-use crate::control::failed_duties::failed_duties;
+use crate::control::health_fault_messages::failed_duties;
+use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait, wait_eagerly};
 use crate::start::Start;
 use crate::start::admin_credentials::AdminFiles;
-use crate::wait::{CHANGE_TIMEOUT, wait, wait_eagerly};
 use gavel_admin::health_rules;
 use gavel_api::model::{Feed, HealthIssue, Link, Replication, Severity, Status, Venue};
 use gavel_api::{Problem, lock, unix_seconds};

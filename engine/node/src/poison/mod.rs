@@ -3,7 +3,7 @@
 //!
 //! Not here: voiding such a record (void).
 
+pub(crate) mod applied_high_water_mark;
 pub(crate) mod crash_report;
-pub(crate) mod furthest_record;
-pub mod guard;
+pub mod guarded_replay;
 mod hang_detector;

@@ -9,7 +9,7 @@ use crate::admin::Listener;
 use crate::events::event;
 use crate::start::Start;
 use crate::start::credentials::{read_file, read_secret};
-use crate::start::paths::Origin;
+use crate::start::path_expansion::Origin;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_api::client::{Client, Credentials, Error};
 use gavel_api::tls::Identity;

@@ -121,7 +121,7 @@ impl<'a> Life<'a> {
     pub(super) fn end(&self, tiles: Vec<agent_thread::Running>) {
         self.stop.store(true, Ordering::Release);
         tiles.into_iter().for_each(agent_thread::Running::join);
-        crate::poison::furthest_record::note(&self.start.settings.data_dir);
+        crate::poison::applied_high_water_mark::note(&self.start.settings.data_dir);
     }
 }
 

@@ -29,11 +29,11 @@ pub use crate::exit::Failure;
 use crate::exit::no_thread;
 use crate::feed;
 use crate::observe::{Agents, Examiner};
-use crate::poison::{crash_report, furthest_record};
+use crate::poison::{applied_high_water_mark, crash_report};
 use crate::start::ready_file::ReadyFile;
 use crate::start::{Start, resource_checks, tuning_checks};
 use crate::venue::configured_reference_data::Found;
-use crate::void::startup::{self, Next};
+use crate::void_poison_record::startup::{self, Next};
 use gavel_book::Book;
 use gavel_config::{HotAlloc, Tile};
 use gavel_contract::{Agent, Clock};
@@ -96,7 +96,7 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
         storage.recover((start, &life.clock), (&settings.plan, make), ports, peers)?;
     recovered.readiness.extend(readiness);
     crash_report::follow_commit(recovered.node.handles.commit.clone());
-    furthest_record::keep_noting(&settings.data_dir).map_err(no_thread)?;
+    applied_high_water_mark::keep_noting(&settings.data_dir).map_err(no_thread)?;
     startup::answer_peers(&settings.data_dir);
     if next == Next::RecoverCautiously {
         let until = Nanos(life.clock.now().mono.0 + startup::CAUTION_NS);

@@ -18,7 +18,7 @@ use crate::start::ready_file::ReadyFile;
 use gavel_config::DurableMode;
 use gavel_contract::{Clock, Egress, Ingress, LogReader, OrderMachine, Plan};
 use gavel_io::clock::SystemClock;
-use gavel_io::files::DataFiles;
+use gavel_io::file_store::DataFiles;
 use gavel_io::storage::{self, FileLogStore, LogDirectory, StoreOptions};
 use gavel_io::xdp::Device;
 use gavel_io::zstd_codec::Zstd;

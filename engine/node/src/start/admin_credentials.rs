@@ -3,7 +3,7 @@
 //! Invariants: the API listens beyond loopback only with TLS and a user, also after a reload.
 
 use super::credentials::{read_tls, read_tokens};
-use super::paths::{Origin, absolute};
+use super::path_expansion::{Origin, absolute};
 use gavel_admin::access_control::{Access, Role, User};
 use gavel_config::{AdminListen, AdminSettings, AdminUser, ConfigError};
 use std::sync::Arc;

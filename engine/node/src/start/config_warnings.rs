@@ -1,6 +1,6 @@
 //! Warnings about a configuration that is valid, but probably not what was meant.
 
-use super::inputs::Start;
+use super::validated_inputs::Start;
 use crate::events::event;
 use gavel_io::peers::ClusterKey;
 

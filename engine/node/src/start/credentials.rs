@@ -1,6 +1,6 @@
 //! Reads keys, tokens and certificates from the files that the configuration names.
 
-use super::paths::Origin;
+use super::path_expansion::Origin;
 use gavel_api::tls::{Identity, ServerTls};
 use gavel_config::{AdminUser, ConfigError, parse_keys};
 use gavel_contract::SessionKey;

@@ -4,8 +4,8 @@
 //! Not here: access control (gavel-directory-server).
 
 use super::credentials::{check_dates, read_file, read_tls, read_tokens};
-use super::inputs::Start;
-use super::paths::Origin;
+use super::path_expansion::Origin;
+use super::validated_inputs::Start;
 use gavel_api::tls::{self, ServerTls};
 use gavel_config::{ConfigError, DirectoryServerSettings, Settings};
 use gavel_io::peers::ClusterKey;

@@ -5,19 +5,19 @@
 
 pub(crate) mod admin_credentials;
 pub(crate) mod args;
-pub mod closed;
+pub mod closed_venue_marker;
 pub(crate) mod config_warnings;
 pub(crate) mod credentials;
 pub mod directory_server_credentials;
-mod inputs;
 pub(crate) mod override_files;
 pub(crate) mod parser_memory_cap;
-pub(crate) mod paths;
+pub(crate) mod path_expansion;
 pub(crate) mod ready_file;
 pub(crate) mod resolve_args;
 pub mod resource_checks;
 mod thread_topology;
 pub(crate) mod tuning_checks;
+mod validated_inputs;
 mod xdp_checks;
 
-pub use inputs::Start;
+pub use validated_inputs::Start;

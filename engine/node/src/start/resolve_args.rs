@@ -4,8 +4,8 @@
 //! Not here: what configurations mean (gavel-config), the data directory (disk).
 
 use super::args::Args;
-use super::inputs::Start;
-use super::paths::{COMMAND_LINE, Origin, absolute};
+use super::path_expansion::{COMMAND_LINE, Origin, absolute};
+use super::validated_inputs::Start;
 use super::{admin_credentials, override_files, thread_topology, xdp_checks};
 use gavel_config::{ConfigError, Settings, parse_keys};
 use gavel_io::xdp::Redirect;
@@ -23,7 +23,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     });
     let flags = apply_flags(&args, &mut settings)?;
     override_files::follow_site_switch(&mut settings);
-    super::closed::follow(&mut settings)
+    super::closed_venue_marker::follow(&mut settings)
         .map_err(|why| key("cluster.matching_rules_max").refuse("is too low", &why))?;
     let rehearsal = override_files::confine_rehearsal(&mut settings);
     let keys = match &settings.keys {

@@ -6,8 +6,8 @@
 //! checked where they are used (gavel-io).
 //! Not here: reading the limits (gavel-io).
 
-use super::inputs::Start;
 use super::parser_memory_cap;
+use super::validated_inputs::Start;
 use gavel_book::Book;
 use gavel_config::{AdminListen, ClusterSettings, Idle, Settings};
 use gavel_contract::{BookPlan, Machine, Plan};

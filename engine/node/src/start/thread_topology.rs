@@ -2,7 +2,7 @@
 //!
 //! Not here: what topologies mean (gavel-config), reading the host's /sys (gavel-tuning).
 
-use super::paths::{Origin, absolute};
+use super::path_expansion::{Origin, absolute};
 use gavel_config::{Appliance, ConfigError, Host, Settings, Topology};
 use gavel_io::cpu;
 use gavel_tuning::files::Rooted;

@@ -3,7 +3,7 @@
 //!
 //! Not here: the tuning knobs, and how they are applied (gavel-tuning).
 
-use super::inputs::Start;
+use super::validated_inputs::Start;
 use std::path::Path;
 
 /// Checks the host. Returns a line for the start's output, unless the host is tuned.

@@ -1,6 +1,6 @@
 //! Checks the `[xdp]` section against the node's addresses and topology.
 
-use super::paths::Origin;
+use super::path_expansion::Origin;
 use gavel_config::{ConfigError, Settings, Topology};
 use gavel_io::xdp::Redirect;
 use std::net::SocketAddr;

@@ -7,9 +7,9 @@
 
 use super::reference_data_handle::ReferenceDataHandle;
 use crate::observe::agent_samples::ExecutorSample;
-use crate::observe::api_values::old_rules;
+use crate::observe::api_conversions::old_rules;
 use crate::observe::executor_queries::Query;
-use crate::wait::{CHANGE_TIMEOUT, wait_closely};
+use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait_closely};
 use gavel_api::model::{Consistency, Note};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;

@@ -8,7 +8,7 @@
 use super::commit_change::not_committed;
 use super::reference_data_handle::ReferenceDataHandle;
 use crate::feed::Snapshot;
-use crate::wait::{CHANGE_TIMEOUT, wait};
+use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use gavel_api::model::{Applied, Consistency, HealthIssue, Severity};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;

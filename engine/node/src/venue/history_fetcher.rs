@@ -8,12 +8,12 @@
 use super::history_from_archive::ArchivedHistory;
 use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_query_server::Committed;
-use crate::cluster::{peer_calls, peer_network_maintenance};
+use crate::cluster::{peer_network_maintenance, peer_rpc};
 use crate::control::membership_requests::Role;
 use gavel_api::lock;
 use gavel_api::model::{HealthIssue, Severity};
 use gavel_io::cpu;
-use gavel_io::files::DataFiles;
+use gavel_io::file_store::DataFiles;
 use gavel_io::peers::CallLink;
 use gavel_pipeline::{HistoryStage, HistoryState, snapshot};
 use gavel_raft::NodeSet;
@@ -51,7 +51,7 @@ pub(super) fn start(reference_handle: &Arc<ReferenceDataHandle>) -> io::Result<(
     };
     if peer_network_maintenance::peers().is_some() {
         let giver = Arc::clone(reference_handle);
-        peer_calls::answer(peer_calls::HISTORY, move |request| {
+        peer_rpc::answer(peer_rpc::HISTORY, move |request| {
             // A request names records by their indexes, which the newer history uses again.
             if giver.is_superseded() {
                 return Vec::new();

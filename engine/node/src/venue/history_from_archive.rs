@@ -6,8 +6,8 @@
 //! Limits: [`LOOK_BACK_NS`], [`ARCHIVE_POLL`]; the memory of one machine, and a copy of the stores
 //! under TMPDIR.
 
+use crate::disk::offline::Moment;
 use crate::disk::salvage::{Chain, Leg, Replay, Source, despite_damage};
-use crate::disk::stored::Moment;
 use crate::events::event;
 use anyhow::{Context, Error, Result};
 use gavel_config::Settings;

@@ -8,7 +8,7 @@
 use super::audit_trail::keyed_changes;
 use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_queries::STOP_WAIT;
-use crate::wait::CHANGE_TIMEOUT;
+use crate::poll_with_deadline::CHANGE_TIMEOUT;
 use gavel_api::model::{Applied, Change, Note};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;

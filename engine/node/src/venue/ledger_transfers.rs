@@ -6,7 +6,7 @@
 
 use super::reference_data_handle::ReferenceDataHandle;
 use crate::observe::executor_queries::Query;
-use crate::wait::{CHANGE_TIMEOUT, wait_closely};
+use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait_closely};
 use gavel_api::model::{Consistency, TRANSFERS_MAX};
 use gavel_api::{Problem, lock};
 use gavel_contract::{Clock, TransferOutcome};

@@ -13,7 +13,7 @@
 
 use super::reference_data_handle::ReferenceDataHandle;
 use crate::observe::executor_queries::{Answer, Queries, Query};
-use crate::wait::wait_briefly;
+use crate::poll_with_deadline::wait_briefly;
 use gavel_api::model::Consistency;
 use gavel_api::{Problem, lock};
 

@@ -1,7 +1,7 @@
 //! The node's copy of the committed reference data, by which names are looked up without a wait.
 
 use super::reference_data_handle::ReferenceDataHandle;
-use crate::observe::api_values::old_rules;
+use crate::observe::api_conversions::old_rules;
 use gavel_api::model::Consistency;
 use gavel_api::{Problem, lock};
 use gavel_types::{FirmId, SymbolId};

@@ -8,7 +8,7 @@
 
 use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_query_server::{Committed, Question};
-use crate::wait::CHANGE_TIMEOUT;
+use crate::poll_with_deadline::CHANGE_TIMEOUT;
 use gavel_api::Problem;
 use gavel_book::Book;
 use gavel_pipeline::trades::StoredTrades;

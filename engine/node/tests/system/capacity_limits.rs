@@ -1,7 +1,7 @@
 //! A venue at its limits: operators still get in, and limits can be raised.
 
 use crate::snapshot::wait_for_snapshots;
-use crate::support::{Client, Config, NO_HURRY_MS, NodeDir, OPERATORS, say};
+use crate::support::{Client, Config, NO_HURRY_MS, NodeDir, OPERATORS, client_frames};
 use gavel_types::{OrderRejectReason, SteeringResult, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::SequencedBody;
@@ -15,7 +15,7 @@ fn with_orders(orders_max: u32) -> String {
 
 /// Sends a bid; true if the book had room for it.
 fn finds_room(client: &mut Client, name: u64, number: u64) -> bool {
-    client.send(&say::bid(name));
+    client.send(&client_frames::bid(name));
     let heard = client.hear_report(number);
     match heard.report().body {
         SequencedBody::New(_) => true,
@@ -79,11 +79,11 @@ fn a_kill_switch_works_in_a_venue_that_is_full() {
         assert!(finds_room(client, 1, 1));
     }
     let mut late = Client::connect(node.address, MAX + 1);
-    late.send(&say::negotiate(MAX + 1));
+    late.send(&client_frames::negotiate(MAX + 1));
     late.hear_the_end(TerminationCode::NoRoom);
 
     let mut operator = Client::begin(node.address, OPERATORS);
-    operator.send(&say::suspend_all(5));
+    operator.send(&client_frames::suspend_all(5));
     let heard = operator.hear_report(1);
     let SequencedBody::Steering(answer) = heard.report().body else { panic!("{heard:?}") };
     assert_eq!((answer.result, answer.total_affected), (SteeringResult::Done, MAX.into()));

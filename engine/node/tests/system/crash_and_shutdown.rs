@@ -1,6 +1,6 @@
 //! Nodes that are killed, and nodes that are asked to stop.
 
-use crate::support::{Client, Config, Heard, NO_HURRY_MS, Node, NodeDir, say};
+use crate::support::{Client, Config, Heard, NO_HURRY_MS, Node, NodeDir, client_frames};
 use gavel_types::{SeqNo, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::{SequencedBody, ServerMessage};
@@ -11,7 +11,7 @@ const S: u32 = 1;
 /// Sends orders until the node is gone; returns how many were sent whole.
 fn flood(stream: &mut std::net::TcpStream, first: u64) -> u64 {
     for name in first.. {
-        if stream.write_all(&say::bid(name)).is_err() {
+        if stream.write_all(&client_frames::bid(name)).is_err() {
             return name - first;
         }
     }
@@ -65,9 +65,9 @@ fn what_was_acknowledged_survives_kill_9_once_and_without_a_gap() {
         // Orders that were logged but not acknowledged have now been reported too.
         acknowledged = again;
         next_seq = acked.expected_seq;
-        client.send(&say::sequence(next_seq));
+        client.send(&client_frames::sequence(next_seq));
     }
-    client.send(&say::bid(next_seq));
+    client.send(&client_frames::bid(next_seq));
     assert_eq!(client.hear_report(next_seq).answers(), Some(next_seq));
     client.end();
     node.stop();
@@ -82,9 +82,9 @@ fn after_a_crash_the_book_is_as_it_was() {
     for name in 1..=200 {
         let side = if name % 2 == 0 { gavel_types::Side::Buy } else { gavel_types::Side::Sell };
         let tick = 1_000 + (name as i64 * 7_919) % 40;
-        client.send(&say::order(name, side, say::ticks(tick), 1 + name % 5));
+        client.send(&client_frames::order(name, side, client_frames::ticks(tick), 1 + name % 5));
     }
-    client.send(&say::market_data(1, 64));
+    client.send(&client_frames::market_data(1, 64));
     let before = loop {
         number += 1;
         let heard = client.hear_report(number);
@@ -97,7 +97,7 @@ fn after_a_crash_the_book_is_as_it_was() {
     let node = place.start();
     let (mut client, acked) = Client::resume(node.address, S, 202);
     assert_eq!((acked.next_number, acked.expected_seq), (number + 1, 202));
-    client.send(&say::market_data(2, 64));
+    client.send(&client_frames::market_data(2, 64));
     let heard = client.hear_report(number + 1);
     let SequencedBody::MarketData(book) = heard.report().body else { panic!("{heard:?}") };
     let after: Vec<_> = book.bids.iter().chain(book.asks.iter()).collect();
@@ -112,7 +112,7 @@ fn a_stopping_node_tells_its_clients_and_sessions_resume_after_a_restart() {
     let place = NodeDir::new(&Config::default());
     let mut node = place.start();
     let mut trader = Client::begin(node.address, 1);
-    trader.send(&say::bid(1));
+    trader.send(&client_frames::bid(1));
     trader.hear_report(1);
     let mut negotiated = Client::connect(node.address, 2);
     negotiated.negotiate();
@@ -131,7 +131,7 @@ fn a_stopping_node_tells_its_clients_and_sessions_resume_after_a_restart() {
     let node = place.start();
     let (mut trader, acked) = Client::resume(node.address, 1, 2);
     assert_eq!((acked.next_number, acked.expected_seq), (2, 2));
-    trader.send(&say::cancel(2, 1));
+    trader.send(&client_frames::cancel(2, 1));
     trader.hear_report(2);
     trader.end();
     let (negotiated, _) = Client::resume(node.address, 2, 1);

@@ -2,7 +2,7 @@
 
 use crate::full_disk::{Disk, TMPFS};
 use crate::support::node::run;
-use crate::support::{Client, Config, NodeDir, WITHIN, rest, say};
+use crate::support::{Client, Config, NodeDir, WITHIN, client_frames, rest};
 use std::process::Command;
 use std::time::Instant;
 
@@ -20,7 +20,7 @@ fn a_failed_write_ends_the_process_and_what_was_acknowledged_is_there() {
     let mut node = place.start_by(command);
     let mut client = Client::begin(node.address, S);
     for name in 1..=5 {
-        client.send(&say::bid(name));
+        client.send(&client_frames::bid(name));
         client.hear_report(name);
     }
     let began = Instant::now();
@@ -34,7 +34,7 @@ fn a_failed_write_ends_the_process_and_what_was_acknowledged_is_there() {
     assert!(limited.unwrap().success());
     let mut told = 5;
     for name in 6..=200 {
-        if !client.try_send(&say::bid(name)) {
+        if !client.try_send(&client_frames::bid(name)) {
             break;
         }
         match client.try_hear() {

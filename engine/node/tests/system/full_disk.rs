@@ -1,7 +1,7 @@
 //! Nodes whose disk is full. Each test mounts a small disk in its own mount namespace, which needs
 //! root; otherwise the test prints SKIPPED.
 
-use crate::support::{Client, Config, Heard, Node, NodeDir, WITHIN, rest, say};
+use crate::support::{Client, Config, Heard, Node, NodeDir, WITHIN, client_frames, rest};
 use gavel_types::{IntakeReason, IntakeState, ReportNo, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::ServerMessage;
@@ -147,7 +147,7 @@ fn stopped(disk: &Disk, node: &Node) -> Stopped {
         if sent <= heard.len() as u64 + IN_FLIGHT / 2 {
             let names = sent + 1..=sent + IN_FLIGHT / 2;
             sent = *names.end();
-            client.send(&names.flat_map(say::hopeless).collect::<Vec<u8>>());
+            client.send(&names.flat_map(client_frames::hopeless).collect::<Vec<u8>>());
         }
         let frame = client.hear_next();
         match frame.message() {
@@ -159,7 +159,8 @@ fn stopped(disk: &Disk, node: &Node) -> Stopped {
                 assert_eq!((state, reason), (IntakeState::Stopped, IntakeReason::DiskFull));
                 let mut stream = client.stream.try_clone().unwrap();
                 std::thread::spawn(move || {
-                    let orders: Vec<u8> = (sent + 1..=ORDERS).flat_map(say::hopeless).collect();
+                    let orders: Vec<u8> =
+                        (sent + 1..=ORDERS).flat_map(client_frames::hopeless).collect();
                     // Some tests kill the node meanwhile.
                     let _ = stream.write_all(&orders);
                 });
@@ -196,7 +197,7 @@ fn intake_stops_and_resumes(mount: &str) {
     let leaves = Client::begin(node.address, 2);
     let mut stopped = stopped(&disk, &node);
     let mut comes = Client::connect(node.address, 3);
-    comes.send(&say::negotiate(3));
+    comes.send(&client_frames::negotiate(3));
     quiet(&mut stopped);
     node.wait_until_said("INTAKE STOPPED");
     node.wait_until_said("wal-0000000000000003.seg");

@@ -1,7 +1,9 @@
 //! Hostile clients, each beside a healthy one: no connection may affect another.
 
 use crate::support::client::Acked;
-use crate::support::{Client, Config, Healthy, NO_HURRY_MS, Node, NodeDir, WITHIN, rest, say};
+use crate::support::{
+    Client, Config, Healthy, NO_HURRY_MS, Node, NodeDir, WITHIN, client_frames, rest,
+};
 use gavel_types::{ReportNo, Side, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::{SequencedBody, ServerMessage};
@@ -46,7 +48,7 @@ fn spoilt(mut frame: Vec<u8>, at: usize, with: &[u8]) -> Vec<u8> {
 
 #[test]
 fn bytes_that_are_no_frame_end_the_connection() {
-    let whole = say::bid(1);
+    let whole = client_frames::bid(1);
     let cases = [
         ("zero length", spoilt(whole.clone(), 0, &[0; 4])),
         ("shorter than its headers", spoilt(whole.clone(), 0, &13_u32.to_be_bytes())),
@@ -55,9 +57,9 @@ fn bytes_that_are_no_frame_end_the_connection() {
         ("another encoding", spoilt(whole.clone(), 4, &[0x5B, 0xE0])),
         ("another schema", spoilt(whole.clone(), 10, &[1, 0])),
         ("a block beyond the frame", spoilt(whole.clone(), 6, &[0xFF; 2])),
-        ("an unknown session template", say::of_template(99)),
-        ("a template that only servers send", say::of_template(6)),
-        ("a session message without its block", say::of_template(1)),
+        ("an unknown session template", client_frames::of_template(99)),
+        ("a template that only servers send", client_frames::of_template(6)),
+        ("a session message without its block", client_frames::of_template(1)),
     ];
     beside_a_healthy_client(&Config::default(), |node| {
         for ((what, bytes), session) in cases.iter().zip(1..) {
@@ -65,7 +67,7 @@ fn bytes_that_are_no_frame_end_the_connection() {
             early.send(bytes);
             early.hear_the_end(TerminationCode::Unrecognized);
             let mut late = Client::begin(node.address, session);
-            late.send(&[say::bid(1), bytes.clone(), say::bid(2)].concat());
+            late.send(&[client_frames::bid(1), bytes.clone(), client_frames::bid(2)].concat());
             assert_eq!(late.hear_report(1).answers(), Some(1), "{what}");
             late.hear_the_end(TerminationCode::Unrecognized);
             let (late, acked) = Client::resume(node.address, session, 2);
@@ -106,11 +108,11 @@ fn noise_does_nothing_but_end_its_connection() {
 fn messages_out_of_their_state_end_the_connection() {
     beside_a_healthy_client(&Config::default(), |node| {
         let early = [
-            say::bid(1),
-            say::sequence(1),
-            say::heartbeat(),
-            say::retransmit(S, 1, 1),
-            say::of_template(199),
+            client_frames::bid(1),
+            client_frames::sequence(1),
+            client_frames::heartbeat(),
+            client_frames::retransmit(S, 1, 1),
+            client_frames::of_template(199),
         ];
         for bytes in early {
             let mut client = Client::connect(node.address, S);
@@ -118,10 +120,10 @@ fn messages_out_of_their_state_end_the_connection() {
             client.hear_the_end(TerminationCode::InvalidState);
         }
         let late = [
-            say::retransmit(3, 1, 1),
-            say::sequence(0),
-            say::sequence(u64::MAX),
-            say::sequence(u64::MAX / 2 + 1),
+            client_frames::retransmit(3, 1, 1),
+            client_frames::sequence(0),
+            client_frames::sequence(u64::MAX),
+            client_frames::sequence(u64::MAX / 2 + 1),
         ];
         let mut client = Client::begin(node.address, 2);
         for bytes in late {
@@ -129,7 +131,7 @@ fn messages_out_of_their_state_end_the_connection() {
             client.hear_the_end(TerminationCode::InvalidState);
             (client, _) = Client::resume(node.address, 2, 1);
         }
-        client.send(&say::bid(1));
+        client.send(&client_frames::bid(1));
         assert_eq!(client.hear_report(1).answers(), Some(1), "no number was lost");
         client.end();
     });
@@ -140,7 +142,7 @@ fn a_partial_frame_blocks_nobody_and_times_out_as_usual() {
     let config = Config { establish_timeout_ms: 300, ..Config::default() };
     beside_a_healthy_client(&config, |node| {
         let mut client = Client::begin(node.address, S);
-        let frame = say::bid(1);
+        let frame = client_frames::bid(1);
         for cut in 1..frame.len() {
             client.send(&frame[..cut]);
             client.send(&frame[cut..]);
@@ -149,7 +151,7 @@ fn a_partial_frame_blocks_nobody_and_times_out_as_usual() {
         client.end();
         let next = frame.len() as u64;
         let mut early = Client::connect(node.address, 2);
-        early.send(&say::negotiate(2)[..40]);
+        early.send(&client_frames::negotiate(2)[..40]);
         let mut late = Client::connect(node.address, S);
         late.establish_with(100, next, LastReport::default());
         late.send(&frame[..40]);
@@ -162,12 +164,12 @@ fn a_partial_frame_blocks_nobody_and_times_out_as_usual() {
 fn a_whole_session_in_one_write_is_answered_in_order() {
     beside_a_healthy_client_on_one_thread_and_two(&Config::default(), |node| {
         let mut client = Client::connect(node.address, S);
-        let mut bytes = say::negotiate(S);
-        bytes.extend(say::establish(S, NO_HURRY_MS, 1, LastReport::default()));
+        let mut bytes = client_frames::negotiate(S);
+        bytes.extend(client_frames::establish(S, NO_HURRY_MS, 1, LastReport::default()));
         for name in 1..=1_000 {
-            bytes.extend(say::bid(name));
+            bytes.extend(client_frames::bid(name));
         }
-        bytes.extend(say::terminate(S));
+        bytes.extend(client_frames::terminate(S));
         client.send(&bytes);
         let heard = client.hear();
         assert!(matches!(heard.message(), ServerMessage::NegotiationResponse { .. }), "{heard:?}");
@@ -183,8 +185,11 @@ fn a_whole_session_in_one_write_is_answered_in_order() {
 fn sequence_numbers_skipped_by_a_large_jump_cannot_be_used_later() {
     beside_a_healthy_client(&Config::default(), |node| {
         let mut client = Client::begin(node.address, S);
-        client.send(&[say::sequence(1 << 31), say::sequence(3), say::bid(1)].concat());
-        client.send(&[say::sequence(1 << 31), say::bid(2)].concat());
+        client.send(
+            &[client_frames::sequence(1 << 31), client_frames::sequence(3), client_frames::bid(1)]
+                .concat(),
+        );
+        client.send(&[client_frames::sequence(1 << 31), client_frames::bid(2)].concat());
         client.hear_report(1);
         assert_eq!(client.hear_report(2).answers(), Some(2), "number 3 was burnt");
         client.end();
@@ -195,7 +200,7 @@ fn sequence_numbers_skipped_by_a_large_jump_cannot_be_used_later() {
 fn a_client_that_half_closes_receives_its_pending_reports() {
     beside_a_healthy_client_on_one_thread_and_two(&Config::default(), |node| {
         let mut client = Client::begin(node.address, S);
-        let orders: Vec<u8> = (1..=500).flat_map(say::bid).collect();
+        let orders: Vec<u8> = (1..=500).flat_map(client_frames::bid).collect();
         client.send(&orders);
         client.stream.shutdown(Shutdown::Write).unwrap();
         for number in 1..=500 {
@@ -203,13 +208,18 @@ fn a_client_that_half_closes_receives_its_pending_reports() {
         }
         client.hear_the_end(TerminationCode::Finished);
         // Half-close at other stages of a connection.
-        for bytes in [vec![], say::negotiate(2), say::negotiate(2)[..20].to_vec()] {
+        for bytes in
+            [vec![], client_frames::negotiate(2), client_frames::negotiate(2)[..20].to_vec()]
+        {
             let mut client = Client::connect(node.address, 2);
             client.send(&bytes);
             client.stream.shutdown(Shutdown::Write).unwrap();
             while client.try_hear().is_some() {}
         }
-        let both = [say::negotiate(3), say::establish(3, NO_HURRY_MS, 1, LastReport::default())];
+        let both = [
+            client_frames::negotiate(3),
+            client_frames::establish(3, NO_HURRY_MS, 1, LastReport::default()),
+        ];
         let mut client = Client::connect(node.address, 3);
         client.send(&both.concat());
         client.stream.shutdown(Shutdown::Write).unwrap();
@@ -237,11 +247,11 @@ fn a_reset_in_the_middle_of_a_frame_frees_the_session() {
             // The order that was cut in two is not applied: a NotApplied report covers its number.
             assert_eq!(acked.expected_seq, if round == 0 { 1 } else { round * ORDERS });
             // A reset discards what the node has not read: all but the last two are answered first.
-            client.send(&(0..ORDERS - 2).flat_map(say::hopeless).collect::<Vec<u8>>());
+            client.send(&(0..ORDERS - 2).flat_map(client_frames::hopeless).collect::<Vec<u8>>());
             for report in 0..ORDERS - 2 + round.min(1) {
                 client.hear_report(acked.next_number + report);
             }
-            let orders: Vec<u8> = (ORDERS - 2..ORDERS).flat_map(say::hopeless).collect();
+            let orders: Vec<u8> = (ORDERS - 2..ORDERS).flat_map(client_frames::hopeless).collect();
             client.send(&orders[..orders.len() - 30]);
             reset(client);
         }
@@ -257,7 +267,7 @@ fn established_at_last(node: &Node, next_seq: u64) -> (Client, Acked) {
     let began = Instant::now();
     loop {
         let mut client = Client::connect(node.address, S);
-        client.send(&say::establish(S, NO_HURRY_MS, next_seq, LastReport::default()));
+        client.send(&client_frames::establish(S, NO_HURRY_MS, next_seq, LastReport::default()));
         let heard = client.hear();
         match heard.message() {
             ServerMessage::EstablishmentAck(ack) => {
@@ -276,7 +286,7 @@ fn established_at_last(node: &Node, next_seq: u64) -> (Client, Acked) {
 fn a_flood_of_retransmit_requests_harms_only_its_sender() {
     beside_a_healthy_client_on_one_thread_and_two(&Config::default(), |node| {
         let mut client = Client::begin(node.address, S);
-        let orders: Vec<u8> = (1..=20_000).flat_map(say::hopeless).collect();
+        let orders: Vec<u8> = (1..=20_000).flat_map(client_frames::hopeless).collect();
         for chunk in orders.chunks(99 * 500) {
             client.send(chunk);
         }
@@ -289,8 +299,9 @@ fn a_flood_of_retransmit_requests_harms_only_its_sender() {
         }
         // All at once: most are refused. A client that reads the refusals too slowly is closed;
         // otherwise its Terminate is answered.
-        let requests: Vec<u8> = (0..20_000).flat_map(|_| say::retransmit(S, 1, 20_000)).collect();
-        client.try_send(&[requests, say::terminate(S)].concat());
+        let requests: Vec<u8> =
+            (0..20_000).flat_map(|_| client_frames::retransmit(S, 1, 20_000)).collect();
+        client.try_send(&[requests, client_frames::terminate(S)].concat());
         while client.try_hear().is_some() {}
         established_at_last(node, 20_001).0.end();
     });
@@ -307,9 +318,10 @@ fn requests_that_are_still_queued_when_the_connection_is_over_are_dropped() {
             (1..=28).map(|session| Client::begin(node.address, session)).collect();
         node.signal("STOP");
         for (at, client) in clients.iter_mut().enumerate() {
-            let request = say::retransmit(client.session, 9, 1);
+            let request = client_frames::retransmit(client.session, 9, 1);
             let count = if at % 5 == 0 { 1_200 } else { 1 };
-            client.send(&[request.repeat(count), say::terminate(client.session)].concat());
+            client
+                .send(&[request.repeat(count), client_frames::terminate(client.session)].concat());
         }
         node.signal("CONT");
         for mut client in clients {
@@ -319,7 +331,7 @@ fn requests_that_are_still_queued_when_the_connection_is_over_are_dropped() {
         // New connections that reuse the slots must be unaffected.
         for session in 1..=60 {
             let mut next = Client::connect(node.address, session);
-            next.send(&say::terminate(session));
+            next.send(&client_frames::terminate(session));
             next.hear_the_end(TerminationCode::Finished);
         }
     });
@@ -332,13 +344,13 @@ fn fill_the_book(client: &mut Client) {
     for name in 1..=LEVELS {
         let (side, tick) =
             if name % 2 == 0 { (Side::Buy, 500 - name) } else { (Side::Sell, 500 + name) };
-        client.send(&say::order(name, side, say::ticks(tick as i64), 1));
+        client.send(&client_frames::order(name, side, client_frames::ticks(tick as i64), 1));
         client.hear_report(name);
     }
 }
 
 fn queries(count: u64) -> Vec<u8> {
-    (1..=count).flat_map(|name| say::market_data(name, 64)).collect()
+    (1..=count).flat_map(|name| client_frames::market_data(name, 64)).collect()
 }
 
 #[test]
@@ -381,13 +393,14 @@ fn a_request_for_evicted_reports_is_rejected_with_the_oldest_available() {
     beside_a_healthy_client(&config, |node| {
         let mut client = Client::begin(node.address, S);
         for first in (1..=ORDERS).step_by(1_000) {
-            let orders: Vec<u8> = (first..first + 1_000).flat_map(say::hopeless).collect();
+            let orders: Vec<u8> =
+                (first..first + 1_000).flat_map(client_frames::hopeless).collect();
             client.send(&orders);
             for number in first..first + 1_000 {
                 client.hear_report(number);
             }
         }
-        client.send(&say::retransmit(S, 1, ORDERS));
+        client.send(&client_frames::retransmit(S, 1, ORDERS));
         let heard = client.hear_next();
         let ServerMessage::RetransmitReject { oldest, .. } = heard.message() else {
             panic!("{heard:?}")
@@ -407,11 +420,11 @@ fn a_closing_connection_gets_no_report_of_its_successor() {
         let mut old = Client::begin(node.address, S);
         fill_the_book(&mut old);
         old.send(&queries(QUERIES));
-        old.send(&say::terminate(S));
+        old.send(&client_frames::terminate(S));
         let (mut new, acked) = established_at_last(node, LEVELS + QUERIES + 1);
         assert_eq!(acked.next_number, LEVELS + QUERIES + 1, "all of it was read before");
         for (name, number) in (1_000..1_010).zip(acked.next_number..) {
-            new.send(&say::hopeless(name));
+            new.send(&client_frames::hopeless(name));
             new.hear_report(number);
         }
         let mut seen = LEVELS;
@@ -433,7 +446,8 @@ fn a_client_may_disconnect_at_any_point_of_a_retransmission() {
     beside_a_healthy_client_on_one_thread_and_two(&Config::default(), |node| {
         let mut client = Client::begin(node.address, S);
         for first in (1..=ORDERS).step_by(1_000) {
-            let orders: Vec<u8> = (first..first + 1_000).flat_map(say::hopeless).collect();
+            let orders: Vec<u8> =
+                (first..first + 1_000).flat_map(client_frames::hopeless).collect();
             client.send(&orders);
             for number in first..first + 1_000 {
                 client.hear_report(number);
@@ -442,7 +456,7 @@ fn a_client_may_disconnect_at_any_point_of_a_retransmission() {
         client.end();
         for round in 0..24 {
             let (mut client, _) = established_at_last(node, ORDERS + 1);
-            client.send(&say::retransmit(S, 1, ORDERS));
+            client.send(&client_frames::retransmit(S, 1, ORDERS));
             for _ in 0..round * 10 {
                 client.hear();
             }
@@ -451,7 +465,7 @@ fn a_client_may_disconnect_at_any_point_of_a_retransmission() {
                 1 => reset(client),
                 2 => client.stream.shutdown(Shutdown::Write).unwrap(),
                 _ => {
-                    client.send(&say::terminate(S));
+                    client.send(&client_frames::terminate(S));
                     let mut last = None;
                     while let Some(heard) = client.try_hear() {
                         last = Some(heard);
@@ -486,8 +500,9 @@ fn without_a_store_a_retransmission_that_falls_out_of_the_window_ends_the_connec
         fill_the_book(&mut slow);
         let query = |client: &mut Client, before: u64| {
             for first in (1..=QUERIES).step_by(500) {
-                let queries: Vec<u8> =
-                    (first..first + 500).flat_map(|name| say::market_data(name, 64)).collect();
+                let queries: Vec<u8> = (first..first + 500)
+                    .flat_map(|name| client_frames::market_data(name, 64))
+                    .collect();
                 client.send(&queries);
                 for number in first..first + 500 {
                     client.hear_report(before + number);
@@ -497,7 +512,7 @@ fn without_a_store_a_retransmission_that_falls_out_of_the_window_ends_the_connec
         // The answers fill 28 of the pool's 32 MiB; socket buffers take only a part of their
         // retransmission.
         query(&mut slow, LEVELS);
-        slow.send(&say::retransmit(S, 1, LEVELS + QUERIES));
+        slow.send(&client_frames::retransmit(S, 1, LEVELS + QUERIES));
         let mut other = Client::begin(node.address, 2);
         query(&mut other, 0);
         other.end();
@@ -510,7 +525,7 @@ fn without_a_store_a_retransmission_that_falls_out_of_the_window_ends_the_connec
         }
         assert!(seen < LEVELS + QUERIES, "the window had room for all");
         let (mut slow, acked) = established_at_last(node, LEVELS + QUERIES + 1);
-        slow.send(&say::retransmit(S, seen + 1, 1));
+        slow.send(&client_frames::retransmit(S, seen + 1, 1));
         let heard = slow.hear_next();
         let ServerMessage::RetransmitReject { oldest, .. } = heard.message() else {
             panic!("{heard:?}")
@@ -553,12 +568,12 @@ fn connections_beyond_the_limit_are_told_so_and_those_within_live_on() {
             for (n, client) in beyond.iter_mut().enumerate() {
                 // A client that identifies as a non-operator is refused at once.
                 if n % 2 == 0 {
-                    client.try_send(&say::negotiate(S));
+                    client.try_send(&client_frames::negotiate(S));
                 }
                 client.hear_the_end(TerminationCode::NoRoom);
             }
             for client in &mut within {
-                client.send(&say::terminate(S));
+                client.send(&client_frames::terminate(S));
                 client.hear_the_end(TerminationCode::Finished);
             }
         }
@@ -577,13 +592,13 @@ fn short_lived_connections_leak_no_sockets() {
             let mut stream = TcpStream::connect(node.address).unwrap();
             match round % 4 {
                 0 => {}
-                1 => stream.write_all(&say::negotiate(S)[..20]).unwrap(),
-                2 => stream.write_all(&say::negotiate(S)).unwrap(),
+                1 => stream.write_all(&client_frames::negotiate(S)[..20]).unwrap(),
+                2 => stream.write_all(&client_frames::negotiate(S)).unwrap(),
                 _ => {
-                    stream.write_all(&say::terminate(S)).unwrap();
+                    stream.write_all(&client_frames::terminate(S)).unwrap();
                     let mut rest = Vec::new();
                     stream.read_to_end(&mut rest).unwrap();
-                    assert_eq!(rest.len(), say::terminate(S).len());
+                    assert_eq!(rest.len(), client_frames::terminate(S).len());
                 }
             }
         }

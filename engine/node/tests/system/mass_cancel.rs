@@ -1,7 +1,7 @@
 //! Mass cancels that take more than one machine step. The executor, the shadow and recovery agree.
 
 use crate::snapshot::wait_for_snapshots;
-use crate::support::{Client, Config, NO_HURRY_MS, NodeDir, say};
+use crate::support::{Client, Config, NO_HURRY_MS, NodeDir, client_frames};
 use gavel_types::{CancelReason, ClOrdId, OrdStatus};
 use gavel_wire::client::Establish;
 use gavel_wire::server::SequencedBody;
@@ -11,7 +11,7 @@ const S: u32 = 1;
 const ORDERS: u64 = 300;
 
 fn rest(client: &mut Client) {
-    client.send(&(1..=ORDERS).flat_map(say::bid).collect::<Vec<u8>>());
+    client.send(&(1..=ORDERS).flat_map(client_frames::bid).collect::<Vec<u8>>());
     (1..=ORDERS).for_each(|number| drop(client.hear_report(number)));
 }
 
@@ -32,16 +32,16 @@ fn a_mass_cancel_of_many_orders_is_followed_and_replayed() {
     let mut node = place.start();
     let mut client = Client::begin(node.address, S);
     rest(&mut client);
-    client.send(&say::status_of(7));
+    client.send(&client_frames::status_of(7));
     let heard = client.hear_report(ORDERS + 1);
     let SequencedBody::Status(status) = heard.report().body else { panic!("{heard:?}") };
     assert_eq!((status.order.cl_ord_id, status.order.ord_status), (ClOrdId(7), OrdStatus::New));
-    client.send(&say::cancel_all(1_000));
+    client.send(&client_frames::cancel_all(1_000));
     hear_all_canceled(&mut client, ORDERS + 2, CancelReason::MassAction);
     let heard = client.hear_report(2 * ORDERS + 2);
     let SequencedBody::MassAction(answer) = heard.report().body else { panic!("{heard:?}") };
     assert_eq!(u64::from(answer.total_affected), ORDERS);
-    client.send(&say::status_of(7));
+    client.send(&client_frames::status_of(7));
     let heard = client.hear_report(2 * ORDERS + 3);
     let SequencedBody::Status(status) = heard.report().body else { panic!("{heard:?}") };
     assert_eq!(status.order.ord_status, OrdStatus::Canceled, "how it ended is remembered");
@@ -49,7 +49,7 @@ fn a_mass_cancel_of_many_orders_is_followed_and_replayed() {
     node.signal("USR1");
     wait_for_snapshots(&place, 1);
     node.assert_runs();
-    client.send(&say::bid(2_000));
+    client.send(&client_frames::bid(2_000));
     client.hear_report(2 * ORDERS + 4);
     node.kill();
     for file in std::fs::read_dir(place.data()).unwrap() {
@@ -74,14 +74,18 @@ fn many_orders_of_a_lost_session_are_cancelled_followed_and_replayed() {
     let mut node = place.start();
     let mut client = Client::connect(node.address, S);
     client.negotiate();
-    client.send(&say::establish_as(&Establish { cod_type: 1, cod_window_ms: 0, ..say::ask(S, 1) }));
+    client.send(&client_frames::establish_as(&Establish {
+        cod_type: 1,
+        cod_window_ms: 0,
+        ..client_frames::ask(S, 1)
+    }));
     client.acked(NO_HURRY_MS);
     rest(&mut client);
     drop(client);
     // Query the book until the orders are gone.
     let mut observer = Client::begin(node.address, 2);
     for query in 1.. {
-        observer.send(&say::market_data(query, 1));
+        observer.send(&client_frames::market_data(query, 1));
         let heard = observer.hear_report(query);
         let SequencedBody::MarketData(book) = heard.report().body else { panic!("{heard:?}") };
         if book.bids.iter().len() == 0 {

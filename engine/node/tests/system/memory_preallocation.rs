@@ -2,7 +2,7 @@
 //! log.
 
 use crate::snapshot::wait_for_snapshots;
-use crate::support::{Client, Config, NodeDir, say};
+use crate::support::{Client, Config, NodeDir, client_frames};
 
 /// Allowed growth of the resident set: deeper stacks, the C library's allocations, and the reports
 /// that the shadow buffers (up to 1 MiB, and as much again while the buffer grows).
@@ -18,7 +18,11 @@ fn trade(mut client: Client) {
     for first in (1..=ORDERS).step_by(PIPELINE as usize) {
         let names = first..first + PIPELINE;
         let message = |name: u64| {
-            if name % 2 == 1 { say::bid(name) } else { say::cancel(name, name - 1) }
+            if name % 2 == 1 {
+                client_frames::bid(name)
+            } else {
+                client_frames::cancel(name, name - 1)
+            }
         };
         let orders: Vec<u8> = names.clone().flat_map(message).collect();
         client.send(&orders);

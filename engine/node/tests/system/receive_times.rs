@@ -1,6 +1,6 @@
 //! The receive times in a node's answers.
 
-use crate::support::{Client, Config, Heard, NO_HURRY_MS, NodeDir, say};
+use crate::support::{Client, Config, Heard, NO_HURRY_MS, NodeDir, client_frames};
 use gavel_types::Nanos;
 use gavel_wire::client::LastReport;
 use gavel_wire::frame::{RECEIVE_TIME_VERSION, set_version};
@@ -9,7 +9,7 @@ use std::time::UNIX_EPOCH;
 const SESSION: u32 = 1;
 
 fn establish(client: &mut Client, next_seq: u64) {
-    let mut frame = say::establish(SESSION, NO_HURRY_MS, next_seq, LastReport::default());
+    let mut frame = client_frames::establish(SESSION, NO_HURRY_MS, next_seq, LastReport::default());
     set_version(&mut frame, RECEIVE_TIME_VERSION);
     client.send(&frame);
     client.acked(NO_HURRY_MS);
@@ -27,12 +27,12 @@ fn an_answer_has_its_requests_receive_time_also_after_a_restart() {
     client.negotiate();
     establish(&mut client, 1);
     let requests = [
-        say::bid(1),
-        say::bid(1),
-        say::replace(2, 1, say::ticks(2), 5),
-        say::cancel(3, 2),
-        say::cancel(4, 2),
-        say::of_template(199),
+        client_frames::bid(1),
+        client_frames::bid(1),
+        client_frames::replace(2, 1, client_frames::ticks(2), 5),
+        client_frames::cancel(3, 2),
+        client_frames::cancel(4, 2),
+        client_frames::of_template(199),
     ];
     let mut answers = Vec::new();
     for (number, request) in (1..).zip(&requests) {

@@ -1,6 +1,6 @@
 //! The session protocol, tested with one well-behaved client.
 
-use crate::support::{Client, Config, Heard, NO_HURRY_MS, NodeDir, say, uuid};
+use crate::support::{Client, Config, Heard, NO_HURRY_MS, NodeDir, client_frames, uuid};
 use gavel_types::{
     BusinessRejectReason, EstablishmentRejectCode, NegotiationRejectCode, Qty, ReportNo,
     RetransmitRejectCode, SeqNo, Side, TerminationCode,
@@ -16,25 +16,25 @@ fn a_session_negotiates_trades_terminates_and_resumes() {
     let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
-    client.send(&say::order(10, Side::Buy, say::ticks(100), 10));
+    client.send(&client_frames::order(10, Side::Buy, client_frames::ticks(100), 10));
     assert_eq!(client.hear_report(1).answers(), Some(10));
-    client.send(&say::replace(11, 10, say::ticks(101), 20));
+    client.send(&client_frames::replace(11, 10, client_frames::ticks(101), 20));
     let heard = client.hear_report(2);
     let SequencedBody::Replaced(body) = heard.report().body else { panic!("{heard:?}") };
     assert_eq!((body.order.cl_ord_id.0, body.orig_cl_ord_id.0), (11, 10));
-    client.send(&say::market_data(5, 64));
+    client.send(&client_frames::market_data(5, 64));
     let heard = client.hear_report(3);
     let SequencedBody::MarketData(book) = heard.report().body else { panic!("{heard:?}") };
     let bids: Vec<_> = book.bids.iter().map(|level| (level.price, level.qty)).collect();
-    assert_eq!((bids, book.asks.iter().count()), (vec![(say::ticks(101), Qty(20))], 0));
-    client.send(&say::cancel(12, 11));
+    assert_eq!((bids, book.asks.iter().count()), (vec![(client_frames::ticks(101), Qty(20))], 0));
+    client.send(&client_frames::cancel(12, 11));
     let heard = client.hear_report(4);
     assert!(matches!(heard.report().body, SequencedBody::Canceled(_)), "{heard:?}");
     client.end();
 
     let (mut client, acked) = Client::resume(node.address, S, 5);
     assert_eq!((acked.next_number, acked.expected_seq), (5, 5));
-    client.send(&say::bid(13));
+    client.send(&client_frames::bid(13));
     assert_eq!(client.hear_report(5).answers(), Some(13));
     client.end();
     node.stop();
@@ -46,11 +46,11 @@ fn a_message_that_the_node_does_not_know_is_answered_and_counted() {
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     // An unknown template; a template that only servers send; an order without a side.
-    let mut sideless = say::bid(7);
+    let mut sideless = client_frames::bid(7);
     sideless[14 + 12] = 0;
     let cases = [
-        (say::of_template(199), BusinessRejectReason::UnsupportedMessageType, 0),
-        (say::of_template(110), BusinessRejectReason::UnsupportedMessageType, 0),
+        (client_frames::of_template(199), BusinessRejectReason::UnsupportedMessageType, 0),
+        (client_frames::of_template(110), BusinessRejectReason::UnsupportedMessageType, 0),
         (sideless, BusinessRejectReason::ConditionallyRequiredFieldMissing, 7),
     ];
     for ((bytes, reason, ref_id), seq) in cases.iter().zip(1..) {
@@ -59,7 +59,7 @@ fn a_message_that_the_node_does_not_know_is_answered_and_counted() {
         let SequencedBody::BusinessReject(body) = heard.report().body else { panic!("{heard:?}") };
         assert_eq!((body.reason, body.ref_id, body.ref_seq), (*reason, *ref_id, SeqNo(seq)));
     }
-    client.send(&say::bid(8));
+    client.send(&client_frames::bid(8));
     assert_eq!(client.hear_report(4).answers(), Some(8));
     client.end();
     let (client, acked) = Client::resume(node.address, S, 5);
@@ -82,29 +82,29 @@ fn a_rejected_negotiate_or_establish_keeps_the_connection_open() {
         other => panic!("not an EstablishmentReject: {other:?}"),
     };
     let signed = Credentials { public_key: [1; 32], ..Credentials::NONE };
-    client.send(&say::negotiate_with(S, signed));
+    client.send(&client_frames::negotiate_with(S, signed));
     assert_eq!(refused(client.hear()), NegotiationRejectCode::Credentials);
-    client.send(&say::establish(S, NO_HURRY_MS, 1, LastReport::default()));
+    client.send(&client_frames::establish(S, NO_HURRY_MS, 1, LastReport::default()));
     assert_eq!(refused_establish(client.hear()), EstablishmentRejectCode::Unnegotiated);
     client.negotiate();
-    client.send(&say::establish(S, 99, 1, LastReport::default()));
+    client.send(&client_frames::establish(S, 99, 1, LastReport::default()));
     assert_eq!(refused_establish(client.hear()), EstablishmentRejectCode::KeepaliveInterval);
     // A connection is closed at its next attempt after three refusals.
-    client.send(&say::establish(S, NO_HURRY_MS, 1, LastReport::default()));
+    client.send(&client_frames::establish(S, NO_HURRY_MS, 1, LastReport::default()));
     client.hear_the_end(TerminationCode::InvalidState);
 
     let mut first = Client::connect(node.address, S);
-    first.send(&say::negotiate(S));
+    first.send(&client_frames::negotiate(S));
     assert_eq!(refused(first.hear()), NegotiationRejectCode::DuplicateId);
     assert_eq!(first.establish(1).next_number, 1);
     let mut second = Client::connect(node.address, S);
-    second.send(&say::establish(S, NO_HURRY_MS, 1, LastReport::default()));
+    second.send(&client_frames::establish(S, NO_HURRY_MS, 1, LastReport::default()));
     assert_eq!(refused_establish(second.hear()), EstablishmentRejectCode::AlreadyEstablished);
     second.end();
 
     let second = Client::begin(node.address, 2);
     let mut third = Client::connect(node.address, 3);
-    third.send(&say::negotiate(3));
+    third.send(&client_frames::negotiate(3));
     assert_eq!(refused(third.hear()), NegotiationRejectCode::NoRoom);
     // A disconnected session without orders is evicted.
     second.end();
@@ -126,7 +126,11 @@ fn heartbeats_keep_a_session_and_silence_ends_it() {
         let heard = client.hear();
         let ServerMessage::Sequence { next } = heard.message() else { panic!("{heard:?}") };
         assert_eq!(next, ReportNo(1));
-        client.send(&if beat % 2 == 0 { say::sequence(1) } else { say::heartbeat() });
+        client.send(&if beat % 2 == 0 {
+            client_frames::sequence(1)
+        } else {
+            client_frames::heartbeat()
+        });
     }
     assert!(began.elapsed() >= Duration::from_millis(700), "a beat comes once an interval");
     let silent = Instant::now();
@@ -135,7 +139,7 @@ fn heartbeats_keep_a_session_and_silence_ends_it() {
     assert!(took > Duration::from_millis(150), "two intervals are allowed, and not {took:?}");
     assert!(took < Duration::from_secs(5), "silence was allowed for {took:?}");
     let (mut client, _) = Client::resume(node.address, S, 1);
-    client.send(&say::bid(1));
+    client.send(&client_frames::bid(1));
     client.hear_report(1);
     client.end();
     node.stop();
@@ -150,30 +154,30 @@ fn skipped_numbers_are_reported_not_applied_and_duplicates_are_ignored() {
         SequencedBody::NotApplied(range) => (range.from.0, range.count),
         other => panic!("not a NotApplied: {other:?}"),
     };
-    client.send(&say::bid(1));
+    client.send(&client_frames::bid(1));
     client.hear_report(1);
-    client.send(&say::sequence(5));
+    client.send(&client_frames::sequence(5));
     assert_eq!(not_applied(&client.hear_report(2)), (2, 3));
-    client.send(&say::bid(5));
+    client.send(&client_frames::bid(5));
     assert_eq!(client.hear_report(3).answers(), Some(5));
     // Numbers 2, 3 and 4 were skipped and 5 was used: only 6 is new.
-    client.send(&say::sequence(2));
+    client.send(&client_frames::sequence(2));
     for name in 2..=6 {
-        client.send(&say::bid(100 + name));
+        client.send(&client_frames::bid(100 + name));
     }
     assert_eq!(client.hear_report(4).answers(), Some(106));
     client.end();
     let (mut client, acked) = Client::resume(node.address, S, 10);
     assert_eq!((acked.next_number, acked.expected_seq), (5, 7));
     assert_eq!(not_applied(&client.hear_report(5)), (7, 3));
-    client.send(&say::bid(110));
+    client.send(&client_frames::bid(110));
     assert_eq!(client.hear_report(6).answers(), Some(110));
     client.end();
     // A client that resumes below the expected number sends duplicates, which are ignored.
     let (mut client, acked) = Client::resume(node.address, S, 9);
     assert_eq!(acked.expected_seq, 11);
     for name in 9..=11 {
-        client.send(&say::bid(200 + name));
+        client.send(&client_frames::bid(200 + name));
     }
     assert_eq!(client.hear_report(7).answers(), Some(211));
     client.end();
@@ -187,7 +191,7 @@ fn reports_are_sent_again_when_asked_for() {
     let mut client = Client::begin(node.address, S);
     let live: Vec<Heard> = (1..=50)
         .map(|name| {
-            client.send(&say::bid(name));
+            client.send(&client_frames::bid(name));
             client.hear_report(name)
         })
         .collect();
@@ -198,11 +202,11 @@ fn reports_are_sent_again_when_asked_for() {
         assert_eq!(identities(&again), identities(&live[first..first + count as usize]));
     }
     for (from, count) in [(51, 1), (50, 2), (0, 1), (1, 0), (1, u64::MAX), (u64::MAX, u64::MAX)] {
-        client.send(&say::retransmit(S, from, count));
+        client.send(&client_frames::retransmit(S, from, count));
         let heard = client.hear_next();
         let expected = ServerMessage::RetransmitReject {
             uuid: uuid(S),
-            timestamp: say::TIMESTAMP,
+            timestamp: client_frames::TIMESTAMP,
             oldest: ReportNo(1),
             code: RetransmitRejectCode::OutOfRange,
         };
@@ -210,7 +214,12 @@ fn reports_are_sent_again_when_asked_for() {
     }
     // Two retransmit requests and an order in one write: the second request is rejected because the
     // first is under way, and the new report waits until the retransmission ends.
-    let pair = [say::retransmit(S, 1, 50), say::retransmit(S, 1, 1), say::bid(51)].concat();
+    let pair = [
+        client_frames::retransmit(S, 1, 50),
+        client_frames::retransmit(S, 1, 1),
+        client_frames::bid(51),
+    ]
+    .concat();
     client.send(&pair);
     let heard = client.hear_next();
     assert!(matches!(heard.message(), ServerMessage::Retransmission { .. }), "{heard:?}");
@@ -235,7 +244,7 @@ fn a_client_that_knows_more_than_the_log_is_told_that_it_was_rolled_back() {
     let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
-    client.send(&say::bid(1));
+    client.send(&client_frames::bid(1));
     let stamp = client.hear_report(1).report().stamp;
     client.end();
     let known = LastReport { term: stamp.term, index: stamp.index, number: ReportNo(1) };
@@ -245,7 +254,7 @@ fn a_client_that_knows_more_than_the_log_is_told_that_it_was_rolled_back() {
     wrong[2].number.0 += 1;
     let mut client = Client::connect(node.address, S);
     for last in wrong {
-        client.send(&say::establish(S, NO_HURRY_MS, 2, last));
+        client.send(&client_frames::establish(S, NO_HURRY_MS, 2, last));
         let heard = client.hear();
         let ServerMessage::EstablishmentReject(reject) = heard.message() else {
             panic!("{heard:?}")
@@ -269,16 +278,16 @@ fn repeating_establish_on_a_connection_cancels_no_order() {
     const TIMES: usize = 40;
     let place = NodeDir::new(&Config::default());
     let node = place.start();
-    let ask = Establish { cod_type: 1, ..say::ask(S, 1) };
+    let ask = Establish { cod_type: 1, ..client_frames::ask(S, 1) };
     let mut client = Client::connect(node.address, S);
-    client.send(&[say::negotiate(S), say::negotiate(S)].concat());
+    client.send(&[client_frames::negotiate(S), client_frames::negotiate(S)].concat());
     assert!(matches!(client.hear().message(), ServerMessage::NegotiationResponse { .. }));
     let heard = client.hear();
     let ServerMessage::NegotiationReject { code, .. } = heard.message() else {
         panic!("{heard:?}")
     };
     assert_eq!(code, NegotiationRejectCode::DuplicateId);
-    client.send(&say::establish_as(&ask).repeat(1 + TIMES));
+    client.send(&client_frames::establish_as(&ask).repeat(1 + TIMES));
     client.acked(NO_HURRY_MS);
     for _ in 0..TIMES {
         let heard = client.hear_next();
@@ -288,11 +297,11 @@ fn repeating_establish_on_a_connection_cancels_no_order() {
         assert_eq!(reject.code, EstablishmentRejectCode::AlreadyEstablished);
         assert_eq!((reject.uuid, reject.timestamp), (uuid(S), ask.timestamp));
     }
-    client.send(&say::bid(1));
+    client.send(&client_frames::bid(1));
     client.hear_report(1);
-    client.send(&say::establish_as(&Establish { cod_type: 0, keepalive_ms: 1, ..ask }));
+    client.send(&client_frames::establish_as(&Establish { cod_type: 0, keepalive_ms: 1, ..ask }));
     assert!(matches!(client.hear_next().message(), ServerMessage::EstablishmentReject(_)));
-    client.send(&say::status_of(1));
+    client.send(&client_frames::status_of(1));
     let heard = client.hear_report(2);
     let SequencedBody::Status(status) = heard.report().body else { panic!("{heard:?}") };
     assert_eq!(status.order.leaves_qty, Qty(1), "the order is live");
@@ -306,7 +315,7 @@ fn a_field_that_an_order_of_its_kind_does_not_have_is_named() {
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     // A limit order must have a null StopPx; 0 is a price.
-    let mut frame = say::bid(1);
+    let mut frame = client_frames::bid(1);
     frame[14 + 32..14 + 40].fill(0);
     client.send(&frame);
     let heard = client.hear_report(1);

@@ -1,6 +1,6 @@
 //! Session rules that involve time, keys or the end of a flow, tested against a running node.
 
-use crate::support::{Client, Config, Heard, NO_HURRY_MS, NodeDir, WITHIN, say, uuid};
+use crate::support::{Client, Config, Heard, NO_HURRY_MS, NodeDir, WITHIN, client_frames, uuid};
 use ed25519_dalek::{Signer, SigningKey};
 use gavel_types::{
     BusinessRejectReason, CancelReason, EstablishmentRejectCode, NegotiationRejectCode, ReportNo,
@@ -40,9 +40,9 @@ fn a_finished_flow_without_orders_stays_so_over_a_restart() {
     let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
-    client.send(&say::hopeless(1));
+    client.send(&client_frames::hopeless(1));
     client.hear_report(1);
-    client.send(&say::finished(S, 3));
+    client.send(&client_frames::finished(S, 3));
     let heard = client.hear_next();
     // FinishedReceiving may overtake the NotApplied report for the skipped numbers.
     let (burnt, end) = match heard.message() {
@@ -52,7 +52,7 @@ fn a_finished_flow_without_orders_stays_so_over_a_restart() {
     let SequencedBody::NotApplied(range) = burnt.report().body else { panic!("{burnt:?}") };
     assert_eq!((range.from, range.count), (SeqNo(2), 2));
     assert_eq!(finished(&end), 3, "reports 1 and 2 were made before");
-    client.send(&say::bid(2));
+    client.send(&client_frames::bid(2));
     client.hear_the_end(TerminationCode::InvalidState);
     node.stop();
 
@@ -61,7 +61,7 @@ fn a_finished_flow_without_orders_stays_so_over_a_restart() {
     assert_eq!((acked.next_number, acked.expected_seq), (3, 4));
     assert_eq!(finished(&client.hear_next()), 3, "it is told again");
     assert_eq!(client.hear_again(1, 2).len(), 2, "and may fetch what it missed");
-    client.send(&say::bid(4));
+    client.send(&client_frames::bid(4));
     client.hear_the_end(TerminationCode::InvalidState);
     node.stop();
 }
@@ -74,7 +74,7 @@ fn negotiating_again_is_answered_the_same_after_a_restart() {
     node.kill();
     let node = place.start();
     let mut client = Client::connect(node.address, S);
-    client.send(&say::negotiate(S));
+    client.send(&client_frames::negotiate(S));
     let heard = client.hear();
     let ServerMessage::NegotiationReject { code, .. } = heard.message() else {
         panic!("{heard:?}")
@@ -104,7 +104,7 @@ fn both_sides_keep_alive_and_a_silent_client_is_told_why_it_ends() {
     let began = Instant::now();
     while began.elapsed() < Duration::from_millis(1_200) {
         assert!(client.hear().is_sequence(), "one that speaks stays");
-        client.send(&say::sequence(1));
+        client.send(&client_frames::sequence(1));
     }
     client.end();
     node.stop();
@@ -114,16 +114,20 @@ fn both_sides_keep_alive_and_a_silent_client_is_told_why_it_ends() {
 fn leaves(node: &crate::support::Node, cod_type: u8, cod_window_ms: u64, go: impl FnOnce(Client)) {
     let mut client = Client::connect(node.address, S);
     client.negotiate();
-    client.send(&say::establish_as(&Establish { cod_type, cod_window_ms, ..say::ask(S, 1) }));
+    client.send(&client_frames::establish_as(&Establish {
+        cod_type,
+        cod_window_ms,
+        ..client_frames::ask(S, 1)
+    }));
     client.acked(NO_HURRY_MS);
-    client.send(&say::bid(1));
+    client.send(&client_frames::bid(1));
     client.hear_report(1);
     go(client);
 }
 
 /// True if the book has a bid, as another session sees it.
 fn has_bid(observer: &mut Client, query: u64) -> bool {
-    observer.send(&say::market_data(query, 1));
+    observer.send(&client_frames::market_data(query, 1));
     let heard = observer.hear_next();
     let SequencedBody::MarketData(book) = heard.report().body else { panic!("{heard:?}") };
     book.bids.iter().len() == 1
@@ -176,14 +180,14 @@ fn a_session_that_is_away_too_long_is_forgotten() {
     let place = NodeDir::new(&with("idle_expiry_s = 1"));
     let node = place.start();
     let mut client = Client::begin(node.address, S);
-    client.send(&say::hopeless(1));
+    client.send(&client_frames::hopeless(1));
     client.hear_report(1);
     client.end();
     let until = Instant::now() + Duration::from_secs(30);
     let mut client = Client::connect(node.address, S);
     loop {
         // Negotiating the session's UUID again does not keep it from expiring.
-        client.send(&say::negotiate(S));
+        client.send(&client_frames::negotiate(S));
         if matches!(client.hear().message(), ServerMessage::NegotiationResponse { .. }) {
             break;
         }
@@ -191,7 +195,7 @@ fn a_session_that_is_away_too_long_is_forgotten() {
         assert!(Instant::now() < until, "it is never forgotten");
     }
     assert_eq!(client.establish(1).next_number, 1, "its numbers begin anew");
-    client.send(&say::bid(1));
+    client.send(&client_frames::bid(1));
     client.hear_report(1);
     client.end();
     node.stop();
@@ -203,9 +207,9 @@ fn a_session_that_sends_too_fast_is_refused_and_may_still_cancel() {
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     for id in 1..=3 {
-        client.send(&say::bid(id));
+        client.send(&client_frames::bid(id));
     }
-    client.send(&say::cancel(4, 1));
+    client.send(&client_frames::cancel(4, 1));
     client.hear_report(1);
     client.hear_report(2);
     let heard = client.hear_report(3);
@@ -218,11 +222,11 @@ fn a_session_that_sends_too_fast_is_refused_and_may_still_cancel() {
     // A new connection shares the session's token bucket, and the rejected message's number stays
     // used.
     let mut client = Client::connect(node.address, S);
-    client.send(&say::establish(S, NO_HURRY_MS, 3, LastReport::default()));
+    client.send(&client_frames::establish(S, NO_HURRY_MS, 3, LastReport::default()));
     client.hear();
-    client.send(&say::bid(3));
-    client.send(&say::cancel(4, 1));
-    client.send(&say::bid(5));
+    client.send(&client_frames::bid(3));
+    client.send(&client_frames::cancel(4, 1));
+    client.send(&client_frames::bid(5));
     let heard = client.hear_report(5);
     let SequencedBody::BusinessReject(reject) = heard.report().body else { panic!("{heard:?}") };
     assert_eq!(reject.ref_seq, SeqNo(5));
@@ -230,7 +234,7 @@ fn a_session_that_sends_too_fast_is_refused_and_may_still_cancel() {
 }
 
 pub(crate) fn sign(key: &SigningKey, nonce: &[u8; 32], message: Signed) -> Credentials {
-    let bytes = signed_bytes(nonce, uuid(S), say::TIMESTAMP, message);
+    let bytes = signed_bytes(nonce, uuid(S), client_frames::TIMESTAMP, message);
     let public_key = key.verifying_key().to_bytes();
     Credentials { public_key, signature: key.sign(&bytes).to_bytes() }
 }
@@ -244,7 +248,7 @@ pub(crate) fn challenged(node: &crate::support::Node) -> (Client, [u8; 32]) {
 }
 
 fn negotiated(client: &mut Client, credentials: Credentials) -> Option<NegotiationRejectCode> {
-    client.send(&say::negotiate_with(S, credentials));
+    client.send(&client_frames::negotiate_with(S, credentials));
     match client.hear().message() {
         ServerMessage::NegotiationResponse { .. } => None,
         ServerMessage::NegotiationReject { code, .. } => Some(code),
@@ -304,7 +308,10 @@ fn a_key_that_is_lowered_or_removed_ends_its_open_connection() {
     let establish = || {
         let (mut client, nonce) = challenged(&node);
         let credentials = sign(&key, &nonce, Signed::Establish);
-        client.send(&say::establish_as(&Establish { credentials, ..say::ask(S, 1) }));
+        client.send(&client_frames::establish_as(&Establish {
+            credentials,
+            ..client_frames::ask(S, 1)
+        }));
         client
     };
     let (mut first, nonce) = challenged(&node);
@@ -346,17 +353,17 @@ fn with_authentication_on_only_key_holders_open_sessions() {
     // Negotiated with the read key: other keys are refused, and it cannot trade.
     let ask = |key, nonce: &[u8; 32]| {
         let credentials = sign(key, nonce, Signed::Establish);
-        say::establish_as(&Establish { credentials, ..say::ask(S, 1) })
+        client_frames::establish_as(&Establish { credentials, ..client_frames::ask(S, 1) })
     };
     other.send(&ask(&trader, &other_nonce));
     assert_eq!(refusal(&other.hear()), EstablishmentRejectCode::Credentials);
     client.send(&ask(&reader, &nonce));
     client.acked(NO_HURRY_MS);
-    client.send(&say::bid(1));
+    client.send(&client_frames::bid(1));
     let heard = client.hear_report(1);
     let SequencedBody::BusinessReject(reject) = heard.report().body else { panic!("{heard:?}") };
     assert_eq!(reject.reason, BusinessRejectReason::NotAuthorized);
-    client.send(&say::market_data(2, 1));
+    client.send(&client_frames::market_data(2, 1));
     let heard = client.hear_report(2);
     assert!(matches!(heard.report().body, SequencedBody::MarketData(_)), "{heard:?}");
     client.end();
@@ -372,7 +379,7 @@ fn with_authentication_on_only_key_holders_open_sessions() {
     place.configure(&Config::default().text());
     let node = place.start();
     let mut client = Client::connect(node.address, S);
-    client.send(&say::establish_as(&say::ask(S, 1)));
+    client.send(&client_frames::establish_as(&client_frames::ask(S, 1)));
     assert_eq!(refusal(&client.hear()), EstablishmentRejectCode::Credentials);
     node.stop();
 }
@@ -382,11 +389,11 @@ fn finished_receiving_names_the_number_of_the_next_report() {
     let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, S);
-    client.send(&say::finished(S, 0));
+    client.send(&client_frames::finished(S, 0));
     assert_eq!(finished(&client.hear_next()), 1);
-    client.send(&say::finished(S, 0));
+    client.send(&client_frames::finished(S, 0));
     assert_eq!(finished(&client.hear_next()), 1, "said again it is answered again");
-    client.send(&say::retransmit(S, 1, 1));
+    client.send(&client_frames::retransmit(S, 1, 1));
     let heard = client.hear_next();
     let ServerMessage::RetransmitReject { oldest, .. } = heard.message() else {
         panic!("{heard:?}")

@@ -1,6 +1,6 @@
 //! Nodes that start from snapshots, and clients that return for old reports.
 
-use crate::support::{Client, Config, Heard, Node, NodeDir, WITHIN, rest, say};
+use crate::support::{Client, Config, Heard, Node, NodeDir, WITHIN, client_frames, rest};
 use gavel_types::{ReportNo, Side};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::{SequencedBody, ServerMessage};
@@ -76,9 +76,14 @@ fn trade(client: &mut Client, first: u64, count: u64) -> Vec<Heard> {
     for from in (first..first + count).step_by(PIPELINE as usize) {
         let names = from..(from + PIPELINE).min(first + count);
         let message = |name: u64| match name % 4 {
-            0 => say::cancel(name, name - 1),
-            2 => say::cancel(name, name - 2),
-            _ => say::order(name, Side::Buy, say::ticks(1 + (name % 97) as i64), 1 + name % 9),
+            0 => client_frames::cancel(name, name - 1),
+            2 => client_frames::cancel(name, name - 2),
+            _ => client_frames::order(
+                name,
+                Side::Buy,
+                client_frames::ticks(1 + (name % 97) as i64),
+                1 + name % 9,
+            ),
         };
         client.send(&names.clone().flat_map(message).collect::<Vec<u8>>());
         heard.extend(names.map(|number| client.hear_report(number)));
@@ -88,7 +93,7 @@ fn trade(client: &mut Client, first: u64, count: u64) -> Vec<Heard> {
 
 /// Queries the book's levels; this uses one sequence number and one report number.
 fn book(client: &mut Client, number: u64) -> Vec<(i64, u64)> {
-    client.send(&say::market_data(number, 64));
+    client.send(&client_frames::market_data(number, 64));
     let heard = client.hear_report(number);
     let SequencedBody::MarketData(book) = heard.report().body else { panic!("{heard:?}") };
     book.bids.iter().chain(book.asks.iter()).map(|level| (level.price.0, level.qty.0)).collect()
@@ -240,7 +245,7 @@ fn a_long_absent_client_catches_up_while_others_trade() {
         assert_eq!(before.identity(), after.identity());
     }
     // The session continues normally.
-    away.send(&say::bid(count + 1));
+    away.send(&client_frames::bid(count + 1));
     away.hear_report(count + 1);
     away.end();
     other.end();
@@ -255,7 +260,7 @@ fn without_a_report_store_old_reports_are_rejected_with_the_oldest_available() {
     let node = place.start();
     let mut client = Client::begin(node.address, S);
     trade(&mut client, 1, COUNT);
-    client.send(&say::retransmit(S, 1, 10));
+    client.send(&client_frames::retransmit(S, 1, 10));
     let heard = client.hear_next();
     let ServerMessage::RetransmitReject { oldest, .. } = heard.message() else {
         panic!("{heard:?}")

@@ -1,7 +1,7 @@
 //! Starts that must be refused, with their exit statuses and messages.
 
 use crate::support::node::run;
-use crate::support::{Client, Config, NodeDir, RINGS, say};
+use crate::support::{Client, Config, NodeDir, RINGS, client_frames};
 use std::fs::{File, Permissions};
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::process::Command;
@@ -39,7 +39,7 @@ fn the_smallest_rings_that_are_allowed_serve() {
     place.configure(&Config::default().text().replace(RINGS, rings));
     let node = place.start();
     let mut client = Client::begin(node.address, 1);
-    let orders: Vec<u8> = (1..=2_000).flat_map(say::bid).collect();
+    let orders: Vec<u8> = (1..=2_000).flat_map(client_frames::bid).collect();
     client.send(&orders);
     for number in 1..=2_000 {
         client.hear_report(number);
@@ -126,7 +126,7 @@ fn a_node_works_under_the_lowest_address_space_limit_that_it_accepts() {
         let needed = said.split_once("takes about ").unwrap().1.split(' ').next().unwrap();
         let node = place.start_by(under(needed.parse::<u64>().unwrap() + 1));
         let mut client = Client::begin(node.address, u32::from(flag.as_bytes()[1]));
-        client.send(&say::bid(1));
+        client.send(&client_frames::bid(1));
         client.hear_report(1);
         client.end();
         node.stop();
@@ -160,7 +160,7 @@ fn a_second_node_on_the_same_directory_is_refused_and_the_first_serves_on() {
     let holder = format!("process {}", node.id());
     place.run(&[]).assert(3, &[&directory, &holder, "stop it"]);
     let mut client = Client::begin(node.address, 1);
-    client.send(&say::bid(1));
+    client.send(&client_frames::bid(1));
     client.hear_report(1);
     client.end();
     node.stop();
@@ -200,7 +200,7 @@ fn a_corrupt_byte_within_the_log_is_found_and_the_start_refused() {
     let node = place.start();
     let mut client = Client::begin(node.address, 1);
     for name in 1..=100 {
-        client.send(&say::bid(name));
+        client.send(&client_frames::bid(name));
         client.hear_report(name);
     }
     client.end();
@@ -231,7 +231,7 @@ fn a_log_of_other_instruments_or_limits_is_not_served() {
     let place = NodeDir::new(&Config::default());
     let node = place.start();
     let mut client = Client::begin(node.address, 1);
-    client.send(&say::bid(1));
+    client.send(&client_frames::bid(1));
     client.hear_report(1);
     client.end();
     node.stop();

@@ -1,7 +1,7 @@
 //! Where a node's threads run. The derivation of `appliance` is tested in gavel-tuning.
 
 use crate::support::node::run;
-use crate::support::{Client, Config, NodeDir, say};
+use crate::support::{Client, Config, NodeDir, client_frames};
 use std::collections::BTreeMap;
 use std::fs;
 use std::process::Command;
@@ -39,7 +39,7 @@ fn a_trial_of_the_appliance_trades_and_keeps_all_other_threads_on_housekeeping_c
     command.args(["--topology", "appliance-trial-16"]);
     let node = place.start_by(command);
     let mut client = Client::begin(node.address, 1);
-    client.send(&(1..=100).flat_map(say::bid).collect::<Vec<u8>>());
+    client.send(&(1..=100).flat_map(client_frames::bid).collect::<Vec<u8>>());
     (1..=100).for_each(|number| _ = client.hear_report(number));
     client.end();
     let mut threads = threads(node.id());

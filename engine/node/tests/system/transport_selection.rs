@@ -1,7 +1,7 @@
 //! The choice of a transport. AF_XDP itself is tested in gavel-io and gavel-load.
 
 use crate::support::node::{run, run_until_said};
-use crate::support::{Client, Config, NodeDir, say};
+use crate::support::{Client, Config, NodeDir, client_frames};
 use std::process::Command;
 
 #[test]
@@ -29,7 +29,7 @@ fn a_node_that_receives_through_io_uring_answers_every_order() {
     place.configure(&text.replace("[orders]\n", "[orders]\nreceive = \"io_uring\"\n"));
     let node = place.start();
     let mut client = Client::begin(node.address, 1);
-    client.send(&(1..=2_000).flat_map(say::bid).collect::<Vec<u8>>());
+    client.send(&(1..=2_000).flat_map(client_frames::bid).collect::<Vec<u8>>());
     (1..=2_000).for_each(|number| _ = client.hear_report(number));
     client.end();
     node.stop();

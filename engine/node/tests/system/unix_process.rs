@@ -1,7 +1,7 @@
 //! A node as a Unix process: signals, terminals, the ready file, paths, file encodings.
 
 use crate::support::node::run;
-use crate::support::{Client, Config, NodeDir, WITHIN, rest, say};
+use crate::support::{Client, Config, NodeDir, WITHIN, client_frames, rest};
 use gavel_types::TerminationCode;
 use std::io::{ErrorKind, Write};
 use std::os::fd::OwnedFd;
@@ -16,7 +16,7 @@ fn a_closed_terminal_ends_no_node() {
     let mut client = Client::begin(node.address, 1);
     for (name, signal) in (1..).zip(["HUP", "USR2", "TTOU", "TTIN", "XFSZ", "PIPE", "TSTP"]) {
         node.signal(signal);
-        client.send(&say::bid(name));
+        client.send(&client_frames::bid(name));
         client.hear_report(name);
     }
     node.wait_until_said("Ctrl-Z does not halt a node that serves");

@@ -9,12 +9,12 @@ mod tests;
 
 use super::{Assembly, MemberFound, MemberPorts, PortTypes, Replay, Replayed, after};
 use crate::config_compatibility::Given;
+use crate::first_record_of_term::NodeOpenings;
 use crate::peer_catch_up::{Retention, SnapshotSource, Supplier};
 use crate::restart::{MemberLog, StartRefusal, Vouched};
 use crate::rings::{MemberWires, REPLICATOR_SLOTS, Wires};
 use crate::sequencer::{MemberTail, Sequencer, SequencerLinks, TailLimits};
 use crate::snapshot;
-use crate::term_start::NodeOpenings;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use gavel_contract::{

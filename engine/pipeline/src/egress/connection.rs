@@ -16,7 +16,7 @@ use super::connection_ack_rule::Gate;
 use super::partial_frame::Unfinished;
 use super::resend::{Announce, Resend};
 use super::resend_window::{Cursor, Windows};
-use crate::stored_report_requests::{Flow, Page};
+use crate::resend_fetch_messages::{Flow, Page};
 use alloc::boxed::Box;
 use gavel_contract::{Deadline, Egress as Port, Sent};
 use gavel_types::{ConnId, Nanos, ReportNo, SessionSlot, SessionUuid, TerminationCode};

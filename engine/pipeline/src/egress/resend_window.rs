@@ -18,7 +18,7 @@
 //! Limits: the pool; a frame is at most `frame_bytes_max`.
 //! Not here: a frame's content, beyond the length in its first four bytes (SOFH).
 
-use crate::stored_report_requests::Page;
+use crate::resend_fetch_messages::Page;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::RetransmitPlan;

@@ -9,7 +9,7 @@
 use super::connection::{LinkState, Pumped};
 use super::resend::Announce;
 use super::{Egress, HOLD_NS};
-use crate::stored_report_requests::{Answer, Fetch, Fetched, Flow, PAGE_BYTES, Page};
+use crate::resend_fetch_messages::{Answer, Fetch, Fetched, Flow, PAGE_BYTES, Page};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;

@@ -6,9 +6,9 @@ mod receive_times;
 mod send_order;
 
 use super::*;
+use crate::resend_fetch_messages::{Answer, Fetch, Fetched};
 use crate::shadow::report_store::{Found, ReportStore};
 use crate::snapshot::Plain;
-use crate::stored_report_requests::{Answer, Fetch, Fetched};
 use crate::testing::{plan, report, sessions, uuid};
 use gavel_contract::{Deadline, Sent};
 use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, Random};

@@ -45,8 +45,8 @@ pub use operator_events::{NEWS_MAX, ShadowNews};
 pub(crate) use state_comparison::Auditor;
 
 use crate::config_compatibility::Given;
+use crate::resend_fetch_messages::{Fetch, Fetched};
 use crate::standby_state_repair;
-use crate::stored_report_requests::{Fetch, Fetched};
 use crate::trades::{StoredTrades, SymbolNames};
 use alloc::string::String;
 use apply_loop::{Following, Origin};

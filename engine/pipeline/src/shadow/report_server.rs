@@ -8,7 +8,7 @@
 
 use super::report_store::{Found, ReportStore};
 use super::{Context, FETCHES_PER_CYCLE};
-use crate::stored_report_requests::{Answer, Fetch, Fetched};
+use crate::resend_fetch_messages::{Answer, Fetch, Fetched};
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileStore};

@@ -1,8 +1,8 @@
 //! Tests of the shadow following a real journal on a simulated disk.
 
 use super::*;
+use crate::resend_fetch_messages::{Answer, Flow, PAGE_BYTES, Page};
 use crate::snapshot::{self, Plain};
-use crate::stored_report_requests::{Answer, Flow, PAGE_BYTES, Page};
 use crate::testing::{LogRig, Tally, negotiate, order, plan, uuid};
 use gavel_contract::{FileName, Machine as _, SegmentNo, StoreFaultKind};
 use gavel_journal::simulated_disk::Random;

@@ -1,8 +1,8 @@
 //! A log on a simulated disk, and a shadow that follows it.
 
 use super::{Tally, uuid};
+use crate::resend_fetch_messages::{Fetch, Fetched};
 use crate::snapshot::Plain;
-use crate::stored_report_requests::{Fetch, Fetched};
 use crate::{Shadow, ShadowLinks, ShadowNews, ShadowPorts};
 use gavel_contract::{
     AckRule, Agent, BookPlan, Discard, JournalPlan, Machine, Now, Plan, ReportStorePlan,

@@ -11,11 +11,11 @@
 //! Not here: uncommitted records that a failover drops. They never reach the feed or an export.
 
 mod closed_fix_sessions;
+mod halts_and_voided_records;
 mod outages;
-mod recovery;
 
+pub use halts_and_voided_records::{Poison, VOID_NOTE};
 pub use outages::Break;
-pub use recovery::{Poison, VOID_NOTE};
 
 use crate::apply::Right;
 use crate::reference_data::AuditText;

@@ -4,23 +4,23 @@
 //! Inputs -> outputs: the current seed and the one that was copied last -> a change of the venue.
 //! Invariants: only a difference between the two is planned, so a file that is merely out of date
 //! undoes nothing.
-//! Not here: the rules for keys (key_file.rs).
+//! Not here: the rules for keys (key_file_import.rs).
 
-mod key_file;
+mod key_file_import;
 
 use super::calendars::phase_at;
 use super::client_keys::unowned;
 use super::instruments::stands_for_id;
 use super::{Context, EntryLocation, Expects, Plan, Planner};
 use crate::calendar::of_hours;
-use crate::state_copy::{Entry, VenueState};
+use crate::reference_data_copy::{Entry, VenueState};
 use crate::state_to_documents;
 use gavel_api::Problem;
 use gavel_api::model::{Calendar, Key, Listing};
 use gavel_config::Settings;
 use gavel_contract::{SessionKey, SymbolSpec, TradingHours};
 use gavel_types::{Feature, FirmId, Name, Nanos, SettingsEntry, Sharing, SymbolId, TradingPhase};
-use key_file::unclaimed;
+use key_file_import::unclaimed;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The name of the calendar that is made from `[[hours]]` without symbols. For hours with symbols,

@@ -3,7 +3,7 @@
 use super::affected_orders::Consent;
 use super::{EntryLocation, Planner, check_name, differences};
 use crate::calendar::{LoggedTransitions, Rules, after_past, date_of};
-use crate::state_copy::VenueState;
+use crate::reference_data_copy::VenueState;
 use crate::time_zone::{COMMIT_NS_MAX, check_zone};
 use crate::value_formats::snake_case;
 use gavel_api::Problem;

@@ -6,7 +6,7 @@
 
 use super::firms::firm_named;
 use super::{EntryLocation, Planner, check_name, differences};
-use crate::state_copy::{ClientKey, KeyOrigin, VenueState, unknown};
+use crate::reference_data_copy::{ClientKey, KeyOrigin, VenueState, unknown};
 use crate::state_to_documents;
 use gavel_api::Problem;
 use gavel_api::model::Key;

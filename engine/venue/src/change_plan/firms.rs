@@ -6,7 +6,7 @@
 use super::affected_orders::{Consent, Effect};
 use super::{EntryLocation, Planner, check_name, differences, would_cancel};
 use crate::firm_accounts::{parse_range, shown_range};
-use crate::state_copy::{ClientKey, FirmInForce};
+use crate::reference_data_copy::{ClientKey, FirmInForce};
 use crate::value_formats::parse_price;
 use crate::{assets_and_fees, state_to_documents};
 use gavel_api::Problem;

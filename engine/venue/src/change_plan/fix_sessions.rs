@@ -10,7 +10,7 @@ use crate::fix_sessions::{
     ACCOUNT_NAMES_MAX, CANCEL_TYPES, DEFAULT_TARGET, FIX_SESSIONS_MAX, PasswordHash,
     RESET_AT_LOGON, ResetSchedule, VERSIONS, comp_ids, fix_id, withdraws,
 };
-use crate::state_copy::FixInForce;
+use crate::reference_data_copy::FixInForce;
 use crate::time_zone::check_zone;
 use gavel_api::Problem;
 use gavel_api::model::{FixNumbers, FixSession, FixTerms};

@@ -9,7 +9,7 @@ use super::instrument_definitions::{
     channel_words, closed, draft_definition, keeps_orders, keeps_quantities,
 };
 use super::{EntryLocation, Planner, check_name, differences, would_cancel};
-use crate::state_copy::Entry;
+use crate::reference_data_copy::Entry;
 use crate::state_to_documents;
 use crate::value_formats::snake_case;
 use gavel_api::Problem;

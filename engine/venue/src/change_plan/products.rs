@@ -12,7 +12,7 @@ use super::{EntryLocation, Expects, Planner, check_name};
 use crate::assets_and_fees;
 use crate::price_ranges::with_bands;
 use crate::product_terms::{is_signed, overlay, parse_expiry};
-use crate::state_copy::{Entry, VenueState};
+use crate::reference_data_copy::{Entry, VenueState};
 use crate::value_formats::{instant, parse_price, price};
 use gavel_api::Problem;
 use gavel_api::model::{self, Instrument, Listing};

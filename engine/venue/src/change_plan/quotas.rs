@@ -5,7 +5,7 @@
 //! Not here: the other quotas, which the machine applies to each request.
 
 use super::{EntryLocation, Plan, Planner, differences};
-use crate::state_copy::{FirmInForce, VenueState};
+use crate::reference_data_copy::{FirmInForce, VenueState};
 use crate::state_to_documents;
 use gavel_api::Problem;
 use gavel_api::model::{FixSession, FixTerms, Quotas, VenueSettings};

@@ -8,7 +8,7 @@ use super::calendars::{Shifted, phase_at};
 use super::{Context, EntryLocation, Expects, Plan, Planner};
 use crate::calendar::{DAY_S, LoggedTransitions, Rules, after_past};
 use crate::fix_sessions::{ResetSchedule, ResetTimes};
-use crate::state_copy::VenueState;
+use crate::reference_data_copy::VenueState;
 use crate::time_zone::{RENEW_DAYS, forget_database, nanos};
 use crate::value_formats::instant;
 use gavel_api::Problem;

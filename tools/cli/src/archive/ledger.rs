@@ -7,7 +7,7 @@ use gavel_api::model::{BalanceFilter, RowFormat};
 use gavel_book::Book;
 use gavel_node::balance_rows::render;
 use gavel_node::history::{Bookkeeper, date, parse_date, replay_postings, replay_until};
-use gavel_node::stored::{History, Played, StoredArchive};
+use gavel_node::offline::{History, Played, StoredArchive};
 use gavel_session::Sessioned;
 use gavel_types::TradingDay;
 use std::path::Path;

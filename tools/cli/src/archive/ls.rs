@@ -6,7 +6,7 @@ use super::{Which, cause};
 use crate::journal::time;
 use crate::outcome::Outcome;
 use anyhow::Result;
-use gavel_node::stored::{Span, StoredArchive, head_text};
+use gavel_node::offline::{Span, StoredArchive, head_text};
 use gavel_pipeline::archive::{FileKind, Head};
 use gavel_types::TradingDay;
 use indicatif::HumanBytes;

@@ -11,7 +11,7 @@ use crate::journal::period::{Period, When, eve_in_every_zone};
 use crate::journal::time;
 use crate::outcome::Outcome;
 use anyhow::Result;
-use gavel_node::stored::{Moment, StoredArchive};
+use gavel_node::offline::{Moment, StoredArchive};
 use gavel_types::TradingDay;
 use indicatif::HumanBytes;
 use serde_json::json;

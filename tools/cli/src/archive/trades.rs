@@ -5,7 +5,7 @@ use crate::progress;
 use anyhow::{Context, Result, ensure};
 use gavel_api::model::{Export, TradeQuery};
 use gavel_node::history::ArchivedTrades;
-use gavel_node::stored::{History, StoredArchive};
+use gavel_node::offline::{History, StoredArchive};
 use serde_json::json;
 use std::path::Path;
 

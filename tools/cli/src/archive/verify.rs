@@ -5,7 +5,7 @@ use crate::journal::time;
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::Result;
-use gavel_node::stored::{Expected, StoredArchive, Verified, head_text};
+use gavel_node::offline::{Expected, StoredArchive, Verified, head_text};
 use gavel_pipeline::archive::Header;
 use gavel_text::printable;
 use indicatif::HumanBytes;

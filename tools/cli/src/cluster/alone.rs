@@ -13,7 +13,7 @@ use gavel_contract::{Clock, Now};
 use gavel_io::clock::SystemClock;
 use gavel_node::force_single_node::{self, Question, last_record, next_step, question};
 use gavel_node::takeover_checks::Survivor;
-use gavel_node::{backup, closed};
+use gavel_node::{backup, closed_venue_marker};
 use gavel_types::{Nanos, Stamp};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -128,10 +128,11 @@ fn take_over(
     force_single_node::check(&member.dir, typed).map_err(|why| anyhow!(why))?;
     // The marker comes first, so that no crash leaves a venue that opens against the operator's
     // will.
-    closed::set(&member.dir, member.closed).with_context(|| member.dir.display().to_string())?;
+    closed_venue_marker::set(&member.dir, member.closed)
+        .with_context(|| member.dir.display().to_string())?;
     decide(&member.dir, typed, SystemClock::new().now()).map_err(|why| anyhow!(why))?;
     if !member.closed && !is_directory_node {
-        eprintln!("gavel: WARNING: {}", closed::OPEN_WARNING);
+        eprintln!("gavel: WARNING: {}", closed_venue_marker::OPEN_WARNING);
     }
     Ok(())
 }

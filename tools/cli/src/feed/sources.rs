@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail, ensure};
 use gavel_book::Book;
 use gavel_client::feed::{FeedError, FeedEvent, Subscriber};
 use gavel_contract::{Machine, Outbox, Plan};
-use gavel_node::stored::{History, Played, Player, Replayed, Span};
+use gavel_node::offline::{History, Played, Player, Replayed, Span};
 use gavel_session::Sessioned;
 use gavel_types::{
     Account, FEED_MESSAGE_BYTES_MAX, FeedChannel, FeedMessage, FeedSession, LogRecord, Report,

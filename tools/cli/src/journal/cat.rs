@@ -10,7 +10,7 @@ use super::survey::{Survey, is_behind};
 use super::{CatArgs, words};
 use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
-use gavel_node::stored::{Moment, Span, StoredArchive, StoredLog};
+use gavel_node::offline::{Moment, Span, StoredArchive, StoredLog};
 use gavel_types::{Index, LogRecord, SessionSlot};
 use std::io::{BufWriter, ErrorKind, StdoutLock, Write};
 

@@ -10,7 +10,7 @@ use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Result, ensure};
 use gavel_journal::LogPoint;
-use gavel_node::stored::StoredLog;
+use gavel_node::offline::StoredLog;
 use gavel_types::{Index, LogRecord};
 use serde_json::json;
 use std::path::PathBuf;

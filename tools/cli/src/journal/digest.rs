@@ -3,11 +3,11 @@
 use super::DigestArgs;
 use crate::outcome::Outcome;
 use anyhow::Result;
+use gavel_node::offline;
 use gavel_node::state_digest::digest;
-use gavel_node::stored;
 
 pub(super) fn run(args: &DigestArgs) -> Result<Outcome> {
-    let (_, settings) = stored::configuration(&args.dir, args.config.as_deref())?;
+    let (_, settings) = offline::configuration(&args.dir, args.config.as_deref())?;
     let bar = crate::progress::count("records");
     let digest = digest(&args.dir, &settings, || bar.inc(1));
     bar.finish_and_clear();

@@ -27,8 +27,8 @@ mod words;
 use crate::outcome::Outcome;
 use anyhow::{Context, Result};
 use gavel_config::Settings;
+use gavel_node::offline::{self, History, StoredLog};
 pub(crate) use gavel_node::state_digest::show;
-use gavel_node::stored::{self, History, StoredLog};
 use std::path::{Path, PathBuf};
 pub(crate) use words::time;
 
@@ -122,7 +122,7 @@ impl Source {
 
     fn open(&self) -> Result<(StoredLog, Settings)> {
         let dir = self.dir()?;
-        Ok((StoredLog::open(dir)?, stored::configuration(dir, self.config.as_deref())?.1))
+        Ok((StoredLog::open(dir)?, offline::configuration(dir, self.config.as_deref())?.1))
     }
 }
 

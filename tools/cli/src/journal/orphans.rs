@@ -11,7 +11,7 @@ use crate::outcome::Outcome;
 use anyhow::Result;
 use gavel_config::Settings;
 use gavel_journal::LogPoint;
-use gavel_node::stored::{StoredLog, read_orphans};
+use gavel_node::offline::{StoredLog, read_orphans};
 use gavel_pipeline::trades::SymbolNames;
 use gavel_types::{Command, Index, LogRecord, SeqNo, SessionSlot, SymbolId};
 use serde_json::{Value, json};

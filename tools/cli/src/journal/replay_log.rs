@@ -11,7 +11,7 @@ use anyhow::{Context, Result, bail, ensure};
 use gavel_book::{Book, LiveOrder};
 use gavel_contract::{Plan, SymbolState, VenueMachine};
 use gavel_node::history::{Amount, FixOrders};
-use gavel_node::stored::{History, Moment, Played, Replayed, Span};
+use gavel_node::offline::{History, Moment, Played, Replayed, Span};
 use gavel_pipeline::archive::Gap;
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;

@@ -334,7 +334,7 @@ fn orders_that_a_replaced_primary_cut_off_are_listed_with_their_session() {
     let venue = crate::venue::Venue::new();
     let node = venue.node("data");
     crate::venue::trade(node.addr(), "buy 7 @ 5");
-    let log = gavel_node::stored::StoredLog::open(&venue.path("data")).unwrap();
+    let log = gavel_node::offline::StoredLog::open(&venue.path("data")).unwrap();
     let mut records = Vec::new();
     log.read(&log.oldest_start().unwrap(), &mut |record| records.push(*record)).unwrap();
     let mut kept =

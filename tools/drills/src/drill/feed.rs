@@ -14,7 +14,7 @@ use crate::up::feed::{await_session, configuration};
 use anyhow::{Context, Result, ensure};
 use gavel_client::feed::{Books, FeedConfig, FeedCounts, FeedEvent, Subscriber};
 use gavel_contract::{ForEachMessage, Machine};
-use gavel_node::stored::{History, Player, Span};
+use gavel_node::offline::{History, Player, Span};
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{FeedChannel, FeedMessage, LogRecord, Random, Side, SymbolId};
 use std::sync::Arc;

@@ -13,7 +13,7 @@ use crate::shared::check::{Sights, Verdict, Violation};
 use gavel_contract::ReplicatedLog;
 use gavel_directory::etcd::*;
 use gavel_directory::protocol::{Call, Reply};
-use gavel_directory::reference::Reference;
+use gavel_directory::reference_model::Reference;
 use gavel_directory::service::Channel;
 use gavel_directory::{Bytes, Error};
 use gavel_types::Term;

@@ -32,7 +32,10 @@ const SLEEPERS: &[(&str, &str)] = &[
         "a node does not announce that it has become the primary",
     ),
     ("tools/command/src/pause.rs", "the pause of a driver that polls; its head says where and why"),
-    ("engine/io/src/files.rs", "a bound on speed, if the operator set one; nothing to wait on"),
+    (
+        "engine/io/src/file_store.rs",
+        "a bound on speed, if the operator set one; nothing to wait on",
+    ),
     (
         "engine/io/tests/transports/conformance.rs",
         "real time between a real socket's events is what is tested",
@@ -47,7 +50,10 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("engine/io/src/peers/connector/", "timers for dialling, handshakes and name lookups"),
     ("engine/io/src/storage/", "pacing, and a retry while the disk is full or a file is in use"),
     ("engine/io/src/xdp/loader.rs", "a retry while the kernel frees a queue"),
-    ("engine/node/src/wait.rs", "hot threads wake no other thread, so their results are polled"),
+    (
+        "engine/node/src/poll_with_deadline.rs",
+        "hot threads wake no other thread, so their results are polled",
+    ),
     ("engine/node/src/observe/", "the period of the diagnosis, and polls of another process"),
     ("engine/node/src/cluster/", "the replicator wakes no other thread, so its results are polled"),
     ("engine/node/src/feed/output_status.rs", "polls the links: a node may open no netlink socket"),
@@ -57,9 +63,12 @@ const SLEEPERS: &[(&str, &str)] = &[
     ),
     ("engine/node/src/venue/history_from_archive.rs", "polls how far the archive reaches"),
     ("engine/node/src/poison/", "the periods at which the executor is watched"),
-    ("engine/node/src/void/startup.rs", "polls a file and the peers for an operator's decision"),
+    (
+        "engine/node/src/void_poison_record/startup.rs",
+        "polls a file and the peers for an operator's decision",
+    ),
     ("engine/node/src/control/await_completion.rs", "polls the status of another process"),
-    ("engine/node/src/disk/backup/freshness.rs", "polls the status of another process"),
+    ("engine/node/src/disk/backup/staleness_check.rs", "polls the status of another process"),
     ("engine/node/src/run/", "idle strategies, and the period of a lease's renewal"),
     ("engine/node/tests/system/admin/mod.rs", "the pause between two polls of the admin API"),
     ("engine/node/tests/system/support/mod.rs", "the pause between two polls of a real node"),

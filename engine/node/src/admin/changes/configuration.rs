@@ -8,7 +8,7 @@ use crate::observe::reload_result;
 use crate::start::admin_credentials::{AdminFiles, check_exposure, load};
 use crate::start::credentials::read_keys;
 use crate::start::parser_memory_cap;
-use crate::start::paths::Origin;
+use crate::start::path_expansion::Origin;
 use gavel_api::model::{Applied, ConfigCheck, Configuration, Difference, Setting};
 use gavel_api::{Problem, lock};
 use gavel_config::{AdminSettings, Settings, effective_keys};

@@ -8,8 +8,8 @@
 
 use crate::admin::service::Service;
 use crate::observe::executor_queries::Query;
+use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use crate::venue::commit_change::not_committed;
-use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_api::model::Consistency;
 use gavel_api::{Problem, lock};
 use gavel_book::Receipt;

@@ -6,9 +6,9 @@
 
 use super::dry_run_counts::UNCOUNTED;
 use crate::admin::service::Service;
-use crate::observe::state_tables;
+use crate::observe::executor_state_paging;
+use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use crate::venue::commit_change::{UNFINISHED, refusal};
-use crate::wait::{CHANGE_TIMEOUT, wait};
 use gavel_admin::Caller;
 use gavel_api::Problem;
 use gavel_api::model::{Applied, Limits, Note, Scope, Session, Target, Venue};
@@ -112,14 +112,15 @@ impl Service {
         if found.scope == KillScope::Session && limits.position_max != Qty(0) {
             return Err(Problem::invalid("Only an account can have position_max, not a session."));
         }
-        let changed = before.limits != state_tables::limits(&limits);
+        let changed = before.limits != executor_state_paging::limits(&limits);
         let mut applied = Applied::new(changed, format!("The limits of {scope} are set."));
         if limits.position_max != Qty(0) {
             applied.summary += &format!(" {COUNTING}");
         }
         applied.summary.extend(self.remark_on(&scope));
         if !dry_run && (changed || limits != RiskLimits::default()) {
-            let changes = vec![serde_json::json!(state_tables::limits(&limits)).to_string()];
+            let changes =
+                vec![serde_json::json!(executor_state_paging::limits(&limits)).to_string()];
             let note = Note { changes, ..caller.note(&applied.summary) };
             applied.index =
                 Some(self.submit(OperatorAction::SetLimits, &found, limits, &note)?.index);

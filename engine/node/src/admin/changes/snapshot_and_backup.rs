@@ -2,7 +2,7 @@
 
 use crate::admin::service::Service;
 use crate::disk::backup;
-use crate::wait::{CHANGE_TIMEOUT, OPERATION_TIMEOUT, wait};
+use crate::poll_with_deadline::{CHANGE_TIMEOUT, OPERATION_TIMEOUT, wait};
 use gavel_api::model::Applied;
 use gavel_api::{Problem, unix_seconds};
 use std::sync::atomic::Ordering::Relaxed;

@@ -8,7 +8,7 @@
 use crate::admin::service::Service;
 use crate::observe::executor_queries::Query;
 use crate::observe::symbol_move_export::Pages;
-use crate::wait::wait_briefly;
+use crate::poll_with_deadline::wait_briefly;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use gavel_admin::Caller;
 use gavel_api::model::{Applied, Consistency, MoveAction, MoveStatus, SymbolCopy, SymbolMove};

@@ -5,7 +5,7 @@
 //! entry, so it can move to and from clusters of older builds, which have no reference data.
 
 use crate::admin::service::Service;
-use crate::observe::api_values::position_max;
+use crate::observe::api_conversions::position_max;
 use crate::observe::executor_queries::Query;
 use crate::venue::commit_change::refusal;
 use crate::venue::configured_reference_data::context;

@@ -6,7 +6,7 @@
 
 use super::legacy_records::SymbolCommand;
 use crate::admin::service::Service;
-use crate::observe::api_values::{definition, price};
+use crate::observe::api_conversions::{definition, price};
 use crate::observe::executor_queries::Query;
 use crate::venue::commit_change::{UNFINISHED, not_listed, refusal};
 use gavel_admin::Caller;

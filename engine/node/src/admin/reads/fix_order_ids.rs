@@ -3,7 +3,7 @@
 use crate::admin::export_caches::Lookups;
 use crate::admin::service::Service;
 use crate::history::Sides;
-use crate::wait::CHANGE_TIMEOUT;
+use crate::poll_with_deadline::CHANGE_TIMEOUT;
 use gavel_api::{Problem, lock};
 use gavel_fix::Lookup;
 use gavel_fix::drop_copy::{ReportsFrom, Stored};

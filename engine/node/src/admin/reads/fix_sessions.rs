@@ -10,8 +10,8 @@ use crate::admin::service::Service;
 use crate::feed::name_of;
 use crate::history::trade_filter::{Days, Selection, Store};
 use crate::history::trade_query::{lacks, named};
-use crate::observe::api_values::old_rules;
-use crate::wait::{CHANGE_TIMEOUT, wait};
+use crate::observe::api_conversions::old_rules;
+use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use base64::Engine;
 use gavel_api::model::{
     Consistency, FeedPosition, FillsFrom, FixDay, FixFeed, FixFill, FixFills, FixRollback,

@@ -9,7 +9,7 @@ mod page;
 
 use crate::admin::service::Service;
 use crate::history::Amount;
-use crate::observe::api_values::position_max;
+use crate::observe::api_conversions::position_max;
 use gavel_api::Problem;
 use gavel_api::model::{Depth, Exposure, FirmExposure, FirmPosition, ListQuery, Quote};
 use gavel_book::{Book, CountedPosition, Holder};

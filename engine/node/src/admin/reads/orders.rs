@@ -1,7 +1,7 @@
 //! Reads of a book, an order or the sessions, on a primary or a standby.
 
 use crate::admin::service::Service;
-use crate::observe::api_values::price;
+use crate::observe::api_conversions::price;
 use crate::observe::executor_queries::{Owner, Query};
 use gavel_api::Problem;
 use gavel_api::model::{self, Consistency, Level, Sessions};

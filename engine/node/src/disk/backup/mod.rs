@@ -8,31 +8,31 @@
 //! Not here: keys and certificates; a member's vote, which must never be restored (SAFETY 15).
 
 mod files;
-mod freshness;
 mod manifest;
-mod rebuild;
+mod point_in_time_replay;
+mod records_to_keep;
 mod restore;
-mod selection;
-mod sources;
+mod restore_sources;
+mod staleness_check;
 
-use super::stored::{self, StoredLog};
+use super::offline::{self, StoredLog};
 use super::{node_kind, stored_config};
-use crate::poison::guard::Poisoned;
+use crate::poison::guarded_replay::Poisoned;
 use crate::start::override_files::REHEARSAL;
 use anyhow::{Context, Result, anyhow, ensure};
 use files::Target;
-pub use freshness::why_stale;
 use gavel_contract::{FileName, LogReader, SegmentNo};
-use gavel_io::files::{DataFiles, parse};
+use gavel_io::file_store::{DataFiles, parse};
 use gavel_io::storage::{TailingReader, segment_file_name};
 use gavel_journal::LogPoint;
 use gavel_pipeline::snapshot;
 use gavel_types::Index;
 pub use manifest::{Damaged, FileEntry, Manifest};
-pub use rebuild::{Counts, Rebuilt, dry_run};
+pub use point_in_time_replay::{Counts, Rebuilt, dry_run};
 pub(crate) use restore::is_unfinished;
 pub use restore::{Restored, check, restore};
-pub use sources::Request;
+pub use restore_sources::Request;
+pub use staleness_check::why_stale;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -110,7 +110,7 @@ fn attempt(
 ) -> Result<Manifest> {
     let created = format!("{:.3}", gavel_text::utc_now());
     let log = StoredLog::open(data)?;
-    let (text, settings) = stored::configuration(data, config)?;
+    let (text, settings) = offline::configuration(data, config)?;
     let mut target = Target::new(to)?;
     let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);
     // Open the snapshot first: an open file stays readable after its removal, unlike a recycled
@@ -156,7 +156,7 @@ fn attempt(
     [manifest.digest, manifest.book_digest] = proved.context("the copy cannot be replayed")?;
     let found = StoredLog::open(&copy.path)?.check_stores(Some(data))?;
     drop(copy);
-    let incomplete = freshness::why_incomplete(found, data, manifest.cluster.is_some());
+    let incomplete = staleness_check::why_incomplete(found, data, manifest.cluster.is_some());
     manifest.stale =
         manifest.stale.take().into_iter().chain(incomplete).reduce(|a, b| format!("{a} {b}"));
     target.sync()?;
@@ -171,7 +171,7 @@ fn open_snapshot(data: &Path, index: Index) -> Result<Option<((String, File), u6
     if index == Index(0) {
         return Ok(None);
     }
-    let name = gavel_io::files::text(FileName::Snapshot(index));
+    let name = gavel_io::file_store::text(FileName::Snapshot(index));
     let header = snapshot::header(&mut DataFiles::new(data, 0), index);
     let header = header.map_err(|why| anyhow!("{name}: {why}"))?;
     let file = File::open(data.join(&name)).map_err(|why| anyhow!("{name}: {why}"))?;

@@ -1,19 +1,19 @@
 //! Makes a data directory that starts as a single node or founds a new cluster. One whole backup is
-//! unpacked as it is. From all other sources, the state is rebuilt (rebuild.rs).
+//! unpacked as it is. From all other sources, the state is rebuilt (point_in_time_replay.rs).
 //!
 //! A restored log lacks what was acknowledged after its last record, and will reuse those indexes.
 //! It therefore begins a history of its own at its first start (SAFETY 16): a returning client is
 //! told of the rollback, and does not take the node for a deposed leader.
 
 use super::files::Target;
-use super::freshness::LACKING;
 use super::manifest::{Damaged, Manifest};
-use super::rebuild::{Rebuilt, advise_until, rebuild};
-use super::sources::{Request, is_packed};
-use crate::disk::stored::{self, Moment, StoredLog};
+use super::point_in_time_replay::{Rebuilt, advise_until, rebuild};
+use super::restore_sources::{Request, is_packed};
+use super::staleness_check::LACKING;
+use crate::disk::offline::{self, Moment, StoredLog};
 use crate::disk::{node_kind, vote_file};
-use crate::poison::guard;
-use crate::start::closed;
+use crate::poison::guarded_replay;
+use crate::start::closed_venue_marker;
 use crate::start::override_files::REHEARSAL;
 use anyhow::{Result, ensure};
 use gavel_io::storage::Identity;
@@ -55,7 +55,7 @@ pub fn restore(request: &Request, data: &Path) -> Result<Restored> {
         !request.is_closed || !node_kind::is_hosted(data),
         "a directory node has no market to close: leave out --closed"
     );
-    closed::set(data, request.is_closed)?;
+    closed_venue_marker::set(data, request.is_closed)?;
     target.sync()?;
     std::fs::remove_file(data.join(UNFINISHED))?;
     target.keep()?;
@@ -123,11 +123,11 @@ pub(super) fn unpack(backup: &Path, manifest: &Manifest, target: &mut Target) ->
 /// manifest's `time`. Returns the digests of all state and of the books.
 pub(super) fn replay(data: &Path, manifest: &mut Manifest) -> Result<[String; 2]> {
     let log = StoredLog::open(data)?;
-    let (_, settings) = stored::configuration(data, None)?;
+    let (_, settings) = offline::configuration(data, None)?;
     let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);
     let until = manifest.poison.map(|_| manifest.digested());
     let end = until.map(|_| log.read(&start, &mut |_| ())).transpose()?;
-    let (applied, digests) = guard::run(move || log.digests(&settings, (&start, until)))?;
+    let (applied, digests) = guarded_replay::run(move || log.digests(&settings, (&start, until)))?;
     let last = end.map_or(applied, |end| end.last);
     ensure!(
         last.index.0 == manifest.index,

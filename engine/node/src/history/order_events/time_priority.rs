@@ -4,7 +4,7 @@
 //! it, one snapshot back at a time.
 //! Source: engine/book/RULES.md, *Cancel, reduce, replace*.
 
-use crate::disk::stored::{History, Moment, Player, Replayed, Span};
+use crate::disk::offline::{History, Moment, Player, Replayed, Span};
 use anyhow::Result;
 use gavel_book::{Book, QueuePosition};
 use gavel_contract::{ForEach, Machine};

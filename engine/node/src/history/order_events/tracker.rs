@@ -4,7 +4,7 @@
 use super::report_buffer::Spool;
 use super::time_priority::{Priorities, Priority};
 use super::{BATCH_EVENTS, Batch, Detail, Event, LABELS_MAX, Reason, moves_orders};
-use crate::disk::stored::{History, Player, Replayed};
+use crate::disk::offline::{History, Player, Replayed};
 use crate::history::{FixOrders, csv_name};
 use anyhow::{Result, anyhow};
 use gavel_book::{Book, OrderTerms};

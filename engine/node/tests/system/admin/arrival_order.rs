@@ -1,7 +1,7 @@
 //! Orders that reach a real node while it is paused, as during any long duty cycle.
 
 use super::{Api, eventually};
-use crate::support::{Client, Config, Node, NodeDir, say};
+use crate::support::{Client, Config, Node, NodeDir, client_frames};
 use gavel_types::Side;
 use gavel_wire::server::SequencedBody;
 use std::time::{Duration, Instant};
@@ -45,8 +45,8 @@ fn the_first_order_to_arrive_is_first_in_the_log() {
             clients.reverse();
             while_paused(&node, || {
                 // An early heartbeat makes the last sender's socket the first to be readable.
-                clients[7].send(&say::heartbeat());
-                clients.iter_mut().for_each(|client| client.send(&say::bid(race)));
+                clients[7].send(&client_frames::heartbeat());
+                clients.iter_mut().for_each(|client| client.send(&client_frames::bid(race)));
             });
             let answers = clients.iter_mut().map(|client| client.hear_report(race));
             let indexes: Vec<_> = answers.map(|answer| answer.report().stamp.index).collect();
@@ -60,8 +60,8 @@ fn the_metrics_show_a_backlog_and_the_wait_in_the_socket() {
     let (place, node, mut clients) = start("epoll", false);
     let api = Api::of(&place);
     let waited = while_paused(&node, || {
-        clients[0].send(&(1..=100).flat_map(say::bid).collect::<Vec<u8>>());
-        clients[1].send(&say::bid(1));
+        clients[0].send(&(1..=100).flat_map(client_frames::bid).collect::<Vec<u8>>());
+        clients[1].send(&client_frames::bid(1));
     });
     let [loud, quiet] = [0, 1].map(|nth| clients[nth].hear_report(1).report().stamp.index.0);
     assert_eq!(quiet - loud, 64);
@@ -80,8 +80,12 @@ fn orders_that_wait_for_a_busy_instrument_trade_in_the_order_of_their_arrival() 
     const SLICES: u64 = 3_000;
     let (_place, node, mut clients) = start("epoll", false);
     let [maker, sweeper, takers @ ..] = &mut clients[..] else { unreachable!() };
-    let sell = |qty| say::order(1, Side::Sell, say::ticks(1), qty);
-    maker.send(&say::iceberg(1, say::ticks(1), (SLICES + takers.len() as u64, 1)));
+    let sell = |qty| client_frames::order(1, Side::Sell, client_frames::ticks(1), qty);
+    maker.send(&client_frames::iceberg(
+        1,
+        client_frames::ticks(1),
+        (SLICES + takers.len() as u64, 1),
+    ));
     maker.hear_report(1);
     takers.reverse();
     while_paused(&node, || {

@@ -2,7 +2,7 @@
 
 use super::{Api, eventually, start, url};
 use crate::session_rules::{challenged, sign};
-use crate::support::{Config, Node, NodeDir, say};
+use crate::support::{Config, Node, NodeDir, client_frames};
 use ed25519_dalek::SigningKey;
 use gavel_types::NegotiationRejectCode::{Credentials, DuplicateId};
 use gavel_types::TerminationCode::ShuttingDown;
@@ -214,7 +214,7 @@ fn a_new_primary_refuses_no_key_while_its_shadow_has_missed_changes() {
     };
     let logon = |key| {
         let (mut client, nonce) = challenged(node);
-        client.send(&say::negotiate_with(1, sign(key, &nonce, Signed::Negotiate)));
+        client.send(&client_frames::negotiate_with(1, sign(key, &nonce, Signed::Negotiate)));
         client.hear()
     };
     hand_over(&members, 2);

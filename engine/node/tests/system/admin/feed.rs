@@ -3,7 +3,7 @@
 use super::kernel_bypass::{enter, namespace};
 use super::{configure, eventually, start};
 use crate::support::node::run;
-use crate::support::{Client, Config, NodeDir, say};
+use crate::support::{Client, Config, NodeDir, client_frames};
 use gavel_wire::feed::soup::{ANY_SESSION, Packet};
 use std::io::Write;
 use std::net::{TcpListener, TcpStream, UdpSocket};
@@ -40,7 +40,7 @@ fn a_glimpse_client_that_leaves_early_has_not_failed() {
     // Enter enough orders that the server must send the snapshot in several parts.
     let mut client = Client::begin(node.address, 1);
     for first in (1..=4_000_u64).step_by(500) {
-        client.send(&(first..first + 500).flat_map(say::bid).collect::<Vec<u8>>());
+        client.send(&(first..first + 500).flat_map(client_frames::bid).collect::<Vec<u8>>());
         (first..first + 500).for_each(|number| _ = client.hear_report(number));
     }
     let server = itch()["glimpse"].as_str().unwrap().to_owned();

@@ -2,7 +2,7 @@
 
 use super::arrival_order::while_paused;
 use super::{Api, configure, eventually};
-use crate::support::{Client, Config, Node, NodeDir, say};
+use crate::support::{Client, Config, Node, NodeDir, client_frames};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use std::io::Read;
 use std::os::fd::AsFd;
@@ -53,7 +53,7 @@ fn loader(place: &NodeDir) -> Process {
 }
 
 fn order(client: &mut Client, number: u64) {
-    client.send(&say::bid(number));
+    client.send(&client_frames::bid(number));
     client.hear_report(number);
 }
 
@@ -92,7 +92,7 @@ fn the_oldest_session_gains_no_place_in_a_time_namespace() {
     enter(&clients, "");
     let mut firms: Vec<_> = (1..=4).map(|session| Client::begin(node.address, session)).collect();
     firms.reverse();
-    while_paused(&node, || firms.iter_mut().for_each(|firm| firm.send(&say::bid(1))));
+    while_paused(&node, || firms.iter_mut().for_each(|firm| firm.send(&client_frames::bid(1))));
     let indexes: Vec<_> =
         firms.iter_mut().map(|firm| firm.hear_report(1).report().stamp.index).collect();
     assert!(indexes.is_sorted(), "{indexes:?}");
@@ -127,7 +127,7 @@ fn bypass_follows_its_loader_and_status_and_metrics_say_what_runs() {
     let mut late = remote(3);
     let before = metric("receive_bytes_total");
     order(&mut late, 1);
-    assert_eq!(metric("receive_bytes_total") - before, say::bid(1).len() as f64);
+    assert_eq!(metric("receive_bytes_total") - before, client_frames::bid(1).len() as f64);
     assert_eq!(["connections", "native"].map(metric), [1.0, 1.0]);
     assert!(!has("bypass_no_timestamps"));
 

@@ -2,7 +2,7 @@
 
 use super::trades::order_for;
 use super::{Api, eventually, start};
-use crate::support::{Client, say};
+use crate::support::{Client, client_frames};
 use gavel_types::{Price, Side};
 use serde_json::{Value, json};
 
@@ -80,7 +80,7 @@ fn an_auction_shows_an_icebergs_reserve_only_if_the_feed_does() {
     let (_place, node, api) = start(SYMBOL);
     api.ok("POST /admin/symbols/A/phase", r#"{"phase":"opening_auction"}"#);
     let mut client = Client::begin(node.address, 1);
-    client.send(&say::iceberg(1, Price(5_000_000_000), (9, 2)));
+    client.send(&client_frames::iceberg(1, Price(5_000_000_000), (9, 2)));
     order_for(&mut client, (2, 0), Side::Sell, 5, 1);
     for (mode, imbalance) in [("displayed", "1"), ("full", "2")] {
         api.ok("PATCH /admin/venue", &json!({ "venue": { "imbalances": mode } }).to_string());

@@ -5,7 +5,6 @@ mod arrival_order;
 mod certificates;
 mod emergency_controls;
 mod feed;
-mod foreign;
 mod host_differences;
 mod kernel_bypass;
 mod market_status;
@@ -13,6 +12,7 @@ mod quotas;
 mod requests;
 mod roles;
 mod symbols;
+mod third_party_tools;
 mod trades;
 mod venue_changes;
 

@@ -2,7 +2,7 @@
 //! tables.
 
 use super::{Api, start};
-use crate::support::{Client, Config, Node, say};
+use crate::support::{Client, Config, Node, client_frames};
 use serde_json::json;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
@@ -89,7 +89,7 @@ fn a_new_venue_has_default_shares() {
 fn rest_orders(node: &Node, orders: u64) -> Client {
     let mut client = Client::begin(node.address, 1);
     for first in (1..=orders).step_by(100) {
-        client.send(&(first..first + 100).flat_map(say::bid).collect::<Vec<u8>>());
+        client.send(&(first..first + 100).flat_map(client_frames::bid).collect::<Vec<u8>>());
         (first..first + 100).for_each(|number| drop(client.hear_report(number)));
     }
     client

@@ -1,7 +1,7 @@
 //! Trades, their sums, busts and the market of a real single node.
 
 use super::{Api, start};
-use crate::support::{Client, say};
+use crate::support::{Client, client_frames};
 use gavel_types::{Account, Price, Side};
 use serde_json::{Value, json};
 
@@ -21,7 +21,13 @@ pub(super) fn order_for(
     price: i64,
     qty: u64,
 ) {
-    client.send(&say::order_for(Account(account), id, side, Price(price * 1_000_000_000), qty));
+    client.send(&client_frames::order_for(
+        Account(account),
+        id,
+        side,
+        Price(price * 1_000_000_000),
+        qty,
+    ));
     while client.hear_next().answers() != Some(id) {}
 }
 

@@ -1,7 +1,7 @@
 //! Changes of the venue, judged by what a trading client receives.
 
 use super::{Api, eventually, start};
-use crate::support::{Client, NO_HURRY_MS, say, uuid};
+use crate::support::{Client, NO_HURRY_MS, client_frames, uuid};
 use gavel_types::{OrderRejectReason, Side, TerminationCode};
 use gavel_wire::server::SequencedBody;
 use serde_json::json;
@@ -11,7 +11,7 @@ const KILLED: Option<OrderRejectReason> = Some(OrderRejectReason::Killed);
 
 /// Sends a bid; returns why it was rejected, if it was.
 pub(super) fn bid(client: &mut Client, id: u64, qty: u64) -> Option<OrderRejectReason> {
-    client.send(&say::order(id, Side::Buy, say::ticks(1), qty));
+    client.send(&client_frames::order(id, Side::Buy, client_frames::ticks(1), qty));
     match client.hear_next().report().body {
         SequencedBody::New(_) => None,
         SequencedBody::Rejected(exec) => OrderRejectReason::from_code(exec.order.detail),
@@ -34,7 +34,7 @@ fn a_stop_rejects_orders_and_allows_cancels() {
     assert_eq!(api.ok("POST /admin/stop_accepting_orders", "")["changed"], true);
     assert_eq!(api.ok("POST /admin/stop_accepting_orders", "")["changed"], false);
     assert_eq!(bid(&mut client, 2, 1), KILLED);
-    client.send(&say::cancel(3, 1));
+    client.send(&client_frames::cancel(3, 1));
     hear_canceled(&mut client);
     api.ok("POST /admin/stop_accepting_orders", r#"{"scope":"session","target":1}"#);
     api.ok("POST /admin/start_accepting_orders", "");
@@ -46,7 +46,7 @@ fn starting_orders_does_not_release_a_kill_switch() {
     let (_place, node, api) = start("");
     let mut client = Client::begin(node.address, 1);
     // More orders than one step of a mass cancel takes.
-    client.send(&(1..=300).flat_map(say::bid).collect::<Vec<u8>>());
+    client.send(&(1..=300).flat_map(client_frames::bid).collect::<Vec<u8>>());
     (1..=300).for_each(|number| drop(client.hear_report(number)));
     assert_eq!(api.status("POST /admin/kill_switch", ""), 400, "the scope has no default");
     assert_eq!(api.ok("POST /admin/kill_switch", VENUE)["cancelled"], 300);
@@ -118,7 +118,7 @@ fn a_client_of_schema_version_2_gets_no_code_that_its_schema_lacks() {
     let (_place, node, api) = start("");
     let mut client = Client::connect(node.address, 1);
     client.negotiate();
-    let mut establish = say::establish(1, NO_HURRY_MS, 1, Default::default());
+    let mut establish = client_frames::establish(1, NO_HURRY_MS, 1, Default::default());
     establish[12..14].copy_from_slice(&2_u16.to_le_bytes());
     client.send(&establish);
     client.acked(NO_HURRY_MS);
@@ -133,9 +133,9 @@ fn metrics_count_what_the_client_saw() {
     let mut client = Client::begin(node.address, 1);
     (1..=20).for_each(|id| assert_eq!(bid(&mut client, id, 1), None));
     assert!(bid(&mut client, 21, 0).is_some());
-    client.send(&say::cancel(22, 1));
+    client.send(&client_frames::cancel(22, 1));
     hear_canceled(&mut client);
-    client.send(&say::order(23, Side::Sell, say::ticks(1), 2));
+    client.send(&client_frames::order(23, Side::Sell, client_frames::ticks(1), 2));
     (0..5).for_each(|_| drop(client.hear_next()));
     let metric = |series| api.metric("/metrics", series);
     eventually("two trades", || metric("gavel_trades_total") == 2.0);

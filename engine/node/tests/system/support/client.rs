@@ -1,6 +1,6 @@
 //! A raw test client that sends exactly the bytes it is given, and reads frames.
 
-use super::{WITHIN, say, uuid};
+use super::{WITHIN, client_frames, uuid};
 use gavel_types::{Nanos, ReportNo, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::frame::split_server;
@@ -102,11 +102,11 @@ impl Client {
     }
 
     pub(crate) fn negotiate(&mut self) {
-        self.send(&say::negotiate(self.session));
+        self.send(&client_frames::negotiate(self.session));
         let heard = self.hear();
         let expected = ServerMessage::NegotiationResponse {
             uuid: uuid(self.session),
-            timestamp: say::TIMESTAMP,
+            timestamp: client_frames::TIMESTAMP,
         };
         assert_eq!(heard.message(), expected);
     }
@@ -121,7 +121,7 @@ impl Client {
         next: u64,
         last: LastReport,
     ) -> Acked {
-        self.send(&say::establish(self.session, keepalive_ms, next, last));
+        self.send(&client_frames::establish(self.session, keepalive_ms, next, last));
         self.acked(keepalive_ms)
     }
 
@@ -131,7 +131,7 @@ impl Client {
         let ServerMessage::EstablishmentAck(ack) = heard.message() else {
             panic!("not an EstablishmentAck: {heard:?}")
         };
-        assert_eq!((ack.uuid, ack.timestamp), (uuid(self.session), say::TIMESTAMP));
+        assert_eq!((ack.uuid, ack.timestamp), (uuid(self.session), client_frames::TIMESTAMP));
         assert_eq!(ack.keepalive_ms, keepalive_ms);
         Acked { next_number: ack.next_number.0, expected_seq: ack.expected_seq.0 }
     }
@@ -205,13 +205,13 @@ impl Client {
 
     /// Sends Terminate and expects the node's Terminate in reply.
     pub(crate) fn end(mut self) {
-        self.send(&say::terminate(self.session));
+        self.send(&client_frames::terminate(self.session));
         self.hear_the_end(TerminationCode::Finished);
     }
 
     /// Requests a retransmission and reads it: Retransmission, the reports, Sequence.
     pub(crate) fn hear_again(&mut self, from: u64, count: u64) -> Vec<Heard> {
-        self.send(&say::retransmit(self.session, from, count));
+        self.send(&client_frames::retransmit(self.session, from, count));
         self.hear_retransmission(from, count)
     }
 
@@ -219,7 +219,7 @@ impl Client {
         let heard = self.hear_next();
         let expected = ServerMessage::Retransmission {
             uuid: uuid(self.session),
-            timestamp: say::TIMESTAMP,
+            timestamp: client_frames::TIMESTAMP,
             next: ReportNo(from),
             count,
         };

@@ -8,13 +8,13 @@
 //! Not here: the client library, whose bugs these tests must not share.
 
 pub(crate) mod client;
-pub(crate) mod healthy;
+pub(crate) mod client_frames;
 pub(crate) mod node;
-pub(crate) mod say;
+pub(crate) mod well_behaved_client;
 
 pub(crate) use client::{Client, Heard};
-pub(crate) use healthy::Healthy;
 pub(crate) use node::{Config, Node, NodeDir, RINGS};
+pub(crate) use well_behaved_client::Healthy;
 
 use gavel_types::SessionUuid;
 use std::time::Duration;

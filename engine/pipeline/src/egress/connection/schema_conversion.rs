@@ -4,7 +4,7 @@
 use super::{Link, Pumped, Step};
 use crate::egress::COPY_BYTES;
 use crate::egress::resend_window::{Cursor, Windows, frame_length};
-use crate::stored_report_requests::Flow;
+use crate::resend_fetch_messages::Flow;
 use gavel_types::{ConnId, ReportNo, SessionSlot};
 use gavel_wire::server::{self, Stamps};
 

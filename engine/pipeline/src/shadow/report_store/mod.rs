@@ -31,7 +31,7 @@ mod retention;
 mod tests;
 
 use crate::chunk_files::Inbox;
-pub(crate) use crate::stored_report_requests::PAGE_BYTES;
+pub(crate) use crate::resend_fetch_messages::PAGE_BYTES;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;

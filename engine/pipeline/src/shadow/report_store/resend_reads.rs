@@ -5,7 +5,7 @@
 
 use super::chunk_format::{frame_bytes, unpack};
 use super::{ChunkAt, PAGE_BYTES, ReportStore};
-use crate::stored_report_requests::{Fetch, Flow, Page};
+use crate::resend_fetch_messages::{Fetch, Flow, Page};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;

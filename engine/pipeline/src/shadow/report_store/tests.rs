@@ -2,8 +2,8 @@
 
 use super::resend_reads::Found;
 use super::*;
+use crate::resend_fetch_messages::{Fetch, Flow, Page};
 use crate::snapshot::Plain;
-use crate::stored_report_requests::{Fetch, Flow, Page};
 use crate::testing::{report, uuid};
 use gavel_contract::StoreFaultKind;
 use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, Random};

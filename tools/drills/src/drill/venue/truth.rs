@@ -20,7 +20,7 @@ use gavel_book::reference_book::ReferenceBook;
 use gavel_client::feed::SessionName;
 use gavel_contract::{Machine, OrderMachine, Plan, VenueMachine};
 use gavel_node::history::Amount;
-use gavel_node::stored::{Moment, Span, StoredArchive};
+use gavel_node::offline::{Moment, Span, StoredArchive};
 use gavel_session::{FeedCheck, Sessioned};
 use gavel_types::{
     Account, Body, CancelReason, ClOrdId, ExecTrade, FeedChannel, FirmId, Index, LogRecord, Nanos,

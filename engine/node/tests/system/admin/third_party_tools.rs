@@ -4,7 +4,7 @@
 
 use super::trades::order_for;
 use super::{HOSTILE, HOSTILE_TOML, eventually, start, url};
-use crate::support::{Client, say};
+use crate::support::{Client, client_frames};
 use gavel_admin::client::{self, Credentials};
 use gavel_types::Side;
 use std::fs::{self, File};
@@ -51,7 +51,7 @@ fn prometheus_scrapes_both_pages_and_promtool_finds_no_fault() {
     };
     let (place, node, api) = start("");
     let mut client = Client::begin(node.address, 1);
-    client.send(&(1..=7).flat_map(say::bid).collect::<Vec<u8>>());
+    client.send(&(1..=7).flat_map(client_frames::bid).collect::<Vec<u8>>());
     let file = |name: &str| place.path().join(name);
     fs::write(file("page"), api.ok("GET /metrics", "").as_str().unwrap()).unwrap();
     succeeds(

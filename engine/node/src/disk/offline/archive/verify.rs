@@ -4,8 +4,8 @@
 
 use super::{Files, StoredArchive, head_text};
 use crate::disk::archive_folder::MEMO;
-use crate::disk::stored::Span;
-use crate::disk::stored::replay::Run;
+use crate::disk::offline::Span;
+use crate::disk::offline::replay::Run;
 use anyhow::{Context, Result, ensure};
 use gavel_pipeline::archive::{FileKind, HASH_BYTES, Head, Header, Memo};
 use gavel_text::hex;

@@ -2,17 +2,17 @@
 //!
 //! Invariants: a part that fails to be read is noted, and is not offered again.
 
-use super::{Extent, Location, Snapshot, log_blocks};
+use super::{Extent, Location, Snapshot, intact_block_scan};
 use crate::disk::archive_folder::{Folder, MEMO};
-use crate::disk::stored::StoredArchive;
+use crate::disk::offline::StoredArchive;
 use crate::disk::vote_file;
-use crate::poison::guard;
+use crate::poison::guarded_replay;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_api::lock;
 use gavel_book::Book;
 use gavel_contract::Plan;
 use gavel_io::clock::SystemClock;
-use gavel_io::files::DataFiles;
+use gavel_io::file_store::DataFiles;
 use gavel_io::zstd_codec::Zstd;
 use gavel_journal::LogPoint;
 use gavel_pipeline::archive::{FileKind, Founding, Head, Header, Memo, Reader};
@@ -78,7 +78,7 @@ impl Source {
         // A lost vote hides only terms without records, and a new history begins far above those.
         source.vote = vote_file::vouched(data).ok().flatten();
         let mark = source.vote.map(|vote| vote.mark).unwrap_or_default();
-        let survey = log_blocks::survey(data, &points, mark)?;
+        let survey = intact_block_scan::survey(data, &points, mark)?;
         source.reach = points.iter().map(|point| point.last.into()).fold(survey.reach, Ord::max);
         source.is_end_hidden = survey.is_end_hidden;
         source.has_packed_blocks = survey.has_packed_blocks;
@@ -205,7 +205,7 @@ impl Source {
     fn visit(&self, location: Location, mut visit: impl FnMut(&LogRecord)) -> Result<()> {
         match location {
             Location::Blocks { segment, from_bytes, to_bytes } => {
-                log_blocks::read(&self.folder, (segment, from_bytes..to_bytes), visit)
+                intact_block_scan::read(&self.folder, (segment, from_bytes..to_bytes), visit)
             }
             Location::ArchiveFile(number) => {
                 let mut files = reader(&self.folder)?;
@@ -236,7 +236,7 @@ impl Source {
         snapshot: &Snapshot,
         plan: &Plan,
     ) -> Result<(Sessioned<Book>, Option<u64>)> {
-        let mut machine = Sessioned::new(&plan.session, guard::book(&plan.book));
+        let mut machine = Sessioned::new(&plan.session, guarded_replay::book(&plan.book));
         let given = Given::of(plan);
         let index = snapshot.last.index;
         if index == Index(0) {

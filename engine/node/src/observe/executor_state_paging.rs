@@ -4,7 +4,7 @@
 //! the rows of one scan may be from slightly different moments.
 //! Limits: one scan a second, and one when the API needs current tables.
 
-use super::api_values::definition;
+use super::api_conversions::definition;
 use super::table_usage::{Counts, Tally};
 use gavel_api::model::{self, BlockedFirm, Limits, Member, Symbol, Venue};
 use gavel_book::{Book, Controls, GuardNotes, SymbolSummary};

@@ -1,7 +1,7 @@
 //! Everything that a node is started with, read and checked.
 
 use super::admin_credentials::AdminFiles;
-use super::paths::Origin;
+use super::path_expansion::Origin;
 use gavel_api::model::HealthIssue;
 use gavel_config::{ConfigError, Settings, Topology};
 use gavel_contract::SessionKey;

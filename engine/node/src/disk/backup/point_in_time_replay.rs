@@ -6,12 +6,12 @@
 
 use super::files::Target;
 use super::manifest::Damaged;
-use super::selection::{Selection, select};
-use super::sources::{Request, Sources};
+use super::records_to_keep::{Selection, select};
+use super::restore_sources::{Request, Sources};
 use crate::disk::salvage::{Leg, Replay, Source, despite_damage, merge};
 use crate::disk::state_digest::show;
 use crate::disk::{stored_config, vote_file};
-use crate::poison::guard::{self, Poisoned};
+use crate::poison::guarded_replay::{self, Poisoned};
 use anyhow::{Context, Error, Result, ensure};
 use gavel_api::lock;
 use gavel_io::storage::{LogDirectory, segment_file_name};
@@ -122,7 +122,7 @@ fn attempt(
         is_dry,
         result: Arc::clone(&result),
     };
-    let ran = guard::run(move || job.run());
+    let ran = guarded_replay::run(move || job.run());
     let rebuilt = lock(&result).take();
     let mut rebuilt = match (rebuilt, ran) {
         (rebuilt, Ok(())) => rebuilt.expect("a replay that succeeds has a result"),

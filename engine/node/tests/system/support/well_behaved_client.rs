@@ -1,6 +1,6 @@
 //! A well-behaved client that trades alongside hostile ones.
 
-use super::{Client, Node, WITHIN, say};
+use super::{Client, Node, WITHIN, client_frames};
 use gavel_wire::server::SequencedBody;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -61,10 +61,10 @@ fn trade(node: u32, address: SocketAddr, answered: &Sender<Duration>, stop: &Ato
         let waited = waited_for_cpu(node);
         let name = number;
         let began = Instant::now();
-        client.send(&say::bid(name));
+        client.send(&client_frames::bid(name));
         let heard = client.hear_report(number);
         assert_eq!(heard.answers(), Some(name));
-        client.send(&say::cancel(name + 1, name));
+        client.send(&client_frames::cancel(name + 1, name));
         let heard = client.hear_report(number + 1);
         let SequencedBody::Canceled(body) = heard.report().body else { panic!("{heard:?}") };
         assert_eq!(body.request_cl_ord_id.0, name + 1);

@@ -1,9 +1,9 @@
 //! Finds out by a replay whether a record is a poison record, and what voiding it means.
 
-use crate::disk::stored::{Replayed, StoredLog};
+use crate::disk::offline::{Replayed, StoredLog};
+use crate::poison::applied_high_water_mark;
 use crate::poison::crash_report::RESTORE_ADVICE;
-use crate::poison::furthest_record;
-use crate::poison::guard::{self, Poisoned};
+use crate::poison::guarded_replay::{self, Poisoned};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_config::Settings;
 use gavel_contract::{Applying, Machine, Outbox};
@@ -105,7 +105,7 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
     let mut out = NotesReports(Arc::clone(&has_reported));
     let (reached, before) = mpsc::channel();
     let settings = settings.clone();
-    let replayed = guard::run(move || {
+    let replayed = guarded_replay::run(move || {
         let Replayed { mut machine, .. } =
             log.replay(&settings, (&start, Some(Index(index.0 - 1))))?;
         let session = machine.sessions().get(record.command.session.0 as usize).copied();
@@ -120,7 +120,7 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
     };
     let Ok((venue, session)) = before.try_recv() else { return Err(error) };
     let Poisoned { at, how } = error.downcast()?;
-    if let Some(furthest) = furthest_record::beyond(data, record.stamp) {
+    if let Some(furthest) = applied_high_water_mark::beyond(data, record.stamp) {
         bail!(
             "this node has applied record {index} before, and gone on to record {furthest}, so a \
              void would lose what was acknowledged. Start the build that ran then. {RESTORE_ADVICE}"

@@ -6,7 +6,7 @@
 
 use super::StoredArchive;
 use crate::disk::archive_folder::{FILES_PER_SUBFOLDER, Folder};
-use crate::disk::stored::Moment;
+use crate::disk::offline::Moment;
 use anyhow::{Context, Result, ensure};
 use gavel_io::atomic_file::{Care, replace};
 use gavel_types::Stamp;

@@ -3,8 +3,8 @@
 use super::files::Target;
 use super::manifest::{self, Manifest};
 use crate::disk::archive_folder::digest;
+use crate::disk::offline::{self, Moment, StoredArchive};
 use crate::disk::salvage::Source;
-use crate::disk::stored::{self, Moment, StoredArchive};
 use crate::disk::{node_kind, stored_config};
 use crate::start::override_files::REHEARSAL;
 use anyhow::{Result, bail, ensure};
@@ -70,7 +70,7 @@ impl Sources {
         for (nth, folder) in request.sources.iter().enumerate() {
             let (source, manifest) = open_one(folder, &scratch.join(format!("source-{nth}")))?;
             let kept = request.config.is_none() && source.folder.join(stored_config::NAME).exists();
-            let kept = kept.then(|| stored::configuration(&source.folder, None)).transpose()?;
+            let kept = kept.then(|| offline::configuration(&source.folder, None)).transpose()?;
             identities.push(Identity::of(
                 &source,
                 kept.as_ref().map(|it| &it.1),
@@ -82,7 +82,7 @@ impl Sources {
         }
         compare(&all, &identities)?;
         let newest = match &request.config {
-            Some(file) => Some(stored::configuration(scratch, Some(file))?),
+            Some(file) => Some(offline::configuration(scratch, Some(file))?),
             None => configurations.into_iter().rev().max_by_key(|it| it.0).map(|it| it.1),
         };
         let (configuration, settings) = newest.unzip();

@@ -5,7 +5,7 @@
 
 use super::{Planner, Seed};
 use crate::change_plan::client_keys::{fingerprint, replaced, unowned};
-use crate::state_copy::{ClientKey, KeyOrigin, VenueState};
+use crate::reference_data_copy::{ClientKey, KeyOrigin, VenueState};
 use crate::state_to_documents;
 use gavel_api::model::Key;
 use gavel_contract::SessionKey;

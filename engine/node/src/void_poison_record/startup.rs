@@ -13,11 +13,11 @@
 use super::decision::{Decision, PeerView};
 use super::diagnosis::{Located, diagnose};
 use super::rewrite_log;
-use crate::disk::stored::StoredLog;
+use crate::disk::offline::StoredLog;
 use crate::disk::vote_file;
 use crate::events::event;
+use crate::poison::applied_high_water_mark;
 use crate::poison::crash_report::{Suspect, void_command};
-use crate::poison::furthest_record;
 use anyhow::{Context, Result, ensure};
 use gavel_config::Settings;
 use gavel_types::{Index, Stamp};
@@ -130,7 +130,7 @@ fn locate(data: &Path, decision: &Decision, is_done_elsewhere: bool) -> Result<O
     let starts = StoredLog::open(data).and_then(|log| log.starts());
     let Some(snapshot) = starts.ok().and_then(|mut all| all.next()) else { return Ok(None) };
     let is_in_snapshot = snapshot.last.index >= voided.index;
-    if is_in_snapshot || furthest_record::beyond(data, voided).is_some() {
+    if is_in_snapshot || applied_high_water_mark::beyond(data, voided).is_some() {
         let is_other_log = is_in_snapshot && snapshot.last.term.is_of_other_history(voided.term);
         ensure!(
             !is_done_elsewhere || is_other_log,

@@ -1,7 +1,7 @@
 //! The decision to void a record: how it is made, kept in a data directory, and told to peers.
 
 use super::Diagnosis;
-use crate::cluster::peer_calls::{self, Others, PATIENCE};
+use crate::cluster::peer_rpc::{self, Others, PATIENCE};
 use crate::disk::vote_file;
 use crate::poison::crash_report;
 use anyhow::{Context, Result, bail, ensure};
@@ -88,7 +88,7 @@ impl PeerView {
     /// Answers the other members from now on.
     pub(super) fn answer(data: &Path) {
         let data = PathBuf::from(data);
-        peer_calls::answer(TOPIC, move |_| {
+        peer_rpc::answer(TOPIC, move |_| {
             let begun = crash_report::last_begun();
             let done = read(&data, DONE);
             let head = [begun.term.0, begun.index.0, Decision::list(&done).count() as u64];

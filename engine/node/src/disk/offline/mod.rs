@@ -13,8 +13,8 @@ mod replay;
 
 pub use super::truncated_records::read as read_orphans;
 use super::{node_kind, stored_config, vote_file};
-use crate::poison::guard;
-use crate::start::paths::Origin;
+use crate::poison::guarded_replay;
+use crate::start::path_expansion::Origin;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 pub use archive::{Expected, Pruned, StoredArchive, Verified, head_text};
 use gavel_book::Book;
@@ -22,7 +22,7 @@ use gavel_config::Settings;
 use gavel_contract::{Discard, LogReader, Machine, OrderMachine, Plan, SegmentInfo};
 use gavel_directory::Directory;
 use gavel_io::clock::SystemClock;
-use gavel_io::files::DataFiles;
+use gavel_io::file_store::DataFiles;
 use gavel_io::storage::TailingReader;
 use gavel_io::zstd_codec::Zstd;
 use gavel_journal::{LogPoint, Recovered};
@@ -145,7 +145,7 @@ impl StoredLog {
         range: (&LogPoint, Option<Index>),
     ) -> Result<Replayed> {
         node_kind::refuse_hosted(&self.directory).map_err(|why| anyhow!(why))?;
-        self.replay_into(guard::book(&settings.plan.book), &settings.plan, range)
+        self.replay_into(guarded_replay::book(&settings.plan.book), &settings.plan, range)
     }
 
     /// As [`Self::replay`], with the kind of machine that wrote the log. Returns the last record's

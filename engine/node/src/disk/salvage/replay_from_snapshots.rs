@@ -1,11 +1,11 @@
 //! Chooses the snapshots from which a replay begins, and runs it.
 
 use super::{Chain, Snapshot, Source, merge};
-use crate::disk::stored::Moment;
+use crate::disk::offline::Moment;
 use anyhow::{Context, Error, Result};
 use gavel_book::Book;
 use gavel_contract::{FileName, FileStore, Plan};
-use gavel_io::files::{DataFiles, text};
+use gavel_io::file_store::{DataFiles, text};
 use gavel_io::zstd_codec::Zstd;
 use gavel_pipeline::OfflineReplay;
 use gavel_types::{Index, LogRecord};
