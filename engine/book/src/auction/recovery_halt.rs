@@ -32,6 +32,8 @@ pub(crate) struct RecoveryHalts {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 pub(crate) struct SymbolHalt {
+    /// After the halt: the time before which no calendar may end the call that the symbol is in.
+    pub(crate) call_until: Nanos,
     pub(crate) is_on: bool,
     pub(crate) quarantine: Quarantine,
     /// The phase that the symbol would have without the halt.
@@ -42,21 +44,26 @@ pub(crate) struct SymbolHalt {
     ends_day: bool,
     /// True if the contract has expired during the halt.
     expires: bool,
+    reserved: [u8; 2],
 }
 
 impl SymbolHalt {
     const NONE: Self = Self {
+        call_until: Nanos(0),
         is_on: false,
         quarantine: Quarantine::None,
         phase: TradingPhase::Closed,
         has_timed_call: false,
         ends_day: false,
         expires: false,
+        reserved: [0; 2],
     };
 
     /// Notes the result that a phase change would have.
     fn remember(&mut self, change: &Change) {
-        if change.passes_over(self.phase) {
+        let keeps_call =
+            self.has_timed_call && change.phase == self.phase && !change.is_automatic();
+        if keeps_call || change.passes_over(self.phase) {
             return;
         }
         let was_closing = self.has_timed_call && self.phase == TradingPhase::ClosingAuction;
@@ -85,7 +92,9 @@ impl RecoveryHalts {
 
     /// True if a snapshot has something to save.
     pub(crate) fn is_any(&self) -> bool {
-        self.is_closed || self.awaits_reconciliation || self.symbols.iter().any(|it| it.is_on)
+        self.is_closed
+            || self.awaits_reconciliation
+            || self.symbols.iter().any(|it| it.is_on || it.call_until != Nanos(0))
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
@@ -256,7 +265,12 @@ impl Book {
             self.append_change(book, if halt.expires { Change::EXPIRY } else { Change::NONE });
         }
         // Firms must be able to see an auction's price before it trades.
-        let needs_call = is_crossed || self.books[book.index()].auction_orders > 0;
+        let symbol = &self.books[book.index()];
+        let needs_call = is_crossed || symbol.auction_orders > 0;
+        if halt.phase.is_collecting() {
+            let until = self.now.0.saturating_add(symbol.guards.call_ns_min());
+            self.recovery.symbols[book.index()].call_until = Nanos(until);
+        }
         match halt.phase {
             TradingPhase::Closed => {}
             TradingPhase::Continuous if needs_call => {
@@ -302,7 +316,8 @@ impl Book {
                     let may_be_on = self.books[book.index()].phase == TradingPhase::Halt
                         && self.backlog(book).waiting().len() <= STEERED_CHANGES_MAX
                         && (!halt.has_timed_call || halt.phase.is_collecting());
-                    check(halt == SymbolHalt::NONE || halt.is_on && may_be_on, INVALID)?;
+                    let off = SymbolHalt { call_until: halt.call_until, ..SymbolHalt::NONE };
+                    check(halt == off || halt.is_on && may_be_on, INVALID)?;
                     self.recovery.symbols[book.index()] = halt;
                     if halt.is_on {
                         self.timers.suspend(book, true);

@@ -138,7 +138,9 @@ impl Book {
         let is_far = leaves(book.range(book.guards.ranges.extension, book.market()));
         let is_outside = leaves(book.ranges());
         let halts = change.is_timed && is_outside && book.bands.action == BandAction::Halt;
-        let holds = is_blocked || is_far || halts || is_outside && !change.is_timed;
+        let is_early = self.now < self.recovery.of(place).call_until;
+        let extends = !change.is_timed && (is_outside || is_early);
+        let holds = is_blocked || is_far || halts || extends;
         if !holds || !change.is_automatic() {
             return None;
         }

@@ -69,11 +69,16 @@ impl Guards {
         (self.call_ends != Nanos(0)).then_some(phase)
     }
 
+    /// The least length of a call (ns).
+    pub(crate) fn call_ns_min(&self) -> u64 {
+        let call_s = self.ranges.call_s;
+        u64::from(if call_s == 0 { Ranges::CALL_S } else { call_s }) * 1_000_000_000
+    }
+
     /// The end of a call that begins `now`: after its least length, and at most as long again.
     pub(crate) fn draw_end(&self, symbol: SymbolId, now: Nanos) -> Nanos {
-        let Ranges { call_s, seed, .. } = self.ranges;
-        let least = u64::from(if call_s == 0 { Ranges::CALL_S } else { call_s }) * 1_000_000_000;
-        let drawn = xxh3_64([seed, symbol.0.into(), now.0].as_bytes()) % least;
+        let least = self.call_ns_min();
+        let drawn = xxh3_64([self.ranges.seed, symbol.0.into(), now.0].as_bytes()) % least;
         Nanos(now.0.saturating_add(least + drawn))
     }
 }

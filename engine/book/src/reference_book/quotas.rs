@@ -164,6 +164,7 @@ impl ReferenceBook {
             let former = self.spare_symbols()[0];
             self.symbols.remove(&former);
             self.recovery.put_off.remove(&former);
+            self.recovery.calls_until.remove(&former);
             self.recovery.quarantined.remove(&former);
             self.quotas.delisted.remove(&former);
             let parties = self.sessions.values_mut().chain(self.accounts.values_mut());

@@ -10,7 +10,7 @@ use crate::instrument::move_state::MoveState;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_contract::HaltCause;
-use gavel_types::{CancelReason, Price, Quarantine, SessionSlot, SymbolId, TradingPhase};
+use gavel_types::{CancelReason, Nanos, Price, Quarantine, SessionSlot, SymbolId, TradingPhase};
 
 #[derive(Debug, Default)]
 pub(super) struct RecoveryHalts {
@@ -19,6 +19,8 @@ pub(super) struct RecoveryHalts {
     pub(super) quarantined: BTreeMap<SymbolId, Quarantine>,
     /// For each halted symbol, the phases that it would have gone through, from its last one on.
     pub(super) put_off: BTreeMap<SymbolId, Vec<PutOff>>,
+    /// For each symbol whose last halt has ended in a call, the earliest end of that call.
+    pub(super) calls_until: BTreeMap<SymbolId, Nanos>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -95,7 +97,9 @@ impl ReferenceBook {
             self.enter_halt(id);
         }
         let Some(last) = self.put_off(id) else { return Some(change) };
-        if !change.passes_over(last.phase) {
+        let is_operators = !change.by_hours && !change.spares_halt && !change.is_timed;
+        let repeats_call = is_operators && last.is_timed && change.phase == last.phase;
+        if !repeats_call && !change.passes_over(last.phase) {
             self.recovery.put_off.entry(id).or_default().push(PutOff {
                 phase: change.after(last.phase),
                 is_timed: change.begins_timed_call,
@@ -144,6 +148,11 @@ impl ReferenceBook {
 
     fn leave_halt(&mut self, id: SymbolId, phases: &[PutOff]) {
         let PutOff { mut phase, mut is_timed, .. } = phases[phases.len() - 1];
+        self.recovery.calls_until.remove(&id);
+        if phase.is_collecting() {
+            let until = self.now.0.saturating_add(self.symbol(id).call_length_ns());
+            self.recovery.calls_until.insert(id, Nanos(until));
+        }
         if phase == TradingPhase::Continuous && (self.is_crossed(id) || self.has_called(id)) {
             phase = TradingPhase::OpeningAuction;
             is_timed = true;

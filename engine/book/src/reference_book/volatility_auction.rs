@@ -62,6 +62,15 @@ impl Symbol {
         *dynamic.start().max(fixed.start())..=*dynamic.end().min(fixed.end())
     }
 
+    /// The minimum length of a call (ns).
+    pub(super) fn call_length_ns(&self) -> u64 {
+        let length_s = match self.guards.ranges.call_s {
+            0 => Ranges::CALL_S,
+            seconds => seconds,
+        };
+        u64::from(length_s) * 1_000_000_000
+    }
+
     pub(super) fn drop_call(&mut self) {
         self.guards.call_ends = Nanos(0);
         self.guards.call_closes = false;
@@ -80,12 +89,8 @@ impl ReferenceBook {
     /// A call lasts its minimum length, plus a random time that is shorter than that length.
     pub(super) fn time_call(&mut self, id: SymbolId, closes: bool) {
         let now = self.now.0;
+        let length_ns = self.symbol(id).call_length_ns();
         let guards = &mut self.symbol_mut(id).guards;
-        let length_s = match guards.ranges.call_s {
-            0 => Ranges::CALL_S,
-            seconds => seconds,
-        };
-        let length_ns = u64::from(length_s) * 1_000_000_000;
         let hashed = [guards.ranges.seed, u64::from(id.0), now].map(u64::to_le_bytes);
         let random_ns = xxh3_64(hashed.as_flattened()) % length_ns;
         guards.call_ends = Nanos(now.saturating_add(length_ns).saturating_add(random_ns));
@@ -149,11 +154,12 @@ impl ReferenceBook {
             [symbol.within_ranges(), extension].map(|it| !it.contains(&price.0.into()));
         let call = symbol.phase;
         let halts = symbol.bands.action == BandAction::Halt;
+        let is_early = self.recovery.calls_until.get(&id).is_some_and(|until| self.now < *until);
         let table = [
             (change.is_timed && is_outside && halts, Halt, Closed),
             (self.killed || self.stopped || symbol.killed, call, Closed),
             (change.is_timed && is_far, call, Closed),
-            (is_calendars && (is_outside || is_far), call, ClosingAuction),
+            (is_calendars && (is_outside || is_far || is_early), call, ClosingAuction),
         ];
         let (_, opening, closing) = table.into_iter().find(|row| row.0)?;
         let phase = if change.phase == Closed { closing } else { opening };

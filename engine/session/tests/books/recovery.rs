@@ -92,6 +92,33 @@ fn an_auction_that_is_due_at_a_closed_start_waits_and_gets_a_new_call() {
 }
 
 #[test]
+fn an_auction_that_is_opened_just_before_its_end_is_extended() {
+    let mut venue = in_auction();
+    let bands = SetBands { symbol: SYMBOL, high: Price::NULL, ..zeroed() };
+    venue.must(|draft| draft.ranges(&bands, &Ranges { call_s: 3, ..Ranges::default() }));
+    venue.start_closed(RESTORED);
+    venue.settle_at(19);
+    venue.must(|draft| draft.open(None, false));
+    assert!(venue.settle_at(20).is_empty());
+    assert_eq!(venue.phase(SYMBOL), OpeningAuction);
+    assert_eq!(venue.settle_at(27), ["1: trade 10", "2: trade 10"]);
+}
+
+#[test]
+fn asking_for_its_phase_under_a_halt_does_not_make_a_timed_call_endless() {
+    let mut venue = with_firms();
+    venue.start_closed(RESTORED);
+    venue.void_order(Quarantine::CancelOnly);
+    venue.must(|draft| draft.open(None, true));
+    venue.must(|draft| draft.phase(SYMBOL, OpeningAuction, None));
+    venue.must(|draft| draft.open(Some(SYMBOL), false));
+    venue.settle_at(1);
+    assert_eq!(venue.phase(SYMBOL), OpeningAuction);
+    (2..500).step_by(9).for_each(|second| drop(venue.settle_at(second)));
+    assert_eq!(venue.phase(SYMBOL), Continuous);
+}
+
+#[test]
 fn a_day_that_ends_while_the_venue_is_closed_ends_before_anything_trades() {
     let mut venue = in_auction();
     venue.start_closed(RESTORED);
