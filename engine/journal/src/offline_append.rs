@@ -31,8 +31,8 @@ pub struct Appender {
 }
 
 impl Appender {
-    /// Continues after `end`, which is durable. No block may have had this `incarnation`, or a
-    /// later one.
+    /// Continues after `end`, which is durable. No block that stays on the disk after it may have
+    /// this `incarnation`, or a later one.
     #[must_use]
     pub fn new(end: LogPoint, incarnation: u64, segment_bytes: u64) -> Self {
         Self {

@@ -2,16 +2,14 @@
 //! a committed record, because every reader applies that record before it meets the truncation.
 //!
 //! Inputs -> outputs: a log and a record -> a position, and the bytes that follow it from now on.
-//! Invariants: the log is only read. Each new block is one unit, so none crosses a segment's end.
+//! Invariants: the log is only read. No new block crosses a segment's end.
 //! Not here: writing the new segments, and keeping the old ones.
 
-use crate::block::{BlockBuilder, BlockFrame};
-use crate::format::{BlockName, DurableMark, UNIT_BYTES};
+use crate::offline_append::Appender;
 use crate::recovery::{LogPoint, Place, Refusal, Step};
 use crate::tail::Tail;
 use alloc::vec::Vec;
 use gavel_contract::LogReader;
-use gavel_link::LogPosition;
 use gavel_types::{Index, LogRecord};
 
 /// The new end of a log. All bytes after it must be zero.
@@ -46,39 +44,19 @@ pub fn replace_tail(
         let Some(block) = block else { break };
         if has_index {
             let kept = tail.block().iter().filter(|record| record.stamp.index < index);
-            found = Some((before, block.name, kept.chain([last]).copied().collect::<Vec<_>>()));
+            let records = Vec::from_iter(kept.chain([last]).copied());
+            found = Some((before, block.name.incarnation, records));
         }
     }
     let found = found.filter(|(before, ..)| before.commit < index && index <= end.last.index);
-    Ok(found.map(|(before, name, records)| NewTail {
-        place: before.next_place(segment_bytes),
-        bytes: blocks(&before, name, &records, Index(index.0 - 1)),
-    }))
-}
-
-/// Encodes the records after `point`, and a seal that marks them durable.
-fn blocks(
-    point: &LogPoint,
-    mut name: BlockName,
-    mut records: &[LogRecord],
-    commit: Index,
-) -> Vec<u8> {
-    let mut builder = BlockBuilder::new(UNIT_BYTES, point.last);
-    let mut chain = point.chain;
+    let Some((before, incarnation, records)) = found else { return Ok(None) };
+    let mut appender = Appender::new(before, incarnation, segment_bytes);
+    appender.commit = Index(index.0 - 1);
+    let mut records = &records[..];
     let mut bytes = Vec::new();
-    loop {
-        let position = LogPosition { index: builder.last().index, ..point.marked };
-        let durable = DurableMark { position, block_seq: name.block_seq - 1 };
-        builder.begin(UNIT_BYTES);
-        let taken = records.iter().take_while(|record| builder.offer(record)).count();
-        records = &records[taken..];
-        let frame = BlockFrame { name, durable, commit: commit.min(builder.last().index), chain };
-        let mut unit = [0; UNIT_BYTES];
-        chain = builder.close(&frame, &mut unit).chain_after();
-        bytes.extend(unit);
-        name.block_seq += 1;
-        if taken == 0 {
-            return bytes;
-        }
+    while !records.is_empty() {
+        bytes.extend(appender.block(&mut records).1);
     }
+    bytes.extend(appender.seal().1);
+    Ok(Some(NewTail { place: before.next_place(segment_bytes), bytes }))
 }
