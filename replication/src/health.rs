@@ -18,8 +18,8 @@ use crate::replicator::Replicator;
 use crate::summary::Fact;
 use gavel_contract::{Peers, TailArchive, VoteStore};
 use gavel_raft::limits::NODES_MAX;
-use gavel_raft::{NodeSet, Role};
-use gavel_types::{Nanos, NodeId, planted};
+use gavel_raft::{NodeSet, PeerState, Role};
+use gavel_types::{Index, LogRecord, Nanos, NodeId, planted};
 
 /// How long records may wait without any of them being stored.
 pub const LOG_STALL_NS: u64 = 2_000_000_000;
@@ -69,8 +69,21 @@ impl HealthReport {
     }
 }
 
+/// A time in which a majority of the voters cannot connect to this node's order address.
+#[derive(Clone, Copy, Debug)]
+struct Unreached {
+    /// When it began (UTC).
+    since: Nanos,
+    /// The last record that was searched for a client's order.
+    searched: Index,
+    /// True if an order has arrived since. The members have then lost the address, and not the
+    /// clients, who may be unable to reach any other member.
+    has_clients: bool,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Health {
+    unreached: Option<Unreached>,
     pub(crate) probed: ProbeResults,
     pub(crate) own: HealthReport,
     /// Heartbeats until `own.recent_harm` may fall.
@@ -137,9 +150,30 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         heartbeats * self.heartbeat_ns > limit_ns && heartbeats > self.fitness.stall_heartbeats
     }
 
+    /// True if a majority has lost this node's order address, and no order has arrived there since.
+    fn is_unreachable(&mut self) -> bool {
+        if !self.is_lost_by_majority() {
+            self.health.unreached = None;
+            return false;
+        }
+        let last = self.window.last();
+        let begun = Unreached { since: self.utc, searched: last, has_clients: false };
+        let mut unreached = self.health.unreached.unwrap_or(begun);
+        if !unreached.has_clients && self.leads.is_some() && !planted!(self, ClientsIgnored) {
+            let from = unreached.searched.next().max(self.window.first());
+            let mut records = self.window.between(from, last).into_iter().flatten().flatten();
+            unreached.has_clients = records.any(|LogRecord { command, .. }| {
+                (command.enters() || command.alters()) && command.received > unreached.since
+            });
+        }
+        unreached.searched = last;
+        self.health.unreached = Some(unreached);
+        !unreached.has_clients
+    }
+
     /// True if a majority has lost this node's order address. One of them must still reach another
     /// member's, or else the whole network may have failed.
-    fn is_unreachable(&self) -> bool {
+    fn is_lost_by_majority(&self) -> bool {
         let own = self.raft.id();
         let config = self.raft.config();
         let against = self.pings.reporting(config.voters, |it| it.found.lost.has(own));
@@ -156,7 +190,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let last = self.raft.log().last().index;
         let mut stalled = NodeSet::EMPTY;
         for node in self.raft.config().replicas().without(NodeSet::one(self.raft.id())).iter() {
-            let durable = self.raft.peer(node).map_or(last, |peer| peer.durable);
+            // The log of a peer that fetches a snapshot stands still for a good reason.
+            let peer = self.raft.peer(node).filter(|peer| peer.state != PeerState::Snapshot);
+            let durable = peer.map_or(last, |peer| peer.durable);
             let counter = &mut self.health.peer_logs[usize::from(node.0)];
             let checks = counter.check(durable.0, durable < last && answering.has(node));
             if self.is_stall(checks, LOG_STALL_NS) {

@@ -106,6 +106,8 @@ pub enum Mutation {
     WaitsForWilling,
     /// One peer's failure to reach an order address counts against the address.
     OneProbeBelieved,
+    /// A leader whose order address the others have lost hands over, although orders arrive.
+    ClientsIgnored,
     /// A voter that cannot store records counts in the checks of operators' changes.
     FailedDiskCounts,
     /// A voter is removed before the others have shown that they can still store a record.

@@ -135,6 +135,8 @@ pub(super) struct Member {
     pub(super) incarnation: u64,
     /// Its last process has died at a poison record.
     pub(super) is_cautious: bool,
+    /// The time until which no client reaches this member (ns).
+    pub(super) orders_cut_until: u64,
     /// How many decisions to void a record it has followed.
     pub(super) voids_known: usize,
     mono: Rc<Cell<Nanos>>,
@@ -173,6 +175,7 @@ impl Member {
             starts_at: None,
             incarnation: 0,
             is_cautious: false,
+            orders_cut_until: 0,
             voids_known: 0,
             mono: Rc::default(),
             random,

@@ -75,9 +75,15 @@ impl World {
                 self.report_fault(other, DutyFault::OrderLinkDown, 0);
                 ("only a drained member is reachable", true)
             }
+            3 if (hit.draw >> 16).is_multiple_of(2) => {
+                self.report_loss(one, at, other);
+                self.report_loss(other, at, one);
+                ("only clients reach the order address", false)
+            }
             3 => {
                 self.report_loss(one, at, other);
                 self.report_loss(other, at, one);
+                self.members[at].orders_cut_until = end;
                 ("both standbys lose the order address", true)
             }
             4 => {

@@ -402,6 +402,9 @@ impl World {
         if !client.is_connected() {
             *place = self.client_random.index(self.members.len());
         }
+        if time < self.members[*place].orders_cut_until {
+            return false;
+        }
         let (submitted, moved) = client.turn(&mut Turn {
             now: ClientNow { mono: Nanos(time), utc: Nanos(START_UTC_NS + time) },
             net: &self.members[*place].net,
