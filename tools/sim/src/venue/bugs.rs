@@ -39,6 +39,8 @@ pub(crate) enum Planted {
     BoundNotEnforced,
     /// A member keeps running after its executor has applied records that were truncated.
     RestartIgnored,
+    /// The record that voids another has the same term.
+    VoidInOldTerm,
     /// One member replays a voided record, with a build that no longer fails at it.
     VoidNotLearnt,
 }
@@ -111,8 +113,10 @@ pub const BUGS: &[Bug] = &[
     bug("hands-over-to-equal", "venue-partial", Mutation::HandsOverToEqual),
     bug("waits-for-willing", "venue-partial", Mutation::WaitsForWilling),
     bug("one-probe-believed", "venue-partial", Mutation::OneProbeBelieved),
+    bug("clients-ignored", "venue-partial", Mutation::ClientsIgnored),
     bug("failed-disk-counts", "venue-partial", Mutation::FailedDiskCounts),
     bug("removes-without-write", "venue-partial", Mutation::RemovesWithoutWrite),
+    host_bug("void-in-old-term", "venue-poison", Planted::VoidInOldTerm),
     host_bug("void-not-learnt", "venue-poison", Planted::VoidNotLearnt),
     bug("repair-skipped", "venue-diverge", Mutation::RepairSkipped),
     bug("old-copy-trusted", "venue-hardware", Mutation::OldCopyTrusted),

@@ -28,8 +28,16 @@ pub(super) const CAUTION_NS: u64 = 10_000 * MS;
 pub(super) struct Voiding {
     /// A committed poison record, and when it will be voided (ns).
     due: Option<(LogRecord, u64)>,
-    /// Each voided record, and the one that takes its place.
-    decided: Vec<(LogRecord, LogRecord)>,
+    decided: Vec<Decision>,
+}
+
+#[derive(Clone, Copy)]
+struct Decision {
+    voided: LogRecord,
+    /// The record that takes its place.
+    void: LogRecord,
+    /// The number of members that have put that record into their logs.
+    carried_out: usize,
 }
 
 impl Drop for Voiding {
@@ -67,8 +75,11 @@ impl World {
         // Clients trade on in the instrument, so it is not halted here.
         let failure =
             Poison { symbol: SymbolId(0), quarantine: Quarantine::None, has_reported: false };
-        let void = failure.void(&record, false);
-        self.voiding.decided.push((record, void));
+        let mut void = failure.void(&record, false);
+        if self.setting.planted == Some(Planted::VoidInOldTerm) {
+            void.stamp.term = record.stamp.term;
+        }
+        self.voiding.decided.push(Decision { voided: record, void, carried_out: 0 });
         (0..self.members.len()).for_each(|at| self.end(at, at as u64 * 70 * MS));
         let kept = Index(record.stamp.index.0 - 1);
         self.history.go_back(kept);
@@ -82,20 +93,19 @@ impl World {
         if at == 0 && self.setting.planted == Some(Planted::VoidNotLearnt) {
             return Ok(());
         }
-        while let Some((voided, void)) = self.voiding.decided.get(self.members[at].voids_known) {
-            let cut = self.replace_on_disk(at, voided, void);
-            cut.map_err(|why| Violation::new("recovery", format!("node {}: {why}", at + 1)))?;
+        for nth in self.members[at].voids_known..self.voiding.decided.len() {
+            let cut = self.replace_on_disk(at, self.voiding.decided[nth]);
+            let is_cut =
+                cut.map_err(|why| Violation::new("recovery", format!("node {}: {why}", at + 1)))?;
+            self.voiding.decided[nth].carried_out += usize::from(is_cut);
             self.members[at].voids_known += 1;
         }
         Ok(())
     }
 
-    fn replace_on_disk(
-        &self,
-        at: usize,
-        voided: &LogRecord,
-        void: &LogRecord,
-    ) -> Result<(), String> {
+    /// False if the member keeps its log.
+    fn replace_on_disk(&self, at: usize, decision: Decision) -> Result<bool, String> {
+        let Decision { voided, void, carried_out } = &decision;
         let disk = &self.members[at].disk;
         let segment_bytes = self.setting.plan.journal.segment_bytes;
         let files = &mut disk.files();
@@ -113,7 +123,13 @@ impl World {
             });
         let end = end.map_err(|why| why.to_string())?.point();
         if !has_it {
-            return Ok(());
+            return Ok(false);
+        }
+        // A node that reaches no peer at its start does not hear of the decision. If it does not
+        // know that the record is committed, the next primary must truncate it.
+        if *carried_out + 1 == self.members.len() && end.commit < voided.stamp.index {
+            self.see("a member starts without hearing of a void");
+            return Ok(false);
         }
         let tail = replace_tail(disk.reader(), segment_bytes, [&from, &end], void);
         let NewTail { place, bytes } = tail.map_err(|why| why.to_string())?.ok_or("no cut")?;
@@ -128,6 +144,6 @@ impl World {
             disk.put_segment(SegmentNo(segment), whole);
         }
         self.members[at].votes.borrow_mut().stored.mark = <_>::default();
-        Ok(())
+        Ok(true)
     }
 }
