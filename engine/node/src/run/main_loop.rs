@@ -16,7 +16,7 @@ use crate::exit::{self, Failure, no_thread};
 use crate::observe::duty_probes::shadow::WatchedShadow;
 use crate::observe::reload_result;
 use crate::start::ready_file::ReadyFile;
-use crate::start::{Start, config_warnings};
+use crate::start::{Start, closed_venue_marker, config_warnings};
 use gavel_contract::{Agent, Clock};
 use gavel_io::clock::SystemClock;
 use gavel_io::cpu;
@@ -84,6 +84,8 @@ impl<'a> Life<'a> {
         let is_damaged = log.damaged.is_some() || log.point().is_unsure();
         let repair = |it: &Member| log_repair::start(&self.start.settings, &it.control, is_damaged);
         let can_repair = node.member.as_deref().map(repair).transpose().map_err(no_thread)?;
+        let recovered = log.last.index;
+        let mut has_marker = self.start.settings.plan.is_recovered;
         loop {
             let signal = self.signals.wait(Watch::EVERY);
             match signal {
@@ -96,6 +98,10 @@ impl<'a> Life<'a> {
             self.supervisor.poll(node.tiles, node.member.as_ref().map(|member| &*member.control));
             node.watch.poll(node.handles, clock.now(), node.admin);
             node.archive.iter_mut().for_each(|archive| archive.poll(&node.watch.diagnosis));
+            if has_marker && node.handles.commit.read().index > recovered {
+                closed_venue_marker::remove(&self.start.settings.data_dir);
+                has_marker = false;
+            }
             if signal == Some(Signal::Stop) {
                 break;
             }

@@ -1,7 +1,7 @@
 //! The file by which a restored or switched venue starts closed.
 //!
-//! Invariants: the file counts only for the first record of a new history, so it need not be
-//! removed when the venue is opened.
+//! Invariants: the file counts only for the first record of a new history, and is removed once that
+//! record is committed.
 
 use gavel_config::Settings;
 use gavel_io::atomic_file::{Care, replace};
@@ -30,6 +30,15 @@ pub fn set(data: &Path, is_closed: bool) -> io::Result<()> {
     match std::fs::remove_file(data.join(NAME)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
         removed => removed,
+    }
+}
+
+/// Removes the files. If one stayed, a later start could raise the matching rules beyond those that
+/// the other members have.
+pub(crate) fn remove(data: &Path) {
+    for name in [NAME, OPEN] {
+        // One of the two is usually absent, and the next start tries again.
+        let _ = std::fs::remove_file(data.join(name));
     }
 }
 

@@ -97,13 +97,31 @@ fn tcp_stack_bytes(Settings { transport, plan, .. }: &Settings) -> u64 {
 /// Estimates the memory that a node with this plan uses once its shadow is running.
 #[must_use]
 pub fn memory_bytes(plan: &Plan) -> u64 {
+    let reports = plan.retransmit.pool_bytes + plan.reports.memory_bytes();
+    let history = plan.feed.map_or(0, |it| it.history_messages * FeedHistory::BYTES_PER_MESSAGE);
+    2 * machine_bytes(plan) + (reports + history) as u64 + OTHER_BYTES
+}
+
+fn machine_bytes(plan: &Plan) -> u64 {
     // Tables have a fixed overhead and grow with their limits: two small books give both terms.
     let one = book_bytes(&plan.book, 1);
     let growth = book_bytes(&plan.book, 2).saturating_sub(one);
-    let machine = one + u64::from(PART - 1) * growth + windows_bytes(&plan.book);
-    let reports = plan.retransmit.pool_bytes + plan.reports.memory_bytes();
-    let history = plan.feed.map_or(0, |it| it.history_messages * FeedHistory::BYTES_PER_MESSAGE);
-    2 * machine + (reports + history) as u64 + OTHER_BYTES
+    one + u64::from(PART - 1) * growth + windows_bytes(&plan.book)
+}
+
+/// Refuses if a running node could be killed for loading one more copy of its state.
+pub(crate) fn room_for_a_machine(plan: &Plan) -> Result<(), String> {
+    let needed = machine_bytes(plan) + plan.reports.memory_bytes() as u64;
+    Confines::read().memory.iter().try_for_each(|bound| has_room(needed, bound))
+}
+
+fn has_room(needed: u64, bound: &MemoryBound) -> Result<(), String> {
+    let free = bound.bytes.saturating_sub(bound.used_bytes);
+    if needed <= free {
+        return Ok(());
+    }
+    let whose = &bound.whose;
+    Err(format!("that takes {} MiB of memory, and {whose} has {} MiB left", mib(needed), mib(free)))
 }
 
 /// Memory of a book whose limits are `parts` / [`PART`] of those in `book`. `symbols_max` stays

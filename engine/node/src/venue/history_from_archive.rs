@@ -9,7 +9,8 @@
 use crate::disk::offline::Moment;
 use crate::disk::salvage::{Chain, Leg, Replay, Source, despite_damage};
 use crate::events::event;
-use anyhow::{Context, Error, Result};
+use crate::start::resource_checks;
+use anyhow::{Context, Error, Result, ensure};
 use gavel_config::Settings;
 use gavel_types::{Index, Stamp};
 use std::path::Path;
@@ -90,7 +91,10 @@ fn replay(archive: &Path, settings: &Settings, [after, last]: [Index; 2]) -> Res
         let newest = Chain::ending_with(&sources, sources[0].reach);
         let mut chains = std::iter::successors(Some(newest), |it| it.before(&sources, &sources));
         let leg = chains.find_map(|chain| Leg::to(&sources, &chain, last, Moment::END));
-        let legs = leg.with_context(|| format!("it lacks record {last}"))?.with_earlier(&sources);
+        let leg = leg.with_context(|| format!("it lacks record {last}"))?;
+        resource_checks::room_for_a_machine(&settings.plan).map_err(Error::msg)?;
+        let legs = leg.with_earlier(&sources, &settings.plan)?;
+        ensure!(legs.iter().any(|leg| leg.records() > 0), "it begins at record {last}");
         let folder = tempfile::tempdir().context("no temporary directory: set TMPDIR")?;
         let place = (&settings.plan, folder.path());
         let replay = Leg::replay_all(&legs, &sources, place, &mut |replay, records| {

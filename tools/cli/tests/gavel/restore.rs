@@ -113,6 +113,26 @@ fn an_archive_restores_alone_or_brings_a_backup_forward_up_to_a_chosen_record() 
 }
 
 #[test]
+fn a_restore_warns_of_what_its_sources_lack_and_goes_on_without_a_damaged_store() {
+    let venue = archive::venue("");
+    let mut node = venue.node("data");
+    trade(node.addr(), A_TRADE);
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    node.stop().unwrap();
+    restart(&mut node);
+    trade(node.addr(), A_TRADE);
+    node.kill().unwrap();
+    warns(&venue.json(0, "data restore data --archive archive --dry-run"), "no archive will have");
+    warns(&venue.json(0, "data restore data --until 2200-01-01 --dry-run"), "end before --until");
+
+    let backup = venue.json(0, "data backup data backup");
+    flip(&venue.path("backup/trd-0000000000000001.gvt.zst"), 20);
+    let restored = venue.json(0, &format!("data restore backup new --until {}", backup["index"]));
+    warns(&restored, "trd-0000000000000001.gvt");
+    assert_eq!(restored["digest"], backup["digest"]);
+}
+
+#[test]
 fn another_venue_is_refused_and_an_older_history_is_cut_where_it_parts() {
     let venue = Venue::new();
     let [mut node, mut other] = ["data", "other"].map(|data| venue.node(data));
@@ -299,4 +319,6 @@ fn funded_instruments_wait_after_the_restore_of_a_cluster_under_older_rules() {
     assert!(bid().contains("rejected"));
     venue.json(0, &format!("ledger reconcile --admin {ADMINS}"));
     wait("the instrument opens", || bid().contains("#1 new"));
+    let marker = venue.path("nodes/node-1/start-open");
+    wait("no later start can raise the rules", || !marker.exists());
 }

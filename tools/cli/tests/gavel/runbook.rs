@@ -67,4 +67,6 @@ fn a_majority_is_lost_and_comes_back() {
     wait("an old node has stopped serving", || {
         site.run("status --admin nodes/node-2").is_err_and(|said| said.contains("histor"))
     });
+    site.cluster.stop().unwrap();
+    assert!(site.insist("data restore nodes/node-2 --dry-run").contains("A newer history has"));
 }

@@ -159,7 +159,7 @@ impl Job {
     fn run(self) -> Result<()> {
         let Selection { leg, end, mut warnings } = self.selection.clone();
         let Sources { all, plan, .. } = &*self.sources;
-        let legs = leg.clone().with_earlier(all);
+        let legs = leg.clone().with_earlier(all, plan)?;
         let later = if self.is_dry { leg.chain.last.index.0 - leg.last.0 } else { 0 };
         let total = legs.iter().map(Leg::records).sum::<u64>() + later;
         let digests = self.digests_of_backups();

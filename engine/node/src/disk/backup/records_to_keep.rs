@@ -5,6 +5,7 @@
 
 use crate::disk::offline::Moment;
 use crate::disk::salvage::{Chain, Leg, Source, merge};
+use crate::disk::vote_file;
 use anyhow::{Error, Result, anyhow, ensure};
 use gavel_types::{Index, LogId};
 
@@ -49,6 +50,29 @@ pub(super) fn select(sources: &[Source], until: Moment) -> Result<Selection> {
                 source.name, source.reach.index
             ));
         }
+        let is_chosen = !source.reach.term.is_of_other_history(leg.chain.last.term);
+        if is_chosen && vote_file::is_superseded(&source.folder) {
+            warnings.push(format!(
+                "A newer history has replaced that of {}, and no source has it. All that it has \
+                 traded and paid out is undone.",
+                source.name
+            ));
+        }
+    }
+    if matches!(until, Moment::Time(_)) && last == end.index {
+        warnings.push(
+            "The sources end before --until. If the venue went on after the restored state, add \
+             a source that has the rest, with --archive or --log."
+                .into(),
+        );
+    }
+    let archives = sources.iter().filter(|source| source.is_archive());
+    if let Some(archived) = archives.map(|it| it.reach.index).max().filter(|it| *it < last) {
+        warnings.push(format!(
+            "The records {} to {last} are restored, but no archive will have them. Keep the other \
+             sources, from which `gavel data orders` exports them.",
+            archived.next()
+        ));
     }
     compare_at(sources, &leg, leg.snapshot.last.index)?;
     Ok(Selection { leg, end, warnings })

@@ -1,7 +1,7 @@
 //! Opens the sources of a restore, and checks that they are of one venue.
 
 use super::files::Target;
-use super::manifest::{self, Manifest};
+use super::manifest::{self, Damaged, Manifest};
 use crate::disk::archive_folder::digest;
 use crate::disk::offline::{self, Moment, StoredArchive};
 use crate::disk::salvage::Source;
@@ -9,7 +9,8 @@ use crate::disk::{node_kind, stored_config};
 use crate::start::override_files::REHEARSAL;
 use anyhow::{Result, bail, ensure};
 use gavel_config::Settings;
-use gavel_contract::Plan;
+use gavel_contract::{FileName, Plan};
+use gavel_io::file_store;
 use gavel_pipeline::Given;
 use gavel_raft::ClusterGeneration;
 use gavel_replication::each_limit;
@@ -108,9 +109,19 @@ fn open_one(folder: &Path, unpacked: &Path) -> Result<(Source, Option<Manifest>)
         || format!("{name} is no complete backup, no archive, and no data directory with records");
     ensure!(folder.is_dir(), nothing());
     let manifest = is_packed(folder).then(|| Manifest::read(folder)).transpose()?;
+    let mut damaged_stores = Vec::new();
     if let Some(manifest) = &manifest {
         let mut target = Target::new(unpacked)?;
-        manifest.files.iter().try_for_each(|entry| target.unpack(folder, entry))?;
+        for entry in &manifest.files {
+            match target.unpack(folder, entry) {
+                Err(why) if why.is::<Damaged>() && is_store(&entry.name) => {
+                    // The file may not have been created.
+                    let _ = std::fs::remove_file(unpacked.join(&entry.name));
+                    damaged_stores.push((entry.name.clone(), why));
+                }
+                done => done?,
+            }
+        }
         target.keep()?;
     }
     let data = if manifest.is_some() { unpacked } else { folder };
@@ -125,7 +136,15 @@ fn open_one(folder: &Path, unpacked: &Path) -> Result<(Source, Option<Manifest>)
     }
     ensure!(source.reach.index > Index(0), nothing());
     source.name = name.to_string();
+    for (file, why) in &damaged_stores {
+        source.note_unusable_store(file, why);
+    }
     Ok((source, manifest))
+}
+
+/// True for a file of stored reports or trades.
+fn is_store(file: &str) -> bool {
+    matches!(file_store::parse(file), Some(FileName::Reports(_) | FileName::Trades(_)))
 }
 
 impl Identity {

@@ -66,6 +66,20 @@ impl Chain {
         self.term_at(record.index).is_some_and(|it| it == record.term || record.index == Index(0))
     }
 
+    /// The last record that this chain shares with another log, which `holds` its own records.
+    pub(crate) fn last_shared(&self, holds: impl Fn(Term, Index) -> bool) -> Index {
+        let mut shared = self.after.index.0;
+        let mut parted = self.last.index.0 + 1;
+        while shared + 1 < parted {
+            let middle = Index(shared.midpoint(parted));
+            match self.term_at(middle).is_some_and(|term| holds(term, middle)) {
+                true => shared = middle.0,
+                false => parted = middle.0,
+            }
+        }
+        Index(shared)
+    }
+
     /// The records of an extent that belong to the chain. They are always its first ones.
     pub(crate) fn part_of(&self, extent: &Extent) -> Option<RangeInclusive<Index>> {
         let term = extent.last.term;
@@ -107,6 +121,16 @@ mod tests {
             extent(Some(2), 4, [4, 4]),
         ];
         assert_eq!(parts(&extents), [Some([1, 1]), Some([2, 3]), None, Some([4, 4])]);
+    }
+
+    #[test]
+    fn a_chain_shares_no_record_that_a_rollback_has_undone() {
+        let extents = [extent(Some(0), 1, [1, 4]), extent(Some(1), 2, [5, 9])];
+        let chain = Chain::of(extents.iter().collect(), extents[1].last.into());
+        for kept in (0..=9).map(Index) {
+            let holds = |term, index| index <= kept && chain.term_at(index) == Some(term);
+            assert_eq!(chain.last_shared(holds), kept);
+        }
     }
 
     #[test]

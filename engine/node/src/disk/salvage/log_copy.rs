@@ -20,6 +20,7 @@ use gavel_pipeline::{Given, Vouched, snapshot};
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogId, LogRecord, Stamp};
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::ops::{ControlFlow, RangeInclusive};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -42,6 +43,8 @@ pub(crate) struct Source {
     /// Oldest first.
     snapshots: Vec<Snapshot>,
     damaged: Mutex<BTreeMap<Location, String>>,
+    /// The files of stored reports and trades that cannot be used, each with the reason.
+    unusable_stores: Mutex<BTreeMap<String, String>>,
 }
 
 /// Repeats `attempt` for as long as it fails and has found more damage, which the next one avoids.
@@ -183,7 +186,13 @@ impl Source {
 
     /// A message for each part that could not be read.
     pub(crate) fn damage(&self) -> Vec<String> {
-        lock(&self.damaged).values().map(|why| format!("{}: {why}", self.name)).collect()
+        let mut all = Vec::from_iter(lock(&self.damaged).values().cloned());
+        all.extend(lock(&self.unusable_stores).iter().map(|(file, why)| format!("{file}: {why}")));
+        all.iter().map(|why| format!("{}: {why}", self.name)).collect()
+    }
+
+    pub(crate) fn note_unusable_store(&self, file: &str, why: &dyn Display) {
+        lock(&self.unusable_stores).insert(file.into(), why.to_string());
     }
 
     /// Visits an extent's records in order.

@@ -2,7 +2,7 @@
 
 use super::{Chain, Snapshot, Source, merge};
 use crate::disk::offline::Moment;
-use anyhow::{Context, Error, Result};
+use anyhow::{Context, Error, Result, bail};
 use gavel_book::Book;
 use gavel_contract::{FileName, FileStore, Plan};
 use gavel_io::file_store::{DataFiles, text};
@@ -10,6 +10,7 @@ use gavel_io::zstd_codec::Zstd;
 use gavel_pipeline::OfflineReplay;
 use gavel_types::{Index, LogRecord};
 use std::fs::{self, File};
+use std::io;
 use std::path::Path;
 
 pub(crate) type Replay = OfflineReplay<Book, DataFiles, Zstd>;
@@ -45,7 +46,7 @@ impl Leg {
     }
 
     /// This leg, after those that its archive has before gaps. They add reports and trades.
-    pub(crate) fn with_earlier(self, sources: &[Source]) -> Vec<Self> {
+    pub(crate) fn with_earlier(self, sources: &[Source], plan: &Plan) -> Result<Vec<Self>> {
         let source = self.source;
         let archive = &sources[source..=source];
         let before =
@@ -53,9 +54,18 @@ impl Leg {
         let chains = std::iter::successors(before(&self.chain), before);
         let earlier = chains.filter_map(|it| Self::to(archive, &it, it.last.index, Moment::END));
         let mut legs: Vec<Self> = earlier.map(|leg| Self { source, ..leg }).collect();
+        let term = self.snapshot.last.term;
+        if legs.iter().any(|leg| leg.chain.last.term.is_of_other_history(term)) {
+            // A rollback lies in a gap, and may have undone records before it.
+            let (later, _) = sources[source].load(&self.snapshot, plan)?;
+            for leg in &mut legs {
+                leg.last = leg.chain.last_shared(|term, index| later.holds(term, index));
+            }
+            legs.retain(|leg| leg.last > leg.snapshot.last.index);
+        }
         legs.reverse();
         legs.push(self);
-        legs
+        Ok(legs)
     }
 
     /// The number of records to replay.
@@ -76,7 +86,7 @@ impl Leg {
             let source = &sources[leg.source];
             let (machine, stored) = source.load(&leg.snapshot, plan)?;
             if let Some(reports_file) = stored {
-                copy_stores(&source.folder, folder, plan, reports_file)?;
+                copy_stores(source, folder, plan, reports_file)?;
             }
             let ports = (DataFiles::new(folder, 0), Zstd::new()?);
             let from = leg.snapshot.last;
@@ -89,9 +99,10 @@ impl Leg {
     }
 }
 
-/// Copies the stored reports and trades that go with a snapshot, if the plan has such stores.
-fn copy_stores(from: &Path, to: &Path, plan: &Plan, reports_file: u64) -> Result<()> {
-    for file in DataFiles::new(from, 0).list()? {
+/// Copies the stored reports and trades that go with a snapshot, if the plan has such stores. A file
+/// that cannot be read is noted and left out, because the state does not depend on it.
+fn copy_stores(source: &Source, to: &Path, plan: &Plan, reports_file: u64) -> Result<()> {
+    for file in DataFiles::new(&source.folder, 0).list()? {
         let is_needed = match file.name {
             FileName::Reports(number) if plan.reports.bytes_max > 0 => {
                 number <= reports_file || (FileName::FETCHED..FileName::FORMER).contains(&number)
@@ -100,9 +111,17 @@ fn copy_stores(from: &Path, to: &Path, plan: &Plan, reports_file: u64) -> Result
             _ => false,
         };
         if is_needed {
-            let [original, copy] = [from, to].map(|folder| folder.join(text(file.name)));
+            let name = text(file.name);
+            let original = source.folder.join(&name);
+            let copy = to.join(&name);
             let copied = fs::copy(&original, &copy).and_then(|_| File::open(&copy)?.sync_all());
-            copied.with_context(|| format!("cannot copy {}", original.display()))?;
+            let Err(error) = copied else { continue };
+            match File::open(&original).and_then(|mut it| io::copy(&mut it, &mut io::sink())) {
+                Ok(_) => bail!("cannot write {}: {error}", copy.display()),
+                Err(why) => source.note_unusable_store(&name, &why),
+            }
+            // The copy may not have been created.
+            let _ = fs::remove_file(copy);
         }
     }
     Ok(())
