@@ -19,7 +19,7 @@ use crate::Occupancy;
 use crate::state_digests::AuditLinks;
 use gavel_contract::{Agent, Machine, Now, OrderMachine, Outbox, StepResult};
 use gavel_link::{
-    Counter, CounterWriter, LogPosition, Reader, WatermarkWriter, Writer, counter, ring,
+    Counter, CounterWriter, LogPosition, Reader, Watermark, WatermarkWriter, Writer, counter, ring,
 };
 use gavel_replication::marker_slice;
 use gavel_session::Sessioned;
@@ -64,6 +64,8 @@ pub struct Executor<M> {
     pub(crate) repair: Option<crate::standby_state_repair::Target<M>>,
     /// If the last timer record is a verification marker, its slice.
     marker: Option<u32>,
+    /// The log's durable position, and the monotone time until which no record may pass it.
+    durable_only: Option<(Watermark, Nanos)>,
 }
 
 #[derive(Debug)]
@@ -148,7 +150,22 @@ impl<M: OrderMachine> Executor<M> {
             audit: None,
             repair: None,
             marker: None,
+            durable_only: None,
         }
+    }
+
+    /// Until the monotone time `until`, a record is applied only once it is durable. A record that
+    /// ends the process is then in the log, where an operator can void it.
+    pub fn apply_durable_only(&mut self, durable: Watermark, until: Nanos) {
+        self.durable_only = Some((durable, until));
+    }
+
+    /// The most records that the next run may have.
+    #[inline]
+    fn run_length_max(&self) -> usize {
+        let Some((durable, _)) = &self.durable_only else { return RECORDS_PREFETCHED };
+        let unapplied = durable.read().index.0.saturating_sub(self.machine.applied().0);
+        RECORDS_PREFETCHED.min(unapplied as usize)
     }
 
     /// Hands the feed's messages to this ring.
@@ -167,9 +184,10 @@ impl<M: OrderMachine> Executor<M> {
     /// the ring. The run ends before a timer record, at a pause, or once it has caused `budget` of
     /// work. Returns the number of records.
     fn apply_run(&mut self, budget: u64) -> usize {
+        let length_max = self.run_length_max();
         let Self { machine, reports, answers, .. } = self;
         let is_tick = |record: &LogRecord| record.command.kind == CommandKind::Tick.code();
-        self.records.take_run(RECORDS_PREFETCHED, |mut run| {
+        self.records.take_run(length_max, |mut run| {
             self.is_tick = is_tick(&run[0]);
             if self.is_tick {
                 run = &run[..1];
@@ -274,7 +292,8 @@ impl<M: OrderMachine> Agent for Executor<M> {
         "executor"
     }
 
-    fn duty_cycle(&mut self, _now: Now) -> usize {
+    fn duty_cycle(&mut self, now: Now) -> usize {
+        self.durable_only.take_if(|(_, until)| now.mono >= *until);
         if let Some(repair) = self.repair.as_mut().filter(|it| it.is_due() && !self.paused) {
             repair.advance(&mut self.machine, &mut self.records, &self.reports.egress);
             return 0;

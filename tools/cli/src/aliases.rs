@@ -78,6 +78,7 @@ mod tests {
         let mut gavel = Args::command();
         gavel.build();
         let verbs = gavel.find_subcommand("venue").unwrap().get_subcommands();
+        // clap adds `help` to every noun, so it is no verb that an operator has to learn.
         assert!(verbs.filter(|it| !it.is_hide_set() && it.get_name() != "help").count() <= 24);
     }
 

@@ -5,9 +5,9 @@
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::Result;
-use gavel_node::void_poison_record::{Diagnosis, decide, diagnose};
+use gavel_node::void_poison_record::{Diagnosis, VoidRequest, decide, diagnose};
 use gavel_text::printable;
-use gavel_types::{Index, Quarantine};
+use gavel_types::{CommandKind, Index, Quarantine};
 use std::path::PathBuf;
 
 /// Options of `gavel data void`.
@@ -20,6 +20,9 @@ pub(crate) struct VoidArgs {
     /// Halt all instruments until `gavel venue open`, and not just the one that fails.
     #[arg(long)]
     closed: bool,
+    /// State that the members which cannot be reached serve no clients.
+    #[arg(long)]
+    others_are_down: bool,
     /// Only say what fails, and what voiding would do.
     #[arg(long)]
     dry_run: bool,
@@ -32,7 +35,12 @@ pub(crate) fn run(args: &VoidArgs) -> Result<Outcome> {
     let data = &args.data_dir;
     let (_, settings) = gavel_node::offline::configuration(data, None)?;
     let found = progress::during("replaying", || diagnose(data, &settings, Index(args.record)))?;
-    decide(data, &settings, &found, args.closed, args.dry_run)?;
+    let request = VoidRequest {
+        closes_venue: args.closed,
+        others_are_down: args.others_are_down,
+        is_dry_run: args.dry_run,
+    };
+    decide(data, &settings, &found, request)?;
     if args.json {
         let answer = serde_json::json!({
             "index": args.record,
@@ -60,6 +68,9 @@ fn print(found: &Diagnosis, args: &VoidArgs) {
     match &found.instrument {
         Some((id, name)) => {
             println!("{} is halted until `gavel venue open --symbol {id}`.", printable(name));
+        }
+        None if found.record.command.kind == CommandKind::Transfer.code() => {
+            println!("No instrument is at fault. Each repeat of the transfer is refused.");
         }
         None => println!("No instrument is at fault, so keep the sender from repeating it."),
     }

@@ -4,7 +4,7 @@
 //! A request begins with its *topic*. An empty answer means that the peer has none, which is also
 //! what an older build says to a topic that it does not know.
 //!
-//! Limits: [`PATIENCE`].
+//! Limits: [`PATIENCE`], [`LONG_PATIENCE`].
 
 use super::peer_network_maintenance::peers;
 use super::start_member::peer_options;
@@ -12,10 +12,13 @@ use crate::disk::members_file;
 use crate::start::override_files::REHEARSAL;
 use gavel_api::lock;
 use gavel_config::ClusterSettings;
-use gavel_contract::Plan;
+use gavel_contract::{MemberRole, Plan};
 use gavel_io::peers::{ClusterKey, PeerOptions, REHEARSAL_BITS, connect_for_calls};
 use gavel_pipeline::Given;
+use gavel_raft::NodeSet;
 use gavel_types::NodeId;
+use std::io::ErrorKind;
+use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::path::Path;
 use std::sync::{Arc, Mutex, mpsc};
 use std::thread;
@@ -23,6 +26,8 @@ use std::time::{Duration, Instant};
 
 /// The wait for answers that a peer has at hand. A silent host delays its caller by this much.
 pub(crate) const PATIENCE: Duration = Duration::from_millis(300);
+/// The same wait if no trading depends on it. It suffices for a member at a distant site.
+pub(crate) const LONG_PATIENCE: Duration = Duration::from_secs(3);
 
 /// Requests for stored reports and trades have no topic, because older builds send them too.
 pub(crate) const HISTORY: &[u8] = b"";
@@ -50,7 +55,12 @@ pub(crate) fn answer(
 }
 
 /// The other members, as a data directory lists them.
-pub(crate) struct Others(Arc<PeerOptions>);
+pub(crate) struct Others {
+    options: Arc<PeerOptions>,
+    /// The members that have a vote, this one included.
+    pub(crate) voters: NodeSet,
+    pub(crate) witnesses: NodeSet,
+}
 
 impl Others {
     pub(crate) fn of(data: &Path, cluster: &ClusterSettings, plan: &Plan) -> Result<Self, String> {
@@ -58,7 +68,27 @@ impl Others {
         let flipped = if data.join(REHEARSAL).exists() { REHEARSAL_BITS } else { 0 };
         let configuration = Given::of(plan).instruments() ^ flipped;
         let roster = members_file::read(data, cluster)?;
-        Ok(Self(Arc::new(peer_options(cluster, &roster, key, configuration))))
+        Ok(Self {
+            options: Arc::new(peer_options(cluster, &roster, key, configuration)),
+            voters: roster.nodes(|it| it.stays() && it.role != MemberRole::Learner),
+            witnesses: roster.nodes(|it| it.role == MemberRole::Witness),
+        })
+    }
+
+    /// Those of `nodes` that may be running. Only a port that refuses a connection proves that its
+    /// node is not.
+    pub(crate) fn possibly_running(&self, nodes: NodeSet) -> NodeSet {
+        let is_refused = |at: SocketAddr| {
+            let connected = TcpStream::connect_timeout(&at, LONG_PATIENCE);
+            connected.is_err_and(|why| why.kind() == ErrorKind::ConnectionRefused)
+        };
+        let mut running = NodeSet::EMPTY;
+        for (node, address) in self.options.others.iter().filter(|(node, _)| nodes.has(*node)) {
+            if !address.to_string().to_socket_addrs().is_ok_and(|mut all| all.all(is_refused)) {
+                running.insert(*node);
+            }
+        }
+        running
     }
 
     /// Asks all at once, whatever their history. Returns the answers that are not empty and come
@@ -70,8 +100,8 @@ impl Others {
         patience: Duration,
     ) -> Vec<(NodeId, Vec<u8>)> {
         let (answered, answers) = mpsc::channel();
-        for &(node, address) in &self.0.others {
-            let own = Arc::clone(&self.0);
+        for &(node, address) in &self.options.others {
+            let own = Arc::clone(&self.options);
             let answered = answered.clone();
             let request = [topic, request].concat();
             let call = move || {

@@ -100,7 +100,11 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     startup::answer_peers(&settings.data_dir);
     if next == Next::RecoverCautiously {
         let until = Nanos(life.clock.now().mono.0 + startup::CAUTION_NS);
-        recovered.node.sequencer.execute_committed_only(until);
+        let node = &mut recovered.node;
+        match recovered.member {
+            Some(_) => node.sequencer.execute_committed_only(until),
+            None => node.executor.apply_durable_only(node.handles.durable.clone(), until),
+        }
     }
     if recovered.member.is_some() {
         recovered.node.shadow.fetch_history();
@@ -191,6 +195,9 @@ fn run(
     handles.stop.set(true);
     wait_for_clients(&life.signals);
     let written = member.iter().try_for_each(|member| wait_for_log(member, handles, &life.signals));
+    if archive.is_some() {
+        wait_for_executor(handles, &life.signals);
+    }
     life.end(tiles);
     archive.iter_mut().for_each(Archiving::drain);
     authenticator.join();
@@ -253,6 +260,17 @@ fn wait_for_log(member: &Member, handles: &Handles, signals: &Signals) -> Result
         }
     }
     Ok(())
+}
+
+/// Lets the executor apply what is committed, because the archive takes only applied records. A
+/// second signal cuts it short.
+fn wait_for_executor(handles: &Handles, signals: &Signals) {
+    let committed = handles.commit.read().index.min(handles.durable.read().index);
+    let deadline = Instant::now() + STOP_WRITE_WAIT;
+    while handles.applied.read().index < committed
+        && Instant::now() < deadline
+        && signals.wait(Watch::EVERY) != Some(Signal::Stop)
+    {}
 }
 
 /// Boxes an agent for a tile, with tracing of its duty cycles if requested.

@@ -1,16 +1,18 @@
 //! The decision to void a record: how it is made, kept in a data directory, and told to peers.
 
 use super::Diagnosis;
-use crate::cluster::peer_rpc::{self, Others, PATIENCE};
+use crate::cluster::peer_rpc::{self, LONG_PATIENCE, Others};
 use crate::disk::vote_file;
 use crate::poison::crash_report;
 use anyhow::{Context, Result, bail, ensure};
 use gavel_config::Settings;
 use gavel_io::atomic_file::{Care, replace};
+use gavel_raft::NodeSet;
 use gavel_replication::state::membership;
 use gavel_types::{Body, Feature, Index, LogRecord, NodeId, Stamp, Term};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use std::{fs, io};
 use zerocopy::{FromBytes, IntoBytes};
 
@@ -19,6 +21,18 @@ const PENDING: &str = "void-pending";
 /// The file with the Void records that this node has put into its log.
 const DONE: &str = "voided";
 const TOPIC: &[u8] = b"voided records\n";
+/// How often a silent majority is asked. A node is also silent for a moment while it starts.
+const ATTEMPTS: usize = 3;
+
+/// What an operator asks for.
+#[derive(Clone, Copy, Debug)]
+pub struct VoidRequest {
+    /// True if all instruments are to be halted.
+    pub closes_venue: bool,
+    /// The operator's statement that members which cannot be reached serve no clients.
+    pub others_are_down: bool,
+    pub is_dry_run: bool,
+}
 
 /// A Void record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,15 +80,16 @@ pub(super) struct PeerView {
     begun: Vec<(NodeId, Term, Index)>,
     pub(super) done: Vec<Decision>,
     pub(super) pending: Vec<Decision>,
+    others: Option<Others>,
 }
 
 impl PeerView {
     /// Empty on a single node, and if the cluster's key cannot be read.
-    pub(super) fn ask(data: &Path, settings: &Settings) -> Self {
+    pub(super) fn ask(data: &Path, settings: &Settings, patience: Duration) -> Self {
         let cluster = settings.cluster.as_ref().filter(|_| vote_file::is_member(data));
         let others = cluster.and_then(|cluster| Others::of(data, cluster, &settings.plan).ok());
         let mut view = Self::default();
-        for (node, answer) in others.iter().flat_map(|it| it.ask(TOPIC, &[], PATIENCE)) {
+        for (node, answer) in others.iter().flat_map(|it| it.ask(TOPIC, &[], patience)) {
             let Ok(([term, index, done], rest)) = <[u64; 3]>::read_from_prefix(&answer) else {
                 continue;
             };
@@ -82,7 +97,17 @@ impl PeerView {
             view.done.extend(Decision::list(rest).take(done as usize));
             view.pending.extend(Decision::list(rest).skip(done as usize));
         }
-        view
+        Self { others, ..view }
+    }
+
+    /// True if enough voters to serve clients may be running, and have not said how far they are.
+    /// A witness applies no records, so its answer tells nothing.
+    fn has_silent_majority(&self) -> bool {
+        let Some(others) = &self.others else { return false };
+        let has_answered = |node| self.begun.iter().any(|(it, ..)| *it == node);
+        let silent: NodeSet =
+            others.voters.filter(|node| !has_answered(node) || others.witnesses.has(node));
+        2 * others.possibly_running(silent).len() > others.voters.len()
     }
 
     /// Answers the other members from now on.
@@ -96,9 +121,8 @@ impl PeerView {
         });
     }
 
-    /// Refuses a decision that would undo what a running member has answered.
-    pub(super) fn check(&self, decision: &Decision) -> Result<()> {
-        let voided = decision.voids();
+    /// Refuses to void a record if that would undo what a running member has answered.
+    pub(super) fn check(&self, voided: Stamp) -> Result<()> {
         for (node, term, index) in &self.begun {
             ensure!(
                 *index <= voided.index || term.is_of_other_history(voided.term),
@@ -111,7 +135,7 @@ impl PeerView {
     }
 }
 
-/// Decides to void a diagnosed record, unless `is_dry_run`. The node on this data directory, and
+/// Decides to void a diagnosed record, unless it is a dry run. The node on this data directory, and
 /// then each other member, does it at its next start, or at once if it waits at that record.
 ///
 /// # Errors
@@ -120,8 +144,7 @@ pub fn decide(
     data: &Path,
     settings: &Settings,
     diagnosis: &Diagnosis,
-    closes_venue: bool,
-    is_dry_run: bool,
+    request: VoidRequest,
 ) -> Result<()> {
     let index = diagnosis.record.stamp.index;
     let restore = format!(
@@ -141,15 +164,20 @@ pub fn decide(
         quarantine: diagnosis.quarantine,
         has_reported: diagnosis.has_reported,
     };
-    let closes_venue = closes_venue || diagnosis.starts_closed;
+    let closes_venue = request.closes_venue || diagnosis.starts_closed;
     let decision = Decision(failure.void(&diagnosis.record, closes_venue));
-    let peers = PeerView::ask(data, settings);
-    peers.check(&decision)?;
+    let mut views = (0..ATTEMPTS).map(|_| PeerView::ask(data, settings, LONG_PATIENCE));
+    let peers = views.find(|it| request.others_are_down || !it.has_silent_majority());
+    let peers = peers.context(
+        "a majority of the members does not answer, and may be trading beyond that record. If \
+         you know that they do not, add --others-are-down",
+    )?;
+    peers.check(decision.voids())?;
     let mut known = peers.done.iter().chain(&peers.pending);
     if known.any(|other| other.voids() == decision.voids() && *other != decision) {
         bail!("another member has a different decision on record {index}. Start this node");
     }
-    if is_dry_run {
+    if request.is_dry_run {
         return Ok(());
     }
     let path = data.join(PENDING);

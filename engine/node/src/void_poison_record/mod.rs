@@ -19,5 +19,5 @@ mod diagnosis;
 mod rewrite_log;
 pub(crate) mod startup;
 
-pub use decision::decide;
+pub use decision::{VoidRequest, decide};
 pub use diagnosis::{Diagnosis, diagnose};

@@ -13,6 +13,7 @@
 use super::decision::{Decision, PeerView};
 use super::diagnosis::{Located, diagnose};
 use super::rewrite_log;
+use crate::cluster::peer_rpc::{LONG_PATIENCE, PATIENCE};
 use crate::disk::offline::StoredLog;
 use crate::disk::vote_file;
 use crate::events::event;
@@ -64,10 +65,11 @@ pub(crate) fn before_recovery(settings: &Settings, on_wait: impl Fn(&str)) -> Re
         event!(Rebuilding, "the last process has failed at record {index}, but {why:#}");
         return Ok(Next::Recover);
     };
-    let message = format!(
-        "{diagnosis}. This node waits. To trade on without that record, run `{}`",
-        void_command(data, index)
-    );
+    let advice = match PeerView::ask(data, settings, PATIENCE).check(diagnosis.record.stamp) {
+        Ok(()) => format!("To trade on without that record, run `{}`", void_command(data, index)),
+        Err(why) => format!("The venue does not: {why:#}"),
+    };
+    let message = format!("{diagnosis}. This node waits. {advice}");
     event!(PoisonRecord, "{message}");
     on_wait(&message);
     while !follow_decisions(settings, &mut seen, Some(index))? {
@@ -84,7 +86,8 @@ fn follow_decisions(
     diagnosed: Option<Index>,
 ) -> Result<bool> {
     let data = settings.data_dir.as_path();
-    let peers = PeerView::ask(data, settings);
+    let patience = if diagnosed.is_some() { LONG_PATIENCE } else { PATIENCE };
+    let peers = PeerView::ask(data, settings, patience);
     let own = Decision::pending(data);
     for decision in peers.done.iter().chain(&peers.pending).chain(&own) {
         if seen.contains(decision) {
@@ -92,7 +95,7 @@ fn follow_decisions(
         }
         let voided = decision.voids();
         let is_done_elsewhere = peers.done.contains(decision);
-        let at = match peers.check(decision) {
+        let at = match peers.check(voided) {
             Ok(()) => locate(data, decision, is_done_elsewhere)?,
             Err(why) => {
                 event!(PoisonRecord, "{why:#}");

@@ -4,8 +4,8 @@
 //! log is read a second time only to catch up: after a start or an outage, or if the shadow is
 //! late.
 //!
-//! Invariants: records are handed out in order, each once, and only if durable and committed.
-//! Until the node stops, they must have been applied too.
+//! Invariants: records are handed out in order, each once, and only if durable, committed and
+//! applied.
 
 use crate::committed_log_reader::DecidedTail;
 use alloc::boxed::Box;
@@ -123,14 +123,14 @@ impl<R: LogReader> Source<R> {
             self.catch_up = limit;
             self.served = now;
         }
-        let applied = if is_urgent { limit } else { self.fed.applied.read().index };
+        let applied = self.fed.applied.read().index;
         if last >= self.catch_up.min(applied) {
             return Ok(false);
         }
         let before = self.point;
         let is_taken = self.read(limit, block)?;
         // A record that nobody has applied yet may be a poison record, which will be voided.
-        if !is_urgent && self.point.last.index > applied {
+        if self.point.last.index > applied {
             self.point = before;
             block.clear();
             return Ok(false);

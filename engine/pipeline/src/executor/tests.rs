@@ -110,3 +110,19 @@ fn a_cycle_ends_after_its_budget_of_work_within_a_record_too() {
     assert!(reports > 0 && reports / 2 * PAUSE_WORK <= WORK_PER_CYCLE + PAUSE_WORK, "{reports}");
     assert!(!bench.executor.is_between_records());
 }
+
+#[test]
+fn a_cautious_executor_applies_no_record_that_a_crash_would_lose() {
+    let mut bench = Bench::new();
+    let (mut journal, durable) = watermark(LogPosition::default());
+    bench.executor.apply_durable_only(durable, Nanos(NOW.mono.0 + 1));
+    bench.round((1..=3).map(|n| order(0, n, 1)));
+    assert_eq!(bench.executor.machine().applied(), Index(1));
+
+    journal.raise(LogPosition { index: Index(3), ..LogPosition::default() });
+    bench.round([]);
+    assert_eq!(bench.executor.machine().applied(), Index(3));
+
+    bench.executor.duty_cycle(Now { mono: Nanos(NOW.mono.0 + 1), ..NOW });
+    assert_eq!(bench.executor.machine().applied(), Index(4), "the caution has ended");
+}

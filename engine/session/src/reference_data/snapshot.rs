@@ -50,6 +50,9 @@ impl<M: OrderMachine> Sessioned<M> {
             out.put(self.balance_notifier.done.as_bytes());
             self.rollbacks.save(out);
         }
+        if self.has(Feature::RecoveryHalts) {
+            self.rollbacks.voided_transfers.save(out);
+        }
     }
 
     /// Derives what version 5 of the rules adds to the state of an older venue.
@@ -95,6 +98,9 @@ impl<M: OrderMachine> Sessioned<M> {
             from.take(self.balance_notifier.done.as_mut_bytes())?;
             (self.balance_notifier.done < u64::MAX / 2).then_some(()).ok_or(BAD)?;
             self.rollbacks.restore(from)?;
+        }
+        if self.regime.rules.has(Feature::RecoveryHalts) {
+            self.rollbacks.voided_transfers.restore(from)?;
         }
         reference_data.count_firms();
         self.transitions.go_on(&self.reference_data, head.turned);

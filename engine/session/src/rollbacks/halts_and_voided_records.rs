@@ -5,6 +5,7 @@
 //! can begin one, so no failover and no client can.
 //! Not here: what a recovery halt does to an instrument (the book).
 
+use super::voided_transfers::VoidedTransfers;
 use crate::Sessioned;
 use crate::reference_data::AuditText;
 use gavel_contract::{Amendment, Discard, HaltCause, OrderMachine, Outbox, StepResult};
@@ -40,9 +41,17 @@ impl Poison {
             _ => is_request.then(|| refusal(command, reason)),
         };
         let none = RejectedMessage { ref_template: 0, reason, reserved: 0, ref_tag: 0, ref_id: 0 };
+        let transfer_hash = match command.parse() {
+            // A timer of an instrument may fail at any record, and the transfer is then harmless.
+            Ok(Body::Transfer(transfer)) if self.quarantine == Quarantine::None => {
+                VoidedTransfers::hash(transfer)
+            }
+            _ => 0,
+        };
         let body = VoidRecord {
             rejection: rejection.unwrap_or(none),
             term: stamp.term,
+            transfer_hash,
             symbol: self.symbol,
             quarantine: self.quarantine,
             kind: command.kind,
@@ -94,6 +103,9 @@ impl<M: OrderMachine> Sessioned<M> {
             let uuid = self.sessions[record.command.session.0 as usize].uuid;
             let number = record.command.client_seq;
             note.add(format_args!(" Request {number} of session {uuid} is rejected."));
+        }
+        if void.transfer_hash != 0 {
+            self.rollbacks.voided_transfers.add(void.transfer_hash);
         }
         if void.quarantine != Quarantine::None {
             self.halt(stamp, HaltCause::Poison(void.symbol, void.quarantine));

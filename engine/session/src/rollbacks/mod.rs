@@ -13,6 +13,7 @@
 mod closed_fix_sessions;
 mod halts_and_voided_records;
 mod outages;
+mod voided_transfers;
 
 pub use halts_and_voided_records::{Poison, VOID_NOTE};
 pub use outages::Break;
@@ -28,6 +29,7 @@ use gavel_types::{
     LogRecord, Memo, Nanos, RulesVersion, SessionSlot, Stamp, Term,
 };
 use outages::Breaks;
+use voided_transfers::VoidedTransfers;
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
 /// Most rollbacks that are remembered. Beyond that the oldest is forgotten.
@@ -81,6 +83,7 @@ pub(crate) struct Rollbacks {
     list: Vec<Rollback>,
     breaks: Breaks,
     closed: Closed,
+    pub(crate) voided_transfers: VoidedTransfers,
     /// The last AdminStart.
     started: Stamp,
     /// Who has shown a lost report since: `[firm, 0]`, or `[0, key]` for a key without a firm.
@@ -97,6 +100,7 @@ impl Rollbacks {
             list: Vec::with_capacity(ROLLBACKS_MAX),
             breaks: Breaks::new(),
             closed: Closed::new(),
+            voided_transfers: VoidedTransfers::new(),
             started: Stamp::default(),
             witness: NO_WITNESS,
             quorum_since: NO_TERM,
@@ -127,7 +131,7 @@ impl Rollbacks {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.list.capacity() * size_of::<Rollback>() + Breaks::MEMORY_BYTES + Closed::MEMORY_BYTES
+        self.list.capacity() * size_of::<Rollback>() + Breaks::MEMORY_BYTES + Closed::MEMORY_BYTES + VoidedTransfers::MEMORY_BYTES
     }
 
     pub(crate) fn save(&self, out: &mut impl StateSink) {

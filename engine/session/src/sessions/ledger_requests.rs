@@ -112,8 +112,12 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         let may = self.has(Feature::Ledger)
             && (is_own || self.is_custodian(&self.sessions[slot.0 as usize]));
+        let is_voided = self.rollbacks.voided_transfers.has(asked);
         let asked = Transfer { is_reentry: asked.is_reentry && is_own, ..*asked };
-        let outcome = self.machine.ledger_mut().filter(|_| may).map(|it| it.transfer(&asked));
+        let outcome = self.machine.ledger_mut().filter(|_| may).map(|ledger| match is_voided {
+            true => TransferOutcome { result: TransferResult::IdReused, is_repeat: false },
+            false => ledger.transfer(&asked),
+        });
         self.balance_notifier.last =
             outcome.map(|it| (record.stamp, it)).or(self.balance_notifier.last);
         let is_booked =

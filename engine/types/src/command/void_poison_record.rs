@@ -27,6 +27,8 @@ body! {
         rejection: RejectedMessage,
         /// The term of the voided record.
         term: Term,
+        /// A hash of the voided transfer, by which its repeats are refused; 0 for other kinds.
+        transfer_hash: u64,
         /// The instrument in which the record failed, unless `quarantine` is `None`.
         symbol: SymbolId,
         quarantine: Quarantine,

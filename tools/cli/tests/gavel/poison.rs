@@ -4,6 +4,7 @@ use crate::recovery_site::{Site, said_by, spawn, with_failpoints};
 use crate::venue::{Venue, trade, trade_with, wait};
 use gavel_lab::node::{PrivateNode, Setup};
 use std::fs;
+use std::net::TcpListener;
 use std::process::Child;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
@@ -121,6 +122,27 @@ fn the_runbook_voids_a_replace_and_a_fixed_build_replays_alike() {
 }
 
 #[test]
+fn a_void_needs_the_operators_word_while_a_majority_is_silent() {
+    let mut site = Site::trading();
+    site.plant("list-orders panics 0");
+    let mut sender = site.trader("ACME", 1, "firm orders\n");
+    let advice = site.advice();
+    sender.kill().and_then(|()| sender.wait()).unwrap();
+    let mut silent_ports = Vec::new();
+    for (id, addr) in (1..).zip(site.cluster.addrs()) {
+        if !advice.contains(&format!("node-{id} ")) {
+            site.cluster.kill(addr).unwrap();
+            let config = fs::read_to_string(site.venue.path(&format!("nodes/node-{id}.toml")));
+            let config = config.unwrap();
+            let peer = config.split("address = \"").nth(id).unwrap().split('"').next().unwrap();
+            silent_ports.push(TcpListener::bind(peer).unwrap());
+        }
+    }
+    assert!(site.run(&advice).unwrap_err().contains("may be trading beyond that record"));
+    assert!(site.run(&format!("{advice} --others-are-down")).unwrap().contains("Decided"));
+}
+
+#[test]
 fn a_new_order_panics() {
     assert!(survives_in_call("enter panics 2", "buy 1 @ 10\n").contains("Nothing that was"));
 }
@@ -150,10 +172,16 @@ fn a_kill_switch_panics() {
 }
 
 #[test]
-fn a_transfer_panics() {
-    let said =
-        survives("transfer panics 0", |site| site.spawn("ledger withdraw 1 5 USD --id w", ""));
+fn a_transfer_panics_and_its_repeat_is_refused() {
+    const WITHDRAWAL: &str = "ledger withdraw 1 5 USD --id w";
+    let mut site = Site::trading();
+    site.plant("transfer panics 0");
+    let sender = site.spawn(WITHDRAWAL, "");
+    let said = site.void();
     assert!(said.contains("No instrument is at fault"), "{said}");
+    said_by(sender);
+    let said = site.run(WITHDRAWAL).unwrap_err();
+    assert!(said.contains("an operator has voided"), "{said}");
 }
 
 #[test]
@@ -275,11 +303,11 @@ fn a_restored_venue_stays_closed_and_unreconciled_when_its_first_record_is_voide
     single.venue.json(0, &restore);
     fs::write(single.venue.path("failpoint"), "expire-contract panics 2 1").unwrap();
     wait("the contract is overdue", || UNIX_EPOCH.elapsed().unwrap().as_secs() > expiry);
-    // The record may fail before it is on the disk.
-    wait("the record is voided", || {
+    // The record may fail before it is on the disk, but only at the first start.
+    assert!((0..2).any(|_| {
         single.node.restart().unwrap();
         single.void().contains("Decided")
-    });
+    }));
     single.start();
     let said = admin(&single, "ledger withdraw 1 5 USD --id out");
     assert!(said.contains("reconcil"), "{said}");

@@ -182,7 +182,10 @@ fn refusal(result: TransferResult) -> Option<&'static str> {
         }
         No::NotAsReserved => "Release exactly the reserved amount, or complete with at most that.",
         No::NoId => "The id is empty. Give each transfer an id of its own.",
-        No::IdReused => "This id was used for a different transfer. Give this one a new id.",
+        No::IdReused => {
+            "This id was used for a different transfer, or for one that an operator has voided. \
+             Give this one a new id."
+        }
         No::TooOld => {
             "The number is before its sender's window, so its outcome is not kept. Look it up with \
              `gavel ledger postings`."
