@@ -3,8 +3,8 @@
 use anyhow::{Context, Result, bail, ensure};
 use gavel_contract::{Clock, Deadline, Egress, Ingress, IngressEvent, Received, Sent};
 use gavel_io::clock::SystemClock;
-use gavel_io::doorbell::Sleeper;
 use gavel_io::tcp;
+use gavel_io::thread_wakeup::Sleeper;
 use gavel_io::xdp::{Loader, Redirect, SocketSetup};
 use std::ffi::OsString;
 use std::io::{ErrorKind, Read, Write};

@@ -11,10 +11,10 @@
 
 use crate::access_control::Role;
 use crate::audit::AuditTrail;
-use crate::audit_quotas::Quotas;
+use crate::audit_flood_limit::Quotas;
+use crate::authenticated_request::Call;
 use crate::node_trait::{Caller, Progress};
 use crate::redact;
-use crate::request::Call;
 use gavel_api::model::{
     Applied, AuditRecord, Change, Note, Operation, OperationState, TRANSFERS_ROUTE,
 };

@@ -2,8 +2,8 @@
 //! checks and the same audit records.
 
 use crate::access_control::{Role, User};
+use crate::authenticated_request::Call;
 use crate::change_pipeline::{Begin, Changes, Outcome, Until};
-use crate::request::Call;
 use crate::route_definition::Handler;
 use crate::route_table::ROUTES;
 use gavel_api::Problem;

@@ -1,8 +1,8 @@
 //! The handlers of the routes for FIX sessions and their gateways.
 
+use crate::authenticated_request::{Call, Reply, ok};
 use crate::handler_state::Api;
 use crate::read_handlers::consistency;
-use crate::request::{Call, Reply, ok};
 use crate::route_definition::{Parameter, Values};
 use crate::trade_query_handlers::check;
 use crate::venue_routes::{change, name_in_path};

@@ -1,11 +1,11 @@
 //! The HTTP handlers' shared state. Applies the headers Idempotency-Key and If-Match to changes.
 
 use crate::access_control::Role;
+use crate::authenticated_request::{Call, Reply};
 use crate::change_pipeline::{Begin, Changes, Outcome, Parse, Until};
 use crate::fix_logon_tickets::Tickets;
 use crate::idempotency::Answers;
 use crate::node_trait::{Caller, Node};
-use crate::request::{Call, Reply};
 use gavel_api::model::Change;
 use gavel_api::{Problem, Refusals, lock};
 use std::net::SocketAddr;

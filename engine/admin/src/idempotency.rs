@@ -5,7 +5,7 @@
 //! Limits: [`KEYS_MAX`] answers are kept, in memory.
 //! Not here: keys from before a failover or a restart, which the node finds in its log.
 
-use crate::request::{Call, Reply};
+use crate::authenticated_request::{Call, Reply};
 use gavel_api::model::TRANSFERS_ROUTE;
 use gavel_api::{Problem, lock, sha256_hex};
 use std::collections::VecDeque;

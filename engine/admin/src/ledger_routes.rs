@@ -1,8 +1,8 @@
 //! The handlers of the routes for assets, transfers and balances.
 
+use crate::authenticated_request::{Call, Reply, ok};
 use crate::handler_state::Api;
 use crate::read_handlers::consistency;
-use crate::request::{Call, Reply, ok};
 use crate::route_definition::{JSON_LINES, Parameter, Values};
 use crate::trade_query_handlers::{FORMAT, FROM, LIMIT, STALE, check};
 use crate::venue_routes::change;

@@ -11,7 +11,8 @@
 
 pub mod access_control;
 mod audit;
-mod audit_quotas;
+mod audit_flood_limit;
+mod authenticated_request;
 mod change_pipeline;
 mod control_socket_adapter;
 pub mod fix_logon_tickets;
@@ -27,7 +28,6 @@ mod openapi;
 mod permissions_doc;
 mod read_handlers;
 mod redact;
-mod request;
 mod route_definition;
 mod route_table;
 mod server;

@@ -1,7 +1,7 @@
 //! The OpenAPI 3.1 document, made from the table of routes and the types that handlers use.
 
+use crate::authenticated_request::PROBLEM_JSON;
 use crate::change_pipeline::TEXT_CHARS_MAX;
-use crate::request::PROBLEM_JSON;
 use crate::route_definition::{BOOK, Handler, JSON_LINES, ORDER, Route, Values};
 use gavel_api::model::{DEPTH_MAX, Operation};
 use gavel_api::{CSV, JSON, Problem};

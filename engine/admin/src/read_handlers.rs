@@ -1,8 +1,8 @@
 //! Handlers that change nothing.
 
+use crate::authenticated_request::{Call, Reply, ok};
 use crate::handler_state::Api;
 use crate::health_rules::{self, ProbeKind};
-use crate::request::{Call, Reply, ok};
 use crate::route_definition::{Parameter, Values};
 use base64::Engine;
 use gavel_api::Problem;

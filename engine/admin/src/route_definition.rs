@@ -1,10 +1,10 @@
 //! One route: its method and path, role, handler and schemas.
 
 use crate::access_control::Role::{self, Operator, Viewer};
+use crate::authenticated_request::{Call, Reply};
 use crate::change_pipeline::Parse;
 use crate::handler_state::Api;
 use crate::health_rules::ProbeKind;
-use crate::request::{Call, Reply};
 use gavel_api::model::{Applied, Change, Probe};
 use gavel_api::{JSON, Problem};
 use schemars::{JsonSchema, Schema, SchemaGenerator};

@@ -1,9 +1,9 @@
 //! The table of routes, from which the router and the OpenAPI document are made.
 
 use crate::access_control::Role::{Admin, Clearing, Custodian, Gateway, Operator, Risk};
+use crate::authenticated_request::{Call, ok};
 use crate::fix_logon_tickets::FixTickets;
 use crate::health_rules::ProbeKind;
-use crate::request::{Call, ok};
 use crate::route_definition::{
     BOOK, ORDER, Route, SESSIONS, SYMBOL, change, operation, probe, read,
 };

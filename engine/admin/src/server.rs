@@ -5,11 +5,11 @@
 //! Limits: the constants below.
 
 use crate::access_control::{self, Access, Remote, User};
+use crate::authenticated_request::{Call, Reply};
 use crate::change_pipeline::{Changes, Until};
 use crate::handler_state::{Api, READERS_MAX, STOPS_MAX};
 use crate::node_trait::Node;
 use crate::read_handlers;
-use crate::request::{Call, Reply};
 use crate::route_definition::{Handler, Route};
 use crate::route_table::ROUTES;
 use axum::Router;

@@ -4,9 +4,9 @@
 //! the trades of all firms.
 //! Source: RFC 8288 (the header Link).
 
+use crate::authenticated_request::{Call, Reply, ok};
 use crate::handler_state::Api;
 use crate::read_handlers::consistency;
-use crate::request::{Call, Reply, ok};
 use crate::route_definition::{JSON_LINES, Parameter, Values};
 use gavel_api::Problem;
 use gavel_api::client::{

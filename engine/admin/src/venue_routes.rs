@@ -1,9 +1,9 @@
 //! The handlers of the routes for instruments, calendars, firms and keys.
 
 use crate::access_control::Role;
+use crate::authenticated_request::{Call, Reply, ok};
 use crate::handler_state::Api;
 use crate::read_handlers::consistency;
-use crate::request::{Call, Reply, ok};
 use gavel_api::Problem;
 use gavel_api::model::{AccountLimits, Calendar, Change, Empty, Firm, VenueChange, VenueFile};
 

@@ -10,7 +10,7 @@ macro_rules! documents {
 }
 
 /// Declares documents whose fields can all be left out. A row is `key: Type,` or, for a field with
-/// a flag or a column, `key: Type = syntax,`. See [`crate::flags_and_columns`].
+/// a flag or a column, `key: Type = syntax,`. See [`crate::venue_setting_macros`].
 macro_rules! entries {
     ($(
         $(#[$doc:meta])*
@@ -33,13 +33,13 @@ macro_rules! entries {
     )+};
 }
 
-/// Implements [`crate::flags_and_columns::Fields`] from the rows of a document.
+/// Implements [`crate::venue_setting_macros::Fields`] from the rows of a document.
 macro_rules! impl_fields {
     ($name:ident { $($(#[$($attribute:tt)+])* $field:ident $(= $syntax:expr)?,)+ }) => {
-        impl $crate::flags_and_columns::Fields for $name {
-            fn fields() -> Vec<$crate::flags_and_columns::Field> {
+        impl $crate::venue_setting_macros::Fields for $name {
+            fn fields() -> Vec<$crate::venue_setting_macros::Field> {
                 let rows = [$(
-                    $crate::flags_and_columns::Field::of_row(
+                    $crate::venue_setting_macros::Field::of_row(
                         stringify!($field),
                         concat!($(doc_text!($($attribute)+)),*),
                         optional!($($syntax)?),

@@ -12,16 +12,16 @@ mod document_macro;
 
 pub mod client;
 pub mod failover_client;
-pub mod flags_and_columns;
 pub mod histogram;
+mod lock_time_and_hash_functions;
 pub mod model;
-mod primitives;
 mod problem_details;
 mod prometheus;
 mod refusal_log_limit;
 pub mod tls;
+pub mod venue_setting_macros;
 
-pub use primitives::{is_loopback, lock, sha256_hex, to_json, unix_seconds};
+pub use lock_time_and_hash_functions::{is_loopback, lock, sha256_hex, to_json, unix_seconds};
 pub use problem_details::Problem;
 pub use prometheus::Text;
 pub use refusal_log_limit::Refusals;

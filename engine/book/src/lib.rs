@@ -59,11 +59,11 @@ pub use admin::admin_api_commands::{
 pub use admin::symbol_move::{Export, moves_guards, moving_account};
 pub use book::Book;
 pub use digest::LiveOrder;
-pub use instrument::interruptions::{Cause, InterruptionStart, Interruptions};
+pub use instrument::halt_and_auction_causes::{Cause, InterruptionStart, Interruptions};
 pub use instrument::price_guards::GuardNotes;
 #[cfg(feature = "mutate")]
 pub use planted_bugs::Mutation;
-pub use queries::order_terms::{OrderTerms, QueuePosition};
+pub use queries::fields_absent_from_reports::{OrderTerms, QueuePosition};
 pub use queries::table_usage::Usage;
 pub use risk::positions::Holder;
 pub use tables::ended_orders::ENDED_MAX;

@@ -8,13 +8,13 @@
 //! Not here: reading the host (gavel-io does), opening anything.
 #![forbid(unsafe_code)]
 
-mod admin;
+mod admin_api;
 mod appliance;
 mod archive;
 mod client_key_file;
 mod cluster;
 mod decimal;
-mod directory;
+mod directory_registration;
 mod directory_server;
 mod error;
 mod feed;
@@ -30,7 +30,7 @@ mod trading_hours;
 mod transport;
 mod validated_config;
 
-pub use admin::{AdminListen, AdminSettings, effective_keys};
+pub use admin_api::{AdminListen, AdminSettings, effective_keys};
 pub use appliance::{Appliance, Core, Hardware, UnfitHost};
 pub use archive::ArchiveSettings;
 pub use client_key_file::{
@@ -38,7 +38,7 @@ pub use client_key_file::{
 };
 pub use cluster::{ClusterSettings, FOUNDING_DISK, PEERS_MAX, PeerSettings};
 pub use decimal::{parse_decimal, parse_signed_decimal};
-pub use directory::{DirectoryLogin, DirectorySettings};
+pub use directory_registration::{DirectoryLogin, DirectorySettings};
 pub use directory_server::DirectoryServerSettings;
 pub use error::{ConfigError, from_toml, line_of};
 pub use feed::{ChannelSettings, FeedSettings};

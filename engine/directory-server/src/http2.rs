@@ -6,7 +6,7 @@
 //! Limits: [`STREAMS_MAX`], [`HEADER_BYTES_MAX`].
 
 use crate::access_control::Peer;
-use crate::authority_header::WithoutAuthority;
+use crate::http2_authority_header::WithoutAuthority;
 use crate::listen::{Connection, GREETING};
 use crate::shared_state::Hub;
 use crate::{grpc, http};

@@ -7,13 +7,13 @@
 #![forbid(unsafe_code)]
 
 mod access_control;
-mod authority_header;
 mod binary_protocol_connection;
 mod etcd_call;
 mod grpc;
 mod health_issues;
 mod http;
 mod http2;
+mod http2_authority_header;
 mod json_gateway;
 mod json_transcoding;
 mod listen;

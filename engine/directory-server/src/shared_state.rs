@@ -180,7 +180,7 @@ impl Hub {
         let mut mailboxes = self.mailboxes.borrow_mut();
         let work = service.poll(self.clock.now(), &mut *mailboxes);
         if work > 0 && service.log().outstanding() > 0 {
-            gavel_io::doorbell::ring();
+            gavel_io::thread_wakeup::ring();
         }
         if service.log().leadership().leader.is_some() {
             *led_at = Instant::now();

@@ -41,11 +41,11 @@ pub enum Step {
 }
 
 #[cfg(feature = "faults")]
-mod armed;
+mod failpoints;
 #[cfg(feature = "faults")]
-pub use armed::{Failed, Failpoints, Failure};
+pub use failpoints::{Failed, Failpoints, Failure};
 #[cfg(feature = "faults")]
-pub(crate) use armed::{armed, call};
+pub(crate) use failpoints::{armed, call};
 
 #[cfg(not(feature = "faults"))]
 mod disarmed {

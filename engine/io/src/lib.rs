@@ -9,11 +9,11 @@
 
 pub mod allocation_guard;
 pub mod atomic_file;
+pub mod background_file_writer;
 pub mod clock;
+pub mod close_sockets_on_kill;
 pub mod cpu;
-pub mod doorbell;
 pub mod ed25519_auth;
-pub mod fast_exit;
 #[cfg(feature = "faults")]
 pub mod faults;
 #[cfg(not(feature = "faults"))]
@@ -33,8 +33,8 @@ mod shared_memory;
 pub mod signals;
 pub mod storage;
 pub mod thread_progress;
+pub mod thread_wakeup;
 pub mod transport;
-pub mod write_back;
 pub mod xdp;
 pub mod zstd_codec;
 

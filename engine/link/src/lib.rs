@@ -14,17 +14,17 @@
 
 extern crate alloc;
 
+mod batch_under_load;
 mod counter;
 mod lease;
 mod overwriting_ring;
-mod read_batching;
 mod ring;
 mod watermark;
 
+pub use batch_under_load::Surge;
 pub use counter::{Counter, CounterWriter, Flag, FlagWriter, counter, flag};
 pub use gavel_types::LogPosition;
 pub use lease::{Lease, LeaseWriter, lease};
 pub use overwriting_ring::{Recent, RecentWriter, recent};
-pub use read_batching::Surge;
 pub use ring::{Reader, Writer, ring, touched_ring};
 pub use watermark::{Watermark, WatermarkWriter, watermark};

@@ -49,7 +49,7 @@ mod venue;
 pub mod void_poison_record;
 
 pub use accepted_client_keys::log_refusal;
-pub use cluster::takeover_checks;
+pub use cluster::site_switch_checks;
 pub use control::{digest_comparison, membership_requests};
 pub use disk::{backup, force_single_node, offline, state_digest};
 pub use observe::health_issues;

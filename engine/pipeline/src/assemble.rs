@@ -22,7 +22,7 @@ use crate::feed::FeedLinks;
 use crate::first_record_of_term::admin_start;
 use crate::gateway::{Brake, Gateway, Progress};
 use crate::restart::{Loaded, MemberLog, Restart, StartRefusal, Vouched, load, take_received};
-use crate::rings::{Outside, Wires};
+use crate::ring_wiring::{Outside, Wires};
 use crate::sequencer::{NextRecord, Sequencer, SequencerLinks};
 use crate::shadow::{NewMachine, Shadow, ShadowPorts};
 use crate::snapshot::CHUNK_BYTES;

@@ -20,7 +20,7 @@ mod decode;
 mod frame_reader;
 mod input_quota;
 mod leadership;
-mod paused_input;
+mod pause_during_mass_cancel;
 mod ready_connections;
 mod shadow_lag_throttle;
 #[cfg(test)]
@@ -53,7 +53,7 @@ use gavel_wire::frame::{self, MAX_CLIENT_FRAME_BYTES};
 use gavel_wire::numbers::Numbers;
 use input_quota::{InputBudget, QUANTUM_MAX, SESSION_WEIGHT, extra_weight};
 use leadership::LeaderState;
-use paused_input::Holds;
+use pause_during_mass_cancel::Holds;
 use ready_connections::{Arrival, Backlog, Queue};
 
 /// Most buffered input per connection: a partial frame, or frames that arrived before the session
@@ -116,7 +116,7 @@ struct Conn {
     is_unchallenged: bool,
     /// A claim that is still to be sent to the authenticator.
     claim: Option<Claim>,
-    /// Its input waits until the machine has answered its last request (paused_input.rs).
+    /// Its input waits until the machine has answered its last request (pause_during_mass_cancel.rs).
     is_held: bool,
     /// Sending has failed. The connection ends once its input is handled, which may hold cancels.
     is_broken: bool,

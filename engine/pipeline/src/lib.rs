@@ -14,7 +14,6 @@ mod apply_batch;
 pub mod archive;
 mod assemble;
 mod authenticator;
-mod chunk_files;
 mod committed_log_reader;
 mod config_compatibility;
 mod connection_events;
@@ -30,13 +29,14 @@ mod peer_catch_up;
 mod planted_bugs;
 mod resend_fetch_messages;
 mod restart;
-mod rings;
+mod ring_wiring;
 mod sequencer;
 mod session_rate_limit;
 mod shadow;
 pub mod snapshot;
 mod standby_state_repair;
 mod state_digests;
+mod store_chunk_files;
 #[cfg(test)]
 mod testing;
 pub mod trades;
@@ -73,10 +73,10 @@ pub use sequencer::{
 };
 pub use shadow::history_backfill::HistoryStage;
 pub use shadow::history_copy_protocol::{StoresFound, check_stores};
-pub use shadow::history_maintenance::HistoryState;
 pub use shadow::offline_replay::OfflineReplay;
 pub use shadow::report_store::admin_api_reads::{ReportsFrom, StoredReports};
 pub use shadow::report_store::file_scan::scan_reports;
+pub use shadow::scrub_and_repair_stores::HistoryState;
 pub use shadow::{
     BLOCKS_PER_CYCLE, FETCHES_PER_CYCLE, NEWS_MAX, NewMachine, Shadow, ShadowCounts, ShadowLinks,
     ShadowNews, ShadowPorts, TruncationLinks,

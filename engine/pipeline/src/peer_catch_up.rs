@@ -16,7 +16,7 @@ pub(crate) use log_retention::Retention;
 
 use crate::committed_log_reader::DecidedTail;
 use crate::config_compatibility::Given;
-use crate::rings::SupplyEnds;
+use crate::ring_wiring::SupplyEnds;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now, SegmentNo};

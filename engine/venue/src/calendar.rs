@@ -6,13 +6,13 @@
 //! occurs twice means its first occurrence. So the transitions are always in time order.
 //! Limits: [`BREAKS_MAX`], [`DATES_MAX`], [`SCHEDULE_DAYS`].
 
+mod keep_todays_transitions;
 mod logged_transitions;
 mod night_session;
-mod past_transitions;
 mod special_hours;
 
+pub(crate) use keep_todays_transitions::after_past;
 pub(crate) use logged_transitions::LoggedTransitions;
-pub(crate) use past_transitions::after_past;
 
 use crate::time_zone::{resolve, zone};
 use gavel_api::model::{Calendar, HalfDay, Scalar};

@@ -11,7 +11,7 @@ mod bootstrap;
 mod bust_window;
 mod calendars;
 mod client_keys;
-pub mod define_and_bands;
+pub mod define_and_bands_commands;
 mod firms;
 mod fix_sessions;
 mod imbalance_publication;

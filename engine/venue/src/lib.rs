@@ -15,18 +15,18 @@
 //! Not here: logging a change (gavel-node), applying it (gavel-session).
 #![forbid(unsafe_code)]
 
-mod amount;
 mod assets_and_fees;
 mod calendar;
 mod change_plan;
+mod exact_decimal;
 mod feed_session_date;
 mod firm_accounts;
 pub mod fix_sessions;
+mod parties_to_count_for_limits;
 mod price_ranges;
 mod product_terms;
 mod reference_data_copy;
 mod renames_and_rescales;
-mod risk_recount;
 mod show_scoped_limits;
 mod state_to_documents;
 mod symbol_move_owners;
@@ -36,13 +36,13 @@ mod time_zone;
 mod value_formats;
 pub mod venue_file;
 
-pub use amount::Amount;
 pub use assets_and_fees::shown_fees;
 pub use change_plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition,
-    define_and_bands, first_bust_day, plan, plan_ahead, plan_emergency, renewal,
+    define_and_bands_commands, first_bust_day, plan, plan_ahead, plan_emergency, renewal,
     shared_connections, tzdata_difference,
 };
+pub use exact_decimal::Amount;
 pub use feed_session_date::{feed_day, feed_zone};
 pub use price_ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands};
 pub use product_terms::{is_signed, product_terms, shown_product};

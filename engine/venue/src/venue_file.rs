@@ -6,8 +6,8 @@
 
 use crate::calendar::parse_date;
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use gavel_api::flags_and_columns::{Field, Fields, Kind};
 use gavel_api::model::{Instrument, VenueFile};
+use gavel_api::venue_setting_macros::{Field, Fields, Kind};
 use gavel_config::{from_toml, line_of};
 use gavel_text::{Lines, Row, Separators, Source, Table, plain, shown, whole};
 use serde_json::{Map, Value};

@@ -9,7 +9,7 @@ use crate::args::Faults;
 use crate::schedule::{Schedule, nanos};
 use crate::validity::HostClass;
 use anyhow::{Context, Result};
-use gavel_io::doorbell::Sleeper;
+use gavel_io::thread_wakeup::Sleeper;
 use gavel_lab::load::{self, OpenLoop, Sessions, Step};
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::IsTerminal;

@@ -1,6 +1,6 @@
 //! Health issues about the order archive. They are warnings, because trading goes on.
 
-use super::issue_list::HealthIssues;
+use super::issue_collector::HealthIssues;
 use gavel_api::model::Archive;
 use gavel_api::model::Severity::Warning;
 

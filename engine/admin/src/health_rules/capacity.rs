@@ -1,6 +1,6 @@
 //! Health issues about nearly full tables that all firms use, and about firms' nearly used quotas.
 
-use super::issue_list::HealthIssues;
+use super::issue_collector::HealthIssues;
 use gavel_api::model::Severity::Warning;
 use gavel_api::model::{SharedTable, TableUse, VenueSummary};
 

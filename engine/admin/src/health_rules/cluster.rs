@@ -1,6 +1,6 @@
 //! Health issues about this node's place in its cluster, and about the other members.
 
-use super::issue_list::{HealthIssues, name_nodes};
+use super::issue_collector::{HealthIssues, name_nodes};
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::{Link, Replication};
 

@@ -1,7 +1,7 @@
 //! Health issues about the members' data directories: those that are out of date, hold another
 //! history, or prevent an election although the nodes reach each other.
 
-use super::issue_list::{HealthIssues, name_nodes};
+use super::issue_collector::{HealthIssues, name_nodes};
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::{Directories, Replication, Severity};
 

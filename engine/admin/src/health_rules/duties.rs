@@ -1,6 +1,6 @@
 //! Health issues about duties in which this node or a peer makes no progress.
 
-use super::issue_list::{HealthIssues, name_nodes};
+use super::issue_collector::{HealthIssues, name_nodes};
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::{FailedDuty, Replication};
 

@@ -1,7 +1,7 @@
 //! Health issues about kernel bypass. They are warnings, because the kernel serves what AF_XDP does
 //! not.
 
-use super::issue_list::HealthIssues;
+use super::issue_collector::HealthIssues;
 use gavel_api::model::Bypass;
 use gavel_api::model::Severity::Warning;
 

@@ -14,7 +14,7 @@ mod cluster;
 mod data_directories;
 mod duties;
 mod feed;
-mod issue_list;
+mod issue_collector;
 mod kernel_bypass;
 mod network;
 mod process_and_host;
@@ -25,7 +25,7 @@ mod venue;
 
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::{HealthIssue, Replication, Status};
-use issue_list::HealthIssues;
+use issue_collector::HealthIssues;
 
 /// A health probe.
 #[derive(Clone, Copy, Debug)]

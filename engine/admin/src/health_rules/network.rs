@@ -1,6 +1,6 @@
 //! Health issues about the network between this node and its peers.
 
-use super::issue_list::HealthIssues;
+use super::issue_collector::HealthIssues;
 use gavel_api::model::Severity::Warning;
 use gavel_api::model::{LinkTrouble, Replication};
 

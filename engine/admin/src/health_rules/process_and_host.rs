@@ -1,6 +1,6 @@
 //! Health issues about the process and its host.
 
-use super::issue_list::HealthIssues;
+use super::issue_collector::HealthIssues;
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::Status;
 

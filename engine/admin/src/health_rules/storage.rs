@@ -1,6 +1,6 @@
 //! Health issues about the data directory and its disk.
 
-use super::issue_list::HealthIssues;
+use super::issue_collector::HealthIssues;
 use gavel_api::model::Severity::{Critical, Warning};
 use gavel_api::model::Status;
 

@@ -1,6 +1,6 @@
 //! Health issues about the venue: blocks on order entry, halts, and auctions that do not trade.
 
-use super::issue_list::HealthIssues;
+use super::issue_collector::HealthIssues;
 use gavel_api::model::Severity::Warning;
 use gavel_api::model::{LedgerSummary, Scope, Status};
 

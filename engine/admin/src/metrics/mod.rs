@@ -13,9 +13,9 @@ mod reference_doc;
 
 pub(crate) use precomputed_rates::compat;
 
+use crate::authenticated_request::{Call, Reply};
 use crate::handler_state::Api;
 use crate::health_rules::{self, ProbeKind};
-use crate::request::{Call, Reply};
 use gavel_api::model::{Peer, Replication, Scope, Status};
 use gavel_api::{Problem, Text};
 use std::collections::BTreeSet;

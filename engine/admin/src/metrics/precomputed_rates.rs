@@ -2,8 +2,8 @@
 //! do not compute them.
 
 use super::reply;
+use crate::authenticated_request::{Call, Reply};
 use crate::handler_state::Api;
-use crate::request::{Call, Reply};
 use gavel_api::{Problem, Text};
 
 pub(crate) fn compat(api: &Api, _: &Call) -> Result<Reply, Problem> {

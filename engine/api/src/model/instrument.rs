@@ -1,11 +1,11 @@
-//! The settings of an instrument, one row each. [`crate::flags_and_columns`] explains what a row
+//! The settings of an instrument, one row each. [`crate::venue_setting_macros`] explains what a row
 //! gives.
 //!
 //! To add a setting, add its row to the table below, and its rule to gavel-venue: product.rs for a
 //! term of the contract, price_ranges.rs for a band.
 
 use super::number_date_or_time::Scalar;
-use crate::flags_and_columns::{Kind, Section, column, flag};
+use crate::venue_setting_macros::{Kind, Section, column, flag};
 
 /// The values of `stp`.
 pub const STP_MODES: [&str; 5] =

@@ -3,7 +3,7 @@
 use super::risk_limits::Limits;
 use super::symbol::Definition;
 use super::venue_file::ScopedLimit;
-use crate::primitives::{sha256_hex, to_json};
+use crate::lock_time_and_hash_functions::{sha256_hex, to_json};
 use crate::problem_details::Problem;
 use std::fmt;
 

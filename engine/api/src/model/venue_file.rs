@@ -2,12 +2,12 @@
 //! prints it as TOML. What a request leaves out stays as it is.
 //!
 //! Not here: the settings of an instrument (instrument.rs), how to read a row
-//! ([`crate::flags_and_columns`]).
+//! ([`crate::venue_setting_macros`]).
 
 use super::instrument::Instrument;
 use super::number_date_or_time::Scalar;
 use super::risk_limits::LimitChange;
-use crate::flags_and_columns::{Kind, flag};
+use crate::venue_setting_macros::{Kind, flag};
 use std::collections::BTreeMap;
 
 /// The values of a FIX session's `cancel_on_disconnect`, in the order of CancelOnDisconnectType.

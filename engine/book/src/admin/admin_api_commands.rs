@@ -8,7 +8,7 @@
 
 use crate::Holder;
 use crate::book::{Book, Step};
-use crate::instrument::interruptions::throw;
+use crate::instrument::halt_and_auction_causes::throw;
 use crate::instrument::symbol_book::Bands;
 use crate::reports::Emit;
 use crate::risk::Party;

@@ -9,7 +9,7 @@
 
 use crate::book::{Book, Step, Task};
 use crate::instrument::definition::{Rules, SCALE_MAX};
-use crate::instrument::interruptions::throw;
+use crate::instrument::halt_and_auction_causes::throw;
 use crate::instrument::move_state::MoveState;
 use crate::instrument::symbol_book::{Bands, SymbolBook};
 use crate::reports::{Emit, Steered};

@@ -4,13 +4,13 @@
 //! SteeringReport.
 //! Invariants: continuous trading never starts on a crossed book. From version 5 of the rules on, a
 //! halt makes no trade: it *freezes* an auction, whose orders stay crossed.
-//! Not here: a change's stages (stages.rs), when it has its turn (scheduler/backlog.rs).
+//! Not here: a change's stages (step_by_step_transition.rs), when it has its turn (scheduler/backlog.rs).
 
 mod market_order_funding;
-mod stages;
+mod step_by_step_transition;
 
 use crate::book::{Book, Step};
-use crate::instrument::interruptions::InterruptionStart;
+use crate::instrument::halt_and_auction_causes::InterruptionStart;
 use crate::reports::{Emit, Steered};
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::{Slot, flag};

@@ -5,12 +5,12 @@
 //! Invariants: a symbol has a timed call only in a call phase, and is then in `Auctions::calls`.
 //! Limits: a timer record ends one call.
 //! Not here: the uncross (phase_change.rs); the ranges of an aggressor
-//! (matching/aggressor_terms.rs).
+//! (matching/aggressor_price_and_stp_limits.rs).
 //! Source: RULES.md, *Ranges and timed calls*.
 
 use crate::auction::phase_change::{Change, phase_event};
 use crate::book::{Book, Step};
-use crate::instrument::interruptions::{Cause, InterruptionStart};
+use crate::instrument::halt_and_auction_causes::{Cause, InterruptionStart};
 use crate::instrument::move_state::MoveState;
 use crate::instrument::price_guards::{GuardNotes, Guards};
 use crate::instrument::symbol_book::SymbolBook;

@@ -17,7 +17,7 @@ use crate::admin::slot_reuse::Reusable;
 use crate::auction::Auctions;
 use crate::auction::recovery_halt::RecoveryHalts;
 use crate::digest::StateDigest;
-use crate::instrument::interruptions::Interruptions;
+use crate::instrument::halt_and_auction_causes::Interruptions;
 use crate::instrument::symbol_book::{SymbolBook, SymbolIndex};
 use crate::ledger::Funds;
 use crate::prefetch::PrefetchThresholds;

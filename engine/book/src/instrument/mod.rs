@@ -3,7 +3,7 @@
 pub(crate) mod asset_amounts;
 pub(crate) mod definition;
 pub(crate) mod fast_path_bounds;
-pub(crate) mod interruptions;
+pub(crate) mod halt_and_auction_causes;
 pub(crate) mod move_state;
 pub(crate) mod price_guards;
 pub(crate) mod symbol_book;

@@ -6,7 +6,7 @@
 
 use crate::instrument::definition::Rules;
 use crate::instrument::fast_path_bounds::Window;
-use crate::instrument::interruptions::Interruptions;
+use crate::instrument::halt_and_auction_causes::Interruptions;
 use crate::instrument::move_state::MoveState;
 use crate::instrument::price_guards::Guards;
 use crate::tables::book_and_ladder_ids::{

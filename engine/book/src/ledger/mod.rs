@@ -7,7 +7,7 @@
 //! Not here: who may move money or see it (the session layer).
 //! Source: RULES.md, *The ledger*.
 
-mod auction_reservations;
+mod auction_funds_trial;
 mod balances;
 mod fast_path;
 pub(crate) mod holds;
@@ -23,7 +23,7 @@ pub(crate) use settlement::Roles;
 use crate::book::Book;
 use crate::tables::hash_table::{Table, zeroed};
 use alloc::vec::Vec;
-use auction_reservations::TrialReservation;
+use auction_funds_trial::TrialReservation;
 use balances::{Balances, Key};
 use fast_path::Pledge;
 use gavel_contract::{Additions, AssetTotals};

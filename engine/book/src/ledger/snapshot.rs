@@ -16,7 +16,7 @@
 use crate::book::Book;
 use crate::instrument::asset_amounts::LENT_MAX;
 use crate::instrument::asset_amounts::Stake;
-use crate::ledger::auction_reservations::TrialReservation;
+use crate::ledger::auction_funds_trial::TrialReservation;
 use crate::ledger::balances::{Key, with_reserve};
 use crate::ledger::transfer_deduplication::{Numbered, Text};
 use crate::ledger::transfers::Reservation;

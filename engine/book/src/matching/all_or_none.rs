@@ -9,7 +9,7 @@
 //! Source: the behaviour of Liquibook's tests of all-or-none orders.
 
 use crate::book::{Book, Step, Task};
-use crate::matching::aggressor_terms::Terms;
+use crate::matching::aggressor_price_and_stp_limits::Terms;
 use crate::matching::all_or_none_retry::AonRetry;
 use crate::reports::Emit;
 use crate::tables::orders::{Slot, flag};

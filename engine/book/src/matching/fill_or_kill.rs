@@ -7,7 +7,7 @@
 
 use crate::book::Book;
 use crate::ledger::paying;
-use crate::matching::aggressor_terms::Terms;
+use crate::matching::aggressor_price_and_stp_limits::Terms;
 use crate::tables::levels::{Level, LevelId};
 use crate::tables::orders::Slot;
 #[cfg(doc)]

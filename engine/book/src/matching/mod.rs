@@ -1,6 +1,6 @@
 //! Continuous trading: new orders, cancels and replaces, and the trades that they cause.
 
-pub(crate) mod aggressor_terms;
+pub(crate) mod aggressor_price_and_stp_limits;
 pub(crate) mod all_or_none;
 pub(crate) mod all_or_none_retry;
 pub(crate) mod cancel;

@@ -7,7 +7,7 @@
 //! The order of the checks is that of RULES.md, *A new order*.
 
 use crate::book::{Book, Step};
-use crate::instrument::interruptions::{Cause, InterruptionStart};
+use crate::instrument::halt_and_auction_causes::{Cause, InterruptionStart};
 use crate::matching::field_combinations::is_supported;
 use crate::reports::Emit;
 use crate::risk::order_exposure::Then;

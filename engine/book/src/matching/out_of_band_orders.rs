@@ -5,7 +5,7 @@
 //! is cancelled. So two limit orders trade only within the band, and neither the fast path nor an
 //! uncross needs to check it.
 //! Not here: cancelling them (scheduler/backlog.rs); the band of a market order
-//! (aggressor_terms.rs).
+//! (aggressor_price_and_stp_limits.rs).
 //! Source: RULES.md, *Price guards*.
 
 use crate::book::Book;

@@ -5,7 +5,7 @@
 
 use crate::book::Book;
 use crate::ledger::holds::paying;
-use crate::matching::aggressor_terms::Terms;
+use crate::matching::aggressor_price_and_stp_limits::Terms;
 use crate::matching::field_combinations::is_supported;
 use crate::tables::orders::order_of;
 use crate::tables::orders::{Order, Slot, flag};

@@ -14,7 +14,7 @@ use crate::reports::Emit;
 use crate::risk::order_exposure::Then;
 use crate::tables::book_and_ladder_ids::waiting;
 use crate::tables::ended_orders::EndedOrder;
-use crate::tables::order_auction_target::Call;
+use crate::tables::opening_or_closing_order::Call;
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{

@@ -27,7 +27,7 @@
 
 use crate::book::{Book, Step, Task};
 use crate::ledger::Roles;
-use crate::matching::aggressor_terms::Terms;
+use crate::matching::aggressor_price_and_stp_limits::Terms;
 use crate::reports::{Aggressor, Emit, Match};
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::{Order, Slot, flag};

@@ -32,7 +32,6 @@ mod order_machine;
 mod phases;
 mod price_guards;
 mod price_level_capacity;
-mod products;
 mod quotas;
 mod quote_amount_orders;
 mod recovery_halt;
@@ -46,6 +45,7 @@ mod symbol_move;
 mod symbols;
 #[cfg(test)]
 mod tests;
+mod tick_tables_and_contracts;
 mod transfers;
 mod venue_changes;
 mod volatility_auction;

@@ -5,7 +5,7 @@
 
 use super::holds::Stake;
 use super::scheduler::Deferral;
-use crate::tables::order_auction_target::Call;
+use crate::tables::opening_or_closing_order::Call;
 use gavel_types::{
     Account, ClOrdId, FirmId, Nanos, NewOrder, OpenOrder, OrdStatus, OrdType, OrderId, Price, Qty,
     SessionSlot, Side, StpInstruction, SymbolId, TimeInForce, exec_inst,

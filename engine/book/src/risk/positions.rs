@@ -7,7 +7,7 @@
 //! (position_tracking.rs).
 
 use crate::risk::AccountIndex;
-use crate::risk::pending_positions::PendingPositions;
+use crate::risk::open_quantity_without_position::PendingPositions;
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::linear_probing;
 use alloc::vec;

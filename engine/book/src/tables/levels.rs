@@ -7,7 +7,7 @@
 
 use crate::tables::book_and_ladder_ids::{BIDS, BookIndex, LadderId};
 use crate::tables::orders::{Node, Order, Orders, Slot};
-use crate::tables::read_counter::Meter;
+use crate::tables::read_count_for_tests::Meter;
 use alloc::vec::Vec;
 use core::hint::select_unpredictable;
 use gavel_simd::prefetch;

@@ -5,14 +5,14 @@
 //! Limits: the [`Quota`].
 //! Not here: sessions and cache holds (machine/), watches (service/).
 
+mod incremental_range_read;
 mod leases;
 mod range;
-mod scan;
 mod snapshot;
 mod txn;
 mod versions;
 
-pub(crate) use scan::Scan;
+pub(crate) use incremental_range_read::Scan;
 pub(crate) use snapshot::{SavedLease, SavedStore};
 
 use crate::etcd::*;

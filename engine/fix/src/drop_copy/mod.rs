@@ -16,18 +16,18 @@
 //! behind the ports [`Reading`] and [`Port`].
 
 mod copier;
+mod days_to_copy;
 mod reader;
 mod reader_io;
 mod reader_traits;
 mod session_report_source;
 #[cfg(test)]
 mod tests;
-mod trading_day_range;
 
 pub(crate) use copier::Copier;
+pub(crate) use days_to_copy::Scope;
+pub use days_to_copy::{Days, DaysOf};
 pub use reader_traits::{Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Units};
-pub(crate) use trading_day_range::Scope;
-pub use trading_day_range::{Days, DaysOf};
 
 use crate::session_state::Order;
 use crate::{Instruments, Now, Report, Session};

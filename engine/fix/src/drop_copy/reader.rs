@@ -7,10 +7,10 @@
 //! gone. Nothing at or before the starting position is copied.
 //! Limits: [`POLL_MIN`], [`POLL_MAX`], [`STRANGERS_MAX`].
 
+use super::days_to_copy::{Days, DaysOf, Due, Scope};
 use super::reader_io::{Exchange, index_of};
 use super::reader_traits::{Fill, Fills, Over, Port, Stored};
 use super::session_report_source::Source;
-use super::trading_day_range::{Days, DaysOf, Due, Scope};
 use super::{Item, Position, Task};
 use crate::Report;
 use gavel_types::{ExecBust, ExecId, Index, SessionUuid, Side, Stamp, Term, planted};

@@ -14,7 +14,7 @@ mod balances;
 mod cancel_and_replace;
 mod connection;
 mod delivery_tracking;
-mod drop_copy;
+mod drop_copy_requests;
 mod duplicate_requests;
 mod inbound_sequencing;
 mod instrument_fields;

@@ -6,13 +6,13 @@
 //! Limits: [`OUT_BYTES`] queued for sending; the receive buffer holds two frames of maximum length.
 //! Not here: authentication (authentication.rs).
 
+use super::advertised_node_text::Label;
 use super::authentication::{
     COMPRESSED, DATAGRAM_HEAD_BYTES, DatagramHead, FRAME_HEAD_BYTES, FrameHead, PLAIN, PROBE_LANE,
     REPORT, Session,
 };
 use super::compression::{Compressor, decompress};
 use super::datagram_fast_path::{DEFERRAL, EXPRESS, Merger};
-use super::node_label::Label;
 use super::udp_check::{PROBE, UdpCheck};
 use super::{OUT_BYTES, io_bytes};
 use gavel_contract::{DATAGRAM_BYTES_MAX, PEER_FRAME_BYTES_MAX};
@@ -95,7 +95,7 @@ impl Outgoing {
     }
 
     /// Queues a report on whether the peer's datagrams arrive (udp_check.rs), with this node's
-    /// label (node_label.rs). It is dropped if the buffer is full.
+    /// label (advertised_node_text.rs). It is dropped if the buffer is full.
     pub(super) fn push_report(&mut self, report: &[u8], label: &[u8]) {
         self.push_kind(REPORT, report, label);
     }

@@ -25,12 +25,12 @@ pub use control_handle::{PeerTrouble, PeerWatch};
 pub use handshake::{ask_history, connect_for_calls};
 pub use rpc::CallLink;
 
+use super::advertised_node_text::Label;
 use super::authentication::Session;
 use super::cluster_key::{ClusterKey, KEYS_MAX, Key};
-use super::node_label::Label;
 use super::refused_connections::{PeerCounts, Refusals};
 use super::{NODES_MAX, Peer, PeerOptions};
-use crate::doorbell;
+use crate::thread_wakeup;
 use address_book::{Slot, lock};
 use gavel_types::NodeId;
 use std::io;
@@ -112,7 +112,7 @@ struct Shared {
     /// The generation of this node's history (a restore or a new cluster begins a new one), sent to
     /// dialling peers in the handshake.
     history: AtomicU32,
-    /// The text that this node tells its peers (node_label.rs).
+    /// The text that this node tells its peers (advertised_node_text.rs).
     label: OnceLock<String>,
     /// Answers other members' calls (rpc.rs).
     handler: OnceLock<rpc::Handler>,
@@ -291,7 +291,7 @@ impl Shared {
 
     fn tell(&self, news: News) -> io::Result<()> {
         self.news.try_send(news).map_err(|_| io::ErrorKind::WouldBlock)?;
-        doorbell::ring();
+        thread_wakeup::ring();
         Ok(())
     }
 

@@ -16,6 +16,7 @@
 //! [`gavel_contract::PEER_FRAME_BYTES_MAX`].
 //! Not here: what a frame says (replication).
 
+mod advertised_node_text;
 mod authentication;
 mod buffer;
 mod cluster_key;
@@ -24,7 +25,6 @@ mod connector;
 mod datagram_fast_path;
 mod datagrams;
 mod dns;
-mod node_label;
 mod refused_connections;
 #[cfg(test)]
 mod tests;

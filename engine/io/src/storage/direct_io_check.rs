@@ -6,7 +6,7 @@
 //! require a larger alignment than the log's.
 //! Limits: before Linux 6.1, or if the file system reports no alignment, the caller must try it
 //! out.
-//! Not here: the fallback (write_mode_probe.rs, tailing.rs).
+//! Not here: the fallback (write_mode_probe.rs, live_segment_reader.rs).
 //! Source: open(2) O_DIRECT, statx(2) STATX_DIOALIGN.
 
 use super::write_buffers::ALIGNMENT_BYTES;

@@ -16,7 +16,7 @@ use super::uring_writer::Uring;
 use super::write_buffers::{ALIGNMENT_BYTES, Buffers};
 use super::write_mode_probe;
 use super::{
-    DurableMode, OPEN_SEGMENTS_MAX, StoreOptions, durability_checks, overwrite_in_place,
+    DurableMode, OPEN_SEGMENTS_MAX, StoreOptions, disable_copy_on_write, durability_checks,
     segment_file,
 };
 use crate::faults::{self, Step};
@@ -334,7 +334,7 @@ fn secure_newest(
 ) -> Result<(), StoreFault> {
     let mut is_renamed = false;
     for segment in newest(directory, segment_bytes)? {
-        match overwrite_in_place::secure(&directory.join(segment_file::file_name(segment))) {
+        match disable_copy_on_write::secure(&directory.join(segment_file::file_name(segment))) {
             Ok(renamed) => is_renamed |= renamed,
             Err(why) => notes.push(format!(
                 "{why}. On a full disk a write may find no room there, though the segment is whole: \

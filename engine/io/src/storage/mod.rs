@@ -9,17 +9,17 @@
 //! Source: open(2) O_DIRECT, pwritev2(2) RWF_DSYNC, io_uring_setup(2), io_uring_enter(2).
 
 mod direct_io_check;
+mod disable_copy_on_write;
 mod durability_checks;
 pub(crate) mod error_diagnosis;
+mod live_segment_reader;
 mod log_directory;
 mod log_store;
 mod meta_file;
-mod overwrite_in_place;
 mod read_ahead;
 mod segment_file;
 mod segment_preallocation;
 mod segment_recycling;
-mod tailing;
 mod thread_writer;
 mod tmpfs_writer;
 mod uring_writer;
@@ -28,12 +28,12 @@ mod write_mode_probe;
 
 pub use direct_io_check::is_in_memory;
 pub use durability_checks::{Keeps, Medium};
+pub use live_segment_reader::TailingReader;
 pub use log_directory::LogDirectory;
 pub use log_store::FileLogStore;
 pub use meta_file::Identity;
 pub use read_ahead::AheadReader;
 pub use segment_file::{SegmentReader, file_name as segment_file_name};
-pub use tailing::TailingReader;
 
 /// Segments that a store keeps open for writing: the one in use, the next, and those with writes
 /// still in flight.

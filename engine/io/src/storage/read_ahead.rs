@@ -10,10 +10,10 @@
 //! failed piece is requested.
 //! Limits: [`AHEAD`] pieces of [`PIECE_BYTES`] under way, [`HELD`] kept; one thread, which ends
 //! with the reader.
-//! Not here: logs that are being written (tailing.rs): a piece is read once.
+//! Not here: logs that are being written (live_segment_reader.rs): a piece is read once.
 
 use super::error_diagnosis::fault;
-use super::tailing::TailingReader;
+use super::live_segment_reader::TailingReader;
 use crate::cpu;
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo, StoreFault};
 use std::collections::{BTreeMap, VecDeque};

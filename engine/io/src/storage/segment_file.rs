@@ -144,7 +144,7 @@ impl SegmentReader {
                 let file = attempt(Step::Open, "opening", &path, || File::open(&path))?;
                 // Drop stale pages that an earlier process left in the page cache, which direct
                 // writes bypass. A length of 0 means all of the file.
-                crate::write_back::drop_pages(&file, 0, 0);
+                crate::background_file_writer::drop_pages(&file, 0, 0);
                 file
             }
         };

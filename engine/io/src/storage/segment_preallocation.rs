@@ -23,7 +23,7 @@ use super::error_diagnosis::{attempt, fault, refusal};
 use super::meta_file::sync_directory;
 use super::segment_recycling::{self, Freed};
 use super::write_buffers::Buffers;
-use super::{overwrite_in_place, segment_file};
+use super::{disable_copy_on_write, segment_file};
 use crate::cpu;
 use crate::faults::Step;
 use gavel_contract::{BufferId, SegmentNo, StoreFault, StoreFaultKind};
@@ -249,7 +249,7 @@ fn make(site: &Site, wanted: Wanted, zeros: &[u8], shared_state: &SharedState) -
         assert!(oldest < wanted.segment, "what is wanted is needed");
         let from = site.directory.join(segment_file::file_name(oldest));
         // If unsharing its blocks fails, reuse it anyway: a write that finds no space is retried.
-        let _ = overwrite_in_place::secure(&from);
+        let _ = disable_copy_on_write::secure(&from);
         give_name(&from, &path)?;
         return open(site, &path);
     }
@@ -345,7 +345,7 @@ fn pre_write(
     let mut how = OpenOptions::new();
     how.write(true).create(true).truncate(true).mode(0o600).custom_flags(flags);
     let file = attempt(Step::Create, "making", aside, || how.open(aside))?;
-    overwrite_in_place::write_in_place(&file);
+    disable_copy_on_write::write_in_place(&file);
     let is_in_memory = is_in_memory(&site.directory);
     let zeros = if is_in_memory { &zeros[..STEP_BYTES] } else { zeros };
     // On tmpfs a reservation takes all pages at once, which keeps a CPU from the orders.

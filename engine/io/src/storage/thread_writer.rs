@@ -144,7 +144,7 @@ fn work(
 fn land(landed: &mut rtrb::Producer<Landed>, done: Landed) {
     let pushed = landed.push(done).is_ok();
     assert!(pushed, "the result ring holds a result for every buffer");
-    crate::doorbell::ring();
+    crate::thread_wakeup::ring();
 }
 
 fn sync(file: RawFd) -> Result<(), i32> {

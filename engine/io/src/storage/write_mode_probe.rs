@@ -12,7 +12,7 @@ use super::thread_writer::{Habits, Writer};
 use super::tmpfs_writer::Inline;
 use super::uring_writer::Uring;
 use super::write_buffers::{ALIGNMENT_BYTES, Buffers};
-use super::{DurableMode, StoreOptions, direct_io_check, overwrite_in_place, segment_file};
+use super::{DurableMode, StoreOptions, direct_io_check, disable_copy_on_write, segment_file};
 use crate::faults::{self, Step};
 use gavel_contract::{BufferId, StoreFault};
 use std::fs::{File, OpenOptions};
@@ -59,12 +59,12 @@ pub(super) fn direct(directory: &Path, notes: &mut Vec<String>) -> Result<bool, 
 /// The reason why direct writes do not work on a file opened with O_DIRECT, if any.
 fn obstacle(file: &File, path: &Path, is_new: bool) -> Option<String> {
     if is_new {
-        overwrite_in_place::write_in_place(file);
+        disable_copy_on_write::write_in_place(file);
     }
     if let Some(why) = direct_io_check::obstacle(file) {
         return Some(why);
     }
-    if overwrite_in_place::is_copied_on_write(file) {
+    if disable_copy_on_write::is_copied_on_write(file) {
         return Some("btrfs uses copy-on-write for it (chattr +C is refused)".to_owned());
     }
     // The system may not report its alignment, so try a 4 KiB transfer at offset 4 KiB.

@@ -2,8 +2,8 @@
 //! filters simulate those kernels, in child processes, because a filter cannot be removed.
 
 use gavel_contract::{BufferId, LogDone, LogStore, LogWrite, SegmentNo};
+use gavel_io::close_sockets_on_kill::MemoryHolder;
 use gavel_io::cpu;
-use gavel_io::fast_exit::MemoryHolder;
 use gavel_io::storage::{DurableMode, FileLogStore, LogDirectory, StoreOptions, UringFlavour};
 use std::path::Path;
 use std::process::Command;

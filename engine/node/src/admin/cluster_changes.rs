@@ -5,7 +5,7 @@
 //! make a primary without a majority.
 //! Not here: when a change counts as in force (control/await_completion.rs).
 
-use crate::cluster::operator_request_checks::objection;
+use crate::cluster::membership_request_checks::objection;
 use crate::cluster::replicator_handle::ReplicatorHandle;
 use crate::control::membership_requests::{self, Role};
 use crate::control::{

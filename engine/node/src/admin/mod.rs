@@ -12,7 +12,7 @@ mod changes;
 mod cluster_changes;
 mod control_socket;
 mod dispatch;
-mod emergency_precedence;
+mod emergency_control_wins;
 mod export_caches;
 mod listen;
 mod reads;

@@ -3,13 +3,13 @@
 //! Not here: the dispatch of calls (dispatch.rs).
 
 use super::cluster_changes::Cluster;
-use super::emergency_precedence::EmergencyControls;
+use super::emergency_control_wins::EmergencyControls;
 use super::export_caches::{EndedUnits, Lookups};
 use crate::history::daily_trade_statistics::Volumes;
 use crate::observe::symbol_move_export::Pages;
 use crate::observe::{Examiner, host_metrics};
 use crate::start::Start;
-use crate::start::override_files::REHEARSAL;
+use crate::start::marker_files::REHEARSAL;
 use crate::venue::ReferenceDataHandle;
 use gavel_admin::health_rules;
 use gavel_api::model::{Host, Status};

@@ -1,6 +1,6 @@
 //! Ends the process when the replicator meets a fault.
 
-use crate::disk::archive_check;
+use crate::disk::log_behind_archive_check;
 use crate::disk::truncated_records::OrphanFiles;
 use crate::disk::vote_file::VoteFile;
 use crate::events::{self, event};
@@ -72,7 +72,7 @@ fn describe(fault: &ReplicatorFault) -> String {
              primary"
         ),
         ReplicatorFault::BehindArchive { last, archived } => {
-            archive_check::refusal(*last, *archived)
+            log_behind_archive_check::refusal(*last, *archived)
         }
         ReplicatorFault::Contradiction(node) => format!(
             "node {node} violates the consensus protocol: it would truncate committed records, \

@@ -2,14 +2,14 @@
 //!
 //! Not here: what a cluster does (gavel-replication); a member's files (disk).
 
-pub(crate) mod events;
 pub(crate) mod fail_stop;
+pub(crate) mod leader_change_events;
 pub(crate) mod log_repair;
-pub(crate) mod operator_request_checks;
+pub(crate) mod membership_request_checks;
 pub(crate) mod peer_network_maintenance;
 pub(crate) mod peer_rpc;
 pub(crate) mod replicator_handle;
 mod roster_updates;
+pub mod site_switch_checks;
 mod split_brain_guard;
 pub(crate) mod start_member;
-pub mod takeover_checks;

@@ -2,19 +2,19 @@
 //!
 //! Not here: the formats of the log and of snapshots (gavel-journal, gavel-pipeline).
 
-pub(crate) mod agent_types;
-pub(crate) mod archive_check;
 pub(crate) mod archive_folder;
 pub mod backup;
+pub(crate) mod concrete_node_types;
+pub(crate) mod configured_reference_data_file;
 pub(crate) mod deferred_error_drop;
 pub(crate) mod fail_stop;
 pub mod force_single_node;
 pub(crate) mod lock_data_directory;
+pub(crate) mod log_behind_archive_check;
 pub(crate) mod log_repair;
 pub(crate) mod members_file;
 pub(crate) mod node_kind;
 pub mod offline;
-pub(crate) mod reference_data_seed;
 pub(crate) mod salvage;
 pub mod state_digest;
 pub(crate) mod stored_config;

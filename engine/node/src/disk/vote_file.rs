@@ -267,7 +267,7 @@ fn write_all(
         if results.send(written.map(|()| write.seq)).is_err() {
             return;
         }
-        gavel_io::doorbell::ring();
+        gavel_io::thread_wakeup::ring();
     }
 }
 

@@ -11,7 +11,7 @@
 //! (venue/feed_sessions.rs).
 
 mod glimpse;
-mod output_status;
+mod line_status;
 mod rerequest;
 mod snapshot;
 
@@ -26,8 +26,8 @@ use gavel_pipeline::{Feed, FeedHistory, FeedLinks};
 use gavel_replication::ReadIndex;
 use gavel_session::FeedStatus;
 use gavel_types::{FeedChannel, FeedSession};
-use output_status::Outlet;
-pub(crate) use output_status::OutletHealth;
+use line_status::Outlet;
+pub(crate) use line_status::OutletHealth;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::sync::Arc;
@@ -181,7 +181,7 @@ impl Servers {
         }
         if !self.settings.interfaces.iter().all(Ipv4Addr::is_loopback) {
             let figures = Arc::clone(&self.figures);
-            spawn("gavel-lines", move || output_status::watch(&figures))?;
+            spawn("gavel-lines", move || line_status::watch(&figures))?;
         }
         Ok(())
     }

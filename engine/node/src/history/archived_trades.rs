@@ -9,7 +9,7 @@
 
 use super::cursors::NamedCursor;
 use super::positions_and_summaries::{Page, Position, Summary};
-use super::reused_names::Namesakes;
+use super::reused_instrument_names::Namesakes;
 use super::trade_filter::Selection;
 use super::trade_query::{all_transitions, select};
 use super::{FixOrders, Rows, Sides, TRADE_COLUMNS, parse_date, trades_with_fix_ids};

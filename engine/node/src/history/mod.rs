@@ -15,7 +15,7 @@ mod fix_identity_tracker;
 pub mod order_events;
 pub(crate) mod positions_and_summaries;
 pub(crate) mod postings;
-pub(crate) mod reused_names;
+pub(crate) mod reused_instrument_names;
 pub(crate) mod trade_filter;
 pub(crate) mod trade_query;
 mod trades_with_fix_ids;

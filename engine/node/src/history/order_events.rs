@@ -13,8 +13,8 @@ mod columns;
 mod csv_writer;
 mod fix_columns;
 mod report_buffer;
+mod reports_to_events;
 mod time_priority;
-mod tracker;
 
 use crate::disk::offline::{History, Played, Span};
 use anyhow::{Context, Result, anyhow};
@@ -24,9 +24,9 @@ use gavel_types::{
     Body, CommandKind, Index, LogRecord, Nanos, OrderState, Price, Qty, StpInstruction,
     TradingPhase, TrdMatchId,
 };
+use reports_to_events::Tracker;
 use std::io::Write;
 use std::sync::mpsc;
-use tracker::Tracker;
 
 /// The number of events at which a batch is sent to the thread that writes the text.
 const BATCH_EVENTS: usize = 1_024;

@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: duty cycles -> a [`Sample`] in a ring every [`INTERVAL_NS`].
 //! Invariants: no lock, allocation or system call; a sample that finds no room is skipped.
-//! Not here: what each agent's sample holds (agent_samples.rs).
+//! Not here: what each agent's sample holds (hot_thread_counters.rs).
 
 use gavel_contract::{Agent, Now};
 use gavel_link::{Reader, Writer, ring};

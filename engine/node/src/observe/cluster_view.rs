@@ -2,7 +2,7 @@
 //!
 //! Limits: lag in seconds has the resolution of the samples, 20 ms.
 
-use super::agent_samples::ReplicatorSample;
+use super::hot_thread_counters::ReplicatorSample;
 use super::member_storage_status::{directories, ids, pending_limits, transfer};
 use crate::control::digest_comparison::{self, Verification};
 use crate::control::health_fault_messages::failed_duties;

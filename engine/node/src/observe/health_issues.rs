@@ -16,7 +16,7 @@ pub use gavel_admin::health_rules::{ProbeKind, failures};
 pub use gavel_api::model::{HealthIssue, Severity, Status};
 
 use super::health_events::Episodes;
-use crate::cluster::events::Transitions;
+use crate::cluster::leader_change_events::Transitions;
 use crate::cluster::replicator_handle::ReplicatorHandle;
 use crate::events::{self, event};
 use gavel_api::lock;

@@ -10,7 +10,6 @@
 //! Not here: the health rules (gavel-admin); the committed state (`venue`).
 
 mod agent_probe;
-pub(crate) mod agent_samples;
 pub(crate) mod api_conversions;
 mod cluster_view;
 pub(crate) mod duty_probes;
@@ -19,15 +18,16 @@ pub(crate) mod executor_state_paging;
 mod health_events;
 pub mod health_issues;
 pub(crate) mod host_metrics;
+pub(crate) mod hot_thread_counters;
 mod latency;
 mod member_storage_status;
-pub(crate) mod monitor;
+pub(crate) mod metrics_collector;
 pub(crate) mod reload_result;
 pub(crate) mod status_builder;
 pub(crate) mod symbol_move_export;
 mod table_usage;
 pub(crate) mod xdp_status;
 
-pub(crate) use agent_samples::probes;
-pub(crate) use monitor::Agents;
+pub(crate) use hot_thread_counters::probes;
+pub(crate) use metrics_collector::Agents;
 pub(crate) use status_builder::Examiner;

@@ -4,11 +4,11 @@
 //! Invariants: the monitor is not locked while waiting, or while the disk is read.
 //! Not here: figures that only the admin API has (service.rs); the health rules (gavel-admin).
 
-use super::agent_samples::Readers;
 use super::api_conversions::old_rules;
 use super::health_issues::Diagnosis;
+use super::hot_thread_counters::Readers;
 use super::member_storage_status::ids;
-use super::monitor::{Agents, Monitor, STALL};
+use super::metrics_collector::{Agents, Monitor, STALL};
 use super::{host_metrics, reload_result, xdp_status};
 use crate::accepted_client_keys::Admitted;
 use crate::cluster::peer_network_maintenance;

@@ -5,9 +5,9 @@
 //! Limits: a stopping node waits at most [`DRAIN_TIME`] for its last records to be archived.
 
 use super::background_agent_thread::{self, AfterWork};
-use crate::disk::agent_types::Node;
 use crate::disk::archive_folder::digest;
 use crate::disk::archive_folder::{MEMO, OwnFolder};
+use crate::disk::concrete_node_types::Node;
 use crate::disk::offline::head_text;
 use crate::events::event;
 use crate::exit::{Failure, no_thread};

@@ -21,7 +21,7 @@ use crate::{admin, control};
 use gavel_contract::{Agent, CopyRule, Now};
 use gavel_directory::Directory;
 use gavel_io::clock::SystemClock;
-use gavel_io::doorbell::Sleeper;
+use gavel_io::thread_wakeup::Sleeper;
 use gavel_pipeline::{NewMachine, NoOrders, Replica, ReplicaParts, Sequencer};
 use gavel_replication::ReadIndex;
 use std::net::SocketAddr;

@@ -9,7 +9,7 @@
 //! Not here: what wakes a tile (gavel-io, doorbell.rs).
 
 use gavel_config::Idle;
-use gavel_io::doorbell::Sleeper;
+use gavel_io::thread_wakeup::Sleeper;
 use gavel_types::Nanos;
 use std::thread;
 use std::time::Duration;

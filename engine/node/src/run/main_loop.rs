@@ -4,7 +4,7 @@
 
 use super::archiving::Archiving;
 use super::background_agent_thread::AfterWork::{GoOn, Yield};
-use super::health_polling::Watch;
+use super::clock_and_disk_monitor::Watch;
 use super::signals::{Signal, Signals};
 use super::systemd::Supervisor;
 use super::{agent_thread, background_agent_thread, lifecycle_messages};
@@ -19,8 +19,8 @@ use crate::start::ready_file::ReadyFile;
 use crate::start::{Start, closed_venue_marker, config_warnings};
 use gavel_contract::{Agent, Clock};
 use gavel_io::clock::SystemClock;
+use gavel_io::close_sockets_on_kill::MemoryHolder;
 use gavel_io::cpu;
-use gavel_io::fast_exit::MemoryHolder;
 use gavel_pipeline::Handles;
 use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;

@@ -8,9 +8,9 @@
 
 use super::archiving::Archiving;
 use super::banner::{Banner, Times};
+use super::clock_and_disk_monitor::Watch;
 use super::duty_cycle_trace::Trace;
 use super::feed_thread_placement::{self, FEED, News, Waker};
-use super::health_polling::Watch;
 use super::idle_strategy::Idler;
 use super::main_loop::{Life, Serving, reexec};
 use super::order_transport_setup::{self, Transport};
@@ -21,7 +21,7 @@ use super::{agent_thread, authenticator, directory_registration, lifecycle_messa
 use crate::accepted_client_keys::KeySender;
 use crate::admin::{self, Listener};
 use crate::cluster::start_member::Member;
-use crate::disk::agent_types::Node;
+use crate::disk::concrete_node_types::Node;
 use crate::disk::fail_stop::FailStop;
 use crate::disk::lock_data_directory;
 use crate::events::{self, Kind, event};
@@ -37,9 +37,9 @@ use crate::void_poison_record::startup::{self, Next};
 use gavel_book::Book;
 use gavel_config::{HotAlloc, Tile};
 use gavel_contract::{Agent, Clock};
-use gavel_io::doorbell::Sleeper;
 use gavel_io::ed25519_auth::Ed25519;
 use gavel_io::tcp::{TcpEgress, TcpIngress};
+use gavel_io::thread_wakeup::Sleeper;
 use gavel_io::{allocation_guard, cpu, memory_locking};
 use gavel_pipeline::{Assembly, Handles, NewMachine};
 use gavel_types::Nanos;

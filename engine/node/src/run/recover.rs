@@ -3,14 +3,14 @@
 //! Inputs -> outputs: a locked data directory, a machine and its ports -> assembled agents.
 //! Invariants: a member's log is never served without its cluster.
 
+use super::clock_and_disk_monitor::Watch;
 use super::clock_step::ClockStep;
-use super::health_polling::Watch;
 use super::main_loop::reexec;
 use crate::cluster::fail_stop::FailStop;
 use crate::cluster::start_member::{self, Member};
-use crate::disk::agent_types::{Node, NodePorts};
+use crate::disk::concrete_node_types::{Node, NodePorts};
 use crate::disk::deferred_error_drop::relay_disk_full;
-use crate::disk::{archive_check, log_repair, stored_config, vote_file};
+use crate::disk::{log_behind_archive_check, log_repair, stored_config, vote_file};
 use crate::events;
 use crate::exit::{self, Failure};
 use crate::start::Start;
@@ -86,7 +86,7 @@ impl Storage {
         let log = self.directory.ahead_reader(&start.topology.housekeeping);
         let mut log = log.map_err(Failure::directory)?;
         let incarnation = self.incarnation;
-        let archive_end = archive_check::end(settings, Some(self.directory.node_id()));
+        let archive_end = log_behind_archive_check::end(settings, Some(self.directory.node_id()));
         let (mut node, member) = match &settings.cluster {
             None => {
                 let node = single((data, plan), make, &mut log, incarnation, clock, ports);
@@ -111,7 +111,7 @@ impl Storage {
             }
         };
         if let Some(end) = archive_end.filter(|_| member.is_none()) {
-            archive_check::check_single(data, node.handles.recovered.last, end)
+            log_behind_archive_check::check_single(data, node.handles.recovered.last, end)
                 .map_err(|why| Failure::new(exit::RECOVERY, why))?;
         }
         node.gateway.set_rehearsal(start.rehearsal.is_some());

@@ -9,7 +9,7 @@ pub mod closed_venue_marker;
 pub(crate) mod config_warnings;
 pub(crate) mod credentials;
 pub mod directory_server_credentials;
-pub(crate) mod override_files;
+pub(crate) mod marker_files;
 pub(crate) mod parser_memory_cap;
 pub(crate) mod path_expansion;
 pub(crate) mod ready_file;

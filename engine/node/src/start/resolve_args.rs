@@ -6,7 +6,7 @@
 use super::args::Args;
 use super::path_expansion::{COMMAND_LINE, Origin, absolute};
 use super::validated_inputs::Start;
-use super::{admin_credentials, override_files, thread_topology, xdp_checks};
+use super::{admin_credentials, marker_files, thread_topology, xdp_checks};
 use gavel_config::{ConfigError, Settings, parse_keys};
 use gavel_io::xdp::Redirect;
 use gavel_io::{cpu, ed25519_auth};
@@ -22,10 +22,10 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         None => key("node.data_dir").path(&settings.data_dir, &mut notes)?,
     });
     let flags = apply_flags(&args, &mut settings)?;
-    override_files::follow_site_switch(&mut settings);
+    marker_files::follow_site_switch(&mut settings);
     super::closed_venue_marker::follow(&mut settings)
         .map_err(|why| key("cluster.matching_rules_max").refuse("is too low", &why))?;
-    let rehearsal = override_files::confine_rehearsal(&mut settings);
+    let rehearsal = marker_files::confine_rehearsal(&mut settings);
     let keys = match &settings.keys {
         None => Vec::new(),
         Some(written) => {

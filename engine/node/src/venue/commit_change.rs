@@ -6,9 +6,9 @@
 //! Limits: each wait, for room in the log or for the commit, lasts at most [`CHANGE_TIMEOUT`].
 
 use super::reference_data_handle::ReferenceDataHandle;
-use crate::observe::agent_samples::ExecutorSample;
 use crate::observe::api_conversions::old_rules;
 use crate::observe::executor_queries::Query;
+use crate::observe::hot_thread_counters::ExecutorSample;
 use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait_closely};
 use gavel_api::model::{Consistency, Note};
 use gavel_api::{Problem, lock};

@@ -2,7 +2,7 @@
 
 use super::audit_trail;
 use crate::accepted_client_keys::Admitted;
-use crate::disk::reference_data_seed;
+use crate::disk::configured_reference_data_file;
 use crate::start::Start;
 use gavel_api::Problem;
 use gavel_book::Book;
@@ -40,7 +40,8 @@ impl Found {
     pub(crate) fn new(start: &Start, machine: &Sessioned<Book>, since: Nanos, now: Nanos) -> Self {
         let venue = VenueState::of(machine, &start.settings.plan.book.symbols);
         let presumed = || Seed::new(&start.settings, &start.keys).presumed(&venue);
-        let last = reference_data_seed::read(&start.settings.data_dir).unwrap_or_else(presumed);
+        let last =
+            configured_reference_data_file::read(&start.settings.data_dir).unwrap_or_else(presumed);
         let files = Files { keys: start.keys.clone(), last, since };
         let planned = files.plan(start, &venue, start.settings.cluster.is_none(), now);
         let admitted = Arc::new(files.admitted(start, &venue, planned.as_ref().ok()));

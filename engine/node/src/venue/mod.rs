@@ -15,7 +15,7 @@ mod closed_fix_sessions;
 pub(crate) mod commit_change;
 pub(crate) mod configured_reference_data;
 mod feed_sessions;
-mod history_fetcher;
+mod fetch_history_from_peers;
 mod history_from_archive;
 mod idempotency;
 mod ledger_transfers;
@@ -34,7 +34,7 @@ use crate::observe::Examiner;
 use gavel_pipeline::Handles;
 use std::sync::Arc;
 
-/// Starts the threads of reference_data_sync.rs and history_fetcher.rs on the caller's CPUs. A
+/// Starts the threads of reference_data_sync.rs and fetch_history_from_peers.rs on the caller's CPUs. A
 /// primary logs `admin_url` for its peers.
 pub(crate) fn start(
     node: (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
@@ -47,6 +47,6 @@ pub(crate) fn start(
     let reference_handle =
         Arc::new(ReferenceDataHandle::new(node, handles, (asker, keeper), found));
     reference_data_sync::start(&reference_handle, authenticator, admin_url, requests)?;
-    history_fetcher::start(&reference_handle)?;
+    fetch_history_from_peers::start(&reference_handle)?;
     Ok(reference_handle)
 }

@@ -10,7 +10,7 @@ use crate::cluster::replicator_handle::ReplicatorHandle;
 use crate::observe::Examiner;
 use crate::observe::api_conversions::not_primary;
 use crate::observe::executor_queries::Queries;
-use crate::observe::monitor::Monitor;
+use crate::observe::metrics_collector::Monitor;
 use crate::poll_with_deadline::CHANGE_TIMEOUT;
 use crate::start::Start;
 use gavel_api::model::Replication;

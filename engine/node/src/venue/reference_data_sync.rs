@@ -19,7 +19,7 @@ use super::configured_reference_data::{Files, context};
 use super::reference_data_handle::{ReferenceDataHandle, Request};
 use super::shadow_queries::SHADOW_WAIT;
 use crate::accepted_client_keys::KeySender;
-use crate::disk::reference_data_seed;
+use crate::disk::configured_reference_data_file;
 use crate::events::event;
 use crate::poll_with_deadline::wait_briefly;
 use crate::start::credentials::read_keys;
@@ -167,7 +167,7 @@ impl SyncThread {
         let Ok(file) = read_keys(path) else { return };
         let Files { keys, last, .. } = &mut *lock(&self.reference_handle.files);
         last.follow_keys(keys, &file, venue);
-        reference_data_seed::store(&settings.data_dir, last);
+        configured_reference_data_file::store(&settings.data_dir, last);
     }
 
     /// Updates the node's cached copy of the reference data, if the executor has applied a change
@@ -305,7 +305,7 @@ impl SyncThread {
         }
         if may_log || !is_pending || venue.settings.is_none() {
             ignored.iter().for_each(|why| event!(ConfigSuspect, "{why}"));
-            reference_data_seed::store(&start.settings.data_dir, &taken);
+            configured_reference_data_file::store(&start.settings.data_dir, &taken);
             lock(&reference_handle.files).last = taken;
         }
         Ok(())

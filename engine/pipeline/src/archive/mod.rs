@@ -17,16 +17,16 @@
 
 mod archiver;
 mod format;
-mod head_pointer;
 mod initial_config;
+mod newest_file_note;
 mod read;
 mod record_source;
 mod writer;
 
 pub use archiver::Archiver;
 pub use format::{FileKind, Gap, HASH_BYTES, Hash, Head, Header};
-pub use head_pointer::Memo;
 pub use initial_config::Founding;
+pub use newest_file_note::Memo;
 pub use read::{BadFile, Reader};
 pub(crate) use record_source::Fed;
 

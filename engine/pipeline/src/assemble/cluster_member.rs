@@ -12,7 +12,7 @@ use crate::config_compatibility::Given;
 use crate::first_record_of_term::NodeOpenings;
 use crate::peer_catch_up::{Retention, SnapshotSource, Supplier};
 use crate::restart::{MemberLog, StartRefusal, Vouched};
-use crate::rings::{MemberWires, REPLICATOR_SLOTS, Wires};
+use crate::ring_wiring::{MemberWires, REPLICATOR_SLOTS, Wires};
 use crate::sequencer::{MemberTail, Sequencer, SequencerLinks, TailLimits};
 use crate::snapshot;
 use alloc::sync::Arc;

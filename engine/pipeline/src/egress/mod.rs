@@ -13,10 +13,10 @@
 mod closing;
 mod connection;
 mod connection_ack_rule;
-mod gateway_requests;
 mod leadership;
 mod partial_frame;
 mod report_dispatch;
+mod requests_from_gateway;
 mod resend;
 mod resend_window;
 mod send_scheduler;

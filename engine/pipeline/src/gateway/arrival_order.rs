@@ -8,7 +8,7 @@
 //! 3. Logons, and connections that have exceeded their quota, share what the cycle has left.
 //!
 //! Invariants: a request is overtaken only while its own connection is backlogged, or waits for an
-//! answer (paused_input.rs, authentication.rs).
+//! answer (pause_during_mass_cancel.rs, authentication.rs).
 //! Limits: [`CLOSES_PER_CYCLE`].
 //! Not here: the budget of a cycle (input_quota.rs); the quota (ready_connections.rs); reading
 //! (frame_reader.rs).

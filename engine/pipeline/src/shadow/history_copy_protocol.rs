@@ -9,8 +9,8 @@
 //! Not here: whom to ask, and when (history_backfill.rs); sockets and authentication (gavel-io).
 
 use super::report_store::{ReportStore, Want};
-use crate::chunk_files::SEARCH_BYTES;
 use crate::snapshot::Header;
+use crate::store_chunk_files::SEARCH_BYTES;
 use crate::trades::{Collector, Cursor, Hole, TradeStore};
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -25,7 +25,6 @@ mod apply_loop;
 mod archiver_links;
 pub(crate) mod history_backfill;
 pub(crate) mod history_copy_protocol;
-pub(crate) mod history_maintenance;
 mod log_reader;
 mod log_retention;
 pub(crate) mod offline_replay;
@@ -34,6 +33,7 @@ mod read_pacing;
 mod report_server;
 pub(crate) mod report_store;
 mod scrub;
+pub(crate) mod scrub_and_repair_stores;
 mod snapshot_retention;
 mod start;
 mod state_comparison;
@@ -189,7 +189,7 @@ pub struct Shadow<M, R, F, C> {
     context: Context<F, C>,
     repair: Option<standby_state_repair::Source<M>>,
     report_server: ReportServer,
-    care: history_maintenance::Care,
+    care: scrub_and_repair_stores::Care,
     durable: Watermark,
     commit: Watermark,
     asked: Counter,
@@ -290,7 +290,7 @@ where
             },
             repair: None,
             report_server: ReportServer::new(fetches, fetched, plan.reports.pages),
-            care: history_maintenance::Care::default(),
+            care: scrub_and_repair_stores::Care::default(),
             durable,
             commit,
             asked,

@@ -12,7 +12,7 @@
 //! Limits: the Plan's read rate, [`LOG_STEP_BYTES`], [`REST_NS`]. A requested pass is not
 //! rate-limited.
 //! Not here: writing the snapshot (apply_loop.rs); stored reports and trades
-//! (history_maintenance.rs).
+//! (scrub_and_repair_stores.rs).
 
 use super::snapshot_retention::Kept;
 use super::{Context, ShadowNews};

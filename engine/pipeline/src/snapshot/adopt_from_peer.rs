@@ -14,8 +14,8 @@
 
 use super::format::{CHUNK_BYTES, HEADER_BYTES, Header, HeaderBytes, MACHINE_VERSION_1};
 use super::read::{BadSnapshot, check_file, header_of};
-use crate::chunk_files;
 use crate::config_compatibility::{Difference, Given};
+use crate::store_chunk_files;
 use alloc::vec;
 use gavel_contract::{Codec, FileName, FileStore, StoreFault};
 use gavel_journal::LogPoint;
@@ -65,7 +65,7 @@ fn copy(files: &mut impl FileStore, header: &Header) -> Result<(), StoreFault> {
     let index = header.index();
     let part = FileName::SnapshotPart(index);
     let half = FileName::SnapshotHalf(index);
-    chunk_files::set_reports_aside(files)?;
+    store_chunk_files::set_reports_aside(files)?;
     files.create(half)?;
     files.append(half, HeaderBytes::of(header).as_bytes())?;
     let mut bytes = vec![0; CHUNK_BYTES];

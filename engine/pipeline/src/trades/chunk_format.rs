@@ -3,7 +3,7 @@
 //! Invariants: a head has a checksum of itself and one of its rows. All numbers are little endian.
 
 use super::{Cursor, Trade};
-use crate::chunk_files::ChunkHead;
+use crate::store_chunk_files::ChunkHead;
 use alloc::borrow::ToOwned;
 use alloc::vec::Vec;
 use core::mem::offset_of;

@@ -12,7 +12,7 @@
 //! Not here: text formats and sums (gavel-node).
 
 mod chunk_format;
-mod collector;
+mod fills_to_trades;
 mod ledger_transfers;
 mod peer_copy;
 mod read;
@@ -22,7 +22,7 @@ mod store;
 mod tests;
 
 pub use chunk_format::{CHUNK_ROWS, Filter};
-pub use collector::{Collector, SymbolNames};
+pub use fills_to_trades::{Collector, SymbolNames};
 pub(crate) use read::Hole;
 pub use read::{Gap, Piece, StoredTrades};
 pub(crate) use store::TradeStore;

@@ -10,7 +10,7 @@ use super::chunk_format::{CHUNK_ROWS, HEAD_BYTES, Head, StorePosition};
 use super::read::{ChunkAt, Hole};
 use super::store::TradeStore;
 use super::{Cursor, Trade};
-use crate::chunk_files::{self, Unread};
+use crate::store_chunk_files::{self, Unread};
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore};
 use gavel_types::{Index, planted};
@@ -94,7 +94,7 @@ impl TradeStore {
     ) -> Option<u64> {
         let mut taken = 0;
         while !given.is_empty() {
-            let (head, whole) = chunk_files::take::<Head>(&mut given)?;
+            let (head, whole) = store_chunk_files::take::<Head>(&mut given)?;
             let is_older = head.to.cursor() <= self.stored.gathered_from.cursor();
             if !is_older || self.stored.overlapping(&head).is_some() {
                 continue;

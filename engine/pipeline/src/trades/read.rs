@@ -5,7 +5,7 @@
 
 use super::chunk_format::{Filter, HEAD_BYTES, Head, StorePosition};
 use super::{Cursor, Trade};
-use crate::chunk_files::unreadable;
+use crate::store_chunk_files::unreadable;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;

@@ -9,7 +9,7 @@ use super::chunk_format::{HEAD_BYTES, Head, StorePosition};
 use super::read::{ChunkAt, Piece, StoredTrades};
 use super::store::{StoredFile, TradeStore, differ, mark_of};
 use super::{Collector, Cursor};
-use crate::chunk_files::{self, Inbox};
+use crate::store_chunk_files::{self, Inbox};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -114,7 +114,7 @@ impl TradeStore {
     ) -> Option<String> {
         let name = FileName::Trades(number);
         let is_fetched = number >= FileName::FETCHED;
-        let (all, invalid) = chunk_files::heads::<Head>(files, name, bytes);
+        let (all, invalid) = store_chunk_files::heads::<Head>(files, name, bytes);
         let mut used = all.iter().take_while(|(_, head)| head.to.index <= applied).count();
         self.owes_chunk |= used < all.len();
         self.inbox.pass(number);

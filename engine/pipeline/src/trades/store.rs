@@ -11,7 +11,7 @@
 use super::Trade;
 use super::chunk_format::{CHUNK_ROWS, Head, StorePosition};
 use super::read::{ChunkAt, StoredTrades};
-use crate::chunk_files::{self, Inbox, Unread};
+use crate::store_chunk_files::{self, Inbox, Unread};
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -206,12 +206,12 @@ impl TradeStore {
         files: &mut impl FileStore,
     ) -> Result<Vec<u8>, Unread> {
         let place = (FileName::Trades(chunk.file), chunk.offset_bytes);
-        let loaded = chunk_files::load::<Head>(files, place, chunk.head.packed_bytes);
+        let loaded = store_chunk_files::load::<Head>(files, place, chunk.head.packed_bytes);
         if let Err(Unread::Damaged(what)) = &loaded {
             self.forget(|it| it.place() == chunk.place());
             // The file may have been replaced or cut short, so nothing more is appended to it.
             self.number += u64::from(chunk.file == self.number);
-            if *what == chunk_files::missing(place.0) {
+            if *what == store_chunk_files::missing(place.0) {
                 // A deleted file must not count against the bound beside its fetched copy.
                 self.remove_file(chunk.file, files);
             }
@@ -292,12 +292,15 @@ impl TradeStore {
 
     fn counted_bytes(&self) -> u64 {
         let live_bytes = self.files.values().map(|file| file.live_bytes).sum();
-        chunk_files::counted_bytes(live_bytes, self.files.values().map(|file| file.bytes).sum())
+        store_chunk_files::counted_bytes(
+            live_bytes,
+            self.files.values().map(|file| file.bytes).sum(),
+        )
     }
 
     /// True if a store of this size has no room for another file.
     pub(super) fn is_full_at(&self, bytes: u64) -> bool {
-        let file_bytes_max = self.bytes_max / FILES_IN_BOUND + chunk_files::SEARCH_BYTES;
+        let file_bytes_max = self.bytes_max / FILES_IN_BOUND + store_chunk_files::SEARCH_BYTES;
         bytes + file_bytes_max.min(self.bytes_max / 2) > self.bytes_max
     }
 

@@ -4,8 +4,8 @@
 //! ```text
 //! record --> the machine --> reports ---------> the caller's outbox
 //!                       \--> staged events ---> publisher.rs --> numbered messages
-//!            then status_messages.rs: sessions, instruments, imbalances -/
-//!                 book_refresh.rs: whole books, in steps ----------/
+//!            then instrument_status_and_imbalances.rs: sessions, instruments, imbalances -/
+//!                 republish_books.rs: whole books, in steps ----------/
 //! ```
 //!
 //! Inputs -> outputs: Feed records, the book's events -> [`gavel_types::FeedMessage`]s.
@@ -15,14 +15,14 @@
 //! Not here: waiting for the commit, and sending (gavel-pipeline).
 
 mod auction_crosses;
-mod book_refresh;
 mod busts;
 mod consistency_checker;
 mod glimpse;
+mod instrument_status_and_imbalances;
 mod publisher;
+mod republish_books;
 mod saved_state;
 mod session_rollover;
-mod status_messages;
 
 pub use consistency_checker::FeedCheck;
 pub(crate) use publisher::Publisher;
@@ -46,8 +46,9 @@ const STAGED_EVENTS: usize = STAGED_REPORTS * EVENTS_PER_REPORT;
 // One call's messages must fit in `FEED_BURST`. An event makes at most three on average: one that
 // announces an instrument or ends an auction makes more, but comes with events that make none. The
 // session layer adds at most `BURST` events of its own.
-const _: () =
-    assert!(3 * (STAGED_EVENTS + BURST) + status_messages::MESSAGES_PER_CALL <= FEED_BURST);
+const _: () = assert!(
+    3 * (STAGED_EVENTS + BURST) + instrument_status_and_imbalances::MESSAGES_PER_CALL <= FEED_BURST
+);
 
 /// The feed's current session, and its next message numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -228,7 +229,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
-    /// Runs status_messages.rs, once the machine has finished the record.
+    /// Runs instrument_status_and_imbalances.rs, once the machine has finished the record.
     #[inline(always)]
     fn finish_published(&mut self, progress: StepResult, sink: &mut Sink<'_>) -> StepResult {
         if progress == StepResult::Paused {

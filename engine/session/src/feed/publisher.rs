@@ -1,6 +1,6 @@
 //! Turns the book's events into numbered messages. An instrument's *place* (`at`) is its index in
 //! [`Publisher::instruments`]. A *refresh* adds or deletes a whole book's orders in steps
-//! (book_refresh.rs).
+//! (republish_books.rs).
 //!
 //! Invariants: a message names no firm and no OrderID. An order's reference is the number of the
 //! message that added it, so an iceberg's refill looks like any new order. An all-or-none order has
@@ -9,8 +9,8 @@
 
 use super::FeedStatus;
 use super::auction_crosses::Cross;
-use super::book_refresh::{Cursor, STEPS_PER_RECORD};
 use super::busts::{PRINTED_MAX, Printed};
+use super::republish_books::{Cursor, STEPS_PER_RECORD};
 use crate::reference_data::halt_publication::shown_phase;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;

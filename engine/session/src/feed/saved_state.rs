@@ -11,9 +11,9 @@
 
 use super::FeedStatus;
 use super::auction_crosses::Cross;
-use super::book_refresh::Cursor;
 use super::busts::{PRINTED_MAX, Printed};
 use super::publisher::{Instrument, Publisher, Stage};
+use super::republish_books::Cursor;
 use alloc::collections::VecDeque;
 use gavel_contract::{BadState, StateSink, StateSource};
 use gavel_types::{FeedSession, FeedZone, Nanos, Stamp};

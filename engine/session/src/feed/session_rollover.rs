@@ -2,11 +2,11 @@
 //!
 //! Invariants: once the log has the feed's zone, a record is published in a session of its own day,
 //! and ITCH's times are those of the wall clock.
-//! Not here: announcing instruments and showing their books (status_messages.rs, book_refresh.rs).
+//! Not here: announcing instruments and showing their books (instrument_status_and_imbalances.rs, republish_books.rs).
 
 use super::FeedStatus;
-use super::book_refresh::{Cursor, STEPS_PER_RECORD};
 use super::publisher::{Address, Publisher, Sink};
+use super::republish_books::{Cursor, STEPS_PER_RECORD};
 use gavel_types::SystemEventCode::{
     EndOfMarketHours, EndOfMessages, EndOfSystemHours, StartOfMessages,
 };

@@ -17,6 +17,7 @@ mod audit_text;
 mod audit_trail;
 mod change_builder;
 mod change_commit;
+mod change_conflict_detection;
 mod change_validation;
 mod client_notices;
 mod contract_expiry;
@@ -25,7 +26,6 @@ mod instrument_fingerprint_check;
 mod permissions;
 mod phase_transitions;
 mod quotas;
-mod revisions;
 mod row_store;
 mod session_risk_controls;
 mod slot_release;
@@ -46,6 +46,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use audit_trail::Trail;
 use change_commit::Staged;
+use change_conflict_detection::Revisions;
 use gavel_types::limits::{
     AUDIT_BYTES_MAX, CHANGE_STEPS_MAX, EMERGENCY_ROWS_MAX, NOTE_BYTES_MAX, REFERENCE_DATA_ROWS_MAX,
 };
@@ -55,7 +56,6 @@ use gavel_types::{
     ROW_BYTES, SessionUuid, SettingsEntry, Sharing, Stamp, SymbolId, Table, TickTable, TradeFunds,
     TradingDay, Transition, TrdMatchId, VenueCommand,
 };
-use revisions::Revisions;
 use row_store::Rows;
 use zerocopy::{FromBytes, IntoBytes, TryFromBytes};
 

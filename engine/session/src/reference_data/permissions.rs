@@ -6,8 +6,8 @@
 //! from the record that revokes it, whenever its connection ends.
 //! A FIX session has the rights of its entry, never those of the gateway's key.
 
+use super::change_conflict_detection::Revisions;
 use super::change_validation::allows;
-use super::revisions::Revisions;
 use crate::apply::Right;
 use crate::{Session, Sessioned, feed};
 use gavel_contract::{OrderMachine, Outbox, StepResult};

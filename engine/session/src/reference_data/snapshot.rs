@@ -6,8 +6,8 @@
 //! | from version 5: the number of transfers | rollbacks |
 //! ```
 
+use super::change_conflict_detection::Revisions;
 use super::change_validation::is_valid;
-use super::revisions::Revisions;
 use crate::Sessioned;
 use gavel_contract::{BadState, OrderMachine, StateSink, StateSource};
 use gavel_types::{Feature, Nanos, Stamp, Table, VenueCommand, VenueStep};

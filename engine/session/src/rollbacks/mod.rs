@@ -12,11 +12,11 @@
 
 mod closed_fix_sessions;
 mod halts_and_voided_records;
-mod outages;
+mod lost_history_periods;
 mod voided_transfers;
 
 pub use halts_and_voided_records::{Poison, VOID_NOTE};
-pub use outages::Break;
+pub use lost_history_periods::Break;
 
 use crate::apply::Right;
 use crate::reference_data::AuditText;
@@ -28,7 +28,7 @@ use gavel_types::{
     AdminStart, Body, EstablishSession, EstablishmentRejectCode, Feature, FirmId, Index, KeyRole,
     LogRecord, Memo, Nanos, RulesVersion, SessionSlot, Stamp, Term,
 };
-use outages::Breaks;
+use lost_history_periods::Breaks;
 use voided_transfers::VoidedTransfers;
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
@@ -131,7 +131,10 @@ impl Rollbacks {
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {
-        self.list.capacity() * size_of::<Rollback>() + Breaks::MEMORY_BYTES + Closed::MEMORY_BYTES + VoidedTransfers::MEMORY_BYTES
+        self.list.capacity() * size_of::<Rollback>()
+            + Breaks::MEMORY_BYTES
+            + Closed::MEMORY_BYTES
+            + VoidedTransfers::MEMORY_BYTES
     }
 
     pub(crate) fn save(&self, out: &mut impl StateSink) {

@@ -4,7 +4,7 @@
 //! adopts the host's database. A trading day that has begun keeps its instants even then.
 
 use super::Rules;
-use super::past_transitions::runs;
+use super::keep_todays_transitions::runs;
 use crate::time_zone::{Instants, LAST_DAYS, resolve, zone};
 use gavel_config::InvalidField;
 use gavel_types::{Nanos, TradingDay, Transition};
@@ -33,7 +33,7 @@ impl LoggedTransitions {
         let mut closed_s = 0;
         for run in runs(transitions) {
             let opens_from_s = std::mem::replace(&mut closed_s, run[run.len() - 1].at_s);
-            // A run that has ended may be of older rules (past_transitions.rs).
+            // A run that has ended may be of older rules (keep_todays_transitions.rs).
             if run.iter().all(|transition| transition.at() <= now) {
                 continue;
             }

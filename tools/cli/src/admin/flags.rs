@@ -7,7 +7,7 @@
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
-use gavel_api::flags_and_columns::{Field, Fields, Kind};
+use gavel_api::venue_setting_macros::{Field, Fields, Kind};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 

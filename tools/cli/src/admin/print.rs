@@ -5,11 +5,11 @@
 use super::answer::parse;
 use super::screen;
 use anyhow::Result;
-use gavel_api::flags_and_columns::{Fields, Section};
 use gavel_api::model::{
     Applied, Audit, Bands, Book, ConfigCheck, Configuration, Difference, Instrument, KillSwitches,
     Level, Limits, Order, Scope, ScopedLimit, Sessions, Status, SymbolSettings, Symbols,
 };
+use gavel_api::venue_setting_macros::{Fields, Section};
 use gavel_text::printable;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -12,7 +12,7 @@ use gavel_command::order_port_probe::serving_primary;
 use gavel_contract::{Clock, Now};
 use gavel_io::clock::SystemClock;
 use gavel_node::force_single_node::{self, Question, last_record, next_step, question};
-use gavel_node::takeover_checks::Survivor;
+use gavel_node::site_switch_checks::Survivor;
 use gavel_node::{backup, closed_venue_marker};
 use gavel_types::{Nanos, Stamp};
 use std::io::Write;

@@ -56,9 +56,9 @@ const SLEEPERS: &[(&str, &str)] = &[
     ),
     ("engine/node/src/observe/", "the period of the diagnosis, and polls of another process"),
     ("engine/node/src/cluster/", "the replicator wakes no other thread, so its results are polled"),
-    ("engine/node/src/feed/output_status.rs", "polls the links: a node may open no netlink socket"),
+    ("engine/node/src/feed/line_status.rs", "polls the links: a node may open no netlink socket"),
     (
-        "engine/node/src/venue/history_fetcher.rs",
+        "engine/node/src/venue/fetch_history_from_peers.rs",
         "a bound on speed, and polls of the shadow's state",
     ),
     ("engine/node/src/venue/history_from_archive.rs", "polls how far the archive reaches"),

@@ -3,7 +3,7 @@
 use crate::instrument::definition::Rules;
 use crate::instrument::price_guards::Guards;
 use crate::tables::ended_orders::EndedOrder;
-use crate::tables::order_auction_target::Call;
+use crate::tables::opening_or_closing_order::Call;
 use crate::tables::orders::flag;
 use gavel_contract::{MoveRefusal, MoveRow};
 use gavel_types::{

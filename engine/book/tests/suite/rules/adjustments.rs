@@ -1,6 +1,6 @@
 //! Examples for RULES.md, "Scoped limits" and "Adjustments".
 
-use super::products::with_contract;
+use super::tick_tables_and_contracts::with_contract;
 use super::*;
 
 const HOLDER: HolderId = HolderId { firm: FirmId::NONE, account: Account(7) };

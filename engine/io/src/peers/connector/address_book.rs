@@ -6,7 +6,7 @@
 //! on threads that may allocate, once per id.
 //! Not here: who the members are (replication).
 
-use super::super::node_label::Label;
+use super::super::advertised_node_text::Label;
 use super::super::{NODES_MAX, Peer};
 use super::dialler::dial;
 use super::{News, Shared};

@@ -9,7 +9,7 @@
 //! Limits: [`ATTEMPTS_MAX`].
 //! Not here: what a request means (gavel-venue).
 
-use crate::admin::emergency_precedence::firms_of;
+use crate::admin::emergency_control_wins::firms_of;
 use crate::admin::service::Service;
 use crate::observe::executor_queries::Query;
 use crate::venue::commit_change::{UNFINISHED, refusal};

@@ -18,7 +18,7 @@ use gavel_book::SymbolSettings;
 use gavel_session::reference_data::Draft;
 use gavel_session::symbol_move::MoveState;
 use gavel_types::{Feature, Price, Product, SetPhase, SteeringResult, SymbolId, TradingPhase};
-use gavel_venue::define_and_bands::{self, SymbolPlan};
+use gavel_venue::define_and_bands_commands::{self, SymbolPlan};
 use gavel_venue::{VenueState, is_signed, quantity, shown_product, snake_case};
 
 const INVALID_ORDERS: &str = "The symbol has resting orders that the definition does not fit. Cancel them \
@@ -51,8 +51,12 @@ impl Service {
             unknown
         })?;
         let before = self.settings_to_change(symbol)?;
-        let plan =
-            define_and_bands::plan_definition(symbol, before, new, self.reference_handle.rules())?;
+        let plan = define_and_bands_commands::plan_definition(
+            symbol,
+            before,
+            new,
+            self.reference_handle.rules(),
+        )?;
         self.check_against_book(&plan.after)?;
         let definition = plan.after.definition;
         let is_in_force = |now: &SymbolSettings| now.definition == definition;
@@ -87,7 +91,7 @@ impl Service {
     ) -> Result<Applied, Problem> {
         let before = self.settings_to_change(self.reference_handle.symbol_id(name)?)?;
         let before = before.ok_or_else(|| VenueState::unknown_symbol(name))?;
-        let reference = define_and_bands::price_field("reference", &new.reference)?;
+        let reference = define_and_bands_commands::price_field("reference", &new.reference)?;
         if reference.is_some_and(|it| it <= Price(0)) && !is_signed(&before.definition) {
             return Err(Problem::invalid("reference must be above 0."));
         }
@@ -140,7 +144,8 @@ impl Service {
     ) -> Result<Applied, Problem> {
         let before = self.settings_to_change(self.reference_handle.symbol_id(name)?)?;
         let before = before.ok_or_else(|| VenueState::unknown_symbol(name))?;
-        let plan = define_and_bands::plan_bands(before, new, self.reference_handle.rules())?;
+        let plan =
+            define_and_bands_commands::plan_bands(before, new, self.reference_handle.rules())?;
         let SymbolSettings { bands, ranges, .. } = plan.after;
         // The executor counts the orders, so that bands can be set while the shadow is behind.
         let orders_beyond = if bands.low == before.bands.low && bands.high == before.bands.high {
@@ -148,7 +153,7 @@ impl Service {
         } else {
             self.reference_handle.query(Query::Bands(bands), Consistency::Stale)?.beyond_bands
         };
-        let effect = define_and_bands::effect_of_bands(new, orders_beyond)?;
+        let effect = define_and_bands_commands::effect_of_bands(new, orders_beyond)?;
         let is_in_force = |now: &SymbolSettings| now.bands == bands && now.ranges == ranges;
         let mut applied =
             self.change_symbol(&plan, SymbolCommand::Bands(bands), is_in_force, caller, dry_run)?;

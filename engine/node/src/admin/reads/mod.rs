@@ -2,9 +2,9 @@
 
 mod audit_trail;
 mod balances;
-mod drop_copy_units;
 mod fix_order_ids;
 mod fix_sessions;
+mod instrument_scale_for_drop_copy;
 mod market_overview;
 mod orders;
 mod postings;

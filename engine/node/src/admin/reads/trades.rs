@@ -13,7 +13,7 @@ use crate::admin::service::Service;
 use crate::control::membership_requests::Role;
 use crate::history::cursors::{NamedCursor, basis, parse_basis};
 use crate::history::positions_and_summaries::{Page, Position, Summary};
-use crate::history::reused_names::Namesakes;
+use crate::history::reused_instrument_names::Namesakes;
 use crate::history::trade_filter::{Days, Missing, Scanned, Selection, Store};
 use crate::history::trade_query::{current_days, id_words, lacks, named, select};
 use crate::history::{Rows, TRADE_COLUMNS};

@@ -18,7 +18,7 @@ mod staleness_check;
 use super::offline::{self, StoredLog};
 use super::{node_kind, stored_config};
 use crate::poison::guarded_replay::Poisoned;
-use crate::start::override_files::REHEARSAL;
+use crate::start::marker_files::REHEARSAL;
 use anyhow::{Context, Result, anyhow, ensure};
 use files::Target;
 use gavel_contract::{FileName, LogReader, SegmentNo};

@@ -14,7 +14,7 @@ use crate::disk::offline::{self, Moment, StoredLog};
 use crate::disk::{node_kind, vote_file};
 use crate::poison::guarded_replay;
 use crate::start::closed_venue_marker;
-use crate::start::override_files::REHEARSAL;
+use crate::start::marker_files::REHEARSAL;
 use anyhow::{Result, ensure};
 use gavel_io::storage::Identity;
 use gavel_journal::LogPoint;

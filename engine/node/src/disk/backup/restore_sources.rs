@@ -6,7 +6,7 @@ use crate::disk::archive_folder::digest;
 use crate::disk::offline::{self, Moment, StoredArchive};
 use crate::disk::salvage::Source;
 use crate::disk::{node_kind, stored_config};
-use crate::start::override_files::REHEARSAL;
+use crate::start::marker_files::REHEARSAL;
 use anyhow::{Result, bail, ensure};
 use gavel_config::Settings;
 use gavel_contract::{FileName, Plan};

@@ -1,6 +1,6 @@
 //! A chunk of stored reports: its header, and how its frames are packed.
 
-use crate::chunk_files::ChunkHead;
+use crate::store_chunk_files::ChunkHead;
 use alloc::borrow::ToOwned;
 use alloc::vec::Vec;
 use gavel_contract::Codec;

@@ -3,7 +3,7 @@
 use super::ReportStore;
 use super::admin_api_reads::ReportsFrom;
 use super::chunk_format::Chunk;
-use crate::chunk_files;
+use crate::store_chunk_files;
 use gavel_contract::{Codec, FileName, FileStore, StoreFault};
 use gavel_types::{Index, Nanos, SessionSlot};
 use gavel_wire::frame::split_server;
@@ -16,7 +16,8 @@ impl ReportStore {
         for listed in files.list()? {
             let FileName::Reports(number @ 0..FileName::FORMER) = listed.name else { continue };
             let mut file = self.new_file(number);
-            for (_, chunk) in chunk_files::heads::<Chunk>(files, listed.name, listed.bytes).0 {
+            for (_, chunk) in store_chunk_files::heads::<Chunk>(files, listed.name, listed.bytes).0
+            {
                 file.count(&chunk);
             }
             weight_bytes += file.weight_bytes.max(listed.bytes);

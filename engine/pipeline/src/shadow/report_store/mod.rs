@@ -21,17 +21,17 @@ pub(crate) mod admin_api_reads;
 mod chunk_format;
 mod disk_full;
 pub(crate) mod file_scan;
+mod keep_across_snapshot_install;
 mod missing_oldest_reports;
 mod peer_copy;
-mod pre_snapshot_salvage;
 mod rebuild_index;
 mod resend_reads;
 mod retention;
 #[cfg(test)]
 mod tests;
 
-use crate::chunk_files::Inbox;
 pub(crate) use crate::resend_fetch_messages::PAGE_BYTES;
+use crate::store_chunk_files::Inbox;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -167,7 +167,7 @@ pub(crate) struct ReportStore {
     inbox: Inbox,
     waiting: disk_full::Waiting,
     /// The reports from before an installed snapshot, while some may be needed
-    /// (pre_snapshot_salvage.rs).
+    /// (keep_across_snapshot_install.rs).
     former: Option<Box<Self>>,
     /// The newest record of the files that were evicted since the start.
     evicted: Index,

@@ -8,7 +8,7 @@
 
 use super::chunk_format::{CHUNK_HEAD_BYTES, Chunk, ChunkBytes, pack, unpack};
 use super::{ChunkAt, FILES_IN_BOUND, ReportStore};
-use crate::chunk_files::{self, Unread};
+use crate::store_chunk_files::{self, Unread};
 use alloc::collections::{BTreeSet, BinaryHeap};
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore, StoreFaultKind};
@@ -184,7 +184,7 @@ impl ReportStore {
         if let Some(waiting) = self.waiting.get(&at) {
             return Ok(waiting.clone());
         }
-        let loaded = chunk_files::load(
+        let loaded = store_chunk_files::load(
             files,
             (FileName::Reports(at.file), at.offset_bytes),
             at.packed_bytes,
@@ -209,7 +209,7 @@ impl ReportStore {
     ) -> Option<u64> {
         let mut taken = 0;
         while !given.is_empty() {
-            let (chunk, whole) = chunk_files::take::<Chunk>(&mut given)?;
+            let (chunk, whole) = store_chunk_files::take::<Chunk>(&mut given)?;
             let number = self.inbox.number;
             let end = chunk.first.0 + u64::from(chunk.count);
             let history = self.histories.get_mut(chunk.slot.0 as usize);

@@ -2,7 +2,7 @@
 
 use super::chunk_format::Chunk;
 use super::{ChunkAt, History, ReportStore, StoredFile};
-use crate::chunk_files;
+use crate::store_chunk_files;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
@@ -37,7 +37,7 @@ impl ReportStore {
                 files.remove(file.name)?;
                 continue;
             }
-            let (heads, invalid) = chunk_files::heads::<Chunk>(files, file.name, file.bytes);
+            let (heads, invalid) = store_chunk_files::heads::<Chunk>(files, file.name, file.bytes);
             if is_fetched && heads.iter().any(|(_, chunk)| chunk.last_index > applied) {
                 files.remove(file.name)?;
                 continue;
@@ -62,7 +62,7 @@ impl ReportStore {
                 let histories = self.histories.iter().map(unended).collect();
                 Self { histories, ..Self::empty(self.plan) }
             });
-            let (heads, _) = chunk_files::heads::<Chunk>(files, file.name, file.bytes);
+            let (heads, _) = store_chunk_files::heads::<Chunk>(files, file.name, file.bytes);
             store.index_file(number, file.bytes, &heads);
         }
         let mut former = former?;

@@ -7,7 +7,7 @@ use super::chunk_format::CHUNK_HEAD_BYTES;
 use super::{
     CHUNK_WEIGHT_MIN, ChunkAt, FILES_IN_BOUND, History, PACKED_BYTES_MAX, ReportStore, StoredFile,
 };
-use crate::chunk_files;
+use crate::store_chunk_files;
 use gavel_contract::{FileName, FileStore, StoreFault};
 use gavel_types::Index;
 
@@ -39,7 +39,7 @@ impl ReportStore {
 
     fn weight_bytes(&self) -> u64 {
         let live_bytes = self.files.iter().map(|file| file.weight_bytes).sum();
-        chunk_files::counted_bytes(live_bytes, self.files.iter().map(|file| file.bytes).sum())
+        store_chunk_files::counted_bytes(live_bytes, self.files.iter().map(|file| file.bytes).sum())
     }
 
     /// Stops counting a damaged or replaced chunk against the bound.

@@ -496,7 +496,7 @@ fn reports_from_before_an_installed_snapshot_fill_a_gap_unless_they_are_of_an_ea
         bench.index = giver.index;
         // The second snapshot comes before anything is fetched.
         for _ in 0..2 {
-            crate::chunk_files::set_reports_aside(&mut bench.files).unwrap();
+            crate::store_chunk_files::set_reports_aside(&mut bench.files).unwrap();
             bench.reopen(giver.sessions.clone(), 0);
         }
         copy(&mut bench, &mut giver);

@@ -5,8 +5,8 @@
 
 use super::split_brain_guard::ask_histories;
 use super::start_member::peer_options;
-use crate::disk::{archive_check, members_file, stored_config};
-use crate::start::override_files::REHEARSAL;
+use crate::disk::{log_behind_archive_check, members_file, stored_config};
+use crate::start::marker_files::REHEARSAL;
 use gavel_config::{Settings, expand};
 use gavel_contract::MemberRole;
 use gavel_io::peers::ClusterKey;
@@ -71,6 +71,6 @@ impl Survivor {
     /// The last record of the member's archive, to which other members may have written too.
     #[must_use]
     pub fn last_archived(&self) -> Option<Stamp> {
-        archive_check::end(&self.settings, None).filter(|it| it.is_own).map(|it| it.last)
+        log_behind_archive_check::end(&self.settings, None).filter(|it| it.is_own).map(|it| it.last)
     }
 }

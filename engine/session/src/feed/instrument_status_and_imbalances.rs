@@ -1,13 +1,13 @@
 //! What the feed publishes once a record is applied: changes of the session, instruments that are
 //! new or have changed, and the imbalances of auctions.
 //!
-//! Invariants: once the refreshes are done (book_refresh.rs), a subscriber that applies all
+//! Invariants: once the refreshes are done (republish_books.rs), a subscriber that applies all
 //! messages has every displayed order under its instrument's present name and channel. A stock
 //! locate is never reused within a session.
 //! Limits: pauses after [`STEPS_PER_CALL`] steps; about one imbalance message per [`IMBALANCE_NS`].
 
-use super::book_refresh::{Cursor, STEPS_PER_ANNOUNCEMENT, STEPS_PER_RECORD};
 use super::publisher::{Address, Instrument, Publisher, Sink, Stage};
+use super::republish_books::{Cursor, STEPS_PER_ANNOUNCEMENT, STEPS_PER_RECORD};
 use crate::symbol_move::MoveState;
 use crate::{NEVER, Sessioned};
 use gavel_contract::{Indicative, OrderMachine, StepResult};

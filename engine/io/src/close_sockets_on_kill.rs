@@ -182,7 +182,7 @@ mod tests {
     #[test]
     fn a_killed_process_closes_its_files_and_the_holder_ends_after_it() {
         let mut node = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "fast_exit::tests::a_process_to_kill", "--nocapture"])
+            .args(["--exact", "close_sockets_on_kill::tests::a_process_to_kill", "--nocapture"])
             .env(IS_NODE, "1")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

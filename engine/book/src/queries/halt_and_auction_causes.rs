@@ -1,7 +1,7 @@
 //! Tells the status page why and since when trading is interrupted.
 
 use crate::book::Book;
-use crate::instrument::interruptions::Interruptions;
+use crate::instrument::halt_and_auction_causes::Interruptions;
 use gavel_types::SymbolId;
 
 impl Book {

@@ -12,7 +12,7 @@
 //!
 //! Invariants: an order that the feed displays is live, with that quantity. Each queue is displayed
 //! from its front, without a gap. Every trade is published.
-//! Not here: what begins a refresh (status_messages.rs).
+//! Not here: what begins a refresh (instrument_status_and_imbalances.rs).
 
 use super::publisher::{Publisher, Sink, Stage};
 use crate::Sessioned;

@@ -3,9 +3,9 @@
 //! Invariants: nothing here touches the data directory, so a slow disk cannot block the lock.
 //! Not here: the health rules (gavel-admin), figures from files (host_metrics.rs).
 
-use super::agent_samples::Readers;
 use super::cluster_view::ClusterView;
 use super::host_metrics;
+use super::hot_thread_counters::Readers;
 use crate::accepted_client_keys::{Admitted, log_refusal};
 use crate::events::event;
 use crate::start::Start;
