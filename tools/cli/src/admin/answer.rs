@@ -4,7 +4,7 @@
 //! such keys, and must still be printed. They are skipped here.
 
 use serde::de::value::{MapDeserializer, SeqDeserializer};
-use serde::de::{DeserializeOwned, Deserializer, IntoDeserializer, Visitor};
+use serde::de::{DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Unexpected, Visitor};
 use serde_json::{Error, Value};
 
 /// The answer as a `T`, without the keys that this build does not know.
@@ -24,7 +24,9 @@ impl<'a> Deserializer<'a> for KnownKeys<'a> {
         keys: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        let Value::Object(object) = self.0 else { return self.deserialize_any(visitor) };
+        let Value::Object(object) = self.0 else {
+            return Err(Error::invalid_type(Unexpected::Other("another value"), &visitor));
+        };
         let entries = object.iter().map(|(key, value)| (key.as_str(), Self(value)));
         visitor.visit_map(MapDeserializer::new(entries.filter(|(key, _)| keys.contains(key))))
     }
@@ -32,7 +34,14 @@ impl<'a> Deserializer<'a> for KnownKeys<'a> {
     fn deserialize_any<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
         match self.0 {
             Value::Array(items) => visitor.visit_seq(SeqDeserializer::new(items.iter().map(Self))),
-            other => other.deserialize_any(visitor),
+            Value::Object(object) => {
+                let entries = object.iter().map(|(key, value)| (key.as_str(), Self(value)));
+                visitor.visit_map(MapDeserializer::new(entries))
+            }
+            Value::Number(number) => number.deserialize_any(visitor),
+            Value::String(text) => visitor.visit_borrowed_str(text),
+            Value::Bool(flag) => visitor.visit_bool(*flag),
+            Value::Null => visitor.visit_unit(),
         }
     }
 

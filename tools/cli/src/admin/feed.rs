@@ -1,5 +1,6 @@
 //! The feed, as the admin API reports it.
 
+use super::answer::parse;
 use super::args::{ChangeArgs, Connection, UserArgs};
 use super::client::{Node, QUICK, newest_history, url_at};
 use super::print::{Lines, table};
@@ -8,7 +9,6 @@ use anyhow::{Result, anyhow, ensure};
 use gavel_api::failover_client::Nodes;
 use gavel_api::model::Feed;
 use gavel_text::printable;
-use serde::Deserialize;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
     let seen = newest_history(Node::places(admin.clone()), user)?;
     for place in Node::places(admin.clone()) {
         let node = Node::among_since(vec![place], user, QUICK, &seen);
-        match node.and_then(|node| Ok((Feed::deserialize(node.read("feed")?)?, node))) {
+        match node.and_then(|node| Ok((parse::<Feed>(&node.read("feed")?)?, node))) {
             // Subscribers ask the first node for the session, and only the primary's is current.
             Ok((feed, node)) if node.call("GET /primary", &[], "").is_ok() => feeds.insert(0, feed),
             Ok((feed, _)) => feeds.push(feed),
@@ -70,7 +70,7 @@ pub(crate) fn of_members(nodes: &Nodes, first: usize) -> Vec<Feed> {
 }
 
 fn lines(answer: &Value) -> Lines {
-    let feed = Feed::deserialize(answer)?;
+    let feed: Feed = parse(answer)?;
     if !feed.enabled {
         return Ok(vec!["The feed is off at this node: set feed.enabled.".into()]);
     }

@@ -1,6 +1,7 @@
 //! The market in `gavel top`: the busiest instruments, one book, and the firms nearest their
 //! limits.
 
+use super::answer::parse;
 use super::client::Node;
 use super::print::table;
 use super::screen::Line;
@@ -40,7 +41,7 @@ pub(super) fn lines(node: &Node, chosen: &mut usize) -> Vec<Line> {
 
 /// Reads a document from the admin API. The error is a line of text for the screen.
 fn read<T: DeserializeOwned>(node: &Node, path: &str) -> Result<T, Line> {
-    let document = node.read(path).and_then(|answer| Ok(serde_json::from_value(answer)?));
+    let document = node.read(path).and_then(|answer| Ok(parse(&answer)?));
     let what = if path.starts_with("market") { "The market is" } else { "Firms are" };
     document.map_err(|error| printable(&format!("{what} not shown: {error:#}")).dim())
 }

@@ -17,11 +17,11 @@ use serde_json::{Value, json};
 pub(super) type Lines = Result<Vec<String>>;
 
 pub(super) fn status(answer: &Value) -> Lines {
-    Ok(unstyled(&screen::summary(&Status::deserialize(answer)?)))
+    Ok(unstyled(&screen::summary(&parse::<Status>(answer)?)))
 }
 
 pub(super) fn screen(answer: &Value) -> Lines {
-    Ok(unstyled(&screen::whole(&Status::deserialize(answer)?, Vec::new())))
+    Ok(unstyled(&screen::whole(&parse::<Status>(answer)?, Vec::new())))
 }
 
 fn unstyled(lines: &[screen::Line]) -> Vec<String> {
@@ -98,7 +98,7 @@ fn section_keys(section: Section) -> String {
 }
 
 pub(super) fn check(answer: &Value) -> Lines {
-    let check = ConfigCheck::deserialize(answer)?;
+    let check = parse::<ConfigCheck>(answer)?;
     let summary = check.error.as_deref().unwrap_or("The configuration is valid.");
     Ok(with_differences(summary, &check.differences))
 }
@@ -112,7 +112,7 @@ fn with_differences(summary: &str, differences: &[Difference]) -> Vec<String> {
 }
 
 pub(super) fn configuration(answer: &Value) -> Lines {
-    let keys = Configuration::deserialize(answer)?.keys.into_iter();
+    let keys = parse::<Configuration>(answer)?.keys.into_iter();
     Ok(table("KEY ORIGIN VALUE", keys.map(|(key, set)| vec![key, set.origin, set.value])))
 }
 
@@ -259,7 +259,7 @@ pub(super) fn kill_switches(answer: &Value) -> Lines {
 }
 
 pub(super) fn audit(answer: &Value) -> Lines {
-    let audit = Audit::deserialize(answer)?;
+    let audit = parse::<Audit>(answer)?;
     let rows = audit.records.into_iter().map(|mut record| {
         record.result.extend(record.reason.map(|reason| format!(" Reason: {reason}")));
         let time = format!("{:.0}", gavel_text::utc(record.time_ms.saturating_mul(1_000_000)));

@@ -74,7 +74,7 @@ pub(super) fn keys(answer: &Value) -> Lines {
 }
 
 pub(super) fn audit(answer: &Value) -> Lines {
-    let audit = VenueAudit::deserialize(answer)?;
+    let audit = parse::<VenueAudit>(answer)?;
     let rows = audit.entries.iter().map(|entry| {
         let mut summary = entry.note.summary.clone();
         summary.extend(entry.note.reason.as_ref().map(|reason| format!(" Reason: {reason}")));

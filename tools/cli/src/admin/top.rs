@@ -3,6 +3,7 @@
 //! Invariants: the terminal is restored on every exit; figures of a node that has stopped answering
 //! are not shown.
 
+use super::answer::parse;
 use super::client::Node;
 use super::market;
 use super::screen::{self, Line};
@@ -75,7 +76,7 @@ fn watch(node: &Node, is_over: &AtomicBool) -> Result<()> {
 }
 
 fn fetch(node: &Node, chosen: &mut usize) -> Result<Vec<Line>> {
-    let status = serde_json::from_value(node.read("status")?)?;
+    let status = parse(&node.read("status")?)?;
     Ok(screen::whole(&status, market::lines(node, chosen)))
 }
 
