@@ -222,6 +222,11 @@ impl Client {
     /// # Errors
     /// [`ClientError`]: the client has no session any more, and never will.
     pub fn poll(&mut self, sink: &mut impl FnMut(Event<'_>)) -> Result<usize, ClientError> {
+        self.poll_into(sink)
+    }
+
+    /// Not generic, so that the session's code is compiled once and not for each caller's closure.
+    fn poll_into(&mut self, sink: &mut dyn FnMut(Event<'_>)) -> Result<usize, ClientError> {
         let mut count = 0;
         let mut counted = |event: Event<'_>| {
             count += 1;

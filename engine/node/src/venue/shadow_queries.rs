@@ -14,6 +14,7 @@ use gavel_book::Book;
 use gavel_pipeline::trades::StoredTrades;
 use gavel_session::Sessioned;
 use gavel_types::Index;
+use std::any::Any;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
@@ -21,6 +22,8 @@ use std::time::{Duration, Instant};
 pub(crate) const STOP_WAIT: Duration = Duration::from_millis(200);
 /// The sync thread's longest wait for the shadow. Short, because a reload waits for that thread.
 pub(crate) const SHADOW_WAIT: Duration = Duration::from_millis(500);
+
+type ErasedRead = Box<dyn FnOnce(&mut dyn Committed) -> Box<dyn Any + Send> + Send>;
 
 impl ReferenceDataHandle {
     /// Runs `read` on the committed state, at any node. For a linearizable read, call `catch_up`
@@ -76,6 +79,18 @@ impl ReferenceDataHandle {
         timeout: Duration,
         read: impl FnOnce(&mut dyn Committed) -> T + Send + 'static,
     ) -> Result<T, Problem> {
+        let answer = self.ask_erased(index, timeout, Box::new(|state| Box::new(read(state))))?;
+        Ok(*answer.downcast().expect("the answer has the type that `read` returns"))
+    }
+
+    /// The part of [`Self::ask_after`] that is not generic. Each type of channel takes long to
+    /// compile.
+    fn ask_erased(
+        &self,
+        index: Index,
+        timeout: Duration,
+        read: ErasedRead,
+    ) -> Result<Box<dyn Any + Send>, Problem> {
         let (answer, answered) = channel();
         let question = Question {
             index,
