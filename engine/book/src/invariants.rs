@@ -6,9 +6,9 @@
 
 use crate::book::Book;
 use crate::risk::AccountIndex;
+use crate::tables::auction_order_placement::Call;
 use crate::tables::book_and_ladder_ids::{BookIndex, LadderId, LadderIndex, resting, waiting};
 use crate::tables::levels::{LevelId, Parts};
-use crate::tables::opening_or_closing_order::Call;
 use crate::tables::orders::{Extra, Node, Slot, flag};
 use alloc::collections::BTreeMap;
 use gavel_types::{FirmId, Price, Qty, SessionSlot, Side, TimeInForce};

@@ -47,7 +47,7 @@ mod reports;
 mod risk;
 mod scheduler;
 mod snapshot;
-mod snapshot_sections;
+mod snapshot_section_codec;
 mod tables;
 #[cfg(test)]
 mod test_fixtures;
@@ -60,7 +60,7 @@ pub use admin::symbol_move::{Export, moves_guards, moving_account};
 pub use book::Book;
 pub use digest::LiveOrder;
 pub use instrument::halt_and_auction_causes::{Cause, InterruptionStart, Interruptions};
-pub use instrument::price_guards::GuardNotes;
+pub use instrument::volatility_ranges_and_state::GuardNotes;
 #[cfg(feature = "mutate")]
 pub use planted_bugs::Mutation;
 pub use queries::fields_absent_from_reports::{OrderTerms, QueuePosition};

@@ -14,7 +14,7 @@ mod ack_rule;
 mod agent;
 mod capacity_plan;
 mod cluster_io;
-mod cluster_settings;
+mod cluster_member_config;
 mod credentials;
 mod current_record_probe;
 mod failpoint;
@@ -43,7 +43,7 @@ pub use cluster_io::{
     DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive,
     VoteStore,
 };
-pub use cluster_settings::{
+pub use cluster_member_config::{
     AckBounds, ClusterPlan, ClusterTiming, MemberAddress, MemberPlan, MemberRole, VerifyPlan,
 };
 pub use credentials::{SessionKey, Verifier};

@@ -4,7 +4,7 @@
 //! Limits: a frame above [`FRAME_BYTES_MAX`] is refused by its length, and ends the connection.
 //! A client with [`BACKLOG_BYTES_MAX`] of unread responses is disconnected.
 
-use crate::access_control::Credential;
+use crate::caller_authentication::Credential;
 use crate::listen::{Connection, Reader, Writer};
 use crate::service_channel::{Framing, Port};
 use crate::shared_state::{Hub, race};

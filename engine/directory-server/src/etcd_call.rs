@@ -1,10 +1,10 @@
 //! One call of etcd's API, over gRPC or JSON: requests in, frames of response messages out.
 
-use crate::access_control::Caller;
+use crate::caller_authentication::Caller;
 use crate::grpc::status_of;
 use crate::service_channel::{Framing, Port};
 use crate::shared_state::Hub;
-use crate::{locks_and_elections, maintenance, probes};
+use crate::{locks_and_elections, node_status_and_members, probes};
 use gavel_directory::Error;
 use gavel_directory::protocol::{Call, Method};
 use std::pin::Pin;
@@ -102,7 +102,9 @@ impl Exchange {
         }
         self.task = Some(spawn_local(async move {
             let result = match request.call {
-                Call::MoveLeader(it) => maintenance::move_leader(&port.hub, it.target_id).await,
+                Call::MoveLeader(it) => {
+                    node_status_and_members::move_leader(&port.hub, it.target_id).await
+                }
                 Call::WatchHealth(it) => probes::watch_health(&port, &it.service).await,
                 call => locks_and_elections::run(&port, call).await,
             };

@@ -5,7 +5,7 @@
 //! Limits: [`FRAME_BYTES_MAX`] for a message, also after decompression.
 //! Source: the gRPC project's "gRPC over HTTP2", "Compression" and "Status codes".
 
-use crate::access_control::{Credential, Peer};
+use crate::caller_authentication::{Credential, Peer};
 use crate::etcd_call::Exchange;
 use crate::http2::{Headers, Received};
 use crate::service_channel::Partial;

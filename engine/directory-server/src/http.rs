@@ -2,11 +2,11 @@
 //!
 //! Invariants: only probes, /version, Authenticate and the list of members need no user.
 
-use crate::access_control::{Credential, Peer};
+use crate::caller_authentication::{Credential, Peer};
 use crate::etcd_call::Exchange;
 use crate::json_gateway::{self, JsonCall, Refusal};
 use crate::listen::{Connection, GREETING};
-use crate::maintenance::{CLUSTER_VERSION, VERSION};
+use crate::node_status_and_members::{CLUSTER_VERSION, VERSION};
 use crate::shared_state::{Hub, race};
 use crate::{grpc, metrics, probes};
 use gavel_directory::Error;

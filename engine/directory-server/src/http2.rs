@@ -5,7 +5,7 @@
 //! before it is refused.
 //! Limits: [`STREAMS_MAX`], [`HEADER_BYTES_MAX`].
 
-use crate::access_control::Peer;
+use crate::caller_authentication::Peer;
 use crate::http2_authority_header::WithoutAuthority;
 use crate::listen::{Connection, GREETING};
 use crate::shared_state::Hub;

@@ -6,8 +6,8 @@
 //! Not here: what requests mean (gavel-directory), the node's life cycle (gavel-node).
 #![forbid(unsafe_code)]
 
-mod access_control;
 mod binary_protocol_connection;
+mod caller_authentication;
 mod etcd_call;
 mod grpc;
 mod health_issues;
@@ -18,15 +18,15 @@ mod json_gateway;
 mod json_transcoding;
 mod listen;
 mod locks_and_elections;
-mod maintenance;
 mod metrics;
+mod node_status_and_members;
 mod probes;
 mod roles;
 mod service_channel;
 mod shared_state;
 mod write_forwarding;
 
-use access_control::Access;
+use caller_authentication::Access;
 use gavel_config::DirectoryServerSettings;
 use gavel_contract::ReplicatedLog;
 use gavel_directory::service::{Identity, Service};

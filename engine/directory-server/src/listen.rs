@@ -2,7 +2,7 @@
 //!
 //! Limits: [`CONNECTIONS_MAX`], [`GREETING`], [`DRAIN`].
 
-use crate::access_control::{Access, Peer};
+use crate::caller_authentication::{Access, Peer};
 use crate::shared_state::{Bell, Counted, Hub, race};
 use crate::{binary_protocol_connection, health_issues, http, http2, write_forwarding};
 use gavel_directory::protocol::PREFACE;

@@ -5,7 +5,7 @@
 //! channel that the server has ended is sent only the error that ended it.
 //! Limits: [`MAILBOX_BYTES`], [`BUFFERED_BYTES_MAX`], [`RECEIVING_BYTES_MAX`].
 
-use crate::access_control::{Access, Caller, Credential};
+use crate::caller_authentication::{Access, Caller, Credential};
 use crate::metrics::Tally;
 use crate::shared_state::Hub;
 use crate::write_forwarding::Uplink;
@@ -260,7 +260,7 @@ impl Port {
     /// Runs a request that was admitted, or is the server's own.
     pub(crate) fn submit(&self, request: Request) {
         let hub = &self.hub;
-        match crate::maintenance::answer(hub, &request.call) {
+        match crate::node_status_and_members::answer(hub, &request.call) {
             Some(result) => self.answer(request.id, result),
             None => {
                 let mailboxes = &mut *hub.mailboxes.borrow_mut();

@@ -2,7 +2,7 @@
 //!
 //! Invariants: no borrow is held across an await.
 
-use crate::access_control::Access;
+use crate::caller_authentication::Access;
 use crate::service_channel::{Framing, Mailboxes};
 use gavel_contract::{Clock, ReplicatedLog};
 use gavel_directory::protobuf_macros::Message;

@@ -4,7 +4,7 @@
 //! and the leader skips those that it has. With TLS the leader shows its certificate; the standby
 //! always shows that it has the cluster's key.
 
-use crate::access_control::binding_of;
+use crate::caller_authentication::binding_of;
 use crate::listen::{Reader, Writer};
 use crate::shared_state::{Hub, race};
 use gavel_contract::ReplicatedLog;

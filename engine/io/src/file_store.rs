@@ -17,10 +17,10 @@
 //! Not here: the log's segments; locking the data directory (the log's lock covers it).
 //! Source: open(2), rename(2).
 
-use crate::background_file_writer::{WriteBack, drop_pages};
 use crate::faults::{self, Step};
 use crate::storage::error_diagnosis::{attempt, fault, refusal};
 use crate::thread_progress::count_step;
+use crate::uncached_file_appender::{WriteBack, drop_pages};
 use gavel_contract::{FileInfo, FileName, FileStore, StoreFault, StoreFaultKind};
 use gavel_types::Index;
 use std::fs::{File, OpenOptions};

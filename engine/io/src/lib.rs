@@ -9,10 +9,10 @@
 
 pub mod allocation_guard;
 pub mod atomic_file;
-pub mod background_file_writer;
 pub mod clock;
 pub mod close_sockets_on_kill;
 pub mod cpu;
+pub mod disk_space_and_clock_status;
 pub mod ed25519_auth;
 #[cfg(feature = "faults")]
 pub mod faults;
@@ -21,20 +21,20 @@ mod faults;
 pub mod feed_sockets;
 pub mod file_store;
 pub mod free_ports;
-pub mod host_statistics;
 mod huge_pages;
+mod kernel_shared_memory;
 pub mod memory_locking;
 pub mod open_file_limit;
 pub mod peers;
-pub mod port_probe;
 pub mod resource_limits;
 pub mod service_user;
-mod shared_memory;
 pub mod signals;
 pub mod storage;
+pub mod tcp_listener_probe;
 pub mod thread_progress;
 pub mod thread_wakeup;
 pub mod transport;
+pub mod uncached_file_appender;
 pub mod xdp;
 pub mod zstd_codec;
 

@@ -76,8 +76,8 @@
 
 mod errors;
 pub(crate) mod read_buffer;
+mod read_resume_point;
 mod replica_log;
-mod resume_point;
 mod segment_checks;
 #[cfg(test)]
 mod tests;
@@ -97,8 +97,8 @@ use gavel_contract::{LogReader, SegmentInfo, SegmentNo};
 use gavel_link::LogPosition;
 use gavel_types::{Index, LogRecord, Stamp};
 use read_buffer::Window;
+pub use read_resume_point::{LogPoint, LogPointBytes};
 pub use replica_log::{Damaged, scan_member};
-pub use resume_point::{LogPoint, LogPointBytes};
 use segment_checks::{lay_out, wrong_length};
 
 /// A torn tail that recovery cut off: never durable, so never acknowledged. For the operator's log.

@@ -12,7 +12,7 @@
 //! full venue can still be administered.
 //! Not here: stamping, matching, waiting for the disk; detecting duplicates (the machine).
 
-mod admin;
+mod admin_api_requests;
 mod arrival_order;
 mod authentication;
 mod connection_events;

@@ -71,11 +71,11 @@ pub use sequencer::{
     COMMANDS_PER_CYCLE, MemberLinks, MemberTail, NextRecord, RestartCause, RestartRequest,
     Sequencer, SequencerLinks, StepGuard, TailLimits,
 };
-pub use shadow::history_backfill::HistoryStage;
+pub use shadow::build_stores_offline::OfflineReplay;
 pub use shadow::history_copy_protocol::{StoresFound, check_stores};
-pub use shadow::offline_replay::OfflineReplay;
+pub use shadow::missing_history_peer_search::HistoryStage;
 pub use shadow::report_store::admin_api_reads::{ReportsFrom, StoredReports};
-pub use shadow::report_store::file_scan::scan_reports;
+pub use shadow::report_store::sequential_file_reader::scan_reports;
 pub use shadow::scrub_and_repair_stores::HistoryState;
 pub use shadow::{
     BLOCKS_PER_CYCLE, FETCHES_PER_CYCLE, NEWS_MAX, NewMachine, Shadow, ShadowCounts, ShadowLinks,

@@ -4,7 +4,7 @@
 mod eviction;
 mod fake_machine;
 mod order_expiry;
-mod session_rules;
+mod session_end_and_key_permissions;
 mod snapshot;
 
 use super::*;

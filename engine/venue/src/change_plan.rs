@@ -7,7 +7,6 @@
 
 mod affected_orders;
 mod assets_and_reconciliation;
-mod bootstrap;
 mod bust_window;
 mod calendars;
 mod client_keys;
@@ -17,6 +16,7 @@ mod fix_sessions;
 mod imbalance_publication;
 mod instrument_definitions;
 mod instruments;
+mod node_config_import;
 mod open_after_recovery;
 mod products;
 mod quotas;
@@ -24,10 +24,10 @@ mod schedule_renewal;
 mod scoped_limits;
 mod splits_and_positions;
 
-pub use bootstrap::{Seed, SeedPlan};
 pub use bust_window::first_bust_day;
 pub use firms::COUNTING;
 pub use instrument_definitions::check_definition;
+pub use node_config_import::{Seed, SeedPlan};
 pub use quotas::shared_connections;
 pub use schedule_renewal::{renewal, tzdata_difference};
 

@@ -16,6 +16,7 @@
 #![forbid(unsafe_code)]
 
 mod assets_and_fees;
+mod bands_and_volatility_ranges;
 mod calendar;
 mod change_plan;
 mod exact_decimal;
@@ -23,7 +24,6 @@ mod feed_session_date;
 mod firm_accounts;
 pub mod fix_sessions;
 mod parties_to_count_for_limits;
-mod price_ranges;
 mod product_terms;
 mod reference_data_copy;
 mod renames_and_rescales;
@@ -37,6 +37,7 @@ mod value_formats;
 pub mod venue_file;
 
 pub use assets_and_fees::shown_fees;
+pub use bands_and_volatility_ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands};
 pub use change_plan::{
     COUNTING, Context, NAME_BYTES_MAX, Plan, Seed, SeedPlan, arrival, check_definition,
     define_and_bands_commands, first_bust_day, plan, plan_ahead, plan_emergency, renewal,
@@ -44,7 +45,6 @@ pub use change_plan::{
 };
 pub use exact_decimal::Amount;
 pub use feed_session_date::{feed_day, feed_zone};
-pub use price_ranges::{CLOSE_IS_CUT, parse_width, seeding, shown_bands};
 pub use product_terms::{is_signed, product_terms, shown_product};
 pub use reference_data_copy::{ClientKey, FixInForce, VenueState};
 pub use state_to_documents::{calendars, firms, keys, quotas, show};

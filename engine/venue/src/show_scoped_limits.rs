@@ -84,7 +84,9 @@ pub(crate) fn values(limits: &ScopedLimits, scale: u8) -> ScopedLimit {
         qty_max: in_units(limits.qty_max),
         position_max: in_units(limits.position_max),
         notional_max: amount(limits.value_max),
-        collar: crate::price_ranges::width(Width::of_millionths(limits.collar_millionths)),
+        collar: crate::bands_and_volatility_ranges::width(Width::of_millionths(
+            limits.collar_millionths,
+        )),
         ..ScopedLimit::default()
     }
 }

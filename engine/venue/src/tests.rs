@@ -482,11 +482,11 @@ fn only_an_admin_opens_a_drop_copy_of_the_whole_venue_and_a_new_credential_withd
 }
 
 mod calendars;
-mod emergency_controls;
 mod ledger;
 mod products;
 mod quotas;
 mod replaced_keys;
+mod revocations_and_stops_persist;
 mod spreadsheet_import;
 mod symbol_move_owners;
 mod tzdata_mismatch;

@@ -5,8 +5,8 @@ use super::displayed_book::{DisplayedBook, displayed};
 use super::flow::{Flow, plan};
 use super::ledger_comparison::is_funded;
 use super::ledger_flow::Funds;
-use super::market_rules_flow::Market;
 use super::price_guard_invariants::Guards;
+use super::products_and_auction_orders_flow::Market;
 use gavel_book::reference_book::ReferenceBook;
 use gavel_book::{Book, Export, LiveOrder, Mutation};
 use gavel_contract::{

@@ -12,8 +12,8 @@ mod fast_path_comparison;
 mod flow;
 mod ledger_comparison;
 mod ledger_flow;
-mod market_rules_flow;
 mod price_guard_invariants;
+mod products_and_auction_orders_flow;
 mod random_orders;
 mod report_invariants;
 

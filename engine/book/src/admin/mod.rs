@@ -1,7 +1,7 @@
 //! Operators' changes of instruments, limits and positions, and moves between clusters.
 
 pub(crate) mod admin_api_commands;
-pub(crate) mod dry_run;
+pub(crate) mod affected_order_counts;
 pub(crate) mod price_and_position_adjustments;
 pub(crate) mod redefine_instrument;
 pub(crate) mod rules_upgrade;

@@ -11,9 +11,9 @@
 use crate::book::Book;
 use crate::reports::Emit;
 use crate::risk::Limits;
+use crate::tables::auction_order_placement::Call;
 use crate::tables::book_and_ladder_ids::{BookIndex, resting, waiting};
 use crate::tables::levels::Level;
-use crate::tables::opening_or_closing_order::Call;
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{CancelReason, Feature, NewOrder, OrdType, Price, Side, TimeInForce, exec_inst};

@@ -11,7 +11,7 @@
 use crate::auction::phase_change::{Change, RunningChange, STEERED_CHANGES_MAX, Stage};
 use crate::book::Book;
 use crate::instrument::move_state::MoveState;
-use crate::snapshot_sections::{Section, check, put_rows, take_rows};
+use crate::snapshot_section_codec::{Section, check, put_rows, take_rows};
 use crate::tables::book_and_ladder_ids::{BIDS, BookIndex};
 use crate::tables::orders::Slot;
 use alloc::vec;

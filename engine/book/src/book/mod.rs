@@ -7,7 +7,7 @@
 //! and removing orders (order_lifecycle.rs).
 
 mod order_machine;
-mod outbox_dispatch;
+mod outbox_type_erasure;
 mod resumable_task;
 
 pub(crate) use resumable_task::{Step, Task};
@@ -23,7 +23,7 @@ use crate::ledger::Funds;
 use crate::prefetch::PrefetchThresholds;
 use crate::reports::{Counters, Emit};
 use crate::risk::Risk;
-use crate::risk::quotas::Quotas;
+use crate::risk::level_and_position_quotas::Quotas;
 use crate::scheduler::fast_path_flags::Activity;
 use crate::scheduler::work_budget::Scheduler;
 use crate::tables::book_and_ladder_ids::BookIndex;
@@ -48,7 +48,7 @@ use gavel_types::{
     Body, ExecId, Feature, LogRecord, Nanos, Participant, Price, Regime, RulesVersion, SessionSlot,
     Stamp, SymbolId, VenueLimits,
 };
-use outbox_dispatch::Request;
+use outbox_type_erasure::Request;
 
 /// The fast implementation of the matching state machine.
 #[derive(Debug)]

@@ -5,7 +5,7 @@
 //! Not here: the dispatch of records (mod.rs), the rules themselves (one file each).
 
 use super::Book;
-use super::outbox_dispatch::Request;
+use super::outbox_type_erasure::Request;
 use crate::scheduler::mass_cancel::MassCancel;
 use alloc::vec::Vec;
 use gavel_contract::{

@@ -8,7 +8,7 @@ use crate::instrument::definition::Rules;
 use crate::instrument::fast_path_bounds::Window;
 use crate::instrument::halt_and_auction_causes::Interruptions;
 use crate::instrument::move_state::MoveState;
-use crate::instrument::price_guards::Guards;
+use crate::instrument::volatility_ranges_and_state::Guards;
 use crate::tables::book_and_ladder_ids::{
     ASKS, BIDS, BUY_STOPS, BookIndex, LadderId, LadderIndex, SELL_STOPS, resting,
 };

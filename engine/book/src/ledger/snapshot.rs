@@ -21,7 +21,7 @@ use crate::ledger::balances::{Key, with_reserve};
 use crate::ledger::transfer_deduplication::{Numbered, Text};
 use crate::ledger::transfers::Reservation;
 use crate::risk::firms::is_firm;
-use crate::snapshot_sections::{Section, put_rows, take_rows};
+use crate::snapshot_section_codec::{Section, put_rows, take_rows};
 use crate::tables::hash_table::Row;
 use crate::tables::orders::Slot;
 use alloc::vec::Vec;

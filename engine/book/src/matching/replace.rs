@@ -12,9 +12,9 @@ use crate::book::{Book, Step};
 use crate::matching::cancel::target;
 use crate::reports::Emit;
 use crate::risk::order_exposure::Then;
+use crate::tables::auction_order_placement::Call;
 use crate::tables::book_and_ladder_ids::waiting;
 use crate::tables::ended_orders::EndedOrder;
-use crate::tables::opening_or_closing_order::Call;
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{

@@ -1,7 +1,7 @@
 //! The terms of an order that its execution reports do not repeat.
 
 use crate::book::Book;
-use crate::tables::opening_or_closing_order::Call;
+use crate::tables::auction_order_placement::Call;
 use crate::tables::orders::{Extra, flag};
 use gavel_types::{
     Account, Nanos, NewOrder, OrderId, Price, Qty, ReplaceOrder, SessionSlot, TimeInForce,

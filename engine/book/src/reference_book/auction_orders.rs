@@ -4,7 +4,7 @@
 
 use super::ReferenceBook;
 use super::order::Order;
-use crate::tables::opening_or_closing_order::Call;
+use crate::tables::auction_order_placement::Call;
 use alloc::vec::Vec;
 use gavel_types::TradingPhase::{self, ClosingAuction, Continuous, OpeningAuction, PreOpen};
 use gavel_types::{Price, Side, SymbolId, TimeInForce, exec_inst};

@@ -7,7 +7,7 @@ use super::ledger::Place;
 use super::order::Order;
 use super::symbols::Terms;
 use super::{ReferenceBook, ensure};
-use crate::tables::opening_or_closing_order::Call;
+use crate::tables::auction_order_placement::Call;
 use gavel_types::{
     Account, Fees, Funding, Money, OrdType, OrderRejectReason as No, Price, Settlement, Side,
     TimeInForce,

@@ -10,7 +10,7 @@ use super::fillable_quantity::PriceLimits;
 use super::order::Order;
 use super::price_level_capacity::Ladder;
 use super::self_trade::Aggressor;
-use crate::tables::opening_or_closing_order::Call;
+use crate::tables::auction_order_placement::Call;
 use gavel_types::{CancelReason, OrdType, OrderId, Side, TimeInForce};
 
 impl ReferenceBook {

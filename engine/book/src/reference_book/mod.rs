@@ -23,6 +23,7 @@ mod holds;
 mod id_gap_after_restore;
 mod invariants;
 mod ledger;
+mod level_quotas_and_slot_reuse;
 mod market_order_funding;
 mod mass_cancel;
 mod matching;
@@ -32,7 +33,6 @@ mod order_machine;
 mod phases;
 mod price_guards;
 mod price_level_capacity;
-mod quotas;
 mod quote_amount_orders;
 mod recovery_halt;
 mod replace;
@@ -114,7 +114,7 @@ pub struct ReferenceBook {
     past: BTreeMap<SessionSlot, Memory>,
     work: Work,
     recovery: recovery_halt::RecoveryHalts,
-    quotas: quotas::Quotas,
+    quotas: level_quotas_and_slot_reuse::Quotas,
     /// The venue's kill switch.
     killed: bool,
     /// Order entry is stopped for the venue.
@@ -165,7 +165,7 @@ impl ReferenceBook {
             stopped: false,
             filled: VecDeque::new(),
             past: BTreeMap::new(),
-            quotas: quotas::Quotas::default(),
+            quotas: level_quotas_and_slot_reuse::Quotas::default(),
             work: Work::default(),
             killed: false,
             entries: 0,

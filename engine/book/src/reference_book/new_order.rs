@@ -10,7 +10,7 @@ use super::price_level_capacity::Ladder;
 use super::risk::is_within_collar;
 use super::symbols::Symbol;
 use super::{ReferenceBook, ensure};
-use crate::tables::opening_or_closing_order::Call;
+use crate::tables::auction_order_placement::Call;
 use gavel_types::{
     Feature, NewOrder, OrdType, OrderId, OrderRejectReason as No, Price, SessionSlot, Side,
     TimeInForce, exec_inst,

@@ -5,7 +5,7 @@
 
 use super::holds::Stake;
 use super::scheduler::Deferral;
-use crate::tables::opening_or_closing_order::Call;
+use crate::tables::auction_order_placement::Call;
 use gavel_types::{
     Account, ClOrdId, FirmId, Nanos, NewOrder, OpenOrder, OrdStatus, OrdType, OrderId, Price, Qty,
     SessionSlot, Side, StpInstruction, SymbolId, TimeInForce, exec_inst,

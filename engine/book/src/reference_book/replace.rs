@@ -8,7 +8,7 @@ use super::cancel::Request;
 use super::order::{Order, some_price};
 use super::price_level_capacity::Ladder;
 use super::{ReferenceBook, ensure};
-use crate::tables::opening_or_closing_order::Call;
+use crate::tables::auction_order_placement::Call;
 use gavel_types::{
     CancelReason, CancelRejectReason as No, Feature, OrderRejectReason, Price, ReplaceOrder,
     SessionSlot, TimeInForce, TradingPhase, exec_inst,

@@ -15,7 +15,7 @@ use crate::admin::symbol_move::rows::{
     DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, SessionRow,
 };
 use crate::instrument::move_state::MoveState;
-use crate::tables::opening_or_closing_order::Call;
+use crate::tables::auction_order_placement::Call;
 use crate::tables::orders::flag;
 use alloc::vec::Vec;
 use gavel_contract::{MoveRefusal as No, MoveRow};

@@ -10,13 +10,13 @@
 mod checks;
 pub(crate) mod duplicate_orders;
 pub(crate) mod firms;
+pub(crate) mod level_and_position_quotas;
 mod limits;
 pub(crate) mod open_quantity_without_position;
 pub(crate) mod order_exposure;
 mod party;
 pub(crate) mod position_tracking;
 pub(crate) mod positions;
-pub(crate) mod quotas;
 pub(crate) mod scoped_limits;
 
 pub(crate) use limits::Limits;
@@ -26,7 +26,7 @@ use crate::Holder;
 use crate::risk::duplicate_orders::{Recent, Sender};
 use crate::risk::firms::Firms;
 use crate::risk::positions::{Key, Positions};
-use crate::tables::account_index::Sought;
+use crate::tables::account_by_order_slot::Sought;
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::orders::Slot;
 use alloc::vec;

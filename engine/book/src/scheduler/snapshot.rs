@@ -18,7 +18,7 @@ use crate::book::Book;
 use crate::scheduler::backlog::{Backlog, CHANGES_MAX, Deferral};
 use crate::scheduler::mass_cancel::{Cursor, MassCancel};
 use crate::scheduler::work_budget::MASS_CANCELS_MAX;
-use crate::snapshot_sections::{Section, check, put_rows, take_rows};
+use crate::snapshot_section_codec::{Section, check, put_rows, take_rows};
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::id_gap_after_restore::SKIPPED_MAX;
 use crate::tables::orders::{Slot, flag};

@@ -14,7 +14,7 @@ use crate::book::Book;
 use crate::risk::duplicate_orders::{Entry, Sender};
 use crate::risk::positions::Position;
 use crate::scheduler::snapshot::WorkHead;
-use crate::snapshot_sections::{Section, put_rows};
+use crate::snapshot_section_codec::{Section, put_rows};
 use crate::tables::ended_orders::EndedRow;
 use crate::tables::orders::{Slot, flag};
 use alloc::vec;

@@ -3,7 +3,7 @@
 mod refused;
 
 use super::*;
-use crate::snapshot_sections::{Section, SectionHead, put_rows, take_rows};
+use crate::snapshot_section_codec::{Section, SectionHead, put_rows, take_rows};
 use crate::tables::ended_orders::EndedRow;
 use crate::tables::orders::{Slot, flag};
 use crate::test_fixtures::limit;

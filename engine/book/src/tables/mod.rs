@@ -1,7 +1,8 @@
 //! The data structures that hold orders and price levels. They know no matching rule, and no
 //! `Book`.
 
-pub(crate) mod account_index;
+pub(crate) mod account_by_order_slot;
+pub(crate) mod auction_order_placement;
 pub(crate) mod book_and_ladder_ids;
 pub(crate) mod cl_ord_ids;
 pub(crate) mod ended_orders;
@@ -11,7 +12,6 @@ pub(crate) mod id_gap_after_restore;
 pub(crate) mod ladder;
 pub(crate) mod levels;
 pub(crate) mod linear_probing;
-pub(crate) mod opening_or_closing_order;
 pub(crate) mod orders;
 pub(crate) mod price_grid;
 pub(crate) mod price_radix_tree;

@@ -8,13 +8,13 @@
 //! Not here: queues (levels.rs), ClOrdIDs (cl_ord_ids.rs), the orders of a session
 //! (session_orders.rs).
 
-mod generations;
+mod generation_skip_after_restore;
 mod restore;
 
-use crate::tables::account_index::AccountTags;
+use crate::tables::account_by_order_slot::AccountTags;
+use crate::tables::auction_order_placement::Call;
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::levels::LevelId;
-use crate::tables::opening_or_closing_order::Call;
 use crate::tables::read_count_for_tests::Meter;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -135,7 +135,7 @@ pub(crate) struct Extra {
     pub(crate) smp_id: u64,
     /// Entry sequence number: orders with equal ExpireTime expire in this order.
     pub(crate) entry: u64,
-    /// The firm to which the order is charged while it is queued (risk/quotas.rs), if any.
+    /// The firm to which the order is charged while it is queued (risk/level_and_position_quotas.rs), if any.
     pub(crate) charged: gavel_types::FirmId,
     pub(crate) call: Call,
 }

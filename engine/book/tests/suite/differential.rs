@@ -18,10 +18,10 @@ pub(crate) mod flow;
 mod ledger_comparison;
 #[path = "../../examples/differential/ledger_flow.rs"]
 mod ledger_flow;
-#[path = "../../examples/differential/market_rules_flow.rs"]
-mod market_rules_flow;
 #[path = "../../examples/differential/price_guard_invariants.rs"]
 mod price_guard_invariants;
+#[path = "../../examples/differential/products_and_auction_orders_flow.rs"]
+mod products_and_auction_orders_flow;
 #[path = "../../examples/differential/random_orders.rs"]
 mod random_orders;
 #[path = "../../examples/differential/report_invariants.rs"]

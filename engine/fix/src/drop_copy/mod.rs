@@ -15,7 +15,7 @@
 //! Not here: numbers and resends, which are those of any session; threads and HTTP, which are
 //! behind the ports [`Reading`] and [`Port`].
 
-mod copier;
+mod copied_session_reader;
 mod days_to_copy;
 mod reader;
 mod reader_io;
@@ -24,7 +24,7 @@ mod session_report_source;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use copier::Copier;
+pub(crate) use copied_session_reader::Copier;
 pub(crate) use days_to_copy::Scope;
 pub use days_to_copy::{Days, DaysOf};
 pub use reader_traits::{Fill, Fills, Over, Port, Reading, Refusal, ReportsFrom, Stored, Units};

@@ -24,7 +24,7 @@ mod market_data;
 mod order_entry;
 mod order_status;
 mod pending_requests;
-mod rejected_requests;
+mod rejected_request_logging;
 mod rollback_detection;
 mod rollback_lockout;
 mod status_for_monitoring;

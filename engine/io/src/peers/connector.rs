@@ -15,9 +15,9 @@
 
 mod address_book;
 mod control_handle;
+mod cross_site_history_proof;
 mod dialler;
 pub(super) mod handshake;
-mod history_proof;
 mod rpc;
 
 pub use address_book::{AddressBook, DialResult};

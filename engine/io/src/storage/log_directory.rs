@@ -9,8 +9,8 @@
 //! Not here: what is in the segments.
 
 use super::error_diagnosis::{attempt, fault, refusal};
+use super::identity_file::{self, Identity};
 use super::log_store::FileLogStore;
-use super::meta_file::{self, Identity};
 use super::{AheadReader, Medium, SegmentReader, StoreOptions, TailingReader, segment_file};
 use crate::faults::{self, Step};
 use gavel_contract::{SegmentNo, StoreFault, StoreFaultKind};
@@ -42,7 +42,7 @@ impl LogDirectory {
         let lock = take_lock(path)?;
         remove_leftovers(path)?;
         segment_file::settle(path)?;
-        let identity = match meta_file::load(path)? {
+        let identity = match identity_file::load(path)? {
             Some(identity) => identity,
             None => found(path)?,
         };
@@ -72,7 +72,7 @@ impl LogDirectory {
     /// [`StoreFault`] if it cannot be written.
     pub fn next_incarnation(&mut self) -> Result<u64, StoreFault> {
         let next = Identity { incarnation: self.identity.incarnation + 1, ..self.identity };
-        meta_file::save(&self.path, next)?;
+        identity_file::save(&self.path, next)?;
         self.identity = next;
         self.started = true;
         Ok(next.incarnation)
@@ -127,7 +127,7 @@ impl LogDirectory {
             return Err(refusal(StoreFaultKind::Io, facts));
         }
         attempt(Step::Remove, "removing", &path, || std::fs::remove_file(&path))?;
-        meta_file::sync_directory(&self.path).map_err(|e| fault("syncing", &self.path, &e))
+        identity_file::sync_directory(&self.path).map_err(|e| fault("syncing", &self.path, &e))
     }
 
     /// The store, which may be moved to the thread that will use it.
@@ -225,9 +225,9 @@ fn found(directory: &Path) -> Result<Identity, StoreFault> {
         return Err(refusal(StoreFaultKind::Missing, facts));
     }
     let node_id =
-        meta_file::random_id().map_err(|e| fault("generating a node id for", directory, &e))?;
+        identity_file::random_id().map_err(|e| fault("generating a node id for", directory, &e))?;
     let identity = Identity { node_id, incarnation: 0 };
-    meta_file::save(directory, identity)?;
+    identity_file::save(directory, identity)?;
     sync_levels(directory)?;
     Ok(identity)
 }
@@ -244,7 +244,7 @@ fn sync_levels(directory: &Path) -> Result<(), StoreFault> {
         if look(level).map_err(|e| fault("looking at", level, &e))?.dev() != device {
             break;
         }
-        match meta_file::sync_directory(level) {
+        match identity_file::sync_directory(level) {
             // A directory without read permission cannot be synced; that is left to its owner.
             Err(e) if e.kind() == io::ErrorKind::PermissionDenied => {}
             other => other.map_err(|e| fault("syncing", level, &e))?,

@@ -8,7 +8,7 @@
 //! segments come to be (segment_preallocation.rs).
 
 use super::error_diagnosis::fault;
-use super::meta_file::sync_directory;
+use super::identity_file::sync_directory;
 use super::segment_preallocation::{self, Preparer, Site, Wanted};
 use super::thread_writer::Writer;
 use super::tmpfs_writer::Inline;
@@ -172,7 +172,7 @@ impl FileLogStore {
             direct,
             freed_segments_max: options.freed_segments_max,
             remove_after_idle: options.remove_after_idle,
-            is_short_of_room: crate::host_statistics::is_short_of_room,
+            is_short_of_room: crate::disk_space_and_clock_status::is_short_of_room,
             housekeeping_cpus: options.housekeeping_cpus.clone(),
         };
         let mut store = Self {

@@ -12,10 +12,10 @@ mod direct_io_check;
 mod disable_copy_on_write;
 mod durability_checks;
 pub(crate) mod error_diagnosis;
+mod identity_file;
 mod live_segment_reader;
 mod log_directory;
 mod log_store;
-mod meta_file;
 mod read_ahead;
 mod segment_file;
 mod segment_preallocation;
@@ -28,10 +28,10 @@ mod write_mode_probe;
 
 pub use direct_io_check::is_in_memory;
 pub use durability_checks::{Keeps, Medium};
+pub use identity_file::Identity;
 pub use live_segment_reader::TailingReader;
 pub use log_directory::LogDirectory;
 pub use log_store::FileLogStore;
-pub use meta_file::Identity;
 pub use read_ahead::AheadReader;
 pub use segment_file::{SegmentReader, file_name as segment_file_name};
 

@@ -7,7 +7,7 @@
 //! thread_writer.rs).
 
 use super::error_diagnosis::{attempt, fault};
-use super::meta_file::sync_directory;
+use super::identity_file::sync_directory;
 use crate::faults::{self, Step};
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo, StoreFault};
 use std::fs::{File, OpenOptions};
@@ -144,7 +144,7 @@ impl SegmentReader {
                 let file = attempt(Step::Open, "opening", &path, || File::open(&path))?;
                 // Drop stale pages that an earlier process left in the page cache, which direct
                 // writes bypass. A length of 0 means all of the file.
-                crate::background_file_writer::drop_pages(&file, 0, 0);
+                crate::uncached_file_appender::drop_pages(&file, 0, 0);
                 file
             }
         };

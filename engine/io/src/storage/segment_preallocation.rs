@@ -20,7 +20,7 @@
 
 use super::direct_io_check::is_in_memory;
 use super::error_diagnosis::{attempt, fault, refusal};
-use super::meta_file::sync_directory;
+use super::identity_file::sync_directory;
 use super::segment_recycling::{self, Freed};
 use super::write_buffers::Buffers;
 use super::{disable_copy_on_write, segment_file};

@@ -6,7 +6,7 @@
 //! Limits: fixed when made.
 //! Not here: write completion (log_store.rs).
 
-use crate::shared_memory::Mapping;
+use crate::kernel_shared_memory::Mapping;
 use gavel_contract::BufferId;
 use std::io;
 use std::ptr::NonNull;

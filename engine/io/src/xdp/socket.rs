@@ -7,7 +7,7 @@
 
 use super::{checked, doing, failing};
 use crate::clock::{monotonic, namespace_offset_ns};
-use crate::shared_memory::Mapping;
+use crate::kernel_shared_memory::Mapping;
 use gavel_types::Nanos;
 use libc::{xdp_desc, xdp_ring_offset};
 use rustix::io::Errno;

@@ -9,7 +9,7 @@ use crate::history::daily_trade_statistics::Volumes;
 use crate::observe::symbol_move_export::Pages;
 use crate::observe::{Examiner, host_metrics};
 use crate::start::Start;
-use crate::start::marker_files::REHEARSAL;
+use crate::start::config_override_files::REHEARSAL;
 use crate::venue::ReferenceDataHandle;
 use gavel_admin::health_rules;
 use gavel_api::model::{Host, Status};
@@ -129,7 +129,7 @@ impl Service {
         figures.cpu_seconds = host_metrics::cpu_seconds();
         figures.resident_bytes = host_metrics::resident_bytes();
         figures.hugepage_bytes = self.hugepage_bytes;
-        let clock = gavel_io::host_statistics::clock_discipline();
+        let clock = gavel_io::disk_space_and_clock_status::clock_discipline();
         figures.clock_synchronized = clock.is_synchronized;
         figures.clock_offset_seconds = clock.offset_ns.map(|ns| ns as f64 / 1e9);
     }

@@ -9,7 +9,7 @@
 use super::peer_network_maintenance::peers;
 use super::start_member::peer_options;
 use crate::disk::members_file;
-use crate::start::marker_files::REHEARSAL;
+use crate::start::config_override_files::REHEARSAL;
 use gavel_api::lock;
 use gavel_config::ClusterSettings;
 use gavel_contract::{MemberRole, Plan};

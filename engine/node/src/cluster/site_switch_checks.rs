@@ -6,7 +6,7 @@
 use super::split_brain_guard::ask_histories;
 use super::start_member::peer_options;
 use crate::disk::{log_behind_archive_check, members_file, stored_config};
-use crate::start::marker_files::REHEARSAL;
+use crate::start::config_override_files::REHEARSAL;
 use gavel_config::{Settings, expand};
 use gavel_contract::MemberRole;
 use gavel_io::peers::ClusterKey;

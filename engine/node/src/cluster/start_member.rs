@@ -12,7 +12,7 @@ use crate::disk::concrete_node_types::{Node, NodePorts};
 use crate::disk::{members_file, stored_config, truncated_records, vote_file};
 use crate::events::event;
 use crate::exit::{self, Failure};
-use crate::start::marker_files::REHEARSAL;
+use crate::start::config_override_files::REHEARSAL;
 use gavel_config::ClusterSettings;
 use gavel_contract::{Egress, Ingress, LogReader, OrderMachine, Plan};
 use gavel_io::atomic_file::{Care, replace};

@@ -16,8 +16,8 @@
 
 use gavel_contract::{StoreFault, StoreFaultKind};
 use gavel_io::atomic_file::{Care, replace};
-use gavel_io::background_file_writer::WriteBack;
 use gavel_io::file_store::read_at;
+use gavel_io::uncached_file_appender::WriteBack;
 use gavel_pipeline::archive::{ArchiveFiles, ArchiveFolder, ChainHash, Hash};
 use rustix::fs::{CWD, OFlags, RenameFlags, renameat_with};
 use sha2::Digest;

@@ -16,7 +16,7 @@
 use super::offline::StoredLog;
 pub use super::vote_file::{is_member, is_superseded, vouched};
 use super::{members_file, node_kind, stored_config, vote_file};
-use crate::start::marker_files;
+use crate::start::config_override_files;
 use gavel_contract::Now;
 use gavel_io::atomic_file::{Care, replace};
 use gavel_io::storage::LogDirectory;
@@ -47,7 +47,7 @@ pub struct Question {
 pub fn next_step(directory: &Path) -> String {
     let name = directory.display();
     let is_hosted = node_kind::is_hosted(directory);
-    let start = if directory.join(marker_files::SWITCH_SITE).exists() {
+    let start = if directory.join(config_override_files::SWITCH_SITE).exists() {
         "Start the node with its configuration as it is. It is the only voter.".to_owned()
     } else if is_hosted {
         format!(
@@ -139,7 +139,7 @@ pub fn decide(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
 pub fn switch_site(directory: &Path, typed: &str, now: Now) -> Result<(), String> {
     // The marker comes last: a node that is still a member must not take itself for the only one.
     decide(directory, typed, now)?;
-    replace(&directory.join(marker_files::SWITCH_SITE), b"", Care::Durable)
+    replace(&directory.join(config_override_files::SWITCH_SITE), b"", Care::Durable)
         .map_err(|error| format!("{}: {error}. {}", directory.display(), next_step(directory)))
 }
 
@@ -167,7 +167,7 @@ pub fn last_record(directory: &Path) -> Result<Stamp, String> {
 fn keep(directory: &Path, text: &str) -> io::Result<()> {
     replace(&directory.join(DECISION), text.as_bytes(), Care::Durable)?;
     fs::rename(directory.join(vote_file::NAME), directory.join(vote_file::FORMER))?;
-    marker_files::end_site_switch(directory)?;
+    config_override_files::end_site_switch(directory)?;
     File::open(directory)?.sync_all()
 }
 

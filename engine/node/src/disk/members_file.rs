@@ -5,7 +5,7 @@
 //! Invariants: the file is replaced atomically.
 //! Not here: what a roster means (gavel-replication).
 
-use crate::start::marker_files;
+use crate::start::config_override_files;
 use gavel_config::ClusterSettings;
 use gavel_io::atomic_file::{Care, replace};
 use gavel_replication::{ROSTER_BYTES_MAX, Roster, RosterEntry};
@@ -67,7 +67,7 @@ pub(crate) fn write(data: &Path, roster: &Roster) -> io::Result<()> {
     let bytes = [MAGIC, body, &crc32c::crc32c(body).to_le_bytes()].concat();
     replace(&data.join(NAME), &bytes, Care::Durable)?;
     let has_others = roster.entries().filter(|entry| entry.stays()).count() > 1;
-    if has_others { marker_files::end_site_switch(data) } else { Ok(()) }
+    if has_others { config_override_files::end_site_switch(data) } else { Ok(()) }
 }
 
 #[cfg(test)]

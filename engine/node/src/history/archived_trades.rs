@@ -9,9 +9,9 @@
 
 use super::cursors::NamedCursor;
 use super::positions_and_summaries::{Page, Position, Summary};
+use super::resolve_trade_request::{all_transitions, select};
 use super::reused_instrument_names::Namesakes;
-use super::trade_filter::Selection;
-use super::trade_query::{all_transitions, select};
+use super::trade_store_scan::Selection;
 use super::{FixOrders, Rows, Sides, TRADE_COLUMNS, parse_date, trades_with_fix_ids};
 use crate::disk::offline::{History, Moment, Played, Player, Replayed, Span};
 use crate::venue::bust_window::{BustDays, CLOSE_BUST_NS};

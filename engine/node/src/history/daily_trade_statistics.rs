@@ -4,7 +4,7 @@
 //! Limits: [`LATEST_MAX`] trades and [`POINTS_MAX`] points for an instrument.
 
 use super::Amount;
-use super::trade_filter::{Days, Selection, Store};
+use super::trade_store_scan::{Days, Selection, Store};
 use gavel_pipeline::trades::{Cursor, Trade};
 use gavel_types::{Index, Nanos, Price, Qty, Side, SymbolId, TradingDay, TrdMatchId};
 use std::collections::{BTreeMap, VecDeque};

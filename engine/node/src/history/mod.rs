@@ -15,9 +15,9 @@ mod fix_identity_tracker;
 pub mod order_events;
 pub(crate) mod positions_and_summaries;
 pub(crate) mod postings;
+pub(crate) mod resolve_trade_request;
 pub(crate) mod reused_instrument_names;
-pub(crate) mod trade_filter;
-pub(crate) mod trade_query;
+pub(crate) mod trade_store_scan;
 mod trades_with_fix_ids;
 
 pub use archived_postings::{Bookkeeper, replay_postings, replay_until};

@@ -5,7 +5,7 @@
 //! its entries are adjacent in the log, and it ends with balances that the venue really had.
 
 use super::cursors::NamedCursor;
-use super::trade_filter::{Missing, Scanned, Store};
+use super::trade_store_scan::{Missing, Scanned, Store};
 use super::{Cell, Rows};
 use gavel_pipeline::trades::{Cursor, Trade};
 use gavel_session::Rollback;

@@ -3,7 +3,7 @@
 //! Limits: [`NAMESAKES_MAX`]. A store has no index of names, so its search ends with the selected
 //! one's first trade under the name. It misses a namesake that borrows the name after that.
 
-use super::trade_filter::{Selection, Store};
+use super::trade_store_scan::{Selection, Store};
 use gavel_api::model::TradeQuery;
 use gavel_pipeline::trades::Trade;
 use gavel_types::Name;

@@ -6,7 +6,7 @@
 use gavel_api::model::{SnapshotFile, Storage};
 use gavel_api::unix_seconds;
 use gavel_contract::FileName;
-use gavel_io::{file_store, host_statistics};
+use gavel_io::{disk_space_and_clock_status, file_store};
 use std::fs;
 use std::path::Path;
 use std::time::SystemTime;
@@ -71,7 +71,7 @@ pub(super) fn read_storage(storage: &mut Storage, settings: &gavel_config::Setti
     let (segments, snapshots) = list(data_dir);
     let age = |time: f64| (unix_seconds(SystemTime::now()) - time).max(0.0);
     (storage.disk_free_bytes, storage.disk_size_bytes) =
-        host_statistics::disk_bytes(data_dir).unwrap_or_default();
+        disk_space_and_clock_status::disk_bytes(data_dir).unwrap_or_default();
     storage.in_memory = gavel_io::storage::is_in_memory(data_dir);
     storage.log_bytes = segments * settings.plan.journal.segment_bytes;
     storage.log_entries = last.saturating_sub(snapshots.first().map_or(0, |newest| newest.index));

@@ -6,10 +6,10 @@
 pub(crate) mod admin_credentials;
 pub(crate) mod args;
 pub mod closed_venue_marker;
+pub(crate) mod config_override_files;
 pub(crate) mod config_warnings;
 pub(crate) mod credentials;
 pub mod directory_server_credentials;
-pub(crate) mod marker_files;
 pub(crate) mod parser_memory_cap;
 pub(crate) mod path_expansion;
 pub(crate) mod ready_file;
@@ -18,6 +18,6 @@ pub mod resource_checks;
 mod thread_topology;
 pub(crate) mod tuning_checks;
 mod validated_inputs;
-mod xdp_checks;
+mod xdp_config_validation;
 
 pub use validated_inputs::Start;

@@ -6,7 +6,7 @@
 use super::args::Args;
 use super::path_expansion::{COMMAND_LINE, Origin, absolute};
 use super::validated_inputs::Start;
-use super::{admin_credentials, marker_files, thread_topology, xdp_checks};
+use super::{admin_credentials, config_override_files, thread_topology, xdp_config_validation};
 use gavel_config::{ConfigError, Settings, parse_keys};
 use gavel_io::xdp::Redirect;
 use gavel_io::{cpu, ed25519_auth};
@@ -22,10 +22,10 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         None => key("node.data_dir").path(&settings.data_dir, &mut notes)?,
     });
     let flags = apply_flags(&args, &mut settings)?;
-    marker_files::follow_site_switch(&mut settings);
+    config_override_files::follow_site_switch(&mut settings);
     super::closed_venue_marker::follow(&mut settings)
         .map_err(|why| key("cluster.matching_rules_max").refuse("is too low", &why))?;
-    let rehearsal = marker_files::confine_rehearsal(&mut settings);
+    let rehearsal = config_override_files::confine_rehearsal(&mut settings);
     let keys = match &settings.keys {
         None => Vec::new(),
         Some(written) => {
@@ -67,7 +67,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     let Args { ready_file, quiet, require_tuning, skip_tuning, .. } = args;
     Ok(Start {
         admin: admin_credentials::load(&settings.admin, (&file, &text))?,
-        redirects: xdp_checks::redirects(&settings, Some(&topology), (&file, &text))?,
+        redirects: xdp_config_validation::redirects(&settings, Some(&topology), (&file, &text))?,
         config_file: args.config.map(|_| absolute(Path::new(&file))),
         flags,
         rehearsal,
@@ -94,7 +94,7 @@ pub(crate) fn prepare_loader(args: &Args) -> Result<(PathBuf, Vec<Redirect>), Co
     let mut settings = Settings::parse(&file, &text)?;
     apply_flags(args, &mut settings)?;
     let path = Origin::key("xdp.loader", (&file, &text)).path(&settings.transport.loader, notes)?;
-    Ok((path, xdp_checks::redirects(&settings, None, (&file, &text))?))
+    Ok((path, xdp_config_validation::redirects(&settings, None, (&file, &text))?))
 }
 
 /// The name and the text of the configuration file.

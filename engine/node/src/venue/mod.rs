@@ -11,11 +11,11 @@
 
 pub(crate) mod audit_trail;
 pub(crate) mod bust_window;
-mod closed_fix_sessions;
 pub(crate) mod commit_change;
 pub(crate) mod configured_reference_data;
 mod feed_sessions;
 mod fetch_history_from_peers;
+mod fix_sessions_closed_by_rollback;
 mod history_from_archive;
 mod idempotency;
 mod ledger_transfers;

@@ -23,13 +23,13 @@
 
 mod apply_loop;
 mod archiver_links;
-pub(crate) mod history_backfill;
+pub(crate) mod build_stores_offline;
 pub(crate) mod history_copy_protocol;
+mod log_read_scheduling;
 mod log_reader;
 mod log_retention;
-pub(crate) mod offline_replay;
+pub(crate) mod missing_history_peer_search;
 mod operator_events;
-mod read_pacing;
 mod report_server;
 pub(crate) mod report_store;
 mod scrub;
@@ -63,8 +63,8 @@ use gavel_link::{
 use gavel_replication::Needed;
 use gavel_session::Sessioned;
 use gavel_types::{Index, SessionSlot, planted};
+use log_read_scheduling::{Backlog, Pace};
 use log_retention::Floor;
-use read_pacing::{Backlog, Pace};
 use report_server::ReportServer;
 use report_store::admin_api_reads::{ReportsFrom, StoredReports};
 

@@ -4,10 +4,10 @@
 //! Inputs -> outputs: requests and answers as bytes, which the caller carries between members.
 //! Invariants: no client is told that a report is gone until its search has ended or is overdue.
 //! Limits: the Plan's rate of scrubbing, [`SCRUB_STEP_BYTES`], [`SCRUB_REST_NS`].
-//! Not here: the messages (history_copy_protocol.rs), whom to ask (history_backfill.rs).
+//! Not here: the messages (history_copy_protocol.rs), whom to ask (missing_history_peer_search.rs).
 
-use super::history_backfill::{HistoryStage, Search};
 use super::history_copy_protocol::{NOTHING, Pass};
+use super::missing_history_peer_search::{HistoryStage, Search};
 use super::{Shadow, ShadowNews, State};
 use crate::trades::{Collector, Cursor, Gap};
 use alloc::collections::BTreeSet;

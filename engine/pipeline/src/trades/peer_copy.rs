@@ -4,7 +4,7 @@
 //! Invariants: a chunk is taken only if it lies in a hole. Members cut chunks at different places,
 //! so the giver cuts its own to fit.
 //! Limits: [`HOLES_MAX`].
-//! Not here: whom to ask, and when (shadow/history_backfill.rs).
+//! Not here: whom to ask, and when (shadow/missing_history_peer_search.rs).
 
 use super::chunk_format::{CHUNK_ROWS, HEAD_BYTES, Head, StorePosition};
 use super::read::{ChunkAt, Hole};

@@ -16,15 +16,15 @@
 
 mod auction_crosses;
 mod busts;
-mod consistency_checker;
 mod glimpse;
 mod instrument_status_and_imbalances;
+mod non_book_message_checker;
 mod publisher;
 mod republish_books;
 mod saved_state;
 mod session_rollover;
 
-pub use consistency_checker::FeedCheck;
+pub use non_book_message_checker::FeedCheck;
 pub(crate) use publisher::Publisher;
 
 use crate::Sessioned;

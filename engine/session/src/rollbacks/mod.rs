@@ -12,11 +12,11 @@
 
 mod closed_fix_sessions;
 mod halts_and_voided_records;
-mod lost_history_periods;
+mod leader_change_time_gaps;
 mod voided_transfers;
 
 pub use halts_and_voided_records::{Poison, VOID_NOTE};
-pub use lost_history_periods::Break;
+pub use leader_change_time_gaps::Break;
 
 use crate::apply::Right;
 use crate::reference_data::AuditText;
@@ -28,7 +28,7 @@ use gavel_types::{
     AdminStart, Body, EstablishSession, EstablishmentRejectCode, Feature, FirmId, Index, KeyRole,
     LogRecord, Memo, Nanos, RulesVersion, SessionSlot, Stamp, Term,
 };
-use lost_history_periods::Breaks;
+use leader_change_time_gaps::Breaks;
 use voided_transfers::VoidedTransfers;
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 

@@ -9,7 +9,7 @@
 
 use super::instrument_definitions::{check_definition, closed, draft_definition};
 use crate::assets_and_fees::check_funding;
-use crate::price_ranges::with_bands;
+use crate::bands_and_volatility_ranges::with_bands;
 use crate::{is_signed, parse_quantity, quantity};
 use gavel_api::Problem;
 use gavel_api::model::{Bands, Definition, Instrument};

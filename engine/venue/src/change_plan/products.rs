@@ -10,7 +10,7 @@ use super::instrument_definitions::{
 };
 use super::{EntryLocation, Expects, Planner, check_name};
 use crate::assets_and_fees;
-use crate::price_ranges::with_bands;
+use crate::bands_and_volatility_ranges::with_bands;
 use crate::product_terms::{is_signed, overlay, parse_expiry};
 use crate::reference_data_copy::{Entry, VenueState};
 use crate::value_formats::{instant, parse_price, price};

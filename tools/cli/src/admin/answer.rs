@@ -4,7 +4,9 @@
 //! such keys, and must still be printed. They are skipped here.
 
 use serde::de::value::{MapDeserializer, SeqDeserializer};
-use serde::de::{DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Unexpected, Visitor};
+use serde::de::{
+    DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Unexpected, Visitor,
+};
 use serde_json::{Error, Value};
 
 /// The answer as a `T`, without the keys that this build does not know.

@@ -1,9 +1,9 @@
 //! The row layouts in which a moving symbol is copied. They are part of the log format.
 
 use crate::instrument::definition::Rules;
-use crate::instrument::price_guards::Guards;
+use crate::instrument::volatility_ranges_and_state::Guards;
+use crate::tables::auction_order_placement::Call;
 use crate::tables::ended_orders::EndedOrder;
-use crate::tables::opening_or_closing_order::Call;
 use crate::tables::orders::flag;
 use gavel_contract::{MoveRefusal, MoveRow};
 use gavel_types::{

@@ -2,7 +2,7 @@
 
 use super::super::Head2;
 use crate::book::Book;
-use crate::snapshot_sections::{Section, check, take_rows};
+use crate::snapshot_section_codec::{Section, check, take_rows};
 use crate::tables::ended_orders::{ENDED_MAX, EndedRow};
 use gavel_contract::{BadState, StateSource};
 use gavel_types::SessionSlot;

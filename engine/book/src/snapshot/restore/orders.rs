@@ -3,8 +3,8 @@
 use super::super::{ExtraRow, Head, Head2, OrderRow};
 use crate::book::Book;
 use crate::scheduler::backlog::Deferral;
-use crate::snapshot_sections::{CHUNK_ROWS, Section, check, take_rows};
-use crate::tables::opening_or_closing_order::Call;
+use crate::snapshot_section_codec::{CHUNK_ROWS, Section, check, take_rows};
+use crate::tables::auction_order_placement::Call;
 use crate::tables::orders::{Extra, Order, Slot, flag};
 use crate::tables::session_orders::about;
 use alloc::vec::Vec;

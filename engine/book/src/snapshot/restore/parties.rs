@@ -6,7 +6,7 @@ use crate::risk::duplicate_orders::{Entry, Sender};
 use crate::risk::firms::{Firm, is_firm};
 use crate::risk::positions::Position;
 use crate::risk::{AccountIndex, Party};
-use crate::snapshot_sections::{Section, check, take_rows};
+use crate::snapshot_section_codec::{Section, check, take_rows};
 use crate::tables::book_and_ladder_ids::BookIndex;
 use gavel_contract::{BadState, StateSource};
 use gavel_types::limits::{ACCOUNT_SWITCHES_MAX, firm_accounts_max};
@@ -63,7 +63,7 @@ pub(super) fn take(
     })?;
     if !book.risk.accounts.is_empty() || book.risk.firms.tracks_any {
         book.risk.parties_mut().for_each(|party| party.is_stale = true);
-        book.risk.sought = crate::tables::account_index::Sought::ALL;
+        book.risk.sought = crate::tables::account_by_order_slot::Sought::ALL;
         book.risk.begin_recount();
         book.recount_slots(crate::work_limits::ANY);
     }

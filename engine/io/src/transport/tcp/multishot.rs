@@ -9,7 +9,7 @@
 
 use super::super::connection_slots::slot_of;
 use super::receive_timestamps::{Read, Timestamps, message_header, receive};
-use crate::shared_memory::Mapping;
+use crate::kernel_shared_memory::Mapping;
 use gavel_types::ConnId;
 use io_uring::types::{BufRingEntry, CancelBuilder, Fd, RecvMsgOut};
 use io_uring::{IoUring, cqueue, opcode};

@@ -7,8 +7,8 @@
 
 use super::bust_reference_prices::Centres;
 use crate::admin::service::Service;
-use crate::history::trade_filter::Missing;
-use crate::history::trade_query::lacks;
+use crate::history::resolve_trade_request::lacks;
+use crate::history::trade_store_scan::Missing;
 use crate::history::{Amount, date};
 use crate::venue::bust_window::{BustDays, without_earlier_days};
 use gavel_admin::Caller;

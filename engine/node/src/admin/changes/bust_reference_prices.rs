@@ -5,7 +5,7 @@
 //! older price comes back. It uses no price from before trades that the store lacks.
 //! Limits: [`CHUNKS_MAX`].
 
-use crate::history::trade_filter::Store;
+use crate::history::trade_store_scan::Store;
 use gavel_book::Book;
 use gavel_pipeline::trades::{Cursor, Filter, Trade};
 use gavel_session::reference_data::Draft;

@@ -8,8 +8,8 @@
 
 use crate::admin::service::Service;
 use crate::feed::name_of;
-use crate::history::trade_filter::{Days, Selection, Store};
-use crate::history::trade_query::{lacks, named};
+use crate::history::resolve_trade_request::{lacks, named};
+use crate::history::trade_store_scan::{Days, Selection, Store};
 use crate::observe::api_conversions::old_rules;
 use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use base64::Engine;

@@ -6,7 +6,7 @@ use super::trades::PAGE_CHUNKS_MAX;
 use crate::admin::service::Service;
 use crate::history::cursors::NamedCursor;
 use crate::history::postings::{POSTING_COLUMNS, period};
-use crate::history::trade_query::{lacks, named, select};
+use crate::history::resolve_trade_request::{lacks, named, select};
 use crate::history::{Rows, date, parse_date};
 use gavel_api::Problem;
 use gavel_api::model::{ExportPage, TradeQuery};

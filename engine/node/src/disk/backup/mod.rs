@@ -13,12 +13,12 @@ mod point_in_time_replay;
 mod records_to_keep;
 mod restore;
 mod restore_sources;
-mod staleness_check;
+mod source_node_staleness_check;
 
 use super::offline::{self, StoredLog};
 use super::{node_kind, stored_config};
 use crate::poison::guarded_replay::Poisoned;
-use crate::start::marker_files::REHEARSAL;
+use crate::start::config_override_files::REHEARSAL;
 use anyhow::{Context, Result, anyhow, ensure};
 use files::Target;
 use gavel_contract::{FileName, LogReader, SegmentNo};
@@ -32,7 +32,7 @@ pub use point_in_time_replay::{Counts, Rebuilt, dry_run};
 pub(crate) use restore::is_unfinished;
 pub use restore::{Restored, check, restore};
 pub use restore_sources::Request;
-pub use staleness_check::why_stale;
+pub use source_node_staleness_check::why_stale;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -156,7 +156,8 @@ fn attempt(
     [manifest.digest, manifest.book_digest] = proved.context("the copy cannot be replayed")?;
     let found = StoredLog::open(&copy.path)?.check_stores(Some(data))?;
     drop(copy);
-    let incomplete = staleness_check::why_incomplete(found, data, manifest.cluster.is_some());
+    let incomplete =
+        source_node_staleness_check::why_incomplete(found, data, manifest.cluster.is_some());
     manifest.stale =
         manifest.stale.take().into_iter().chain(incomplete).reduce(|a, b| format!("{a} {b}"));
     target.sync()?;

@@ -8,7 +8,7 @@ use super::files::Target;
 use super::manifest::Damaged;
 use super::records_to_keep::{Selection, select};
 use super::restore_sources::{Request, Sources};
-use crate::disk::salvage::{Leg, Replay, Source, despite_damage, merge};
+use crate::disk::log_reassembly::{Leg, Replay, Source, despite_damage, merge};
 use crate::disk::state_digest::show;
 use crate::disk::{stored_config, vote_file};
 use crate::poison::guarded_replay::{self, Poisoned};

@@ -3,8 +3,8 @@
 //! Invariants: the log that ends with the highest term, and then the highest index, counts, as in
 //! an election. A restore ends before that log's end only if the operator has said where.
 
+use crate::disk::log_reassembly::{Chain, Leg, Source, merge};
 use crate::disk::offline::Moment;
-use crate::disk::salvage::{Chain, Leg, Source, merge};
 use crate::disk::vote_file;
 use anyhow::{Error, Result, anyhow, ensure};
 use gavel_types::{Index, LogId};

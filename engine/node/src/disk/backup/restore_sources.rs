@@ -3,10 +3,10 @@
 use super::files::Target;
 use super::manifest::{self, Damaged, Manifest};
 use crate::disk::archive_folder::digest;
+use crate::disk::log_reassembly::Source;
 use crate::disk::offline::{self, Moment, StoredArchive};
-use crate::disk::salvage::Source;
 use crate::disk::{node_kind, stored_config};
-use crate::start::marker_files::REHEARSAL;
+use crate::start::config_override_files::REHEARSAL;
 use anyhow::{Result, bail, ensure};
 use gavel_config::Settings;
 use gavel_contract::{FileName, Plan};

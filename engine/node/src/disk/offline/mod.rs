@@ -7,9 +7,9 @@
 //! Not here: damaged logs block by block (`gavel data journal verify`).
 
 mod archive;
-mod history;
 mod log_reader;
 mod replay;
+mod replay_log_or_archive;
 
 pub use super::truncated_records::read as read_orphans;
 use super::{node_kind, stored_config, vote_file};
@@ -29,9 +29,9 @@ use gavel_journal::{LogPoint, Recovered};
 use gavel_pipeline::{Given, StoresFound, Vouched, check_stores, snapshot};
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Stamp};
-pub use history::History;
 pub use log_reader::read_records;
 pub use replay::{Moment, Played, Player, Span};
+pub use replay_log_or_archive::History;
 use std::path::{Path, PathBuf};
 
 /// The hint in errors when a log does not match the configuration that a tool uses.

@@ -5,7 +5,7 @@
 
 use super::checks_in;
 use gavel_io::feed_sockets::{ADDRESS_MISSING, link_fault};
-use gavel_io::port_probe::PortProbe;
+use gavel_io::tcp_listener_probe::PortProbe;
 use gavel_replication::ProbeResults;
 use gavel_types::NodeId;
 use std::collections::{BTreeMap, VecDeque};

@@ -1,6 +1,6 @@
 //! A node with AF_XDP whose loader comes and goes, and what its status and metrics say meanwhile.
 
-use super::arrival_order::while_paused;
+use super::orders_during_pause::while_paused;
 use super::{Api, configure, eventually};
 use crate::support::{Client, Config, Node, NodeDir, client_frames};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};

@@ -1,15 +1,15 @@
 //! The admin API of a real single node. tools/cli/tests has the cluster and the verbs.
 
 mod access_control;
-mod arrival_order;
+mod bad_requests_audit_and_backups;
+mod busy_venue_stops_and_limits;
 mod certificates;
 mod emergency_controls;
 mod feed;
-mod host_differences;
+mod host_users_and_time_zones;
 mod kernel_bypass;
 mod market_status;
-mod quotas;
-mod requests;
+mod orders_during_pause;
 mod roles;
 mod symbols;
 mod third_party_tools;

@@ -20,13 +20,13 @@
 pub(crate) mod admin_api_reads;
 mod chunk_format;
 mod disk_full;
-pub(crate) mod file_scan;
+mod explain_missing_reports;
 mod keep_across_snapshot_install;
-mod missing_oldest_reports;
 mod peer_copy;
 mod rebuild_index;
 mod resend_reads;
 mod retention;
+pub(crate) mod sequential_file_reader;
 #[cfg(test)]
 mod tests;
 

@@ -4,7 +4,7 @@
 //! Invariants: a chunk is taken only if it ends just before its session's oldest report. Members
 //! cut chunks at different places, so the giver cuts its own to fit.
 //! Limits: [`WANTS_MAX`].
-//! Not here: whom to ask, and when (shadow/history_backfill.rs).
+//! Not here: whom to ask, and when (shadow/missing_history_peer_search.rs).
 
 use super::chunk_format::{CHUNK_HEAD_BYTES, Chunk, ChunkBytes, pack, unpack};
 use super::{ChunkAt, FILES_IN_BOUND, ReportStore};

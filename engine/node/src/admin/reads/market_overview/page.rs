@@ -5,8 +5,8 @@ use super::interruptions::{self, Authors, Found, Kind};
 use super::{NO_LEVEL, depth, quote};
 use crate::admin::service::Service;
 use crate::history::daily_trade_statistics::{Print, Volume};
-use crate::history::trade_filter::Days;
-use crate::history::trade_query::{current_days, find_symbol};
+use crate::history::resolve_trade_request::{current_days, find_symbol};
+use crate::history::trade_store_scan::Days;
 use crate::history::{Amount, date};
 use gavel_api::model::{
     AuctionQuote, Calendar, ListQuery, Market, MarketDay, MarketLine, MarketTrade, PriceRange,

@@ -4,7 +4,7 @@
 
 use super::cursors::NamedCursor;
 use super::parse_date;
-use super::trade_filter::{Days, Missing, Selection};
+use super::trade_store_scan::{Days, Missing, Selection};
 use gavel_api::Problem;
 use gavel_api::model::TradeQuery;
 use gavel_book::Book;

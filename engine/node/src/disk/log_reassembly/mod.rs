@@ -12,15 +12,15 @@
 //! Log Matching), so it does not matter which copy a record comes from.
 //! Limits: one [`Extent`] in memory for each file of an archive, and for each few MiB of a log.
 
-mod history_choice;
 mod intact_block_scan;
 mod log_copy;
 mod merge_log_copies;
+mod record_ancestry;
 mod replay_from_snapshots;
 
-pub(crate) use history_choice::Chain;
 pub(crate) use log_copy::{Source, despite_damage};
 pub(crate) use merge_log_copies::merge;
+pub(crate) use record_ancestry::Chain;
 pub(crate) use replay_from_snapshots::{Leg, Replay};
 
 use gavel_contract::SegmentNo;
