@@ -71,7 +71,10 @@ pub fn run(args: &UpArgs) -> Result<Outcome> {
         let _ = std::fs::remove_file(path);
     }
     let UpArgs { nodes, ack, dir, config, .. } = args.clone();
-    let for_demo = args.demo.then(|| gavel_lab::config::temporary(demo::CONFIG)).transpose()?;
+    // A folder that outlives the demo must also start without `--demo`.
+    let is_temporary_demo = args.demo && dir.is_none();
+    let for_demo =
+        is_temporary_demo.then(|| gavel_lab::config::temporary(demo::CONFIG)).transpose()?;
     let config = config.or_else(|| for_demo.as_ref().map(|file| file.path().into()));
     let with_feed = args.feed.then(|| feed::configuration(config.as_deref())).transpose()?;
     let config = with_feed.as_ref().map(|file| file.path().into()).or(config);
