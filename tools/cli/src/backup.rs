@@ -184,6 +184,9 @@ fn report_rebuilt(done: &str, began: Instant, json: bool, rebuilt: &Rebuilt) -> 
         };
         let later = format!("records {} to {sources_end}", index + 1);
         let lost = match rebuilt.lost {
+            _ if index == sources_end && rebuilt.undone.is_some() => {
+                "nothing of the newest history".to_owned()
+            }
             _ if index == sources_end => "nothing that the sources hold".to_owned(),
             Some(lost) if index + lost.records == *sources_end => {
                 format!("{later}: {}", counted(lost))
@@ -195,6 +198,14 @@ fn report_rebuilt(done: &str, began: Instant, json: bool, rebuilt: &Rebuilt) -> 
         println!("  state   record {index}, as of {time}");
         println!("  kept    {before}{}", counted(rebuilt.kept));
         println!("  lost    {lost}");
+        if let Some(undone) = &rebuilt.undone {
+            let source = printable(&undone.source.display().to_string()).to_string();
+            let counts = undone.lost.map(|it| format!(": {}", counted(it))).unwrap_or_default();
+            println!("  undone  records {} to {} of {source}{counts}", undone.first, undone.last);
+            println!(
+                "          To keep those instead, leave out the sources of the newer history."
+            );
+        }
         println!("  digest  {digest}");
     }
     for warning in &rebuilt.warnings {

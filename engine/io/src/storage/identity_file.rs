@@ -6,7 +6,6 @@
 //! so after the first two starts a node can start on a full disk. Where even overwriting needs
 //! space (btrfs; XFS after a copy), the incarnation is kept in the name of an empty file until
 //! space is free.
-//! Limits: one version of the format.
 //! Not here: the lock, which keeps two processes from taking one incarnation (log_directory.rs).
 
 use super::error_diagnosis::{attempt, fault, refusal};
@@ -21,6 +20,8 @@ use std::path::{Path, PathBuf};
 
 /// Version of the directory's layout that this build reads and writes.
 const FORMAT_VERSION: u32 = 1;
+/// The same layout, in a directory that must start closed. Builds that cannot do so refuse it.
+const CLOSED_FORMAT_VERSION: u32 = 2;
 const NAME: &str = "meta";
 /// The file that is written next. It holds the identity of the previous start, or nothing.
 const SPARE: &str = "meta.spare";
@@ -49,9 +50,30 @@ impl Identity {
         load(directory)
     }
 
+    /// Keeps the builds that ignore a closed start from opening a directory, until this build has
+    /// started on it. No node may run there.
+    ///
+    /// # Errors
+    /// If the file cannot be read or written.
+    pub fn require_closed_start(directory: &Path) -> Result<(), StoreFault> {
+        let Some(identity) = load(directory)? else { return Ok(()) };
+        let path = directory.join(NAME);
+        let text = identity.text_of_format(CLOSED_FORMAT_VERSION);
+        // Overwriting one sector is atomic, and keeps the file's owner if root runs this.
+        attempt(Step::Write, "writing", &path, || {
+            let file = OpenOptions::new().write(true).open(&path)?;
+            file.write_all_at(text.as_bytes(), 0)?;
+            file.sync_all()
+        })
+    }
+
     fn text(self) -> String {
+        self.text_of_format(FORMAT_VERSION)
+    }
+
+    fn text_of_format(self, version: u32) -> String {
         let body = format!(
-            "gavel-log {FORMAT_VERSION}\nnode_id {:016x}\nincarnation {}\n",
+            "gavel-log {version}\nnode_id {:016x}\nincarnation {}\n",
             self.node_id, self.incarnation
         );
         let sum = crc32c::crc32c(body.as_bytes());
@@ -63,9 +85,9 @@ impl Identity {
         let (body, tail) = text.split_at(at);
         let mut lines = body.lines();
         let version = field(lines.next(), "gavel-log ")?;
-        if version != FORMAT_VERSION.to_string() {
+        if ![FORMAT_VERSION, CLOSED_FORMAT_VERSION].iter().any(|it| it.to_string() == version) {
             return Err(format!(
-                "it is of format {version}, and this build knows format {FORMAT_VERSION} only. \
+                "it is of format {version}, and this build knows none above {CLOSED_FORMAT_VERSION}. \
                  Start the build that wrote it"
             ));
         }
@@ -214,7 +236,7 @@ mod tests {
 
     #[test]
     fn a_newer_format_is_named() {
-        let why = Identity::parse("gavel-log 2\ncrc32c 0\n").unwrap_err();
-        assert!(why.contains("format 2") && why.contains("Start the build that wrote it"), "{why}");
+        let why = Identity::parse("gavel-log 3\ncrc32c 0\n").unwrap_err();
+        assert!(why.contains("format 3") && why.contains("Start the build that wrote it"), "{why}");
     }
 }

@@ -115,9 +115,10 @@ pub fn is_superseded(directory: &Path) -> bool {
 /// not founded or joined a cluster. It then has a vote file, but the membership records in its log
 /// are still those of its former cluster.
 pub(crate) fn is_still_outside(data: &Path, vote: &[u8]) -> bool {
-    data.join(FORMER).exists()
-        && hard_state(vote).is_some_and(|hard| hard.generation.0 == 0)
-        && membership(vote).is_some_and(|membership| membership.config.is_none())
+    let has_not_joined = hard_state(vote).is_some_and(|hard| hard.generation.0 == 0)
+        && membership(vote).is_some_and(|membership| membership.config.is_none());
+    // A start that fails during recovery leaves a file without a vote.
+    data.join(FORMER).exists() && (vote.is_empty() || has_not_joined)
 }
 
 /// The term and the log's durable position, as stored with the newest vote. `None` unless the data

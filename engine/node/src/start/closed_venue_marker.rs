@@ -5,6 +5,7 @@
 
 use gavel_config::Settings;
 use gavel_io::atomic_file::{Care, replace};
+use gavel_io::storage::Identity;
 use gavel_types::Feature;
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -24,6 +25,7 @@ pub const OPEN_WARNING: &str = "without --closed, the venue trades as soon as it
 /// If the directory cannot be written.
 pub fn set(data: &Path, is_closed: bool) -> io::Result<()> {
     if is_closed {
+        Identity::require_closed_start(data).map_err(|why| io::Error::other(why.to_string()))?;
         return replace(&data.join(NAME), b"", Care::Durable);
     }
     replace(&data.join(OPEN), b"", Care::Durable)?;

@@ -63,6 +63,10 @@ impl Decision {
         Self::list(&read(data, DONE)).any(|done| done == *self)
     }
 
+    pub(super) fn last_done(data: &Path) -> Option<Self> {
+        Self::list(&read(data, DONE)).last()
+    }
+
     pub(super) fn note_done(&self, data: &Path) -> io::Result<()> {
         let all = [&read(data, DONE), self.0.as_bytes()].concat();
         replace(&data.join(DONE), &all, Care::Durable)
@@ -121,17 +125,29 @@ impl PeerView {
         });
     }
 
+    /// The members that have gone past a record without voiding it, each with its furthest record.
+    fn beyond(&self, record: Stamp) -> impl Iterator<Item = (NodeId, Index)> {
+        self.begun.iter().filter_map(move |&(node, term, index)| {
+            let is_later = index > record.index || term > record.term;
+            (is_later && !term.is_of_other_history(record.term)).then_some((node, index))
+        })
+    }
+
+    /// True if a majority of the voters has gone past a record without voiding it.
+    pub(super) fn is_majority_beyond(&self, record: Stamp) -> bool {
+        self.others.as_ref().is_some_and(|Others { voters, .. }| {
+            2 * self.beyond(record).filter(|(node, _)| voters.has(*node)).count() > voters.len()
+        })
+    }
+
     /// Refuses to void a record if that would undo what a running member has answered.
     pub(super) fn check(&self, voided: Stamp) -> Result<()> {
-        for (node, term, index) in &self.begun {
-            ensure!(
-                *index <= voided.index || term.is_of_other_history(voided.term),
-                "node {node} has gone on to record {index}, so record {} is not voided. Start \
-                 this node, with the build of node {node}",
-                voided.index
-            );
-        }
-        Ok(())
+        let Some((node, index)) = self.beyond(voided).next() else { return Ok(()) };
+        bail!(
+            "node {node} has gone on to record {index}, so record {} is not voided. Start this \
+             node, with the build of node {node}",
+            voided.index
+        )
     }
 }
 

@@ -9,6 +9,7 @@ use gavel_config::Settings;
 use gavel_contract::{Applying, Machine, Outbox};
 use gavel_journal::LogPoint;
 use gavel_pipeline::Given;
+use gavel_session::Session;
 use gavel_types::{
     AdminStart, Body, CommandKind, Feature, Index, LogRecord, Quarantine, Report, SymbolId, Term,
 };
@@ -24,7 +25,7 @@ pub struct Diagnosis {
     pub record: LogRecord,
     /// The panic's place and message, or that the machine hangs.
     pub how: String,
-    /// The sender's session, with the name of its key.
+    /// The sender's session, with the name of its FIX session or key.
     pub session: Option<String>,
     /// The instrument in which the record fails, with its name.
     pub instrument: Option<(SymbolId, String)>,
@@ -135,10 +136,7 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
     Ok(Diagnosis {
         record,
         how,
-        session: session.map(|it| match venue.keys.get(&it.key_id) {
-            Some(key) => format!("{} (key {})", it.uuid, key.key.name),
-            None => it.uuid.to_string(),
-        }),
+        session: session.map(|it| name_of(&it, &venue)),
         instrument: symbol.map(|symbol| (symbol, venue.label(symbol))),
         quarantine: symbol.map_or(Quarantine::None, |it| quarantine(it, &record, &at, &venue)),
         has_reported: has_reported.load(Ordering::Acquire) || begins_rollback,
@@ -146,6 +144,20 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
         later_records: end.last.index.0 - index.0,
         can_be_voided: venue.rules.has(Feature::RecoveryHalts),
     })
+}
+
+/// A session's id, with the name of its FIX session or else of its key.
+fn name_of(session: &Session, venue: &VenueState) -> String {
+    let uuid = session.uuid;
+    let fix = uuid.fix_id().and_then(|id| venue.fix.get(&id));
+    match (fix, venue.keys.get(&session.key_id)) {
+        (Some(fix), _) => {
+            let name = fix.terms.definition.name.as_deref().unwrap_or_default();
+            format!("{uuid} (FIX session {name})")
+        }
+        (None, Some(key)) => format!("{uuid} (key {})", key.key.name),
+        (None, None) => uuid.to_string(),
+    }
 }
 
 /// Cancels stay possible, unless they are what fails.

@@ -3,6 +3,7 @@
 //! | the node finds | it |
 //! |---|---|
 //! | that a peer has voided a record of its log | voids it too |
+//! | that a majority has applied a record that it has voided | refuses to start |
 //! | a decision to void a record that it knows to be committed | voids it |
 //! | that it has failed at a committed record, and would again | waits for one of the above |
 //! | that it has failed at another record | starts, but commits records before it applies them |
@@ -67,7 +68,7 @@ pub(crate) fn before_recovery(settings: &Settings, on_wait: impl Fn(&str)) -> Re
     };
     let advice = match PeerView::ask(data, settings, PATIENCE).check(diagnosis.record.stamp) {
         Ok(()) => format!("To trade on without that record, run `{}`", void_command(data, index)),
-        Err(why) => format!("The venue does not: {why:#}"),
+        Err(why) => format!("The fault is not in every member: {why:#}"),
     };
     let message = format!("{diagnosis}. This node waits. {advice}");
     event!(PoisonRecord, "{message}");
@@ -88,6 +89,15 @@ fn follow_decisions(
     let data = settings.data_dir.as_path();
     let patience = if diagnosed.is_some() { LONG_PATIENCE } else { PATIENCE };
     let peers = PeerView::ask(data, settings, patience);
+    if let Some(voided) = Decision::last_done(data).map(|it| it.voids()) {
+        // This node's newer term would win an election, and truncate what the others have answered.
+        ensure!(
+            !peers.is_majority_beyond(voided),
+            "this node has voided record {}, but a majority has applied it and traded on. Start \
+             this node on an empty data directory",
+            voided.index
+        );
+    }
     let own = Decision::pending(data);
     for decision in peers.done.iter().chain(&peers.pending).chain(&own) {
         if seen.contains(decision) {

@@ -2,11 +2,12 @@
 
 use super::Planner;
 use gavel_api::{Problem, model};
-use gavel_types::Quarantine;
+use gavel_types::{Feature, Quarantine};
 
 impl Planner<'_> {
     pub(super) fn open(&mut self, asked: &model::Open) -> Result<(), Problem> {
         let how = if asked.auction { " by auction" } else { "" };
+        let awaits_ledger = self.after.is_unreconciled && !self.after.assets.is_empty();
         if let Some(word) = &asked.symbol {
             let symbol = self.after.symbol(word)?;
             let name = self.after.label(symbol);
@@ -27,9 +28,12 @@ impl Planner<'_> {
         } else if std::mem::take(&mut self.after.is_closed) {
             self.say(format!("The venue opens{how}."));
             self.plan.draft.open(None, asked.auction);
-            if self.after.is_unreconciled && !self.after.assets.is_empty() {
+            if awaits_ledger {
                 self.say("The ledger still waits for `gavel ledger reconcile`.".into());
             }
+        } else if asked.auction && awaits_ledger && self.after.rules.has(Feature::RecoveryHalts) {
+            self.say("Halted instruments open by auction at `gavel ledger reconcile`.".into());
+            self.plan.draft.open(None, true);
         }
         Ok(())
     }

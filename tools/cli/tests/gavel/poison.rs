@@ -21,6 +21,16 @@ impl Site {
         site
     }
 
+    /// A venue whose nodes have failed at a request, and the command that one of them prints.
+    fn poisoned() -> (Self, String) {
+        let mut site = Self::trading();
+        site.plant("list-orders panics 0");
+        let mut sender = site.trader("ACME", 1, "firm orders\n");
+        let advice = site.advice();
+        sender.kill().and_then(|()| sender.wait()).unwrap();
+        (site, advice)
+    }
+
     /// Plants a bug for all later records: a failpoint, how it fails, and its instrument.
     fn plant(&self, bug: &str) {
         let statuses = self.cluster.addrs().into_iter().filter_map(|it| self.cluster.status(it));
@@ -122,24 +132,50 @@ fn the_runbook_voids_a_replace_and_a_fixed_build_replays_alike() {
 }
 
 #[test]
-fn a_void_needs_the_operators_word_while_a_majority_is_silent() {
-    let mut site = Site::trading();
-    site.plant("list-orders panics 0");
-    let mut sender = site.trader("ACME", 1, "firm orders\n");
-    let advice = site.advice();
-    sender.kill().and_then(|()| sender.wait()).unwrap();
+fn a_void_at_one_node_needs_the_operators_word_and_does_not_stop_a_majority_that_trades() {
+    let (mut site, advice) = Site::poisoned();
+    let addrs = site.cluster.addrs();
+    let lone = (1..=3).find(|id| advice.contains(&format!("node-{id} "))).unwrap();
+    let others = Vec::from_iter((1..=3).filter(|id| *id != lone));
+    let config = fs::read_to_string(site.venue.path("nodes/node-1.toml")).unwrap();
     let mut silent_ports = Vec::new();
-    for (id, addr) in (1..).zip(site.cluster.addrs()) {
-        if !advice.contains(&format!("node-{id} ")) {
-            site.cluster.kill(addr).unwrap();
-            let config = fs::read_to_string(site.venue.path(&format!("nodes/node-{id}.toml")));
-            let config = config.unwrap();
-            let peer = config.split("address = \"").nth(id).unwrap().split('"').next().unwrap();
-            silent_ports.push(TcpListener::bind(peer).unwrap());
-        }
+    for &id in &others {
+        site.cluster.kill(addrs[id - 1]).unwrap();
+        let peer = config.split("address = \"").nth(id).unwrap().split('"').next().unwrap();
+        silent_ports.push(TcpListener::bind(peer).unwrap());
     }
     assert!(site.run(&advice).unwrap_err().contains("may be trading beyond that record"));
     assert!(site.run(&format!("{advice} --others-are-down")).unwrap().contains("Decided"));
+    drop(silent_ports);
+    wait("the record is voided", || site.venue.path(&format!("nodes/node-{lone}/voided")).exists());
+    site.cluster.kill(addrs[lone - 1]).unwrap();
+
+    fs::remove_file(site.venue.path("failpoint")).unwrap();
+    for &id in &others {
+        site.cluster.node(addrs[id - 1]).unwrap().restart().unwrap();
+    }
+    assert!(site.trade("ACME", 1, "buy 1 @ 10\n").contains("#1 new"));
+    let node = site.cluster.node(addrs[lone - 1]).unwrap();
+    node.restart().unwrap();
+    wait("the lone node refuses to start", || node.ended().unwrap().is_some());
+    assert!(site.trade("ACME", 2, "sell 1 @ 10\n").contains("sold 1"));
+}
+
+#[test]
+fn a_restored_cluster_stays_closed_and_unreconciled_when_a_record_of_its_backup_is_voided() {
+    let (mut site, advice) = Site::poisoned();
+    let data = advice.split(' ').nth(2).unwrap();
+    site.run(&format!("data backup {data} copy --allow-stale")).unwrap();
+    for (id, addr) in (1..).zip(site.cluster.addrs()) {
+        site.cluster.kill(addr).unwrap();
+        fs::remove_dir_all(site.venue.path(&format!("nodes/node-{id}"))).unwrap();
+    }
+    site.run("data restore copy nodes/node-1 --as-venue --closed").unwrap();
+    let advice = site.advice();
+    site.run(&advice).unwrap();
+    site.insist("venue open --dry-run");
+    assert!(site.trade("ACME", 1, "buy 1 @ 10\n").contains("rejected"));
+    assert!(site.run("ledger withdraw 1 5 USD --id w").unwrap_err().contains("reconcil"));
 }
 
 #[test]

@@ -121,6 +121,7 @@ fn a_restore_warns_of_what_its_sources_lack_and_goes_on_without_a_damaged_store(
     node.stop().unwrap();
     restart(&mut node);
     trade(node.addr(), A_TRADE);
+    warns(&venue.json(0, "data restore data --dry-run"), "A node runs on data");
     node.kill().unwrap();
     warns(&venue.json(0, "data restore data --archive archive --dry-run"), "no archive will have");
     warns(&venue.json(0, "data restore data --until 2200-01-01 --dry-run"), "end before --until");
@@ -152,6 +153,9 @@ fn another_venue_is_refused_and_an_older_history_is_cut_where_it_parts() {
     trade(node.addr(), A_TRADE);
     assert_eq!(text(&venue, "venue trades --after 0 --admin data").lines().count(), 3);
     node.stop().unwrap();
+    let dry = venue.json(0, "data restore old --log data --dry-run");
+    assert_eq!(dry["undone"]["lost"]["trades"], 9, "{dry}");
+    venue.refuses(2, "data restore old old/new", "lies within the source");
     let merged = venue.json(0, "data restore old new --log data");
     warns(&merged, &format!("The records {} to", index + 1));
     assert_eq!(merged["digest"], state(&venue, "data")["node_digest"]);
@@ -317,6 +321,8 @@ fn funded_instruments_wait_after_the_restore_of_a_cluster_under_older_rules() {
     let flags = ["--symbol", "BTC-USD", "--account", "1"];
     let bid = || trade_with(leader(&nodes), &flags, b"buy 1 @ 10\n").1;
     assert!(bid().contains("rejected"));
+    let said = text(&venue, &format!("venue open --auction --admin {ADMINS}"));
+    assert!(said.contains("open by auction at `gavel ledger reconcile`"), "{said}");
     venue.json(0, &format!("ledger reconcile --admin {ADMINS}"));
     wait("the instrument opens", || bid().contains("#1 new"));
     let marker = venue.path("nodes/node-1/start-open");

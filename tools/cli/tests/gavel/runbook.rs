@@ -34,6 +34,8 @@ fn all_data_directories_are_lost() {
     site.follow("One member is half dead", 0, FIRST);
     site.move_aside(ADMINS);
     site.follow("All data directories are lost", 0, FIRST);
+    let meta = fs::read_to_string(site.venue.path("nodes/node-1/meta")).unwrap();
+    assert!(meta.starts_with("gavel-log 2\n"), "release 0.4.0 would open the venue");
     site.supervise();
     site.open();
     assert_eq!(site.trades(), 1);

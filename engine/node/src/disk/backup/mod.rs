@@ -28,7 +28,7 @@ use gavel_journal::LogPoint;
 use gavel_pipeline::snapshot;
 use gavel_types::Index;
 pub use manifest::{Damaged, FileEntry, Manifest};
-pub use point_in_time_replay::{Counts, Rebuilt, dry_run};
+pub use point_in_time_replay::{Counts, Rebuilt, Undone, dry_run};
 pub(crate) use restore::is_unfinished;
 pub use restore::{Restored, check, restore};
 pub use restore_sources::Request;

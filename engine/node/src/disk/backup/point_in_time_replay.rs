@@ -9,6 +9,7 @@ use super::manifest::Damaged;
 use super::records_to_keep::{Selection, select};
 use super::restore_sources::{Request, Sources};
 use crate::disk::log_reassembly::{Leg, Replay, Source, despite_damage, merge};
+use crate::disk::offline::Moment;
 use crate::disk::state_digest::show;
 use crate::disk::{stored_config, vote_file};
 use crate::poison::guarded_replay::{self, Poisoned};
@@ -54,9 +55,21 @@ pub struct Rebuilt {
     pub sources_end: u64,
     /// In a dry run: what the records after `index` did, as far as they can be replayed.
     pub lost: Option<Counts>,
+    /// The records of an older history, which the restored one has replaced.
+    pub undone: Option<Undone>,
     /// True if the sources are of a rehearsal.
     pub rehearsal: bool,
     pub warnings: Vec<String>,
+}
+
+/// The records that one source has of an older history.
+#[derive(Clone, Debug, Serialize)]
+pub struct Undone {
+    pub source: PathBuf,
+    pub first: u64,
+    pub last: u64,
+    /// In a dry run: what they did, as far as they can be replayed.
+    pub lost: Option<Counts>,
 }
 
 impl Counts {
@@ -83,7 +96,14 @@ pub fn dry_run(request: &Request) -> Result<Rebuilt> {
     sources.plan.reports.bytes_max = 0;
     sources.plan.trades_bytes_max = 0;
     let sources = Arc::new(sources);
-    despite_damage(&sources.all, || attempt(request, &sources, scratch.path(), true))
+    let mut rebuilt =
+        despite_damage(&sources.all, || attempt(request, &sources, scratch.path(), true))?;
+    if let Some(undone) = rebuilt.undone.as_mut().filter(|_| request.sources.len() > 1) {
+        let until = Moment::Index(Index(undone.first - 1));
+        let older = Request { sources: vec![undone.source.clone()], until, ..request.clone() };
+        undone.lost = dry_run(&older).ok().and_then(|it| it.lost);
+    }
+    Ok(rebuilt)
 }
 
 /// Fills `target` with the files of a data directory.
@@ -157,7 +177,7 @@ struct Job {
 
 impl Job {
     fn run(self) -> Result<()> {
-        let Selection { leg, end, mut warnings } = self.selection.clone();
+        let Selection { leg, end, undone, mut warnings } = self.selection.clone();
         let Sources { all, plan, .. } = &*self.sources;
         let legs = leg.clone().with_earlier(all, plan)?;
         let later = if self.is_dry { leg.chain.last.index.0 - leg.last.0 } else { 0 };
@@ -215,6 +235,12 @@ impl Job {
             kept,
             sources_end: end.index.0,
             lost: self.is_dry.then(Counts::default),
+            undone: undone.map(|(nth, first)| Undone {
+                source: self.request.sources[nth].clone(),
+                first: first.0,
+                last: all[nth].reach.index.0,
+                lost: None,
+            }),
             rehearsal: self.sources.is_rehearsal,
             warnings,
         });

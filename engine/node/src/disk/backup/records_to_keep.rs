@@ -3,11 +3,12 @@
 //! Invariants: the log that ends with the highest term, and then the highest index, counts, as in
 //! an election. A restore ends before that log's end only if the operator has said where.
 
-use crate::disk::log_reassembly::{Chain, Leg, Source, merge};
+use crate::control::{Request, ask};
+use crate::disk::log_reassembly::{Chain, Extent, Leg, Source, merge};
 use crate::disk::offline::Moment;
 use crate::disk::vote_file;
 use anyhow::{Error, Result, anyhow, ensure};
-use gavel_types::{Index, LogId};
+use gavel_types::{Index, LogId, Term};
 
 /// What a restore replays.
 #[derive(Clone)]
@@ -16,6 +17,9 @@ pub(super) struct Selection {
     pub(super) leg: Leg,
     /// The last record that the sources are known to have had.
     pub(super) end: LogId,
+    /// The source that reaches furthest in a history that the chosen one has undone, by its
+    /// position, and the first undone record.
+    pub(super) undone: Option<(usize, Index)>,
     /// What the sources hold beside the chosen log, in sentences for the operator.
     pub(super) warnings: Vec<String>,
 }
@@ -50,6 +54,9 @@ pub(super) fn select(sources: &[Source], until: Moment) -> Result<Selection> {
                 source.name, source.reach.index
             ));
         }
+        if ask(&source.folder, Request::Status).is_ok() {
+            warnings.push(format!("A node runs on {}, and may be trading on.", source.name));
+        }
         let is_chosen = !source.reach.term.is_of_other_history(leg.chain.last.term);
         if is_chosen && vote_file::is_superseded(&source.folder) {
             warnings.push(format!(
@@ -75,7 +82,23 @@ pub(super) fn select(sources: &[Source], until: Moment) -> Result<Selection> {
         ));
     }
     compare_at(sources, &leg, leg.snapshot.last.index)?;
-    Ok(Selection { leg, end, warnings })
+    let undone = sources.iter().enumerate().filter_map(|(nth, source)| {
+        let (extent, first, term) = parting(source, &leg.chain)?;
+        term.is_of_other_history(extent.last.term).then_some((nth, first))
+    });
+    let undone = undone.max_by_key(|(nth, _)| sources[*nth].reach);
+    Ok(Selection { leg, end, undone, warnings })
+}
+
+/// A source's first record that a chain has another one for: its extent, its index, and the term of
+/// the chain's record.
+fn parting<'a>(source: &'a Source, chain: &Chain) -> Option<(&'a Extent, Index, Term)> {
+    source.extents().find_map(|extent| {
+        let first = chain.part_of(extent).map_or(extent.first, |part| part.end().next());
+        let first = first.max(chain.after.index.next());
+        let term = chain.term_at(first).filter(|_| first <= extent.last.index)?;
+        Some((extent, first, term))
+    })
 }
 
 /// The record before the first intact one that is later than `until`.
@@ -125,13 +148,7 @@ fn compare(source: &Source, sources: &[Source], leg: &Leg) -> Result<Option<Stri
     }
     let is_related = shared.is_some()
         || source.snapshots().any(|it| it.last.index > Index(0) && chain.has(it.last.into()));
-    let parting = source.extents().find_map(|extent| {
-        let first = chain.part_of(extent).map_or(extent.first, |part| part.end().next());
-        let first = first.max(chain.after.index.next());
-        let term = chain.term_at(first).filter(|_| first <= extent.last.index)?;
-        Some((extent, first, term))
-    });
-    let Some((extent, first, term)) = parting else {
+    let Some((extent, first, term)) = parting(source, chain) else {
         let unconnected =
             format!("{name} is not used: its records do not connect to the restored ones.");
         return Ok((!is_related).then_some(unconnected));

@@ -40,6 +40,7 @@ pub enum Restored {
 /// [`Damaged`] if a backup fails a check; others if the sources disagree or lack a record, or if
 /// the directory cannot be written.
 pub fn restore(request: &Request, data: &Path) -> Result<Restored> {
+    refuse_target_in_source(request, data)?;
     let mut target = begin(data)?;
     let is_whole = request.until == Moment::END && request.config.is_none();
     let restored = match &request.sources[..] {
@@ -85,6 +86,22 @@ pub fn check(backup: &Path, scratch: &Path) -> Result<Manifest> {
 /// True if a restore into this directory is running, or was interrupted.
 pub(crate) fn is_unfinished(data: &Path) -> bool {
     data.join(UNFINISHED).exists()
+}
+
+fn refuse_target_in_source(request: &Request, data: &Path) -> Result<()> {
+    let target = std::path::absolute(data)?;
+    let Some(place) = target.ancestors().find_map(|it| it.canonicalize().ok()) else {
+        return Ok(());
+    };
+    for source in &request.sources {
+        ensure!(
+            !source.canonicalize().is_ok_and(|it| place.starts_with(it)),
+            "{} lies within the source {}, which a restore never changes: name another directory",
+            data.display(),
+            source.display()
+        );
+    }
+    Ok(())
 }
 
 fn begin(data: &Path) -> Result<Target> {
