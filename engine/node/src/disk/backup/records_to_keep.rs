@@ -3,10 +3,10 @@
 //! Invariants: the log that ends with the highest term, and then the highest index, counts, as in
 //! an election. A restore ends before that log's end only if the operator has said where.
 
-use crate::control::{Request, ask};
 use crate::disk::log_reassembly::{Chain, Extent, Leg, Source, merge};
 use crate::disk::offline::Moment;
 use crate::disk::vote_file;
+use crate::events::flight_recorder;
 use anyhow::{Error, Result, anyhow, ensure};
 use gavel_types::{Index, LogId, Term};
 
@@ -54,7 +54,7 @@ pub(super) fn select(sources: &[Source], until: Moment) -> Result<Selection> {
                 source.name, source.reach.index
             ));
         }
-        if ask(&source.folder, Request::Status).is_ok() {
+        if flight_recorder::read(&source.folder).is_ok_and(|it| it.running) {
             warnings.push(format!("A node runs on {}, and may be trading on.", source.name));
         }
         let is_chosen = !source.reach.term.is_of_other_history(leg.chain.last.term);
