@@ -233,7 +233,9 @@ impl World {
     fn is_storm_over(&self) -> bool {
         let is_whole = self.reduction == Reduction::default();
         let lacks_faults = self.schedule.count() < FAULTS && !self.profile.faults.is_empty();
-        let is_short = self.submitted < COMMANDS || lacks_faults;
+        // Whether the lead must move during a partial failure depends on orders that arrive.
+        let fails_duty = self.agenda.iter().any(|(_, timed)| matches!(timed, Timed::Partial(_)));
+        let is_short = self.submitted < COMMANDS || lacks_faults || fails_duty;
         let whole_ns = if is_whole && is_short { STORM_NS_MAX } else { STORM_NS };
         self.elapsed_ns() >= self.reduction.until_ns.unwrap_or(whole_ns)
     }
