@@ -10,7 +10,7 @@ use crate::service_channel::{Framing, Port};
 use crate::shared_state::{Hub, race};
 use gavel_directory::Error;
 use gavel_directory::limits::{FRAME_BYTES_MAX, REPLY_BYTES_MAX};
-use gavel_directory::protobuf_macros::{Message, take_frame};
+use gavel_directory::protobuf::{Message, take_frame};
 use gavel_directory::protocol::{Call, PREFACE, Request};
 use std::io;
 use std::rc::Rc;

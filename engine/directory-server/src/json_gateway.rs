@@ -12,7 +12,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use futures_util::{SinkExt, StreamExt};
 use gavel_directory::Error;
 use gavel_directory::limits::FRAME_BYTES_MAX;
-use gavel_directory::protobuf_macros::{Message, take_frame};
+use gavel_directory::protobuf::{Message, take_frame};
 use gavel_directory::protocol::{Call, Reply};
 use hyper::StatusCode;
 use hyper::upgrade::OnUpgrade;

@@ -3,7 +3,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD, URL_SAFE_NO_PAD};
-use gavel_directory::protobuf_macros::{Descriptor, Kind};
+use gavel_directory::protobuf::{Descriptor, Kind};
 use prost::encoding::{self, WireType};
 use serde_json::Value;
 use std::fmt::Write;

@@ -8,7 +8,7 @@ use crate::service_channel::{Framing, Port};
 use crate::shared_state::Hub;
 use gavel_directory::etcd::*;
 use gavel_directory::limits::FRAME_BYTES_MAX;
-use gavel_directory::protobuf_macros::{Message, take_frame};
+use gavel_directory::protobuf::{Message, take_frame};
 use gavel_directory::protocol::{Call, Reply};
 use gavel_directory::{Bytes, Error};
 use std::rc::Rc;

@@ -12,7 +12,7 @@ use crate::write_forwarding::Uplink;
 use gavel_directory::Error;
 use gavel_directory::etcd::{WatchRequest, WatchResponse};
 use gavel_directory::limits::FRAME_BYTES_MAX;
-use gavel_directory::protobuf_macros::Message;
+use gavel_directory::protobuf::Message;
 use gavel_directory::protocol::{Call, Forward, Reply, Request, Response};
 use gavel_directory::service::{Channel, Outlet};
 use std::collections::BTreeMap;

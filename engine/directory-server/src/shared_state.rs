@@ -5,7 +5,7 @@
 use crate::caller_authentication::Access;
 use crate::service_channel::{Framing, Mailboxes};
 use gavel_contract::{Clock, ReplicatedLog};
-use gavel_directory::protobuf_macros::Message;
+use gavel_directory::protobuf::Message;
 use gavel_directory::protocol::Call;
 use gavel_directory::service::{Identity, Service};
 use gavel_directory::{Directory, Error};

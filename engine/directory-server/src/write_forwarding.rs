@@ -9,7 +9,7 @@ use crate::listen::{Reader, Writer};
 use crate::shared_state::{Hub, race};
 use gavel_contract::ReplicatedLog;
 use gavel_directory::limits::{PENDING_BYTES_MAX, REQUEST_TIMEOUT_MS};
-use gavel_directory::protobuf_macros::Message;
+use gavel_directory::protobuf::Message;
 use gavel_directory::protocol::{Call, Forward, PREFACE, Request, Response};
 use gavel_directory::{Bytes, Error};
 use std::future::poll_fn;

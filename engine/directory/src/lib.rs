@@ -15,7 +15,7 @@
 extern crate alloc;
 
 #[macro_use]
-pub mod protobuf_macros;
+pub mod protobuf;
 mod error;
 pub mod etcd;
 pub mod keys;

@@ -3,7 +3,7 @@
 use crate::etcd::*;
 use crate::limits::*;
 use crate::machine::{Entry, Notice};
-use crate::protobuf_macros::Message;
+use crate::protobuf::Message;
 use crate::protocol::{Call, HoldRequest, Reply, Request, SessionCursor};
 use crate::random_calls::RandomCalls;
 use crate::reference_model::Reference;

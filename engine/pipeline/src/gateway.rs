@@ -116,7 +116,8 @@ struct Conn {
     is_unchallenged: bool,
     /// A claim that is still to be sent to the authenticator.
     claim: Option<Claim>,
-    /// Its input waits until the machine has answered its last request (pause_during_mass_cancel.rs).
+    /// Its input waits until the machine has answered its last request
+    /// (pause_during_mass_cancel.rs).
     is_held: bool,
     /// Sending has failed. The connection ends once its input is handled, which may hold cancels.
     is_broken: bool,

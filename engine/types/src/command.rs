@@ -126,12 +126,12 @@ macro_rules! body {
 
 mod admin_api;
 mod client_requests;
-mod common_order_fields;
 mod feed_session_rollover;
 mod firm_orders;
 mod ledger;
 mod limits_and_adjustments;
 mod market_admin;
+mod order_fields_of_any_kind;
 mod session;
 mod symbol_move;
 mod venue_change;
@@ -141,12 +141,12 @@ pub use client_requests::{
     CancelOrder, MarketDataQuery, MassAction, Memo, NewOrder, OrderStatusQuery, ReduceOrder,
     ReplaceOrder,
 };
-pub use common_order_fields::Opening;
 pub use feed_session_rollover::FeedCommand;
 pub use firm_orders::{OrderSelection, Participant};
 pub use ledger::{BalanceQuery, Transfer, TransferKind, TransferResult};
 pub use limits_and_adjustments::{Centre, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use market_admin::{DefineSymbol, Kill, SetBands, SetPhase, SetRisk};
+pub use order_fields_of_any_kind::Opening;
 pub use session::{
     AdminStart, DisconnectSession, EstablishSession, FinishSending, NegotiateSession,
     RejectedMessage, SetAck, SkipSequence,

@@ -9,18 +9,18 @@
 
 #[macro_use]
 mod macros;
-mod common_field_blocks;
 mod ledger;
 mod pre_v6_reports;
+mod shared_field_blocks;
 pub(crate) mod wide_feed;
 
-pub(crate) use common_field_blocks::{
-    Common, GroupSize, MdEntry, OrderBlock, Selection, TermRunEntry, TickRule, WireContract,
-    WireCredentials, WirePrimary,
-};
 pub(crate) use ledger::{WireFunding, WireMoney, WireSettlement, WireTransfer};
 pub(crate) use pre_v6_reports::{
     BusinessRejectBlock, CancelRejectBlock, CanceledBlock, NewBlock, RejectedBlock, ReplacedBlock,
+};
+pub(crate) use shared_field_blocks::{
+    Common, GroupSize, MdEntry, OrderBlock, Selection, TermRunEntry, TickRule, WireContract,
+    WireCredentials, WirePrimary,
 };
 
 use crate::layout::{Field, GroupLayout, TemplateLayout};

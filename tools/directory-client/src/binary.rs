@@ -2,7 +2,7 @@
 
 use crate::Config;
 use crate::connection::Link;
-use gavel_directory::protobuf_macros::{Message, take_frame};
+use gavel_directory::protobuf::{Message, take_frame};
 use gavel_directory::protocol::{PREFACE, Request, Response};
 use mio::{Events, Interest, Poll, Token};
 use std::io::{self, ErrorKind, Read, Write};

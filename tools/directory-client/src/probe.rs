@@ -146,7 +146,7 @@ impl Probe {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gavel_directory::protobuf_macros::Message;
+    use gavel_directory::protobuf::Message;
     use gavel_directory::protocol::{Reply, Response};
     use std::io::Write;
     use std::net::TcpListener;

@@ -4,7 +4,8 @@
 //! SteeringReport.
 //! Invariants: continuous trading never starts on a crossed book. From version 5 of the rules on, a
 //! halt makes no trade: it *freezes* an auction, whose orders stay crossed.
-//! Not here: a change's stages (step_by_step_transition.rs), when it has its turn (scheduler/backlog.rs).
+//! Not here: a change's stages (step_by_step_transition.rs), when it has its turn
+//! (scheduler/backlog.rs).
 
 mod market_order_funding;
 mod step_by_step_transition;

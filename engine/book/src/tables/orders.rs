@@ -135,7 +135,8 @@ pub(crate) struct Extra {
     pub(crate) smp_id: u64,
     /// Entry sequence number: orders with equal ExpireTime expire in this order.
     pub(crate) entry: u64,
-    /// The firm to which the order is charged while it is queued (risk/level_and_position_quotas.rs), if any.
+    /// The firm to which the order is charged while it is queued
+    /// (risk/level_and_position_quotas.rs), if any.
     pub(crate) charged: gavel_types::FirmId,
     pub(crate) call: Call,
 }

@@ -9,7 +9,7 @@ use super::{Entry, Item, Notice};
 use crate::keys::Span;
 use crate::limits::{EXPIRIES_PER_ENTRY, HOLD_MS_MAX, HOLDS_MAX, HOT_KEY_BYTES_MAX};
 use crate::limits::{PARKED_BYTES_MAX, PARKED_MAX};
-use crate::protobuf_macros::Message;
+use crate::protobuf::Message;
 use crate::protocol::{HoldRequest, Request};
 use crate::validate::{may_write, require};
 use crate::{Bytes, Error};

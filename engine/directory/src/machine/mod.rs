@@ -15,7 +15,7 @@ mod write_deduplication;
 pub(crate) use snapshot::Item;
 
 use crate::etcd::{Done, LockResponse};
-use crate::protobuf_macros::{Message, take_frame};
+use crate::protobuf::{Message, take_frame};
 use crate::protocol::{Call, HoldResponse, Reply, Request};
 use crate::store::{Store, Usage};
 use crate::validate::validate;

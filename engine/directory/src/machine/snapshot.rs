@@ -7,7 +7,7 @@ use super::{Directory, Entry};
 use crate::Bytes;
 use crate::etcd::KeyValue;
 use crate::limits::SESSIONS_BYTES_MAX;
-use crate::protobuf_macros::Message;
+use crate::protobuf::Message;
 use crate::store::{SavedLease, SavedStore};
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};

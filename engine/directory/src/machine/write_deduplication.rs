@@ -10,7 +10,7 @@ use crate::etcd::{Header, PutResponse};
 use crate::limits::{
     EXPIRIES_PER_ENTRY, KEPT_REPLY_BYTES_MAX, SESSION_IDLE_MS, SESSIONS_BYTES_MAX,
 };
-use crate::protobuf_macros::Message;
+use crate::protobuf::Message;
 use crate::protocol::{KeptReply, Reply, Request, Response};
 use crate::protocol::{SessionCursor, SessionPage, SessionState};
 use crate::validate::require;

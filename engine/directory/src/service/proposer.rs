@@ -8,7 +8,7 @@ use super::{Identity, Log};
 use crate::Quota;
 use crate::limits::PENDING_BYTES_MAX;
 use crate::machine::Entry;
-use crate::protobuf_macros::Message;
+use crate::protobuf::Message;
 use crate::protocol::Forward;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -4,7 +4,7 @@ use super::Store;
 use super::versions::Version;
 use crate::etcd::{HashResponse, KeyValue, RangeRequest, RangeResponse, SortOrder, SortTarget};
 use crate::keys::Span;
-use crate::protobuf_macros::Message;
+use crate::protobuf::Message;
 use crate::validate::require;
 use crate::{Bytes, Error};
 use alloc::vec::Vec;

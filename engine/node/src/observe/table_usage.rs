@@ -1,6 +1,7 @@
 //! How full each table that all firms use is, from one scan of the executor's state.
 //!
-//! Not here: the scan itself (executor_state_paging.rs); when a table is a health issue (gavel-admin).
+//! Not here: the scan itself (executor_state_paging.rs); when a table is a health issue
+//! (gavel-admin).
 
 use gavel_api::model::{self, LedgerSummary, SharedTable, TableUse};
 use gavel_book::{Book, Usage};

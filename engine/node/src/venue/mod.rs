@@ -34,8 +34,8 @@ use crate::observe::Examiner;
 use gavel_pipeline::Handles;
 use std::sync::Arc;
 
-/// Starts the threads of reference_data_sync.rs and fetch_history_from_peers.rs on the caller's CPUs. A
-/// primary logs `admin_url` for its peers.
+/// Starts the threads of reference_data_sync.rs and fetch_history_from_peers.rs on the caller's
+/// CPUs. A primary logs `admin_url` for its peers.
 pub(crate) fn start(
     node: (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
     handles: &mut Handles,

@@ -6,7 +6,8 @@
 //! ```
 //!
 //! Limits: [`ANSWER_BYTES`].
-//! Not here: whom to ask, and when (missing_history_peer_search.rs); sockets and authentication (gavel-io).
+//! Not here: whom to ask, and when (missing_history_peer_search.rs); sockets and authentication
+//! (gavel-io).
 
 use super::report_store::{ReportStore, Want};
 use crate::snapshot::Header;

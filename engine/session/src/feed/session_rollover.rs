@@ -2,7 +2,8 @@
 //!
 //! Invariants: once the log has the feed's zone, a record is published in a session of its own day,
 //! and ITCH's times are those of the wall clock.
-//! Not here: announcing instruments and showing their books (instrument_status_and_imbalances.rs, republish_books.rs).
+//! Not here: announcing instruments and showing their books (instrument_status_and_imbalances.rs,
+//! republish_books.rs).
 
 use super::FeedStatus;
 use super::publisher::{Address, Publisher, Sink};

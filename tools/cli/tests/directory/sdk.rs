@@ -1,7 +1,7 @@
 //! The binary protocol, through the SDK.
 
 use crate::{TIMEOUT, client, config, leader, metric, start, until};
-use gavel_directory::protobuf_macros::Message;
+use gavel_directory::protobuf::Message;
 use gavel_directory::protocol::{PREFACE, Response};
 use gavel_directory_client::etcd::{
     AtRevision, Op, PutRequest, RangeRequest, TxnRequest, WatchCreate,

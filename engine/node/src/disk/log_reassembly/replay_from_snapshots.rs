@@ -99,8 +99,8 @@ impl Leg {
     }
 }
 
-/// Copies the stored reports and trades that go with a snapshot, if the plan has such stores. A file
-/// that cannot be read is noted and left out, because the state does not depend on it.
+/// Copies the stored reports and trades that go with a snapshot, if the plan has such stores. A
+/// file that cannot be read is noted and left out, because the state does not depend on it.
 fn copy_stores(source: &Source, to: &Path, plan: &Plan, reports_file: u64) -> Result<()> {
     for file in DataFiles::new(&source.folder, 0).list()? {
         let is_needed = match file.name {

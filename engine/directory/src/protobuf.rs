@@ -92,8 +92,8 @@ pub(crate) trait Field: Default {
 /// Implements [`Field`] by a module of `prost::encoding`. `.0` selects a wrapper's value.
 macro_rules! scalar {
     ($ty:ty, $kind:expr, $module:ident $(, .$inner:tt)?) => {
-        impl $crate::protobuf_macros::Field for $ty {
-            const KIND: $crate::protobuf_macros::Kind = $kind;
+        impl $crate::protobuf::Field for $ty {
+            const KIND: $crate::protobuf::Kind = $kind;
 
             #[inline]
             fn is_omitted(&self) -> bool {
@@ -116,7 +116,7 @@ macro_rules! scalar {
                 wire: prost::encoding::WireType,
                 from: &mut impl prost::bytes::Buf,
                 context: prost::encoding::DecodeContext,
-            ) -> $crate::protobuf_macros::Merged {
+            ) -> $crate::protobuf::Merged {
                 prost::encoding::$module::merge(wire, &mut (*self)$(.$inner)?, from, context)
             }
         }
@@ -223,14 +223,14 @@ impl<T: Field> Field for Vec<T> {
 
 macro_rules! descriptors {
     ($message:ident: $($tag:literal $name:expr, $ty:ty;)*) => {
-        impl $crate::protobuf_macros::Message for $message {
-            fn descriptors() -> &'static [$crate::protobuf_macros::Descriptor] {
+        impl $crate::protobuf::Message for $message {
+            fn descriptors() -> &'static [$crate::protobuf::Descriptor] {
                 const {
-                    &[$($crate::protobuf_macros::Descriptor {
+                    &[$($crate::protobuf::Descriptor {
                         tag: $tag,
                         name: $name,
-                        kind: <$ty as $crate::protobuf_macros::Field>::KIND,
-                        is_repeated: <$ty as $crate::protobuf_macros::Field>::IS_REPEATED,
+                        kind: <$ty as $crate::protobuf::Field>::KIND,
+                        is_repeated: <$ty as $crate::protobuf::Field>::IS_REPEATED,
                     }),*]
                 }
             }
@@ -253,15 +253,15 @@ macro_rules! messages {
         #[allow(unused_variables, reason = "a message may have no fields")]
         impl prost::Message for $name {
             fn encode_raw(&self, out: &mut impl prost::bytes::BufMut) {
-                $(if !$crate::protobuf_macros::Field::is_omitted(&self.$field) {
-                    $crate::protobuf_macros::Field::put(&self.$field, $tag, out);
+                $(if !$crate::protobuf::Field::is_omitted(&self.$field) {
+                    $crate::protobuf::Field::put(&self.$field, $tag, out);
                 })*
             }
 
             fn encoded_len(&self) -> usize {
-                0 $(+ match $crate::protobuf_macros::Field::is_omitted(&self.$field) {
+                0 $(+ match $crate::protobuf::Field::is_omitted(&self.$field) {
                     true => 0,
-                    false => $crate::protobuf_macros::Field::put_len(&self.$field, $tag),
+                    false => $crate::protobuf::Field::put_len(&self.$field, $tag),
                 })*
             }
 
@@ -271,9 +271,11 @@ macro_rules! messages {
                 wire: prost::encoding::WireType,
                 from: &mut impl prost::bytes::Buf,
                 context: prost::encoding::DecodeContext,
-            ) -> $crate::protobuf_macros::Merged {
+            ) -> $crate::protobuf::Merged {
                 match tag {
-                    $($tag => $crate::protobuf_macros::Field::take(&mut self.$field, wire, from, context),)*
+                    $($tag => {
+                        $crate::protobuf::Field::take(&mut self.$field, wire, from, context)
+                    })*
                     _ => prost::encoding::skip_field(wire, tag, from, context),
                 }
             }
@@ -305,14 +307,14 @@ macro_rules! oneofs {
             fn encode_raw(&self, out: &mut impl prost::bytes::BufMut) {
                 match self {
                     Self::Unset => {}
-                    $(Self::$variant(value) => $crate::protobuf_macros::Field::put(value, $tag, out),)+
+                    $(Self::$variant(value) => $crate::protobuf::Field::put(value, $tag, out),)+
                 }
             }
 
             fn encoded_len(&self) -> usize {
                 match self {
                     Self::Unset => 0,
-                    $(Self::$variant(value) => $crate::protobuf_macros::Field::put_len(value, $tag),)+
+                    $(Self::$variant(value) => $crate::protobuf::Field::put_len(value, $tag),)+
                 }
             }
 
@@ -322,11 +324,11 @@ macro_rules! oneofs {
                 wire: prost::encoding::WireType,
                 from: &mut impl prost::bytes::Buf,
                 context: prost::encoding::DecodeContext,
-            ) -> $crate::protobuf_macros::Merged {
+            ) -> $crate::protobuf::Merged {
                 loop {
                     match (tag, &mut *self) {
                         $(($tag, Self::$variant(value)) => {
-                            return $crate::protobuf_macros::Field::take(value, wire, from, context);
+                            return $crate::protobuf::Field::take(value, wire, from, context);
                         }
                         ($tag, _) => *self = Self::$variant(Default::default()),)+
                         _ => return prost::encoding::skip_field(wire, tag, from, context),
@@ -349,6 +351,6 @@ macro_rules! enumerations {
 
         impl $name { $(pub const $value: Self = Self($number);)+ }
 
-        scalar!($name, $crate::protobuf_macros::Kind::Enum(&[$(stringify!($value)),+]), uint64, .0);
+        scalar!($name, $crate::protobuf::Kind::Enum(&[$(stringify!($value)),+]), uint64, .0);
     )+};
 }
