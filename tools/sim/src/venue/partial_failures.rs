@@ -88,6 +88,8 @@ impl World {
             }
             4 => {
                 self.report_loss(one, at, other);
+                // Orders that arrived would keep the lead in place, whatever the standbys said.
+                self.members[at].orders_cut_until = end;
                 ("one standby loses the order address", false)
             }
             kind => {
