@@ -32,6 +32,9 @@ const URGENT_GRACE_NS: u64 = 200_000_000;
 /// The same for a leader whose clients can still trade.
 const GRACE_NS: u64 = 1_500_000_000;
 
+/// How long one order shows that clients still reach a leader which the members cannot reach.
+const CLIENTS_PRESENT_NS: u64 = 3_000_000_000;
+
 /// What a node's probes have found. It holds until the next results.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ProbeResults {
@@ -76,9 +79,9 @@ struct Unreached {
     since: Nanos,
     /// The last record that was searched for a client's order.
     searched: Index,
-    /// True if an order has arrived since. The members have then lost the address, and not the
-    /// clients, who may be unable to reach any other member.
-    has_clients: bool,
+    /// When an order last arrived in this time (monotone). The members have then lost the address,
+    /// and not the clients, who may be unable to reach any other member.
+    last_order: Option<Nanos>,
 }
 
 #[derive(Debug, Default)]
@@ -150,25 +153,30 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         heartbeats * self.heartbeat_ns > limit_ns && heartbeats > self.fitness.stall_heartbeats
     }
 
-    /// True if a majority has lost this node's order address, and no order has arrived there since.
+    /// True if a majority has lost this node's order address, and no orders arrive there.
     fn is_unreachable(&mut self) -> bool {
         if !self.is_lost_by_majority() {
             self.health.unreached = None;
             return false;
         }
         let last = self.window.last();
-        let begun = Unreached { since: self.utc, searched: last, has_clients: false };
+        let begun = Unreached { since: self.utc, searched: last, last_order: None };
         let mut unreached = self.health.unreached.unwrap_or(begun);
-        if !unreached.has_clients && self.leads.is_some() && !planted!(self, ClientsIgnored) {
+        if self.leads.is_some() && !planted!(self, ClientsIgnored) {
             let from = unreached.searched.next().max(self.window.first());
             let mut records = self.window.between(from, last).into_iter().flatten().flatten();
-            unreached.has_clients = records.any(|LogRecord { command, .. }| {
-                (command.enters() || command.alters()) && command.received > unreached.since
+            let has_new_order = records.any(|LogRecord { stamp, command }| {
+                // Before version 6 of the rules, a record has no receive time.
+                let arrived = if command.received.0 == 0 { stamp.time } else { command.received };
+                (command.enters() || command.alters()) && arrived > unreached.since
             });
+            if has_new_order {
+                unreached.last_order = Some(self.mono);
+            }
         }
         unreached.searched = last;
         self.health.unreached = Some(unreached);
-        !unreached.has_clients
+        unreached.last_order.is_none_or(|at| self.mono.since(at) > CLIENTS_PRESENT_NS)
     }
 
     /// True if a majority has lost this node's order address. One of them must still reach another

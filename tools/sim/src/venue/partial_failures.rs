@@ -24,6 +24,8 @@ const NOTICED_NS: u64 = 4_500 * MS;
 const RECOVERY_NS: u64 = 9_000 * MS;
 /// The longest time between two members' finding a fault that they share.
 const SKEW_NS: u64 = 50 * MS;
+/// How long clients may still reach an order address that the members have lost.
+const LAST_ORDERS_NS: u64 = 500 * MS;
 
 const PROBED: [DutyFault; 3] =
     [DutyFault::OrderLinkDown, DutyFault::ShadowStalled, DutyFault::FeedDown];
@@ -32,6 +34,11 @@ const PROBED: [DutyFault; 3] =
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     Report(usize, ProbeResults),
+    /// Keeps the clients from this member's order address until that time.
+    CutClients {
+        at: usize,
+        until: u64,
+    },
     /// Asks the primary to take this member's vote.
     Demote(usize),
     /// Checks that this member has kept its vote, and takes the request back.
@@ -83,7 +90,9 @@ impl World {
             3 => {
                 self.report_loss(one, at, other);
                 self.report_loss(other, at, one);
-                self.members[at].orders_cut_until = end;
+                // The last orders may arrive after the members have lost the address.
+                let delay_ns = (hit.draw >> 17) % 2 * LAST_ORDERS_NS;
+                self.after(delay_ns, Step::CutClients { at, until: end });
                 ("both standbys lose the order address", true)
             }
             4 => {
@@ -146,6 +155,7 @@ impl World {
         let fail = |what| Err(Violation::new("duties", what));
         match step {
             Step::Report(at, results) => _ = self.ask(at, ControlRequest::Probed(results)),
+            Step::CutClients { at, until } => self.members[at].orders_cut_until = until,
             Step::Demote(at) => self.ask_for_role(at, MemberRole::Learner),
             Step::StillVotes { at, must_be_refused } => {
                 let node = self.members[at].id;
