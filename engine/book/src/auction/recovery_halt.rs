@@ -267,7 +267,7 @@ impl Book {
         // Firms must be able to see an auction's price before it trades.
         let symbol = &self.books[book.index()];
         let needs_call = is_crossed || symbol.auction_orders > 0;
-        if halt.phase.is_collecting() {
+        if halt.phase.is_collecting() || (halt.phase == TradingPhase::Continuous && needs_call) {
             let until = self.now.0.saturating_add(symbol.guards.call_ns_min());
             self.recovery.symbols[book.index()].call_until = Nanos(until);
         }

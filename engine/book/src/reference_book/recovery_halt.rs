@@ -149,13 +149,13 @@ impl ReferenceBook {
     fn leave_halt(&mut self, id: SymbolId, phases: &[PutOff]) {
         let PutOff { mut phase, mut is_timed, .. } = phases[phases.len() - 1];
         self.recovery.calls_until.remove(&id);
-        if phase.is_collecting() {
-            let until = self.now.0.saturating_add(self.symbol(id).call_length_ns());
-            self.recovery.calls_until.insert(id, Nanos(until));
-        }
         if phase == TradingPhase::Continuous && (self.is_crossed(id) || self.has_called(id)) {
             phase = TradingPhase::OpeningAuction;
             is_timed = true;
+        }
+        if phase.is_collecting() {
+            let until = self.now.0.saturating_add(self.symbol(id).call_length_ns());
+            self.recovery.calls_until.insert(id, Nanos(until));
         }
         let is_expiry = phases.iter().any(|it| it.expires);
         let mut changes = Vec::new();

@@ -22,6 +22,11 @@ impl Cluster {
         FIRMS.into_iter().for_each(|it| assert!(self.reconnect(it, it.into(), false)));
     }
 
+    fn set_call_seconds(&mut self, call_s: u16) {
+        let bands = SetBands { symbol: SYMBOL, high: Price::NULL, ..zeroed() };
+        self.must(|draft| draft.ranges(&bands, &Ranges { call_s, ..Ranges::default() }));
+    }
+
     /// Logs timer records at this second until none is wanted, and returns the reports so far.
     fn settle_at(&mut self, second: u64) -> Vec<String> {
         self.now = Nanos(second * SECOND);
@@ -82,6 +87,7 @@ fn a_closed_venue_takes_cancels_and_no_orders_until_it_is_opened() {
 #[test]
 fn an_auction_that_is_due_at_a_closed_start_waits_and_gets_a_new_call() {
     let mut venue = in_auction();
+    venue.set_call_seconds(20);
     venue.now = Nanos(25 * SECOND);
     venue.start_closed(RESTORED);
     assert!(venue.settle_at(26).is_empty());
@@ -94,14 +100,27 @@ fn an_auction_that_is_due_at_a_closed_start_waits_and_gets_a_new_call() {
 #[test]
 fn an_auction_that_is_opened_just_before_its_end_is_extended() {
     let mut venue = in_auction();
-    let bands = SetBands { symbol: SYMBOL, high: Price::NULL, ..zeroed() };
-    venue.must(|draft| draft.ranges(&bands, &Ranges { call_s: 3, ..Ranges::default() }));
+    venue.set_call_seconds(3);
     venue.start_closed(RESTORED);
     venue.settle_at(19);
     venue.must(|draft| draft.open(None, false));
     assert!(venue.settle_at(20).is_empty());
     assert_eq!(venue.phase(SYMBOL), OpeningAuction);
     assert_eq!(venue.settle_at(27), ["1: trade 10", "2: trade 10"]);
+}
+
+#[test]
+fn a_crossed_book_that_is_opened_just_before_the_close_gets_a_whole_call() {
+    let mut venue = in_auction();
+    venue.set_call_seconds(3);
+    let mut transitions = days(9);
+    transitions.retain(|it| it.phase != ClosingAuction);
+    venue.must(|draft| draft.schedule(CalendarId(1), &transitions));
+    venue.start_closed(RESTORED);
+    venue.settle_at(79);
+    venue.must(|draft| draft.open(None, false));
+    assert!(venue.settle_at(80).is_empty());
+    assert_eq!(venue.settle_at(87)[..2], ["1: trade 10", "2: trade 10"]);
 }
 
 #[test]
