@@ -37,6 +37,8 @@ pub const READERS_MAX: usize = 8;
 pub struct DataFiles {
     directory: PathBuf,
     bytes_per_s: u64,
+    /// False if no log shares the disk, so that appends need not wait for write-back.
+    spares_log: bool,
     /// The earliest time of the next write under the rate limit.
     not_before: Option<Instant>,
     writing: Vec<(FileName, WriteBack)>,
@@ -48,8 +50,25 @@ impl DataFiles {
     /// means no limit.
     #[must_use]
     pub fn new(directory: &Path, bytes_per_s: u64) -> Self {
-        let directory = directory.to_owned();
-        Self { directory, bytes_per_s, not_before: None, writing: Vec::new(), reading: Vec::new() }
+        Self {
+            directory: directory.to_owned(),
+            bytes_per_s,
+            spares_log: true,
+            not_before: None,
+            writing: Vec::new(),
+            reading: Vec::new(),
+        }
+    }
+
+    /// For a directory in which no node runs: appends go at the speed of the page cache.
+    #[must_use]
+    pub fn offline(directory: &Path) -> Self {
+        Self { spares_log: false, ..Self::new(directory, 0) }
+    }
+
+    fn appender(&self, file: File, bytes: u64) -> WriteBack {
+        let appender = WriteBack::new(file, bytes);
+        if self.spares_log { appender } else { appender.without_waits() }
     }
 
     fn path(&self, name: FileName) -> PathBuf {
@@ -82,7 +101,7 @@ impl DataFiles {
         let open = || OpenOptions::new().append(true).open(&path);
         let file = attempt(Step::Open, "opening", &path, open)?;
         let bytes = attempt(Step::Look, "looking at", &path, || file.metadata())?.len();
-        self.writing.push((name, WriteBack::new(file, bytes)));
+        self.writing.push((name, self.appender(file, bytes)));
         Ok(&mut self.writing.last_mut().expect("one was put there").1)
     }
 
@@ -132,7 +151,7 @@ impl FileStore for DataFiles {
         }
         let make = || OpenOptions::new().append(true).create_new(true).mode(0o600).open(&path);
         let file = attempt(Step::Create, "making", &path, make)?;
-        self.writing.push((name, WriteBack::new(file, 0)));
+        self.writing.push((name, self.appender(file, 0)));
         Ok(())
     }
 

@@ -40,7 +40,17 @@ impl ThreadProgress {
     /// True if the thread is known to wait for something other than a CPU.
     #[must_use]
     pub fn is_blocked(&self) -> bool {
-        let stat = std::fs::read_to_string(&self.stat_path).unwrap_or_default();
-        stat.rsplit_once(") ").is_some_and(|(_, state)| !state.starts_with('R'))
+        self.state().is_some_and(|state| state != 'R')
+    }
+
+    /// True if the thread is known to wait for a disk.
+    #[must_use]
+    pub fn waits_for_disk(&self) -> bool {
+        self.state() == Some('D')
+    }
+
+    fn state(&self) -> Option<char> {
+        let stat = std::fs::read_to_string(&self.stat_path).ok()?;
+        stat.rsplit_once(") ")?.1.chars().next()
     }
 }

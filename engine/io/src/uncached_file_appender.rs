@@ -20,13 +20,21 @@ pub struct WriteBack {
     started_bytes: u64,
     /// Write-back is complete, and the page cache dropped, up to this offset.
     settled_bytes: u64,
+    /// False if an append only starts write-back, and [`WriteBack::sync`] alone waits for it.
+    waits: bool,
 }
 
 impl WriteBack {
     /// Wraps a file that is `bytes` long and positioned at its end.
     #[must_use]
     pub fn new(file: File, bytes: u64) -> Self {
-        Self { file, bytes, started_bytes: bytes, settled_bytes: bytes }
+        Self { file, bytes, started_bytes: bytes, settled_bytes: bytes, waits: true }
+    }
+
+    /// Lets appends run ahead of the disk. That is faster, but would delay a log on the same disk.
+    #[must_use]
+    pub fn without_waits(self) -> Self {
+        Self { waits: false, ..self }
     }
 
     /// Appends bytes. After an error, the file's length is unknown.
@@ -57,7 +65,7 @@ impl WriteBack {
         let settled = self.settled_bytes;
         let started = self.started_bytes;
         self.range(started, self.bytes, START)?;
-        if started > settled {
+        if self.waits && started > settled {
             self.range(settled, started, FINISH)?;
             drop_pages(&self.file, settled, started);
         }

@@ -50,8 +50,8 @@ impl Identity {
         load(directory)
     }
 
-    /// Keeps the builds that ignore a closed start from opening a directory, until this build has
-    /// started on it. No node may run there.
+    /// Keeps the builds that ignore a closed start from opening a directory, until its next
+    /// incarnation. No other process may run a node there.
     ///
     /// # Errors
     /// If the file cannot be read or written.

@@ -7,6 +7,7 @@
 use super::hang_detector::{HangDetector, POLL};
 use gavel_book::Book;
 use gavel_contract::{ApplyProbe, Applying, BookPlan};
+use gavel_io::thread_progress::ThreadProgress;
 use std::cell::RefCell;
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::sync::{Arc, Once};
@@ -51,14 +52,19 @@ pub fn run<T: Send + 'static>(
     let probe = Arc::<ApplyProbe>::default();
     let (panicked, panics) = mpsc::channel();
     let guarded = (Arc::clone(&probe), panicked);
+    let (started, start) = mpsc::channel();
     let worker = thread::Builder::new().name("gavel-replay".into()).spawn(move || {
         GUARDED.set(Some(guarded));
+        started.send(ThreadProgress::of_current()).expect("the caller waits");
         replay()
     })?;
+    let progress = start.recv()?;
     let mut detector = HangDetector::default();
     let how = loop {
         match panics.recv_timeout(POLL) {
             Ok(message) => break message,
+            // A restore stores reports from within the machine's calls, and its disk may stall.
+            Err(RecvTimeoutError::Timeout) if progress.waits_for_disk() => {}
             Err(RecvTimeoutError::Timeout) if detector.poll(probe.read()) => break "hung".into(),
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => {

@@ -19,7 +19,7 @@ use gavel_config::DurableMode;
 use gavel_contract::{Clock, Egress, Ingress, LogReader, OrderMachine, Plan};
 use gavel_io::clock::SystemClock;
 use gavel_io::file_store::DataFiles;
-use gavel_io::storage::{self, FileLogStore, LogDirectory, StoreOptions};
+use gavel_io::storage::{self, FileLogStore, Identity, LogDirectory, StoreOptions};
 use gavel_io::xdp::Device;
 use gavel_io::zstd_codec::Zstd;
 use gavel_pipeline::{NewMachine, Ports, StartMode, assemble};
@@ -62,6 +62,10 @@ impl Storage {
         let is_repaired = log_repair::apply(&mut directory)
             .map_err(|why| Failure::new(exit::RECOVERY, format!("{why:#}")))?;
         let incarnation = directory.next_incarnation().map_err(Failure::directory)?;
+        if start.settings.plan.starts_closed {
+            // The new incarnation has lifted this guard, and the start may still fail.
+            Identity::require_closed_start(&start.settings.data_dir).map_err(Failure::directory)?;
+        }
         let store = directory.store(&store_options(start)).map_err(Failure::directory)?;
         Ok((Self { directory, ready, incarnation, is_repaired }, store))
     }

@@ -134,6 +134,21 @@ fn a_restore_warns_of_what_its_sources_lack_and_goes_on_without_a_damaged_store(
 }
 
 #[test]
+fn a_restore_warns_of_a_log_that_has_lost_its_end() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    trade(node.addr(), A_TRADE);
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    let segment = venue.path("data/wal-0000000000000001.seg");
+    let shorter = fs::read(&segment).unwrap();
+    trade(node.addr(), A_TRADE);
+    node.stop().unwrap();
+    assert_eq!(venue.json(0, "data restore data --dry-run")["warnings"], json!([]));
+    fs::write(&segment, shorter).unwrap();
+    warns(&venue.json(0, "data restore data new"), "If its log was cut short");
+}
+
+#[test]
 fn another_venue_is_refused_and_an_older_history_is_cut_where_it_parts() {
     let venue = Venue::new();
     let [mut node, mut other] = ["data", "other"].map(|data| venue.node(data));

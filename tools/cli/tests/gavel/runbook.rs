@@ -34,10 +34,12 @@ fn all_data_directories_are_lost() {
     site.follow("One member is half dead", 0, FIRST);
     site.move_aside(ADMINS);
     site.follow("All data directories are lost", 0, FIRST);
-    let meta = fs::read_to_string(site.venue.path("nodes/node-1/meta")).unwrap();
-    assert!(meta.starts_with("gavel-log 2\n"), "release 0.4.0 would open the venue");
+    let meta = site.venue.path("nodes/node-1/meta");
+    let is_guarded = || fs::read_to_string(&meta).unwrap().starts_with("gavel-log 2\n");
+    assert!(is_guarded(), "release 0.4.0 would open the venue");
     site.supervise();
     site.open();
+    assert!(is_guarded(), "the guard has ended as soon as the start began");
     assert_eq!(site.trades(), 1);
 }
 

@@ -7,8 +7,9 @@ use crate::disk::log_reassembly::{Chain, Extent, Leg, Source, merge};
 use crate::disk::offline::Moment;
 use crate::disk::vote_file;
 use crate::events::flight_recorder;
+use crate::poison::applied_high_water_mark;
 use anyhow::{Error, Result, anyhow, ensure};
-use gavel_types::{Index, LogId, Term};
+use gavel_types::{Index, LogId, Stamp, Term};
 
 /// What a restore replays.
 #[derive(Clone)]
@@ -52,6 +53,15 @@ pub(super) fn select(sources: &[Source], until: Moment) -> Result<Selection> {
             warnings.push(format!(
                 "The end of {} is damaged: it may have had records after {}.",
                 source.name, source.reach.index
+            ));
+        }
+        let last_held = Stamp { index: end.index, term: end.term, ..Stamp::default() };
+        if let Some(furthest) = applied_high_water_mark::beyond(&source.folder, last_held) {
+            warnings.push(format!(
+                "The node of {} went on to record {furthest}, but the sources end with record {}. \
+                 If its log was cut short, acknowledged records are missing: add a source that \
+                 has them, with --archive or --log.",
+                source.name, end.index
             ));
         }
         if flight_recorder::read(&source.folder).is_ok_and(|it| it.running) {

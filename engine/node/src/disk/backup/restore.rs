@@ -8,9 +8,9 @@
 use super::files::Target;
 use super::manifest::{Damaged, Manifest};
 use super::point_in_time_replay::{Rebuilt, advise_until, rebuild};
-use super::restore_sources::{Request, is_packed};
+use super::restore_sources::{Request, is_packed, is_store};
 use super::source_node_staleness_check::LACKING;
-use crate::disk::offline::{self, Moment, StoredLog};
+use crate::disk::offline::{self, StoredLog};
 use crate::disk::{node_kind, vote_file};
 use crate::poison::guarded_replay;
 use crate::start::closed_venue_marker;
@@ -42,12 +42,9 @@ pub enum Restored {
 pub fn restore(request: &Request, data: &Path) -> Result<Restored> {
     refuse_target_in_source(request, data)?;
     let mut target = begin(data)?;
-    let is_whole = request.until == Moment::END && request.config.is_none();
-    let restored = match &request.sources[..] {
-        [backup] if is_whole && is_packed(backup) => {
-            Restored::Unpacked(prove(backup, &mut target)?)
-        }
-        _ => Restored::Rebuilt(rebuild(request, &mut target)?),
+    let restored = match request.whole_backup() {
+        Some(backup) => Restored::Unpacked(prove(backup, &mut target)?),
+        None => Restored::Rebuilt(rebuild(request, &mut target)?),
     };
     if !request.is_venue {
         target.write(REHEARSAL, b"")?;
@@ -127,7 +124,13 @@ fn prove(backup: &Path, target: &mut Target) -> Result<Manifest> {
 
 pub(super) fn unpack(backup: &Path, manifest: &Manifest, target: &mut Target) -> Result<()> {
     for entry in &manifest.files {
-        target.unpack(backup, entry)?;
+        match target.unpack(backup, entry) {
+            Err(why) if why.is::<Damaged>() && is_store(&entry.name) => {
+                let advice = format!("--until {} restores without that file", manifest.index);
+                return Err(Damaged(format!("{}. {advice}", why.downcast::<Damaged>()?.0)).into());
+            }
+            done => done?,
+        }
     }
     let identity = Identity::of(&target.path).map_err(|fault| Damaged(fault.to_string()))?;
     ensure!(identity.is_some(), Damaged("it has no file `meta`".into()));

@@ -35,6 +35,15 @@ pub struct Request {
     pub progress: Arc<dyn Fn(u64, u64) + Send + Sync>,
 }
 
+impl Request {
+    /// The backup that is to be unpacked as it is, if nothing else is asked for.
+    pub(super) fn whole_backup(&self) -> Option<&Path> {
+        let [source] = &self.sources[..] else { return None };
+        let is_whole = self.until == Moment::END && self.config.is_none();
+        (is_whole && is_packed(source)).then_some(source)
+    }
+}
+
 /// The sources of a restore, in the order in which the operator has named them.
 pub(super) struct Sources {
     pub(super) all: Vec<Source>,
@@ -143,7 +152,7 @@ fn open_one(folder: &Path, unpacked: &Path) -> Result<(Source, Option<Manifest>)
 }
 
 /// True for a file of stored reports or trades.
-fn is_store(file: &str) -> bool {
+pub(super) fn is_store(file: &str) -> bool {
     matches!(file_store::parse(file), Some(FileName::Reports(_) | FileName::Trades(_)))
 }
 

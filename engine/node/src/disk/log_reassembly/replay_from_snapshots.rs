@@ -88,7 +88,7 @@ impl Leg {
             if let Some(reports_file) = stored {
                 copy_stores(source, folder, plan, reports_file)?;
             }
-            let ports = (DataFiles::new(folder, 0), Zstd::new()?);
+            let ports = (DataFiles::offline(folder), Zstd::new()?);
             let from = leg.snapshot.last;
             let replay =
                 done.insert(Replay::open(plan, (machine, from), stored.unwrap_or(made), ports)?);
