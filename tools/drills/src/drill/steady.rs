@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: a duration and a number of busy threads -> the elections that were held.
 //! Invariants: no node is harmed, so every change of term is a false failover.
-//! Limits: memory for the messages of the run.
+//! Limits: under `local`, memory for the messages of the run.
 //! Not here: real failures (fault.rs).
 
 use super::{ClusterArgs, fault};
@@ -89,6 +89,7 @@ fn trade(runner: &mut Runner, seconds: u64) -> Result<BTreeSet<String>> {
     let mut known = term(&runner.cluster)?;
     for second in 1..=seconds {
         runner.trade_for(Duration::from_secs(1))?;
+        runner.fleet.forget_history();
         let mut now = known;
         for status in runner.cluster.addrs().into_iter().filter_map(|it| runner.cluster.status(it))
         {

@@ -140,6 +140,12 @@ impl Ledger {
         touch(&mut self.changes, 3 * messages);
     }
 
+    /// Drops what only a rollback or a replay of the messages needs.
+    pub(crate) fn forget_history(&mut self) {
+        self.answered.clear();
+        self.changes.clear();
+    }
+
     /// The number of unanswered messages.
     pub(crate) fn waiting(&self) -> usize {
         self.waiting.len()

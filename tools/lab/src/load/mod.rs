@@ -255,6 +255,14 @@ impl Fleet {
         self.desks.iter().find_map(|desk| desk.ledger.faults.first())
     }
 
+    /// Bounds the memory of a long run, unless a rollback may have to undo its answers. The
+    /// [`Transcript`] cannot be replayed afterwards.
+    pub fn forget_history(&mut self) {
+        if !self.may_roll_back {
+            self.desks.iter_mut().for_each(|desk| desk.ledger.forget_history());
+        }
+    }
+
     /// Closes the connections, and returns what the sessions have sent and received.
     pub fn close(self) -> Transcript {
         let counts = self.counts();
