@@ -102,6 +102,9 @@ pub(crate) struct TestArgs {
     /// Only what --quick leaves out.
     #[arg(long, conflicts_with = "package")]
     pub(crate) rest: bool,
+    /// Build all tests, so that --quick and --rest share one build. It needs cargo-nextest.
+    #[arg(long, conflicts_with_all = ["package", "release"])]
+    pub(crate) build_all: bool,
     /// With optimisations.
     #[arg(long)]
     pub(crate) release: bool,

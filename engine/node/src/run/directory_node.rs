@@ -110,7 +110,8 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
         Box::new(FailStop(journal, Arc::clone(&storage.ready))),
     ];
     let place = &start.topology.tiles[0];
-    let idler = Idler::new(place.idle, Sleeper::new(&readiness).ok()).without_polling();
+    let idler =
+        Idler::new(place.idle, Sleeper::new(&readiness).ok()).without_polling().fitted_to_build();
     let tile =
         agent_thread::start((place, None), agents, clock, Arc::clone(&life.stop), idler, drop);
     let tiles = vec![tile.map_err(no_thread)?];

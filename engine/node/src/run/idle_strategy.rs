@@ -17,6 +17,8 @@ use std::time::Duration;
 /// Longest sleep of a tile that I/O readiness can wake. This is the resolution of its agents'
 /// timers.
 const SLEEP: Duration = Duration::from_micros(500);
+/// The same in a build without optimisation, whose idle rounds would take a quarter of a CPU.
+const DEBUG_SLEEP: Duration = Duration::from_millis(2);
 /// Sleep time when there are several tiles. Rings wake no thread, so an order may wait this long.
 const NAP: Duration = Duration::from_micros(50);
 /// How long a tile polls after its last work.
@@ -37,6 +39,7 @@ const ROUNDS_BEFORE_SLEEP: u32 = 2;
 pub(crate) struct Idler {
     kind: Idle,
     sleeper: Option<Sleeper>,
+    sleep: Duration,
     nap: Duration,
     poll_ns: u64,
     rounds: u32,
@@ -48,11 +51,25 @@ pub(crate) struct Idler {
 impl Idler {
     /// `sleeper` is for a tile that runs every hot agent.
     pub(crate) fn new(kind: Idle, sleeper: Option<Sleeper>) -> Self {
-        let nap = NAP;
-        let poll_ns = POLL_NS;
-        let worked_at = Nanos(0);
-        let polls_from = Nanos(0);
-        Self { kind, sleeper, nap, poll_ns, rounds: 0, worked_at, yielded_at: None, polls_from }
+        Self {
+            kind,
+            sleeper,
+            sleep: SLEEP,
+            nap: NAP,
+            poll_ns: POLL_NS,
+            rounds: 0,
+            worked_at: Nanos(0),
+            yielded_at: None,
+            polls_from: Nanos(0),
+        }
+    }
+
+    /// Saves CPU time at the cost of latency, if this build is not for measuring anyway.
+    pub(crate) fn fitted_to_build(self) -> Self {
+        if cfg!(debug_assertions) {
+            return Self { sleep: DEBUG_SLEEP, ..self.without_polling() };
+        }
+        self
     }
 
     /// Disables polling, for a tile whose work comes from another thread that polling would starve
@@ -82,7 +99,7 @@ impl Idler {
         match (self.next_step(work, now), &mut self.sleeper) {
             (Step::Round, _) => {}
             (Step::Yield, _) => thread::yield_now(),
-            (Step::Sleep, Some(sleeper)) => _ = sleeper.sleep(SLEEP),
+            (Step::Sleep, Some(sleeper)) => _ = sleeper.sleep(self.sleep),
             (Step::Sleep, None) => thread::park_timeout(self.nap),
         }
     }

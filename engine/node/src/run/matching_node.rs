@@ -332,7 +332,8 @@ fn start_tiles(
             mine.extend(agents.extract_if(.., |agent| agent.name() == name));
         }
         if !mine.is_empty() {
-            tiles.push(start_tile(life, tile, mine, Idler::new(tile.idle, sleeper.take()))?);
+            let idler = Idler::new(tile.idle, sleeper.take()).fitted_to_build();
+            tiles.push(start_tile(life, tile, mine, idler)?);
         }
     }
     Ok(tiles)

@@ -2,19 +2,20 @@
 
 use crate::fix_firm::Firm;
 use crate::rule::{connect, leader};
-use crate::venue::{CONFIG, GAVEL, Venue, WITHIN};
+use crate::venue::{CONFIG, GAVEL, Venue, WITHIN, wait};
 use gavel_client::{Client, Limit};
 use gavel_lab::gateways::PrivateGateways;
 use gavel_types::{ClOrdId, Price, Qty, Side, SymbolId, TimeInForce};
 use std::ops::Range;
 use std::path::Path;
 
-/// The shadows of this test apply a few hundred records a second.
-const LAG: u64 = 3_000;
-const BATCH: u64 = 500;
+/// With this many orders in each snapshot, a shadow applies a few dozen blocks of the log a second.
+const RESTING: u64 = 24_000;
+const LAG: u64 = 600;
+const BATCH: u64 = 200;
 
-/// Enters orders one at a time. They rest, and make a snapshot that compresses badly.
-fn flood(client: &mut Client, numbers: Range<u64>) {
+/// Enters orders, `in_flight` at a time. They rest, and make a snapshot that compresses badly.
+fn flood(client: &mut Client, numbers: Range<u64>, in_flight: usize) {
     for noise in numbers.map(|it| it.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 1) {
         let order = Limit {
             cl_ord_id: ClOrdId(noise),
@@ -25,8 +26,10 @@ fn flood(client: &mut Client, numbers: Range<u64>) {
             time_in_force: TimeInForce::Gtc,
         };
         client.submit(&order.into()).unwrap();
-        client.flush();
-        assert!(client.poll_until(WITHIN, &mut |_| {}, |it| it.in_flight() == 0).unwrap());
+        if client.in_flight() == in_flight {
+            client.flush();
+            assert!(client.poll_until(WITHIN, &mut |_| {}, |it| it.in_flight() == 0).unwrap());
+        }
     }
 }
 
@@ -34,6 +37,7 @@ fn flood(client: &mut Client, numbers: Range<u64>) {
 fn a_logon_does_not_wait_for_the_shadow_of_a_new_primary() {
     let venue = Venue::new();
     let slow = CONFIG.replace("every_records = 0", "every_records = 1\nwrite_mib_per_s_max = 1");
+    let slow = slow.replace("orders_max = 4096", "orders_max = 32768");
     std::fs::write(venue.path("venue.toml"), slow).unwrap();
     let mut cluster = venue.cluster(Path::new(GAVEL));
     let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
@@ -50,8 +54,11 @@ fn a_logon_does_not_wait_for_the_shadow_of_a_new_primary() {
     firm.disconnect();
 
     let mut client = connect(addrs.clone(), 1);
-    let lags = (1..=40).any(|batch| {
-        flood(&mut client, batch * BATCH..(batch + 1) * BATCH);
+    flood(&mut client, 1..RESTING + 1, 200);
+    wait("the shadow has the resting orders", || lag(standby) < BATCH);
+    let lags = (1..=20).any(|batch| {
+        let first = RESTING + batch * BATCH;
+        flood(&mut client, first..first + BATCH, 1);
         lag(standby) >= LAG
     });
     if !lags {

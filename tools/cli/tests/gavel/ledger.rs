@@ -250,7 +250,7 @@ fn a_batch_pays_nothing_twice_or_a_thousandfold_after_a_spreadsheet() {
 #[test]
 fn a_brokers_range_is_funded_by_a_long_batch_and_read_in_pages() {
     let venue = Venue::new();
-    let config = CONFIG.replace("[book]", "[book]\nbalances_max = 65536");
+    let config = CONFIG.replace("balances_max = 4096", "balances_max = 65536");
     std::fs::write(venue.path("venue.toml"), config).unwrap();
     let node = funded(&venue);
     let lines = String::from_iter((1..=51_000).map(|it| format!("deposit,{it},5,USD,bank,{it}\n")));
@@ -316,6 +316,9 @@ fn a_misplaced_range_or_apostrophe_is_refused_with_its_cure() {
 #[test]
 fn a_batch_goes_on_at_the_new_primary() {
     let venue = Venue::new();
+    // The venue must remember the outcomes of a whole request, which the command sends again.
+    let config = CONFIG.replace("transfer_ids_max = 4096\n", "");
+    std::fs::write(venue.path("venue.toml"), config).unwrap();
     let mut cluster = venue.cluster(Path::new(GAVEL));
     let all = |line| format!("ledger {line} --admin nodes/node-1,nodes/node-2,nodes/node-3");
     wait("it has an asset", || venue.attempt(&all("asset add USD --decimals 2")).0 == 0);

@@ -72,7 +72,8 @@ use std::process::{Command, Output};
 /// Limits that shrink a node's memory. Most of a start is the first touch of that memory.
 const SMALL_MEMORY: &str = "[orders]\nconnections_max = 256\n[retransmit]\npool_mib = 32\n\
     [reports]\ngather_mib = 2\n\
-    [book]\norders_max = 65536\nlevels_max = 1024\npages_max = 4096\nsymbols_max = 64\n";
+    [book]\norders_max = 65536\nlevels_max = 1024\npages_max = 4096\nsymbols_max = 64\n\
+    balances_max = 4096\ntransfer_ids_max = 4096\n";
 
 /// Runs `gavel` in `dir`.
 fn gavel(dir: &Path, args: &[&str]) -> Output {

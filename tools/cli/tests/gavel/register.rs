@@ -194,6 +194,7 @@ fn a_key_that_is_revoked_at_the_primary_stays_revoked_after_a_failover() {
 #[test]
 fn a_large_venue_is_applied_as_one_change() {
     let venue = Venue::new();
+    fs::write(venue.path("venue.toml"), CONFIG.replace("symbols_max = 256\n", "")).unwrap();
     let _node = venue.node("data");
     let mut text = String::new();
     for nth in 0..10_000 {

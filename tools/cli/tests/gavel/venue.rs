@@ -16,8 +16,11 @@ pub(crate) const GAVEL: &str = env!("CARGO_BIN_EXE_gavel");
 /// Longest wait for anything.
 pub(crate) const WITHIN: Duration = Duration::from_secs(90);
 
+/// Small tables keep the tests quick: a node touches all its memory when it starts.
 pub(crate) const CONFIG: &str = "[journal]\nsegment_mib = 1\n[snapshots]\nevery_records = 0\nkeep = 1\n\
     [book]\norders_max = 4096\nlevels_max = 256\npages_max = 1024\n\
+    symbols_max = 256\nbalances_max = 4096\ntransfer_ids_max = 4096\n\
+    [orders]\nconnections_max = 128\n\
     [retransmit]\npool_mib = 8\nlag_max_mib = 4\n[sessions]\nsessions_max = 32\n\
     [[symbol]]\nid = 1\nname = 'ACME'\ntick = '0.25'\nlot = 1\nprice_min = '1'\nprice_max = '500'\n\
     qty_max = 1000\n";

@@ -67,9 +67,10 @@ fn outcome(workspace: &Workspace, run: &Run) -> Outcome {
     if let Some(lack) = run.needs.iter().find_map(|need| need.lack()) {
         return Outcome::Skipped(lack);
     }
+    let one_build = TestArgs { build_all: true, ..TestArgs::default() };
     let passed = match run.work {
-        Work::QuickTests => tests(workspace, &TestArgs { quick: true, ..TestArgs::default() }),
-        Work::OtherTests => tests(workspace, &TestArgs { rest: true, ..TestArgs::default() }),
+        Work::QuickTests => tests(workspace, &TestArgs { quick: true, ..one_build }),
+        Work::OtherTests => tests(workspace, &TestArgs { rest: true, ..one_build }),
         Work::EngineCopies => engine_copies::check(workspace),
         Work::Command(line) => {
             command(workspace, line).and_then(|mut command| workspace.succeeds(&mut command))

@@ -15,9 +15,9 @@ pub(super) struct Run {
 
 #[derive(Clone, Copy)]
 pub(super) enum Work {
-    /// `cargo xtask test --quick`, with a check of every skip.
+    /// `cargo xtask test --quick --build-all`, with a check of every skip.
     QuickTests,
-    /// `cargo xtask test --rest`, with the same check.
+    /// `cargo xtask test --rest --build-all`, with the same check.
     OtherTests,
     /// Counts the copies of the matching engine in the release build of `gavel`.
     EngineCopies,
@@ -83,11 +83,10 @@ pub(super) const ROUTINE: &[Run] = &[
     run("ansible-lint", "cargo xtask ansible-lint"),
     run("diagrams", "cargo xtask diagrams --check"),
     run("docs", "cargo xtask docs"),
-    run("build-gavel", "cargo build --release --locked"),
+    run("build-gavel", "cargo build-for-ci"),
     Run { name: "engine-copies", work: Work::EngineCopies, needs: &[] },
     run("python", "cargo xtask python --binaries {RELEASE}"),
-    run("instructions", "cargo run --quiet --release -p gavel-matching --bin instructions")
-        .needs(&[X86_64]),
+    run("instructions", "{RELEASE}/instructions").needs(&[X86_64]),
     run("generate-day", "python3 tools/drills/generate_day.py {RELEASE}/day --commands 50000"),
     run(
         "generated-day",
@@ -113,6 +112,8 @@ pub(super) const ROUTINE: &[Run] = &[
 /// What `--long` runs: everything that [`ROUTINE`] leaves out or runs only briefly.
 pub(super) const LONG: &[Run] = &[
     run("deny", "cargo deny check bans licenses sources"),
+    // Routine runs build the same tests with the whole workspace's features.
+    run("test-quick-alone", "cargo xtask test --quick"),
     run("build-release", "cargo build --release --locked"),
     run("day", replay!(recorded, "")).needs(&[RECORDED_DAY]),
     run("day-killed", replay!(recorded, "--kill-at 30 --kill-at 60")).needs(&[RECORDED_DAY]),

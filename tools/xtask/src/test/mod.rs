@@ -44,16 +44,21 @@ pub(crate) fn run(workspace: &Workspace, args: &TestArgs) -> Result<(bool, Vec<S
     let python = if wants_python { python(workspace, &mut notes)? } else { None };
     note_data(&mut notes)?;
     let has_nextest = on_path("cargo-nextest");
+    // Only nextest can build a package's tests and leave them out of the run.
+    let args = &TestArgs { build_all: args.build_all && has_nextest, ..args.clone() };
     let runner = if has_nextest { "nextest run" } else { "test --lib --bins" };
     let mut cargo = workspace.cargo(runner.split(' '));
     select(cargo.args(["--tests", "--no-fail-fast"]), args);
+    if let Some(filter) = package_filter(args) {
+        cargo.args(["--filterset", &filter]);
+    }
     cargo.envs(python.map(|python| (PYTHON_VARIABLE, python)));
     let (passed, report) = match has_nextest {
         true => run_nextest(workspace, cargo.args(&args.names))?,
         false => run_cargo_test(cargo.args(["--", "--show-output"]).args(&args.names))?,
     };
     let passed = passed && run_doc_tests(workspace, args, &mut notes)?;
-    let passed = passed && (!args.quick || quick::run_drills(workspace)?);
+    let passed = passed && (!args.quick || quick::run_drills(workspace, args.build_all)?);
     print_report(workspace, &report);
     if args.quick {
         quick::print_left_out(workspace)?;
@@ -118,13 +123,23 @@ fn run_doc_tests(workspace: &Workspace, args: &TestArgs, notes: &mut Vec<String>
         notes.push(String::from("doc tests left out"));
         return Ok(true);
     }
+    if args.build_all && args.rest {
+        notes.push(String::from("doc tests left to --quick"));
+        return Ok(true);
+    }
     let mut cargo = workspace.cargo(["test", "--quiet", "--doc"]);
     select(&mut cargo, args);
     notes.push(String::from("doc tests"));
     workspace.succeeds(&mut cargo)
 }
 
+/// Names the packages to build. Their choice decides the features of all that they depend on, so
+/// cargo compiles the core again for each different choice.
 fn select(cargo: &mut Command, args: &TestArgs) {
+    if args.build_all {
+        cargo.arg("--workspace");
+        return;
+    }
     let core = crate::tidy::core_packages();
     if args.quick {
         // In a whole run, other packages switch these features on.
@@ -142,6 +157,17 @@ fn select(cargo: &mut Command, args: &TestArgs) {
     if args.release {
         cargo.arg("--release");
     }
+}
+
+/// The nextest filter that chooses a part of the tests from a build of all.
+fn package_filter(args: &TestArgs) -> Option<String> {
+    if !args.build_all || !(args.quick || args.rest) {
+        return None;
+    }
+    let core = crate::tidy::core_packages();
+    let each: Vec<_> = core.iter().map(|name| format!("package(={name})")).collect();
+    let negation = if args.rest { "not " } else { "" };
+    Some(format!("{negation}({})", each.join(" | ")))
 }
 
 fn note_data(notes: &mut Vec<String>) -> Result<()> {
@@ -190,6 +216,16 @@ mod tests {
         let excluded = packages(TestArgs { rest: true, ..TestArgs::default() }, "--exclude");
         assert_eq!(quick, excluded);
         assert!(quick.contains(&"gavel-book".into()) && !quick.contains(&"gavel-node".into()));
+    }
+
+    #[test]
+    fn in_a_build_of_all_the_rest_is_what_a_quick_run_leaves_out() {
+        let all = TestArgs { build_all: true, ..TestArgs::default() };
+        let quick = package_filter(&TestArgs { quick: true, ..all.clone() }).unwrap();
+        assert!(quick.contains("package(=gavel-book)") && !quick.contains("gavel-node"));
+        let rest = package_filter(&TestArgs { rest: true, ..all.clone() });
+        assert_eq!(rest, Some(format!("not {quick}")));
+        assert_eq!(package_filter(&all), None);
     }
 
     #[test]

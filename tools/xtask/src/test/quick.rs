@@ -11,11 +11,14 @@ const DRILLS: &[&str] = &[
     "lab drill failover --kill transfer --trials 2 --rate 200",
 ];
 
-/// Returns whether all drills passed.
-pub(super) fn run_drills(workspace: &Workspace) -> Result<bool> {
+/// Returns whether all drills passed. `is_built` says that the tests' build has made `gavel`.
+pub(super) fn run_drills(workspace: &Workspace, is_built: bool) -> Result<bool> {
     for drill in DRILLS {
-        let mut cargo = workspace.cargo(["run", "--bin", "gavel", "--"]);
-        if !workspace.succeeds(cargo.args(drill.split(' ')))? {
+        let mut gavel = match is_built {
+            true => workspace.tool(workspace.target()?.join("debug/gavel")),
+            false => workspace.cargo(["run", "--bin", "gavel", "--"]),
+        };
+        if !workspace.succeeds(gavel.args(drill.split(' ')))? {
             return Ok(false);
         }
     }

@@ -94,7 +94,8 @@ impl Config {
              [snapshots]\nevery_records = {snapshot_every}\n\
              [reports]\ngather_mib = 1\nstore_mib = {store_mib}\n\
              {RINGS}\
-             [book]\norders_max = 65536\nlevels_max = 1024\npages_max = 16384\n"
+             [book]\norders_max = 65536\nlevels_max = 1024\npages_max = 16384\n\
+             symbols_max = 1024\nbalances_max = 4096\ntransfer_ids_max = 4096\n"
         )
     }
 }
