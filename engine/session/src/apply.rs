@@ -337,6 +337,9 @@ impl<M: OrderMachine> Sessioned<M> {
     fn handle(&mut self, record: &LogRecord, body: &Body<'_>, out: &mut impl Outbox) -> StepResult {
         let stamp = record.stamp;
         let slot = record.command.session;
+        if !self.rollbacks.blocked_requests.is_empty() && self.refuses_blocked(record, out) {
+            return StepResult::Done;
+        }
         match body {
             Body::AdminStart(start) => self.start(stamp, start, out),
             Body::Negotiate(negotiate) => self.negotiate(stamp, negotiate, out),

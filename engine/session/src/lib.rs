@@ -59,7 +59,7 @@ pub mod symbol_move;
 mod tests;
 
 pub use feed::{FeedCheck, FeedStatus};
-pub use rollbacks::{Break, Poison, ROLLED_BACK_NOTE, Rollback, VOID_NOTE};
+pub use rollbacks::{Break, Poison, REPEATED_KINDS, ROLLED_BACK_NOTE, Rollback, VOID_NOTE};
 pub use sessions::timers::TICK_NS;
 
 use alloc::vec::Vec;

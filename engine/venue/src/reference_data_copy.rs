@@ -44,6 +44,8 @@ pub struct VenueState {
     pub is_closed: bool,
     /// The symbols that are halted because a poison record has failed in them.
     pub quarantined: BTreeMap<SymbolId, Quarantine>,
+    /// The sessions that may not repeat the kind of a voided request.
+    pub blocked_sessions: BTreeSet<SessionUuid>,
     /// Each defined symbol, with the number of its live orders.
     pub(crate) symbols: BTreeMap<SymbolId, (SymbolSettings, u32)>,
     /// The reference data's entry of each symbol. An entry can exist before its symbol is defined,
@@ -181,6 +183,7 @@ impl VenueState {
             symbols: symbols.collect(),
             is_unreconciled: book.ledger().is_some_and(|it| it.status().is_unreconciled),
             is_closed: book.is_closed(),
+            blocked_sessions: machine.blocked_sessions().collect(),
             scoped: book.scoped_limits().to_vec(),
             account_limits: accounts.map(|(id, controls)| (id, controls.limits)).collect(),
             configured: configured.map(|spec| (spec.symbol, spec.name.clone())).collect(),

@@ -72,7 +72,13 @@ fn print(found: &Diagnosis, args: &VoidArgs) {
         None if found.record.command.kind == CommandKind::Transfer.code() => {
             println!("No instrument is at fault. Each repeat of the transfer is refused.");
         }
-        None => println!("No instrument is at fault, so keep the sender from repeating it."),
+        None if found.blocks_repeats() => {
+            println!(
+                "No instrument is at fault. The session's requests of that kind are refused until \
+                 `gavel venue open --sessions`."
+            );
+        }
+        None => println!("No instrument is at fault, so tell the sender not to repeat it."),
     }
     if found.quarantine == Quarantine::Frozen {
         println!("Its orders cannot be cancelled until then. Opening it cancels them all.");

@@ -21,6 +21,12 @@ pub(super) fn check(found: &mut HealthIssues, status: &Status) {
                       SYMBOL`.";
         found.add(Warning, "symbols_quarantined", summary, action);
     }
+    if let Some(names) = first_names(&venue.blocked_sessions) {
+        let summary = format!("A poison record has blocked logons or queries of {names}.");
+        let action = "Upgrade to a build without the bug, and then run `gavel venue open \
+                      --sessions`.";
+        found.add(Warning, "sessions_blocked", summary, action);
+    }
     if venue.stopped {
         let summary = "Order entry is stopped; cancels still work.";
         found.add(Warning, "orders_stopped", summary, "To resume, run `gavel venue start-orders`.");

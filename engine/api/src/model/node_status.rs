@@ -304,6 +304,9 @@ documents! {
         /// The names of the symbols that a poison record has halted.
         #[serde(default)]
         pub quarantined: Vec<String>,
+        /// The ids of the sessions that may not repeat the kind of a voided request.
+        #[serde(default)]
+        pub blocked_sessions: Vec<String>,
         /// How often a client was told of a rollback, in the records that this process has applied.
         #[serde(default)]
         pub clients_rolled_back: u64,

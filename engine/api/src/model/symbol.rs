@@ -98,6 +98,9 @@ documents! {
         /// Continuous trading begins with an auction, which ends by itself.
         #[serde(default)]
         pub auction: bool,
+        /// Open nothing else, but end the blocks that voided records have put on sessions.
+        #[serde(default)]
+        pub sessions: bool,
     }
 
     /// A split or like event: `old` units of an instrument become `new` ones.

@@ -177,6 +177,8 @@ pub struct Venue {
     pub closed: bool,
     /// The names of the symbols that a poison record has halted.
     pub quarantined: Vec<String>,
+    /// The ids of the sessions that may not repeat the kind of a voided request.
+    pub blocked_sessions: Vec<String>,
     /// The names of the symbols whose call was extended again.
     pub calls_overdue: Vec<String>,
     /// The names of the symbols whose day has ended without its auction in the last hour.

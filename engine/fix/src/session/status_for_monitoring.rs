@@ -27,7 +27,7 @@ pub enum Close {
     TakenOver,
     #[error("the node has lost reports of the session")]
     HistoryLost,
-    #[error("the cluster does not take FIX sessions yet: run `gavel cluster upgrade`")]
+    #[error("the venue has blocked the session, or still needs `gavel cluster upgrade`")]
     NotUpgraded,
     #[error("the venue was rolled back, and nobody has confirmed that for the session")]
     RolledBack,

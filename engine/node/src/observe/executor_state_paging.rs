@@ -259,6 +259,8 @@ impl Tables {
                     self.partial.closed = in_force.is_closed;
                     self.partial.quarantined =
                         in_force.quarantined.keys().map(|it| in_force.label(*it)).collect();
+                    self.partial.blocked_sessions =
+                        in_force.blocked_sessions.iter().map(ToString::to_string).collect();
                     self.partial.stopped = venue.is_stopped;
                     self.partial.killed = venue.is_killed;
                     self.venue = Arc::new(std::mem::take(&mut self.partial));

@@ -30,6 +30,7 @@ const AT_ONCE: &[&str] = &[
     "port_unprotected",
     "rehearsal",
     "removed",
+    "sessions_blocked",
     "sessions_stopped",
     "state_mismatch",
     "store_full",

@@ -241,6 +241,7 @@ impl Monitor {
             halted: venue.halted(),
             closed: venue.closed,
             quarantined: venue.quarantined.clone(),
+            blocked_sessions: venue.blocked_sessions.clone(),
             clients_rolled_back: self.readers.executor.last.counts.clients_rolled_back,
             calls_overdue: venue.calls_overdue.clone(),
             auctions_dropped: venue.auctions_dropped.clone(),

@@ -9,9 +9,10 @@ use gavel_config::Settings;
 use gavel_contract::{Applying, Machine, Outbox};
 use gavel_journal::LogPoint;
 use gavel_pipeline::Given;
-use gavel_session::Session;
+use gavel_session::REPEATED_KINDS;
 use gavel_types::{
-    AdminStart, Body, CommandKind, Feature, Index, LogRecord, Quarantine, Report, SymbolId, Term,
+    AdminStart, Body, CommandKind, Feature, Index, LogRecord, Quarantine, Report, SessionUuid,
+    SymbolId, Term,
 };
 use gavel_venue::VenueState;
 use std::fmt;
@@ -38,6 +39,15 @@ pub struct Diagnosis {
     /// How many records follow it in this log. None of them was answered.
     pub later_records: u64,
     pub(super) can_be_voided: bool,
+}
+
+impl Diagnosis {
+    /// True if the void makes the venue refuse the sender's later requests of the same kind.
+    #[must_use]
+    pub fn blocks_repeats(&self) -> bool {
+        let kind = CommandKind::from_code(self.record.command.kind);
+        self.instrument.is_none() && kind.is_some_and(|it| REPEATED_KINDS.contains(&it))
+    }
 }
 
 impl fmt::Display for Diagnosis {
@@ -109,7 +119,12 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
     let replayed = guarded_replay::run(move || {
         let Replayed { mut machine, .. } =
             log.replay(&settings, (&start, Some(Index(index.0 - 1))))?;
-        let session = machine.sessions().get(record.command.session.0 as usize).copied();
+        let in_slot = machine.sessions().get(record.command.session.0 as usize);
+        let session = match record.command.parse() {
+            Ok(Body::Negotiate(logon)) => Some((logon.uuid, logon.key_id)),
+            Ok(Body::Establish(logon)) => Some((logon.uuid, logon.key_id)),
+            _ => in_slot.map(|session| (session.uuid, session.key_id)),
+        };
         let venue = VenueState::of(&machine, &settings.plan.book.symbols);
         reached.send((venue, session)).expect("the caller waits");
         Given::of(&settings.plan).admit(&record, &mut machine).map_err(|why| anyhow!("{why}"))?;
@@ -136,7 +151,7 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
     Ok(Diagnosis {
         record,
         how,
-        session: session.map(|it| name_of(&it, &venue)),
+        session: session.map(|(uuid, key_id)| name_of(uuid, key_id, &venue)),
         instrument: symbol.map(|symbol| (symbol, venue.label(symbol))),
         quarantine: symbol.map_or(Quarantine::None, |it| quarantine(it, &record, &at, &venue)),
         has_reported: has_reported.load(Ordering::Acquire) || begins_rollback,
@@ -147,10 +162,9 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
 }
 
 /// A session's id, with the name of its FIX session or else of its key.
-fn name_of(session: &Session, venue: &VenueState) -> String {
-    let uuid = session.uuid;
+fn name_of(uuid: SessionUuid, key_id: u64, venue: &VenueState) -> String {
     let fix = uuid.fix_id().and_then(|id| venue.fix.get(&id));
-    match (fix, venue.keys.get(&session.key_id)) {
+    match (fix, venue.keys.get(&key_id)) {
         (Some(fix), _) => {
             let name = fix.terms.definition.name.as_deref().unwrap_or_default();
             format!("{uuid} (FIX session {name})")

@@ -130,6 +130,11 @@ impl Draft {
         self
     }
 
+    /// Ends the blocks that voided records have put on sessions.
+    pub fn unblock_sessions(&mut self) -> &mut Self {
+        self.step(VenueStep::Unblock, 0, &[])
+    }
+
     /// Stores a key, and text about it that the machine keeps but does not read.
     pub fn key(&mut self, key_id: u64, entry: &KeyEntry, text: &str) -> &mut Self {
         self.put(Table::Key, key_id, &[entry.as_bytes(), text.as_bytes()])

@@ -319,6 +319,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 return self.align(stamp, SymbolId(step.id as u32), step.part == 1, out);
             }
             (VenueStep::Bust, None) => self.bust(stamp, TrdMatchId(step.id), out),
+            (VenueStep::Unblock, None) => self.rollbacks.blocked_requests.clear(),
             (VenueStep::Revise, None) => self.reference_data.rows.revise(Table::Fix, &step),
             (VenueStep::SessionControl, None) => {
                 let control = step.read();

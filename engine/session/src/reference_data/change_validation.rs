@@ -91,6 +91,7 @@ impl<M: OrderMachine> Sessioned<M> {
                     return Err(invalid(step));
                 }
                 VenueStep::Data if self.has(Feature::Products) => {}
+                VenueStep::Unblock if self.has(Feature::RecoveryHalts) => {}
                 _ => self.check_command(step, &steps[..at], &mut tally)?,
             }
             tally.previous = Some(step);

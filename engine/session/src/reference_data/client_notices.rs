@@ -139,6 +139,8 @@ impl<M: OrderMachine> Sessioned<M> {
     ) -> StepResult {
         let stamp = record.stamp;
         let slot = record.command.session;
+        // A failure in a query is no reason to halt the instrument that it names.
+        self.machine.probe().inspect(|probe| probe.turn_to(None));
         let mut listed = self.notices.listed.take().unwrap_or(0);
         let mut next_row = 0;
         for _ in 0..INSTRUMENTS_PER_CALL {

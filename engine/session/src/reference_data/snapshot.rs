@@ -52,6 +52,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         if self.has(Feature::RecoveryHalts) {
             self.rollbacks.voided_transfers.save(out);
+            self.rollbacks.blocked_requests.save(out);
         }
     }
 
@@ -101,6 +102,7 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         if self.regime.rules.has(Feature::RecoveryHalts) {
             self.rollbacks.voided_transfers.restore(from)?;
+            self.rollbacks.blocked_requests.restore(from)?;
         }
         reference_data.count_firms();
         self.transitions.go_on(&self.reference_data, head.turned);

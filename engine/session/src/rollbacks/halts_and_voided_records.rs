@@ -52,6 +52,7 @@ impl Poison {
             rejection: rejection.unwrap_or(none),
             term: stamp.term,
             transfer_hash,
+            logon: command.logon().unwrap_or_default(),
             symbol: self.symbol,
             quarantine: self.quarantine,
             kind: command.kind,
@@ -97,6 +98,10 @@ impl<M: OrderMachine> Sessioned<M> {
         note.add(format_args!("{VOID_NOTE}{}, at which the engine failed.", stamp.index));
         if let Some(kind) = CommandKind::from_code(void.kind) {
             note.add(format_args!(" Its kind was {kind:?}."));
+            if void.quarantine == Quarantine::None {
+                let sender = self.sender_of(&record.command).unwrap_or(void.logon);
+                self.rollbacks.blocked_requests.add(sender, kind);
+            }
         }
         if self.take_seq(record, out) {
             self.refuse(record, &void.rejection, out);

@@ -10,11 +10,13 @@
 //! Limits: [`ROLLBACKS_MAX`].
 //! Not here: uncommitted records that a failover drops. They never reach the feed or an export.
 
+mod blocked_requests;
 mod closed_fix_sessions;
 mod halts_and_voided_records;
 mod leader_change_time_gaps;
 mod voided_transfers;
 
+pub use blocked_requests::REPEATED_KINDS;
 pub use halts_and_voided_records::{Poison, VOID_NOTE};
 pub use leader_change_time_gaps::Break;
 
@@ -22,6 +24,7 @@ use crate::apply::Right;
 use crate::reference_data::AuditText;
 use crate::{Session, Sessioned};
 use alloc::vec::Vec;
+use blocked_requests::BlockedRequests;
 use closed_fix_sessions::Closed;
 use gavel_contract::{BadState, CopyRule, OrderMachine, StateSink, StateSource};
 use gavel_types::{
@@ -84,6 +87,7 @@ pub(crate) struct Rollbacks {
     breaks: Breaks,
     closed: Closed,
     pub(crate) voided_transfers: VoidedTransfers,
+    pub(crate) blocked_requests: BlockedRequests,
     /// The last AdminStart.
     started: Stamp,
     /// Who has shown a lost report since: `[firm, 0]`, or `[0, key]` for a key without a firm.
@@ -101,6 +105,7 @@ impl Rollbacks {
             breaks: Breaks::new(),
             closed: Closed::new(),
             voided_transfers: VoidedTransfers::new(),
+            blocked_requests: BlockedRequests::new(),
             started: Stamp::default(),
             witness: NO_WITNESS,
             quorum_since: NO_TERM,
@@ -135,6 +140,7 @@ impl Rollbacks {
             + Breaks::MEMORY_BYTES
             + Closed::MEMORY_BYTES
             + VoidedTransfers::MEMORY_BYTES
+            + BlockedRequests::MEMORY_BYTES
     }
 
     pub(crate) fn save(&self, out: &mut impl StateSink) {

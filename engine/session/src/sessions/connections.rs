@@ -90,7 +90,7 @@ impl<M: OrderMachine> Sessioned<M> {
         ask: &NegotiateSession,
         out: &mut impl Outbox,
     ) -> StepResult {
-        let NegotiateSession { uuid, conn, timestamp, .. } = *ask;
+        let NegotiateSession { uuid, conn, .. } = *ask;
         // The admin API's own session has no connection and no key.
         let is_own = conn == ConnId::NONE && ask.key_id == 0;
         let role = self.role_of(&ask.uuid, ask.key_id, ask.role).or(is_own.then_some(ask.role));
@@ -113,9 +113,19 @@ impl<M: OrderMachine> Sessioned<M> {
                 return StepResult::Done;
             }
         };
-        let body = NegotiationRefused { uuid, conn, timestamp, code: refusal, reserved: [0; 7] };
-        out.push(Report::negotiation_refused(stamp, SessionSlot::NONE, &body));
+        Self::refuse_negotiation(stamp, ask, refusal, out);
         StepResult::Done
+    }
+
+    pub(crate) fn refuse_negotiation(
+        stamp: Stamp,
+        ask: &NegotiateSession,
+        code: NegotiationRejectCode,
+        out: &mut impl Outbox,
+    ) {
+        let NegotiateSession { uuid, conn, timestamp, .. } = *ask;
+        let body = NegotiationRefused { uuid, conn, timestamp, code, reserved: [0; 7] };
+        out.push(Report::negotiation_refused(stamp, SessionSlot::NONE, &body));
     }
 
     /// Creates a session. The caller has checked that a slot is available.
@@ -168,24 +178,36 @@ impl<M: OrderMachine> Sessioned<M> {
                     self.note_lost_report(stamp, known, ask);
                 }
                 self.note_client_told(stamp, ask, code);
-                let (next_number, expected_seq) = known.map_or((ReportNo(0), SeqNo(0)), |slot| {
-                    let session = &self.sessions[slot.0 as usize];
-                    (session.next_number, session.expected_seq)
-                });
-                let body = EstablishmentRefused {
-                    uuid: ask.uuid,
-                    conn: ask.conn,
-                    timestamp: ask.timestamp,
-                    code,
-                    reserved: [0; 7],
-                    next_number,
-                    expected_seq,
-                    log_index: stamp.index,
-                };
-                out.push(Report::establishment_refused(stamp, SessionSlot::NONE, &body));
+                self.refuse_establishment(stamp, ask, code, known, out);
             }
         }
         StepResult::Done
+    }
+
+    /// `known` is the session, if its sequence numbers may be disclosed.
+    pub(crate) fn refuse_establishment(
+        &self,
+        stamp: Stamp,
+        ask: &EstablishSession,
+        code: EstablishmentRejectCode,
+        known: Option<SessionSlot>,
+        out: &mut impl Outbox,
+    ) {
+        let (next_number, expected_seq) = known.map_or((ReportNo(0), SeqNo(0)), |slot| {
+            let session = &self.sessions[slot.0 as usize];
+            (session.next_number, session.expected_seq)
+        });
+        let body = EstablishmentRefused {
+            uuid: ask.uuid,
+            conn: ask.conn,
+            timestamp: ask.timestamp,
+            code,
+            reserved: [0; 7],
+            next_number,
+            expected_seq,
+            log_index: stamp.index,
+        };
+        out.push(Report::establishment_refused(stamp, SessionSlot::NONE, &body));
     }
 
     /// Returns the session's slot, or the reject code and, if its sequence numbers may be

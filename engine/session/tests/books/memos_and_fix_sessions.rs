@@ -2,6 +2,7 @@
 
 use crate::differential_harness::{Cluster, SYMBOL, zeroed};
 use crate::venue_fixture::{SECOND, key, order, with_firms};
+use gavel_session::Poison;
 use gavel_types::*;
 
 const GATEWAYS: [u64; 2] = [70, 71];
@@ -130,5 +131,52 @@ fn disabling_a_fix_session_sets_off_no_cancel_on_disconnect() {
         venue.now.0 += SECOND;
         venue.apply(Command::tick());
         assert_eq!(heard(&mut venue).len(), if is_disabled { 1 } else { 2 });
+    }
+}
+
+/// Voids the next record, which no instrument is to blame for.
+fn void(venue: &mut Cluster, command: Command) {
+    let stamp = Stamp { index: venue.fast.applied().next(), term: venue.term, time: venue.now };
+    let poison = Poison { symbol: SymbolId(0), quarantine: Quarantine::None, has_reported: false };
+    let void = poison.void(&LogRecord { stamp, command }, false);
+    venue.term = void.stamp.term;
+    venue.apply(void.command);
+    venue.restart();
+}
+
+#[test]
+fn a_voided_logon_is_refused_until_an_operator_ends_the_block() {
+    let negotiate = NegotiateSession { uuid: SESSION, ..zeroed() };
+    let establish = EstablishSession { uuid: SESSION, ..zeroed() };
+    for logon in [
+        Command::negotiate(SessionSlot::NONE, SeqNo(0), &negotiate),
+        Command::establish(SessionSlot::NONE, SeqNo(0), &establish),
+    ] {
+        let mut venue = with_gateways();
+        void(&mut venue, logon);
+        assert_eq!(open(&mut venue, SESSION, GATEWAYS[0]), None);
+        assert!(open(&mut venue, SessionUuid([8; 16]), GATEWAYS[0]).is_some());
+        venue.must(|draft| draft.fix_session(5, &entry(), "another change"));
+        assert_eq!(open(&mut venue, SESSION, GATEWAYS[0]), None);
+        venue.must(|draft| draft.unblock_sessions());
+        assert!(open(&mut venue, SESSION, GATEWAYS[0]).is_some());
+    }
+}
+
+#[test]
+fn a_voided_query_or_memo_is_refused_when_it_is_repeated_and_its_session_still_trades() {
+    let requests: [fn(SessionSlot, SeqNo) -> Command; 2] = [
+        |slot, seq| Command::open_orders(slot, seq, &zeroed()),
+        |slot, seq| Command::memo(slot, seq, &Memo { bytes: [7; 88] }),
+    ];
+    for request in requests {
+        let mut venue = with_gateways();
+        let slot = open(&mut venue, SESSION, GATEWAYS[0]).unwrap();
+        void(&mut venue, request(slot, SeqNo(1)));
+        venue.heard();
+        venue.apply(request(slot, SeqNo(2)));
+        assert_eq!(heard(&mut venue), ["Other 0"]);
+        venue.apply(Command::new_order(slot, SeqNo(3), &order(1, Side::Buy, 5, 0)));
+        assert_eq!(heard(&mut venue), ["new"]);
     }
 }

@@ -70,6 +70,8 @@ code! {
         Open = 38,
         /// Ends the quarantine of symbol `id`; by an auction if `part` is 1.
         OpenSymbol = 39,
+        /// Lets all sessions repeat the kinds of request that were voided for them.
+        Unblock = 40,
     }
 }
 

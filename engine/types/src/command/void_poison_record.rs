@@ -2,7 +2,7 @@
 
 use crate::limits::COMMAND_BODY_BYTES;
 use crate::order_codes::code;
-use crate::{Command, CommandKind, RejectedMessage, SymbolId, Term};
+use crate::{Body, Command, CommandKind, RejectedMessage, SessionUuid, SymbolId, Term};
 use core::mem::offset_of;
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
@@ -29,6 +29,8 @@ body! {
         term: Term,
         /// A hash of the voided transfer, by which its repeats are refused; 0 for other kinds.
         transfer_hash: u64,
+        /// The session of a voided Negotiate or Establish; all zero for other kinds.
+        logon: SessionUuid,
         /// The instrument in which the record failed, unless `quarantine` is `None`.
         symbol: SymbolId,
         quarantine: Quarantine,
@@ -42,6 +44,16 @@ body! {
 }
 
 impl Command {
+    /// The session that a Negotiate or an Establish names. Those have no session slot yet.
+    #[must_use]
+    pub fn logon(&self) -> Option<SessionUuid> {
+        match self.parse() {
+            Ok(Body::Negotiate(negotiate)) => Some(negotiate.uuid),
+            Ok(Body::Establish(establish)) => Some(establish.uuid),
+            _ => None,
+        }
+    }
+
     /// The instrument of a request that always names exactly one.
     #[inline]
     #[must_use]

@@ -1,4 +1,5 @@
-//! Plans the opening of a venue that has started closed, or of a quarantined instrument.
+//! Plans the opening of a venue that has started closed, of a quarantined instrument, or of
+//! blocked sessions.
 
 use super::Planner;
 use gavel_api::{Problem, model};
@@ -6,6 +7,9 @@ use gavel_types::{Feature, Quarantine};
 
 impl Planner<'_> {
     pub(super) fn open(&mut self, asked: &model::Open) -> Result<(), Problem> {
+        if asked.sessions {
+            return self.unblock_sessions(asked);
+        }
         let how = if asked.auction { " by auction" } else { "" };
         let awaits_ledger = self.after.is_unreconciled && !self.after.assets.is_empty();
         if let Some(word) = &asked.symbol {
@@ -34,6 +38,20 @@ impl Planner<'_> {
         } else if asked.auction && awaits_ledger && self.after.rules.has(Feature::RecoveryHalts) {
             self.say("Halted instruments open by auction at `gavel ledger reconcile`.".into());
             self.plan.draft.open(None, true);
+        }
+        Ok(())
+    }
+
+    fn unblock_sessions(&mut self, asked: &model::Open) -> Result<(), Problem> {
+        if asked.symbol.is_some() || asked.auction {
+            return Err(Problem::invalid("Give `sessions` without `symbol` and `auction`."));
+        }
+        let blocked = std::mem::take(&mut self.after.blocked_sessions);
+        for session in &blocked {
+            self.say(format!("Session {session} is no longer blocked."));
+        }
+        if !blocked.is_empty() {
+            self.plan.draft.unblock_sessions();
         }
         Ok(())
     }

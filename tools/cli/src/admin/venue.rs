@@ -97,6 +97,9 @@ pub(crate) enum VenueVerb {
         /// Begin continuous trading with an auction, which ends by itself.
         #[arg(long)]
         auction: bool,
+        /// Open nothing else, but end the blocks that voided records have put on sessions.
+        #[arg(long, conflicts_with_all = ["symbol", "auction"])]
+        sessions: bool,
         #[command(flatten)]
         change: ChangeArgs,
     },
@@ -164,8 +167,9 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
         V::SetPosition(args) => scoped::set_position(args),
         V::StopOrders(args) => post(&args.change, "stop_accepting_orders", json!(args.scope())),
         V::StartOrders(args) => post(&args.change, "start_accepting_orders", json!(args.scope())),
-        V::Open { symbol, auction, change } => {
-            post(change, "venue/open", json!({ "symbol": symbol, "auction": auction }))
+        V::Open { symbol, auction, sessions, change } => {
+            let body = json!({ "symbol": symbol, "auction": auction, "sessions": sessions });
+            post(change, "venue/open", body)
         }
         V::KillSwitch(KillVerb::On(args)) => post(&args.change, "kill_switch", json!(args.scope())),
         V::KillSwitch(KillVerb::Off(args)) => {

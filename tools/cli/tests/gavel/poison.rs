@@ -170,6 +170,7 @@ fn a_restored_cluster_stays_closed_and_unreconciled_when_a_record_of_its_backup_
         site.cluster.kill(addr).unwrap();
         fs::remove_dir_all(site.venue.path(&format!("nodes/node-{id}"))).unwrap();
     }
+    site.run("data restore copy nodes/node-1 --as-venue --closed --dry-run").unwrap();
     site.run("data restore copy nodes/node-1 --as-venue --closed").unwrap();
     let advice = site.advice();
     site.run(&advice).unwrap();
@@ -221,9 +222,15 @@ fn a_transfer_panics_and_its_repeat_is_refused() {
 }
 
 #[test]
-fn a_list_of_orders_panics() {
-    let said = survives("list-orders panics 0", |site| site.trader("ACME", 1, "firm orders\n"));
+fn a_list_of_orders_panics_and_its_session_is_blocked() {
+    let (mut site, _) = Site::poisoned();
+    let said = site.void();
     assert!(said.contains("Its sender gets a rejection"), "{said}");
+    assert!(said.contains("requests of that kind are refused"), "{said}");
+    let is_named = || site.insist("status").contains("venue open --sessions");
+    wait("the status names the block", is_named);
+    assert!(site.insist("venue open --sessions").contains("is no longer blocked"));
+    wait("the status has no block", || !is_named());
 }
 
 #[test]

@@ -184,7 +184,8 @@ fn refusal(result: TransferResult) -> Option<&'static str> {
         No::NoId => "The id is empty. Give each transfer an id of its own.",
         No::IdReused => {
             "This id was used for a different transfer, or for one that an operator has voided. \
-             Give this one a new id."
+             Look the id up in `gavel ledger postings`. If this transfer is not there, give it a \
+             new id."
         }
         No::TooOld => {
             "The number is before its sender's window, so its outcome is not kept. Look it up with \

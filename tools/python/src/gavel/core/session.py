@@ -46,7 +46,10 @@ _ADVICE = {
         ". Live orders keep sessions: one client with cancel_only=True can cancel them."
         " A second such client gets in only when the first has closed"
     ),
-    "SESSION_BLOCKED": ". The firm has all the connections of its quota: close one",
+    "SESSION_BLOCKED": (
+        ". The firm has all the connections of its quota: close one."
+        " If it has not, the venue has blocked this session: ask its operator"
+    ),
 }
 
 

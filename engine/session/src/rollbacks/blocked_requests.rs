@@ -1,0 +1,122 @@
+//! Keeps a session from repeating a voided request that no instrument is to blame for. Programs
+//! repeat logons and queries by themselves, and each repeat would reach the same bug.
+//!
+//! Invariants: a block holds for one kind of request of one session, until an operator ends it.
+//! Limits: [`BLOCKED_MAX`].
+//! Not here: voided transfers, and requests for a quarantined instrument.
+
+use crate::Sessioned;
+use alloc::vec::Vec;
+use gavel_contract::{BadState, OrderMachine, Outbox, StateSink, StateSource};
+use gavel_types::{
+    Body, BusinessRejectReason, Command, CommandKind, EstablishmentRejectCode, LogRecord,
+    NegotiationRejectCode, SessionUuid,
+};
+use gavel_wire::client::refusal;
+use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
+
+/// Most blocks that are remembered. Beyond that the oldest is forgotten.
+const BLOCKED_MAX: usize = 64;
+
+/// The kinds of request that programs send at each connection. A FIX Logon is logged as a memo.
+pub const REPEATED_KINDS: [CommandKind; 6] = [
+    CommandKind::Negotiate,
+    CommandKind::Establish,
+    CommandKind::Memo,
+    CommandKind::OpenOrders,
+    CommandKind::Balances,
+    CommandKind::MarketData,
+];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable)]
+#[repr(C)]
+struct Block {
+    session: SessionUuid,
+    /// A [`CommandKind`] code.
+    kind: u8,
+}
+
+/// The blocks, oldest first.
+#[derive(Debug)]
+pub(crate) struct BlockedRequests(Vec<Block>);
+
+impl BlockedRequests {
+    pub(super) const MEMORY_BYTES: usize = BLOCKED_MAX * size_of::<Block>();
+
+    pub(super) fn new() -> Self {
+        Self(Vec::with_capacity(BLOCKED_MAX))
+    }
+
+    /// Blocks a session's requests of this kind, if it is one of [`REPEATED_KINDS`].
+    pub(super) fn add(&mut self, session: SessionUuid, kind: CommandKind) {
+        if !REPEATED_KINDS.contains(&kind) {
+            return;
+        }
+        if self.0.len() == BLOCKED_MAX {
+            self.0.remove(0);
+        }
+        self.0.push(Block { session, kind: kind.code() });
+    }
+
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn clear(&mut self) {
+        self.0.clear();
+    }
+
+    pub(crate) fn save(&self, out: &mut impl StateSink) {
+        out.put((self.0.len() as u64).as_bytes());
+        out.put(self.0.as_bytes());
+    }
+
+    pub(crate) fn restore(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
+        let mut count = 0_u64;
+        from.take(count.as_mut_bytes())?;
+        if count > BLOCKED_MAX as u64 {
+            return Err(BadState::new("the list of blocked requests is too long"));
+        }
+        self.0.resize(count as usize, Block::new_zeroed());
+        from.take(self.0.as_mut_bytes())
+    }
+}
+
+impl<M: OrderMachine> Sessioned<M> {
+    /// The session that has sent a command.
+    pub(super) fn sender_of(&self, command: &Command) -> Option<SessionUuid> {
+        let in_slot = self.sessions.get(command.session.0 as usize);
+        command.logon().or(in_slot.map(|session| session.uuid))
+    }
+
+    /// Refuses a blocked request before any other check. False if the request may go on.
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn refuses_blocked(&mut self, record: &LogRecord, out: &mut impl Outbox) -> bool {
+        let LogRecord { stamp, command } = record;
+        let Some(session) = self.sender_of(command) else { return false };
+        if !self.rollbacks.blocked_requests.0.contains(&Block { session, kind: command.kind }) {
+            return false;
+        }
+        match command.parse() {
+            Ok(Body::Negotiate(ask)) => {
+                Self::refuse_negotiation(*stamp, ask, NegotiationRejectCode::Unspecified, out);
+            }
+            Ok(Body::Establish(ask)) => {
+                let code = EstablishmentRejectCode::SessionBlocked;
+                self.refuse_establishment(*stamp, ask, code, None, out);
+            }
+            _ if self.take_seq(record, out) => {
+                self.refuse(record, &refusal(command, BusinessRejectReason::Other), out);
+            }
+            _ => {}
+        }
+        true
+    }
+
+    /// The sessions whose requests of some kind are refused. One may be named more than once.
+    pub fn blocked_sessions(&self) -> impl Iterator<Item = SessionUuid> {
+        self.rollbacks.blocked_requests.0.iter().map(|block| block.session)
+    }
+}
