@@ -237,7 +237,8 @@ fn report_backup(done: &str, began: Instant, json: bool, manifest: &Manifest) ->
         eprintln!(
             "gavel: WARNING: the build that made this backup cannot apply record {poison}. The \
              backup holds the whole log, but its digest is of the state before that record. After \
-             a restore, void the record with `gavel data void`, or restore with --until {}.",
+             a restore, void the record with `gavel data void`, or restore with --until {}. A \
+             build without the bug applies the record, even if the venue has voided it since.",
             manifest.digested()
         );
     }
