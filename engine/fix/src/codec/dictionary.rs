@@ -46,6 +46,8 @@ pub(super) fn format(version: Version, tag: Tag) -> Format {
         530 => by_version(["", "1234567", "123456789ABC"]),
         559 => Format::Code("012345"),
         585 => Format::Word("1 2 3 4 5 6 7 8 9 10"),
+        725 => Format::Code("01"),
+        896 => Format::Code("01234567"),
         1128 => Format::Code("9"),
         1373 => Format::Code("123"),
         1374 => Format::Word("1 2 3 4 5 6 7 8 9 10 11 12"),
@@ -69,6 +71,7 @@ pub(super) fn group(kind: &[u8], tag: Tag) -> Option<&'static [Tag]> {
         454 => &[455, 456],
         627 => &[628, 629, 630],
         802 => &[523, 803],
+        938 => &[896],
         _ => return None,
     })
 }
@@ -156,8 +159,7 @@ pub(super) fn required(version: Version, kind: &[u8]) -> Option<&'static [Tag]> 
 /// True if the body of a message may have this field.
 pub(super) fn allows(kind: &[u8], tag: Tag) -> bool {
     let is_text = matches!(tag, 58 | 354 | 355);
-    let is_instrument = matches!(tag, 15 | 22 | 48 | 55 | 65 | 106 | 107 | 167 | 200..=202)
-        || matches!(tag, 205..=207 | 223 | 231 | 348..=351 | 454 | 460 | 461 | 541 | 762);
+    let is_instrument = tag == 15 || is_of_instrument(tag);
     let is_party = matches!(tag, 1 | 76 | 109 | 453 | 581 | 660);
     let names_order = is_text || is_instrument || is_party || matches!(tag, 11 | 54 | 60 | 526);
     let is_term = matches!(tag, 18 | 21 | 38 | 40 | 44 | 59 | 99 | 110 | 111 | 126 | 152 | 432)
@@ -196,7 +198,26 @@ pub(super) fn allows(kind: &[u8], tag: Tag) -> bool {
         }
         msg_type::SECURITY_STATUS_REQUEST => names_security || tag == 324,
         msg_type::SECURITY_LIST_REQUEST => names_security || matches!(tag, 320 | 559),
-        msg_type::COLLATERAL_INQUIRY => is_text || is_party || matches!(tag, 263 | 909),
+        msg_type::COLLATERAL_INQUIRY => {
+            is_text
+                || is_party
+                || is_unsupported_criterion(tag)
+                || matches!(tag, 15 | 263 | 725 | 726 | 909 | 938)
+        }
         _ => false,
     }
+}
+
+/// True for a field by which a CollateralInquiry asks about an instrument, an order, an amount, a
+/// day or a session. Balances are not kept by these, so a CollateralInquiryAck refuses it.
+pub(crate) fn is_unsupported_criterion(tag: Tag) -> bool {
+    is_of_instrument(tag)
+        || matches!(tag, 11 | 37 | 44 | 53 | 54 | 64 | 159 | 198 | 336 | 423 | 526 | 625)
+        || matches!(tag, 715..=717 | 854 | 899..=901 | 920..=922)
+}
+
+/// True for the fields of the component Instrument that the gateway takes.
+fn is_of_instrument(tag: Tag) -> bool {
+    matches!(tag, 22 | 48 | 55 | 65 | 106 | 107 | 167 | 200..=202 | 205..=207 | 223 | 231)
+        || matches!(tag, 348..=351 | 454 | 460 | 461 | 541 | 762)
 }

@@ -9,7 +9,7 @@
 use super::connection::Connected;
 use super::instrument_requests::REQUEST_ID_BYTES_MAX;
 use super::{Connection, Session};
-use crate::codec::{Message, Put, Reason, msg_type, tag};
+use crate::codec::{Message, Put, Reason, is_unsupported_criterion, msg_type, tag};
 use crate::session_state::log_records::{Entry, Outgoing};
 use crate::session_state::reason_codes;
 use crate::{Now, Report};
@@ -33,7 +33,13 @@ const UNSUBSCRIBES: u64 = 3;
 
 const ALL: Account = Account(0);
 
+/// The longest name of an asset.
+const CURRENCY_BYTES_MAX: usize = 12;
+
 /// The values of CollInquiryResult (946) in a refusal.
+const INVALID_TRANSPORT_TYPE: u64 = 4;
+const INVALID_DESTINATION: u64 = 5;
+const TYPE_NOT_SUPPORTED: u64 = 8;
 const UNAUTHORIZED: u64 = 9;
 const OTHER: u64 = 99;
 
@@ -43,6 +49,15 @@ struct Asker {
     id: Vec<u8>,
     route: Vec<u8>,
     account: Vec<u8>,
+    /// The name of the asset that is asked for, in upper case; empty for all assets.
+    currency: Vec<u8>,
+}
+
+impl Asker {
+    fn wants(&self, balance: &Balance) -> bool {
+        let name = balance.asset.name.as_str();
+        self.currency.is_empty() || self.currency.eq_ignore_ascii_case(name.as_bytes())
+    }
 }
 
 #[derive(Debug)]
@@ -61,20 +76,29 @@ pub(super) struct Balances {
     inquiries: VecDeque<Inquiry>,
     /// The node's throttle has refused a page, which the next timer asks for again.
     pub(super) is_throttled: bool,
-    subscriptions: HashMap<Account, Arc<Asker>>,
+    /// By account and [`Asker::currency`].
+    subscriptions: HashMap<(Account, Vec<u8>), Arc<Asker>>,
     /// The balances whose changes are untold, oldest first, and the newest value of each.
     changed: VecDeque<(Account, AssetId)>,
     newest: HashMap<(Account, AssetId), Balance>,
 }
 
 impl Balances {
-    fn subscriber(&self, account: Account) -> Option<&Arc<Asker>> {
-        self.subscriptions.get(&account).or(self.subscriptions.get(&ALL))
+    /// The narrowest subscription that covers a balance.
+    fn subscriber(&self, balance: &Balance) -> Option<&Arc<Asker>> {
+        let currency = balance.asset.name.as_str().as_bytes().to_ascii_uppercase();
+        let keys = [
+            (balance.account, currency.clone()),
+            (balance.account, Vec::new()),
+            (ALL, currency),
+            (ALL, Vec::new()),
+        ];
+        keys.iter().find_map(|key| self.subscriptions.get(key))
     }
 
     fn note_change(&mut self, balance: &Balance) {
         let key = (balance.account, balance.asset.id);
-        if self.subscriber(key.0).is_some() && self.newest.insert(key, *balance).is_none() {
+        if self.subscriber(balance).is_some() && self.newest.insert(key, *balance).is_none() {
             self.changed.push_back(key);
         }
     }
@@ -97,10 +121,7 @@ impl Session {
         let Some(mut turn) = self.turn(now).filter(|it| it.peer.leaving.is_none()) else { return };
         match report {
             Report::Balance(it) if it.request_id == 0 => turn.peer.balances.note_change(it),
-            Report::Balance(it) => {
-                let asker = turn.peer.balances.inquiries.front().map(|it| Arc::clone(&it.asker));
-                asker.into_iter().for_each(|asker| turn.send_balance(&asker, it));
-            }
+            Report::Balance(it) => turn.on_listed_balance(it),
             Report::BalancesEnd(end) if ends_page => turn.on_page_end(end),
             Report::BusinessReject(reject) if ends_page => turn.on_page_refused(reject),
             _ => {}
@@ -131,7 +152,11 @@ impl Connected<'_> {
         if id.len() > REQUEST_ID_BYTES_MAX {
             return self.reject(message, Reason::Value.at(tag::COLL_INQUIRY_ID));
         }
-        let mut asker = Asker { id, account, route: Vec::new() };
+        let currency = message.get(tag::CURRENCY).unwrap_or_default().to_ascii_uppercase();
+        if currency.len() > CURRENCY_BYTES_MAX {
+            return self.reject(message, Reason::Value.at(tag::CURRENCY));
+        }
+        let mut asker = Asker { id, account, currency, route: Vec::new() };
         message.put_return_route(&mut asker.route);
         let Balances { inquiries, subscriptions, .. } = &mut self.peer.balances;
         let kind = message.code(tag::SUBSCRIPTION_REQUEST_TYPE);
@@ -139,6 +164,9 @@ impl Connected<'_> {
             subscriptions.retain(|_, it| it.id != asker.id);
             inquiries.iter_mut().for_each(|it| it.subscribes &= it.asker.id != asker.id);
             return self.acknowledge(&asker, Ok(0));
+        }
+        if let Some((result, text)) = unsupported(message) {
+            return self.acknowledge(&asker, Err((result, text.as_str())));
         }
         if inquiries.len() + subscriptions.len() >= INQUIRIES_MAX {
             let text = "Too many inquiries and subscriptions: ask for all accounts in one";
@@ -176,7 +204,7 @@ impl Connected<'_> {
             let balances = &mut self.peer.balances;
             if let Some(key) = balances.changed.pop_front()
                 && let Some(balance) = balances.newest.remove(&key)
-                && let Some(asker) = balances.subscriber(balance.account).cloned()
+                && let Some(asker) = balances.subscriber(&balance).cloned()
             {
                 self.send_balance(&asker, &balance);
             }
@@ -189,14 +217,23 @@ impl Connected<'_> {
             && self.peer.outflow.unsent(&self.history.fold.store) < UNSENT_MAX
     }
 
+    /// The node lists all assets of an account, so the inquiry's Currency is applied here.
+    fn on_listed_balance(&mut self, balance: &Balance) {
+        let first = self.peer.balances.inquiries.front_mut();
+        let Some(inquiry) = first.filter(|it| it.asker.wants(balance)) else { return };
+        inquiry.count += 1;
+        let asker = Arc::clone(&inquiry.asker);
+        self.send_balance(&asker, balance);
+    }
+
     fn on_page_end(&mut self, end: &BalancesEnd) {
         self.count_listed(1 + end.count as usize);
         let Balances { inquiries, subscriptions, .. } = &mut self.peer.balances;
         let Some(inquiry) = inquiries.front_mut() else { return };
         inquiry.cursor = end.cursor;
-        inquiry.count += end.count;
         if std::mem::take(&mut inquiry.subscribes) {
-            subscriptions.insert(inquiry.account, Arc::clone(&inquiry.asker));
+            let key = (inquiry.account, inquiry.asker.currency.clone());
+            subscriptions.insert(key, Arc::clone(&inquiry.asker));
         }
         if end.cursor == 0
             && let Some(done) = inquiries.pop_front()
@@ -263,4 +300,20 @@ impl Connected<'_> {
         self.buffers.body = body;
         self.peer.spoke = self.now.mono;
     }
+}
+
+/// The CollInquiryResult and the text for an inquiry with a standard field that cannot be honoured.
+fn unsupported(message: &Message<'_>) -> Option<(u64, String)> {
+    if message.code(tag::RESPONSE_TRANSPORT_TYPE) == Some(b'1') {
+        let text = "ResponseTransportType (725) must be 0: answers come only in this session";
+        return Some((INVALID_TRANSPORT_TYPE, text.into()));
+    }
+    if message.get(tag::RESPONSE_DESTINATION).is_some() {
+        let text = "ResponseDestination (726) is not supported: answers come only in this session";
+        return Some((INVALID_DESTINATION, text.into()));
+    }
+    let mut tags = message.fields.iter().map(|field| field.tag);
+    let found = tags.find(|it| *it == tag::COLL_INQUIRY_QUALIFIER || is_unsupported_criterion(*it));
+    let text = format!("Tag {} is not supported: ask by Account (1) and Currency (15)", found?);
+    Some((TYPE_NOT_SUPPORTED, text))
 }

@@ -106,6 +106,44 @@ fn balances_are_exact_and_another_gateway_resends_the_same() {
 }
 
 #[test]
+fn an_inquiry_with_a_currency_gets_only_that_asset() {
+    for version in [Version::Fix44, Version::Fixt11] {
+        let mut rig = Rig::funded(version);
+        rig.deposit(2, 5, 0);
+        rig.send("BB|909=a|725=0|938=0|1=2|15=usdt").expect("35=BA|909=a|15=USDT|899=100");
+        rig.expect("35=BG|909=a|945=2|911=1");
+        rig.send("BB|909=b|1=2|15=EUR").expect("35=BG|909=b|945=2|911=0");
+        rig.send("BB|909=c|1=2|15=THIRTEENBYTES").expect("35=3|371=15|373=5");
+
+        rig.send("BB|909=coin|1=3|15=COIN|263=1").expect("35=BG|911=0");
+        rig.deposit(3, 1, 1).expect_nothing();
+        rig.send("BB|909=usdt|1=3|15=USDT|263=1").expect("35=BA|15=USDT");
+        rig.expect("35=BG|911=1");
+        rig.deposit(3, 1, 0).expect("909=coin|15=COIN|58=Changed");
+        rig.deposit(3, 1, 1).expect("909=usdt|15=USDT|58=Changed");
+    }
+}
+
+#[test]
+fn an_inquiry_with_an_unsupported_standard_field_is_refused_with_the_true_reason() {
+    for version in [Version::Fix44, Version::Fixt11] {
+        let mut rig = Rig::funded(version);
+        for (fields, result, named) in [
+            ("725=1|726=elsewhere", 4, "725"),
+            ("726=elsewhere", 5, "726"),
+            ("938=2|896=4|896=6", 8, "896"),
+            ("55=AMZN", 8, "55"),
+            ("715=20270104", 8, "715"),
+        ] {
+            rig.send(&format!("BB|909=q|1=2|{fields}"));
+            let refusal = rig.expect(&format!("35=BG|909=q|945=4|946={result}"));
+            assert!(refusal.get("58").unwrap().contains(named), "{refusal:?}");
+        }
+        rig.send("BB|909=q|1=2|725=2").expect("35=3|371=725|373=5");
+    }
+}
+
+#[test]
 fn a_subscription_ends_on_request_and_with_its_connection() {
     let mut rig = Rig::funded(Version::Fix44);
     rig.send("BB|909=q|1=3|263=1").expect("35=BG|911=0");
