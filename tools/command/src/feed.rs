@@ -1,7 +1,7 @@
 //! Where a tool subscribes to the feed, and how it writes an ITCH file.
 
 use crate::session::{look_up, resolve};
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_api::client::Client;
 use gavel_api::model;
 use gavel_client::feed::FeedConfig;
@@ -26,6 +26,9 @@ pub struct FeedArgs {
     /// This host's address on the lines' networks; by default the one that reaches GLIMPSE.
     #[arg(long, value_name = "IP", value_delimiter = ',')]
     interface: Vec<Ipv4Addr>,
+    /// Join the groups only for these senders: each member's address on each line's network.
+    #[arg(long, value_name = "IP", value_delimiter = ',')]
+    source: Vec<Ipv4Addr>,
 }
 
 impl FeedArgs {
@@ -41,6 +44,14 @@ impl FeedArgs {
         };
         config.channel = channel;
         config.interfaces = self.interface.clone();
+        if !self.source.is_empty() {
+            config.sources.clone_from(&self.source);
+        }
+        if config.sources.is_empty()
+            && let Some(line) = config.source_specific_line()
+        {
+            bail!("the line {line} is source-specific: list the members' addresses with --source");
+        }
         Ok(config)
     }
 
@@ -68,7 +79,8 @@ pub fn ask(client: &Client) -> Result<model::Feed> {
 }
 
 /// A channel's addresses, as the nodes report them. If the feed is sent to a list of unicast
-/// addresses, only those of this host are kept.
+/// addresses, only those of this host are kept. The sources of a source-specific group are the
+/// addresses from which these nodes send.
 pub fn reported(nodes: &[model::Feed], channel: FeedChannel) -> Result<FeedConfig> {
     let channels = || nodes.iter().filter_map(|node| node.channels.get(channel as usize));
     let first = channels().next().context("the node has no feed: set feed.enabled")?;
@@ -80,6 +92,12 @@ pub fn reported(nodes: &[model::Feed], channel: FeedChannel) -> Result<FeedConfi
     let glimpse = channels().map(|it| it.glimpse.parse()).collect::<Result<_, _>>()?;
     let mut config = FeedConfig::new(lines, rerequest, glimpse);
     config.channel = channel;
+    if config.source_specific_line().is_some() {
+        let outlets = channels().flat_map(|it| &it.outlets);
+        config.sources = outlets.map(|it| it.interface.parse()).collect::<Result<_, _>>()?;
+        config.sources.sort_unstable();
+        config.sources.dedup();
+    }
     Ok(config)
 }
 
@@ -88,4 +106,43 @@ pub fn reported(nodes: &[model::Feed], channel: FeedChannel) -> Result<FeedConfi
 pub fn write_message(file: &mut impl Write, message: &[u8]) -> std::io::Result<()> {
     file.write_all(&(message.len() as u16).to_be_bytes())?;
     file.write_all(message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn node(group: &str, interface: Ipv4Addr) -> model::Feed {
+        let to = group.into();
+        let outlet =
+            model::FeedOutlet { to, interface: interface.to_string(), ..Default::default() };
+        let itch = model::FeedChannel {
+            outlets: vec![outlet],
+            rerequest: format!("{interface}:9032"),
+            glimpse: format!("{interface}:9033"),
+            ..Default::default()
+        };
+        model::Feed { channels: vec![itch], ..Default::default() }
+    }
+
+    #[test]
+    fn a_source_specific_group_gets_its_sources_from_the_flag_or_from_every_node() {
+        let hosts = [2, 3].map(|last| Ipv4Addr::new(127, 0, 0, last));
+        let sources = |flags: &FeedArgs, group: &str| {
+            let nodes = Vec::from(hosts.map(|host| node(group, host)));
+            flags.config(FeedChannel::Itch, || Ok(nodes)).map(|it| it.sources)
+        };
+        let group = "232.195.0.1:9030";
+        assert_eq!(sources(&FeedArgs::default(), group).unwrap(), hosts);
+        assert!(sources(&FeedArgs::default(), "239.195.0.1:9030").unwrap().is_empty());
+        let listed = FeedArgs { source: vec![hosts[0]], ..FeedArgs::default() };
+        assert_eq!(sources(&listed, group).unwrap(), [hosts[0]]);
+        let unlisted = FeedArgs {
+            feed: vec![group.parse().unwrap()],
+            rerequest: Some("127.0.0.2:9032".into()),
+            glimpse: Some("127.0.0.2:9033".into()),
+            ..FeedArgs::default()
+        };
+        assert!(sources(&unlisted, group).unwrap_err().to_string().contains("--source"));
+    }
 }

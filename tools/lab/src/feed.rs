@@ -37,6 +37,9 @@ pub(crate) fn of_nodes(nodes: &[&FeedSettings], channel: FeedChannel) -> Option<
     let mut config =
         FeedConfig::new(lines, rerequest, channels().map(|it| it.glimpse.into()).collect());
     config.channel = channel;
+    if config.source_specific_line().is_some() {
+        config.sources = nodes.iter().flat_map(|node| node.interfaces).collect();
+    }
     Some(config)
 }
 

@@ -134,6 +134,26 @@ def test_books_are_current_outside_a_loop_and_follow_the_events_within(tmp_path:
         assert depths[-3:] == [(1, 1), (2, 2), (3, 3)]
 
 
+def test_a_group_is_heard_only_from_its_sources(tmp_path: Path) -> None:
+    with (
+        venues.cluster(tmp_path, "--feed", "--nodes", "1") as cluster,
+        gavel.Client(cluster.all("order")) as client,
+    ):
+        addresses = sources(cluster, "itch")
+        sender = cluster.all("glimpse").rpartition(":")[0]
+        with (
+            Feed(**addresses, sources="127.0.0.99") as deaf,
+            Feed(**addresses, sources=["127.0.0.99", sender, sender]) as hearing,
+        ):
+            assert any(isinstance(it, gavel.feed.Silent) for it in deaf.events(venues.PATIENCE_S))
+            mark(client, client.instrument("GVL1"))
+            assert any(map(is_mark, hearing.events(venues.PATIENCE_S)))
+        with pytest.raises(ValueError, match="source-specific"):
+            Feed("232.195.0.1:9030", glimpse=cluster.all("glimpse"))
+        with pytest.raises(ValueError, match="cannot be a source"):
+            Feed(**addresses, sources="232.195.0.1")
+
+
 def test_a_contract_trades_at_and_below_zero_and_in_its_closing_auction(tmp_path: Path) -> None:
     with (
         venues.cluster(tmp_path, "--feed") as cluster,

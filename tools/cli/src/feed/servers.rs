@@ -1,15 +1,22 @@
-//! Keeps a subscriber's re-request and GLIMPSE servers current while nodes move or are replaced.
+//! Keeps a subscriber's servers and multicast sources current while nodes move or are replaced.
 
 use crate::admin::{self, UserArgs};
 use crate::lookups::Lookups;
 use anyhow::Result;
-use gavel_client::feed::Subscriber;
-use gavel_command::feed::{FeedArgs, reported};
+use gavel_client::feed::{FeedError, Subscriber};
+use gavel_command::feed::FeedArgs;
 use gavel_types::FeedChannel;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 
-/// The look-ups of the re-request servers and of the GLIMPSE servers.
-pub(crate) struct Servers(Lookups<[Vec<SocketAddr>; 2]>);
+/// The look-ups of the re-request servers, the GLIMPSE servers and the groups' sources.
+pub(crate) struct Servers(Lookups<Addresses>);
+
+#[derive(Default, PartialEq)]
+struct Addresses {
+    /// The re-request servers and the GLIMPSE servers.
+    servers: [Vec<SocketAddr>; 2],
+    sources: Vec<Ipv4Addr>,
+}
 
 impl Servers {
     /// Follows the names in `flags`, or else the members of the cluster at `admin`.
@@ -20,23 +27,31 @@ impl Servers {
         user: &UserArgs,
     ) -> Result<Self> {
         let flags = flags.clone();
-        let none = [Vec::new(), Vec::new()];
+        let none = Addresses::default();
         if flags.is_given() {
-            return Ok(Self(Lookups::follow(none, move || flags.look_up_servers())));
+            let find = move || Addresses { servers: flags.look_up_servers(), sources: Vec::new() };
+            return Ok(Self(Lookups::follow(none, find)));
         }
         let nodes = admin::feed::nodes(admin, user)?;
         // The given nodes may stop before the first look-up.
         nodes.survey();
         Ok(Self(Lookups::follow(none, move || {
-            let config = reported(&admin::feed::of_members(&nodes, 0), channel);
-            config.map(|it| [it.rerequest, it.glimpse]).unwrap_or_default()
+            match flags.config(channel, || Ok(admin::feed::of_members(&nodes, 0))) {
+                Ok(it) => Addresses { servers: [it.rerequest, it.glimpse], sources: it.sources },
+                Err(_) => Addresses::default(),
+            }
         })))
     }
 
     /// Gives the subscriber the servers that were found last. It keeps its own if none were found.
-    pub(crate) fn update(&mut self, subscriber: &mut Subscriber) {
-        if let Some([rerequest, glimpse]) = self.0.moved() {
-            let _ = subscriber.set_servers(rerequest, glimpse);
+    /// Returns why a line could not be joined for a new source, which does not stop the subscriber.
+    pub(crate) fn update(&mut self, subscriber: &mut Subscriber) -> Option<FeedError> {
+        let Addresses { servers: [rerequest, glimpse], sources } = self.0.moved()?;
+        let _ = subscriber.set_servers(rerequest, glimpse);
+        // A member that does not answer is no reason to join the groups again.
+        if sources.iter().all(|it| subscriber.config().sources.contains(it)) {
+            return None;
         }
+        subscriber.set_sources(sources).err()
     }
 }

@@ -52,7 +52,9 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
     let mut ended_at = began;
     let mut foreign_packets = 0;
     while !(stop.load(Ordering::Relaxed) || output.is_full() || is_ended && args.from_start) {
-        servers.update(&mut subscriber);
+        if let Some(error) = servers.update(&mut subscriber) {
+            eprintln!("gavel: {error}");
+        }
         let polled = subscriber.poll(POLL, &mut |event, _| match event {
             _ if taken.is_err() || is_ended && args.from_start => {}
             FeedEvent::Joined { session, by_snapshot } => {

@@ -7,7 +7,6 @@ use crate::admin::{self, UserArgs};
 use crate::feed::servers::Servers;
 use anyhow::{Result, ensure};
 use gavel_client::feed::{Body, Books, CROSS_NUMBERS, FeedEvent, Instrument, Subscriber};
-use gavel_command::feed::reported;
 use gavel_types::{FeedChannel, MdLevel, Qty, Side, SymbolId, TrdMatchId};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -48,7 +47,8 @@ impl Market {
             let is_asked = is_local || std::env::var_os("GAVEL_ADMIN").is_some();
             let mut nodes = is_asked.then(nodes).and_then(Result::ok).unwrap_or_default();
             nodes.retain(|node| node.orders.iter().any(is_ours));
-            FeedChannel::BOTH.into_iter().filter_map(|it| reported(&nodes, it).ok()).collect()
+            let of = |channel| args.addresses.config(channel, || Ok(nodes.clone())).ok();
+            FeedChannel::BOTH.into_iter().filter_map(of).collect()
         };
         let join = |config: gavel_client::feed::FeedConfig| {
             let channel = config.channel;
@@ -96,7 +96,9 @@ impl Market {
         let symbol = blotter.symbol;
         let name = name_in_itch(blotter);
         for (channel, subscriber, servers) in &mut self.channels {
-            servers.update(subscriber);
+            if let Some(error) = servers.update(subscriber) {
+                blotter.note(Tone::Plain, format!("feed: {error}"));
+            }
             subscriber.poll(timeout, &mut |event, books| {
                 self.changes += 1;
                 if let Some(news) = crate::feed::news_of_line(event) {

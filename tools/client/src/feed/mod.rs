@@ -60,6 +60,9 @@ pub struct FeedConfig {
     /// This host's address on each line's network. If there are more lines, the rest use the last
     /// address. If it is empty, all use the local address that reaches the first GLIMPSE server.
     pub interfaces: Vec<Ipv4Addr>,
+    /// If not empty, each group is joined only for these senders: every address from which a member
+    /// of the cluster sends a line. A group in 232.0.0.0/8 needs them.
+    pub sources: Vec<Ipv4Addr>,
     /// The re-request server of each node.
     pub rerequest: Vec<SocketAddr>,
     /// The GLIMPSE server of each node.
@@ -78,7 +81,15 @@ impl FeedConfig {
     ) -> Self {
         let channel = FeedChannel::Itch;
         let interfaces = Vec::new();
-        Self { channel, lines, interfaces, rerequest, glimpse, is_whole: false }
+        let sources = Vec::new();
+        Self { channel, lines, interfaces, sources, rerequest, glimpse, is_whole: false }
+    }
+
+    /// The first line whose group is in 232.0.0.0/8, and so needs [`FeedConfig::sources`].
+    #[must_use]
+    pub fn source_specific_line(&self) -> Option<SocketAddrV4> {
+        // RFC 4607, section 1.
+        self.lines.iter().copied().find(|line| line.ip().octets()[0] == 232)
     }
 }
 
@@ -127,6 +138,13 @@ pub enum FeedError {
     Addresses,
     #[error("the line {line} cannot be joined on the interface {interface}: {error}")]
     Line { line: SocketAddrV4, interface: Ipv4Addr, error: std::io::Error },
+    #[error(
+        "the line {0} is a source-specific group (232.0.0.0/8), and has no source: list the \
+         addresses from which the members send the feed"
+    )]
+    NoSource(SocketAddrV4),
+    #[error("{0} cannot be a source: list the addresses from which the members send the feed")]
+    InvalidSource(Ipv4Addr),
     /// The message with this number cannot be recovered. It occurs only with
     /// [`FeedConfig::is_whole`]: otherwise the subscriber takes a snapshot.
     #[error("no re-request server has given message {0}: none keeps it, or none answers this host")]

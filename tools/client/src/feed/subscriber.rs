@@ -9,6 +9,7 @@ use gavel_wire::feed::{Body, decode, decode_product};
 use mio::net::UdpSocket;
 use mio::{Events, Interest, Poll, Token};
 use socket2::{Domain, Socket, Type};
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::time::{Duration, Instant};
@@ -25,6 +26,9 @@ const HEARTBEAT: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(100);
 /// The least time from a GLIMPSE answer to the next request, since each costs the venue a snapshot.
 const PAUSE_AFTER_ANSWER: Duration = Duration::from_millis(500);
+/// How many sources Linux allows for a group of one socket, unless the host is set otherwise.
+const SOURCES_BY_DEFAULT: usize = 10;
+const SOURCES_HINT: &str = ". Raise net.ipv4.igmp_max_msf to the number of sources";
 
 /// What GLIMPSE is to be asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,21 +81,17 @@ impl Subscriber {
     /// Opens the sockets and joins the lines. [`Subscriber::poll`] then finds the current session.
     ///
     /// # Errors
-    /// If an address is missing, or a line cannot be joined.
+    /// If an address or a source is missing, or a line cannot be joined.
     pub fn join(config: FeedConfig) -> Result<Self, FeedError> {
         check_counts(&[config.lines.len(), config.rerequest.len(), config.glimpse.len()])?;
+        check_sources(&config, &config.sources)?;
         let mut sockets = Vec::new();
-        for (at, line) in config.lines.iter().copied().enumerate() {
-            let interface = interface_of(&config, at);
-            sockets.push(open(line, interface).map_err(|error| FeedError::Line {
-                line,
-                interface,
-                error,
-            })?);
+        for at in 0..config.lines.len() {
+            sockets.push(open_line(&config, at)?);
         }
         let is_local = config.rerequest.iter().all(|server| server.ip().is_loopback());
         let own = if is_local { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED };
-        sockets.push(open(SocketAddrV4::new(own, 0), own)?);
+        sockets.push(open(SocketAddrV4::new(own, 0), own, &[])?);
         let poll = Poll::new()?;
         let now = Instant::now();
         for socket in &mut sockets {
@@ -142,7 +142,31 @@ impl Subscriber {
         Ok(())
     }
 
-    /// The configuration, with the present servers.
+    /// Replaces [`FeedConfig::sources`], and joins the groups again. The books stay as they are.
+    ///
+    /// # Errors
+    /// If the list is invalid, the sources stay as they were. After [`FeedError::Line`], that line
+    /// keeps its sources until it falls silent and can be joined.
+    pub fn set_sources(&mut self, sources: &[Ipv4Addr]) -> Result<(), FeedError> {
+        check_sources(&self.config, sources)?;
+        self.config.sources = sources.to_vec();
+        let mut outcome = Ok(());
+        for (at, line) in self.config.lines.iter().enumerate() {
+            if !line.ip().is_multicast() {
+                continue;
+            }
+            match open_line(&self.config, at) {
+                Ok(mut socket) => {
+                    self.poll.registry().register(&mut socket, Token(0), Interest::READABLE)?;
+                    self.sockets[at] = socket;
+                }
+                Err(error) => outcome = Err(error),
+            }
+        }
+        outcome
+    }
+
+    /// The configuration, with the present servers and sources.
     #[must_use]
     pub fn config(&self) -> &FeedConfig {
         &self.config
@@ -248,7 +272,7 @@ impl Subscriber {
                 continue;
             }
             line.rejoin_at = now + SILENCE;
-            if let Ok(mut socket) = open(group, interface_of(&self.config, at)) {
+            if let Ok(mut socket) = open_line(&self.config, at) {
                 self.poll.registry().register(&mut socket, Token(0), Interest::READABLE)?;
                 self.sockets[at] = socket;
             }
@@ -446,6 +470,19 @@ fn check_counts(counts: &[usize]) -> Result<(), FeedError> {
     fit.then_some(()).ok_or(FeedError::Addresses)
 }
 
+/// Checks a list of sources for the lines of `config`.
+fn check_sources(config: &FeedConfig, sources: &[Ipv4Addr]) -> Result<(), FeedError> {
+    if sources.is_empty()
+        && let Some(line) = config.source_specific_line()
+    {
+        return Err(FeedError::NoSource(line));
+    }
+    match sources.iter().find(|it| it.is_unspecified() || it.is_multicast() || it.is_broadcast()) {
+        Some(source) => Err(FeedError::InvalidSource(*source)),
+        None => Ok(()),
+    }
+}
+
 /// Applies a message to the books and passes it to the application. A message of an unknown type is
 /// skipped. Returns true for the session's last message.
 fn deliver(
@@ -466,9 +503,21 @@ fn deliver(
     Ok(message.body == Body::System(SystemEventCode::EndOfMessages))
 }
 
+/// Opens the socket of the line with index `at`.
+fn open_line(config: &FeedConfig, at: usize) -> Result<UdpSocket, FeedError> {
+    let line = config.lines[at];
+    let interface = interface_of(config, at);
+    let opened = open(line, interface, &config.sources);
+    opened.map_err(|error| FeedError::Line { line, interface, error })
+}
+
 /// Opens a socket that receives only what is sent to `line`. Bound to all addresses, it would also
 /// get every other group on its port that any program of the host has joined.
-fn open(line: SocketAddrV4, interface: Ipv4Addr) -> std::io::Result<UdpSocket> {
+fn open(
+    line: SocketAddrV4,
+    interface: Ipv4Addr,
+    sources: &[Ipv4Addr],
+) -> std::io::Result<UdpSocket> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, None)?;
     socket.set_reuse_address(line.ip().is_multicast())?;
     socket.set_recv_buffer_size(RECEIVE_BYTES)?;
@@ -476,7 +525,17 @@ fn open(line: SocketAddrV4, interface: Ipv4Addr) -> std::io::Result<UdpSocket> {
     socket.bind(&line.into())?;
     if line.ip().is_multicast() {
         socket.set_multicast_all_v4(false)?;
-        socket.join_multicast_v4(line.ip(), &interface)?;
+        if sources.is_empty() {
+            socket.join_multicast_v4(line.ip(), &interface)?;
+        }
+        // Linux refuses a source that the socket has already.
+        let distinct: BTreeSet<&Ipv4Addr> = sources.iter().collect();
+        for (joined, source) in distinct.into_iter().enumerate() {
+            socket.join_ssm_v4(source, line.ip(), &interface).map_err(|error| {
+                let hint = if joined >= SOURCES_BY_DEFAULT { SOURCES_HINT } else { "" };
+                std::io::Error::new(error.kind(), format!("source {source}: {error}{hint}"))
+            })?;
+        }
     }
     Ok(UdpSocket::from_std(socket.into()))
 }

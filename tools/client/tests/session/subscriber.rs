@@ -1,6 +1,8 @@
 //! The feed's subscriber when a session or a line ends, against scripted lines and servers.
 
-use gavel_client::feed::{Body, FeedConfig, FeedEvent, Message, SessionName, Subscriber};
+use gavel_client::feed::{
+    Body, FeedConfig, FeedError, FeedEvent, Message, SessionName, Subscriber,
+};
 use gavel_types::SystemEventCode::{EndOfMessages, StartOfMarketHours, StartOfMessages};
 use gavel_types::{FEED_MESSAGE_BYTES_MAX, SystemEventCode};
 use gavel_wire::feed::itch;
@@ -143,6 +145,41 @@ fn a_session_ends_with_its_last_message_if_the_packets_that_end_it_are_lost() {
     venue.publish(2, EndOfMessages);
     venue.serve(|_| None, |it| it.is_ended);
     assert_eq!(venue.numbers, [1, 2]);
+}
+
+#[test]
+fn a_source_specific_group_is_heard_from_each_of_its_sources_and_from_no_other() {
+    let host = |last: u8| Ipv4Addr::new(127, 0, 0, last);
+    let mut venue = Venue::joined_with(|config| {
+        let port = config.lines[0].port();
+        config.lines.push(SocketAddrV4::new(Ipv4Addr::new(232, 195, 0, 1), port));
+        config.interfaces = vec![Ipv4Addr::LOCALHOST];
+        config.sources = vec![host(3), host(4), host(3)];
+    });
+    let group = venue.subscriber.config().lines[1];
+    // Linux sends multicast on the interface that has the source address, which is loopback.
+    let send = |last: u8, number: u64, code: SystemEventCode| {
+        let socket = UdpSocket::bind((host(last), 0)).unwrap();
+        socket.send_to(&packet(FIRST, number, code), group).unwrap();
+    };
+    send(3, 1, StartOfMessages);
+    send(5, 2, EndOfMessages);
+    send(4, 2, StartOfMarketHours);
+    venue.serve(|_| None, |it| it.numbers.len() == 2);
+    assert!(!venue.is_ended);
+    venue.subscriber.set_sources(&[host(5)]).unwrap();
+    send(4, 3, EndOfMessages);
+    send(5, 3, StartOfMarketHours);
+    send(5, 4, EndOfMessages);
+    venue.serve(|_| None, |it| it.is_ended);
+    assert_eq!(venue.numbers, [1, 2, 3, 4]);
+
+    let mut config = venue.subscriber.config().clone();
+    config.sources = vec![*group.ip()];
+    assert!(matches!(Subscriber::join(config.clone()), Err(FeedError::InvalidSource(_))));
+    config.sources.clear();
+    assert!(matches!(Subscriber::join(config), Err(FeedError::NoSource(line)) if line == group));
+    assert!(matches!(venue.subscriber.set_sources(&[]), Err(FeedError::NoSource(_))));
 }
 
 /// True in a process with a network of its own. Otherwise runs the calling test in such a process.

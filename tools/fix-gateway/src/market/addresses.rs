@@ -61,6 +61,9 @@ impl Found {
         let local = all().map(groups).find(|lines| lines.iter().all(|it| is_own(it.1)));
         config.interfaces =
             given_or(&keys.feed_interfaces, local.into_iter().flatten().map(|it| it.1));
+        let is_source_specific = config.source_specific_line().is_some();
+        let senders = all().filter(|_| is_source_specific).flat_map(groups).map(|it| it.1);
+        config.sources = given_or(&keys.feed_sources, senders);
         config.channel = channel;
         (!config.rerequest.is_empty() && !config.glimpse.is_empty()).then_some(config)
     }
@@ -73,6 +76,30 @@ fn given_or<T: Clone>(given: &[T], found: impl Iterator<Item = T>) -> Vec<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_source_specific_group_gets_its_sources_from_the_settings_or_from_every_node() {
+        let hosts = [2, 3].map(|last| Ipv4Addr::new(127, 0, 0, last));
+        let sources = |keys: &str, group: &str| {
+            let found = Found::default();
+            for (place, host) in hosts.iter().enumerate() {
+                let interface = host.to_string();
+                let to = group.into();
+                let itch = model::FeedChannel {
+                    outlets: vec![model::FeedOutlet { to, interface, ..Default::default() }],
+                    rerequest: format!("{host}:9032"),
+                    glimpse: format!("{host}:9033"),
+                    ..Default::default()
+                };
+                let node = model::Feed { channels: vec![itch], ..Default::default() };
+                lock(&found.0).insert(place, node);
+            }
+            found.config(&toml::from_str(keys).unwrap(), FeedChannel::Itch).unwrap().sources
+        };
+        assert_eq!(sources("", "232.195.0.1:9030"), hosts);
+        assert_eq!(sources("feed_sources = ['127.0.0.3']", "232.195.0.1:9030"), [hosts[1]]);
+        assert!(sources("", "239.195.0.1:9030").is_empty());
+    }
 
     #[test]
     fn a_unicast_line_is_used_only_if_the_settings_name_it() {

@@ -109,6 +109,10 @@ fn read(gateway: &Gateway, found: &Found, config: FeedConfig, trouble: &mut Trou
     let channel = config.channel;
     let name = config.channel.name();
     ensure!(!config.lines.is_empty(), "it has no multicast line. Set feed_{name}.lines");
+    ensure!(
+        config.source_specific_line().is_none() || !config.sources.is_empty(),
+        "it has a source-specific group, and no node names a source. Set feed_sources"
+    );
     let mut subscriber = Subscriber::join(config)?;
     let mut held = Held::default();
     let mut heard_at = Instant::now();
@@ -160,6 +164,10 @@ fn read(gateway: &Gateway, found: &Found, config: FeedConfig, trouble: &mut Trou
             break;
         } else if (&new.rerequest, &new.glimpse) != (&old.rerequest, &old.glimpse) {
             subscriber.set_servers(&new.rerequest, &new.glimpse)?;
+        }
+        // A node that does not answer is no reason to join the groups again.
+        if new.sources.iter().any(|it| !subscriber.config().sources.contains(it)) {
+            subscriber.set_sources(&new.sources)?;
         }
     }
     Ok(())

@@ -6,7 +6,7 @@ import ipaddress
 import os
 import socket
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from gavel.address import Address
@@ -14,6 +14,8 @@ from gavel.core.link import Link, Machine, Transport
 
 # The receive buffer of a socket that listens to the feed. The system may grant less.
 LINE_BUFFER_BYTES = 16 << 20
+# The socket module names this option only from Python 3.12 on. macOS and FreeBSD have 70.
+IP_ADD_SOURCE_MEMBERSHIP = {"linux": 39, "win32": 15}.get(sys.platform, 70)
 
 
 class Loop(asyncio.SelectorEventLoop):
@@ -44,7 +46,8 @@ class Socket(asyncio.Protocol, asyncio.DatagramProtocol):
                     lambda: self, remote_addr=link.address, family=socket.AF_INET
                 )
             else:
-                line = _listen(link.address, link.interface or await _interface(link.towards))
+                interface = link.interface or await _interface(link.towards)
+                line = _listen(link.address, interface, link.sources)
                 await loop.create_datagram_endpoint(lambda: self, sock=line)
         except (OSError, UnicodeError) as error:
             self.connection_lost(error)
@@ -106,7 +109,7 @@ async def _interface(towards: Address | None) -> str:
         return str(probe.getsockname()[0])
 
 
-def _listen(address: Address, interface: str) -> socket.socket:
+def _listen(address: Address, interface: str, sources: Sequence[str]) -> socket.socket:
     line = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     try:
         is_group = ipaddress.IPv4Address(address.host).is_multicast
@@ -117,9 +120,20 @@ def _listen(address: Address, interface: str) -> socket.socket:
         # Bound to the group, the socket gets no other group on its port. Windows cannot bind so.
         line.bind(("", address.port) if is_group and sys.platform == "win32" else address)
         if is_group:
-            membership = socket.inet_aton(address.host) + socket.inet_aton(interface)
-            line.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, membership)
+            _join(line, address.host, interface, sources)
     except OSError:
         line.close()
         raise
     return line
+
+
+def _join(line: socket.socket, group: str, interface: str, sources: Sequence[str]) -> None:
+    """Joins a group for each of the sources, or for any sender if there are none."""
+    if not sources:
+        membership = socket.inet_aton(group) + socket.inet_aton(interface)
+        line.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, membership)
+    for source in sources:
+        # Only Linux has the interface before the source in `struct ip_mreq_source`.
+        rest = (interface, source) if sys.platform == "linux" else (source, interface)
+        membership = b"".join(map(socket.inet_aton, (group, *rest)))
+        line.setsockopt(socket.IPPROTO_IP, IP_ADD_SOURCE_MEMBERSHIP, membership)

@@ -48,6 +48,8 @@ class Link:
     # route to `towards` is used.
     interface: str = ""
     towards: Address | None = None
+    # The senders for which a multicast group is joined. If empty, it is joined for all.
+    sources: tuple[str, ...] = ()
 
 
 class Dial(NamedTuple):

@@ -27,6 +27,26 @@ from gavel.feed.subscriber import Counters, Queued, Sources, Subscriber
 CONNECT_S = 10.0
 # For so many seconds after `connect` or a loop over the events, `books` stays as of the last event.
 LINGER_S = 0.1
+# The groups that can be joined only for named senders (RFC 4607, section 1).
+SOURCE_SPECIFIC = ipaddress.IPv4Network("232.0.0.0/8")
+
+
+def _parse_sources(given: str | Sequence[str], groups: Sequence[Address]) -> tuple[str, ...]:
+    """Each sender's address once, in the order given."""
+    cure = "give `sources` the addresses from which the members send the feed"
+    texts = given.split(",") if isinstance(given, str) else given
+    sources = tuple(dict.fromkeys(text.strip() for text in texts if text.strip()))
+    for source in sources:
+        try:
+            address = ipaddress.IPv4Address(source)
+        except ValueError:
+            raise ValueError(f"{source!r} is not an IPv4 address: {cure}") from None
+        if address.is_unspecified or address.is_multicast or source == "255.255.255.255":
+            raise ValueError(f"{source} cannot be a source: {cure}")
+    for group in groups:
+        if not sources and ipaddress.IPv4Address(group.host) in SOURCE_SPECIFIC:
+            raise ValueError(f"the line {group} is a source-specific group: {cure}")
+    return sources
 
 
 class _Reader:
@@ -38,12 +58,16 @@ class _Reader:
         rerequest: Addresses = (),
         channel: Literal["itch", "wide"] = "itch",
         interface: str | Sequence[str] = "",
+        sources: str | Sequence[str] = (),
         unread_max: int = 1_048_576,
     ) -> None:
         """`lines` are multicast addresses; `glimpse` serve snapshots, `rerequest` lost messages.
 
         `interface` is this host's IP address on the lines' network, or one for each line. By
         default it is the address from which this host reaches the first GLIMPSE server.
+
+        With `sources`, the groups are joined only for these senders: every IP address from which a
+        member of the cluster sends a line. A group in 232.0.0.0/8 needs them.
         """
         groups, servers = parse_addresses(lines), parse_addresses(glimpse)
         interfaces = [interface] * len(groups) if isinstance(interface, str) else interface
@@ -58,13 +82,14 @@ class _Reader:
                 ipaddress.IPv4Address(address)
             except ValueError:
                 raise ValueError(f"{address!r}: lines and interfaces are IPv4 addresses") from None
+        senders = _parse_sources(sources, groups)
         links = [
-            Link(group, Transport.LISTEN, own, towards=servers[0])
+            Link(group, Transport.LISTEN, own, towards=servers[0], sources=senders)
             for group, own in zip(groups, interfaces, strict=True)
         ]
         self._decode = itch.decode if channel == "itch" else m.SCHEMA.decode
-        sources = Sources(links, parse_addresses(rerequest), servers)
-        self._subscriber = Subscriber(sources, self._decode, unread_max)
+        addresses = Sources(links, parse_addresses(rerequest), servers)
+        self._subscriber = Subscriber(addresses, self._decode, unread_max)
         self._driver = Driver(self._subscriber)
         weakref.finalize(self, self._driver.leave).atexit = False
         self._playback = Playback(self._subscriber, self._driver, self._decode)
