@@ -35,7 +35,17 @@ fn prefetch_line(place: *const u8) {
         // address is (AMD64 manual, volume 3); every x86-64 processor has it.
         unsafe { _mm_prefetch::<_MM_HINT_T0>(place.cast()) }
     }
-    #[cfg(not(target_arch = "x86_64"))]
+    #[cfg(target_arch = "aarch64")]
+    // SAFETY: PRFM is a hint of the base instruction set: it raises no data abort, whatever the
+    // address is (Arm Architecture Reference Manual, "Prefetch memory").
+    unsafe {
+        core::arch::asm!(
+            "prfm pldl1keep, [{}]",
+            in(reg) place,
+            options(readonly, nostack, preserves_flags),
+        );
+    }
+    #[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
     let _ = place;
 }
 
@@ -72,7 +82,16 @@ fn prefetch_to_write(address: usize) {
     unsafe {
         core::arch::asm!("prefetchw [{}]", in(reg) address, options(nomem, nostack, preserves_flags));
     }
-    #[cfg(not(target_arch = "x86_64"))]
+    #[cfg(target_arch = "aarch64")]
+    // SAFETY: PRFM is a hint also when it prepares for a store: it writes nothing.
+    unsafe {
+        core::arch::asm!(
+            "prfm pstl1keep, [{}]",
+            in(reg) address,
+            options(nomem, nostack, preserves_flags),
+        );
+    }
+    #[cfg(not(any(target_arch = "x86_64", target_arch = "aarch64")))]
     let _ = address;
 }
 
