@@ -36,7 +36,7 @@ pub fn serve(transport: &str, address: SocketAddr, socket: &Path) -> Result<()> 
         ("epoll", _) => {}
         ("io_uring", _) => readiness.push(ingress.use_io_uring()?),
         ("xdp", SocketAddr::V4(address)) => {
-            let wanted = [Redirect { interface: "orders".into(), tcp: Some(address), udp: None }];
+            let wanted = [Redirect::new("orders", Some(address), None)];
             let mut loader = Loader::start(socket, &wanted)?;
             std::thread::spawn(move || loader.serve_one(|_| ()));
             let device = keeper.insert(SocketSetup::start(socket, &wanted)?).devices().remove(0);

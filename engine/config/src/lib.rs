@@ -50,7 +50,7 @@ pub use symbol::{
 };
 pub use thread_topology::{AGENTS, Host, Idle, Tile, TileCpu, Topology};
 pub use trading_hours::WEEKDAYS;
-pub use transport::TransportSettings;
+pub use transport::{BusyPollSetting, TransportSettings};
 pub use validated_config::{DurableMode, HotAlloc, Settings};
 
 /// The manual: every key at its default.

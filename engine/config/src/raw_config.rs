@@ -37,6 +37,7 @@ section!(Xdp {
     loader: String = "/run/gavel-xdp/socket".into(),
     required: bool = false,
     buffer_kib: usize = 32,
+    busy_poll: String = "auto".into(),
 });
 section!(Admin {
     listen: String = String::new(),

@@ -125,6 +125,13 @@ impl Topology {
         agents
     }
 
+    /// True if this agent runs on a tile that spins on a CPU of its own.
+    #[must_use]
+    pub fn spins(&self, agent: &str) -> bool {
+        let spins = |tile: &&Tile| tile.idle == Idle::Spin && tile.cpu != TileCpu::Any;
+        self.tiles.iter().filter(spins).any(|tile| self.agents_of(tile).contains(&agent))
+    }
+
     /// The CPUs that tiles are pinned to.
     pub fn pinned(&self) -> impl Iterator<Item = usize> {
         self.tiles.iter().filter_map(|tile| match tile.cpu {

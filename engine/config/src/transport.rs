@@ -20,6 +20,15 @@ pub struct TransportSettings {
     pub loader: PathBuf,
     pub requires_xdp: bool,
     pub buffer_bytes: usize,
+    pub busy_poll: BusyPollSetting,
+}
+
+/// `xdp.busy_poll`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BusyPollSetting {
+    Auto,
+    Steered,
+    Off,
 }
 
 impl Check<'_> {
@@ -57,7 +66,17 @@ impl Check<'_> {
             }
             Ok((!name.is_empty()).then(|| name.clone()))
         };
+        let busy_poll = match xdp.busy_poll.as_str() {
+            "auto" => BusyPollSetting::Auto,
+            "steered" => BusyPollSetting::Steered,
+            "off" => BusyPollSetting::Off,
+            other => {
+                let fix = "Choose auto, steered or off";
+                return Err(self.refuse("xdp", 0, "busy_poll", format!("is {other:?}"), fix));
+            }
+        };
         Ok(TransportSettings {
+            busy_poll,
             uses_io_uring: receive == "io_uring",
             uses_card_timestamps: raw.orders.card_timestamps,
             orders_interface: interface("orders", &xdp.orders)?,

@@ -100,6 +100,8 @@ fn serve(mut args: Args, life: LifeCycle<'_>) -> u8 {
     let ended = if args.xdp_loader {
         prepare_loader(&args)
             .map(|(path, redirects)| order_transport_setup::run_loader(&path, &redirects))
+    } else if args.xdp_detach {
+        prepare_loader(&args).map(|(path, _)| order_transport_setup::detach_programs(&path))
     } else {
         prepare(args, notes).map(|start| {
             reload_result::prepare(&start.text);

@@ -18,6 +18,11 @@ pub(super) fn check(found: &mut HealthIssues, bypass: &Bypass) {
         let summary = format!("AF_XDP runs in the slower generic mode: {cause}.");
         found.add(Warning, "bypass_generic", summary, &remedy);
     }
+    if let Some(drawback) = &bypass.polling_drawback {
+        let (cause, remedy) = split(drawback);
+        let summary = format!("Frames wait for interrupts: {cause}.");
+        found.add(Warning, "bypass_interrupts", summary, &remedy);
+    }
     if let Some(count @ 1..) = bypass.orders.as_ref().map(|orders| orders.kernel_connections) {
         let summary =
             format!("Connections from other hosts that the kernel serves, not AF_XDP: {count}.");

@@ -167,6 +167,8 @@ fn bypass_that_is_off_slow_partial_or_losing_frames_is_a_warning_with_its_cure()
     assert!(found(Bypass { orders: orders(0), ..Bypass::default() }).0.is_empty());
     let unstamped = Bypass { orders: orders(0), lacks_timestamps: true, ..Bypass::default() };
     assert_eq!(found(unstamped).0, ["bypass_no_timestamps"]);
+    let polling_drawback = Some("eth0 receives on several queues. Tune it".into());
+    assert_eq!(found(Bypass { polling_drawback, ..Bypass::default() }).0, ["bypass_interrupts"]);
     let drawback = Some("its MTU. Lower it".into());
     let poor = Bypass { drawback, orders: orders(1), dropped_recently: true, ..Bypass::default() };
     assert_eq!(found(poor.clone()).0, ["bypass_generic", "bypass_partial", "bypass_drops"]);

@@ -26,6 +26,13 @@ documents! {
         /// True if the latest frame came without the time of its arrival.
         #[serde(default)]
         pub lacks_timestamps: bool,
+        /// A thread of the node polls the card.
+        #[serde(default)]
+        pub busy_polling: bool,
+        /// Why frames wait for interrupts or timers, and the remedy; null if there is nothing to
+        /// cure.
+        #[serde(default)]
+        pub polling_drawback: Option<String>,
         /// The clients' traffic; null if only the cluster's other nodes use this interface.
         pub orders: Option<BypassedOrders>,
     }

@@ -5,7 +5,7 @@
 
 use super::datagram_batch::DatagramBatch;
 use crate::xdp::packet_headers::{Packet, Route};
-use crate::xdp::{Device, FRAME_BYTES, frame_buffer};
+use crate::xdp::{Device, UDP_FRAME_BYTES, frame_buffer};
 use rustix::net::sockopt::{set_socket_recv_buffer_size, set_socket_send_buffer_size};
 use std::net::{SocketAddr, SocketAddrV4, UdpSocket};
 
@@ -32,7 +32,7 @@ impl Datagrams {
             batch: DatagramBatch::new(),
             is_readable: false,
             bypass: None,
-            frame: frame_buffer(FRAME_BYTES),
+            frame: frame_buffer(UDP_FRAME_BYTES),
         }
     }
 
@@ -64,6 +64,12 @@ impl Datagrams {
             return true;
         }
         self.socket.send_to(datagram, to).is_ok()
+    }
+
+    pub(super) fn busy_poll(&self) {
+        if let Some((device, _)) = &self.bypass {
+            device.busy_poll();
+        }
     }
 
     pub(super) fn flush(&self) {

@@ -312,6 +312,7 @@ impl PeerNet {
         self.is_in_round = true;
         self.cursor = 0;
         self.datagrams_left = DATAGRAMS_PER_ROUND;
+        self.udp.busy_poll();
         for event in self.poller.poll() {
             match event.token() {
                 UDP => self.udp.is_readable = true,

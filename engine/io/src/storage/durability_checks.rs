@@ -71,19 +71,6 @@ impl Medium {
     }
 }
 
-/// True if the disk under a directory has a volatile cache, which each sync flushes. False if the
-/// system does not name the disk.
-pub(super) fn needs_flushes(directory: &Path) -> bool {
-    std::fs::metadata(directory).is_ok_and(|it| has_cache(Path::new("/sys"), it.dev()))
-}
-
-fn has_cache(sys: &Path, device: libc::dev_t) -> bool {
-    let disk = sys.join(format!("dev/block/{}:{}", libc::major(device), libc::minor(device)));
-    // A partition has the queue of its disk.
-    let read = |queue| std::fs::read_to_string(disk.join(queue).join("write_cache")).ok();
-    read("queue").or_else(|| read("../queue")).is_some_and(|it| it.starts_with("write back"))
-}
-
 impl Host<'_> {
     fn mount_of(&self, path: &Path) -> Option<&Mount> {
         let file = File::open(path).ok()?;
@@ -263,22 +250,6 @@ mod tests {
 
     fn mount(line: &str) -> Mount {
         parse_line(line).unwrap()
-    }
-
-    #[test]
-    fn a_disk_and_its_partitions_need_flushes_if_its_cache_is_volatile() {
-        let sys = tempfile::tempdir().unwrap();
-        let at = |path: &str| sys.path().join(path);
-        for folder in ["dev/block", "sda/queue", "sda/sda1"] {
-            std::fs::create_dir_all(at(folder)).unwrap();
-        }
-        std::os::unix::fs::symlink(at("sda"), at("dev/block/8:0")).unwrap();
-        std::os::unix::fs::symlink(at("sda/sda1"), at("dev/block/8:1")).unwrap();
-        for (cache, is_volatile) in [("write back\n", true), ("write through\n", false)] {
-            std::fs::write(at("sda/queue/write_cache"), cache).unwrap();
-            let found = [0, 1, 2].map(|minor| has_cache(sys.path(), libc::makedev(8, minor)));
-            assert_eq!(found, [is_volatile, is_volatile, false]);
-        }
     }
 
     #[test]

@@ -16,7 +16,7 @@ use super::uring_writer::Uring;
 use super::write_buffers::{ALIGNMENT_BYTES, Buffers};
 use super::write_mode_probe;
 use super::{
-    DurableMode, OPEN_SEGMENTS_MAX, StoreOptions, disable_copy_on_write, durability_checks,
+    DiskQueue, DurableMode, OPEN_SEGMENTS_MAX, StoreOptions, Submission, disable_copy_on_write,
     segment_file,
 };
 use crate::faults::{self, Step};
@@ -175,11 +175,15 @@ impl FileLogStore {
             is_short_of_room: crate::disk_space_and_clock_status::is_short_of_room,
             housekeeping_cpus: options.housekeeping_cpus.clone(),
         };
+        let flushes = |disk: DiskQueue| match mode {
+            DurableMode::UringFdatasync => disk.has_volatile_cache,
+            _ => !disk.needs_no_flush(),
+        };
         let mut store = Self {
             preparer: Preparer::start(site.clone())?,
             site,
             mode,
-            is_serial: durability_checks::needs_flushes(directory),
+            is_serial: DiskQueue::below(directory).is_some_and(flushes),
             notes,
             preparing: None,
             open: [const { None }; OPEN_SEGMENTS_MAX],
@@ -207,6 +211,15 @@ impl FileLogStore {
     #[must_use]
     pub fn mode(&self) -> DurableMode {
         self.mode
+    }
+
+    /// How writes reach the disk here, which may be less than what was asked for.
+    #[must_use]
+    pub fn submission(&self) -> Submission {
+        match &*self.engine {
+            Engine::Uring(uring) => uring.submission,
+            Engine::Writer(_) | Engine::Inline(_) => Submission::Direct,
+        }
     }
 
     /// A descriptor that is readable when a write has completed; valid while the store lives.

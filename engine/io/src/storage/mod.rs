@@ -10,6 +10,7 @@
 
 mod direct_io_check;
 mod disable_copy_on_write;
+mod disk_queue;
 mod durability_checks;
 pub(crate) mod error_diagnosis;
 mod identity_file;
@@ -27,6 +28,7 @@ mod write_buffers;
 mod write_mode_probe;
 
 pub use direct_io_check::is_in_memory;
+pub use disk_queue::DiskQueue;
 pub use durability_checks::{Keeps, Medium};
 pub use identity_file::Identity;
 pub use live_segment_reader::TailingReader;
@@ -65,6 +67,20 @@ pub enum UringFlavour {
     Defer,
 }
 
+/// Which CPU hands io_uring's writes to the disk. NVMe interrupts that same CPU, where a kernel
+/// worker then finishes the write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Submission {
+    /// That of the store's thread.
+    Direct,
+    /// That of a worker of io_uring, among the housekeeping CPUs. For a thread that spins, which
+    /// would keep the kernel's worker waiting.
+    ByWorker,
+    /// That of the store's thread, which also polls the disk in place of its interrupt. It needs
+    /// poll queues and [`DurableMode::UringDsync`], and a thread that never sleeps.
+    Polled,
+}
+
 /// The sizes and write mode of a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoreOptions {
@@ -83,6 +99,8 @@ pub struct StoreOptions {
     pub remove_after_idle: std::time::Duration,
     /// How io_uring signals completions.
     pub uring: UringFlavour,
+    /// How io_uring's writes reach the disk, if the host can.
+    pub submission: Submission,
     /// CPUs for the store's threads and io_uring's workers. If empty, they inherit the affinity.
     pub housekeeping_cpus: Vec<usize>,
     /// [`DurableMode::Thread`]: how long the writer looks for more work before it sleeps (us).
@@ -111,6 +129,7 @@ impl StoreOptions {
             freed_segments_max: 2,
             remove_after_idle: std::time::Duration::from_secs(1),
             uring: UringFlavour::Plain,
+            submission: Submission::Direct,
             housekeeping_cpus: Vec::new(),
             writer_spin_us: 0,
             writer_fifo: Some(1),

@@ -11,7 +11,7 @@
 
 use super::log_store::{Deed, Job, Landed};
 use super::write_buffers::ALIGNMENT_BYTES;
-use super::{DurableMode, OPEN_SEGMENTS_MAX, UringFlavour};
+use super::{DurableMode, OPEN_SEGMENTS_MAX, StoreOptions, Submission, UringFlavour};
 use crate::cpu;
 use gavel_contract::BufferId;
 use io_uring::{IoUring, Probe, opcode, squeue, types};
@@ -41,6 +41,7 @@ pub(super) struct Uring {
     ring: IoUring,
     linked: bool,
     flavour: UringFlavour,
+    pub(super) submission: Submission,
     registered_buffers: bool,
     /// True once the submitting thread has run `greet`.
     greeted: bool,
@@ -60,16 +61,17 @@ impl Uring {
     /// falls back. Optional features that are missing are reported in `notes`.
     pub(super) fn new(
         mode: DurableMode,
-        flavour: UringFlavour,
+        options: &StoreOptions,
         buffers: &[libc::iovec],
-        worker_cpus: &[usize],
         notes: &mut Vec<String>,
     ) -> io::Result<Self> {
         let is_uring = matches!(mode, DurableMode::UringDsync | DurableMode::UringFdatasync);
         assert!(is_uring, "only io_uring's modes use a ring");
         let entries = (2 * buffers.len()).next_power_of_two();
         let entries = u32::try_from(entries).map_err(io::Error::other)?;
-        let (ring, flavour) = ring(entries, flavour, notes)?;
+        let is_polled = options.submission == Submission::Polled;
+        assert!(!is_polled || mode == DurableMode::UringDsync, "an fdatasync cannot be polled");
+        let (ring, flavour) = ring(entries, options.uring, is_polled, notes)?;
         require_operations(&ring)?;
         // A plain table of -1 is a sparse one, also before Linux 5.19.
         ring.submitter().register_files(&[-1; OPEN_SEGMENTS_MAX])?;
@@ -82,7 +84,7 @@ impl Uring {
                     .to_owned(),
             );
         }
-        let mut worker_cpus = worker_cpus.to_vec();
+        let mut worker_cpus = options.housekeeping_cpus.clone();
         // This call only tests for support. It affects the calling thread's workers, so `greet`
         // repeats it on the submitting thread.
         if !worker_cpus.is_empty()
@@ -94,8 +96,13 @@ impl Uring {
             ));
             worker_cpus.clear();
         }
+        let submission = match options.submission {
+            Submission::ByWorker if worker_cpus.is_empty() => Submission::Direct,
+            wanted => wanted,
+        };
         Ok(Self {
             ring,
+            submission,
             linked: mode == DurableMode::UringFdatasync,
             flavour,
             registered_buffers: registered.is_ok(),
@@ -150,6 +157,10 @@ impl Uring {
                 .rw_flags(rw_flags)
                 .build()
         };
+        let write = match self.submission {
+            Submission::ByWorker => write.flags(squeue::Flags::ASYNC),
+            Submission::Direct | Submission::Polled => write,
+        };
         if self.linked {
             self.push(&write.user_data(id).flags(squeue::Flags::IO_LINK));
             let sync = opcode::Fsync::new(file).flags(types::FsyncFlags::DATASYNC).build();
@@ -168,6 +179,15 @@ impl Uring {
         }
         if let Some(landed) = self.reap() {
             return Some(landed);
+        }
+        if self.submission == Submission::Polled && self.jobs.iter().any(Option::is_some) {
+            self.enter();
+            let landed = self.reap();
+            if landed.is_none() {
+                // If pages of the file are cached, a kernel worker on this CPU finishes the write.
+                std::thread::yield_now();
+            }
+            return landed;
         }
         let notices = self.flavour != UringFlavour::Plain;
         if self.queued || (notices && self.ring.submission().taskrun()) {
@@ -193,6 +213,11 @@ impl Uring {
                 continue;
             }
             let job = self.jobs[buffer].take().expect("a chain is a job's");
+            if self.submission == Submission::Polled && chain.write == -libc::EAGAIN {
+                // The poll queue had no room for the write.
+                self.begin(job);
+                return None;
+            }
             let Some(bytes) = chain.cut_short(job.len_bytes) else {
                 return Some(chain.landed(BufferId(buffer)));
             };
@@ -283,10 +308,14 @@ impl Chain {
 fn ring(
     entries: u32,
     flavour: UringFlavour,
+    is_polled: bool,
     notes: &mut Vec<String>,
 ) -> io::Result<(IoUring, UringFlavour)> {
     let mut builder = IoUring::builder();
     builder.setup_clamp();
+    if is_polled {
+        builder.setup_iopoll();
+    }
     match flavour {
         UringFlavour::Plain => {}
         UringFlavour::Coop => {
@@ -303,7 +332,7 @@ fn ring(
                 "io_uring interrupts the log's thread: the kernel does not know {flavour:?} (Linux \
                  6.1 does)"
             ));
-            ring(entries, UringFlavour::Plain, notes)
+            ring(entries, UringFlavour::Plain, is_polled, notes)
         }
         other => other.map(|ring| (ring, flavour)),
     }

@@ -12,7 +12,9 @@ use super::thread_writer::{Habits, Writer};
 use super::tmpfs_writer::Inline;
 use super::uring_writer::Uring;
 use super::write_buffers::{ALIGNMENT_BYTES, Buffers};
-use super::{DurableMode, StoreOptions, direct_io_check, disable_copy_on_write, segment_file};
+use super::{
+    DurableMode, StoreOptions, Submission, direct_io_check, disable_copy_on_write, segment_file,
+};
 use crate::faults::{self, Step};
 use gavel_contract::{BufferId, StoreFault};
 use std::fs::{File, OpenOptions};
@@ -102,6 +104,18 @@ pub(super) fn choose_engine(
             notes.push("FUSE does not sync by RWF_DSYNC; an fdatasync follows each write".into());
         }
     }
+    if options.submission == Submission::Polled {
+        let polled = match options.mode {
+            DurableMode::UringDsync if direct => {
+                try_out(directory, options.mode, options, direct, notes)
+            }
+            _ => Err(io::Error::other("it needs direct writes with RWF_DSYNC")),
+        };
+        if let Err(why) = polled {
+            notes.push(format!("the disk cannot be polled ({why}); its interrupts are used"));
+            options.submission = Submission::ByWorker;
+        }
+    }
     if options.mode != DurableMode::Thread && !direct {
         // A failed write-back is reported once per open file. With two syncs in flight, one could
         // consume the other's error, and the failed write would be taken for durable.
@@ -177,7 +191,7 @@ fn build(
         iov_len: buffers.buffer_bytes(),
     };
     let pieces: Vec<libc::iovec> = (0..buffers.count()).map(piece).collect();
-    let uring = Uring::new(mode, options.uring, &pieces, cpus, notes)?;
+    let uring = Uring::new(mode, options, &pieces, notes)?;
     Ok(Engine::Uring(Box::new(uring)))
 }
 

@@ -35,12 +35,22 @@ pub(crate) struct Meter {
     pub(crate) sent_bytes: Number,
     pub(crate) connections: Number,
     pub(crate) kernel_connections: Number,
+    /// The rounds in which a thread was ready to poll the card.
+    pub(super) rounds: Number,
+    /// The value of `withdrawals` up to which the TCP stack's resets have left the card.
+    pub(crate) withdrawals_answered: Number,
     // The counters that describe the sockets are written by the setup thread.
     pub(super) kernel_drops: Number,
     pub(super) mtu: Number,
     pub(crate) sockets: Number,
     /// How often the sockets have stopped getting the interface's frames.
     pub(crate) withdrawals: Number,
+    /// 1 from a withdrawal until new sockets come.
+    pub(crate) is_withdrawn: Number,
+    /// 1 if the hot thread is to poll queue 0 of the card.
+    pub(super) is_polled: Number,
+    /// The memory of the sockets' frames.
+    pub(super) frame_bytes: Number,
 }
 
 /// The traffic of one interface since the node's start.

@@ -5,10 +5,11 @@
 //! leave through queue 0, in order. Received frames of all queues are merged by their timestamps.
 //! Limits: [`DEFERRED_MAX`] UDP frames wait for their reader; more are dropped.
 
+use super::client_table::{ClientState, ClientTable};
 use super::counters::{Counts, Meter};
 use super::packet_headers::{Route, allow_fragments, is_udp};
-use super::socket::{FRAME_BYTES, Socket};
-use super::{MTU_MAX, QUEUES_MAX, State, checked};
+use super::socket::Socket;
+use super::{MTU_MAX, QUEUES_MAX, State, UDP_FRAME_BYTES, checked};
 use gavel_types::Nanos;
 use std::collections::VecDeque;
 use std::io;
@@ -29,6 +30,8 @@ struct Shared {
     state: Mutex<State>,
     /// A level-triggered epoll of the sockets: one descriptor that outlasts them.
     epoll: OwnedFd,
+    /// The file of the table of clients, for the loader.
+    clients: OwnedFd,
 }
 
 pub(crate) struct Queues {
@@ -36,10 +39,11 @@ pub(crate) struct Queues {
     /// The queue that goes first among frames without timestamps.
     next: usize,
     /// UDP frames, each with its length.
-    deferred: VecDeque<([u8; FRAME_BYTES], usize)>,
+    deferred: VecDeque<([u8; UDP_FRAME_BYTES], usize)>,
     meter: Arc<Meter>,
     /// The IP identification of the last packet that routers may fragment.
     identification: u16,
+    clients: ClientTable,
 }
 
 /// An empty buffer for received frames of up to `bytes`, whose pages have been touched.
@@ -57,14 +61,16 @@ impl Device {
         let epoll = unsafe { OwnedFd::from_raw_fd(epoll) };
         let meter = Arc::<Meter>::default();
         meter.mtu.set(MTU_MAX as u64);
+        let (table, clients) = ClientTable::new()?;
         let queues = Mutex::new(Queues {
             sockets: Vec::with_capacity(QUEUES_MAX),
             next: 0,
             deferred: VecDeque::with_capacity(DEFERRED_MAX),
             meter: Arc::clone(&meter),
             identification: 0,
+            clients: table,
         });
-        Ok(Self(Arc::new(Shared { queues, meter, state: Mutex::default(), epoll })))
+        Ok(Self(Arc::new(Shared { queues, meter, state: Mutex::default(), epoll, clients })))
     }
 
     /// A descriptor that is readable when a frame has arrived. Valid while the device lives.
@@ -82,6 +88,26 @@ impl Device {
     #[must_use]
     pub fn counts(&self) -> Counts {
         self.0.meter.read()
+    }
+
+    /// The memory that the sockets' frames take at present.
+    #[must_use]
+    pub fn memory_bytes(&self) -> u64 {
+        self.meter().frame_bytes.get()
+    }
+
+    /// Has the driver hand over what the card has received, if the card is polled.
+    pub(crate) fn busy_poll(&self) {
+        self.meter().rounds.add(1);
+        if self.meter().is_polled.get() != 0
+            && let Some(socket) = self.lock().sockets.first()
+        {
+            socket.run_driver();
+        }
+    }
+
+    pub(super) fn client_table(&self) -> &OwnedFd {
+        &self.0.clients
     }
 
     pub(crate) fn meter(&self) -> &Meter {
@@ -108,14 +134,19 @@ impl Device {
             let mut event = libc::epoll_event { events: libc::EPOLLIN as u32, u64: 0 };
             // SAFETY: the kernel reads one event, which is ours.
             checked(unsafe { libc::epoll_ctl(epoll, libc::EPOLL_CTL_ADD, fd, &raw mut event) })?;
+            self.meter().is_withdrawn.set(0);
+            self.meter().frame_bytes.add(socket.memory_bytes() as u64);
             self.lock().sockets.push(socket);
             self.meter().sockets.add(1);
         }
         Ok(())
     }
 
-    /// Tells the TCP stack that its clients' frames now go to the kernel.
+    /// Tells the TCP stack to reset its clients and to accept no more, because the kernel is about
+    /// to get their frames.
     pub(super) fn withdraw(&self) {
+        self.meter().is_withdrawn.set(1);
+        self.meter().is_polled.set(0);
         self.meter().withdrawals.add(1);
     }
 
@@ -123,12 +154,10 @@ impl Device {
     pub(super) fn close(&self) {
         if self.meter().sockets.get() > 0 {
             self.meter().sockets.set(0);
+            self.meter().frame_bytes.set(0);
             // Allocate before the lock is taken, and unmap after it is released.
             let mut sockets = Vec::with_capacity(QUEUES_MAX);
             std::mem::swap(&mut self.lock().sockets, &mut sockets);
-            // The program outlives its loader by some milliseconds. A connection that the stack has
-            // accepted meanwhile would otherwise keep its session until the keep-alive ends it.
-            self.withdraw();
         }
     }
 }
@@ -138,13 +167,17 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Queues {
+    pub(crate) fn has_sent_all(&mut self) -> bool {
+        self.sockets.first_mut().is_none_or(Socket::has_sent_all)
+    }
+
     /// Takes the oldest frame, and returns its arrival. A UDP frame is set aside for its reader,
     /// and leaves `into` empty.
     pub(crate) fn receive_tcp(&mut self, into: &mut Vec<u8>) -> Option<Nanos> {
         let arrived = self.receive(into, |_| true)?;
         if is_udp(into) {
-            if self.deferred.len() < DEFERRED_MAX && into.len() <= FRAME_BYTES {
-                let mut frame = [0; FRAME_BYTES];
+            if self.deferred.len() < DEFERRED_MAX && into.len() <= UDP_FRAME_BYTES {
+                let mut frame = [0; UDP_FRAME_BYTES];
                 frame[..into.len()].copy_from_slice(into);
                 self.deferred.push_back((frame, into.len()));
             } else {
@@ -197,9 +230,16 @@ pub(crate) trait Link {
 
     /// Queues a packet of so many bytes, after [`Link::can_transmit`].
     fn transmit<R>(&mut self, route: Route, bytes: usize, write: impl FnOnce(&mut [u8]) -> R) -> R;
+
+    /// Notes the state of the connection with this index, for a reset after this process's death.
+    fn note_client(&mut self, at: usize, client: ClientState);
 }
 
 impl Link for Queues {
+    fn note_client(&mut self, at: usize, client: ClientState) {
+        self.clients.set(at, client);
+    }
+
     fn mtu(&self) -> usize {
         self.meter.mtu.get() as usize
     }
@@ -223,21 +263,5 @@ impl Link for Queues {
             allow_fragments(packet, identification);
             written
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_stack_is_told_once_more_when_withdrawn_sockets_are_closed() {
-        let device = Device::new().unwrap();
-        device.meter().sockets.set(1);
-        device.withdraw();
-        device.close();
-        assert_eq!(device.meter().withdrawals.get(), 2);
-        device.close();
-        assert_eq!(device.meter().withdrawals.get(), 2, "a device without sockets has no clients");
     }
 }

@@ -4,24 +4,31 @@
 //! Source: netdevice(7), linux/ethtool.h.
 
 use super::checked;
+use std::fs;
 use std::io;
 use std::net::Ipv4Addr;
 use std::os::fd::AsRawFd;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::UnixDatagram;
+use std::path::Path;
 
 const ETHTOOL_GLINK: u32 = 0x0A;
+const ETHTOOL_GRINGPARAM: u32 = 0x10;
 const ETHTOOL_GFLAGS: u32 = 0x25;
 const ETHTOOL_GGRO: u32 = 0x2B;
+const ETHTOOL_GRXFHINDIR: u32 = 0x38;
 const ETHTOOL_GCHANNELS: u32 = 0x3C;
 const ETH_FLAG_RXVLAN: u32 = 1 << 8;
 const ETH_FLAG_LRO: u32 = 1 << 15;
 /// Most IPv4 addresses of the host among which an interface is sought.
 const ADDRESSES_MAX: usize = 1_024;
+/// Most entries of a card's table for receive-side scaling.
+const RSS_ENTRIES_MAX: usize = 65_536;
 
 /// The ethtool settings of an interface that matter to AF_XDP.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Driver {
-    /// The number of receive queues; `None` if the driver does not report it.
+    /// The number of receive queues; `None` if neither the driver nor sysfs reports it.
     pub(super) channels: Option<usize>,
     /// rx-vlan-offload: the card removes a frame's 802.1Q tag before XDP sees the frame.
     pub(super) strips_tags: bool,
@@ -85,19 +92,55 @@ impl Ioctls {
 
     /// Reads an interface's ethtool settings. One that the driver does not report counts as off.
     pub(super) fn driver(&self, name: &str) -> Driver {
-        let ethtool = |command| {
-            let mut words: [u32; 9] = [command, 0, 0, 0, 0, 0, 0, 0, 0];
-            let _ = self.ask(name, libc::SIOCETHTOOL, &raw mut words as u64);
-            words
-        };
+        let ethtool = |command| self.ethtool(name, command);
         let [.., receive, _, _, combined] = ethtool(ETHTOOL_GCHANNELS);
         let flags = ethtool(ETHTOOL_GFLAGS)[1];
+        let channels = Some((receive + combined) as usize).filter(|channels| *channels > 0);
         Driver {
-            channels: Some((receive + combined) as usize).filter(|channels| *channels > 0),
+            channels: channels.or_else(|| self.queues_in_sysfs(name)),
             strips_tags: flags & ETH_FLAG_RXVLAN != 0,
             has_gro: ethtool(ETHTOOL_GGRO)[1] != 0,
             has_lro: flags & ETH_FLAG_LRO != 0,
         }
+    }
+
+    /// The descriptors of each receive queue's ring in the card; 0 if the driver does not say.
+    pub(super) fn receive_ring(&self, name: &str) -> usize {
+        let [_, _, _, _, _, descriptors, ..] = self.ethtool(name, ETHTOOL_GRINGPARAM);
+        descriptors as usize
+    }
+
+    /// True if the card's table for receive-side scaling (RSS) names no queue but 0.
+    pub(super) fn scales_to_one_queue(&self, name: &str) -> bool {
+        // `struct ethtool_rxfh_indir`. With a size of 0, the kernel tells the table's size.
+        let entries = self.ethtool(name, ETHTOOL_GRXFHINDIR)[1];
+        if !(1..=RSS_ENTRIES_MAX).contains(&(entries as usize)) {
+            return false;
+        }
+        let mut words = vec![ETHTOOL_GRXFHINDIR, entries];
+        words.resize(2 + entries as usize, u32::MAX);
+        self.ask(name, libc::SIOCETHTOOL, words.as_mut_ptr() as u64).is_ok()
+            && words[2..].iter().all(|queue| *queue == 0)
+    }
+
+    /// The receive queues of a card whose driver has no `ethtool -l`, such as sfc and ixgbevf.
+    fn queues_in_sysfs(&self, name: &str) -> Option<usize> {
+        let folder = Path::new("/sys/class/net").join(name);
+        // sysfs may be that of another network namespace.
+        let index = fs::read_to_string(folder.join("ifindex")).ok()?;
+        if index.trim().parse() != Ok(self.index(name).ok()?) {
+            return None;
+        }
+        let queues = fs::read_dir(folder.join("queues")).ok()?.flatten();
+        let receives = |queue: &fs::DirEntry| queue.file_name().as_bytes().starts_with(b"rx-");
+        Some(queues.filter(receives).count()).filter(|queues| *queues > 0)
+    }
+
+    /// The answer to an ethtool command. Its fields stay 0 if the driver has none.
+    fn ethtool(&self, name: &str, command: u32) -> [u32; 9] {
+        let mut words: [u32; 9] = [command, 0, 0, 0, 0, 0, 0, 0, 0];
+        let _ = self.ask(name, libc::SIOCETHTOOL, &raw mut words as u64);
+        words
     }
 
     fn ask(&self, name: &str, what: libc::c_ulong, argument: u64) -> io::Result<u32> {

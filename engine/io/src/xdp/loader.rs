@@ -1,16 +1,19 @@
 //! The loader, a privileged process: attaches the XDP programs, and gives AF_XDP sockets to one
 //! node process after another.
 //!
-//! Invariants: programs stay attached between nodes, because attaching resets the link on many
-//! cards. Every answer follows a fresh look at the interface, so it says what runs now. The loader
-//! never reads a frame.
+//! Invariants: programs stay attached between nodes and between loaders, because attaching resets
+//! the link on many cards. Every answer follows a fresh look at the interface, so it says what runs
+//! now. The loader never reads a frame.
 //! Limits: [`BUSY_TIMEOUT`].
 
+use super::busy_poll::{BusyPoll, DeferredInterrupts, PolledQueue, Polling};
+use super::client_table::reset_clients;
 use super::feasibility::{Host, Plan};
 use super::interface_ioctls::Ioctls;
 use super::loader_protocol::{LoaderLink, READY, Report, Request, SOCKETS, greeting};
-use super::netlink::{self, Interface, Tag};
+use super::netlink::{self, Interface, Mode, Tag};
 use super::program::Program;
+use super::program_record::ProgramRecord;
 use super::{MTU_MAX, Redirect, doing, failing};
 use rustix::io::Errno;
 use rustix::net::xdp::{SocketAddrXdp, SocketAddrXdpFlags as Flags};
@@ -41,6 +44,8 @@ pub struct Loader {
 struct Kernel {
     ioctls: Ioctls,
     has_multi_buffer: bool,
+    programs: ProgramRecord,
+    interrupts: DeferredInterrupts,
 }
 
 /// One network interface: the addresses whose traffic goes through AF_XDP, and its XDP program.
@@ -62,6 +67,38 @@ struct Attached {
     /// The number of receive queues, counted from queue 0, for which the node has a socket.
     sockets: usize,
     is_zero_copy: bool,
+    /// Queue 0, while the node has a socket for it in native mode.
+    polled: Option<PolledQueue>,
+    /// The node's table of its TCP connections. It is kept until the node has ended.
+    clients: Option<OwnedFd>,
+}
+
+/// Removes the XDP programs that loaders with this socket have left attached.
+///
+/// # Errors
+/// If such a loader runs, or a capability is missing.
+pub fn detach_programs(socket: &Path) -> io::Result<()> {
+    if !ProgramRecord::path(socket).exists() {
+        return Ok(());
+    }
+    detach_earlier(&ProgramRecord::open(socket)?, &interfaces()?, &[])
+}
+
+/// Detaches the programs of earlier loaders, but for those in the drivers of the interfaces `kept`.
+/// Those in generic mode go in any case: that drops no link, and they can hinder a replacement on
+/// the interface below.
+fn detach_earlier(record: &ProgramRecord, all: &[Interface], kept: &[u32]) -> io::Result<()> {
+    for Interface { index, name, .. } in all {
+        // An interface that has vanished meanwhile has no program.
+        if let Ok(Some((mode, id))) = netlink::program(*index)
+            && record.contains(id)
+            && !(mode == Mode::Native && kept.contains(index))
+        {
+            let step = format!("detaching the XDP program from {name}");
+            netlink::detach(*index, mode).map_err(doing(step))?;
+        }
+    }
+    Ok(())
 }
 
 impl Loader {
@@ -70,13 +107,20 @@ impl Loader {
     /// # Errors
     /// If an interface cannot be served, a capability is missing, or the path is taken.
     pub fn start(path: &Path, redirects: &[Redirect]) -> io::Result<Self> {
-        let kernel = Kernel { ioctls: Ioctls::new()?, has_multi_buffer: has_multi_buffer()? };
+        let mut kernel = Kernel {
+            ioctls: Ioctls::new()?,
+            has_multi_buffer: has_multi_buffer()?,
+            programs: ProgramRecord::open(path)?,
+            interrupts: DeferredInterrupts::default(),
+        };
         let port = |it: &Redirect| Port { redirect: it.clone(), attached: None, refusal: None };
         let interfaces = interfaces()?;
+        let named = redirects.iter().flat_map(|it| kernel.ioctls.index(&it.interface));
+        detach_earlier(&kernel.programs, &interfaces, &Vec::from_iter(named))?;
         let mut ports = Vec::from_iter(redirects.iter().map(port));
         for (nth, redirect) in redirects.iter().enumerate() {
-            attach_below(&mut ports, nth, &kernel, &interfaces);
-            ports[nth].update(&kernel, &interfaces).map_err(on(redirect))?;
+            attach_below(&mut ports, nth, &mut kernel, &interfaces);
+            ports[nth].update(&mut kernel, &interfaces).map_err(on(redirect))?;
         }
         let listener = listen(path).map_err(doing(format!("listening at {}", path.display())))?;
         Ok(Self {
@@ -88,15 +132,32 @@ impl Loader {
         })
     }
 
-    /// Waits for a node and serves it until it ends. `refused` gets each new cause of a refusal.
+    /// What has to be undone before this process ends.
+    #[must_use]
+    pub fn deferred_interrupts(&self) -> DeferredInterrupts {
+        self.kernel.interrupts.clone()
+    }
+
+    /// Waits for a node, serves it until it ends, and resets the connections that it leaves. `warn`
+    /// gets each new cause of a refusal, and a failure to send resets.
     ///
     /// # Errors
     /// If no connection can be accepted.
-    pub fn serve_one(&mut self, mut refused: impl FnMut(&str)) -> io::Result<()> {
+    pub fn serve_one(&mut self, mut warn: impl FnMut(&str)) -> io::Result<()> {
         let link = LoaderLink::new(self.listener.accept()?.0)?;
+        let mut refused = |why: &str| warn(&format!("a node got no AF_XDP sockets: {why}"));
         // An error means that the node is gone.
         let _ = self.serve(&link, &mut refused);
-        self.ports.iter_mut().for_each(Port::clear);
+        for port in &mut self.ports {
+            let clients = port.attached.as_mut().and_then(|it| it.clients.take());
+            // The kernel must get the port's frames first: clients answer a reset at once.
+            port.clear();
+            if let Some((clients, server)) = clients.zip(port.redirect.tcp)
+                && let Err(error) = reset_clients(clients, server)
+            {
+                warn(&format!("the clients of a node that has ended were not all reset: {error}"));
+            }
+        }
         Ok(())
     }
 
@@ -104,8 +165,8 @@ impl Loader {
         let mut greetings = 0;
         loop {
             let text = link.receive()?.text;
-            let mut requests = (0..greetings)
-                .flat_map(|nth| [Request::Attach, Request::Check].map(|request| (nth, request)));
+            let mut requests =
+                (0..greetings).flat_map(|nth| Request::ALL.map(|request| (nth, request)));
             let (nth, request) = match requests.find(|(nth, it)| it.about(*nth) == text) {
                 Some(known) => known,
                 None if text == self.greeting && greetings < self.ports.len() => {
@@ -125,10 +186,11 @@ impl Loader {
             };
             let interfaces = interfaces();
             if let Ok(interfaces) = &interfaces {
-                attach_below(&mut self.ports, nth, &self.kernel, interfaces);
+                attach_below(&mut self.ports, nth, &mut self.kernel, interfaces);
             }
             let port = &mut self.ports[nth];
-            match port.answer(&self.kernel, interfaces, link, request).map_err(on(&port.redirect)) {
+            let answered = port.answer(&mut self.kernel, interfaces, link, request);
+            match answered.map_err(on(&port.redirect)) {
                 Ok(()) => port.refusal = None,
                 Err(error) => {
                     port.clear();
@@ -144,7 +206,7 @@ impl Loader {
 
 /// Updates the entry of `ports`, if any, for the parent interface of the nth entry. The parent must
 /// go first, because the kernel refuses a new XDP program below an interface that has one.
-fn attach_below(ports: &mut [Port], nth: usize, kernel: &Kernel, interfaces: &[Interface]) {
+fn attach_below(ports: &mut [Port], nth: usize, kernel: &mut Kernel, interfaces: &[Interface]) {
     let index = |port: &Port| kernel.ioctls.index(&port.redirect.interface).ok();
     let upper = index(&ports[nth]);
     let Some(parent) =
@@ -161,7 +223,7 @@ fn attach_below(ports: &mut [Port], nth: usize, kernel: &Kernel, interfaces: &[I
 impl Port {
     fn answer(
         &mut self,
-        kernel: &Kernel,
+        kernel: &mut Kernel,
         interfaces: io::Result<Vec<Interface>>,
         link: &LoaderLink,
         request: Request,
@@ -172,7 +234,7 @@ impl Port {
         match interfaces {
             Ok(interfaces) => self.update(kernel, &interfaces)?,
             // Failing to list the interfaces must not end connections; the next check retries.
-            Err(_) if request == Request::Check => {}
+            Err(_) if request != Request::Attach => {}
             Err(error) => return Err(error),
         }
         let is_same = |it: &&mut Attached| request == Request::Attach || it.sockets > 0;
@@ -181,25 +243,42 @@ impl Port {
         })?;
         let is_current =
             attached.sockets >= attached.plan.queues || attached.offer(kernel, link)?;
-        let report = attached.report();
+        let polling = match (request, &mut attached.polled) {
+            (Request::Check(wanted), Some(queue)) => {
+                let card = &self.redirect.interface;
+                let has_one_queue = attached.plan.queues == 1
+                    || wanted == BusyPoll::IfOneQueue && kernel.ioctls.scales_to_one_queue(card);
+                queue.update(card, wanted, has_one_queue)
+            }
+            _ => Polling::default(),
+        };
+        let report = attached.report(polling);
         link.send(&if is_current { report.to_string() } else { report.mode }, &[])
     }
 
     /// Replaces the XDP program if the interface has changed. Detaches it if no program can work.
-    fn update(&mut self, kernel: &Kernel, interfaces: &[Interface]) -> io::Result<()> {
-        let old = self.attached.take();
-        let Kernel { ioctls, has_multi_buffer } = kernel;
+    fn update(&mut self, kernel: &mut Kernel, interfaces: &[Interface]) -> io::Result<()> {
+        let plan = self.plan(kernel, interfaces);
+        if let Some(old) = self.attached.take() {
+            if let Ok(plan) = &plan
+                && old.fits(plan)
+            {
+                self.attached = Some(Attached { plan: plan.clone(), ..old });
+                return Ok(());
+            }
+            old.program.detach();
+        }
+        self.attached = Some(Attached::new(&self.redirect, plan?, &mut kernel.programs)?);
+        Ok(())
+    }
+
+    fn plan(&self, kernel: &Kernel, interfaces: &[Interface]) -> io::Result<Plan> {
+        let Kernel { ioctls, has_multi_buffer, .. } = kernel;
         let index = ioctls.index(&self.redirect.interface);
         let index = index.map_err(failing("finding it", "Check its name and driver: `ip link`"))?;
         let driver = &|name: &str| ioctls.driver(name);
         let host = Host { interfaces, driver, has_multi_buffer: *has_multi_buffer };
-        let plan = host.plan(&self.redirect, index).map_err(io::Error::other)?;
-        let fitting = old.filter(|old| old.fits(&plan));
-        self.attached = Some(match fitting {
-            Some(old) => Attached { plan, ..old },
-            None => Attached::new(&self.redirect, plan)?,
-        });
-        Ok(())
+        host.plan(&self.redirect, index).map_err(io::Error::other)
     }
 
     /// Gives the interface's frames back to the kernel.
@@ -208,17 +287,27 @@ impl Port {
             attached.program.clear();
             attached.sockets = 0;
             attached.is_zero_copy = true;
+            attached.polled = None;
         }
     }
 }
 
 impl Attached {
-    fn new(redirect: &Redirect, plan: Plan) -> io::Result<Self> {
+    fn new(redirect: &Redirect, plan: Plan, record: &mut ProgramRecord) -> io::Result<Self> {
         let tags = plan.tags.clone().map(Option::unwrap_or_default);
-        let program = Program::attach(redirect, &tags, plan.index, !plan.is_stacked)?;
+        let program = Program::attach(redirect, &tags, plan.index, !plan.is_stacked, record)?;
         let refusal = program.refusal.as_ref();
         let drawback = refusal.and_then(|reason| plan.drawback(&redirect.interface, reason));
-        Ok(Self { program, plan, tags, drawback, sockets: 0, is_zero_copy: true })
+        Ok(Self {
+            program,
+            plan,
+            tags,
+            drawback,
+            sockets: 0,
+            is_zero_copy: true,
+            polled: None,
+            clients: None,
+        })
     }
 
     /// True if the attached program also fits `plan`. A missing IP address does not count against
@@ -235,7 +324,7 @@ impl Attached {
         let queues = self.sockets as u32..self.plan.queues as u32;
         let sockets = queues.clone().map(|_| xdp_socket()).collect::<io::Result<Vec<_>>>()?;
         link.send(SOCKETS, &sockets)?;
-        let answer = link.receive()?;
+        let mut answer = link.receive()?;
         if let Some(why) = answer.refusal() {
             return Err(io::Error::other(why.to_owned()));
         }
@@ -243,13 +332,15 @@ impl Attached {
         if !is_current && self.tags.iter().any(|tags| !tags.is_empty()) {
             return Err(io::Error::other("this node cannot read VLAN tags. Upgrade it"));
         }
+        self.clients = answer.files.pop();
+        let is_native = self.program.mode == Mode::Native;
         let mut in_parts = Flags::empty();
         in_parts.set(Flags::XDP_USE_SG, is_current && kernel.has_multi_buffer);
         // Some drivers have zero copy only for packets in one frame.
         let jumbo = if self.plan.card_mtu > MTU_MAX { in_parts } else { Flags::empty() };
-        for (queue, socket) in queues.zip(&sockets) {
-            let bind = |flags| bind(socket, flags, (self.plan.index, queue));
-            let zero_copy = self.program.is_native.then(|| bind(Flags::XDP_ZEROCOPY | jumbo));
+        for (queue, socket) in queues.zip(sockets) {
+            let bind = |flags| bind(&socket, flags, (self.plan.index, queue));
+            let zero_copy = is_native.then(|| bind(Flags::XDP_ZEROCOPY | jumbo));
             let bound = match zero_copy {
                 Some(result @ (Ok(()) | Err(Errno::BUSY))) => result,
                 _ => {
@@ -259,15 +350,19 @@ impl Attached {
             };
             let remedy = "Stop any other program that uses AF_XDP on it, and see `dmesg`";
             bound.map_err(failing(format!("binding to queue {queue}"), remedy))?;
-            self.program.insert(queue, socket).map_err(doing("registering a socket"))?;
+            self.program.insert(queue, &socket).map_err(doing("registering a socket"))?;
             self.sockets += 1;
+            if queue == 0 && is_native {
+                self.polled = Some(PolledQueue::new(socket, &kernel.interrupts));
+            }
         }
         Ok(is_current)
     }
 
-    fn report(&self) -> Report {
-        let (hook, why) = match (self.program.is_native, self.plan.is_stacked, &self.drawback) {
-            (true, ..) => ("native", ""),
+    fn report(&self, polling: Polling) -> Report {
+        let (hook, why) = match (self.program.mode, self.plan.is_stacked, &self.drawback) {
+            (Mode::Native, ..) if polling.is_on => ("native", "; busy polling"),
+            (Mode::Native, ..) => ("native", ""),
             (_, true, _) => ("generic", "; it lies on another interface"),
             (.., None) => ("generic", "; its driver has no XDP"),
             (.., Some(_)) => ("generic", "; its driver refused the program"),
@@ -278,6 +373,8 @@ impl Attached {
             mtu: Some(self.plan.mtu),
             obstacle: self.plan.obstacle.clone(),
             drawback: self.drawback.clone(),
+            is_polled: Some(polling.is_on),
+            polling_drawback: polling.drawback,
         }
     }
 }
@@ -324,11 +421,9 @@ fn bind(socket: &OwnedFd, flags: Flags, (index, queue): (u32, u32)) -> Result<()
 /// Replaces the socket of a loader that has ended, and no other file.
 fn listen(path: &Path) -> io::Result<UnixListener> {
     let is_socket = fs::symlink_metadata(path).is_ok_and(|file| file.file_type().is_socket());
-    let is_refused = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
-    if is_socket && UnixStream::connect(path).is_err_and(is_refused) {
+    if is_socket && UnixStream::connect(path).is_err() {
         fs::remove_file(path)?;
     }
-    path.parent().map_or(Ok(()), fs::create_dir_all)?;
     let listener = socket(AddressFamily::UNIX, SocketType::STREAM)?;
     rustix::net::bind(&listener, &SocketAddrUnix::new(path)?)?;
     // Set the permissions before listening, so that no other user can connect in between.

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! node:   a greeting, or Attach, or Check    loader: a new socket for each queue that lacks one
-//! node:   the rings are set up               loader: a Report
+//! node:   rings are set up; its clients      loader: a Report
 //! ```
 //!
 //! A greeting lists all addresses whose traffic the node wants through AF_XDP; the nth greeting
@@ -14,7 +14,7 @@
 //! Release 0.2 knows only greetings, and is recognised by the bare words "sockets" and "ready".
 //! Limits: a message has [`MESSAGE_BYTES`]; [`TIMEOUT`].
 
-use super::{QUEUES_MAX, Redirect};
+use super::{BusyPoll, QUEUES_MAX, Redirect};
 use rustix::io::{Errno, retry_on_intr};
 use rustix::net::{
     RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, ReturnFlags, SendAncillaryBuffer,
@@ -44,14 +44,28 @@ pub(super) const READY: &str = "ready 2";
 pub(super) enum Request {
     /// The node has no sockets for the interface, and wants them.
     Attach,
-    /// The node has sockets, and asks whether they still get the interface's frames.
-    Check,
+    /// The node has sockets, asks whether they still get the interface's frames, and says whether
+    /// it wants to poll the card. A loader of release 0.4 knows only [`BusyPoll::Off`].
+    Check(BusyPoll),
 }
 
 impl Request {
+    pub(super) const ALL: [Self; 4] = [
+        Self::Attach,
+        Self::Check(BusyPoll::Off),
+        Self::Check(BusyPoll::IfOneQueue),
+        Self::Check(BusyPoll::Steered),
+    ];
+
     /// The text of this request for the nth interface of the node's configuration.
     pub(super) fn about(self, nth: usize) -> String {
-        format!("{} {nth}", if self == Self::Attach { "attach" } else { "check" })
+        let verb = match self {
+            Self::Attach => "attach",
+            Self::Check(BusyPoll::Off) => "check",
+            Self::Check(BusyPoll::IfOneQueue) => "poll",
+            Self::Check(BusyPoll::Steered) => "poll steered",
+        };
+        format!("{verb} {nth}")
     }
 }
 
@@ -66,27 +80,40 @@ pub(super) struct Report {
     pub(super) mtu: Option<usize>,
     pub(super) obstacle: Option<String>,
     pub(super) drawback: Option<String>,
+    /// Whether the node is to poll the card; `None` from a loader of release 0.4 or earlier.
+    pub(super) is_polled: Option<bool>,
+    pub(super) polling_drawback: Option<String>,
 }
 
 impl Report {
     pub(super) fn parse(text: &str) -> Self {
         let line = |nth| text.lines().nth(nth).filter(|line| !line.is_empty()).map(str::to_owned);
         let mtu = line(1).and_then(|mtu| mtu.parse().ok());
-        Self { mode: line(0).unwrap_or_default(), mtu, obstacle: line(2), drawback: line(3) }
+        Self {
+            mode: line(0).unwrap_or_default(),
+            mtu,
+            obstacle: line(2),
+            drawback: line(3),
+            is_polled: line(4).and_then(|is_polled| is_polled.parse().ok()),
+            polling_drawback: line(5),
+        }
     }
 }
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mtu = self.mtu.map(|mtu| mtu.to_string());
-        let rest = [&mtu, &self.obstacle, &self.drawback].map(|it| it.as_deref().unwrap_or(""));
+        let is_polled = self.is_polled.map(|is_polled| is_polled.to_string());
+        let rest = [&mtu, &self.obstacle, &self.drawback, &is_polled, &self.polling_drawback];
+        let rest = rest.map(|it| it.as_deref().unwrap_or(""));
         write!(f, "{}\n{}", self.mode, rest.join("\n"))
     }
 }
 
 pub(super) struct Message {
     pub(super) text: String,
-    pub(super) sockets: Vec<OwnedFd>,
+    /// The loader's sockets, or with [`READY`] the node's table of clients.
+    pub(super) files: Vec<OwnedFd>,
     /// True if the kernel dropped sockets, because this process may open no more files.
     pub(super) lacks_sockets: bool,
 }
@@ -121,13 +148,13 @@ impl LoaderLink {
         self.send(&format!("{REFUSED}{why}"), &[])
     }
 
-    pub(super) fn send(&self, text: &str, sockets: &[OwnedFd]) -> io::Result<()> {
+    pub(super) fn send(&self, text: &str, files: &[OwnedFd]) -> io::Result<()> {
         let mut message = text.as_bytes().to_vec();
         message.resize(MESSAGE_BYTES, b' ');
-        let sockets: Vec<_> = sockets.iter().map(AsFd::as_fd).collect();
+        let files: Vec<_> = files.iter().map(AsFd::as_fd).collect();
         let mut room = [MaybeUninit::uninit(); CONTROL_BYTES];
         let mut control = SendAncillaryBuffer::new(&mut room);
-        assert!(control.push(SendAncillaryMessage::ScmRights(&sockets)), "queues are bounded");
+        assert!(control.push(SendAncillaryMessage::ScmRights(&files)), "queues are bounded");
         let message = [IoSlice::new(&message)];
         let sent = retry_on_intr(|| sendmsg(&self.0, &message, &mut control, SendFlags::NOSIGNAL));
         sent.map(drop).map_err(|_| broken())
@@ -149,11 +176,11 @@ impl LoaderLink {
             _ => return Err(broken()),
         };
         let text = String::from_utf8_lossy(message.trim_ascii_end()).into_owned();
-        let sockets = match control.drain().next() {
-            Some(RecvAncillaryMessage::ScmRights(sockets)) => sockets.collect(),
+        let files = match control.drain().next() {
+            Some(RecvAncillaryMessage::ScmRights(files)) => files.collect(),
             _ => Vec::new(),
         };
-        Ok(Message { text, sockets, lacks_sockets })
+        Ok(Message { text, files, lacks_sockets })
     }
 }
 

@@ -10,9 +10,11 @@
 //! an operator has a sentence with the cause, then one with the remedy.
 //! Limits: Linux 5.9, Ethernet with up to two VLAN tags, IPv4 without options or fragments;
 //! [`QUEUES_MAX`] queues.
-//! Not here: TCP (transport/stack), what peers send (peers/); ARP and ICMP (the kernel).
+//! Not here: TCP (transport/user_tcp), what peers send (peers/); ARP and ICMP (the kernel).
 //! Source: Linux, Documentation/networking/af_xdp.rst.
 
+mod busy_poll;
+mod client_table;
 mod counters;
 mod device;
 mod feasibility;
@@ -22,16 +24,19 @@ mod loader_protocol;
 mod netlink;
 pub(crate) mod packet_headers;
 mod program;
+mod program_record;
 mod socket;
 mod socket_setup;
 
+pub use busy_poll::{BusyPoll, DeferredInterrupts};
+pub(crate) use client_table::{CLIENTS_MAX, ClientState};
 pub use counters::Counts;
 pub use device::Device;
 pub(crate) use device::{Link, frame_buffer};
 pub(crate) use interface_ioctls::Ioctls;
-pub use loader::Loader;
-pub(crate) use socket::{FRAME_BYTES, set_option};
-pub use socket_setup::{SocketSetup, State};
+pub use loader::{Loader, detach_programs};
+pub(crate) use socket::set_option;
+pub use socket_setup::{SocketSetup, State, memory_bytes};
 
 use std::fmt;
 use std::io;
@@ -44,6 +49,9 @@ pub const QUEUES_MAX: usize = 128;
 /// frames.
 const MTU_MAX: usize = 1_500;
 
+/// Room for a peer's datagram with all its headers.
+pub(crate) const UDP_FRAME_BYTES: usize = 2_048;
+
 /// The local addresses on one interface whose traffic the XDP program redirects to the node's
 /// AF_XDP sockets, past the kernel's IP stack.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,6 +59,16 @@ pub struct Redirect {
     pub interface: String,
     pub tcp: Option<SocketAddrV4>,
     pub udp: Option<SocketAddrV4>,
+    /// Whether the node wants to poll the card. The loader goes by the node's requests instead.
+    pub busy_poll: BusyPoll,
+}
+
+impl Redirect {
+    /// For a node that lets the card interrupt.
+    #[must_use]
+    pub fn new(interface: &str, tcp: Option<SocketAddrV4>, udp: Option<SocketAddrV4>) -> Self {
+        Self { interface: interface.to_owned(), tcp, udp, busy_poll: BusyPoll::Off }
+    }
 }
 
 impl fmt::Display for Redirect {

@@ -1,12 +1,14 @@
-//! The interfaces of the calling thread's network namespace, and how they are stacked. sysfs is not
-//! used, because it shows the namespace in which it was mounted.
+//! The interfaces of the calling thread's network namespace: how they are stacked, their XDP
+//! programs and their interrupts. sysfs shows the namespace in which it was mounted instead.
 //!
 //! Limits: [`ATTEMPTS`], [`DATAGRAM_BYTES`], [`REASON_CHARS`].
-//! Source: rtnetlink(7), linux/if_link.h.
+//! Source: rtnetlink(7), linux/if_link.h, linux/netdev.h.
 
 use super::socket::set_option;
 use rustix::io::retry_on_intr;
-use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType};
+use rustix::net::{
+    AddressFamily, Protocol, RecvFlags, SendFlags, SocketFlags, SocketType, netlink,
+};
 use std::io;
 use std::net::Ipv4Addr;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
@@ -27,9 +29,32 @@ const IFLA_VLAN_ID: u16 = 1;
 const IFLA_VLAN_PROTOCOL: u16 = 5;
 const IFLA_XDP_FD: u16 = 1;
 const IFLA_XDP_FLAGS: u16 = 3;
+const IFLA_XDP_DRV_PROG_ID: u16 = 5;
+const IFLA_XDP_SKB_PROG_ID: u16 = 6;
 const XDP_FLAGS_UPDATE_IF_NOEXIST: u32 = 1;
-const XDP_FLAGS_DRV_MODE: u32 = 1 << 2;
 const NLMSGERR_ATTR_MSG: u16 = 1;
+const NETDEV_CMD_NAPI_SET: u8 = 14;
+const NETDEV_A_NAPI_ID: u16 = 2;
+const NETDEV_A_NAPI_DEFER_HARD_IRQS: u16 = 5;
+const NETDEV_A_NAPI_GRO_FLUSH_TIMEOUT: u16 = 6;
+
+/// Where an XDP program runs. The values are the kernel's flags.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Mode {
+    /// In the kernel, before its IP stack.
+    Generic = 1 << 1,
+    /// In the driver, before the kernel allocates a socket buffer.
+    Native = 1 << 2,
+}
+
+/// How long a receive queue's interrupt stays off after a poll.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Deferral {
+    /// The polls without a packet after which the interrupt is switched on again.
+    pub(super) empty_polls: u32,
+    /// The time after which a timer polls, if no thread has.
+    pub(super) timeout_ns: u32,
+}
 
 /// A VLAN tag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,25 +100,73 @@ pub(super) fn interfaces() -> io::Result<Vec<Interface>> {
     Ok(interfaces)
 }
 
-/// The kernel's message on why a driver refuses an XDP program, if there is one. bpf(2) returns
-/// only an error number, so the refused attachment is repeated through netlink.
-pub(super) fn reason_of_refusal(index: u32, program: &OwnedFd) -> Option<String> {
-    let attach = |fd: RawFd, flags: u32| {
-        let flags = encode(IFLA_XDP_FLAGS, &(flags | XDP_FLAGS_DRV_MODE).to_ne_bytes());
-        let xdp = [encode(IFLA_XDP_FD, &fd.to_ne_bytes()), flags].concat();
-        let link = [&[0; 4][..], &index.to_ne_bytes(), &[0; 8], &encode(libc::IFLA_XDP, &xdp)];
-        let socket = send(libc::RTM_SETLINK, libc::NLM_F_ACK, &link.concat()).ok()?;
-        Some(receive(&socket, &mut vec![0; DATAGRAM_BYTES]).ok()?.to_vec())
-    };
-    // The answer has a header, an error number, the request's header, and attributes.
-    let answer = attach(program.as_raw_fd(), XDP_FLAGS_UPDATE_IF_NOEXIST)?;
-    if u32_at(&answer, HEADER_BYTES)? == 0 {
-        // The driver has accepted the program this time. Detach it, or it would outlive the loader.
-        attach(-1, 0);
-        return None;
+/// The mode and the id of the XDP program on an interface, if it has one.
+pub(super) fn program(index: u32) -> io::Result<Option<(Mode, u32)>> {
+    let filter = encode(libc::IFLA_EXT_MASK, &libc::RTEXT_FILTER_SKIP_STATS.to_ne_bytes());
+    let answer = ask(None, libc::RTM_GETLINK, &about_link(index, &filter))?;
+    let xdp = answer.get(LINK_BYTES..).and_then(|all| attribute(all, libc::IFLA_XDP));
+    let modes = [(Mode::Native, IFLA_XDP_DRV_PROG_ID), (Mode::Generic, IFLA_XDP_SKB_PROG_ID)];
+    Ok(modes.into_iter().find_map(|(mode, name)| Some((mode, u32_at(attribute(xdp?, name)?, 0)?))))
+}
+
+/// Attaches a program, which stays when this process ends. If the interface has one already, that
+/// is an error unless `replaces` is set.
+pub(super) fn attach(index: u32, program: &OwnedFd, mode: Mode, replaces: bool) -> io::Result<()> {
+    let condition = if replaces { 0 } else { XDP_FLAGS_UPDATE_IF_NOEXIST };
+    set_program(index, program.as_raw_fd(), mode as u32 | condition)
+}
+
+pub(super) fn detach(index: u32, mode: Mode) -> io::Result<()> {
+    set_program(index, -1, mode as u32)
+}
+
+fn set_program(index: u32, program: RawFd, flags: u32) -> io::Result<()> {
+    let program = encode(IFLA_XDP_FD, &program.to_ne_bytes());
+    let flags = encode(IFLA_XDP_FLAGS, &flags.to_ne_bytes());
+    let xdp = encode(libc::IFLA_XDP, &[program, flags].concat());
+    ask(None, libc::RTM_SETLINK, &about_link(index, &xdp)).map(drop)
+}
+
+/// Sets the deferral of one NAPI instance, which needs Linux 6.13.
+pub(super) fn set_deferral(napi: u32, deferral: Deferral) -> io::Result<()> {
+    let header = |command: u8| vec![command, 1, 0, 0];
+    let name = encode(libc::CTRL_ATTR_FAMILY_NAME as u16, b"netdev\0\0");
+    let request = [header(libc::CTRL_CMD_GETFAMILY as u8), name].concat();
+    let answer = ask(Some(netlink::GENERIC), libc::GENL_ID_CTRL as u16, &request)?;
+    let family = answer.get(4..).and_then(|all| attribute(all, libc::CTRL_ATTR_FAMILY_ID as u16));
+    let family = family.and_then(|id| u16_at(id, 0)).ok_or(io::ErrorKind::InvalidData)?;
+    let request = [
+        header(NETDEV_CMD_NAPI_SET),
+        encode(NETDEV_A_NAPI_ID, &napi.to_ne_bytes()),
+        encode(NETDEV_A_NAPI_DEFER_HARD_IRQS, &deferral.empty_polls.to_ne_bytes()),
+        encode(NETDEV_A_NAPI_GRO_FLUSH_TIMEOUT, &deferral.timeout_ns.to_ne_bytes()),
+    ];
+    ask(Some(netlink::GENERIC), family, &request.concat()).map(drop)
+}
+
+/// A request about one interface: `ifinfomsg`, and attributes.
+fn about_link(index: u32, attributes: &[u8]) -> Vec<u8> {
+    [&[0; 4][..], &index.to_ne_bytes(), &[0; 8], attributes].concat()
+}
+
+/// Sends a request, and returns the first answer without its header. An error has the kernel's
+/// message, if there is one. The protocol `None` is that of routing.
+fn ask(protocol: Option<Protocol>, kind: u16, request: &[u8]) -> io::Result<Vec<u8>> {
+    let socket = send(protocol, kind, libc::NLM_F_ACK, request)?;
+    let mut datagram = vec![0; DATAGRAM_BYTES];
+    let answer = receive(&socket, &mut datagram)?;
+    let body = answer.get(HEADER_BYTES..).ok_or(io::ErrorKind::InvalidData)?;
+    let is_error = u16_at(answer, 4) == Some(libc::NLMSG_ERROR as u16);
+    let errno = u32_at(body, 0).filter(|_| is_error).map_or(0, |negated| -negated.cast_signed());
+    if errno == 0 {
+        return Ok(body.to_vec());
     }
-    let reason = attribute(answer.get(2 * HEADER_BYTES + 4..)?, NLMSGERR_ATTR_MSG)?;
-    Some(text(&reason[..reason.len().min(REASON_CHARS)]))
+    // An error has its number, the request's header, and attributes.
+    let error = io::Error::from_raw_os_error(errno);
+    Err(match body.get(4 + HEADER_BYTES..).and_then(|all| attribute(all, NLMSGERR_ATTR_MSG)) {
+        Some(why) => io::Error::new(error.kind(), text(&why[..why.len().min(REASON_CHARS)])),
+        None => error,
+    })
 }
 
 fn interface(message: &[u8]) -> Option<Interface> {
@@ -148,9 +221,9 @@ fn encode(name: u16, value: &[u8]) -> Vec<u8> {
 }
 
 /// Sends a request on a new socket, on which the answer arrives.
-fn send(kind: u16, flags: i32, request: &[u8]) -> io::Result<OwnedFd> {
+fn send(protocol: Option<Protocol>, kind: u16, flags: i32, request: &[u8]) -> io::Result<OwnedFd> {
     let family = AddressFamily::NETLINK;
-    let socket = rustix::net::socket_with(family, SocketType::RAW, SocketFlags::CLOEXEC, None)?;
+    let socket = rustix::net::socket_with(family, SocketType::RAW, SocketFlags::CLOEXEC, protocol)?;
     // With these options an error comes with its message, and without a copy of the request.
     for option in [libc::NETLINK_EXT_ACK, libc::NETLINK_CAP_ACK] {
         set_option(socket.as_raw_fd(), (libc::SOL_NETLINK, option), &1_i32)?;
@@ -175,7 +248,7 @@ fn dump(kind: u16, request: &[u8]) -> io::Result<Vec<Vec<u8>>> {
 
 /// One attempt of [`dump`]. Returns `None` if the kernel's list changed meanwhile.
 fn try_dump(kind: u16, request: &[u8]) -> io::Result<Option<Vec<Vec<u8>>>> {
-    let socket = send(kind, libc::NLM_F_DUMP, request)?;
+    let socket = send(None, kind, libc::NLM_F_DUMP, request)?;
     let mut messages = Vec::new();
     let mut datagram = vec![0; DATAGRAM_BYTES];
     loop {

@@ -1,11 +1,12 @@
 //! The XDP program and its map of sockets, assembled here so that a build needs no BPF compiler.
 //!
 //! Invariants: a frame passes to the kernel if it does not match, if no queue has a socket, or if
-//! it belongs to a connection that the kernel has accepted. The program is detached when its link's
-//! descriptor closes.
+//! it belongs to a connection that the kernel has accepted. The program stays attached when this
+//! process ends; the kernel takes a socket out of its map when the socket closes.
 //! Source: RFC 9669 (instructions), bpf(2), bpf-helpers(7).
 
-use super::netlink::{Tag, reason_of_refusal};
+use super::netlink::{self, Mode, Tag};
+use super::program_record::ProgramRecord;
 use super::socket::{PREFIX_BYTES, wants_timestamps};
 use super::{Redirect, checked, doing, failing};
 use std::io;
@@ -17,14 +18,10 @@ const MAP_UPDATE_ELEM: i32 = 2;
 const MAP_DELETE_ELEM: i32 = 3;
 const PROG_LOAD: i32 = 5;
 const OBJ_GET_INFO_BY_FD: i32 = 15;
-const LINK_CREATE: i32 = 28;
 const MAP_TYPE_XSKMAP: u32 = 17;
 const PROG_TYPE_XDP: u32 = 6;
 /// The program accepts packets in several buffers (Linux 5.18). Drivers demand it for jumbo frames.
 const XDP_HAS_FRAGS: u32 = 1 << 5;
-const ATTACH_XDP: u32 = 37;
-const GENERIC_MODE: u32 = 1 << 1;
-const DRIVER_MODE: u32 = 1 << 2;
 
 const LOAD_8: u8 = 0x71;
 const LOAD_16: u8 = 0x69;
@@ -66,52 +63,59 @@ type Step = (u8, (u8, u8), i16, i32);
 /// A program that is attached to an interface.
 pub(super) struct Program {
     map: OwnedFd,
-    link: OwnedFd,
-    /// True if the program runs in the driver, before the kernel allocates a socket buffer.
-    pub(super) is_native: bool,
+    id: u32,
+    /// The interface's index.
+    index: u32,
+    pub(super) mode: Mode,
     /// The kernel's reason why the driver refused the program, if the driver was asked.
     pub(super) refusal: Option<String>,
 }
 
 impl Program {
     /// `tags` are the VLAN tags of TCP and of UDP frames. The driver is asked only if `try_native`.
+    /// A program in the driver that `record` knows is replaced.
     pub(super) fn attach(
         redirect: &Redirect,
         tags: &[Vec<Tag>; 2],
         index: u32,
         try_native: bool,
+        record: &mut ProgramRecord,
     ) -> io::Result<Self> {
         let map = create(MAP_CREATE, [pair(MAP_TYPE_XSKMAP, 4), pair(4, TIMESTAMPS_KEY + 1)]);
         let remedy = "Give the loader CAP_BPF and CAP_NET_ADMIN";
         let map = map.map_err(failing("creating a BPF map", remedy))?;
-        // Probe with an invalid descriptor: a kernel that supports XDP links rejects the
-        // descriptor, an older one the command.
-        let probe = bpf(LINK_CREATE, [pair(u32::MAX, index), pair(ATTACH_XDP, 0)]);
-        if probe.is_err_and(|error| error.raw_os_error() == Some(libc::EINVAL)) {
-            return Err(io::Error::other("this kernel has no XDP links. Use Linux 5.9 or later"));
-        }
         let program = load(&assemble(redirect, tags, &map))?;
-        let target = pair(program.as_raw_fd() as u32, index);
-        let link = |mode| create(LINK_CREATE, [target, pair(ATTACH_XDP, mode)]);
-        let refusal = match try_native.then(|| link(DRIVER_MODE)).transpose() {
-            Ok(Some(link)) => return Ok(Self { map, link, is_native: true, refusal: None }),
+        let id = id_of(&program)?;
+        record.add(id)?;
+        let earlier = netlink::program(index)?.filter(|(_, id)| record.contains(*id));
+        let replaces = earlier.is_some_and(|(mode, _)| mode == Mode::Native);
+        let native = try_native.then(|| netlink::attach(index, &program, Mode::Native, replaces));
+        let refusal = match native.transpose() {
+            Ok(Some(())) => return Ok(Self { map, id, index, mode: Mode::Native, refusal: None }),
             Ok(None) => None,
-            Err(error) => reason_of_refusal(index, &program).or_else(|| Some(error.to_string())),
+            Err(error) => Some(error.to_string()),
         };
-        let link = link(GENERIC_MODE).map_err(failing(
+        earlier.map_or(Ok(()), |(mode, _)| netlink::detach(index, mode))?;
+        netlink::attach(index, &program, Mode::Generic, false).map_err(failing(
             "attaching the XDP program",
-            "Look for another on it, above or below it (`ip link`): an interface takes only one",
+            "Look for another on it, above or below it (`ip link`): an interface takes only one. \
+             `ip link set CARD xdp off` removes one that was left behind",
         ))?;
-        Ok(Self { map, link, is_native: false, refusal })
+        Ok(Self { map, id, index, mode: Mode::Generic, refusal })
     }
 
-    /// True if the program is still on the interface with this index. A BPF link ends with its
-    /// interface, and a new interface may get the same index.
+    /// True if the program is still on the interface with this index, which a new interface may
+    /// have got meanwhile. If the kernel cannot be asked just now, it is taken to be.
     pub(super) fn is_on(&self, index: u32) -> bool {
-        // `struct bpf_link_info`, whose fifth word is the index, or 0 once the link has ended.
-        let mut about = [0_u32; 6];
-        let link = pair(self.link.as_raw_fd() as u32, size_of_val(&about) as u32);
-        bpf(OBJ_GET_INFO_BY_FD, [link, &raw mut about as u64]).is_ok() && about[4] == index
+        let is_own = |found| found == Some((self.mode, self.id));
+        index == self.index && netlink::program(index).ok().is_none_or(is_own)
+    }
+
+    pub(super) fn detach(self) {
+        if netlink::program(self.index).is_ok_and(|found| found == Some((self.mode, self.id))) {
+            // If this fails, the next attachment replaces the program.
+            let _ = netlink::detach(self.index, self.mode);
+        }
     }
 
     pub(super) fn insert(&self, queue: u32, socket: &OwnedFd) -> io::Result<()> {
@@ -132,6 +136,14 @@ impl Program {
     }
 }
 
+fn id_of(program: &OwnedFd) -> io::Result<u32> {
+    // `struct bpf_prog_info` begins with the type and the id.
+    let mut about = [0_u32; 2];
+    let asked = pair(program.as_raw_fd() as u32, size_of_val(&about) as u32);
+    bpf(OBJ_GET_INFO_BY_FD, [asked, &raw mut about as u64])?;
+    Ok(about[1])
+}
+
 fn load(code: &[u64]) -> io::Result<OwnedFd> {
     let kind = pair(PROG_TYPE_XDP, code.len() as u32);
     let licence = c"Apache-2.0".as_ptr() as u64;
@@ -143,9 +155,10 @@ fn load(code: &[u64]) -> io::Result<OwnedFd> {
             return doing(step)(error);
         }
         // Before Linux commit d75e30dddf73 the verifier refused the check of a frame's length.
-        failing(step, "Give the loader CAP_PERFMON, or use a kernel from October 2023 or later")(
-            error,
-        )
+        failing(
+            step,
+            "Give the loader CAP_PERFMON, or use Linux 6.1 from October 2023 or a later one",
+        )(error)
     })
 }
 
@@ -351,7 +364,7 @@ mod tests {
     fn redirects(tags: &[Tag], frame: &[u8]) -> io::Result<bool> {
         const PROG_TEST_RUN: i32 = 10;
         let map = create(MAP_CREATE, [pair(MAP_TYPE_XSKMAP, 4), pair(4, 1)])?;
-        let redirect = Redirect { interface: String::new(), tcp: Some(ORDERS), udp: None };
+        let redirect = Redirect::new("", Some(ORDERS), None);
         let mut code = assemble(&redirect, &[tags.into(), Vec::new()], &map);
         // The socket map is empty, so a matching frame gets the action for a queue without a
         // socket. That action therefore shows that the frame matched.
@@ -368,7 +381,7 @@ mod tests {
 
     #[test]
     fn no_store_writes_a_part_of_a_stack_slot() {
-        let redirect = Redirect { interface: String::new(), tcp: Some(ORDERS), udp: Some(ORDERS) };
+        let redirect = Redirect::new("", Some(ORDERS), Some(ORDERS));
         let any_file = std::fs::File::open("/dev/null").unwrap().into();
         let code = assemble(&redirect, &[Vec::new(), Vec::new()], &any_file);
         // The low three bits of an opcode are its class; classes 2 and 3 store.

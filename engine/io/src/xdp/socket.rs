@@ -2,8 +2,8 @@
 //!
 //! Invariants: a frame belongs to the kernel from the fill or transmit ring until the receive or
 //! completion ring returns it. Each ring holds all frames of its direction, so no push fails.
-//! Limits: [`FRAMES`] frames of [`FRAME_BYTES`] in each direction. A longer packet arrives in
-//! several frames, or before Linux 6.6 not at all.
+//! Limits: [`Frames`] of [`FRAME_BYTES`]. A longer packet arrives in several frames, or before
+//! Linux 6.6 not at all.
 
 use super::{checked, doing, failing};
 use crate::clock::{monotonic, namespace_offset_ns};
@@ -19,8 +19,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use zerocopy::FromBytes;
 
-pub(crate) const FRAME_BYTES: usize = 2_048;
-const FRAMES: usize = 2_048;
+/// The memory of a frame. With half as much, igb and ixgbe round the space behind the kernel's
+/// headroom down to 1 KiB, and lose every longer packet in zero-copy mode.
+const FRAME_BYTES: usize = 4_096;
+/// The least number of frames for a direction that is used.
+const FRAMES_MIN: usize = 2_048;
+/// Receive frames beyond those in the card's own ring: the packets that can wait for the node.
+const WAITING_FRAMES: usize = 1_024;
 /// The XDP program puts this many bytes in front of a packet: its timestamp, and eight zeros. The
 /// zeros lie where every redirected packet has its EtherType, so no client can forge a prefix.
 pub(super) const PREFIX_BYTES: usize = 16;
@@ -28,6 +33,27 @@ pub(super) const PREFIX_BYTES: usize = 16;
 const WANTS_TIMESTAMPS: (i32, i32) = (libc::SOL_SOCKET, libc::SO_TIMESTAMP);
 /// Frames that one system call sends in copy mode.
 const SEND_BATCH: usize = 32;
+
+/// The numbers of a socket's frames.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Frames {
+    receive: usize,
+    transmit: usize,
+}
+
+impl Frames {
+    /// For a queue of a card whose receive ring has `card_ring` descriptors. In zero-copy mode the
+    /// driver needs a frame for each, and asks to be woken without end while it lacks one. Only
+    /// queue 0 transmits.
+    pub(super) fn of(queue: usize, card_ring: usize) -> Self {
+        let receive = FRAMES_MIN.max(card_ring + WAITING_FRAMES);
+        Self { receive, transmit: if queue == 0 { FRAMES_MIN } else { 0 } }
+    }
+
+    pub(super) fn bytes(self) -> usize {
+        (self.receive + self.transmit) * FRAME_BYTES
+    }
+}
 
 pub(super) struct Socket {
     fill: Ring<u64>,
@@ -38,6 +64,7 @@ pub(super) struct Socket {
     frames: Mapping,
     /// Offsets of the transmit frames that are ours.
     free: Vec<u64>,
+    counts: Frames,
     /// The arrival of the last packet that was taken.
     arrived: Nanos,
     /// What to add to a packet's timestamp, to get the time on this process's clock.
@@ -46,14 +73,14 @@ pub(super) struct Socket {
 
 impl Socket {
     /// Sets up a socket that is not bound yet. This needs no capability.
-    pub(super) fn new(fd: OwnedFd) -> io::Result<Self> {
+    pub(super) fn new(fd: OwnedFd, counts: Frames) -> io::Result<Self> {
         let raw = fd.as_raw_fd();
-        let bytes = 2 * FRAMES * FRAME_BYTES;
+        let bytes = counts.bytes();
         set_option(raw, WANTS_TIMESTAMPS, &1_i32).map_err(doing("asking for timestamps"))?;
         let frames = Mapping::anonymous(bytes)?;
         let region = [frames.at::<u8>(0) as u64, bytes as u64, FRAME_BYTES as u64];
         set_option(raw, (libc::SOL_XDP, libc::XDP_UMEM_REG), &region).map_err(failing(
-            "locking 8 MiB for each queue",
+            format!("locking {} MiB for a queue", bytes >> 20),
             "Raise the node's LimitMEMLOCK (ulimit -l)",
         ))?;
         let mut offsets = [xdp_ring_offset { producer: 0, consumer: 0, desc: 0, flags: 0 }; 4];
@@ -63,27 +90,30 @@ impl Socket {
         checked(unsafe {
             libc::getsockopt(raw, libc::SOL_XDP, libc::XDP_MMAP_OFFSETS, into, &raw mut length)
         })?;
+        const RECEIVE_RING: (i32, i64) = (libc::XDP_RX_RING, libc::XDP_PGOFF_RX_RING);
+        const TRANSMIT_RING: (i32, i64) = (libc::XDP_TX_RING, libc::XDP_PGOFF_TX_RING);
         let [receive, transmit, fill, completion] = offsets;
         let fill_page = libc::XDP_UMEM_PGOFF_FILL_RING as i64;
         let completion_page = libc::XDP_UMEM_PGOFF_COMPLETION_RING as i64;
         let offset = |frame| (frame * FRAME_BYTES) as u64;
         let mut socket = Self {
-            fill: Ring::new(raw, libc::XDP_UMEM_FILL_RING, fill_page, fill)?,
-            receive: Ring::new(raw, libc::XDP_RX_RING, libc::XDP_PGOFF_RX_RING, receive)?,
-            transmit: Ring::new(raw, libc::XDP_TX_RING, libc::XDP_PGOFF_TX_RING, transmit)?,
+            fill: Ring::new(raw, (libc::XDP_UMEM_FILL_RING, fill_page), fill, counts.receive)?,
+            receive: Ring::new(raw, RECEIVE_RING, receive, counts.receive)?,
+            transmit: Ring::new(raw, TRANSMIT_RING, transmit, counts.transmit)?,
             completion: Ring::new(
                 raw,
-                libc::XDP_UMEM_COMPLETION_RING,
-                completion_page,
+                (libc::XDP_UMEM_COMPLETION_RING, completion_page),
                 completion,
+                counts.transmit,
             )?,
             fd: Arc::new(fd),
             frames,
-            free: (FRAMES..2 * FRAMES).map(offset).collect(),
+            free: (counts.receive..counts.receive + counts.transmit).map(offset).collect(),
+            counts,
             arrived: Nanos(0),
             clock_offset_ns: namespace_offset_ns(),
         };
-        (0..FRAMES).for_each(|frame| socket.fill.push(offset(frame)));
+        (0..counts.receive).for_each(|frame| socket.fill.push(offset(frame)));
         Ok(socket)
     }
 
@@ -91,18 +121,26 @@ impl Socket {
         self.fd.as_raw_fd()
     }
 
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.counts.bytes()
+    }
+
     pub(super) fn descriptor(&self) -> Arc<OwnedFd> {
         Arc::clone(&self.fd)
+    }
+
+    /// If the loader has switched busy polling on, this runs the driver's receive loop on the
+    /// calling thread. Otherwise it wakes the driver, if that has asked for it.
+    pub(super) fn run_driver(&self) {
+        // SAFETY: no memory is named. After a failure, the next call tries again.
+        unsafe { libc::recv(self.readiness(), std::ptr::null_mut(), 0, libc::MSG_DONTWAIT) };
     }
 
     /// The first frame of the oldest received packet, and its timestamp if it has one.
     pub(super) fn peek(&mut self) -> Option<(&[u8], Option<Nanos>)> {
         let Some(frame) = self.receive.peek(0) else {
             if self.fill.needs_wakeup() {
-                // SAFETY: no memory is named. A failure leaves the flag set for the next call.
-                unsafe {
-                    libc::recv(self.readiness(), std::ptr::null_mut(), 0, libc::MSG_DONTWAIT)
-                };
+                self.run_driver();
             }
             return None;
         };
@@ -149,6 +187,11 @@ impl Socket {
         !self.free.is_empty()
     }
 
+    /// True if the card has sent every frame that was queued.
+    pub(super) fn has_sent_all(&mut self) -> bool {
+        self.can_transmit() && self.free.len() == self.counts.transmit
+    }
+
     /// Queues a frame, after [`Socket::can_transmit`].
     pub(super) fn transmit<R>(&mut self, bytes: usize, write: impl FnOnce(&mut [u8]) -> R) -> R {
         assert!(bytes <= FRAME_BYTES, "a packet fits in a frame");
@@ -183,28 +226,42 @@ fn split_prefix(frame: &[u8]) -> (&[u8], Option<Nanos>) {
 
 /// True if the node that has set this socket up reads timestamps in front of its packets.
 pub(super) fn wants_timestamps(socket: &OwnedFd) -> bool {
-    let (level, option) = WANTS_TIMESTAMPS;
+    option(socket, WANTS_TIMESTAMPS) != 0
+}
+
+/// The value of a socket option that is an integer; 0 if the kernel lacks it.
+pub(super) fn option(socket: &OwnedFd, (level, option): (i32, i32)) -> i32 {
     let mut value = 0_i32;
     let mut length = size_of_val(&value) as u32;
     let into = (&raw mut value).cast();
     // SAFETY: the kernel writes at most `length` bytes, which are ours.
     unsafe { libc::getsockopt(socket.as_raw_fd(), level, option, into, &raw mut length) };
-    value != 0
+    value
 }
 
 /// A ring shared with the kernel. This process is either its only producer or its only consumer.
 struct Ring<T> {
     memory: Mapping,
     offsets: xdp_ring_offset,
+    /// The number of entries, a power of two, less one.
+    mask: usize,
     entries: PhantomData<T>,
 }
 
 impl<T: Copy> Ring<T> {
-    fn new(fd: RawFd, option: i32, page: i64, offsets: xdp_ring_offset) -> io::Result<Self> {
-        set_option(fd, (libc::SOL_XDP, option), &(FRAMES as u32))
+    /// A ring that holds `frames`. `option` makes it, and `page` is where it is mapped from.
+    fn new(
+        fd: RawFd,
+        (option, page): (i32, i64),
+        offsets: xdp_ring_offset,
+        frames: usize,
+    ) -> io::Result<Self> {
+        let size = frames.next_power_of_two();
+        set_option(fd, (libc::SOL_XDP, option), &(size as u32))
             .map_err(doing("creating a ring"))?;
-        let memory = Mapping::of(fd, page, offsets.desc as usize + FRAMES * size_of::<T>());
-        Ok(Self { memory: memory.map_err(doing("mapping a ring"))?, offsets, entries: PhantomData })
+        let memory = Mapping::of(fd, page, offsets.desc as usize + size * size_of::<T>());
+        let memory = memory.map_err(doing("mapping a ring"))?;
+        Ok(Self { memory, offsets, mask: size - 1, entries: PhantomData })
     }
 
     fn word(&self, offset: u64) -> &AtomicU32 {
@@ -221,7 +278,7 @@ impl<T: Copy> Ring<T> {
     }
 
     fn entry(&self, cursor: u64, ahead: usize) -> *mut T {
-        let index = (self.load(cursor) as usize + ahead) % FRAMES;
+        let index = (self.load(cursor) as usize + ahead) & self.mask;
         self.memory.at(self.offsets.desc as usize + index * size_of::<T>())
     }
 
@@ -254,4 +311,18 @@ pub(crate) fn set_option<T>(fd: RawFd, (level, option): (i32, i32), value: &T) -
     let bytes = size_of::<T>() as u32;
     // SAFETY: the kernel reads the value, which is borrowed for the call.
     checked(unsafe { libc::setsockopt(fd, level, option, at, bytes) }).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_queue_has_more_frames_than_the_cards_ring_and_only_the_first_transmits() {
+        for card_ring in [0, 256, 2_048, 4_096, 8_160] {
+            let [first, second] = [0, 1].map(|queue| Frames::of(queue, card_ring));
+            assert!(first.receive >= card_ring + WAITING_FRAMES, "{card_ring}");
+            assert_eq!([second.receive, second.transmit], [first.receive, 0]);
+        }
+    }
 }

@@ -3,14 +3,14 @@
 //! or an interface has gone and returned.
 //!
 //! Inputs -> outputs: the loader's answers -> the sockets and the [`State`] of each [`Device`].
-//! Invariants: a failure on one interface does not affect the others. Lost sockets are closed one
-//! interval later, so that the TCP stack can still send its resets through them.
+//! Invariants: a failure on one interface does not affect the others. Lost sockets are closed when
+//! the TCP stack has sent its resets through them, or one interval later.
 //! Limits: [`INTERVAL`], [`BACKOFF`], [`DROPS_LAST`].
 
 use super::interface_ioctls::Ioctls;
 use super::loader_protocol::{LoaderLink, Message, READY, Report, Request, SOCKETS, greeting};
-use super::socket::Socket;
-use super::{Device, Redirect, failing};
+use super::socket::{Frames, Socket};
+use super::{BusyPoll, Device, Redirect, failing};
 use rustix::net::sockopt::{socket_error, xdp_statistics};
 use std::io;
 use std::os::fd::OwnedFd;
@@ -27,9 +27,12 @@ const BACKOFF: Duration = Duration::from_secs(10);
 /// How long a dropped frame counts as recent.
 const DROPS_LAST: Duration = Duration::from_secs(60);
 
+/// How often the setup thread looks whether the TCP stack has sent its resets.
+const RESETS_INTERVAL: Duration = Duration::from_millis(1);
+
 const START_IT: &str = "Start it: `systemctl start gavel-xdp`, or `gaveld --xdp-loader`";
 
-/// Whether and how AF_XDP serves an interface. `obstacle` and `drawback` are messages for the
+/// Whether and how AF_XDP serves an interface. The obstacle and the drawbacks are messages for the
 /// operator: a sentence with the cause, then one with the remedy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct State {
@@ -41,6 +44,10 @@ pub struct State {
     /// Why the XDP program runs in the slower generic mode, although the network card's driver may
     /// support native mode.
     pub drawback: Option<String>,
+    /// True if a thread of the node polls the card.
+    pub is_polled: bool,
+    /// Why frames wait for interrupts or timers, if an operator can cure that.
+    pub polling_drawback: Option<String>,
     /// True if frames for the node were dropped in the last minute.
     pub has_recent_drops: bool,
 }
@@ -67,6 +74,23 @@ struct Port {
     /// The device's count of dropped frames, and when it last rose.
     last_drop: Option<(u64, Instant)>,
     retry_at: Instant,
+    /// The descriptors of the card's receive ring for which the sockets were sized.
+    card_ring: usize,
+    /// True if the loader knows requests for busy polling.
+    can_ask_to_poll: bool,
+    /// The device's count of rounds at the last check.
+    rounds: u64,
+}
+
+/// The memory that the frames for an interface will take; 0 if there is no such interface.
+#[must_use]
+pub fn memory_bytes(interface: &str) -> u64 {
+    let Some(ioctls) = Ioctls::new().ok().filter(|it| it.index(interface).is_ok()) else {
+        return 0;
+    };
+    let card_ring = ioctls.receive_ring(interface);
+    let queues = 0..ioctls.driver(interface).channels.unwrap_or(1);
+    queues.map(|queue| Frames::of(queue, card_ring).bytes() as u64).sum()
 }
 
 impl SocketSetup {
@@ -85,6 +109,9 @@ impl SocketSetup {
                 drops: 0,
                 last_drop: None,
                 retry_at: Instant::now(),
+                card_ring: 0,
+                can_ask_to_poll: false,
+                rounds: 0,
             })
         };
         let ports = redirects.iter().map(port).collect::<io::Result<_>>()?;
@@ -105,13 +132,13 @@ impl SocketSetup {
     /// Waits for the next interval or the loader's exit, and brings every device up to date.
     /// `changed` is called for each interface whose [`State::mode`] or [`State::obstacle`] changed.
     pub fn follow(&mut self, mut changed: impl FnMut(&Redirect, &State)) {
+        self.ports.iter().for_each(Port::close_if_lost);
         // poll(2) ignores a negative descriptor. The loader sends only replies, so its connection
         // is readable here only when it has been closed.
         let fd = self.link.as_ref().map_or(-1, LoaderLink::readiness);
         let mut watched = libc::pollfd { fd, events: libc::POLLIN, revents: 0 };
         // SAFETY: the kernel writes to one pollfd, which is ours.
         let has_ended = unsafe { libc::poll(&raw mut watched, 1, INTERVAL.as_millis() as i32) } > 0;
-        self.ports.iter_mut().for_each(Port::close_if_lost);
         if self.link.is_some() {
             if has_ended || self.check().is_err() {
                 self.disconnect(&format!("the loader has ended. {START_IT}"));
@@ -162,8 +189,10 @@ impl SocketSetup {
         };
         for (nth, port) in self.ports.iter_mut().enumerate() {
             if port.state.mode.is_some() {
-                port.ask(link, &Request::Check.about(nth))?;
+                let wanted = port.wanted_polling();
+                port.ask(link, &Request::Check(wanted).about(nth))?;
                 port.check_sockets();
+                port.check_ring();
             } else if port.retry_at <= Instant::now() {
                 port.ask(link, &Request::Attach.about(nth))?;
             }
@@ -190,10 +219,10 @@ impl Port {
         let mut is_old = false;
         if answer.text.starts_with("sockets") {
             is_old = answer.text != SOCKETS;
-            match set_up(answer) {
+            match self.set_up(answer) {
                 Ok(all) => {
                     sockets = all;
-                    link.send(READY, &[])?;
+                    link.send(READY, std::slice::from_ref(self.device.client_table()))?;
                 }
                 Err(error) => link.refuse(error)?,
             }
@@ -206,13 +235,60 @@ impl Port {
             self.lose(format!("the loader refused: {why}"));
             return Ok(is_old);
         }
-        let Report { mode, mtu, obstacle, drawback } = Report::parse(&answer.text);
+        let Report { mode, mtu, obstacle, drawback, is_polled, polling_drawback } =
+            Report::parse(&answer.text);
         let own_mtu = || Ioctls::new()?.mtu(&self.redirect.interface);
         self.device.set_mtu(mtu.map_or_else(own_mtu, Ok)?);
         self.sockets.extend(sockets.iter().map(Socket::descriptor));
         self.device.add(sockets)?;
-        self.state = State { mode: Some(mode), obstacle, drawback, has_recent_drops: false };
+        self.can_ask_to_poll = is_polled.is_some();
+        let is_polled = is_polled == Some(true);
+        self.device.meter().is_polled.set(is_polled.into());
+        let mode = Some(mode);
+        self.state = State {
+            mode,
+            obstacle,
+            drawback,
+            is_polled,
+            polling_drawback,
+            has_recent_drops: false,
+        };
         Ok(is_old)
+    }
+
+    /// No polling while the tile does not run, as during recovery: the card needs its interrupts
+    /// then.
+    fn wanted_polling(&mut self) -> BusyPoll {
+        let rounds = self.device.meter().rounds.get();
+        let is_running = std::mem::replace(&mut self.rounds, rounds) != rounds;
+        if self.can_ask_to_poll && is_running { self.redirect.busy_poll } else { BusyPoll::Off }
+    }
+
+    /// Sets up the memory and the rings of the sockets that the loader has sent.
+    fn set_up(&mut self, offer: Message) -> io::Result<Vec<Socket>> {
+        if offer.lacks_sockets {
+            let what = "a socket did not reach the node. Raise its LimitNOFILE (ulimit -n)";
+            return Err(io::Error::other(what));
+        }
+        if self.sockets.is_empty() {
+            self.card_ring = Ioctls::new()?.receive_ring(&self.redirect.interface);
+        }
+        let queues = (self.sockets.len()..).zip(offer.files);
+        queues.map(|(queue, fd)| Socket::new(fd, Frames::of(queue, self.card_ring))).collect()
+    }
+
+    /// Gives the sockets up if the card's receive ring has outgrown them in zero-copy mode.
+    fn check_ring(&mut self) {
+        let name = &self.redirect.interface;
+        let bytes = |card_ring| Frames::of(0, card_ring).bytes();
+        let has_grown = |ioctls: Ioctls| bytes(ioctls.receive_ring(name)) > bytes(self.card_ring);
+        if self.state.mode.as_ref().is_some_and(|mode| mode.contains("zero copy"))
+            && Ioctls::new().is_ok_and(has_grown)
+        {
+            let why =
+                format!("the receive ring of {name} has grown. The node attaches again by itself");
+            self.lose(why);
+        }
     }
 
     /// Counts the frames that the kernel has dropped, and gives the sockets up if it has unbound
@@ -237,10 +313,19 @@ impl Port {
         self.state = State { obstacle: Some(obstacle), ..State::default() };
     }
 
-    fn close_if_lost(&mut self) {
-        if self.state.mode.is_none() {
-            self.device.close();
+    fn close_if_lost(&self) {
+        let meter = self.device.meter();
+        if self.state.mode.is_some() || meter.sockets.get() == 0 {
+            return;
         }
+        let began = Instant::now();
+        while self.redirect.tcp.is_some()
+            && meter.withdrawals_answered.get() != meter.withdrawals.get()
+            && began.elapsed() < INTERVAL
+        {
+            std::thread::park_timeout(RESETS_INTERVAL);
+        }
+        self.device.close();
     }
 
     /// Copies the state to the device, for readers. Returns true if `mode` or `obstacle` changed.
@@ -254,13 +339,4 @@ impl Port {
         let old = self.device.replace_state(self.state.clone());
         (&old.mode, &old.obstacle) != (&self.state.mode, &self.state.obstacle)
     }
-}
-
-/// Sets up the memory and the rings of the sockets that the loader has sent.
-fn set_up(offer: Message) -> io::Result<Vec<Socket>> {
-    if offer.lacks_sockets {
-        let what = "a socket did not reach the node. Raise its LimitNOFILE (ulimit -n)";
-        return Err(io::Error::other(what));
-    }
-    offer.sockets.into_iter().map(Socket::new).collect()
 }

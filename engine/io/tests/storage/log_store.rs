@@ -3,7 +3,7 @@
 
 use gavel_contract::{BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentNo, StoreFaultKind};
 use gavel_io::storage::{
-    DurableMode, FileLogStore, LogDirectory, SegmentReader, StoreOptions, UringFlavour,
+    DurableMode, FileLogStore, LogDirectory, SegmentReader, StoreOptions, Submission, UringFlavour,
 };
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -28,6 +28,16 @@ fn ways() -> Vec<StoreOptions> {
         for &uring in flavours {
             ways.push(StoreOptions { mode, uring, ..options.clone() });
         }
+    }
+    // A disk that cannot be polled is written by a worker.
+    for (mode, submission) in [
+        (DurableMode::UringFdatasync, Submission::ByWorker),
+        (DurableMode::UringDsync, Submission::ByWorker),
+        (DurableMode::UringDsync, Submission::Polled),
+    ] {
+        let housekeeping_cpus = gavel_io::cpu::allowed_cpus();
+        let uring = UringFlavour::Coop;
+        ways.push(StoreOptions { mode, uring, submission, housekeeping_cpus, ..options.clone() });
     }
     ways
 }

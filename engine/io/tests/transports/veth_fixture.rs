@@ -140,7 +140,7 @@ pub(crate) fn bypass(
     udp: Option<SocketAddrV4>,
 ) -> Running {
     let folder = tempfile::tempdir().unwrap();
-    let redirects = [Redirect { interface: interface.into(), tcp, udp }];
+    let redirects = [Redirect::new(interface, tcp, udp)];
     let path = folder.path().join("socket");
     let mut loader = Loader::start(&path, &redirects).unwrap();
     let loader = thread::spawn(move || {

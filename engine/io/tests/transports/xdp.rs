@@ -3,7 +3,7 @@
 use crate::server_fixture::{Kind, Server, TIMEOUT, connect, send_all};
 use crate::veth_fixture::{CLIENT, ETHERNET, Network, ORDERS, can_bypass, kernel_count, run};
 use gavel_contract::{Ingress, Received};
-use gavel_io::xdp::{Loader, Redirect, SocketSetup};
+use gavel_io::xdp::{Loader, Redirect, SocketSetup, detach_programs};
 use gavel_types::ConnId;
 use smoltcp::wire::{IpProtocol, Ipv4Packet, TcpPacket, TcpSeqNumber};
 use std::fs::File;
@@ -196,10 +196,10 @@ fn a_lost_segment_is_sent_again() {
 }
 
 #[test]
-fn without_the_loader_clients_are_reset_and_come_back_through_the_kernel() {
+fn when_the_node_hangs_up_its_idle_clients_are_reset_and_come_back_through_the_kernel() {
     let Some((mut server, mut client, _)) = connected() else { return };
     let loader = server.network.as_mut().unwrap().loader.take().unwrap().hang_up();
-    client.write_all(b"order").unwrap();
+    // The stack is not told, as if its process had died, and the client sends nothing.
     assert_eq!(client.read(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionReset);
     drop(loader);
     let mut client = server.connect();
@@ -212,7 +212,7 @@ fn a_loader_serves_one_node_after_another_and_names_what_is_wrong() {
     let Some(_network) = can_bypass().then(Network::new) else { return };
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("socket");
-    let on = |name: &str| [Redirect { interface: name.into(), tcp: Some(ORDERS), udp: None }];
+    let on = |name: &str| [Redirect::new(name, Some(ORDERS), None)];
     let refusal = |name| Loader::start(&path, &on(name)).err().unwrap().to_string();
     assert!(refusal("absent").starts_with("interface absent: finding it"));
     assert!(refusal("lo").contains("not an Ethernet interface"));
@@ -234,4 +234,59 @@ fn a_loader_serves_one_node_after_another_and_names_what_is_wrong() {
         assert_eq!(state("wire").mode.unwrap(), "native, copy mode, queues: 2");
     }
     assert_eq!(serving.join().unwrap(), 1, "a lasting cause is reported once");
+}
+
+#[test]
+fn a_program_outlives_its_loader_until_the_next_replaces_it_or_it_is_detached() {
+    let Some(_network) = can_bypass().then(Network::new) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("socket");
+    let wire = [Redirect::new("wire", Some(ORDERS), None)];
+    let program = || {
+        let shown = std::process::Command::new("ip").args(["link", "show", "wire"]).output();
+        let shown = String::from_utf8(shown.unwrap().stdout).unwrap();
+        shown.lines().find(|line| line.contains("prog/xdp")).map(str::to_owned)
+    };
+    drop(Loader::start(&path, &wire).unwrap());
+    let first = program().unwrap();
+    let stranger = Loader::start(&folder.path().join("other"), &wire).err().unwrap();
+    assert!(stranger.to_string().contains("an interface takes only one"), "{stranger}");
+    assert_eq!(program().unwrap(), first);
+    let second = Loader::start(&path, &wire).unwrap();
+    assert_ne!(program().unwrap(), first);
+    assert!(detach_programs(&path).is_err(), "a loader runs");
+    drop(second);
+    detach_programs(&path).unwrap();
+    assert_eq!(program(), None);
+}
+
+#[test]
+fn a_burst_behind_a_slow_link_with_a_short_queue_arrives_whole_and_with_few_losses() {
+    const BYTES: usize = 200_000;
+    let Some((mut server, mut client, conn)) = connected() else { return };
+    // The queue is at the client's end, because AF_XDP sends past the server's own.
+    run("ip link add slow up type veth peer name behind");
+    run("ip link add switch up type bridge");
+    for line in [
+        "ip address flush dev wire",
+        "ip link set wire address 02:00:00:00:00:03 master switch",
+        "ip link set slow master switch",
+        "ip link set behind address 02:00:00:00:00:02 up",
+        "ip address add 198.18.0.2/24 dev behind",
+        "tc qdisc add dev slow root tbf rate 10mbit burst 4k limit 6k",
+    ] {
+        run(line);
+    }
+    let bytes: Vec<u8> = (0..BYTES).map(|at| (at % 251) as u8).collect();
+    let reader = std::thread::spawn(move || {
+        let mut back = vec![0; BYTES];
+        client.read_exact(&mut back).map(|()| back)
+    });
+    send_all(&mut server.egress, conn, &bytes);
+    assert!(reader.join().unwrap().unwrap() == bytes);
+    let shown =
+        std::process::Command::new("tc").args(["-s", "qdisc", "show", "dev", "slow"]).output();
+    let shown = String::from_utf8(shown.unwrap().stdout).unwrap();
+    let dropped = shown.split_once("dropped ").unwrap().1.split(',').next().unwrap();
+    assert!((1..BYTES / 1_460 / 2).contains(&dropped.parse().unwrap()), "{shown}");
 }

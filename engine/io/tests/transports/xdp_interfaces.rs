@@ -96,7 +96,7 @@ fn an_interface_below_the_one_with_the_address_is_refused() {
     for (kind, stack, why) in cases {
         let Some(network) = network_with(kind) else { return };
         network.run_on_server(&format!("{stack}; {TO_UPPER}"));
-        let wire = [Redirect { interface: "wire".into(), tcp: Some(ORDERS), udp: None }];
+        let wire = [Redirect::new("wire", Some(ORDERS), None)];
         let folder = tempfile::tempdir().unwrap();
         let refusal = network.on_server(|| Loader::start(&folder.path().join("s"), &wire).err());
         assert_eq!(refusal.unwrap().to_string(), format!("interface wire: {why}"));
@@ -109,8 +109,8 @@ fn orders_can_use_an_interface_that_lies_on_the_one_of_the_peers() {
     let on_wire = "ip address add 198.18.1.1/24 dev wire";
     network.run_on_server(&format!("{MACVLAN}; {TO_UPPER}; {on_wire}"));
     let redirects = [
-        Redirect { interface: "upper".into(), tcp: Some(ORDERS), udp: None },
-        Redirect { interface: "wire".into(), tcp: None, udp: "198.18.1.1:9020".parse().ok() },
+        Redirect::new("upper", Some(ORDERS), None),
+        Redirect::new("wire", None, "198.18.1.1:9020".parse().ok()),
     ];
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("socket");

@@ -13,7 +13,8 @@ pub(crate) fn watch(redirects: &[Redirect], devices: &[Device]) {
 
 pub(crate) fn figures() -> Vec<Bypass> {
     let figures = |(redirect, device): &(Redirect, Device)| {
-        let State { mode, obstacle, drawback, has_recent_drops } = device.state();
+        let State { mode, obstacle, drawback, is_polled, polling_drawback, has_recent_drops } =
+            device.state();
         let counts = device.counts();
         Bypass {
             interface: redirect.interface.clone(),
@@ -26,6 +27,8 @@ pub(crate) fn figures() -> Vec<Bypass> {
             dropped_frames: counts.dropped_frames,
             dropped_recently: has_recent_drops,
             lacks_timestamps: counts.lacks_timestamps,
+            busy_polling: is_polled,
+            polling_drawback,
             orders: redirect.tcp.map(|_| BypassedOrders {
                 received_bytes: counts.received_bytes,
                 sent_bytes: counts.sent_bytes,

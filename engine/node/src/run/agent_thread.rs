@@ -6,7 +6,7 @@
 //! Not here: what agents do; how a tile waits for work (idle_strategy.rs).
 
 use super::idle_strategy::Idler;
-use gavel_config::{Tile, TileCpu};
+use gavel_config::{Idle, Tile, TileCpu};
 use gavel_contract::{Agent, Clock};
 use gavel_io::{allocation_guard, cpu};
 use std::sync::Arc;
@@ -64,6 +64,7 @@ pub(super) fn start(
     placed: impl FnOnce(Result<(), String>) + Send + 'static,
 ) -> std::io::Result<Running> {
     let cpu = tile.cpu;
+    let spins = tile.idle == Idle::Spin;
     let builder = thread::Builder::new().name(format!("gavel-{}", tile.name));
     let progress = Arc::new(AtomicU32::new(0));
     let published = Arc::clone(&progress);
@@ -77,7 +78,11 @@ pub(super) fn start(
         if !is_pinned {
             return;
         }
-        cpu::shorten_slice();
+        // The scheduler favours the thread with the shorter slice. A kernel worker on the CPU of a
+        // tile that never sleeps would often wait for the next tick.
+        if !spins {
+            cpu::shorten_slice();
+        }
         if agents.iter().any(|agent| agent.name() == "executor") {
             crate::poison::crash_report::runs_executor();
         }

@@ -84,7 +84,12 @@ impl Banner {
             storage::DurableMode::Thread => DurableMode::Thread.name(),
             storage::DurableMode::Inline => "a write to memory",
         };
-        self.add("durable by", mode);
+        let submission = match store.submission() {
+            storage::Submission::Direct => "",
+            storage::Submission::ByWorker => ", submitted on a housekeeping CPU",
+            storage::Submission::Polled => ", polled",
+        };
+        self.add("durable by", &format!("{mode}{submission}"));
         store.notes().iter().chain(&medium.remark).for_each(|note| self.add("", note));
         let rule = match medium.keeps {
             _ if start.settings.cluster.is_some() => {

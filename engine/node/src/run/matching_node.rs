@@ -78,7 +78,7 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
         return Err(reexec(None, &start.cpus));
     }
     banner.storage(start, &storage.directory, &store);
-    let Transport { ingress, egress, peers, readiness, names } =
+    let Transport { ingress, egress, peers, readiness, names, memory } =
         order_transport_setup::open(start, &life.clock)?;
     names.iter().for_each(|name| banner.add("transport", name));
     let address = ingress.local_address();
@@ -95,6 +95,7 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     let mut recovered =
         storage.recover((start, &life.clock), (&settings.plan, make), ports, peers)?;
     recovered.readiness.extend(readiness);
+    recovered.node.handles.memory.extend(memory);
     crash_report::follow_commit(recovered.node.handles.commit.clone());
     applied_high_water_mark::keep_noting(&settings.data_dir).map_err(no_thread)?;
     startup::answer_peers(&settings.data_dir);

@@ -9,9 +9,12 @@ use crate::feed;
 use crate::observe::xdp_status;
 use crate::start::Start;
 use gavel_config::Settings;
+use gavel_contract::MemoryLine;
 use gavel_io::clock::SystemClock;
 use gavel_io::tcp::{self, TcpEgress, TcpIngress};
-use gavel_io::xdp::{Device, Loader, Redirect, SocketSetup, State};
+use gavel_io::transport::stack_bytes;
+use gavel_io::xdp::{self, Device, Loader, Redirect, SocketSetup, State};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use std::os::fd::RawFd;
 use std::path::Path;
 
@@ -24,6 +27,8 @@ pub(crate) struct Transport {
     pub(crate) readiness: Vec<RawFd>,
     /// The transports in use, for the start's output.
     pub(crate) names: Vec<String>,
+    /// What AF_XDP and its TCP stack have allocated.
+    pub(crate) memory: Vec<MemoryLine>,
 }
 
 pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Failure> {
@@ -42,10 +47,14 @@ pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Fail
     let mut readiness = vec![ingress.readiness()];
     let mut peers = None;
     let mut names = Vec::new();
+    let mut memory = Vec::new();
     for (redirect, device) in start.redirects.iter().zip(devices(start)?) {
         names.extend(device.state().mode.map(|mode| format!("AF_XDP for {redirect} ({mode})")));
         readiness.push(device.readiness());
+        memory.push(MemoryLine { what: "frames of AF_XDP", bytes: device.memory_bytes() as usize });
         if redirect.tcp.is_some() {
+            let bytes = stack_bytes(plan.session.connections(), transport.buffer_bytes) as usize;
+            memory.push(MemoryLine { what: "TCP buffers of AF_XDP", bytes });
             tcp::bypass(&mut ingress, &mut egress, device.clone(), transport.buffer_bytes);
         }
         peers = redirect.udp.map(|_| device).or(peers);
@@ -57,7 +66,7 @@ pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Fail
     });
     names.push(if ring.is_some() { "kernel TCP, io_uring" } else { "kernel TCP, epoll" }.into());
     readiness.extend(ring);
-    Ok(Transport { ingress, egress, peers, readiness, names })
+    Ok(Transport { ingress, egress, peers, readiness, names, memory })
 }
 
 /// The AF_XDP device of each configured interface. Starts a thread that replaces lost sockets.
@@ -104,6 +113,7 @@ fn log_change(redirect: &Redirect, state: &State) {
 
 fn log_drawback(state: &State) {
     state.drawback.iter().for_each(|why| event!(TransportFallback, "no native XDP: {why}"));
+    state.polling_drawback.iter().for_each(|why| event!(TransportFallback, "interrupts: {why}"));
 }
 
 /// `gaveld --xdp-loader`: runs until it is killed.
@@ -113,11 +123,26 @@ pub(crate) fn run_loader(path: &Path, redirects: &[Redirect]) -> Result<(), Fail
         return Err(Failure::usage("--xdp-loader needs xdp.orders or xdp.peers"));
     }
     let mut loader = Loader::start(path, redirects).map_err(failure)?;
+    let interrupts = loader.deferred_interrupts();
+    let mut signals =
+        signal_hook::iterator::Signals::new([SIGHUP, SIGINT, SIGTERM]).map_err(failure)?;
+    let end_on_signal = move || {
+        for signal in signals.forever() {
+            interrupts.restore_all(|| _ = signal_hook::low_level::emulate_default_handler(signal));
+        }
+    };
+    let signals = std::thread::Builder::new().name("gavel-signals".into());
+    signals.spawn(end_on_signal).map_err(exit::no_thread)?;
     events::announce(Kind::Serving, &format!("AF_XDP loader at {}", path.display()));
     // If the notification is lost, systemd acts on its own timeouts.
     let _ = sd_notify::notify(&[sd_notify::NotifyState::Ready]);
     loop {
-        let refused = |why: &str| event!(TransportFallback, "a node got no AF_XDP sockets: {why}");
-        loader.serve_one(refused).map_err(failure)?;
+        loader.serve_one(|what| event!(TransportFallback, "{what}")).map_err(failure)?;
     }
+}
+
+/// `gaveld --xdp-detach`.
+pub(crate) fn detach_programs(path: &Path) -> Result<(), Failure> {
+    xdp::detach_programs(path)
+        .map_err(|error| Failure::new(exit::ADDRESS, format!("AF_XDP: {error}")))
 }

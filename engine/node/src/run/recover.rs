@@ -206,17 +206,28 @@ fn store_options(start: &Start) -> StoreOptions {
         journal.segment_bytes,
     );
     options.housekeeping_cpus.clone_from(&start.topology.housekeeping);
+    let disk = storage::DiskQueue::below(&settings.data_dir);
     match settings.durable_mode {
         DurableMode::Auto if storage::is_in_memory(&settings.data_dir) => {
             options.mode = storage::DurableMode::Inline;
         }
-        // Keep the default mode. uring-dsync would save a wake-up, but its completion runs in a
-        // kernel worker that is bound to one CPU, and waits a scheduler tick whenever a thread
-        // spins there.
+        DurableMode::Auto if disk.is_some_and(storage::DiskQueue::needs_no_flush) => {
+            options.mode = storage::DurableMode::UringDsync;
+        }
+        // With uring-dsync, a kernel worker that is bound to one CPU would flush the disk's cache,
+        // and wait for a scheduler tick whenever a thread is busy there.
         DurableMode::Auto => {}
         DurableMode::UringDsync => options.mode = storage::DurableMode::UringDsync,
         DurableMode::UringFdatasync => options.mode = storage::DurableMode::UringFdatasync,
         DurableMode::Thread => options.mode = storage::DurableMode::Thread,
+    }
+    if start.topology.spins("journal") {
+        let can_poll = options.mode == storage::DurableMode::UringDsync
+            && disk.is_some_and(storage::DiskQueue::can_be_polled);
+        options.submission =
+            if can_poll { storage::Submission::Polled } else { storage::Submission::ByWorker };
+        // The tile looks for completions in every round, so the kernel need not interrupt it.
+        options.uring = storage::UringFlavour::Coop;
     }
     options
 }

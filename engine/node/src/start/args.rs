@@ -47,6 +47,9 @@ pub(crate) struct Args {
     /// Run the privileged AF_XDP loader for a node with this configuration, in place of the node.
     #[arg(long, conflicts_with = "ready_file")]
     pub(crate) xdp_loader: bool,
+    /// Remove the XDP programs that the loader leaves attached when it ends, then exit.
+    #[arg(long, conflicts_with_all = ["ready_file", "xdp_loader", "check"])]
+    pub(crate) xdp_detach: bool,
     /// Validate the configuration and the topology, then exit.
     #[arg(long)]
     pub(crate) check: bool,

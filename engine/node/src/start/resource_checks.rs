@@ -12,6 +12,7 @@ use gavel_book::Book;
 use gavel_config::{AdminListen, ClusterSettings, Idle, Settings};
 use gavel_contract::{BookPlan, Machine, Plan};
 use gavel_io::resource_limits::{Bound, Confines, MemoryBound};
+use gavel_io::xdp::{self, Redirect};
 use gavel_pipeline::FeedHistory;
 
 /// Memory for rings, connections, the program itself and its kernel structures (bytes).
@@ -60,7 +61,7 @@ pub(crate) fn check(start: &Start) -> Verdict {
     let tiles = &start.topology.tiles;
     let plan = &start.settings.plan;
     let needs = Needs {
-        memory_bytes: memory_bytes(plan) + tcp_stack_bytes(&start.settings),
+        memory_bytes: memory_bytes(plan) + bypass_bytes(start),
         parse_bytes: parser_memory_cap::set(&start.text, start.keys.len()),
         threads: (tiles.len() + usize::from(plan.feed.is_some())) as u64
             + other_threads(&start.settings),
@@ -87,11 +88,12 @@ fn other_threads(settings: &Settings) -> u64 {
     NODE_THREADS + admin + member + optional
 }
 
-/// Memory of the TCP stack's buffers, if there is one.
-fn tcp_stack_bytes(Settings { transport, plan, .. }: &Settings) -> u64 {
-    let bytes =
-        gavel_io::transport::stack_bytes(plan.session.connections(), transport.buffer_bytes);
-    if transport.orders_interface.is_some() { bytes } else { 0 }
+/// Memory of AF_XDP's frames and of the TCP stack's buffers.
+fn bypass_bytes(Start { settings, redirects, .. }: &Start) -> u64 {
+    let connections = settings.plan.session.connections();
+    let stack = gavel_io::transport::stack_bytes(connections, settings.transport.buffer_bytes);
+    let bytes = |it: &Redirect| xdp::memory_bytes(&it.interface) + it.tcp.map_or(0, |_| stack);
+    redirects.iter().map(bytes).sum()
 }
 
 /// Estimates the memory that a node with this plan uses once its shadow is running.

@@ -1,8 +1,8 @@
 //! Checks the `[xdp]` section against the node's addresses and topology.
 
 use super::path_expansion::Origin;
-use gavel_config::{ConfigError, Settings, Topology};
-use gavel_io::xdp::Redirect;
+use gavel_config::{BusyPollSetting, ConfigError, Settings, Topology};
+use gavel_io::xdp::{BusyPoll, Redirect};
 use std::net::SocketAddr;
 
 /// The interfaces and addresses whose traffic `[xdp]` sends through AF_XDP, checked against the
@@ -35,11 +35,17 @@ pub(crate) fn redirects(
         let what = format!("needs the agents gateway and {agent} on one tile");
         Err(refuse(key, &what, "Change node.topology, for example to \"appliance\""))
     };
+    let busy_poll = |agent| match settings.transport.busy_poll {
+        _ if !topology.is_some_and(|topology| topology.spins(agent)) => BusyPoll::Off,
+        BusyPollSetting::Auto => BusyPoll::IfOneQueue,
+        BusyPollSetting::Steered => BusyPoll::Steered,
+        BusyPollSetting::Off => BusyPoll::Off,
+    };
     let mut redirects = Vec::new();
     if let Some(interface) = settings.transport.orders_interface.clone() {
         beside_gateway("orders", "egress")?;
         let tcp = specific("orders", settings.listen, "orders.listen")?;
-        redirects.push(Redirect { interface, tcp, udp: None });
+        redirects.push(Redirect { interface, tcp, udp: None, busy_poll: busy_poll("gateway") });
     }
     if let Some(interface) = settings.transport.peers_interface.clone() {
         let Some(cluster) = &settings.cluster else {
@@ -58,7 +64,10 @@ pub(crate) fn redirects(
                     .or_else(|_| beside_gateway("peers", "replicator"))?;
                 both.udp = udp;
             }
-            None => redirects.push(Redirect { interface, tcp: None, udp }),
+            None => {
+                let busy_poll = busy_poll("replicator");
+                redirects.push(Redirect { interface, tcp: None, udp, busy_poll });
+            }
         }
     }
     Ok(redirects)

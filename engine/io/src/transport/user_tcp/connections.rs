@@ -6,8 +6,10 @@
 //! Limits: [`SPARE`].
 
 use super::super::connection_slots::slot_of;
+use super::loss_detection::LossDetection;
 use super::receive_times::Arrivals;
 use super::smoltcp_device::Acknowledgement;
+use crate::xdp::CLIENTS_MAX;
 use crate::xdp::packet_headers::Route;
 use gavel_types::{ConnId, Nanos};
 use smoltcp::iface::{SocketHandle, SocketSet};
@@ -31,10 +33,11 @@ pub(super) enum Phase {
 pub(super) struct Connection {
     pub(super) set: SocketSet<'static>,
     handle: SocketHandle,
-    client: Option<SocketAddrV4>,
+    pub(super) client: Option<SocketAddrV4>,
     pub(super) route: Route,
     pub(super) sent: Acknowledgement,
-    /// The approximate sequence number of the client's next byte.
+    pub(super) losses: LossDetection,
+    /// The sequence number of the client's last byte, or of its SYN.
     pub(super) expected: TcpSeqNumber,
     pub(super) phase: Phase,
     pub(super) arrivals: Arrivals,
@@ -57,6 +60,7 @@ impl Connection {
             client: None,
             route,
             sent: Acknowledgement::default(),
+            losses: LossDetection::new(TcpSeqNumber(0), 0),
             expected: TcpSeqNumber(0),
             phase: Phase::Free,
             arrivals: Arrivals::new(),
@@ -90,6 +94,7 @@ pub(super) struct Table {
 impl Table {
     pub(super) fn new(connections_max: usize, buffer_bytes: usize) -> Self {
         let count = connections_max + SPARE;
+        assert!(count <= CLIENTS_MAX, "the loader can reset every connection");
         Self {
             entries: (0..count).map(|_| Connection::new(buffer_bytes)).collect(),
             // A map that is at most half full clears its tombstones in place.

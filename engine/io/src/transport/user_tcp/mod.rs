@@ -3,11 +3,14 @@
 //! Inputs -> outputs: frames -> events and bytes of connections; bytes -> frames.
 //! Invariants: the cost of a segment does not depend on the number of connections. A connection
 //! gets an id only after its handshake. If the device loses its sockets, all connections are reset.
-//! Limits: [`FRAMES_PER_ROUND`], [`HANDSHAKE_NS`], [`LINGER_NS`]. No congestion control: at most
-//! one buffer of a connection is in flight.
+//! Limits: [`FRAMES_PER_ROUND`], [`HANDSHAKE_NS`], [`LINGER_NS`]. The congestion control is Reno,
+//! and at most one buffer of a connection is in flight.
 //! Not here: connections that the kernel accepts on the same port (tcp/).
 
 mod connections;
+mod loss_detection;
+#[cfg(test)]
+mod lossy_link_tests;
 mod receive_times;
 mod smoltcp_device;
 #[cfg(test)]
@@ -15,11 +18,13 @@ mod tests;
 mod timers;
 
 use crate::xdp::packet_headers::{MERGED_BYTES_MAX, Packet, Route};
-use crate::xdp::{Device, Link, frame_buffer};
+use crate::xdp::{ClientState, Device, Link, frame_buffer};
 use connections::{Phase, Table};
 use gavel_contract::{IngressEvent, Received, Sent};
 use gavel_types::{ConnId, Nanos};
+use loss_detection::LossDetection;
 use smoltcp::iface::{Config, Interface, PollResult, SocketSet};
+use smoltcp::socket::tcp::{CongestionControl, State};
 use smoltcp::time::Instant;
 use smoltcp::wire::{HardwareAddress, IpCidr};
 use smoltcp_device::{Acknowledgement, Wire};
@@ -34,7 +39,7 @@ const HANDSHAKE_NS: u64 = 10_000_000_000;
 /// How long a released connection may take to deliver its last bytes.
 const LINGER_NS: u64 = 10_000_000_000;
 /// Resolution of the timers.
-const TICK_NS: u64 = 1_000_000;
+const TICK_NS: u64 = 100_000;
 /// smoltcp's least retransmission timeout is fixed at 1 s. Its clock runs five times as fast, which
 /// gives Linux's 200 ms, and delays an acknowledgement by 2 ms at most.
 const NS_PER_STACK_US: u64 = 200;
@@ -73,6 +78,8 @@ struct Tcp {
     events: VecDeque<IngressEvent>,
     now: Nanos,
     ticked_at: Nanos,
+    /// False while the device's sockets are about to close.
+    accepts: bool,
 }
 
 impl SharedStack {
@@ -100,9 +107,13 @@ impl Stack {
         now: Nanos,
         mut admit: impl FnMut() -> Option<ConnId>,
     ) -> Nanos {
-        let (tcp, queues) = (&mut self.tcp, &mut *self.device.lock());
+        self.device.busy_poll();
+        let tcp = &mut self.tcp;
+        let queues = &mut *self.device.lock();
+        let meter = self.device.meter();
         tcp.now = now.max(tcp.now);
-        let withdrawals = self.device.meter().withdrawals.get();
+        let withdrawals = meter.withdrawals.get();
+        tcp.accepts = meter.is_withdrawn.get() == 0;
         if std::mem::replace(&mut self.withdrawals, withdrawals) != withdrawals {
             tcp.reset_all(queues);
         }
@@ -131,6 +142,9 @@ impl Stack {
             }
         }
         queues.flush();
+        if meter.withdrawals_answered.get() != withdrawals && queues.has_sent_all() {
+            meter.withdrawals_answered.set(withdrawals);
+        }
         taken_until
     }
 
@@ -239,7 +253,17 @@ impl Tcp {
         let table = Table::new(connections_max as usize, buffer_bytes);
         let timers = Timers::new(table.entries.len());
         let events = VecDeque::with_capacity(2 * FRAMES_PER_ROUND + connections_max as usize);
-        Self { interface, mtu, address, table, timers, events, now: Nanos(0), ticked_at: Nanos(0) }
+        Self {
+            interface,
+            mtu,
+            address,
+            table,
+            timers,
+            events,
+            now: Nanos(0),
+            ticked_at: Nanos(0),
+            accepts: true,
+        }
     }
 
     /// Resets every connection, so that its client and the gateway learn of the end at once.
@@ -273,14 +297,16 @@ impl Tcp {
             // RFC 5961 4.2: acknowledge, which smoltcp omits. A client that has lost the connection
             // answers with a reset, and its next SYN finds the port free.
             if !matches!(entry.phase, Phase::Handshake { .. }) {
-                entry.sent.send(link, packet.route, (self.address, client));
+                entry.sent.send(link, packet.route, (self.address, client), 0);
             }
             return None;
         }
-        if at.is_none() && opens {
+        if at.is_none() && opens && self.accepts {
             let new = self.table.insert(client, packet.route, Nanos(self.now.0 + HANDSHAKE_NS));
             let socket = self.table.entries[new].socket();
             socket.listen(self.address.port()).expect("a free socket is closed");
+            // The window of the socket's previous connection would stay otherwise.
+            socket.set_congestion_control(CongestionControl::Reno);
             self.table.entries[new].expected = segment.seq_number();
             at = Some(new);
         }
@@ -295,9 +321,16 @@ impl Tcp {
         if segment.seq_number().0.wrapping_sub(entry.expected.0).unsigned_abs() > DISTANCE_MAX {
             return None;
         }
+        if let Phase::Handshake { until } = entry.phase {
+            let round_trip_ns = self.now.since(Nanos(until.0 - HANDSHAKE_NS));
+            entry.losses = LossDetection::new(entry.sent.seq, round_trip_ns);
+        }
         let unread = entry.socket().recv_queue();
-        let mut wire = Wire { link, route, received, sent: &mut entry.sent };
-        self.interface.poll_ingress_single(clock, &mut wire, &mut entry.set);
+        let unacknowledged = entry.socket().send_queue();
+        if !entry.losses.only_names_duplicate(&segment) {
+            let mut wire = Wire { link, route, received, sent: &mut entry.sent };
+            self.interface.poll_ingress_single(clock, &mut wire, &mut entry.set);
+        }
         if let Some(bytes @ 1..) = entry.socket().recv_queue().checked_sub(unread) {
             entry.expected += bytes;
             entry.arrivals.push(bytes, arrived);
@@ -305,7 +338,32 @@ impl Tcp {
             // data may change it.
             entry.route = route;
         }
+        let left = entry.socket().send_queue();
+        if entry.losses.on_receive(&segment, unacknowledged.saturating_sub(left)) && left > 0 {
+            self.resend(at?, client, link);
+        }
         at
+    }
+
+    /// Makes smoltcp resend the first bytes that are not acknowledged, and halve its window. It has
+    /// no call for that, so it is handed the three duplicate acknowledgements that it waits for.
+    #[cold]
+    fn resend(&mut self, at: usize, client: SocketAddrV4, link: &mut impl Link) {
+        let clock = self.clock();
+        let entry = &mut self.table.entries[at];
+        let socket = entry.socket();
+        let has_fin = !matches!(socket.state(), State::Established | State::FinWait1);
+        let seq = entry.expected + 1 + usize::from(has_fin);
+        let ack = entry.losses.acknowledged;
+        let window = entry.losses.window;
+        // Changing the window and back starts smoltcp's count of duplicates anew.
+        let other = if window == 1 { 2 } else { window - 1 };
+        for window in [other, window, window, window, window] {
+            let packet = Acknowledgement { seq, ack, window }.packet((client, self.address));
+            let received = Some(&packet[..]);
+            let mut wire = Wire { link, route: entry.route, received, sent: &mut entry.sent };
+            self.interface.poll_ingress_single(clock, &mut wire, &mut entry.set);
+        }
     }
 
     fn announce(&mut self, at: usize, admit: impl FnOnce() -> Option<ConnId>) {
@@ -355,13 +413,22 @@ impl Tcp {
             {
                 break;
             }
+            entry.losses.on_send(wire.sent.seq);
         }
-        if entry.socket().is_active() {
+        if entry.socket().is_active()
+            && let Some(client) = entry.client
+        {
+            if entry.socket().send_queue() > 0 && entry.losses.is_probe_due(self.now) {
+                let probe = Acknowledgement { seq: entry.losses.acknowledged - 1, ..entry.sent };
+                probe.send(link, entry.route, (self.address, client), 1);
+            }
+            link.note_client(at, ClientState::new(client, entry.sent.seq));
             let timer = self.interface.poll_at(clock, &entry.set);
             let timer = timer.map(|timer| Nanos(timer.total_micros() as u64 * NS_PER_STACK_US));
-            self.timers.set(at, until.min(timer.unwrap_or(NEVER)));
+            self.timers.set(at, until.min(timer.unwrap_or(NEVER)).min(entry.losses.probe_at));
             return;
         }
+        link.note_client(at, ClientState::default());
         self.timers.set(at, NEVER);
         if until == NEVER { self.table.forget_client(at) } else { self.table.remove(at) }
     }

@@ -26,6 +26,8 @@ struct Client {
 }
 
 impl Link for Client {
+    fn note_client(&mut self, _: usize, _: ClientState) {}
+
     fn mtu(&self) -> usize {
         120
     }
@@ -98,7 +100,7 @@ impl Client {
             b'r' => _ = socket.recv_slice(&mut vec![0; bytes]),
             b'w' => _ = socket.send_slice(&vec![0; bytes]),
             b'c' => socket.close(),
-            b't' => server.now.0 += self.pick(&[3, 300, 3_000]) * TICK_NS,
+            b't' => server.now.0 += self.pick(&[3, 300, 3_000]) * 1_000_000,
             _ => {
                 let flags = self.pick(&[ACK, ACK, ACK, ACK, ACK, ACK, ACK | FIN, ACK | SYN]);
                 let distances = (self.distance(), self.distance());

@@ -61,7 +61,7 @@ fn plan(named: &str, holder: &str, card: Driver, has_multi_buffer: bool) -> Resu
     let driver =
         |name: &str| if name.len() == 4 && name.starts_with("eth") { card } else { stacked };
     let index = interfaces.iter().find(|it| it.name == named).unwrap().index;
-    let redirect = Redirect { interface: named.into(), tcp: Some(ORDERS), udp: None };
+    let redirect = Redirect::new(named, Some(ORDERS), None);
     Host { interfaces: &interfaces, driver: &driver, has_multi_buffer }.plan(&redirect, index)
 }
 
