@@ -3,8 +3,9 @@
 //! Invariants: the previous values are on disk before anything is written. After a failure the host
 //! is restored, and any file that could not be restored is reported.
 
-use crate::boot_line::{self, BootLine, DROP_IN};
+use crate::boot_line::{self, BootLine, BootLoader, DROP_IN};
 use crate::files::{Files, is_on_disk};
+use crate::grubby;
 use crate::knob::Place;
 use crate::record::{Entry, RECORD, Record, Standing, boot_id};
 use crate::survey::{Finding, State};
@@ -31,7 +32,11 @@ impl Change {
 
 /// Why nothing was applied.
 #[derive(Debug, thiserror::Error)]
-#[error("{path} ({knob}) does not take {value}: {why}. {}", told(.left))]
+#[error(
+    "{path} ({knob}) does not take {value}: {why}. {}. `--skip {}` leaves the knob out",
+    told(.left),
+    .knob.replace(' ', "")
+)]
 pub struct Undone {
     knob: String,
     path: String,
@@ -75,24 +80,49 @@ pub fn changes(host: &impl Files, findings: &[Finding<'_>]) -> Result<Vec<Change
                 path: reading.path.clone(),
                 format: knob.format,
                 before: Some(reading.raw.clone()),
-                ours: vec![finding.want.clone()],
+                ours: vec![reading.want.clone()],
                 twin,
                 boot: boot.clone(),
             };
             changes.push(Change { entry, may_be_refused: knob.may_be_refused });
         }
     }
-    changes.extend(boot_change(host, findings, boot)?);
+    let line = BootLine::read(host, &Record::read(host)?)?;
+    match line.loader {
+        BootLoader::GrubWithDropIns => changes.extend(drop_in_change(host, &line, findings, boot)?),
+        BootLoader::Grubby => changes.extend(grubby_changes(host, findings, &boot)?),
+        BootLoader::Other => {}
+    }
+    Ok(changes)
+}
+
+/// A change for each boot parameter, but for those that the operator has to see to.
+fn grubby_changes(host: &impl Files, findings: &[Finding<'_>], boot: &str) -> Result<Vec<Change>> {
+    let mut changes = Vec::new();
+    for finding in findings.iter().filter(|it| it.state == State::Drift && it.remark.is_empty()) {
+        let Place::Boot(name) = &finding.knob.place else { continue };
+        let path = grubby::path(name);
+        let entry = Entry {
+            knob: finding.knob.name.clone(),
+            format: Format::Text,
+            before: host.read(&path)?,
+            path,
+            ours: vec![boot_line::word(name, &finding.want)],
+            twin: None,
+            boot: boot.to_owned(),
+        };
+        changes.push(Change { entry, may_be_refused: false });
+    }
     Ok(changes)
 }
 
 /// One change for all boot parameters, because they share one GRUB file.
-fn boot_change(
+fn drop_in_change(
     host: &impl Files,
+    line: &BootLine,
     findings: &[Finding<'_>],
     boot: String,
 ) -> Result<Option<Change>> {
-    let line = BootLine::read(host)?;
     let mut next = line.next.clone();
     let mut names = Vec::new();
     for finding in findings.iter().filter(|finding| finding.state == State::Drift) {
@@ -101,7 +131,7 @@ fn boot_change(
             names.push(finding.knob.name.as_str());
         }
     }
-    if next == line.next || !line.has_grub {
+    if next == line.next {
         return Ok(None);
     }
     let entry = Entry {
@@ -116,7 +146,8 @@ fn boot_change(
     Ok(Some(Change { entry, may_be_refused: false }))
 }
 
-/// Makes the changes.
+/// Makes the changes. One whose setting the host turns out to lack is skipped, and noted as
+/// refused.
 ///
 /// # Errors
 /// [`Undone`] if a change fails; the earlier ones are then rolled back. Another error if the record
@@ -136,7 +167,7 @@ pub fn apply(host: &impl Files, changes: &[Change]) -> Result<()> {
     for (done, change) in changes.iter().enumerate() {
         match put(host, change) {
             Ok(()) => {}
-            Err(why) if change.may_be_refused && is_refusal(&why) => {
+            Err(why) if is_lacking(&why) || change.may_be_refused && is_refusal(&why) => {
                 record.refuse(&change.entry.path, &boot);
             }
             Err(why) => {
@@ -164,10 +195,23 @@ fn put(host: &impl Files, change: &Change) -> io::Result<()> {
     }
     host.write(path, &format.to_write(change.value()))?;
     let now = host.read(path)?.map(|raw| format.value(&raw)).unwrap_or_default();
-    match now == change.value() {
-        true => Ok(()),
-        false => Err(io::Error::other(format!("it reads {now} afterwards"))),
+    if now == change.value() {
+        return Ok(());
     }
+    let is_ignored = change.entry.before.as_ref().is_some_and(|raw| format.value(raw) == now)
+        && !path.starts_with(grubby::FOLDER);
+    let kind = if is_ignored { io::ErrorKind::Unsupported } else { io::ErrorKind::Other };
+    Err(io::Error::new(kind, format!("it reads {now} afterwards")))
+}
+
+/// True if the host shows a setting, but ignores a write to it or says that it has no such thing.
+fn is_lacking(why: &io::Error) -> bool {
+    const ENODEV: i32 = 19;
+    const EOPNOTSUPP: i32 = 95;
+    /// The kernel's internal name for the same, which some files return.
+    const ENOTSUPP: i32 = 524;
+    why.kind() == io::ErrorKind::Unsupported
+        || matches!(why.raw_os_error(), Some(ENODEV | EOPNOTSUPP | ENOTSUPP))
 }
 
 /// True for the errors that the kernel returns for an IRQ or a queue that it manages itself.

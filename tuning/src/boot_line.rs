@@ -1,8 +1,10 @@
 //! The kernel's command line: what it was booted with, and what it will be booted with.
 //!
-//! Limits: GRUB as Debian sets it up, which reads `/etc/default/grub.d/*.cfg` after its own file.
+//! Limits: the boot loaders of [`BootLoader`].
 
 use crate::files::Files;
+use crate::grubby;
+use crate::record::{Entry, Record, boot_id};
 use std::collections::BTreeMap;
 use std::io;
 
@@ -15,34 +17,64 @@ pub const THEN: &str = "update-grub, and restart the host";
 
 const GRUB: &str = "/etc/default/grub";
 const GRUB_FOLDER: &str = "/etc/default/grub.d";
+/// Red Hat's and SUSE's GRUB has this folder, and reads no drop-in files.
+const GRUB2_FOLDER: &str = "/boot/grub2";
 const OPENING: &str = "GRUB_CMDLINE_LINUX_DEFAULT=\"$GRUB_CMDLINE_LINUX_DEFAULT";
 
 /// Words of a command line: each name with its value, which is empty where there is none.
 pub type Words = BTreeMap<String, String>;
 
+/// How a host's kernel gets its parameters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BootLoader {
+    /// As on Debian and Ubuntu, where update-grub reads `/etc/default/grub.d/*.cfg`.
+    GrubWithDropIns,
+    /// As on the RHEL family.
+    Grubby,
+    /// The operator has to add the parameters.
+    Other,
+}
+
+impl BootLoader {
+    fn of(host: &impl Files) -> Self {
+        let has = |path| host.read(path).is_ok_and(|text| text.is_some());
+        let is_grub2 = has("/usr/sbin/grub2-mkconfig") || !host.names(GRUB2_FOLDER).is_empty();
+        if grubby::is_in_use(host) {
+            Self::Grubby
+        } else if has(GRUB) && (has("/usr/sbin/update-grub") || !is_grub2) {
+            Self::GrubWithDropIns
+        } else {
+            Self::Other
+        }
+    }
+}
+
 /// Both command lines of a host.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct BootLine {
     /// The parameters of the running kernel, in their order: a name may be repeated.
     pub now: Vec<(String, String)>,
-    /// The parameters that GRUB's other files set for the next boot.
+    /// The parameters that others have set for the next boot.
     pub others: Vec<(String, String)>,
-    /// The parameters in the drop-in file, for the next boot.
+    /// The parameters that gavel-tune has set for the next boot.
     pub next: Words,
-    /// True if the host has a GRUB that reads the drop-in file.
-    pub has_grub: bool,
+    pub loader: BootLoader,
+    /// The names of those that gavel-tune had set before the running kernel booted.
+    pub set_before_boot: Vec<String>,
+    /// The names of those that gavel-tune has set, and that a new default entry lacks.
+    pub lost: Vec<String>,
 }
 
 impl BootLine {
-    /// Reads the current command line and the drop-in file.
+    /// Reads the current command line, and what is set for the next boot.
     ///
     /// # Errors
     /// If a file is there and cannot be read.
-    pub fn read(host: &impl Files) -> io::Result<Self> {
+    pub fn read(host: &impl Files, record: &Record) -> io::Result<Self> {
         let now = host.read(BOOTED_WITH)?.unwrap_or_default();
         let ours = host.read(DROP_IN)?.unwrap_or_default();
         let grub = host.read(GRUB)?;
-        let has_grub = grub.is_some();
+        let loader = BootLoader::of(host);
         let mut scripts = Vec::from_iter(grub);
         for path in host.names(GRUB_FOLDER).iter().map(|name| format!("{GRUB_FOLDER}/{name}")) {
             if path.ends_with(".cfg") && path != DROP_IN {
@@ -50,8 +82,39 @@ impl BootLine {
                 scripts.extend(host.read(&path).ok().flatten());
             }
         }
-        let next = words(added(&ours)).into_iter().collect();
-        Ok(Self { now: words(&now), others: assigned(&scripts.join("\n")), next, has_grub })
+        let boot = boot_id(host)?;
+        let mut line = Self {
+            now: words(&now),
+            others: assigned(&scripts.join("\n")),
+            next: Words::new(),
+            loader,
+            set_before_boot: Vec::new(),
+            lost: Vec::new(),
+        };
+        if loader == BootLoader::GrubWithDropIns {
+            line.next.extend(words(added(&ours)));
+            if record.entries.iter().any(|it| it.path == DROP_IN && it.boot != boot) {
+                line.set_before_boot.extend(line.next.keys().cloned());
+            }
+        } else if loader == BootLoader::Grubby {
+            line.others = grubby::parameters(host)?.unwrap_or_default();
+            for entry in &record.entries {
+                line.take_grubbys(entry, &boot);
+            }
+        }
+        Ok(line)
+    }
+
+    /// Moves the parameter of a recorded change from `others` to `next`, if it is still there.
+    fn take_grubbys(&mut self, entry: &Entry, boot: &str) {
+        let Some(name) = entry.path.strip_prefix(grubby::FOLDER) else { return };
+        let is_ours = |it: &mut (String, String)| entry.ours.contains(&word(&it.0, &it.1));
+        self.next.extend(self.others.extract_if(.., is_ours));
+        if !self.next.contains_key(name) && self.others.iter().all(|it| it.0 != name) {
+            self.lost.push(name.to_owned());
+        } else if entry.boot != boot {
+            self.set_before_boot.push(name.to_owned());
+        }
     }
 }
 
@@ -80,7 +143,7 @@ pub fn added(text: &str) -> &str {
 
 /// Splits a command line as the kernel does: double quotes protect spaces, and in a name a hyphen
 /// equals an underscore.
-fn words(line: &str) -> Vec<(String, String)> {
+pub(crate) fn words(line: &str) -> Vec<(String, String)> {
     let mut is_quoted = false;
     let all = line.split(move |c: char| {
         is_quoted ^= c == '"';
@@ -122,11 +185,12 @@ mod tests {
         let host = Rooted::new(folder.path());
         let wanted = words("nosoftlockup isolcpus=managed_irq,domain,2-6 skew_tick=1");
         let wanted: Words = wanted.into_iter().collect();
+        host.replace(GRUB, "").unwrap();
         host.replace(DROP_IN, &drop_in(&wanted)).unwrap();
         host.replace(BOOTED_WITH, "quiet skew_tick=0 skew_tick=1 -- nosoftlockup\n").unwrap();
-        let line = BootLine::read(&host).unwrap();
+        let line = BootLine::read(&host, &Record::default()).unwrap();
         assert_eq!(line.next, wanted);
         assert_eq!(line.now, words("quiet skew_tick=0 skew_tick=1"));
-        assert!(!line.has_grub);
+        assert_eq!(line.loader, BootLoader::GrubWithDropIns);
     }
 }

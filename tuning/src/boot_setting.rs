@@ -4,7 +4,7 @@
 //! Invariants: if the kernel shows a parameter's CPUs in a file, that overrides the command line.
 //! Source: Documentation/admin-guide/kernel-parameters.rst, kernel/sched/isolation.c.
 
-use crate::boot_line::{self, BootLine, THEN};
+use crate::boot_line::{self, BootLine, BootLoader, THEN};
 use crate::cpu_set::CpuSet;
 use crate::files::Files;
 use crate::knob::Knob;
@@ -47,7 +47,11 @@ pub(crate) fn judge(
     let parameter = Parameter { knob, name, want, line, shown, last_cpu: last_cpu.unwrap_or(0) };
     let is_in_order = parameter.is_in_order();
     let word = boot_line::word(name, want);
-    let (state, remark) = if is_in_order {
+    let is_grubby = line.loader == BootLoader::Grubby;
+    let then = if is_grubby { "restart the host".to_owned() } else { format!("run {THEN}") };
+    let (state, remark) = if line.lost.iter().any(|lost| lost == name) {
+        (State::Drift, String::new())
+    } else if is_in_order {
         (State::InOrder, String::new())
     } else if let Some(earlier) = parameter.earlier_word() {
         let remedy = format!("remove it where it is set, and give the kernel `{word}`");
@@ -55,17 +59,38 @@ pub(crate) fn judge(
     } else if parameter.booted().last() == Some(&want) {
         (State::Drift, format!("by hand: the kernel did not take `{word}`; see `dmesg`"))
     } else if line.next.get(name).is_some_and(|next| next == want) {
-        (State::AfterReboot, format!("run {THEN}"))
-    } else if line.has_grub {
-        (State::Drift, String::new())
+        if line.set_before_boot.iter().any(|set| set == name) {
+            let remedy = "see that the entry which the host boots gets it";
+            (
+                State::Drift,
+                format!("by hand: the host has booted without it; {remedy}, then {then}"),
+            )
+        } else {
+            (State::AfterReboot, then)
+        }
+    } else if let Some(other) = values(&line.others, name).last().filter(|_| is_grubby) {
+        // grubby would replace the operator's own value.
+        if *other == want {
+            (State::AfterReboot, then)
+        } else {
+            (State::Drift, format!("by hand: the boot entry has `{name}={other}`; add `{word}`"))
+        }
+    } else if line.loader == BootLoader::Other {
+        (State::Drift, format!("by hand: give the kernel `{word}` in this host's boot loader"))
     } else {
-        (State::Drift, format!("by hand: no GRUB here; give the kernel `{word}`"))
+        (State::Drift, String::new())
     };
     let words: Vec<_> = parameter.booted().iter().map(|it| boot_line::word(name, it)).collect();
     let now = words.join(" ");
     (
         state,
-        vec![Reading { path: "/proc/cmdline".into(), raw: now.clone(), now, is_in_order }],
+        vec![Reading {
+            path: "/proc/cmdline".into(),
+            raw: now.clone(),
+            now,
+            want: want.into(),
+            is_in_order,
+        }],
         remark,
     )
 }

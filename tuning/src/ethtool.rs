@@ -12,6 +12,9 @@ use std::process::{Command, Output};
 /// The folder of all cards.
 pub const FOLDER: &str = "/ethtool";
 
+/// The table for receive-side scaling is one setting: how many queues, from 0 on, it may name.
+const SHOW_RSS: &str = "--show-rxfh-indir";
+
 /// Each group's name, the option that shows it, and the option that sets it.
 const GROUPS: &[(&str, &str, &str)] = &[
     ("coalesce", "--show-coalesce", "--coalesce"),
@@ -19,6 +22,7 @@ const GROUPS: &[(&str, &str, &str)] = &[
     ("pause", "--show-pause", "--pause"),
     ("ring", "--show-ring", "--set-ring"),
     ("channels", "--show-channels", "--set-channels"),
+    ("rss", SHOW_RSS, "--set-rxfh-indir"),
 ];
 
 /// Settings that ethtool shows under another name than it takes.
@@ -47,31 +51,55 @@ impl<'a> Setting<'a> {
 
     /// The ethtool command that changes this setting, without the value.
     pub(crate) fn command(&self) -> String {
-        format!("ethtool {} CARD {}", self.set, self.name)
+        let name = if self.show == SHOW_RSS { "equal" } else { self.name };
+        format!("ethtool {} CARD {name}", self.set)
     }
 
     /// The current value; `None` if the card is gone, lacks the setting, or cannot change it.
     pub(crate) fn read(&self) -> io::Result<Option<String>> {
-        let output = ethtool(&[self.show, self.card])?;
-        Ok(value(&String::from_utf8_lossy(&output.stdout), self.name))
+        let shown = self.shown()?;
+        Ok(if self.show == SHOW_RSS { rss_queues(&shown) } else { value(&shown, self.name) })
     }
 
     pub(crate) fn write(&self, value: &str) -> io::Result<()> {
-        let output = ethtool(&[self.set, self.card, self.name, value])?;
-        match output.status.success() {
-            true => Ok(()),
-            false => Err(io::Error::other(String::from_utf8_lossy(&output.stderr).trim())),
+        let words = match self.show {
+            // A table that was set by hand would keep the card from having fewer queues.
+            SHOW_RSS if self.shown()?.contains(&format!("with {value} RX ring")) => vec!["default"],
+            SHOW_RSS => vec!["equal", value],
+            _ => vec![self.name, value],
+        };
+        let output = ethtool(&[&[self.set, self.card], &words[..]].concat())?;
+        if output.status.success() {
+            return Ok(());
         }
+        let why = String::from_utf8_lossy(&output.stderr);
+        let is_lacking = ["not supported", "Could not change"].iter().any(|it| why.contains(it));
+        let kind = if is_lacking { io::ErrorKind::Unsupported } else { io::ErrorKind::Other };
+        Err(io::Error::new(kind, why.trim()))
     }
+
+    fn shown(&self) -> io::Result<String> {
+        Ok(String::from_utf8_lossy(&ethtool(&[self.show, self.card])?.stdout).into_owned())
+    }
+}
+
+/// One more than the highest queue in the rows of a table for receive-side scaling.
+fn rss_queues(shown: &str) -> Option<String> {
+    let rows = shown.lines().filter_map(|line| line.trim().split_once(": "));
+    let rows = rows.filter(|(first_entry, _)| first_entry.parse::<u32>().is_ok());
+    let queues = rows.flat_map(|(_, queues)| queues.split_whitespace()).flat_map(str::parse::<u32>);
+    queues.max().map(|highest| (highest + 1).to_string())
 }
 
 /// Runs ethtool.
 pub(crate) fn ethtool(args: &[&str]) -> io::Result<Output> {
     // Debian keeps sbin out of an ordinary user's PATH.
     let program = Some("/usr/sbin/ethtool").filter(|path| Path::new(path).exists());
-    Command::new(program.unwrap_or("ethtool")).args(args).output().map_err(|error| {
-        io::Error::other(format!("ethtool cannot be run ({error}): apt-get install ethtool"))
-    })
+    Command::new(program.unwrap_or("ethtool")).env("LC_ALL", "C").args(args).output().map_err(
+        |error| {
+            io::Error::other(format!("ethtool cannot be run ({error}): apt-get install ethtool"))
+        },
+    )
 }
 
 fn value(shown: &str, name: &str) -> Option<String> {
@@ -88,6 +116,18 @@ fn value(shown: &str, name: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_table_for_receive_side_scaling_reads_as_its_number_of_queues() {
+        let table = |rows| {
+            rss_queues(&format!(
+                "RX flow hash indirection table for eth0 with 8 RX ring(s):\n{rows}RSS hash key:\n65:43:21\n"
+            ))
+        };
+        assert_eq!(table("    0:      0     1\n    2:      7     3\n").as_deref(), Some("8"));
+        assert_eq!(table("    0:      0     0\n").as_deref(), Some("1"));
+        assert_eq!(table("Operation not supported\n"), None);
+    }
 
     #[test]
     fn current_values_are_read_and_fixed_ones_are_absent() {

@@ -5,10 +5,12 @@
 //! Limits: texts up to `TEXT_BYTES_MAX`.
 
 use crate::ethtool::{self, Setting};
+use crate::grubby;
 use crate::value::choose;
 use gavel_io::atomic_file::{Care, replace};
-use std::fs::{self, File};
+use std::fs::{self, File, Permissions};
 use std::io::{self, ErrorKind, Read, Write};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 /// Most bytes that are read of one file.
@@ -41,10 +43,12 @@ pub trait Files {
     fn remove(&self, path: &str) -> io::Result<()>;
 }
 
-/// True for files on disk; false for kernel files and ethtool settings.
+/// True for files on disk; false for kernel files, and for ethtool's and grubby's settings.
 #[must_use]
 pub fn is_on_disk(path: &str) -> bool {
-    !["/sys/", "/proc/", ethtool::FOLDER].iter().any(|folder| path.starts_with(folder))
+    !["/sys/", "/proc/", ethtool::FOLDER, grubby::FOLDER]
+        .iter()
+        .any(|folder| path.starts_with(folder))
 }
 
 /// A host's files below a folder.
@@ -98,6 +102,9 @@ impl Files for Rooted {
         if let Some(setting) = self.card_setting(path) {
             return setting.read();
         }
+        if let Some(parameter) = path.strip_prefix(grubby::FOLDER) {
+            return grubby::read(self, parameter);
+        }
         let mut bytes = Vec::new();
         let read = File::open(self.place(path))
             .and_then(|file| file.take(TEXT_BYTES_MAX).read_to_end(&mut bytes));
@@ -123,6 +130,12 @@ impl Files for Rooted {
         if let Some(setting) = self.card_setting(path) {
             return setting.write(text);
         }
+        if let Some(parameter) = path.strip_prefix(grubby::FOLDER) {
+            return match self.is_made_up() {
+                true => grubby::imitate(self, parameter, text),
+                false => grubby::write(parameter, text),
+            };
+        }
         let mut text = text.to_owned();
         if self.is_made_up() {
             let old = fs::read_to_string(self.place(path))?;
@@ -145,7 +158,10 @@ impl Files for Rooted {
         let place = self.place(path);
         let folder = place.parent().ok_or(ErrorKind::InvalidInput)?;
         make_folder(folder)?;
-        replace(&place, text.as_bytes(), Care::Durable)
+        replace(&place, text.as_bytes(), Care::Durable)?;
+        // A node reads these files at its start, whatever the umask of gavel-tune's caller was.
+        fs::set_permissions(&place, Permissions::from_mode(0o644))?;
+        fs::set_permissions(folder, Permissions::from_mode(fs::metadata(folder)?.mode() | 0o055))
     }
 
     fn remove(&self, path: &str) -> io::Result<()> {

@@ -21,8 +21,11 @@ pub fn not_tuned(root: &Path, topology: &Topology, skip: &[String]) -> Result<Ve
     let host = Rooted::new(root);
     let cpus = Placement::of_topology(&host, topology)?;
     let required = checklist().iter().filter(|knob| knob.risk < Risk::High && !knob.advisory);
-    let knobs: Vec<&Knob> = required.filter(|knob| !skip.contains(&knob.name)).collect();
-    let found = survey(&host, &knobs, &cpus, &Record::read(&host)?)?;
+    // Earlier releases let an interrupt go to any NUMA node, and a host that they tuned must pass.
+    let lenient = |knob: &Knob| Knob { on_own_node: false, ..knob.clone() };
+    let knobs: Vec<Knob> =
+        required.filter(|knob| !skip.contains(&knob.name)).map(lenient).collect();
+    let found = survey(&host, &Vec::from_iter(&knobs), &cpus, &Record::read(&host)?)?;
     Ok(found.iter().filter(|finding| finding.state > State::InOrder).map(sentence).collect())
 }
 

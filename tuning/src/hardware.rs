@@ -66,7 +66,7 @@ pub(crate) fn device_node(host: &impl Files, folder: &str) -> Option<usize> {
 
 /// The NUMA node of an interface. For a VLAN or a bond it is that of the underlying card whose name
 /// sorts first, not of the active one, so that a bond's failover moves no tile.
-fn card_node(host: &impl Files, interface: &str) -> Option<usize> {
+pub(crate) fn card_node(host: &impl Files, interface: &str) -> Option<usize> {
     let mut layer = vec![format!("/sys/class/net/{interface}")];
     for _ in 0..LAYERS_MAX {
         if let Some(node) = layer.iter().find_map(|folder| device_node(host, folder)) {

@@ -26,6 +26,13 @@ pub struct Knob {
     pub format: Format,
     /// Another file for the same setting: writing to either sets the other to 0.
     pub twin: Option<String>,
+    /// True if each file wants only the CPUs of the NUMA node that the file `node` beside it names.
+    #[serde(default)]
+    pub on_own_node: bool,
+    /// What the file shows on a host that lacks the thing.
+    pub absent: Option<String>,
+    /// The option of the kernel's build without which it lacks the knob.
+    pub kernel_option: Option<String>,
     /// A file or folder that must exist for the knob to apply to a host.
     pub needs: Option<String>,
     /// For a boot parameter: the file that shows what the kernel made of it.
@@ -125,6 +132,8 @@ impl Knob {
         let want = want.replace("{housekeeping}", "all CPUs but those of the tiles");
         let want = want.replace("{partition}", "the CPUs of all the node's threads");
         let want = want.replace("{housekeeping_count}", "the number of CPUs without a tile");
+        let want = want.replace("{nearby}", "the other CPUs of the tiles' NUMA node");
+        let want = if self.on_own_node { want + " on the device's NUMA node" } else { want };
         match self.rule {
             _ if want.is_empty() => "set".to_owned(),
             Rule::Is => want,

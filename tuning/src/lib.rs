@@ -4,7 +4,7 @@
 //! findings, changes, and a record of the previous values.
 //! Invariants: nothing is written before its prior value is on disk; a revert never overwrites a
 //! value that another program has changed since.
-//! Limits: Linux; boot parameters by way of GRUB.
+//! Limits: Linux; boot parameters by way of GRUB's drop-in files or grubby.
 //! Not here: firmware, flow steering, services. They are the operator's.
 //! Source: `knobs.toml` names one for each knob.
 #![forbid(unsafe_code)]
@@ -17,6 +17,7 @@ pub mod cpu_set;
 pub mod ethtool;
 pub mod files;
 pub mod gate;
+mod grubby;
 pub mod hardware;
 pub mod knob;
 pub mod locality;

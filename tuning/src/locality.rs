@@ -67,6 +67,8 @@ mod tests {
             isolated: [2, 3].into_iter().collect(),
             housekeeping: [0, 1].into_iter().collect(),
             partition: CpuSet::default(),
+            nearby: [0, 1].into_iter().collect(),
+            polled_cards: Vec::new(),
             tiles: vec![(2, "gateway".to_owned()), (3, "journal".to_owned())],
         };
         assert!(remarks(&host, &cpus).is_empty(), "what the host does not say is no remark");

@@ -7,7 +7,7 @@ use crate::cpu_set::CpuSet;
 use crate::files::Files;
 use crate::hardware;
 use anyhow::{Context, Result, anyhow, bail};
-use gavel_config::{Appliance, Host, Settings, TileCpu, Topology, expand};
+use gavel_config::{Appliance, BusyPollSetting, Host, Settings, TileCpu, Topology, expand};
 use std::path::Path;
 
 /// The CPUs of a host, as a topology divides them.
@@ -22,6 +22,11 @@ pub struct Placement {
     /// All CPUs of the node, for its cgroup partition. Empty unless the topology pins every
     /// thread and leaves a CPU to the system.
     pub partition: CpuSet,
+    /// The housekeeping CPUs on the NUMA nodes of the tiles and of the cards that AF_XDP serves.
+    /// Orders need them for interrupts and for the log's kernel workers.
+    pub nearby: CpuSet,
+    /// The cards that a tile polls, provided that they receive on one queue.
+    pub polled_cards: Vec<String>,
     /// The CPU and the name of each pinned tile.
     pub tiles: Vec<(usize, String)>,
 }
@@ -41,7 +46,7 @@ impl Placement {
         if let Some(appliance) = Appliance::named(name, &settings) {
             let planned = appliance.planned(&hardware::read(host, &online, &settings));
             let planned = planned.map_err(|it| anyhow!("topology {name}: {}. {}", it.what, it.fix));
-            return Self::of_topology(host, &planned?);
+            return Self::of_node(host, &planned?, &settings);
         }
         let built_in = Topology::built_in(name).map(str::to_owned);
         let text = match built_in {
@@ -57,7 +62,27 @@ impl Placement {
             numa_nodes: online.iter().map(|cpu| numa_node(host, cpu)).collect(),
             fifo: false,
         };
-        Self::of_topology(host, &Topology::parse(name, &text, &offered)?)
+        Self::of_node(host, &Topology::parse(name, &text, &offered)?, &settings)
+    }
+
+    fn of_node(host: &impl Files, topology: &Topology, settings: &Settings) -> Result<Self> {
+        let mut placement = Self::of_topology(host, topology)?;
+        let xdp = &settings.transport;
+        for (agent, card) in
+            [("gateway", &xdp.orders_interface), ("replicator", &xdp.peers_interface)]
+        {
+            let Some(card) = card.as_ref().filter(|_| !placement.tiles.is_empty()) else {
+                continue;
+            };
+            if let Some(node) = hardware::card_node(host, card) {
+                let beside_card = on_node(host, &placement.housekeeping, node);
+                placement.nearby = placement.nearby.iter().chain(beside_card.iter()).collect();
+            }
+            if xdp.busy_poll == BusyPollSetting::Auto && topology.spins(agent) {
+                placement.polled_cards.push(card.clone());
+            }
+        }
+        Ok(placement)
     }
 
     /// Divides the CPUs of `host` as a topology says.
@@ -84,7 +109,19 @@ impl Placement {
         let is_pinned = tiles.len() == topology.tiles.len() && !topology.housekeeping.is_empty();
         let partition =
             if is_pinned && !housekeeping.is_within(&node) { node } else { CpuSet::default() };
-        Ok(Self { topology: topology.name.clone(), isolated, housekeeping, partition, tiles })
+        let beside_tile =
+            |(cpu, _): &(usize, _)| on_node(host, &housekeeping, numa_node(host, *cpu));
+        let nearby = tiles.first().map(beside_tile).unwrap_or_default();
+        let topology = topology.name.clone();
+        Ok(Self {
+            topology,
+            isolated,
+            housekeeping,
+            partition,
+            nearby,
+            polled_cards: Vec::new(),
+            tiles,
+        })
     }
 }
 
@@ -97,6 +134,14 @@ pub fn online(host: &impl Files) -> Result<CpuSet> {
     let text = host.read(PATH).with_context(|| format!("{PATH} cannot be read"))?;
     let set = text.as_deref().and_then(CpuSet::from_list).filter(|set| !set.is_empty());
     set.with_context(|| format!("{PATH} does not say which CPUs there are: is this a Linux host?"))
+}
+
+/// Those of `cpus` that are on this NUMA node; all of them if none is.
+pub(crate) fn on_node(host: &impl Files, cpus: &CpuSet, node: usize) -> CpuSet {
+    let listed = host.read(&format!("/sys/devices/system/node/node{node}/cpulist")).ok().flatten();
+    let listed = listed.as_deref().and_then(CpuSet::from_list).unwrap_or_default();
+    let near: CpuSet = cpus.iter().filter(|cpu| listed.contains(*cpu)).collect();
+    if near.is_empty() { cpus.clone() } else { near }
 }
 
 /// NUMA node of a CPU; 0 where there are none.

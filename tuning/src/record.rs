@@ -6,6 +6,7 @@
 //! not write.
 
 use crate::files::{Files, is_on_disk};
+use crate::grubby;
 use crate::value::Format;
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
@@ -186,11 +187,12 @@ impl Entry {
     /// # Errors
     /// If it cannot be read.
     pub fn standing(&self, host: &impl Files, boot: &str) -> io::Result<Standing> {
+        let outlasts_a_boot = is_on_disk(&self.path) || self.path.starts_with(grubby::FOLDER);
         Ok(match self.value_now(host)? {
             now if now == self.value_before() => Standing::AsBefore,
             None => Standing::Gone,
             Some(now) if self.ours.contains(&now) => Standing::Ours,
-            Some(_) if self.boot != boot && !is_on_disk(&self.path) => Standing::Rebooted,
+            Some(_) if self.boot != boot && !outlasts_a_boot => Standing::Rebooted,
             Some(now) => Standing::Foreign(now),
         })
     }

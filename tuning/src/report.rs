@@ -22,7 +22,13 @@ const VERSION: u32 = 1;
 pub fn wrong(found: &[Finding<'_>], rivals: &[&Rival]) -> String {
     let wrong: Vec<_> = found.iter().filter(|finding| finding.state > State::InOrder).collect();
     let table = if wrong.is_empty() { String::new() } else { table::findings(&wrong) + "\n" };
-    format!("{table}{}\n{}", table::summary(found), warned(rivals))
+    let lacking = found.iter().filter(|finding| finding.state == State::NotHere);
+    let lacking: Vec<_> = lacking.map(|finding| finding.knob.name.as_str()).collect();
+    let skipped = match lacking.is_empty() {
+        true => String::new(),
+        false => format!("Skipped: {}. `gavel-tune report` says why.\n", lacking.join(", ")),
+    };
+    format!("{table}{}\n{skipped}{}", table::summary(found), warned(rivals))
 }
 
 fn warned(rivals: &[&Rival]) -> String {
@@ -142,8 +148,10 @@ pub fn reverted(reverted: &Reverted, as_json: bool) -> Result<String> {
             let _ = writeln!(text, "{count} files are as they were before.");
         }
     }
-    if reverted.needs_restart() {
+    if reverted.needs_update_grub() {
         let _ = writeln!(text, "For the kernel's command line, run {THEN}.");
+    } else if reverted.needs_restart() {
+        text += "For the kernel's command line, restart the host.\n";
     }
     Ok(text)
 }

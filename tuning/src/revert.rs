@@ -5,7 +5,8 @@
 
 use crate::boot_line::DROP_IN;
 use crate::files::Files;
-use crate::record::{RECORD, Record, Standing, boot_id};
+use crate::grubby;
+use crate::record::{Entry, RECORD, Record, Standing, boot_id};
 use anyhow::{Context, Result, bail};
 
 /// What a revert did.
@@ -21,6 +22,12 @@ impl Reverted {
     /// True if the next boot differs from this one.
     #[must_use]
     pub fn needs_restart(&self) -> bool {
+        self.needs_update_grub() || self.restored.iter().any(|it| it.0.starts_with(grubby::FOLDER))
+    }
+
+    /// True if GRUB's drop-in file has changed.
+    #[must_use]
+    pub fn needs_update_grub(&self) -> bool {
         self.restored.iter().any(|(path, _)| path == DROP_IN)
     }
 }
@@ -35,11 +42,14 @@ pub fn revert(host: &impl Files, leave_changed: bool) -> Result<Reverted> {
     let boot = boot_id(host)?;
     let mut record = Record::read(host)?;
     let mut reverted = Reverted::default();
+    // A boot parameter is read in the default entry, and older entries may have it all the same.
+    let is_of_all_entries = |entry: &Entry| entry.path.starts_with(grubby::FOLDER);
     let mut ours = Vec::new();
     let mut foreign = Vec::new();
     for entry in &record.entries {
         let path = &entry.path;
         match entry.standing(host, &boot).with_context(|| format!("{path} cannot be read"))? {
+            Standing::AsBefore if is_of_all_entries(entry) => ours.push(entry.clone()),
             Standing::AsBefore => {}
             // A missing file may reappear during the revert, as a CPU's settings do with the CPU.
             Standing::Ours | Standing::Gone => ours.push(entry.clone()),
@@ -67,7 +77,8 @@ pub fn revert(host: &impl Files, leave_changed: bool) -> Result<Reverted> {
         if let Ok(Standing::Gone) = standing {
             reverted.remarks.push(format!("{} is gone", entry.path));
         }
-        if let Ok(Standing::Gone | Standing::AsBefore) = standing {
+        if matches!(standing, Ok(Standing::Gone | Standing::AsBefore)) && !is_of_all_entries(entry)
+        {
             continue;
         }
         match entry.restore(host) {

@@ -5,10 +5,12 @@
 
 use crate::boot_line::BootLine;
 use crate::boot_setting;
+use crate::cpu_set::CpuSet;
 use crate::ethtool;
 use crate::files::Files;
+use crate::hardware;
 use crate::knob::{self, Knob, Place, Rival};
-use crate::placement::Placement;
+use crate::placement::{Placement, on_node};
 use crate::record::Record;
 use anyhow::{Context, Result};
 use serde::Serialize;
@@ -37,6 +39,8 @@ pub struct Reading {
     pub raw: String,
     /// The value in force.
     pub now: String,
+    /// The value that this file should have.
+    pub want: String,
     /// True if the value is acceptable.
     pub is_in_order: bool,
 }
@@ -64,7 +68,7 @@ pub fn survey<'a>(
     cpus: &Placement,
     record: &Record,
 ) -> Result<Vec<Finding<'a>>> {
-    let line = BootLine::read(host).context("the kernel's command line cannot be read")?;
+    let line = BootLine::read(host, record).context("the kernel's command line cannot be read")?;
     knobs.iter().map(|knob| look(host, knob, cpus, record, &line)).collect()
 }
 
@@ -79,20 +83,27 @@ fn look<'a>(
     const HOUSEKEEPING: &str = "{housekeeping}";
     let want = knob.want.replace(ISOLATED, &cpus.isolated.to_string());
     let want = want.replace(HOUSEKEEPING, &cpus.housekeeping.to_string());
+    let want = want.replace(NEARBY, &cpus.nearby.to_string());
     let want = want.replace("{partition}", &cpus.partition.to_string());
     let want = want.replace("{housekeeping_count}", &cpus.housekeeping.iter().count().to_string());
     let (Place::File(place) | Place::Boot(place)) = &knob.place;
     let is_boot = matches!(knob.place, Place::Boot(_));
     let needs_tiles = knob.want.contains(ISOLATED)
         || place.contains(ISOLATED)
+        || place.contains(NEARBY)
         || is_boot && knob.want.contains(HOUSEKEEPING);
     let lacks = |path: &String| !exists(host, path);
     let (state, readings, remark) = if needs_tiles && cpus.isolated.is_empty() {
-        (State::NotHere, Vec::new(), "no tile has a CPU for itself".to_owned())
+        let is_left = is_boot && line.next.contains_key(place);
+        let left = if is_left { "; `gavel-tune revert` removes an earlier topology's" } else { "" };
+        (State::NotHere, Vec::new(), format!("no tile has a CPU for itself{left}"))
     } else if let Some(remark) = precondition(host, place, cpus) {
         (State::NotHere, Vec::new(), remark.to_owned())
     } else if knob.needs.as_ref().is_some_and(lacks) {
         (State::NotHere, Vec::new(), NONE.to_owned())
+    } else if let Some(option) = knob.kernel_option.as_ref().filter(|it| is_built_without(host, it))
+    {
+        (State::NotHere, Vec::new(), format!("the kernel was built without {option}"))
     } else if let Place::Boot(name) = &knob.place {
         boot_setting::judge(host, line, (knob, name), &want)
     } else {
@@ -110,8 +121,14 @@ fn look<'a>(
 /// What the operator has to provide before the knob at `place` applies.
 fn precondition(host: &impl Files, place: &str, cpus: &Placement) -> Option<&'static str> {
     let is_cgroup = place.starts_with("/sys/fs/cgroup/");
-    if place.starts_with(ethtool::FOLDER) && host.names(ethtool::FOLDER).is_empty() {
+    let is_of_card = place.starts_with(ethtool::FOLDER) || place.contains(POLLED_CARD);
+    if place.contains(POLLED_CARD) && cpus.polled_cards.is_empty() {
+        Some("no tile polls a card")
+    } else if is_of_card && host.names(ethtool::FOLDER).is_empty() {
         Some("name the card with --card")
+    } else if is_cgroup && place.ends_with(".partition") && !hardware::isolated(host).is_empty() {
+        // The kernel takes such CPUs only into a partition in which it balances no thread.
+        Some("isolcpus has set CPUs aside already")
     } else if is_cgroup && cpus.partition.is_empty() {
         Some("the topology must pin all tiles and housekeeping, and leave a CPU to the system")
     } else if is_cgroup && !exists(host, place) {
@@ -122,6 +139,16 @@ fn precondition(host: &impl Files, place: &str, cpus: &Placement) -> Option<&'st
 }
 
 const NONE: &str = "this host has none";
+const NEARBY: &str = "{nearby}";
+const POLLED_CARD: &str = "{polled_card}";
+
+/// True if the running kernel's configuration is at hand, and lacks this option.
+fn is_built_without(host: &impl Files, option: &str) -> bool {
+    let read = |path: &str| host.read(path).ok().flatten();
+    let release = read("/proc/sys/kernel/osrelease").unwrap_or_default();
+    let config = read(&format!("/boot/config-{}", release.trim()));
+    config.is_some_and(|config| !config.contains(&format!("\n{option}=y")))
+}
 
 /// Combines the readings of a knob's files. Files that the kernel refuses to write do not count.
 fn judge(
@@ -138,6 +165,7 @@ fn judge(
     let remark = match kept.len() {
         0 if state == State::NotHere => NONE.to_owned(),
         0 => String::new(),
+        _ if state == State::NotHere => "this host does not let it be changed".to_owned(),
         count => format!("the kernel keeps {count} more to itself"),
     };
     (state, readings, remark)
@@ -183,10 +211,22 @@ fn readings(
             Ok(None) | Err(_) => continue,
         };
         let now = knob.format.value(&raw);
-        let is_in_order = knob.rule.holds(&now, want) || knob.also.contains(&now);
-        readings.push(Reading { path, raw, now, is_in_order });
+        if knob.absent.as_ref() == Some(&now) {
+            continue;
+        }
+        let narrowed = knob.on_own_node.then(|| on_own_node(host, &path, want)).flatten();
+        let want = narrowed.unwrap_or_else(|| want.to_owned());
+        let is_in_order = knob.rule.holds(&now, &want) || knob.also.contains(&now);
+        readings.push(Reading { path, raw, now, want, is_in_order });
     }
     Ok(readings)
+}
+
+/// Those of the listed CPUs that are on the NUMA node which the file `node` beside `path` names.
+fn on_own_node(host: &impl Files, path: &str, cpus: &str) -> Option<String> {
+    let (folder, _) = path.rsplit_once('/')?;
+    let node = host.read(&format!("{folder}/node")).ok()??.trim().parse().ok()?;
+    Some(on_node(host, &CpuSet::from_list(cpus)?, node).to_string())
 }
 
 /// The paths that a pattern stands for.
@@ -203,6 +243,13 @@ fn paths(host: &impl Files, pattern: &str, cpus: &Placement) -> Vec<String> {
                 _ if part.contains("{isolated}") => {
                     let each = cpus.isolated.iter();
                     each.map(|cpu| part.replace("{isolated}", &cpu.to_string())).collect()
+                }
+                _ if part.contains(NEARBY) => {
+                    cpus.nearby.iter().map(|cpu| part.replace(NEARBY, &cpu.to_string())).collect()
+                }
+                POLLED_CARD => {
+                    let named = host.names(ethtool::FOLDER).into_iter();
+                    named.filter(|card| cpus.polled_cards.contains(card)).collect()
                 }
                 _ => match part.split_once('*') {
                     None => vec![part.to_owned()],

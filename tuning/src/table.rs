@@ -60,7 +60,8 @@ pub fn findings(findings: &[&Finding<'_>]) -> String {
             "" => state.to_owned(),
             remark => format!("{state}: {remark}"),
         };
-        let want = match finding.want.as_str() {
+        let wrong = finding.readings.iter().find(|reading| !reading.is_in_order);
+        let want = match wrong.map_or(&finding.want, |reading| &reading.want).as_str() {
             "" => "set".to_owned(),
             want => want.to_owned(),
         };

@@ -168,7 +168,7 @@ fn the_partition_holds_all_cpus_of_the_node_and_leaves_one_to_the_system() {
     assert_eq!(after("", APPLY), "\nmember\n", "housekeeping would run on the tile's CPU");
     assert_eq!(after("0, 1, 2", APPLY), "\nmember\n", "the system would have no CPU");
     assert_eq!(after("2", "apply"), "\nmember\n", "it is applied only on request");
-    assert_eq!(after("2", APPLY), "2-3\nisolated\n");
+    assert_eq!(after("2", APPLY), "2-3\nroot\n", "in `isolated` no thread would be balanced");
     assert_eq!(after("2", "revert"), "\nmember\n");
 }
 
@@ -272,4 +272,111 @@ fn a_default_apply_leaves_alone_what_the_kernel_lacks_and_what_hides_failing_mem
         assert_eq!(status, 3, "{text}");
         assert_eq!([read(&current), read(errors), read(SYSCTL)], [after, "0\n", "10\n"]);
     }
+}
+
+#[test]
+fn a_host_without_a_screen_is_tuned_and_what_it_lacks_is_named() {
+    let folder = host();
+    put(folder.path(), &[("sys/class/graphics/fbcon/cursor_blink", "-1\n")]);
+    assert_eq!(tune(folder.path(), "check --only console.cursor").0, 4);
+    let (status, text) = tune(folder.path(), "apply");
+    let skipped = text.lines().find(|line| line.starts_with("Skipped: ")).unwrap();
+    assert!(status == 3 && skipped.contains("console.cursor"), "{status}: {text}");
+}
+
+#[test]
+fn a_kernel_that_was_built_without_a_feature_is_not_called_tuned_for_it() {
+    let folder = host();
+    let booted = [("proc/cmdline", "rcu_nocbs=3"), ("proc/sys/kernel/osrelease", "6.1.0\n")];
+    put(folder.path(), &booted);
+    for (config, expected) in [("#\nCONFIG_RCU_NOCB_CPU=y\n", 0), ("#\nCONFIG_SMP=y\n", 4)] {
+        put(folder.path(), &[("boot/config-6.1.0", config)]);
+        assert_eq!(tune(folder.path(), "check --only boot.rcu_nocbs").0, expected);
+    }
+}
+
+#[test]
+fn a_reboot_that_did_not_bring_the_parameters_is_not_asked_for_again() {
+    const WORDS: &str = "apply --only boot.skew_tick";
+    let folder = host();
+    assert_eq!(tune(folder.path(), WORDS).0, 3);
+    put(folder.path(), &[("proc/sys/kernel/random/boot_id", "second\n")]);
+    let (status, text) = tune(folder.path(), WORDS);
+    assert!(status == 1 && text.contains("has booted without it"), "{status}: {text}");
+}
+
+#[test]
+fn red_hat_gets_the_parameters_in_its_boot_entries_and_suse_is_told_to_add_them() {
+    const ENTRY: &str = "boot/loader/entries/0-5.14.0.conf";
+    const BEFORE: &str = "linux /vmlinuz\noptions root=/dev/sda1 ro\n";
+    let folder = host();
+    let root = folder.path();
+    put(root, &[("usr/sbin/grub2-mkconfig", "")]);
+    let (status, text) = tune(root, "apply");
+    assert!(status == 1 && text.contains("give the kernel `skew_tick=1`"), "{status}: {text}");
+
+    put(root, &[(ENTRY, BEFORE), ("usr/sbin/grubby", "")]);
+    let (status, text) = tune(root, "apply");
+    assert!(status == 3 && !text.contains("update-grub"), "{status}: {text}");
+    assert!(!root.join(DROP_IN).exists());
+    let entry = fs::read_to_string(root.join(ENTRY)).unwrap();
+    let (_, options) = entry.split_once("options ").unwrap();
+    put(root, &[("proc/cmdline", options), ("proc/sys/kernel/random/boot_id", "second\n")]);
+    assert_eq!(tune(root, "check").0, 0, "{entry}");
+    put(root, &[("boot/loader/entries/0-5.14.1.conf", BEFORE)]);
+    assert_eq!(tune(root, "check").0, 1, "the new kernel's entry lacks them");
+    assert_eq!(tune(root, "revert").0, 3);
+    assert_eq!(fs::read_to_string(root.join(ENTRY)).unwrap(), BEFORE);
+}
+
+#[test]
+fn grubby_replaces_no_parameter_of_the_operator_or_of_tuned() {
+    const ENTRY: &str = "boot/loader/entries/0-4.18.0.conf";
+    const BEFORE: &str = "options $kernelopts $tuned_params\n";
+    let folder = host();
+    let environment = "kernelopts=ro rcu_nocbs=1\ntuned_params=isolcpus=1\n";
+    put(
+        folder.path(),
+        &[(ENTRY, BEFORE), ("usr/sbin/grubby", ""), ("boot/grub2/grubenv", environment)],
+    );
+    let (status, text) = tune(folder.path(), "apply --only boot.isolcpus,boot.rcu_nocbs");
+    assert!(status == 1 && text.contains("the boot entry has `rcu_nocbs=1`"), "{status}: {text}");
+    assert_eq!(fs::read_to_string(folder.path().join(ENTRY)).unwrap(), BEFORE);
+}
+
+#[test]
+fn the_nodes_user_can_read_the_record_whatever_the_umask_was() {
+    use std::os::unix::fs::MetadataExt;
+    let folder = host();
+    let mut shell = Command::new("sh");
+    shell.args(["-c", "umask 077; $0 --root $1 apply", env!("CARGO_BIN_EXE_gavel-tune")]);
+    assert_eq!(shell.arg(folder.path()).output().unwrap().status.code(), Some(3));
+    let mode = |path| fs::metadata(folder.path().join(path)).unwrap().mode() & 0o777;
+    assert_eq!(
+        ["var/lib/gavel-tune", "var/lib/gavel-tune/record.json", DROP_IN].map(mode),
+        [0o755, 0o644, 0o644]
+    );
+}
+
+#[test]
+fn interrupts_stay_on_their_numa_node_whose_cpus_stay_awake_and_take_the_kernels_packets() {
+    const IRQ: &str = "proc/irq/40/smp_affinity_list";
+    const RPS: &str = "sys/class/net/eth0/queues/rx-0/rps_cpus";
+    const RSS: &str = "ethtool/eth0/rss/queues";
+    let folder = host();
+    let root = folder.path();
+    let latency = |cpu| format!("sys/devices/system/cpu/cpu{cpu}/power/pm_qos_resume_latency_us");
+    for (cpu, node, list) in [(0, 0, "0-1"), (1, 0, "0-1"), (2, 1, "2-3"), (3, 1, "2-3")] {
+        let beside_cpu = format!("sys/devices/system/cpu/cpu{cpu}/node{node}/cpulist");
+        let of_node = format!("sys/devices/system/node/node{node}/cpulist");
+        put(root, &[(&beside_cpu, list), (&of_node, list), (&latency(cpu), "0\n")]);
+    }
+    put(root, &[(IRQ, "0-2\n"), ("proc/irq/40/node", "1\n"), (RPS, "0\n"), (RSS, "8\n")]);
+    put(root, &[("gavel.toml", "[xdp]\norders = 'eth0'\n")]);
+    let (status, text) =
+        tune(root, &format!("apply --card eth0 --config {}/gavel.toml", root.display()));
+    assert_eq!(status, 3, "{text}");
+    let read = |path: &str| fs::read_to_string(root.join(path)).unwrap().trim().to_owned();
+    assert_eq!([IRQ, RPS, RSS].map(read), ["2", "00000004", "1"]);
+    assert_eq!([0, 1, 2, 3].map(|cpu| read(&latency(cpu))), ["0", "0", "2", "2"]);
 }

@@ -174,3 +174,38 @@ proptest! {
         prop_assert_eq!(made_up.files_and_texts(), expected);
     }
 }
+
+/// A kernel that takes writes to [`SWAPPINESS`], and changes nothing.
+struct Ignoring<'a>(&'a Rooted);
+
+const SWAPPINESS: &str = "/proc/sys/vm/swappiness";
+
+impl Files for Ignoring<'_> {
+    fn read(&self, path: &str) -> io::Result<Option<String>> {
+        self.0.read(path)
+    }
+    fn names(&self, folder: &str) -> Vec<String> {
+        self.0.names(folder)
+    }
+    fn write(&self, path: &str, text: &str) -> io::Result<()> {
+        if path == SWAPPINESS { Ok(()) } else { self.0.write(path, text) }
+    }
+    fn replace(&self, path: &str, text: &str) -> io::Result<()> {
+        self.0.replace(path, text)
+    }
+    fn remove(&self, path: &str) -> io::Result<()> {
+        self.0.remove(path)
+    }
+}
+
+#[test]
+fn a_setting_that_the_kernel_ignores_is_skipped_and_the_others_stay() {
+    let made_up = MadeUp::new(&[1]);
+    made_up.files.replace(SWAPPINESS, "60\n").unwrap();
+    let host = Ignoring(&made_up.files);
+    assert!(tune(&host, &made_up).unwrap() > 1);
+    assert_eq!(left_over(&host, &made_up), Vec::<String>::new());
+    let found = survey(&host, &knobs(), &made_up.cpus, &Record::read(&host).unwrap()).unwrap();
+    let ignored = found.iter().find(|finding| finding.knob.name == "vm.swappiness").unwrap();
+    assert_eq!(ignored.state, State::NotHere);
+}

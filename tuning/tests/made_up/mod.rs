@@ -36,6 +36,8 @@ impl MadeUp {
             isolated: (first_tile..count).collect(),
             housekeeping: (0..first_tile).collect(),
             partition: (1..count).collect(),
+            nearby: (0..first_tile).collect(),
+            polled_cards: vec!["eth0".to_owned()],
             tiles: Vec::new(),
         };
         let files = Rooted::new(folder.path());
@@ -86,6 +88,10 @@ impl MadeUp {
         match pattern {
             _ if pattern.contains("{isolated}") => {
                 each.map(|cpu| pattern.replace("{isolated}", &cpu)).collect()
+            }
+            _ if pattern.contains("{nearby}") => vec![pattern.replace("{nearby}", "0")],
+            _ if pattern.contains("{polled_card}") => {
+                vec![pattern.replace("{polled_card}", "eth0")]
             }
             _ if pattern.contains('*') => {
                 vec![pattern.replace('*', "0"), pattern.replace('*', "7")]
