@@ -136,7 +136,7 @@ pub struct Hosts {
     keepers: Vec<Child>,
     /// The nodes that start from now on use AF_XDP.
     pub uses_xdp: bool,
-    loaders: Vec<(Child, tempfile::TempDir)>,
+    loaders: Vec<(crate::xdp_loader::PrivateLoader, tempfile::TempDir)>,
 }
 
 impl Hosts {
@@ -259,7 +259,8 @@ impl Drop for Hosts {
             links += &format!("link delete {name}\n");
         }
         let _ = batch(Command::new("ip").arg("-force").stderr(Stdio::null()), &links);
-        for keeper in self.loaders.iter_mut().map(|loader| &mut loader.0).chain(&mut self.keepers) {
+        self.loaders.clear();
+        for keeper in &mut self.keepers {
             // The process may have exited already.
             let _ = keeper.kill();
             let _ = keeper.wait();

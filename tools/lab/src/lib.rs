@@ -19,6 +19,7 @@ pub mod node;
 mod program;
 pub mod readable;
 pub mod requests;
+pub mod xdp_loader;
 
 pub use program::{end_with_parent, run_as_node};
 pub use rustix::process::Signal;

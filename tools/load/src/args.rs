@@ -35,6 +35,9 @@ pub(crate) enum Verb {
     Compare(crate::compare::CompareArgs),
     /// Sizes memory, rings, log and network for a venue, and tries twice its peak on this host.
     Plan(crate::capacity::PlanArgs),
+    /// Checks and measures this host before a venue opens on it: a verdict and a remedy for each of
+    /// tuning, jitter, disk, card, order of arrival and latency.
+    Qualify(crate::qualify::QualifyArgs),
 }
 
 /// What is measured, and under which flow.

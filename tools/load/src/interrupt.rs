@@ -3,7 +3,7 @@
 
 use anyhow::{Result, ensure};
 use rustix::process::{Pid, Signal, kill_process};
-use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
@@ -29,8 +29,10 @@ fn current() -> MutexGuard<'static, Current> {
     CURRENT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-pub(crate) fn watch() -> Result<()> {
-    let mut signals = Signals::new([SIGINT, SIGTERM])?;
+/// `with_hangup` also takes SIGHUP, which a long run under nohup(1) must go on ignoring.
+pub(crate) fn watch(with_hangup: bool) -> Result<()> {
+    let mut signals =
+        Signals::new([SIGINT, SIGTERM].into_iter().chain(with_hangup.then_some(SIGHUP)))?;
     std::thread::Builder::new().spawn(move || {
         let Some(signal) = signals.forever().find(|signal| !is_deferred(*signal)) else { return };
         let current = current();

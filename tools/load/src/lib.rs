@@ -26,6 +26,7 @@ mod interrupt;
 mod measure;
 mod metrics;
 mod observe;
+mod qualify;
 mod recovery;
 mod report;
 mod results;
@@ -68,12 +69,14 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
         }
         error.exit()
     });
-    let done = interrupt::watch().and_then(|()| match &args.verb {
-        Verb::Run(args) => measure::run(args),
-        Verb::Sweep(args) => sweep::run(args),
-        Verb::Compare(args) => compare::run(args),
-        Verb::Plan(args) => capacity::run(args),
-    });
+    let done =
+        interrupt::watch(matches!(args.verb, Verb::Qualify(_))).and_then(|()| match &args.verb {
+            Verb::Run(args) => measure::run(args),
+            Verb::Sweep(args) => sweep::run(args),
+            Verb::Compare(args) => compare::run(args),
+            Verb::Plan(args) => capacity::run(args),
+            Verb::Qualify(args) => qualify::run(args),
+        });
     let (status, text, json) = match done {
         Ok(Verdict { is_good, text, json }) => (u8::from(!is_good), text, json),
         Err(error) => {

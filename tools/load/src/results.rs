@@ -169,10 +169,15 @@ pub(crate) fn host() -> String {
 /// Makes the folders of a run, and removes the files of an earlier one: a run that fails must not
 /// leave a valid report behind.
 pub(crate) fn prepare(scenario: &Scenario) -> Result<()> {
-    for dir in [&scenario.out, scenario.logs()] {
-        fs::create_dir_all(dir).with_context(|| format!("making the folder {}", dir.display()))?;
-    }
-    let paths = FILES.into_iter().chain([HLOG]).map(|name| scenario.out.join(name));
+    let logs = scenario.logs();
+    fs::create_dir_all(logs).with_context(|| format!("making the folder {}", logs.display()))?;
+    clear(&scenario.out)
+}
+
+/// Makes the folder of a report, and removes the files of an earlier one.
+pub(crate) fn clear(out: &Path) -> Result<()> {
+    fs::create_dir_all(out).with_context(|| format!("making the folder {}", out.display()))?;
+    let paths = FILES.into_iter().chain([HLOG]).map(|name| out.join(name));
     paths.filter(|path| path.exists()).try_for_each(|path| {
         fs::remove_file(&path).with_context(|| format!("removing {}", path.display()))
     })

@@ -1,14 +1,12 @@
 //! AF_XDP on a private host: its loader, and a node without the loader's capabilities.
 
 use super::{Hosts, Net};
-use crate::program;
-use anyhow::{Context, Result, ensure};
+use crate::xdp_loader::PrivateLoader;
+use anyhow::Result;
 use gavel_config::Settings;
 use std::ffi::OsString;
 use std::fs;
-use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::Stdio;
 
 const UNPRIVILEGED: [&str; 3] =
     ["setpriv", "--inh-caps=-all", "--bounding-set=-net_admin,-net_raw,-bpf,-sys_admin"];
@@ -38,15 +36,8 @@ impl Hosts {
         let socket = folder.path().join("socket");
         let keys = format!("orders = {orders:?}\npeers = {peers:?}\nloader = {socket:?}");
         fs::write(config, format!("{text}\n[xdp]\nrequired = true\n{keys}\n"))?;
-        let listen = self.addresses()[usize::from(host) - 1].1.to_string();
-        let flags = ["--xdp-loader".into(), "--listen".into(), listen.into()];
-        let line = [entrance.clone(), program::node_line(binary, &flags)?].concat();
-        let mut command = program::child_command(&line);
-        let mut loader = command.arg("--config").arg(config).stdout(Stdio::piped()).spawn()?;
-        let output = loader.stdout.as_mut().context("its output was asked for")?;
-        let said = BufReader::new(output).read_line(&mut String::new());
-        self.loaders.push((loader, folder));
-        ensure!(said? > 0, "the AF_XDP loader did not start; it needs root");
+        let listen = self.addresses()[usize::from(host) - 1].1;
+        self.loaders.push((PrivateLoader::start(&entrance, binary, config, listen)?, folder));
         entrance.extend(UNPRIVILEGED.map(OsString::from));
         Ok(entrance)
     }
