@@ -145,6 +145,7 @@ def main():
         configured=configured(),
         files=files(),
         loader_enabled=os.path.islink("/etc/systemd/system/gavel.service.wants/gavel-xdp.service"),
+        kernel=os.uname().release.partition("-")[0],
         has_data_dir=os.path.isdir(params["data_dir"]),
         data_free_mib=free_mib(params["data_dir"]),
         system_free_mib={path: free_mib(path) for path in ["/usr", params["package_dir"]]},

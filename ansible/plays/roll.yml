@@ -4,6 +4,15 @@
   serial: 1
   become: true
   any_errors_fatal: true
+  pre_tasks:
+    # The package stops the AF_XDP loader when it gives way to a release before 0.5.
+    - name: Take the lead from a node whose loader will stop
+      ansible.builtin.include_role:
+        name: gavel_node
+        tasks_from: hand_over
+      when:
+        - gavel_host.loader_enabled
+        - gavel_version != gavel_host.version and gavel_version is match('0\.[0-4]\.')
   roles:
     - role: gavel_node
   tasks:
@@ -23,6 +32,7 @@
         and (gavel_node_written is changed or gavel_node_digest != gavel_host.settings_digest
              or gavel_node_needs_loader != gavel_host.loader_enabled)
         or gavel_tuning_cpus | default({}) is changed
+        or gavel_tuning_needs_reboot | default(false)
 
 - name: Update the FIX gateways
   ansible.builtin.import_playbook: gateways.yml

@@ -68,6 +68,10 @@ enum Command {
     ///
     /// Exits with status 2, and says why, where this machine cannot make hosts.
     OpsTest(ops_test::OpsTestArgs),
+    /// Install, tune and try the appliance on emulated servers with NUMA, NVMe and an igb card.
+    ///
+    /// It needs root, and no KVM. Exits with status 2, and says why, where it cannot make hosts.
+    ServerTest(crate::server_test::ServerTestArgs),
     /// Check the playbooks without hosts: ansible-lint, and the tests of their filters.
     AnsibleLint,
     /// Build the manual with mdBook, and the API documentation with rustdoc.
@@ -163,6 +167,7 @@ fn run(command: Command) -> anyhow::Result<bool> {
         Command::Python(args) => python::test(&workspace, &args),
         Command::Fuzz(args) => fuzz::run(&workspace, &args),
         Command::OpsTest(args) => ops_test::run(&workspace, &args),
+        Command::ServerTest(args) => crate::server_test::run(&workspace, &args),
         Command::Diagrams { check } => crate::diagrams::run(&workspace, check).map(|()| true),
         Command::Docs { book_only } => crate::docs::run(&workspace, book_only),
         Command::AnsibleLint => crate::ansible::lint(&workspace),

@@ -22,6 +22,7 @@ mod itch;
 mod ops_test;
 mod package;
 mod python;
+mod server_test;
 mod source;
 mod spec;
 mod steps;

@@ -1,16 +1,6 @@
 ---
-- name: Check that the cluster can spare this node
-  gavel_health:
-    members: "{{ gavel_members }}"
-    timeout_s: "{{ gavel_timeout_s }}"
-  register: gavel_node_before
-  when: not ansible_check_mode
-
-- name: Hand over the lead
-  ansible.builtin.command:
-    argv: [gavel, cluster, transfer, "{{ gavel_data_dir }}"]
-  changed_when: true
-  when: gavel_node_before.get('primary') == inventory_hostname
+- name: Take the lead from this node
+  ansible.builtin.import_tasks: hand_over.yml
 
 - name: Restart the node
   ansible.builtin.import_tasks: start.yml

@@ -5,4 +5,5 @@ gavel_tuning_max_risk: medium
 gavel_tuning_skip: []
 gavel_tuning_with: []
 gavel_tuning_cards: []
+gavel_tuning_reboot: false
 gavel_tuning_root: /

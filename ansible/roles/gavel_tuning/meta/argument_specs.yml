@@ -23,6 +23,9 @@ argument_specs:
         type: list
         elements: str
         description: Network cards to set with ethtool.
+      gavel_tuning_reboot:
+        type: bool
+        description: Reboot a host whose boot parameters are not in force. Running nodes take turns.
       gavel_tuning_root:
         type: path
         description: A folder that stands for /, for tests in containers.

@@ -50,12 +50,26 @@
   changed_when: true
   when:
     - gavel_tuning_root == '/'
-    - gavel_tuning_plan.changes | selectattr('path', 'search', 'grub') | list != []
+    - gavel_tuning_plan.changes | selectattr('path', 'search', 'grub.d') | list != []
+
+- name: Find the knobs that wait for a reboot
+  ansible.builtin.command:
+    argv: "{{ gavel_tuning_command + ['check', '--json'] }}"
+  register: gavel_tuning_checked
+  changed_when: false
+  failed_when: gavel_tuning_checked.rc not in [0, 1, 3, 4]
+  when: gavel_tuning_reboot | bool and not ansible_check_mode
+
+- name: Have the host rebooted before its node starts
+  ansible.builtin.set_fact:
+    gavel_tuning_needs_reboot: >-
+      {{ 'after-reboot' in (gavel_tuning_checked.stdout | from_json).knobs | map(attribute='state') }}
+  when: gavel_tuning_checked is not skipped
 
 - name: Name the knobs that wait for a reboot
   ansible.builtin.debug:
     msg: "Not in force until the host boots with them: {{ gavel_tuning_waiting | join(', ') }}"
-  when: gavel_tuning_waiting != []
+  when: gavel_tuning_waiting != [] and not gavel_tuning_needs_reboot | default(false)
   vars:
     gavel_tuning_waiting: >-
       {{ gavel_tuning_plan.knobs | selectattr('state', 'in', ['drift', 'after-reboot'])

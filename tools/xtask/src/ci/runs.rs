@@ -173,9 +173,10 @@ pub(super) const LONG: &[Run] = &[
         "peer-books",
         "cargo run --release --locked --manifest-path benches/peers/books/Cargo.toml",
     ),
-    // Both steps build the profile `dist`, which packages ship.
+    // These steps build the profile `dist`, which packages ship.
     run("package", "cargo xtask package"),
     run("ops-test-all", "cargo xtask ops-test").needs(&[TEST_HOSTS]),
+    run("server-test", "cargo xtask server-test").needs(&[X86_64, TEST_HOSTS]),
 ];
 
 const fn run(name: &'static str, command: &'static str) -> Run {

@@ -11,6 +11,7 @@ const PROGRAMS: &[(&str, &str)] = &[
     ("debootstrap", "debootstrap"),
     ("systemd-nspawn", "systemd-container"),
     ("ip", "iproute2"),
+    ("mkfs.ext4", "e2fsprogs"),
     ("ssh", "openssh-client"),
     ("nsenter", "util-linux"),
 ];

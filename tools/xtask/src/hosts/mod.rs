@@ -1,15 +1,18 @@
 //! `hosts`: Debian hosts on this machine, for tests of the package and the playbooks.
 //!
-//! Each host is systemd-nspawn on an overlay of one base image, with systemd as PID 1 and ssh.
+//! Each host is systemd-nspawn on an overlay of one base image, with systemd as PID 1 and ssh,
+//! or a server that QEMU emulates with the same files.
 //! Invariants: the hosts, their bridge and the controller are in network namespaces without a route
-//! out; a host cannot set the clock, and its /sys and /proc/sys are read-only.
+//! out; a container cannot set the clock, and its /sys and /proc/sys are read-only.
 //! Limits: root; [`HOSTS_MAX`] hosts in a group.
 //! Not here: anything that is installed on the hosts.
 
+mod emulated;
 mod image;
 mod machine;
 mod network;
 
+pub(crate) use emulated::Hardware;
 pub(crate) use machine::obstacle;
 pub(crate) use network::address;
 
@@ -27,7 +30,8 @@ const CACHE: &str = "/var/cache/gavel-hosts";
 const HOSTS_MAX: u8 = 9;
 /// Keeps the paths of ssh's control sockets below the kernel's limit.
 const NAME_BYTES_MAX: usize = 20;
-const WAIT_MAX: Duration = Duration::from_secs(180);
+const WAIT_MAX: Duration = Duration::from_secs(600);
+const BOOT_CONTAINER: &str = concat!(include_str!("prepare.sh"), include_str!("container.sh"));
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Options of `hosts`.
@@ -48,6 +52,9 @@ enum Verb {
         #[arg(long, default_value_t = 3,
               value_parser = clap::value_parser!(u8).range(1..=i64::from(HOSTS_MAX)))]
         count: u8,
+        /// Emulate servers with two NUMA nodes and the kernel of this Debian suite, such as trixie.
+        #[arg(long, value_name = "SUITE")]
+        kernel: Option<String>,
     },
     /// Run a command in the hosts' network, such as `ssh host1` or `ansible-playbook`.
     Run {
@@ -67,11 +74,14 @@ pub(crate) fn run(args: &HostsArgs) -> Result<bool> {
     let hosts = Hosts::named(&args.name)?;
     let name = &args.name;
     match &args.verb {
-        Verb::Up { count } => {
+        Verb::Up { count, kernel } => {
             if let Some(obstacle) = obstacle() {
                 bail!("this machine cannot make hosts: {obstacle}");
             }
-            hosts.up(*count)?;
+            match kernel {
+                Some(suite) => hosts.up_emulated(*count, Hardware::TwoSockets, suite)?,
+                None => hosts.up(*count)?,
+            }
             (1..=*count).for_each(|host| println!("host{host} {}", address(host)));
             eprintln!("Log in with: cargo xtask hosts run --name {name} -- ssh host1");
         }
@@ -82,6 +92,17 @@ pub(crate) fn run(args: &HostsArgs) -> Result<bool> {
         Verb::Down => hosts.down()?,
     }
     Ok(true)
+}
+
+/// How one host is booted.
+pub(crate) struct Boot {
+    script: &'static str,
+    /// The layers of its files, as an overlay names them.
+    layers: OsString,
+    /// The arguments of the script's second part.
+    arguments: Vec<OsString>,
+    /// Links the host of this group and number to the bridge.
+    connect: fn(&str, u8) -> Result<()>,
 }
 
 /// One group of hosts, up or not.
@@ -105,26 +126,39 @@ impl Hosts {
 
     /// Boots the hosts and waits for ssh. After a failure nothing is left of them.
     pub(crate) fn up(&self, count: u8) -> Result<()> {
-        ensure!(!self.folder.exists(), "these hosts exist already: run `cargo xtask hosts down`");
-        let image = image::ensure(Path::new(CACHE))?;
-        fs::create_dir(&self.folder)?;
-        self.boot_all(&image, count).or_else(|error| self.down().and(Err(error)))
+        let containers = (1..=count).map(|host| self.container(host));
+        self.boot(&containers.collect::<Result<Vec<_>>>()?)
     }
 
-    fn boot_all(&self, image: &Path, count: u8) -> Result<()> {
+    /// How to boot the host with this number as a container.
+    pub(crate) fn container(&self, host: u8) -> Result<Boot> {
+        let arguments =
+            vec![machine::cgroup_hierarchy()?.into(), network::namespace(&self.name, host).into()];
+        let layers = image::base(Path::new(CACHE))?.into();
+        Ok(Boot { script: BOOT_CONTAINER, layers, arguments, connect: network::add_namespace })
+    }
+
+    /// As [`Hosts::up`], for these hosts in the order of their numbers.
+    pub(crate) fn boot(&self, hosts: &[Boot]) -> Result<()> {
+        ensure!(!self.folder.exists(), "these hosts exist already: run `cargo xtask hosts down`");
+        fs::create_dir(&self.folder)?;
+        self.boot_all(hosts).or_else(|error| self.down().and(Err(error)))
+    }
+
+    fn boot_all(&self, hosts: &[Boot]) -> Result<()> {
         fs::set_permissions(&self.folder, fs::Permissions::from_mode(0o700))?;
-        self.configure_ssh(count)?;
-        network::create(&self.name, count)?;
-        let hierarchy = machine::cgroup_hierarchy()?;
+        self.configure_ssh(hosts.len() as u8)?;
+        network::create(&self.name)?;
+        let cgroup = machine::cgroup_hierarchy()?.join(&self.name);
         let mut booting = Vec::new();
-        for host in 1..=count {
+        for (host, Boot { script, layers, arguments, connect }) in (1..).zip(hosts) {
+            connect(&self.name, host)?;
             let name = format!("host{host}");
             let log = self.folder.join(format!("{name}.log"));
             let mut boot = Command::new("setsid");
-            boot.args(["unshare", "--mount", "sh", "-c", include_str!("boot.sh"), "boot.sh"]);
-            boot.arg(image).arg(self.folder.join(&name));
-            boot.arg(hierarchy.join(&self.name).join(&name)).arg(&hierarchy);
-            boot.arg(network::namespace(&self.name, host));
+            boot.args(["unshare", "--mount", "sh", "-c", script, "boot"]);
+            boot.arg(layers).arg(self.folder.join(&name)).arg(cgroup.join(&name));
+            boot.args(arguments);
             boot.stdin(Stdio::null()).stdout(Stdio::null()).stderr(File::create(&log)?);
             booting.push((host, boot.spawn()?, log));
         }

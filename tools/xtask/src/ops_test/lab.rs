@@ -1,6 +1,6 @@
-//! The hosts, packages and inventory of `ops-test`, and the ways to run a playbook on them.
+//! The hosts, packages and inventory of `ops-test` and `server-test`, and the ways to run a
+//! playbook on them.
 
-use super::OpsTestArgs;
 use crate::ansible::Ansible;
 use crate::hosts::{Hosts, address, output};
 use crate::workspace::Workspace;
@@ -14,10 +14,10 @@ use std::process::{Command, Stdio};
 use std::time::Instant;
 
 /// The hosts of the inventory `three-nodes`.
-pub(super) const NODES: RangeInclusive<u8> = 1..=3;
-pub(super) const CONFIRM: &str = "-e gavel_confirm=three-nodes";
+pub(crate) const NODES: RangeInclusive<u8> = 1..=3;
+pub(crate) const CONFIRM: &str = "-e gavel_confirm=three-nodes";
 /// Creates fake /proc and /sys files for tuning, because the hosts share this machine's kernel.
-const MADE_UP_KERNEL: &str = "mkdir /srv/kernel && cd /srv/kernel &&
+pub(crate) const MADE_UP_KERNEL: &str = "mkdir /srv/kernel && cd /srv/kernel &&
     mkdir -p proc/sys/vm sys/devices/system/cpu &&
     echo skew_tick=1 rcupdate.rcu_normal_after_boot=1 >proc/cmdline &&
     echo 60 >proc/sys/vm/swappiness && cp /sys/devices/system/cpu/online sys/devices/system/cpu";
@@ -27,29 +27,41 @@ const MADE_UP_KERNEL: &str = "mkdir /srv/kernel && cd /srv/kernel &&
 const SMALL_NODES: &str = "      book: { orders_max: 65536, pages_max: 4096, symbols_max: 16 }
       snapshots: { every_records: 20000 }\n";
 
-pub(super) struct Lab {
-    pub(super) hosts: Hosts,
-    pub(super) is_short: bool,
-    host_count: u8,
-    pub(super) old: Package,
-    pub(super) new: Package,
+pub(crate) struct Lab {
+    pub(crate) hosts: Hosts,
+    pub(crate) is_short: bool,
+    pub(crate) host_count: u8,
+    pub(crate) old: Package,
+    pub(crate) new: Package,
     /// The inventory's folder, with its secrets and artifacts.
-    pub(super) inventory: PathBuf,
-    pub(super) log: PathBuf,
+    pub(crate) inventory: PathBuf,
+    pub(crate) log: PathBuf,
     ansible: Ansible,
     /// The folder of the newer package's programs, for the controller.
-    binaries: PathBuf,
+    pub(crate) binaries: PathBuf,
 }
 
-pub(super) struct Package {
-    pub(super) path: PathBuf,
-    pub(super) version: String,
+/// The flags that choose the package to test.
+#[derive(Debug, clap::Args)]
+pub(crate) struct PackageArgs {
+    /// Package the programs in this folder instead of making a release build.
+    #[arg(long, value_name = "DIR")]
+    binaries: Option<PathBuf>,
+    /// Test this package instead of making one.
+    #[arg(long, value_name = "DEB", conflicts_with = "binaries")]
+    package: Option<PathBuf>,
+}
+
+#[derive(Clone)]
+pub(crate) struct Package {
+    pub(crate) path: PathBuf,
+    pub(crate) version: String,
 }
 
 /// What a playbook printed, and the longest time that an order waited meanwhile.
-pub(super) struct Watched {
-    pub(super) printed: String,
-    pub(super) outage_ms: f64,
+pub(crate) struct Watched {
+    pub(crate) printed: String,
+    pub(crate) outage_ms: f64,
 }
 
 impl Package {
@@ -71,36 +83,55 @@ impl Package {
 }
 
 impl Lab {
-    pub(super) fn new(workspace: &Workspace, hosts: Hosts, args: &OpsTestArgs) -> Result<Self> {
-        let folder = workspace.target()?.join("ops-test").join(&args.name);
-        fs::create_dir_all(&folder)?;
+    /// A lab for one host and one package, with its files in `folder`.
+    pub(crate) fn new(
+        workspace: &Workspace,
+        hosts: Hosts,
+        folder: &Path,
+        args: &PackageArgs,
+    ) -> Result<Self> {
+        fs::create_dir_all(folder)?;
         let new = match &args.package {
             Some(path) => Package::at(path)?,
             None => Package::build(args.binaries.as_deref(), &folder.join("new"), None)?,
         };
-        output(Command::new("dpkg-deb").arg("--extract").arg(&new.path).arg(&folder))?;
+        output(Command::new("dpkg-deb").arg("--extract").arg(&new.path).arg(folder))?;
         let binaries = folder.join("usr/bin");
-        let old = match &args.old_package {
-            Some(path) => Package::at(path)?,
-            None => Package::build(Some(&binaries), &folder.join("old"), Some("0.0.0"))?,
-        };
-        ensure!(old.version != new.version, "both packages have the version {}", old.version);
         let log = folder.join("ansible.log");
         File::create(&log)?;
         let inventory = hosts.folder.join("inventory");
         let ansible = Ansible::install(workspace)?;
-        let is_short = args.short;
-        let needs_client = args.only.iter().any(|only| only == "load");
-        let host_count = if is_short { 3 + u8::from(needs_client) } else { 5 };
-        Ok(Self { hosts, is_short, host_count, old, new, inventory, log, ansible, binaries })
+        let old = new.clone();
+        Ok(Self {
+            hosts,
+            is_short: false,
+            host_count: 1,
+            old,
+            new,
+            inventory,
+            log,
+            ansible,
+            binaries,
+        })
     }
 
-    pub(super) fn set_up(&self) -> Result<()> {
+    /// Chooses the package to upgrade from: this one, or today's programs under a lower version.
+    pub(crate) fn upgrade_from(&mut self, package: Option<&Path>, folder: &Path) -> Result<()> {
+        self.old = match package {
+            Some(path) => Package::at(path)?,
+            None => Package::build(Some(&self.binaries), &folder.join("old"), Some("0.0.0"))?,
+        };
+        let version = &self.new.version;
+        ensure!(self.old.version != *version, "both packages have the version {version}");
+        Ok(())
+    }
+
+    pub(crate) fn set_up(&self) -> Result<()> {
         self.set_up_for("three-nodes", &self.old)
     }
 
     /// Fresh hosts, a copy of an example inventory, and its secrets.
-    pub(super) fn set_up_for(&self, example: &str, package: &Package) -> Result<()> {
+    pub(crate) fn set_up_for(&self, example: &str, package: &Package) -> Result<()> {
         let count = self.host_count;
         self.hosts.down()?;
         self.hosts.up(count)?;
@@ -129,19 +160,19 @@ impl Lab {
     }
 
     /// Writes a file of the inventory.
-    pub(super) fn write(&self, name: &str, content: &Value) -> Result<()> {
+    pub(crate) fn write(&self, name: &str, content: &Value) -> Result<()> {
         let path = self.inventory.join(name);
         fs::create_dir_all(path.parent().context("a file is in a folder")?)?;
         Ok(fs::write(path, content.to_string())?)
     }
 
     /// Sets `gavel_package`.
-    pub(super) fn select(&self, package: &Package) -> Result<()> {
+    pub(crate) fn select(&self, package: &Package) -> Result<()> {
         self.write("group_vars/all/package.json", &json!({"gavel_package": package.path}))
     }
 
     /// Adds a key to the inventory; the client uses it from now on.
-    pub(super) fn add_client_key(&self, id: u32) -> Result<()> {
+    pub(crate) fn add_client_key(&self, id: u32) -> Result<()> {
         let made = self.inventory.join("new.key");
         let mut gaveld = Command::new(self.binaries.join("gaveld"));
         let mut entry: toml::Table = output(gaveld.arg("--make-key").arg(&made))?.parse()?;
@@ -154,18 +185,18 @@ impl Lab {
     }
 
     /// Runs a playbook that must succeed, and returns what it printed.
-    pub(super) fn play(&self, words: &str) -> Result<String> {
+    pub(crate) fn play(&self, words: &str) -> Result<String> {
         let (succeeded, printed) = self.try_play(words)?;
         ensure!(succeeded, "{printed}\n{words} failed");
         Ok(printed)
     }
 
-    pub(super) fn try_play(&self, words: &str) -> Result<(bool, String)> {
+    pub(crate) fn try_play(&self, words: &str) -> Result<(bool, String)> {
         self.run(self.hosts.controller(self.ansible.programs.join("ansible-playbook")), words)
     }
 
     /// Runs a playbook while a client trades; no order may be lost or duplicated.
-    pub(super) fn play_under_load(&self, words: &str) -> Result<Watched> {
+    pub(crate) fn play_under_load(&self, words: &str) -> Result<Watched> {
         let nodes: Vec<_> = NODES.map(|host| format!("{}:9010", address(host))).collect();
         let mut watch = self.hosts.controller(self.binaries.join("gavel"));
         watch.args(["drill", "watch", "--orders", "--json", "--connect", &nodes.join(",")]);
@@ -199,16 +230,16 @@ impl Lab {
     }
 
     /// The trimmed output of a shell command on each of [`NODES`].
-    pub(super) fn on_nodes(&self, script: &str) -> Result<Vec<String>> {
+    pub(crate) fn on_nodes(&self, script: &str) -> Result<Vec<String>> {
         NODES.map(|host| Ok(self.hosts.ssh(host, script)?.trim().to_owned())).collect()
     }
 
-    pub(super) fn process_ids(&self) -> Result<Vec<String>> {
+    pub(crate) fn process_ids(&self) -> Result<Vec<String>> {
         self.on_nodes("systemctl show --property=MainPID --value gavel")
     }
 
     /// A fingerprint of each node that changes with its packages, files in /etc or process id.
-    pub(super) fn fingerprint(&self) -> Result<Vec<String>> {
+    pub(crate) fn fingerprint(&self) -> Result<Vec<String>> {
         self.on_nodes(
             "find /etc /var/lib/dpkg/status /srv/kernel -type f -printf '%p %T@\\n' | sort | md5sum
              systemctl show --property=MainPID gavel",
@@ -216,13 +247,13 @@ impl Lab {
     }
 
     /// A node's entry of `gavel cluster status`.
-    pub(super) fn status(&self, host: u8) -> Result<Value> {
+    pub(crate) fn status(&self, host: u8) -> Result<Value> {
         let printed = self.hosts.ssh(host, "gavel cluster status /var/lib/gavel --json")?;
         Ok(serde_json::from_str::<Value>(&printed)?["nodes"][0].take())
     }
 
     /// The primary's status. Node ids equal host numbers.
-    pub(super) fn primary(&self) -> Result<(u8, Value)> {
+    pub(crate) fn primary(&self) -> Result<(u8, Value)> {
         let mut found = (0, Value::Null);
         crate::hosts::wait_until("a primary", || {
             let leader = self.status(1).ok().and_then(|status| status["leader"].as_u64());
@@ -234,7 +265,7 @@ impl Lab {
     }
 
     /// Checks that every node runs the programs of `package`.
-    pub(super) fn expect_running(&self, package: &Package) -> Result<()> {
+    pub(crate) fn expect_running(&self, package: &Package) -> Result<()> {
         let found = self.on_nodes(
             "dpkg-query --show --showformat='${Version} ' gavel
              readlink /proc/$(systemctl show --property=MainPID --value gavel)/exe",
@@ -246,7 +277,7 @@ impl Lab {
 }
 
 /// The sum of `changed=` in a playbook's recap.
-pub(super) fn changes(printed: &str) -> Result<u32> {
+pub(crate) fn changes(printed: &str) -> Result<u32> {
     let (_, recap) = printed.rsplit_once("PLAY RECAP").context("there is no recap")?;
     let counts = recap.split_whitespace().filter_map(|word| word.strip_prefix("changed="));
     counts.map(|count| Ok(count.parse::<u32>()?)).sum()

@@ -5,7 +5,7 @@
 //! down unless `--keep` is given.
 //! Not here: making hosts (hosts), judging orders (`gavel lab drill watch`).
 
-mod lab;
+pub(crate) mod lab;
 mod lifecycle;
 mod recovery;
 mod refusals;
@@ -16,7 +16,7 @@ use crate::steps::{Outcome, Steps};
 use crate::workspace::Workspace;
 use anyhow::{Result, bail};
 use clap::builder::PossibleValuesParser;
-use lab::Lab;
+use lab::{Lab, PackageArgs};
 use std::path::PathBuf;
 
 /// Options of `ops-test`.
@@ -25,12 +25,8 @@ pub(crate) struct OpsTestArgs {
     /// Three hosts, the main scenarios, one upgrade, no limit on outages.
     #[arg(long)]
     short: bool,
-    /// Package the programs in this folder instead of making a release build.
-    #[arg(long, value_name = "DIR")]
-    binaries: Option<PathBuf>,
-    /// Test this package instead of making one.
-    #[arg(long, value_name = "DEB", conflicts_with = "binaries")]
-    package: Option<PathBuf>,
+    #[command(flatten)]
+    package: PackageArgs,
     /// The package to upgrade from. By default, today's programs under a lower version.
     #[arg(long, value_name = "DEB")]
     old_package: Option<PathBuf>,
@@ -89,7 +85,12 @@ pub(crate) fn run(workspace: &Workspace, args: &OpsTestArgs) -> Result<bool> {
     if let Some(obstacle) = hosts::obstacle() {
         bail!("this machine cannot make hosts: {obstacle}");
     }
-    let lab = Lab::new(workspace, hosts, args)?;
+    let folder = workspace.target()?.join("ops-test").join(&args.name);
+    let mut lab = Lab::new(workspace, hosts, &folder, &args.package)?;
+    lab.upgrade_from(args.old_package.as_deref(), &folder)?;
+    lab.is_short = args.short;
+    let needs_client = args.only.iter().any(|only| only == "load");
+    lab.host_count = if args.short { 3 + u8::from(needs_client) } else { 5 };
     let mut steps = Steps::default();
     for (name, is_short, scenario) in SCENARIOS {
         let is_chosen = match is_fresh {

@@ -51,6 +51,10 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("engine/io/src/storage/", "pacing, and a retry while the disk is full or a file is in use"),
     ("engine/io/src/xdp/loader.rs", "a retry while the kernel frees a queue"),
     (
+        "engine/io/src/xdp/socket_setup.rs",
+        "the hot thread wakes no other when its resets have left",
+    ),
+    (
         "engine/node/src/poll_with_deadline.rs",
         "hot threads wake no other thread, so their results are polled",
     ),
