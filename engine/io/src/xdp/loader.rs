@@ -4,7 +4,7 @@
 //! Invariants: programs stay attached between nodes and between loaders, because attaching resets
 //! the link on many cards. Every answer follows a fresh look at the interface, so it says what runs
 //! now. The loader never reads a frame.
-//! Limits: [`BUSY_TIMEOUT`].
+//! Limits: [`BUSY_TIMEOUT`], [`LINK_TIMEOUT`].
 
 use super::busy_poll::{BusyPoll, DeferredInterrupts, PolledQueue, Polling};
 use super::client_table::reset_clients;
@@ -30,6 +30,9 @@ use std::time::{Duration, Instant};
 /// background, after that node's memory.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 const BUSY_RETRY: Duration = Duration::from_millis(5);
+/// How long the loader's start waits for a link that it has dropped.
+const LINK_TIMEOUT: Duration = Duration::from_secs(45);
+const LINK_RETRY: Duration = Duration::from_millis(50);
 
 /// Attaches the XDP programs and hands out sockets. Needs CAP_BPF, CAP_NET_ADMIN and CAP_NET_RAW.
 pub struct Loader {
@@ -122,6 +125,7 @@ impl Loader {
             attach_below(&mut ports, nth, &mut kernel, &interfaces);
             ports[nth].update(&mut kernel, &interfaces).map_err(on(redirect))?;
         }
+        ports.iter().for_each(|port| port.wait_for_link(&kernel));
         let listener = listen(path).map_err(doing(format!("listening at {}", path.display())))?;
         Ok(Self {
             listener,
@@ -270,6 +274,20 @@ impl Port {
         }
         self.attached = Some(Attached::new(&self.redirect, plan?, &mut kernel.programs)?);
         Ok(())
+    }
+
+    /// Waits until a link that the attachment has dropped is back. A network manager may take the
+    /// address away meanwhile, and a node cannot start without it.
+    fn wait_for_link(&self, kernel: &Kernel) {
+        let was_up = self.attached.as_ref().is_some_and(|it| it.plan.obstacle.is_none());
+        let plan = || self.plan(kernel, &interfaces()?);
+        let began = Instant::now();
+        while was_up
+            && began.elapsed() < LINK_TIMEOUT
+            && plan().is_ok_and(|it| it.obstacle.is_some())
+        {
+            std::thread::park_timeout(LINK_RETRY);
+        }
     }
 
     fn plan(&self, kernel: &Kernel, interfaces: &[Interface]) -> io::Result<Plan> {

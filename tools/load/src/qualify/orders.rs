@@ -17,7 +17,6 @@ const DISTURBANCES_MAX: f64 = 0.001;
 const MESSAGES_MIN: f64 = 1_500.0;
 /// The folder for the reports of single runs: in --out, or on the client's host.
 const RUNS: &str = "gavel-qualify-runs";
-const GIVE_A_CLIENT: &str = "Name a client's host with --client";
 
 impl Subject<'_> {
     /// A command for `program`, on the client's host if there is one.
@@ -72,6 +71,11 @@ pub(super) fn bypass(node: &TrialNode) -> Result<Finding> {
 
 /// Sends one order at a time. Returns the findings on interrupts and on context switches.
 pub(super) fn counts(subject: &Subject<'_>, node: &TrialNode) -> [Result<Finding>; 2] {
+    if subject.args.client.is_none() {
+        let why = "orders from this host do not pass the card";
+        return [(); 2]
+            .map(|()| Ok(Finding::not_measured(why, "Name a client's host with --client")));
+    }
     let card = subject.settings.transport.orders_interface.as_deref();
     let cpus: Vec<_> = subject.cpus.tiles.iter().map(|(cpu, _)| *cpu).collect();
     let read = || {
@@ -95,9 +99,6 @@ pub(super) fn counts(subject: &Subject<'_>, node: &TrialNode) -> [Result<Finding
         Err(error) => return [(); 2].map(|()| Err(anyhow!("{error:#}"))),
     };
     let interrupts = match before.0.zip(after.0) {
-        _ if subject.args.client.is_none() => {
-            Finding::not_measured("orders from this host do not pass the card", GIVE_A_CLIENT)
-        }
         Some((before, after)) => {
             let each = after.saturating_sub(before) as f64 / orders;
             let found = format!("the card raised {each:.2} for each of {orders} orders");

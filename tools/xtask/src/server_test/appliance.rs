@@ -1,7 +1,7 @@
 //! Scenarios of one server: set-up by the playbooks, placement, and what an order costs.
 
 use super::server::{CARD_INTERRUPTS, DATA, Server};
-use crate::hosts::{Hardware, address};
+use crate::hosts::{Hardware, address, output};
 use crate::ops_test::lab::MADE_UP_KERNEL;
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
@@ -120,6 +120,10 @@ pub(super) fn placement(server: &Server<'_>) -> Result<()> {
 
 /// An order disturbs no tile, and its commit is one operation of the disk.
 pub(super) fn orders(server: &Server<'_>) -> Result<()> {
+    if !server.has_linux([6, 4])? {
+        // Such a kernel folds the memory counters of isolated CPUs too, with or without orders.
+        server.run("sysctl vm.stat_interval=3600; sleep 10")?;
+    }
     // Trading once more first lets the tiles touch all their code.
     server.trade(100)?;
     let has_zero_copy = server.has_linux([6, 16])?;
@@ -166,7 +170,11 @@ pub(super) fn memory(server: &Server<'_>) -> Result<()> {
 /// `gavel-load qualify` makes every check, and passes those that do not depend on time.
 pub(super) fn qualify(server: &Server<'_>) -> Result<()> {
     server.run("systemctl stop gavel gavel-xdp")?;
-    let flags = "--out /tmp/qualify --rate 200 --seconds 2 --races 20 --json";
+    let hosts = &server.lab.hosts;
+    output(hosts.controller("scp").arg(hosts.folder.join("user_key")).arg("host1:/root/key"))?;
+    let client = format!("ssh -i /root/key -o StrictHostKeyChecking=no {}", address(2));
+    let flags =
+        format!("--client '{client}' --out /tmp/qualify --rate 200 --seconds 2 --races 20 --json");
     let printed = server.run(&format!("gavel-load qualify {flags} || true"))?;
     server.run("systemctl start gavel")?;
     let report: Value = serde_json::from_str(&printed)?;
@@ -177,7 +185,8 @@ pub(super) fn qualify(server: &Server<'_>) -> Result<()> {
     let verdict =
         |name| checks.iter().find(|it| it["name"] == name).and_then(|it| it["verdict"].as_str());
     let bypass = if server.has_linux([6, 16])? { "passed" } else { "failed" };
-    let expected = ["passed", bypass, "not-measured", "failed"].map(Some);
-    ensure!(["tuning", "bypass", "interrupts", "latency"].map(verdict) == expected, "{report}");
+    ensure!(["tuning", "bypass"].map(verdict) == [Some("passed"), Some(bypass)], "{report}");
+    let is_measured = |check: &Value| check["verdict"] != "not-measured";
+    ensure!(checks.len() == 8 && checks.iter().all(is_measured), "{report}");
     server.wait_for_bypass().map(drop)
 }
