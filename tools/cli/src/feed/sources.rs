@@ -37,6 +37,11 @@ pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
     let mut config =
         args.addresses.config(args.channel, || admin::feed::of_nodes(&args.connection))?;
     config.is_whole = args.from_start;
+    if !config.sources.is_empty() {
+        let sources: Vec<_> = config.sources.iter().map(ToString::to_string).collect();
+        let remedy = "if a member is missing, list them all with --source";
+        eprintln!("gavel: listening to {}; {remedy}", sources.join(", "));
+    }
     let stop = Arc::new(AtomicBool::new(false));
     for signal in [SIGINT, SIGTERM] {
         signal_hook::flag::register(signal, Arc::clone(&stop))?;

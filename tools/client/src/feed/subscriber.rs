@@ -201,6 +201,9 @@ impl Subscriber {
             _ if self.obstacle.is_some() || self.arbiter.is_none() => self.obstacle.as_deref(),
             (at, _) if at.elapsed() < SILENCE => None,
             (_, Some(_)) => Some("the lines carry another session than GLIMPSE names"),
+            (_, None) if !self.config.sources.is_empty() => {
+                Some("the lines are silent, or the primary is not among the listed sources")
+            }
             (_, None) => Some("the lines are silent"),
         }
     }
