@@ -3,43 +3,52 @@
 //! The kernel resets the connections of a process that dies. For those of the node's own TCP stack
 //! the loader does that, or a quiet client would not notice a failover until its next heartbeat.
 //!
-//! Invariants: a connection's entry is written before its segments leave, so its sequence number is
-//! never behind the client's. If it is ahead, the client answers with an acknowledgement (RFC 5961
-//! 3.2), which the kernel then resets.
-//! Limits: [`CLIENTS_MAX`].
+//! Invariants: a connection's entry is written before its segments leave. The client's next byte is
+//! then between the two sequence numbers, and mostly at one of them. Otherwise the client answers a
+//! reset with an acknowledgement (RFC 5961 3.2), which the kernel then resets. Resets leave as
+//! whole frames, because the host's firewall has never seen these connections and may drop them.
+//! Limits: [`CLIENTS_MAX`], [`SEND_TIMEOUT`].
 
-use super::socket::set_option;
+use super::checked;
+use super::packet_headers::{Route, reset_frame};
 use crate::kernel_shared_memory::Mapping;
 use rustix::fs::{MemfdFlags, ftruncate, memfd_create};
-use rustix::net::{AddressFamily, SendFlags, SocketFlags, SocketType, ipproto};
-use smoltcp::wire::{TCP_HEADER_LEN, TcpPacket, TcpSeqNumber};
+use rustix::net::sockopt::{Timeout, set_socket_timeout};
+use rustix::net::{AddressFamily, SendFlags, SocketFlags, SocketType};
+use smoltcp::wire::TcpSeqNumber;
 use std::fs::File;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::FileExt;
-use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
+use std::time::Duration;
+use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 /// The most connections that can be configured, and room for handshakes and operators.
 pub(crate) const CLIENTS_MAX: usize = 65_536 + 1_024;
-/// The send buffer for resets. Those for a host that has gone fill it until ARP gives up.
-const SEND_BUFFER_BYTES: i32 = 64 << 20;
+/// The entries that the loader reads at once.
+const CLIENTS_PER_READ: usize = 1_024;
+/// How long a reset may wait for room in the card's queue.
+const SEND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What a reset needs to know of a connection. All zeros stand for none.
 #[derive(Clone, Copy, Debug, Default, FromBytes, IntoBytes, Immutable)]
 #[repr(C)]
 pub(crate) struct ClientState {
+    route: Route,
+    port: u16,
     address: u32,
-    port: u32,
-    /// The sequence number after the last byte that was sent to the client.
-    sent: i32,
+    /// The sequence numbers of the first byte that is not acknowledged, and of the first not sent.
+    flight: [i32; 2],
 }
 
-const _: () = assert!(size_of::<ClientState>() == 12);
+const _: () = assert!(size_of::<ClientState>() == 36);
+const _: () = assert!(CLIENTS_MAX.is_multiple_of(CLIENTS_PER_READ));
 
 impl ClientState {
-    pub(crate) fn new(client: SocketAddrV4, sent: TcpSeqNumber) -> Self {
-        Self { address: client.ip().to_bits(), port: client.port().into(), sent: sent.0 }
+    pub(crate) fn new(client: SocketAddrV4, route: Route, flight: [TcpSeqNumber; 2]) -> Self {
+        let flight = flight.map(|seq| seq.0);
+        Self { route, port: client.port(), address: client.ip().to_bits(), flight }
     }
 }
 
@@ -65,37 +74,42 @@ impl ClientTable {
     }
 }
 
-/// The loader's side: sends a reset from `server` to every client in the node's table.
-pub(super) fn reset_clients(table: OwnedFd, server: SocketAddrV4) -> io::Result<()> {
-    let mut clients = vec![ClientState::new_zeroed(); CLIENTS_MAX];
-    File::from(table).read_exact_at(clients.as_mut_bytes(), 0)?;
-    clients.retain(|client| client.port != 0);
-    if clients.is_empty() {
-        return Ok(());
+/// The loader's side: sends resets from `server` to every client in the node's table, through the
+/// interface with this index.
+pub(super) fn reset_clients(table: OwnedFd, server: SocketAddrV4, index: u32) -> io::Result<()> {
+    let table = File::from(table);
+    let socket = packet_socket(index)?;
+    let mut clients = vec![ClientState::default(); CLIENTS_PER_READ];
+    for first in (0..CLIENTS_MAX).step_by(CLIENTS_PER_READ) {
+        table.read_exact_at(clients.as_mut_bytes(), (first * size_of::<ClientState>()) as u64)?;
+        for client in clients.iter().filter(|client| client.port != 0) {
+            let to = SocketAddrV4::new(client.address.into(), client.port);
+            let [acknowledged, sent] = client.flight;
+            for seq in [sent].into_iter().chain((acknowledged != sent).then_some(acknowledged)) {
+                let frame = reset_frame(client.route, (server, to), TcpSeqNumber(seq));
+                rustix::net::send(&socket, &frame, SendFlags::empty())?;
+            }
+        }
     }
-    let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;
-    let socket =
-        rustix::net::socket_with(AddressFamily::INET, SocketType::RAW, flags, Some(ipproto::TCP))?;
-    rustix::net::bind(&socket, &server)?;
-    // If this fails, the default size stays.
-    let _ = set_option(
-        socket.as_raw_fd(),
-        (libc::SOL_SOCKET, libc::SO_SNDBUFFORCE),
-        &SEND_BUFFER_BYTES,
-    );
-    let mut result = Ok(());
-    for client in clients {
-        let address = Ipv4Addr::from_bits(client.address);
-        let mut reset = TcpPacket::new_unchecked([0; TCP_HEADER_LEN]);
-        reset.set_src_port(server.port());
-        reset.set_dst_port(client.port as u16);
-        reset.set_seq_number(TcpSeqNumber(client.sent));
-        reset.set_header_len(TCP_HEADER_LEN as u8);
-        reset.set_rst(true);
-        reset.fill_checksum(&(*server.ip()).into(), &address.into());
-        let to = SocketAddrV4::new(address, 0);
-        let sent = rustix::net::sendto(&socket, &reset.into_inner(), SendFlags::empty(), &to);
-        result = result.and(sent.map(drop));
-    }
-    Ok(result?)
+    Ok(())
+}
+
+/// A socket that sends frames through an interface, and receives none.
+fn packet_socket(index: u32) -> io::Result<OwnedFd> {
+    let flags = SocketFlags::CLOEXEC;
+    let socket = rustix::net::socket_with(AddressFamily::PACKET, SocketType::RAW, flags, None)?;
+    set_socket_timeout(&socket, Timeout::Send, Some(SEND_TIMEOUT))?;
+    let address = libc::sockaddr_ll {
+        sll_family: libc::AF_PACKET as u16,
+        sll_protocol: 0,
+        sll_ifindex: index.cast_signed(),
+        sll_hatype: 0,
+        sll_pkttype: 0,
+        sll_halen: 0,
+        sll_addr: [0; 8],
+    };
+    let bytes = size_of_val(&address) as u32;
+    // SAFETY: the kernel reads the address, which is ours.
+    checked(unsafe { libc::bind(socket.as_raw_fd(), (&raw const address).cast(), bytes) })?;
+    Ok(socket)
 }

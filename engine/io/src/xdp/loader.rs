@@ -76,13 +76,14 @@ struct Attached {
     clients: Option<OwnedFd>,
 }
 
-/// Removes the XDP programs that loaders with this socket have left attached.
+/// Removes the XDP programs that loaders with this socket have left attached. Returns the names of
+/// their interfaces.
 ///
 /// # Errors
 /// If such a loader runs, or a capability is missing.
-pub fn detach_programs(socket: &Path) -> io::Result<()> {
+pub fn detach_programs(socket: &Path) -> io::Result<Vec<String>> {
     if !ProgramRecord::path(socket).exists() {
-        return Ok(());
+        return Ok(Vec::new());
     }
     detach_earlier(&ProgramRecord::open(socket)?, &interfaces()?, &[])
 }
@@ -90,7 +91,12 @@ pub fn detach_programs(socket: &Path) -> io::Result<()> {
 /// Detaches the programs of earlier loaders, but for those in the drivers of the interfaces `kept`.
 /// Those in generic mode go in any case: that drops no link, and they can hinder a replacement on
 /// the interface below.
-fn detach_earlier(record: &ProgramRecord, all: &[Interface], kept: &[u32]) -> io::Result<()> {
+fn detach_earlier(
+    record: &ProgramRecord,
+    all: &[Interface],
+    kept: &[u32],
+) -> io::Result<Vec<String>> {
+    let mut detached = Vec::new();
     for Interface { index, name, .. } in all {
         // An interface that has vanished meanwhile has no program.
         if let Ok(Some((mode, id))) = netlink::program(*index)
@@ -99,9 +105,10 @@ fn detach_earlier(record: &ProgramRecord, all: &[Interface], kept: &[u32]) -> io
         {
             let step = format!("detaching the XDP program from {name}");
             netlink::detach(*index, mode).map_err(doing(step))?;
+            detached.push(name.clone());
         }
     }
-    Ok(())
+    Ok(detached)
 }
 
 impl Loader {
@@ -153,11 +160,12 @@ impl Loader {
         // An error means that the node is gone.
         let _ = self.serve(&link, &mut refused);
         for port in &mut self.ports {
-            let clients = port.attached.as_mut().and_then(|it| it.clients.take());
+            let clients =
+                port.attached.as_mut().and_then(|it| Some((it.clients.take()?, it.plan.index)));
             // The kernel must get the port's frames first: clients answer a reset at once.
             port.clear();
-            if let Some((clients, server)) = clients.zip(port.redirect.tcp)
-                && let Err(error) = reset_clients(clients, server)
+            if let Some(((clients, index), server)) = clients.zip(port.redirect.tcp)
+                && let Err(error) = reset_clients(clients, server, index)
             {
                 warn(&format!("the clients of a node that has ended were not all reset: {error}"));
             }

@@ -6,8 +6,11 @@
 
 use super::device::{Link, Queues};
 use smoltcp::phy::ChecksumCapabilities;
-use smoltcp::wire::{IpProtocol, Ipv4Packet, Ipv4Repr, TcpPacket, UdpPacket, UdpRepr};
+use smoltcp::wire::{
+    IpProtocol, Ipv4Packet, Ipv4Repr, TCP_HEADER_LEN, TcpPacket, TcpSeqNumber, UdpPacket, UdpRepr,
+};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 const ETHERNET_BYTES: usize = 14;
 const TAG_BYTES: usize = 4;
@@ -22,7 +25,8 @@ pub(crate) const MERGED_BYTES_MAX: usize = HEADER_BYTES_MAX + u16::MAX as usize;
 const HOP_LIMIT: u8 = 64;
 
 /// The Ethernet header of frames to a remote host.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, FromBytes, IntoBytes, Immutable)]
+#[repr(transparent)]
 pub(crate) struct Route([u8; HEADER_BYTES_MAX]);
 
 impl Route {
@@ -121,6 +125,34 @@ pub(crate) fn transmit_ip(
         write(packet.payload_mut());
     });
     true
+}
+
+/// The frame of a TCP reset.
+pub(super) fn reset_frame(
+    route: Route,
+    (from, to): (SocketAddrV4, SocketAddrV4),
+    seq: TcpSeqNumber,
+) -> Vec<u8> {
+    let src_addr = *from.ip();
+    let dst_addr = *to.ip();
+    let next_header = IpProtocol::Tcp;
+    let ip = Ipv4Repr {
+        src_addr,
+        dst_addr,
+        next_header,
+        payload_len: TCP_HEADER_LEN,
+        hop_limit: HOP_LIMIT,
+    };
+    let mut packet = Ipv4Packet::new_unchecked(vec![0; ip.buffer_len() + TCP_HEADER_LEN]);
+    ip.emit(&mut packet, &ChecksumCapabilities::default());
+    let mut reset = TcpPacket::new_unchecked(packet.payload_mut());
+    reset.set_src_port(from.port());
+    reset.set_dst_port(to.port());
+    reset.set_seq_number(seq);
+    reset.set_header_len(TCP_HEADER_LEN as u8);
+    reset.set_rst(true);
+    reset.fill_checksum(&src_addr.into(), &dst_addr.into());
+    [route.header(), &packet.into_inner()].concat()
 }
 
 impl Queues {

@@ -198,10 +198,16 @@ fn a_lost_segment_is_sent_again() {
 #[test]
 fn when_the_node_hangs_up_its_idle_clients_are_reset_and_come_back_through_the_kernel() {
     let Some((mut server, mut client, _)) = connected() else { return };
+    // The resets must pass a firewall that lets nothing out.
+    let network = server.network.as_ref().unwrap();
+    network.run_on_server("nft add table ip wall");
+    network.run_on_server("nft add chain ip wall out { type filter hook output priority 0 ;}");
+    network.run_on_server("nft add rule ip wall out drop");
     let loader = server.network.as_mut().unwrap().loader.take().unwrap().hang_up();
     // The stack is not told, as if its process had died, and the client sends nothing.
     assert_eq!(client.read(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionReset);
     drop(loader);
+    server.network.as_ref().unwrap().run_on_server("nft flush ruleset");
     let mut client = server.connect();
     let conn = server.opened();
     echo(&mut server, &mut client, conn);

@@ -143,6 +143,15 @@ pub(crate) fn run_loader(path: &Path, redirects: &[Redirect]) -> Result<(), Fail
 
 /// `gaveld --xdp-detach`.
 pub(crate) fn detach_programs(path: &Path) -> Result<(), Failure> {
-    xdp::detach_programs(path)
-        .map_err(|error| Failure::new(exit::ADDRESS, format!("AF_XDP: {error}")))
+    let failure = |error| Failure::new(exit::ADDRESS, format!("AF_XDP: {error}"));
+    let said = match xdp::detach_programs(path).map_err(failure)?.as_slice() {
+        [] => format!(
+            "No XDP program is known as that of the loader at {}. `ip link` shows any other, and \
+             `ip link set CARD xdp off` removes it.",
+            path.display()
+        ),
+        names => format!("The XDP program is detached from {}.", names.join(", ")),
+    };
+    events::announce(Kind::Stopped, &said);
+    Ok(())
 }

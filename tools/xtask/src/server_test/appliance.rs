@@ -171,8 +171,8 @@ pub(super) fn memory(server: &Server<'_>) -> Result<()> {
 pub(super) fn qualify(server: &Server<'_>) -> Result<()> {
     server.run("systemctl stop gavel gavel-xdp")?;
     let hosts = &server.lab.hosts;
-    output(hosts.controller("scp").arg(hosts.folder.join("user_key")).arg("host1:/root/key"))?;
-    let client = format!("ssh -i /root/key -o StrictHostKeyChecking=no {}", address(2));
+    output(hosts.controller("scp").arg(hosts.folder.join("user_key")).arg("host1:/srv/key"))?;
+    let client = format!("ssh -i /srv/key -o StrictHostKeyChecking=no {}", address(2));
     let flags =
         format!("--client '{client}' --out /tmp/qualify --rate 200 --seconds 2 --races 20 --json");
     let printed = server.run(&format!("gavel-load qualify {flags} || true"))?;

@@ -276,6 +276,8 @@ impl TcpIngress {
         if !self.lingering.is_empty() {
             self.close_lingering();
         }
+        // Frames that are polled after the cutoff would wait for the next round.
+        self.stack.iter().for_each(|stack| stack.lock().busy_poll());
         self.cutoff = self.clock.now();
         // A send on another thread locks its socket, and hides what arrives there until it returns.
         if let Some(sending_since) = self.slots.in_use_since() {

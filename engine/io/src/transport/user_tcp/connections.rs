@@ -43,6 +43,8 @@ pub(super) struct Connection {
     pub(super) arrivals: Arrivals,
     /// A Readable event was given, and no read has returned Empty since.
     pub(super) is_announced: bool,
+    /// True once the node has written its last byte.
+    pub(super) is_finished: bool,
 }
 
 impl Connection {
@@ -65,6 +67,7 @@ impl Connection {
             phase: Phase::Free,
             arrivals: Arrivals::new(),
             is_announced: false,
+            is_finished: false,
         }
     }
 
@@ -127,6 +130,7 @@ impl Table {
         entry.client = Some(client);
         entry.route = route;
         entry.is_announced = false;
+        entry.is_finished = false;
         entry.phase = Phase::Handshake { until };
         entry.arrivals.clear();
         self.by_client.insert(client, at);

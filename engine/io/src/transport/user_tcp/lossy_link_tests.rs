@@ -46,13 +46,16 @@ struct Connection {
     first: TcpSeqNumber,
     /// The client's bytes, with `None` for each that it lacks.
     received: Vec<Option<u8>>,
+    /// The client's next segment has a FIN if this is `Some(false)`; `Some(true)` once it is sent.
+    has_closed: Option<bool>,
 }
 
 impl Connection {
     fn open() -> Self {
         let mut link = Segments::default();
         let server = Tcp::new(&mut link, SERVER, 1, 32 << 10);
-        let mut connection = Self { server, link, first: TcpSeqNumber(0), received: Vec::new() };
+        let mut connection =
+            Self { server, link, first: TcpSeqNumber(0), received: Vec::new(), has_closed: None };
         connection.send(None, None);
         connection.first = connection.link.0.pop().unwrap().0 + 1;
         connection.send(Some(connection.first), None);
@@ -65,8 +68,12 @@ impl Connection {
         let tcp = TcpRepr {
             src_port: CLIENT.port(),
             dst_port: SERVER.port(),
-            control: if is_syn { TcpControl::Syn } else { TcpControl::None },
-            seq_number: TcpSeqNumber(i32::from(!is_syn)),
+            control: match self.has_closed {
+                _ if is_syn => TcpControl::Syn,
+                Some(false) => TcpControl::Fin,
+                _ => TcpControl::None,
+            },
+            seq_number: TcpSeqNumber(i32::from(!is_syn) + i32::from(self.has_closed == Some(true))),
             ack_number,
             window_len: u16::MAX,
             window_scale: None,
@@ -76,6 +83,7 @@ impl Connection {
             timestamp: None,
             payload: &[],
         };
+        self.has_closed = self.has_closed.map(|_| true);
         let src_addr = *CLIENT.ip();
         let dst_addr = *SERVER.ip();
         let payload_len = tcp.buffer_len();
@@ -202,4 +210,19 @@ fn the_answers_to_several_needless_probes_have_nothing_resent() {
     connection.round_trip(|| false);
     assert_eq!(third.len(), 1);
     assert!(connection.link.0.iter().all(|(_, bytes)| bytes.len() <= 1), "{:?}", connection.link.0);
+}
+
+#[test]
+fn a_client_that_has_closed_its_side_gets_a_lost_segment_as_promptly() {
+    let mut connection = Connection::open();
+    connection.has_closed = Some(false);
+    connection.send(Some(connection.first), None);
+    connection.write(b"first");
+    connection.write(b"second");
+    connection.link.0.remove(0);
+    let at = connection.server.table.named(CONN).unwrap();
+    connection.server.close(at);
+    connection.server.dispatch(at, &mut connection.link);
+    (0..2).for_each(|_| connection.round_trip(|| false));
+    assert_eq!(connection.in_sequence(), 11);
 }

@@ -100,6 +100,11 @@ impl SharedStack {
 }
 
 impl Stack {
+    /// Takes the frames that the card holds, if it is polled. They get their timestamps here.
+    pub(super) fn busy_poll(&self) {
+        self.device.busy_poll();
+    }
+
     /// Processes frames and fires timers. `admit` returns an id for a new connection, or refuses
     /// it. Returns the time of arrival up to which all frames have been taken.
     pub(super) fn begin_round(
@@ -107,7 +112,6 @@ impl Stack {
         now: Nanos,
         mut admit: impl FnMut() -> Option<ConnId>,
     ) -> Nanos {
-        self.device.busy_poll();
         let tcp = &mut self.tcp;
         let queues = &mut *self.device.lock();
         let meter = self.device.meter();
@@ -190,6 +194,9 @@ impl Stack {
         if is_late() {
             return Some(Sent::TooLate);
         }
+        if self.tcp.table.entries[at].is_finished {
+            return Some(Sent::Closed);
+        }
         Some(match self.tcp.table.entries[at].socket().send_slice(bytes) {
             Ok(0) => Sent::Full,
             Ok(bytes) => {
@@ -208,7 +215,7 @@ impl Stack {
 
     pub(super) fn finish(&mut self, conn: ConnId) -> Option<()> {
         let at = self.tcp.table.named(conn)?;
-        self.tcp.table.entries[at].socket().close();
+        self.tcp.table.entries[at].is_finished = true;
         self.dispatch(at);
         Some(())
     }
@@ -384,7 +391,7 @@ impl Tcp {
 
     fn close(&mut self, at: usize) {
         let entry = &mut self.table.entries[at];
-        entry.socket().close();
+        entry.is_finished = true;
         entry.phase = Phase::Closing { until: Nanos(self.now.0 + LINGER_NS) };
     }
 
@@ -402,6 +409,13 @@ impl Tcp {
         };
         if until <= self.now {
             entry.socket().abort();
+        }
+        // Once both sides have closed, smoltcp resends only after its timeout. So after the
+        // client's FIN, ours waits until every byte is acknowledged.
+        if entry.is_finished
+            && (entry.socket().state() != State::CloseWait || entry.socket().send_queue() == 0)
+        {
+            entry.socket().close();
         }
         // Bounded: smoltcp can repeat a window probe without end. The next tick sends what is left.
         let segments_max = 2 + entry.socket().send_queue() / SEGMENT_BYTES_MIN;
@@ -422,7 +436,8 @@ impl Tcp {
                 let probe = Acknowledgement { seq: entry.losses.acknowledged - 1, ..entry.sent };
                 probe.send(link, entry.route, (self.address, client), 1);
             }
-            link.note_client(at, ClientState::new(client, entry.sent.seq));
+            let flight = [entry.losses.acknowledged, entry.sent.seq];
+            link.note_client(at, ClientState::new(client, entry.route, flight));
             let timer = self.interface.poll_at(clock, &entry.set);
             let timer = timer.map(|timer| Nanos(timer.total_micros() as u64 * NS_PER_STACK_US));
             self.timers.set(at, until.min(timer.unwrap_or(NEVER)).min(entry.losses.probe_at));
