@@ -26,8 +26,8 @@ pub(super) fn rings(server: &Server<'_>) -> Result<()> {
         eprintln!(
             "  a ring of {ring}: {interrupts} interrupts in {IDLE_S} s; {own} without a node"
         );
-        // The driver's watchdog raises one for each queue every two seconds, so the count varies.
-        ensure!(interrupts <= 2 * own + 2, "the idle node raises interrupts");
+        // The driver's watchdog, ARP and ssh make the count vary. A starved ring raises thousands.
+        ensure!(interrupts <= 2 * own + 20, "the idle node raises interrupts");
     }
     Ok(())
 }
