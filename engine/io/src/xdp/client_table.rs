@@ -13,6 +13,7 @@ use super::checked;
 use super::packet_headers::{Route, reset_frame};
 use crate::kernel_shared_memory::Mapping;
 use rustix::fs::{MemfdFlags, ftruncate, memfd_create};
+use rustix::io::Errno;
 use rustix::net::sockopt::{Timeout, set_socket_timeout};
 use rustix::net::{AddressFamily, SendFlags, SocketFlags, SocketType};
 use smoltcp::wire::TcpSeqNumber;
@@ -21,7 +22,7 @@ use std::io;
 use std::net::SocketAddrV4;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::FileExt;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 /// The most connections that can be configured, and room for handshakes and operators.
@@ -30,6 +31,7 @@ pub(crate) const CLIENTS_MAX: usize = 65_536 + 1_024;
 const CLIENTS_PER_READ: usize = 1_024;
 /// How long a reset may wait for room in the card's queue.
 const SEND_TIMEOUT: Duration = Duration::from_secs(1);
+const SEND_RETRY: Duration = Duration::from_micros(200);
 
 /// What a reset needs to know of a connection. All zeros stand for none.
 #[derive(Clone, Copy, Debug, Default, FromBytes, IntoBytes, Immutable)]
@@ -87,11 +89,24 @@ pub(super) fn reset_clients(table: OwnedFd, server: SocketAddrV4, index: u32) ->
             let [acknowledged, sent] = client.flight;
             for seq in [sent].into_iter().chain((acknowledged != sent).then_some(acknowledged)) {
                 let frame = reset_frame(client.route, (server, to), TcpSeqNumber(seq));
-                rustix::net::send(&socket, &frame, SendFlags::empty())?;
+                send(&socket, &frame)?;
             }
         }
     }
     Ok(())
+}
+
+/// Sends a frame. A short queue of the interface refuses it when full, and does not make it wait.
+fn send(socket: &OwnedFd, frame: &[u8]) -> io::Result<()> {
+    let began = Instant::now();
+    loop {
+        match rustix::net::send(socket, frame, SendFlags::empty()) {
+            Err(Errno::NOBUFS) if began.elapsed() < SEND_TIMEOUT => {
+                std::thread::park_timeout(SEND_RETRY)
+            }
+            sent => return Ok(sent.map(drop)?),
+        }
+    }
 }
 
 /// A socket that sends frames through an interface, and receives none.

@@ -296,3 +296,20 @@ fn a_burst_behind_a_slow_link_with_a_short_queue_arrives_whole_and_with_few_loss
     let dropped = shown.split_once("dropped ").unwrap().1.split(',').next().unwrap();
     assert!((1..BYTES / 1_460 / 2).contains(&dropped.parse().unwrap()), "{shown}");
 }
+
+#[test]
+fn every_client_is_reset_through_a_short_queue() {
+    let Some(network) = can_bypass().then(Network::new) else { return };
+    network.run_on_server("tc qdisc add dev wire root tbf rate 100kbit burst 200 limit 200");
+    let mut server = Server::on(network, "wire");
+    let connect = |_| {
+        let client = server.connect();
+        server.opened();
+        client
+    };
+    let clients: Vec<_> = (0..20).map(connect).collect();
+    let _loader = server.network.as_mut().unwrap().loader.take().unwrap().hang_up();
+    for mut client in clients {
+        assert_eq!(client.read(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionReset);
+    }
+}

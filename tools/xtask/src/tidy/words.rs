@@ -49,6 +49,7 @@ const SLEEPERS: &[(&str, &str)] = &[
     ("tools/load/src/recovery.rs", "the time from one storm of subscribers to the next"),
     ("engine/io/src/peers/connector/", "timers for dialling, handshakes and name lookups"),
     ("engine/io/src/storage/", "pacing, and a retry while the disk is full or a file is in use"),
+    ("engine/io/src/xdp/client_table.rs", "a retry while the interface's queue is full"),
     ("engine/io/src/xdp/loader.rs", "retries while the kernel frees a queue, or a link returns"),
     (
         "engine/io/src/xdp/socket_setup.rs",

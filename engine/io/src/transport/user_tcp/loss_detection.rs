@@ -25,7 +25,7 @@ use smoltcp::wire::{TCP_HEADER_LEN, TcpPacket, TcpSeqNumber};
 const PROBE_AFTER_NS: u64 = 1_000_000;
 /// The same on a connection that has lost a segment.
 const PROBE_AFTER_LOSS_NS: u64 = 200_000;
-/// The longest wait for a probe. The retransmission timeout comes next.
+/// The doubling stops here, so that reports flow again soon after an outage of the link.
 const PROBE_AFTER_NS_MAX: u64 = 100_000_000;
 
 pub(super) struct LossDetection {
@@ -154,8 +154,10 @@ impl LossDetection {
             self.probe = earlier.or(Some(self.flight()));
         }
         let first_ns = if self.has_lost { PROBE_AFTER_LOSS_NS } else { PROBE_AFTER_NS };
-        let wait_ns = first_ns.max(2 * self.round_trip_ns) << self.probes;
-        if self.probe_at == NEVER && wait_ns <= PROBE_AFTER_NS_MAX {
+        let first_ns = first_ns.max(2 * self.round_trip_ns);
+        if self.probe_at == NEVER {
+            let doubled_ns = first_ns.saturating_mul(2_u64.saturating_pow(self.probes));
+            let wait_ns = doubled_ns.min(PROBE_AFTER_NS_MAX).max(first_ns);
             self.probe_at = Nanos(now.0 + wait_ns);
         }
         is_due

@@ -226,3 +226,13 @@ fn a_client_that_has_closed_its_side_gets_a_lost_segment_as_promptly() {
     (0..2).for_each(|_| connection.round_trip(|| false));
     assert_eq!(connection.in_sequence(), 11);
 }
+
+#[test]
+fn reports_flow_again_within_a_tenth_of_a_second_after_an_outage() {
+    let mut connection = Connection::open();
+    connection.write(b"first");
+    connection.write(b"second");
+    (0..7_000).for_each(|_| connection.round_trip(|| true));
+    (0..1_010).for_each(|_| connection.round_trip(|| false));
+    assert_eq!(connection.in_sequence(), 11);
+}
