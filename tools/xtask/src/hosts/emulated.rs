@@ -1,5 +1,5 @@
 //! Hosts that QEMU emulates as servers: with a kernel of their own, an NVMe disk and an igb card of
-//! eight queues. They need no KVM, and are about a hundred times slower than real ones.
+//! eight queues. They need no KVM, and are far slower than real ones.
 
 use super::{Boot, CACHE, Hosts, address, image, network, output};
 use anyhow::{Result, ensure};

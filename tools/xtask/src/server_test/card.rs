@@ -27,7 +27,7 @@ pub(super) fn rings(server: &Server<'_>) -> Result<()> {
             "  a ring of {ring}: {interrupts} interrupts in {IDLE_S} s; {own} without a node"
         );
         // The driver's watchdog, ARP and ssh make the count vary. A starved ring raises thousands.
-        ensure!(interrupts <= 2 * own + 20, "the idle node raises interrupts");
+        ensure!(interrupts <= 2 * own + 2, "the idle node raises interrupts");
     }
     Ok(())
 }

@@ -59,7 +59,7 @@ pub(super) fn power_loss(server: &Server<'_>) -> Result<()> {
     Ok(())
 }
 
-/// A member's configuration, with timeouts for a machine that is a hundred times slower.
+/// A member's configuration, with timeouts for an emulated machine.
 fn configuration(host: u8) -> String {
     let peer =
         |id| format!("{{ id = {id}, address = '{0}:9020', orders = '{0}:9010' }}", address(id));
