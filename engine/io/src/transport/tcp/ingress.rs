@@ -6,6 +6,7 @@ use super::multishot::Multishot;
 use super::receive_timestamps::{self, ArrivalClock, Read, Stream, receive};
 use crate::clock::monotonic;
 use crate::socket_poller::SocketPoller;
+use crate::xdp::Device;
 use gavel_contract::{Ingress, IngressEvent, Now, Received};
 use gavel_types::{ConnId, Nanos};
 use mio::unix::SourceFd;
@@ -93,6 +94,8 @@ pub struct TcpIngress {
     /// Reads the sockets in place of epoll and recv.
     multishot: Option<Multishot>,
     pub(super) stack: Option<SharedStack>,
+    /// The device under `stack`, which is polled without the stack's lock.
+    pub(super) device: Option<Device>,
 }
 
 impl TcpIngress {
@@ -124,6 +127,7 @@ impl TcpIngress {
             remote_clients: 0,
             multishot: None,
             stack: None,
+            device: None,
         })
     }
 
@@ -277,7 +281,7 @@ impl TcpIngress {
             self.close_lingering();
         }
         // Frames that are polled after the cutoff would wait for the next round.
-        self.stack.iter().for_each(|stack| stack.lock().busy_poll());
+        self.device.iter().for_each(Device::busy_poll);
         self.cutoff = self.clock.now();
         // A send on another thread locks its socket, and hides what arrives there until it returns.
         if let Some(sending_since) = self.slots.in_use_since() {

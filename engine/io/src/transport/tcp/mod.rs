@@ -113,6 +113,7 @@ pub fn bypass(
     buffer_bytes: usize,
 ) {
     let SocketAddr::V4(address) = ingress.local_address() else { panic!("AF_XDP serves IPv4") };
+    ingress.device = Some(device.clone());
     let stack = SharedStack::new(device, address, ingress.connections_max(), buffer_bytes);
     ingress.stack = Some(stack.clone());
     egress.stack = Some(stack);

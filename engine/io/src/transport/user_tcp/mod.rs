@@ -100,11 +100,6 @@ impl SharedStack {
 }
 
 impl Stack {
-    /// Takes the frames that the card holds, if it is polled. They get their timestamps here.
-    pub(super) fn busy_poll(&self) {
-        self.device.busy_poll();
-    }
-
     /// Processes frames and fires timers. `admit` returns an id for a new connection, or refuses
     /// it. Returns the time of arrival up to which all frames have been taken.
     pub(super) fn begin_round(
