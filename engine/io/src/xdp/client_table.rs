@@ -1,7 +1,8 @@
 //! The node's TCP connections, in memory that it shares with the loader.
 //!
 //! The kernel resets the connections of a process that dies. For those of the node's own TCP stack
-//! the loader does that, or a quiet client would not notice a failover until its next heartbeat.
+//! the loader does that, or a quiet client would not notice a failover until its next heartbeat. The
+//! table outlives the loader too, so if both die, the next loader sends the resets.
 //!
 //! Invariants: a connection's entry is written before its segments leave. The client's next byte is
 //! then between the two sequence numbers, and mostly at one of them. Otherwise the client answers a
@@ -9,10 +10,10 @@
 //! whole frames, because the host's firewall has never seen these connections and may drop them.
 //! Limits: [`CLIENTS_MAX`], [`SEND_TIMEOUT`].
 
-use super::checked;
 use super::packet_headers::{Route, reset_frame};
+use super::{checked, doing};
 use crate::kernel_shared_memory::Mapping;
-use rustix::fs::{MemfdFlags, ftruncate, memfd_create};
+use rustix::fs::{MemfdFlags, memfd_create, statfs};
 use rustix::io::Errno;
 use rustix::net::sockopt::{Timeout, set_socket_timeout};
 use rustix::net::{AddressFamily, SendFlags, SocketFlags, SocketType};
@@ -21,12 +22,14 @@ use std::fs::File;
 use std::io;
 use std::net::SocketAddrV4;
 use std::os::fd::{AsRawFd, OwnedFd};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::Path;
 use std::time::{Duration, Instant};
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 /// The most connections that can be configured, and room for handshakes and operators.
 pub(crate) const CLIENTS_MAX: usize = 65_536 + 1_024;
+const TABLE_BYTES: usize = CLIENTS_MAX * size_of::<ClientState>();
 /// The entries that the loader reads at once.
 const CLIENTS_PER_READ: usize = 1_024;
 /// How long a reset may wait for room in the card's queue.
@@ -52,48 +55,84 @@ impl ClientState {
         let flight = flight.map(|seq| seq.0);
         Self { route, port: client.port(), address: client.ip().to_bits(), flight }
     }
+
+    fn reset(&self, socket: &OwnedFd, server: SocketAddrV4) -> io::Result<()> {
+        let client = SocketAddrV4::new(self.address.into(), self.port);
+        let [acknowledged, sent] = self.flight;
+        for seq in [sent].into_iter().chain((acknowledged != sent).then_some(acknowledged)) {
+            send(socket, &reset_frame(self.route, (server, client), TcpSeqNumber(seq)))?;
+        }
+        Ok(())
+    }
 }
 
 /// The node's side.
 pub(super) struct ClientTable(Mapping);
 
 impl ClientTable {
-    /// An empty table, and the file that holds it.
-    pub(super) fn new() -> io::Result<(Self, OwnedFd)> {
-        const BYTES: usize = CLIENTS_MAX * size_of::<ClientState>();
-        let file = memfd_create("gavel-clients", MemfdFlags::CLOEXEC)?;
-        ftruncate(&file, BYTES as u64)?;
-        let mut table = Self(Mapping::of(file.as_raw_fd(), 0, BYTES)?);
+    /// Maps the loader's file, and empties the table.
+    pub(super) fn new(file: &OwnedFd) -> io::Result<Self> {
+        let mut table = Self(Mapping::of(file.as_raw_fd(), 0, TABLE_BYTES)?);
         // The first write to a shared page faults, so the hot thread must not make it.
         (0..CLIENTS_MAX).for_each(|at| table.set(at, ClientState::default()));
-        Ok((table, file))
+        Ok(table)
     }
 
     pub(super) fn set(&mut self, at: usize, client: ClientState) {
         let entry = self.0.at::<ClientState>(at * size_of::<ClientState>());
-        // SAFETY: the entry is mapped. The loader reads it only after this process has hung up.
+        // SAFETY: the entry is mapped. The loader reads it only when the connections have ended.
         unsafe { entry.write_volatile(client) };
     }
 }
 
-/// The loader's side: sends resets from `server` to every client in the node's table, through the
-/// interface with this index.
-pub(super) fn reset_clients(table: OwnedFd, server: SocketAddrV4, index: u32) -> io::Result<()> {
-    let table = File::from(table);
-    let socket = packet_socket(index)?;
-    let mut clients = vec![ClientState::default(); CLIENTS_PER_READ];
-    for first in (0..CLIENTS_MAX).step_by(CLIENTS_PER_READ) {
-        table.read_exact_at(clients.as_mut_bytes(), (first * size_of::<ClientState>()) as u64)?;
-        for client in clients.iter().filter(|client| client.port != 0) {
-            let to = SocketAddrV4::new(client.address.into(), client.port);
-            let [acknowledged, sent] = client.flight;
-            for seq in [sent].into_iter().chain((acknowledged != sent).then_some(acknowledged)) {
-                let frame = reset_frame(client.route, (server, to), TcpSeqNumber(seq));
-                send(&socket, &frame)?;
-            }
-        }
+/// The loader's side.
+pub(super) struct ClientFile(File);
+
+impl ClientFile {
+    /// Opens the table that lies beside the loader's socket, with what the last node left in it.
+    ///
+    /// Outside a tmpfs the table is anonymous memory, and ends with the loader. A page of a file on
+    /// a disk would make the hot thread fault after each write-back.
+    pub(super) fn open(socket: &Path) -> io::Result<Self> {
+        let path = socket.with_added_extension("clients");
+        let is_in_memory = |folder| statfs(folder).is_ok_and(|it| it.f_type == libc::TMPFS_MAGIC);
+        let file = if socket.parent().is_some_and(is_in_memory) {
+            let mut options = File::options();
+            options.read(true).write(true).create(true).mode(0o600);
+            let opened = options.custom_flags(libc::O_NOFOLLOW).open(&path);
+            opened.map_err(doing(format!("opening {}", path.display())))?
+        } else {
+            memfd_create("gavel-clients", MemfdFlags::CLOEXEC)?.into()
+        };
+        file.set_len(TABLE_BYTES as u64)?;
+        Ok(Self(file))
     }
-    Ok(())
+
+    /// A descriptor for the node.
+    pub(super) fn share(&self) -> io::Result<OwnedFd> {
+        self.0.try_clone().map(OwnedFd::from)
+    }
+
+    /// Sends resets from `server` to every client in the table, through the interface with this
+    /// index, and empties the table.
+    pub(super) fn reset_clients(&self, server: SocketAddrV4, index: u32) -> io::Result<()> {
+        let mut socket = None;
+        let mut clients = vec![ClientState::default(); CLIENTS_PER_READ];
+        for first in (0..CLIENTS_MAX).step_by(CLIENTS_PER_READ) {
+            let offset = (first * size_of::<ClientState>()) as u64;
+            self.0.read_exact_at(clients.as_mut_bytes(), offset)?;
+            for client in clients.iter().filter(|client| client.port != 0) {
+                let socket = match &socket {
+                    Some(socket) => socket,
+                    None => socket.insert(packet_socket(index)?),
+                };
+                client.reset(socket, server)?;
+            }
+            clients.fill(ClientState::default());
+            self.0.write_all_at(clients.as_bytes(), offset)?;
+        }
+        Ok(())
+    }
 }
 
 /// Sends a frame. A short queue of the interface refuses it when full, and does not make it wait.

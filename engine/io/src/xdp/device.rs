@@ -30,8 +30,6 @@ struct Shared {
     state: Mutex<State>,
     /// A level-triggered epoll of the sockets: one descriptor that outlasts them.
     epoll: OwnedFd,
-    /// The file of the table of clients, for the loader.
-    clients: OwnedFd,
 }
 
 pub(crate) struct Queues {
@@ -43,7 +41,8 @@ pub(crate) struct Queues {
     meter: Arc<Meter>,
     /// The IP identification of the last packet that routers may fragment.
     identification: u16,
-    clients: ClientTable,
+    /// None before the first attachment, and with a loader of release 0.4.
+    clients: Option<ClientTable>,
 }
 
 /// An empty buffer for received frames of up to `bytes`, whose pages have been touched.
@@ -61,16 +60,15 @@ impl Device {
         let epoll = unsafe { OwnedFd::from_raw_fd(epoll) };
         let meter = Arc::<Meter>::default();
         meter.mtu.set(MTU_MAX as u64);
-        let (table, clients) = ClientTable::new()?;
         let queues = Mutex::new(Queues {
             sockets: Vec::with_capacity(QUEUES_MAX),
             next: 0,
             deferred: VecDeque::with_capacity(DEFERRED_MAX),
             meter: Arc::clone(&meter),
             identification: 0,
-            clients: table,
+            clients: None,
         });
-        Ok(Self(Arc::new(Shared { queues, meter, state: Mutex::default(), epoll, clients })))
+        Ok(Self(Arc::new(Shared { queues, meter, state: Mutex::default(), epoll })))
     }
 
     /// A descriptor that is readable when a frame has arrived. Valid while the device lives.
@@ -106,8 +104,12 @@ impl Device {
         }
     }
 
-    pub(super) fn client_table(&self) -> &OwnedFd {
-        &self.0.clients
+    /// Notes the connections in the loader's file from now on.
+    pub(super) fn share_clients(&self, file: &OwnedFd) -> io::Result<()> {
+        // Map before the lock is taken, and unmap after it is released.
+        let mut table = Some(ClientTable::new(file)?);
+        std::mem::swap(&mut self.lock().clients, &mut table);
+        Ok(())
     }
 
     pub(crate) fn meter(&self) -> &Meter {
@@ -237,7 +239,9 @@ pub(crate) trait Link {
 
 impl Link for Queues {
     fn note_client(&mut self, at: usize, client: ClientState) {
-        self.clients.set(at, client);
+        if let Some(clients) = &mut self.clients {
+            clients.set(at, client);
+        }
     }
 
     fn mtu(&self) -> usize {

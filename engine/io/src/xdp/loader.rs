@@ -7,7 +7,7 @@
 //! Limits: [`BUSY_TIMEOUT`], [`LINK_TIMEOUT`].
 
 use super::busy_poll::{BusyPoll, DeferredInterrupts, PolledQueue, Polling};
-use super::client_table::reset_clients;
+use super::client_table::ClientFile;
 use super::feasibility::{Host, Plan};
 use super::interface_ioctls::Ioctls;
 use super::loader_protocol::{LoaderLink, READY, Report, Request, SOCKETS, greeting};
@@ -57,6 +57,8 @@ struct Port {
     attached: Option<Attached>,
     /// The cause of the last refusal, so that a lasting cause is reported once.
     refusal: Option<String>,
+    /// The node's table of its TCP connections, if orders come through this interface.
+    clients: Option<ClientFile>,
 }
 
 /// An XDP program that is attached to an interface.
@@ -72,8 +74,6 @@ struct Attached {
     is_zero_copy: bool,
     /// Queue 0, while the node has a socket for it in native mode.
     polled: Option<PolledQueue>,
-    /// The node's table of its TCP connections. It is kept until the node has ended.
-    clients: Option<OwnedFd>,
 }
 
 /// Removes the XDP programs that loaders with this socket have left attached. Returns the names of
@@ -123,11 +123,11 @@ impl Loader {
             programs: ProgramRecord::open(path)?,
             interrupts: DeferredInterrupts::default(),
         };
-        let port = |it: &Redirect| Port { redirect: it.clone(), attached: None, refusal: None };
         let interfaces = interfaces()?;
         let named = redirects.iter().flat_map(|it| kernel.ioctls.index(&it.interface));
         detach_earlier(&kernel.programs, &interfaces, &Vec::from_iter(named))?;
-        let mut ports = Vec::from_iter(redirects.iter().map(port));
+        let ports = redirects.iter().map(|redirect| Port::new(redirect, path));
+        let mut ports = ports.collect::<io::Result<Vec<_>>>()?;
         for (nth, redirect) in redirects.iter().enumerate() {
             attach_below(&mut ports, nth, &mut kernel, &interfaces);
             ports[nth].update(&mut kernel, &interfaces).map_err(on(redirect))?;
@@ -149,28 +149,33 @@ impl Loader {
         self.kernel.interrupts.clone()
     }
 
-    /// Waits for a node, serves it until it ends, and resets the connections that it leaves. `warn`
-    /// gets each new cause of a refusal, and a failure to send resets.
+    /// Waits for a node, serves it until it ends, and resets the connections that it leaves. Those
+    /// that were left while no loader ran are reset first. `warn` gets each new cause of a refusal,
+    /// and a failure to send resets.
     ///
     /// # Errors
     /// If no connection can be accepted.
     pub fn serve_one(&mut self, mut warn: impl FnMut(&str)) -> io::Result<()> {
+        self.reset_clients(&mut warn);
         let link = LoaderLink::new(self.listener.accept()?.0)?;
         let mut refused = |why: &str| warn(&format!("a node got no AF_XDP sockets: {why}"));
         // An error means that the node is gone.
         let _ = self.serve(&link, &mut refused);
+        self.reset_clients(&mut warn);
+        Ok(())
+    }
+
+    fn reset_clients(&mut self, warn: &mut impl FnMut(&str)) {
         for port in &mut self.ports {
-            let clients =
-                port.attached.as_mut().and_then(|it| Some((it.clients.take()?, it.plan.index)));
             // The kernel must get the port's frames first: clients answer a reset at once.
             port.clear();
-            if let Some(((clients, index), server)) = clients.zip(port.redirect.tcp)
-                && let Err(error) = reset_clients(clients, server, index)
+            if let Some((clients, server)) = port.clients.as_ref().zip(port.redirect.tcp)
+                && let Some(attached) = &port.attached
+                && let Err(error) = clients.reset_clients(server, attached.plan.index)
             {
                 warn(&format!("the clients of a node that has ended were not all reset: {error}"));
             }
         }
-        Ok(())
     }
 
     fn serve(&mut self, link: &LoaderLink, refused: &mut impl FnMut(&str)) -> io::Result<()> {
@@ -233,6 +238,11 @@ fn attach_below(ports: &mut [Port], nth: usize, kernel: &mut Kernel, interfaces:
 }
 
 impl Port {
+    fn new(redirect: &Redirect, socket: &Path) -> io::Result<Self> {
+        let clients = redirect.tcp.map(|_| ClientFile::open(socket)).transpose()?;
+        Ok(Self { redirect: redirect.clone(), attached: None, refusal: None, clients })
+    }
+
     fn answer(
         &mut self,
         kernel: &mut Kernel,
@@ -265,7 +275,9 @@ impl Port {
             _ => Polling::default(),
         };
         let report = attached.report(polling);
-        link.send(&if is_current { report.to_string() } else { report.mode }, &[])
+        let clients = self.clients.as_ref().filter(|_| request == Request::Attach);
+        let clients = clients.map(ClientFile::share).transpose()?;
+        link.send(&if is_current { report.to_string() } else { report.mode }, clients.as_slice())
     }
 
     /// Replaces the XDP program if the interface has changed. Detaches it if no program can work.
@@ -324,16 +336,7 @@ impl Attached {
         let program = Program::attach(redirect, &tags, plan.index, !plan.is_stacked, record)?;
         let refusal = program.refusal.as_ref();
         let drawback = refusal.and_then(|reason| plan.drawback(&redirect.interface, reason));
-        Ok(Self {
-            program,
-            plan,
-            tags,
-            drawback,
-            sockets: 0,
-            is_zero_copy: true,
-            polled: None,
-            clients: None,
-        })
+        Ok(Self { program, plan, tags, drawback, sockets: 0, is_zero_copy: true, polled: None })
     }
 
     /// True if the attached program also fits `plan`. A missing IP address does not count against
@@ -350,7 +353,7 @@ impl Attached {
         let queues = self.sockets as u32..self.plan.queues as u32;
         let sockets = queues.clone().map(|_| xdp_socket()).collect::<io::Result<Vec<_>>>()?;
         link.send(SOCKETS, &sockets)?;
-        let mut answer = link.receive()?;
+        let answer = link.receive()?;
         if let Some(why) = answer.refusal() {
             return Err(io::Error::other(why.to_owned()));
         }
@@ -358,7 +361,6 @@ impl Attached {
         if !is_current && self.tags.iter().any(|tags| !tags.is_empty()) {
             return Err(io::Error::other("this node cannot read VLAN tags. Upgrade it"));
         }
-        self.clients = answer.files.pop();
         let is_native = self.program.mode == Mode::Native;
         let mut in_parts = Flags::empty();
         in_parts.set(Flags::XDP_USE_SG, is_current && kernel.has_multi_buffer);

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! node:   a greeting, or Attach, or Check    loader: a new socket for each queue that lacks one
-//! node:   rings are set up; its clients      loader: a Report
+//! node:   rings are set up                   loader: a Report; at first, the table of clients
 //! ```
 //!
 //! A greeting lists all addresses whose traffic the node wants through AF_XDP; the nth greeting

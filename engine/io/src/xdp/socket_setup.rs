@@ -222,7 +222,7 @@ impl Port {
             match self.set_up(answer) {
                 Ok(all) => {
                     sockets = all;
-                    link.send(READY, std::slice::from_ref(self.device.client_table()))?;
+                    link.send(READY, &[])?;
                 }
                 Err(error) => link.refuse(error)?,
             }
@@ -239,6 +239,7 @@ impl Port {
             Report::parse(&answer.text);
         let own_mtu = || Ioctls::new()?.mtu(&self.redirect.interface);
         self.device.set_mtu(mtu.map_or_else(own_mtu, Ok)?);
+        answer.files.iter().try_for_each(|table| self.device.share_clients(table))?;
         self.sockets.extend(sockets.iter().map(Socket::descriptor));
         self.device.add(sockets)?;
         self.can_ask_to_poll = is_polled.is_some();

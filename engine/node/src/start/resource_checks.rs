@@ -16,7 +16,7 @@ use gavel_io::xdp::{self, Redirect};
 use gavel_pipeline::FeedHistory;
 
 /// Memory for rings, connections, the program itself and its kernel structures (bytes).
-const OTHER_BYTES: u64 = 32 << 20;
+const OTHER_BYTES: u64 = 28 << 20;
 /// Address space that is reserved but hardly used: the program, stacks, huge-page padding (bytes).
 /// Under an address-space limit, threads share one heap (cli.rs).
 const UNUSED_BYTES: u64 = 256 << 20;

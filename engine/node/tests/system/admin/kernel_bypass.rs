@@ -4,9 +4,11 @@ use super::orders_during_pause::while_paused;
 use super::{Api, configure, eventually};
 use crate::support::{Client, Config, Node, NodeDir, client_frames};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
-use std::io::Read;
+use std::io::{ErrorKind, Read, Write};
 use std::os::fd::AsFd;
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 const ORDERS: &str = "198.18.0.1:9010";
 
@@ -35,11 +37,14 @@ pub(super) fn enter(holder: &Process, script: &str) {
     assert!(Command::new("sh").args(["-ec", script]).status().unwrap().success(), "{script}");
 }
 
+fn loader(place: &NodeDir) -> Process {
+    loader_at(place, &place.path().join("socket"))
+}
+
 /// Starts the XDP loader as systemd would: with few capabilities, and without the node's CPUs,
 /// environment variables and credentials.
-fn loader(place: &NodeDir) -> Process {
+fn loader_at(place: &NodeDir, socket: &Path) -> Process {
     let path = place.path().join("loader.toml");
-    let socket = place.path().join("socket");
     let text = format!(
         "[node]\ntopology = \"pinned\"\ndata_dir = \"$GAVEL_UNSET\"\n\
          [sessions]\nkeys = \"$CREDENTIALS_DIRECTORY/keys.toml\"\n\
@@ -70,9 +75,13 @@ fn network() -> Option<(Process, Process)> {
 }
 
 /// Starts a node with AF_XDP by a command that ends with the node's program.
-fn start(mut command: Command) -> (NodeDir, Node) {
+fn start(command: Command) -> (NodeDir, Node) {
+    start_with(command, Path::new("DIR/socket"))
+}
+
+fn start_with(mut command: Command, socket: &Path) -> (NodeDir, Node) {
     let place = NodeDir::new(&Config::default());
-    configure(&place, "[xdp]\norders = \"eth0\"\nloader = \"DIR/socket\"");
+    configure(&place, &format!("[xdp]\norders = \"eth0\"\nloader = {socket:?}"));
     let usual = place.command();
     command.args(usual.get_args().map(|it| if it == "127.0.0.1:0" { ORDERS.as_ref() } else { it }));
     let node = place.start_by(command);
@@ -141,4 +150,32 @@ fn bypass_follows_its_loader_and_status_and_metrics_say_what_runs() {
     order(&mut remote(4), 1);
     order(&mut early, 3);
     assert_eq!(metric("kernel_connections"), 1.0);
+}
+
+#[test]
+fn the_next_loader_resets_the_clients_of_a_node_that_died_with_its_loader() {
+    let Some((clients, server)) = network() else { return };
+    let run = tempfile::tempdir_in("/dev/shm").unwrap();
+    let socket = run.path().join("socket");
+    let (place, node) = start_with(Command::new(env!("CARGO_BIN_EXE_gaveld")), &socket);
+    let first = loader_at(&place, &socket);
+    let api = Api::of(&place);
+    let metric =
+        |name| api.metric("/metrics", &format!("gavel_bypass_{name}{{interface=\"eth0\"}}"));
+    eventually("AF_XDP is in use", || metric("active") == 1.0);
+    enter(&clients, "");
+    let mut quiet = std::net::TcpStream::connect(node.address).unwrap();
+    quiet.write_all(&client_frames::negotiate(1)).unwrap();
+    quiet.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+    assert!(quiet.read(&mut [0; 1_024]).unwrap() > 0);
+    enter(&server, "");
+    assert_eq!(metric("connections"), 1.0);
+
+    // A stopped loader cannot react to the node's death before its own.
+    let stop = Command::new("kill").args(["-STOP", &first.0.id().to_string()]).status();
+    assert!(stop.unwrap().success());
+    node.kill();
+    drop(first);
+    let _second = loader_at(&place, &socket);
+    assert_eq!(quiet.read(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionReset);
 }
