@@ -56,6 +56,8 @@ pub struct BootLine {
     pub now: Vec<(String, String)>,
     /// The parameters that others have set for the next boot.
     pub others: Vec<(String, String)>,
+    /// With grubby, the parameters of every boot entry, not only of the default one.
+    pub of_all_entries: Vec<(String, String)>,
     /// The parameters that gavel-tune has set for the next boot.
     pub next: Words,
     pub loader: BootLoader,
@@ -86,6 +88,7 @@ impl BootLine {
         let mut line = Self {
             now: words(&now),
             others: assigned(&scripts.join("\n")),
+            of_all_entries: Vec::new(),
             next: Words::new(),
             loader,
             set_before_boot: Vec::new(),
@@ -98,6 +101,7 @@ impl BootLine {
             }
         } else if loader == BootLoader::Grubby {
             line.others = grubby::parameters(host)?.unwrap_or_default();
+            line.of_all_entries = grubby::parameters_of_all(host)?;
             for entry in &record.entries {
                 line.take_grubbys(entry, &boot);
             }

@@ -75,6 +75,12 @@ pub(crate) fn judge(
         } else {
             (State::Drift, format!("by hand: the boot entry has `{name}={other}`; add `{word}`"))
         }
+    } else if let Some(other) = values(&line.of_all_entries, name)
+        .last()
+        .filter(|_| !line.next.contains_key(name) && !line.lost.iter().any(|it| it == name))
+    {
+        let remedy = format!("add `{word}` to the entry that the host boots");
+        (State::Drift, format!("by hand: another boot entry has `{name}={other}`; {remedy}"))
     } else if line.loader == BootLoader::Other {
         (State::Drift, format!("by hand: give the kernel `{word}` in this host's boot loader"))
     } else {

@@ -33,22 +33,32 @@ fn entries(host: &impl Files) -> Vec<String> {
 /// The parameters of the default entry; `None` if this user sees no entry.
 pub(crate) fn parameters(host: &impl Files) -> io::Result<Option<Vec<(String, String)>>> {
     let mut entries = entries(host);
-    if entries.is_empty() {
-        return Ok(None);
-    }
     let environment = host.read(ENVIRONMENT)?.unwrap_or_default();
-    let variable = |name: &str| {
-        environment.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
-    };
-    let saved = variable("saved_entry").map(|id| format!("{ENTRIES}/{id}.conf"));
-    let default =
-        saved.filter(|it| entries.contains(it)).or_else(|| entries.pop()).unwrap_or_default();
-    let entry = host.read(&default)?.unwrap_or_default();
+    let saved = variable(&environment, "saved_entry").map(|id| format!("{ENTRIES}/{id}.conf"));
+    let default = saved.filter(|it| entries.contains(it)).or_else(|| entries.pop());
+    default.map(|path| parameters_of(host, &path)).transpose()
+}
+
+/// The parameters of all entries. A change by grubby would replace them in each.
+pub(crate) fn parameters_of_all(host: &impl Files) -> io::Result<Vec<(String, String)>> {
+    let all = entries(host).into_iter().map(|path| parameters_of(host, &path));
+    Ok(all.collect::<io::Result<Vec<_>>>()?.concat())
+}
+
+fn variable<'a>(environment: &'a str, name: &str) -> Option<&'a str> {
+    environment.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
+}
+
+fn parameters_of(host: &impl Files, path: &str) -> io::Result<Vec<(String, String)>> {
+    let environment = host.read(ENVIRONMENT)?.unwrap_or_default();
+    let entry = host.read(path)?.unwrap_or_default();
     let options = entry.lines().find_map(|line| line.strip_prefix("options ")).unwrap_or_default();
     // RHEL 8 and tuned keep parameters in variables of GRUB's environment.
-    let expand =
-        |word| str::strip_prefix(word, '$').map_or(word, |name| variable(name).unwrap_or_default());
-    Ok(Some(words(&Vec::from_iter(options.split(' ').map(expand)).join(" "))))
+    let expand = |word| {
+        str::strip_prefix(word, '$')
+            .map_or(word, |name| variable(&environment, name).unwrap_or_default())
+    };
+    Ok(words(&Vec::from_iter(options.split(' ').map(expand)).join(" ")))
 }
 
 pub(crate) fn read(host: &impl Files, parameter: &str) -> io::Result<Option<String>> {

@@ -380,3 +380,16 @@ fn interrupts_stay_on_their_numa_node_whose_cpus_stay_awake_and_take_the_kernels
     assert_eq!([IRQ, RPS, RSS].map(read), ["2", "00000004", "1"]);
     assert_eq!([0, 1, 2, 3].map(|cpu| read(&latency(cpu))), ["0", "0", "2", "2"]);
 }
+
+#[test]
+fn grubby_replaces_no_parameter_of_an_entry_that_is_not_the_default() {
+    const OLDER: &str = "boot/loader/entries/0-4.18.0.conf";
+    const BEFORE: &str = "options ro isolcpus=4-5\n";
+    let folder = host();
+    let newer = ("boot/loader/entries/0-5.14.0.conf", "options ro\n");
+    put(folder.path(), &[(OLDER, BEFORE), newer, ("usr/sbin/grubby", "")]);
+    let (status, text) = tune(folder.path(), "apply --only boot.isolcpus");
+    assert!(status == 1 && text.contains("another boot entry has `isolcpus=4-5`"), "{text}");
+    tune(folder.path(), "revert");
+    assert_eq!(fs::read_to_string(folder.path().join(OLDER)).unwrap(), BEFORE);
+}
