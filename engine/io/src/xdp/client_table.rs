@@ -11,9 +11,9 @@
 //! Limits: [`CLIENTS_MAX`], [`SEND_TIMEOUT`].
 
 use super::packet_headers::{Route, reset_frame};
-use super::{checked, doing};
+use super::{checked, open_beside_socket};
 use crate::kernel_shared_memory::Mapping;
-use rustix::fs::{MemfdFlags, memfd_create, statfs};
+use rustix::fs::{FallocateFlags, MemfdFlags, fallocate, memfd_create, statfs};
 use rustix::io::Errno;
 use rustix::net::sockopt::{Timeout, set_socket_timeout};
 use rustix::net::{AddressFamily, SendFlags, SocketFlags, SocketType};
@@ -22,7 +22,7 @@ use std::fs::File;
 use std::io;
 use std::net::SocketAddrV4;
 use std::os::fd::{AsRawFd, OwnedFd};
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 use zerocopy::{FromBytes, Immutable, IntoBytes};
@@ -91,19 +91,18 @@ pub(super) struct ClientFile(File);
 impl ClientFile {
     /// Opens the table that lies beside the loader's socket, with what the last node left in it.
     ///
-    /// Outside a tmpfs the table is anonymous memory, and ends with the loader. A page of a file on
-    /// a disk would make the hot thread fault after each write-back.
+    /// Outside a tmpfs, or in a full one, the table is anonymous memory and ends with the loader. A
+    /// page of a file on a disk would make the hot thread fault after each write-back.
     pub(super) fn open(socket: &Path) -> io::Result<Self> {
-        let path = socket.with_added_extension("clients");
         let is_in_memory = |folder| statfs(folder).is_ok_and(|it| it.f_type == libc::TMPFS_MAGIC);
-        let file = if socket.parent().is_some_and(is_in_memory) {
-            let mut options = File::options();
-            options.read(true).write(true).create(true).mode(0o600);
-            let opened = options.custom_flags(libc::O_NOFOLLOW).open(&path);
-            opened.map_err(doing(format!("opening {}", path.display())))?
-        } else {
-            memfd_create("gavel-clients", MemfdFlags::CLOEXEC)?.into()
-        };
+        if socket.parent().is_some_and(is_in_memory) {
+            let file = open_beside_socket(&socket.with_added_extension("clients"))?;
+            // The node would die of SIGBUS at a page for which there is no room.
+            if fallocate(&file, FallocateFlags::empty(), 0, TABLE_BYTES as u64).is_ok() {
+                return Ok(Self(file));
+            }
+        }
+        let file = File::from(memfd_create("gavel-clients", MemfdFlags::CLOEXEC)?);
         file.set_len(TABLE_BYTES as u64)?;
         Ok(Self(file))
     }

@@ -102,3 +102,20 @@ fn failing<E: Into<io::Error>>(
 fn checked(result: i32) -> io::Result<i32> {
     if result < 0 { Err(io::Error::last_os_error()) } else { Ok(result) }
 }
+
+/// Opens or creates one of the files that loaders leave to each other.
+///
+/// Root opens them too, in a folder of the loader's user. So a symbolic link is refused, and the
+/// file goes to the folder's owner.
+fn open_beside_socket(path: &std::path::Path) -> io::Result<std::fs::File> {
+    use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+    let mut options = std::fs::File::options();
+    options.read(true).write(true).create(true).mode(0o600).custom_flags(libc::O_NOFOLLOW);
+    let file = options.open(path).map_err(doing(format!("opening {}", path.display())))?;
+    let is_empty = file.metadata().is_ok_and(|it| it.len() == 0 && it.nlink() == 1);
+    if let Some(Ok(folder)) = path.parent().filter(|_| is_empty).map(std::fs::metadata) {
+        // Only root may give a file away, and only root needs to.
+        let _ = fchown(&file, Some(folder.uid()), Some(folder.gid()));
+    }
+    Ok(file)
+}

@@ -6,10 +6,9 @@
 //!
 //! Invariants: an id is noted before its program is attached. One loader at a time has the file.
 
-use super::doing;
+use super::{doing, open_beside_socket};
 use std::fs::{self, File, TryLockError};
-use std::io::{self, Read, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
 /// The ids of programs are unique only until the host boots again.
@@ -33,11 +32,7 @@ impl ProgramRecord {
         let path = Self::path(socket);
         let opening = || doing::<io::Error>(format!("opening {}", path.display()));
         path.parent().map_or(Ok(()), fs::create_dir_all).map_err(opening())?;
-        let mut options = File::options();
-        options.read(true).append(true).create(true);
-        // Root opens it too, in a folder of the loader's user.
-        let opened = options.custom_flags(libc::O_NOFOLLOW).open(&path);
-        let mut file = opened.map_err(opening())?;
+        let mut file = open_beside_socket(&path)?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::Error(error)) => return Err(opening()(error)),
@@ -54,7 +49,7 @@ impl ProgramRecord {
         let id = |line: &str| line.strip_prefix(&boot)?.trim().parse().ok();
         let ids: Vec<u32> = text.lines().filter_map(id).collect();
         if ids.is_empty() {
-            file.set_len(0).map_err(opening())?;
+            file.set_len(0).and_then(|()| file.rewind()).map_err(opening())?;
         }
         Ok(Self { file, boot, ids })
     }

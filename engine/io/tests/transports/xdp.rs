@@ -313,3 +313,21 @@ fn every_client_is_reset_through_a_short_queue() {
         assert_eq!(client.read(&mut [0]).unwrap_err().kind(), ErrorKind::ConnectionReset);
     }
 }
+
+#[test]
+fn a_loader_leaves_its_files_to_the_owner_of_their_folder_and_follows_no_link() {
+    use std::os::unix::fs::{MetadataExt, chown, symlink};
+    let Some(_network) = can_bypass().then(Network::new) else { return };
+    let folder = tempfile::tempdir_in("/dev/shm").unwrap();
+    chown(folder.path(), Some(4_711), None).unwrap();
+    let wire = [Redirect::new("wire", Some(ORDERS), None)];
+    drop(Loader::start(&folder.path().join("socket"), &wire).unwrap());
+    for name in ["socket.programs", "socket.clients"] {
+        assert_eq!(folder.path().join(name).metadata().unwrap().uid(), 4_711, "{name}");
+    }
+    let table = folder.path().join("socket.clients").metadata().unwrap();
+    assert!(table.blocks() * 512 >= table.len(), "no page is left to be allocated by a fault");
+    symlink(folder.path().join("victim"), folder.path().join("other.programs")).unwrap();
+    assert!(Loader::start(&folder.path().join("other"), &wire).is_err());
+    assert!(!folder.path().join("victim").exists());
+}
