@@ -177,6 +177,7 @@ impl Raft {
         self.follow(term, None, out);
         self.draw_timeout();
         self.role = Role::Candidate;
+        self.is_successor = is_transfer;
         self.heard = None;
         self.hard.vote = Some(self.options.id);
         self.own_vote = self.hard_version;

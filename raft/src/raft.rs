@@ -75,6 +75,8 @@ pub struct Raft {
     pub(crate) own_vote: DurablePoint,
     /// The newest term in which a lease may have been granted, according to this election's voters.
     pub(crate) lease_seen: Term,
+    /// The last leader has asked this node to begin its latest election.
+    pub(crate) is_successor: bool,
 
     /// The index up to which the log is known to match the leader's.
     pub(crate) verified: Index,
@@ -143,6 +145,7 @@ impl Raft {
             denied: NodeSet::EMPTY,
             own_vote: DurablePoint(0),
             lease_seen: Term(0),
+            is_successor: false,
             verified: Index(0),
             unsure: start.unsure,
             lead: Lead::default(),

@@ -89,6 +89,12 @@ impl Raft {
         }
     }
 
+    /// True if this node leads because the last leader has handed the lead to it.
+    #[must_use]
+    pub fn leads_by_handover(&self) -> bool {
+        self.role == Role::Leader && self.is_successor
+    }
+
     pub(crate) fn on_timeout_now(&mut self, out: &mut Output) {
         if self.cannot_campaign().is_none() {
             self.campaign_now(true, out);

@@ -181,15 +181,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.versions.logged = rules;
         self.versions.limits = limits;
         let opening = self.versions.openings.opening(&Regime { limits, rules });
-        if rules.has(Feature::MemoryAck)
-            && self.rules.stays_quorum()
-            && let Ok(Body::AdminStart(start)) = opening.parse()
-        {
-            let incarnation = start.incarnation | AdminStart::UNDER_QUORUM;
-            let start = AdminStart { incarnation, ..*start };
-            return Command::admin_start(opening.session, opening.client_seq, &start);
+        let Ok(Body::AdminStart(start)) = opening.parse() else { return opening };
+        let mut start = *start;
+        if rules.has(Feature::MemoryAck) && self.rules.stays_quorum() {
+            start.incarnation |= AdminStart::UNDER_QUORUM;
         }
-        opening
+        if rules.has(Feature::HandoverGrace) && self.raft.leads_by_handover() {
+            start.incarnation |= AdminStart::HANDOVER;
+        }
+        Command::admin_start(opening.session, opening.client_seq, &start)
     }
 
     /// The other nodes that hold the log, or are about to.

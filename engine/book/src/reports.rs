@@ -345,8 +345,7 @@ impl<'a, O: Outbox> Emit<'a, O> {
         report_id: u64,
         session: SessionSlot,
         asked: &MassAction,
-        total_affected: u32,
-        reject_reason: MassActionRejectReason,
+        outcome: Result<u32, MassActionRejectReason>,
     ) {
         let body = MassActionReport {
             cl_ord_id: asked.cl_ord_id,
@@ -356,14 +355,14 @@ impl<'a, O: Outbox> Emit<'a, O> {
                 MassActionScope::AllOrders => SymbolId(0),
             },
             account: asked.account,
-            total_affected,
+            total_affected: outcome.unwrap_or(0),
             action: asked.action,
             scope: asked.scope,
-            response: match reject_reason {
-                MassActionRejectReason::None => MassActionResponse::Completed,
-                MassActionRejectReason::UnknownSecurity => MassActionResponse::Rejected,
+            response: match outcome {
+                Ok(_) => MassActionResponse::Completed,
+                Err(_) => MassActionResponse::Rejected,
             },
-            reject_reason,
+            reject_reason: outcome.err().unwrap_or(MassActionRejectReason::None),
             side: asked.side,
             reserved: [0; 7],
         };
@@ -371,9 +370,14 @@ impl<'a, O: Outbox> Emit<'a, O> {
     }
 
     /// Reports a live order's status under `cl_ord_id`, its current or a former ClOrdID.
-    pub(crate) fn status(&mut self, shown: OrderView<'_>, cl_ord_id: ClOrdId) {
+    pub(crate) fn status(
+        &mut self,
+        session: SessionSlot,
+        shown: OrderView<'_>,
+        cl_ord_id: ClOrdId,
+    ) {
         let order = OrderState { cl_ord_id, ..shown.now(0) };
-        self.push(Report::exec_status(*self.stamp, shown.order.session, &ExecStatus { order }));
+        self.push(Report::exec_status(*self.stamp, session, &ExecStatus { order }));
     }
 
     /// Reports an ended order's final status under `cl_ord_id`, its last or a former ClOrdID.

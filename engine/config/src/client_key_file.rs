@@ -98,7 +98,13 @@ fn one(entry: &RawKey, is_key: impl Fn(&[u8; 32]) -> bool) -> Result<SessionKey,
     let public_key = parse_public_key(&entry.public_key, is_key)?;
     let mut sessions = parse_sessions(&entry.sessions)?;
     sessions.extend(is_gateway.then_some(ALL_FIX_SESSIONS));
-    Ok(SessionKey { name: entry.name.clone(), identity, public_key, sessions })
+    Ok(SessionKey {
+        name: entry.name.clone(),
+        identity,
+        public_key,
+        firm: gavel_types::FirmId::NONE,
+        sessions,
+    })
 }
 
 /// The role of a key with this name, and whether the key is a FIX gateway's.

@@ -2,7 +2,7 @@
 
 use alloc::string::String;
 use alloc::vec::Vec;
-use gavel_types::{ConnId, Identity, SessionUuid};
+use gavel_types::{ConnId, FirmId, Identity, SessionUuid};
 
 /// A key that may open sessions.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -12,7 +12,9 @@ pub struct SessionKey {
     /// The key's id in the log, and its role.
     pub identity: Identity,
     pub public_key: [u8; 32],
-    /// The sessions that the key may open; empty = any.
+    /// The key's firm, where that is known.
+    pub firm: FirmId,
+    /// The sessions that the key may open; empty = any. No other firm may begin these.
     pub sessions: Vec<SessionUuid>,
 }
 

@@ -9,9 +9,9 @@ use crate::{
 use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{
-    Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
-    Participant, Price, Product, Qty, QuotaEntry, Regime, ReplaceOrder, SessionSlot, Side, Stamp,
-    SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    Account, CancelReason, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
+    OpenOrder, OrderId, OrderSelection, Participant, Price, Product, Qty, QuotaEntry, Regime,
+    ReplaceOrder, SessionSlot, Side, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 
 /// The price and quantities that an auction would have if it ended now.
@@ -89,7 +89,13 @@ pub trait SessionOrders {
     fn all_live_orders(&self) -> u32;
 
     /// Says whose a session is. That follows from the sessions, so the machine does not save it.
-    fn set_participant(&mut self, session: SessionSlot, participant: Participant);
+    /// `may_have_foreign_orders` is false only if all its orders are for accounts of its own firm.
+    fn set_participant(
+        &mut self,
+        session: SessionSlot,
+        participant: Participant,
+        may_have_foreign_orders: bool,
+    );
 
     /// The number of order slots that were ever used. The low 32 bits of an OrderID are its slot.
     fn used_order_slots(&self) -> u32;
@@ -166,6 +172,18 @@ pub trait VenueMachine {
 
     /// A symbol's definition and phase, if it is defined.
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState>;
+
+    /// A symbol's bands and prices, if it is defined.
+    fn instrument_status(&self, symbol: SymbolId) -> Option<InstrumentStatus>;
+
+    /// What applies to a session's orders for an account in a symbol, if that is defined. The
+    /// caller fills in the request's id.
+    fn limits_in_force(
+        &self,
+        session: SessionSlot,
+        account: Account,
+        symbol: SymbolId,
+    ) -> Option<LimitsInForce>;
 
     /// The limits for which memory was allocated. The low 32 bits of an OrderID are below
     /// `orders_max`, and differ between live orders.

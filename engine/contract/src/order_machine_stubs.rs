@@ -7,9 +7,9 @@ use crate::{
 use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{
-    Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
-    Participant, Product, QuotaEntry, Regime, ReplaceOrder, SessionSlot, Stamp, SteeringResult,
-    SymbolId, TrdMatchId, VenueLimits,
+    Account, CancelReason, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
+    OpenOrder, OrderId, OrderSelection, Participant, Product, QuotaEntry, Regime, ReplaceOrder,
+    SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 
 /// Marks a machine without instruments and firms, such as the directory or a fake in a test.
@@ -32,7 +32,7 @@ impl<M: WithoutVenue> SessionOrders for M {
         0
     }
 
-    fn set_participant(&mut self, _: SessionSlot, _: Participant) {}
+    fn set_participant(&mut self, _: SessionSlot, _: Participant, _: bool) {}
 
     fn used_order_slots(&self) -> u32 {
         0
@@ -99,6 +99,14 @@ impl<M: WithoutVenue> VenueMachine for M {
     }
 
     fn symbol_state(&self, _: SymbolId) -> Option<SymbolState> {
+        None
+    }
+
+    fn instrument_status(&self, _: SymbolId) -> Option<InstrumentStatus> {
+        None
+    }
+
+    fn limits_in_force(&self, _: SessionSlot, _: Account, _: SymbolId) -> Option<LimitsInForce> {
         None
     }
 

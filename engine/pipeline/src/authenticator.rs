@@ -13,13 +13,13 @@
 //! per-process secret.
 
 use crate::connection_events::{FromAuthenticator, ToAuthenticator};
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use gavel_contract::{Agent, Now, SessionKey, Verifier};
 use gavel_link::{Reader, Writer};
-use gavel_types::{ConnId, Identity, SessionUuid, Term};
+use gavel_types::{ConnId, FirmId, Identity, SessionUuid, Term};
 use gavel_wire::acceptor::Claim;
-use gavel_wire::credentials::signed_bytes;
+use gavel_wire::credentials::{Signed, signed_bytes};
 
 /// Most requests answered in one duty cycle.
 pub const CLAIMS_PER_CYCLE: usize = 16;
@@ -39,6 +39,8 @@ pub struct Authenticator<V> {
     links: AuthenticatorLinks,
     /// Ascending by public key.
     keys: Vec<SessionKey>,
+    /// The session ids to which keys are tied, each with the firm of such a key.
+    reserved: BTreeSet<(SessionUuid, FirmId)>,
     verifier: V,
     /// The latest grant for each connection slot.
     grants: BTreeMap<u32, Grant>,
@@ -107,6 +109,7 @@ impl<V: Verifier> Authenticator<V> {
         let mut authenticator = Self {
             links,
             keys: Vec::new(),
+            reserved: BTreeSet::new(),
             verifier,
             grants,
             withdrawn,
@@ -127,6 +130,8 @@ impl<V: Verifier> Authenticator<V> {
         assert!(!is_twice, "a key is listed once");
         let lapsed = self.grants.extract_if(.., |_, grant| !grant.holds_under(&keys));
         self.withdrawn.extend(lapsed.map(|(_, grant)| grant.conn));
+        let tied = keys.iter().flat_map(|key| key.sessions.iter().map(|id| (*id, key.firm)));
+        self.reserved = tied.collect();
         self.keys = keys;
     }
 
@@ -152,10 +157,25 @@ impl<V: Verifier> Authenticator<V> {
         !self.withdrawn.is_empty() || self.required.is_some()
     }
 
+    /// True if the claim would begin a session to whose id only other firms' keys are tied. Who may
+    /// establish a session that exists is for the machine to say.
+    fn takes_reserved_id(&self, claim: &Claim) -> bool {
+        let public_key = &claim.credentials.public_key;
+        let found = self.keys.binary_search_by_key(public_key, |key| key.public_key);
+        let Ok(key) = found.map(|at| &self.keys[at]) else { return false };
+        let id = claim.uuid;
+        let is_reserved =
+            self.reserved.range((id, FirmId::NONE)..=(id, FirmId(u32::MAX))).count() > 0;
+        let is_own = key.sessions.contains(&id)
+            || key.firm != FirmId::NONE && self.reserved.contains(&(id, key.firm));
+        claim.message == Signed::Negotiate && is_reserved && !is_own
+    }
+
     fn identify(&mut self, conn: ConnId, claim: &Claim) -> Option<Identity> {
         let public_key = &claim.credentials.public_key;
         let refusal = |cause| RefusedLogon { public_key: *public_key, session: claim.uuid, cause };
-        let Some(identity) = entitled(&self.keys, public_key, claim.uuid) else {
+        let identity = entitled(&self.keys, public_key, claim.uuid);
+        let Some(identity) = identity.filter(|_| !self.takes_reserved_id(claim)) else {
             let is_known = self.keys.binary_search_by_key(public_key, |key| key.public_key).is_ok();
             self.refused.push(refusal(if is_known {
                 LogonFault::OtherSession
@@ -222,7 +242,6 @@ mod tests {
     use gavel_link::ring;
     use gavel_types::{KeyRole, Nanos, SessionUuid};
     use gavel_wire::client::Credentials;
-    use gavel_wire::credentials::Signed;
 
     /// A fake verifier whose signature is a weighted sum of the key and the message.
     #[derive(Debug)]
@@ -255,6 +274,7 @@ mod tests {
     fn key(byte: u8, role: KeyRole, sessions: &[SessionUuid]) -> SessionKey {
         let identity = Identity { key_id: u64::from(byte), role };
         SessionKey {
+            firm: FirmId::NONE,
             name: "k".into(),
             identity,
             public_key: [byte; 32],
@@ -285,6 +305,25 @@ mod tests {
         ] {
             assert_eq!(grant.holds_under(core::slice::from_ref(&now)), holds, "{now:?}");
         }
+    }
+
+    #[test]
+    fn an_id_to_which_a_firms_key_is_tied_is_negotiated_only_by_that_firm() {
+        let of_firm = |byte, firm, sessions| SessionKey {
+            firm: FirmId(firm),
+            ..key(byte, KeyRole::Trade, sessions)
+        };
+        let keys = vec![
+            of_firm(1, 1, &[UUID]),
+            of_firm(2, 1, &[]),
+            of_firm(3, 2, &[]),
+            of_firm(4, 0, &[]),
+        ];
+        let links = AuthenticatorLinks { questions: ring(2).1, answers: ring(2).0 };
+        let mut agent = Authenticator::new(keys, links, Sum);
+        let mut may = |byte, uuid| agent.identify(CONN, &claim(byte, uuid, Signed::Negotiate));
+        assert_eq!([1, 2, 3, 4].map(|it| may(it, UUID).is_some()), [true, true, false, false]);
+        assert!(may(3, SessionUuid([8; 16])).is_some());
     }
 
     #[test]

@@ -69,6 +69,8 @@ pub enum ToEgress {
     },
     /// Retransmit reports, or reject the request.
     Retransmit { conn: ConnId, request: RetransmitRequest },
+    /// Send a page of the firm's fills.
+    Fills { conn: ConnId, query: gavel_types::FillsQuery },
     /// Send Terminate and release the connection. For connections that have no open session in the
     /// log.
     Close {
@@ -148,6 +150,10 @@ pub enum FromEgress {
         takes_memos: bool,
         /// The rules in force have the requests for a firm's orders.
         has_firm_orders: bool,
+        /// They also have LimitsRequest.
+        has_firm_queries: bool,
+        /// The sequence number that the machine expects next.
+        expected_seq: SeqNo,
     },
     /// The machine did not bind the session.
     EstablishRefused { conn: ConnId },

@@ -100,12 +100,16 @@ struct Conn {
     reads: (Numbers, bool),
     /// The client has sent an AckRuleRequest for another rule than `memory`.
     has_asked_for_disk: bool,
+    /// The client has accepted the rule `memory` by an AckRuleRequest.
+    has_asked_for_memory: bool,
     /// The schema version in the client's Negotiate or Establish.
     version: u16,
     /// False under older rules, where a member of an earlier build could not read a memo.
     takes_memos: bool,
     /// As `takes_memos`, for the requests for a firm's orders.
     takes_firm_orders: bool,
+    /// Both the rules in force and the client's schema version have LimitsRequest.
+    takes_firm_queries: bool,
     /// The connection is in [`Gateway::woken`].
     is_woken: bool,
     /// The connection is in [`Gateway::queue`].
@@ -294,9 +298,11 @@ impl<P: Ingress> Gateway<P> {
             backlog: Backlog::default(),
             reads: Default::default(),
             has_asked_for_disk: false,
+            has_asked_for_memory: false,
             version: 0,
             takes_memos: false,
             takes_firm_orders: false,
+            takes_firm_queries: false,
             is_woken: false,
             is_queued: false,
             has_queued_again: false,
@@ -410,6 +416,7 @@ impl<P: Ingress> Gateway<P> {
                 conn.claim = Some(claim);
                 self.ask_authenticator(conn);
             }
+            Verdict::Fills(query) => self.links.requests.push(ToEgress::Fills { conn: id, query }),
             Verdict::Retransmit(request) => {
                 self.links.requests.push(ToEgress::Retransmit { conn: id, request });
             }

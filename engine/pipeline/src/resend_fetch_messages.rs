@@ -5,7 +5,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use gavel_types::{ConnId, Index, ReportNo, SessionSlot, SessionUuid};
+use gavel_types::{ConnId, FillsQuery, Index, ReportNo, SessionSlot, SessionUuid};
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::Stamps;
 
@@ -42,13 +42,15 @@ impl Page {
     }
 }
 
-/// Which of a connection's two flows a page is for.
+/// Which of a connection's flows a page is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Flow {
     /// Reports that the client asked to have retransmitted.
     Resend,
     /// Reports that the client has not been sent yet.
     Live,
+    /// The firm's fills of the day. Report numbers mean nothing for these.
+    Fills(FillsQuery),
 }
 
 /// Egress to the shadow: fill this page.

@@ -56,6 +56,7 @@ impl Throttle {
                     | CommandKind::OrderStatus
                     | CommandKind::OpenOrders
                     | CommandKind::Balances
+                    | CommandKind::Limits
                     | CommandKind::DefineSymbol
                     | CommandKind::SetBands
                     | CommandKind::SetRisk

@@ -9,8 +9,8 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, Command, CommandKind, Feature, Index, InstrumentQuery, LogRecord, Memo, Nanos,
-    RejectedMessage, Report, SeqNo, SessionSlot, SessionUuid, Stamp, TermRun,
+    Body, Command, CommandKind, Feature, Index, LogRecord, Memo, Nanos, RejectedMessage, Report,
+    SeqNo, SessionSlot, SessionUuid, Stamp, TermRun,
 };
 use gavel_wire::client::business_reject;
 
@@ -149,6 +149,7 @@ impl Right {
             | Body::Transfer(_)
             | Body::TransferText(_)
             | Body::Balances(_)
+            | Body::Limits(_)
             | Body::Tick
             | Body::Skip(_)
             | Body::Rejected(_) => None,
@@ -373,6 +374,7 @@ impl<M: OrderMachine> Sessioned<M> {
             Body::Transfer(asked) => self.transfer(record, asked, out),
             Body::TransferText(part) => self.take_transfer_text(part),
             Body::Balances(asked) => self.list_balances(record, asked, out),
+            Body::Limits(asked) => self.tell_limits(record, asked, out),
             Body::Move(step) => self.move_step(record, step, out),
             Body::Venue(step) => self.venue_step(record, step, out),
             Body::Feed(command) => self.ask_feed(stamp, command),
@@ -390,7 +392,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 self.pass_on(record, out)
             }
             Body::MarketData(query) if self.notices.listed.is_some() => {
-                self.list(record, InstrumentQuery::of(query).expect("it began the list"), out)
+                self.list(record, query, out)
             }
             Body::MarketData(_)
             | Body::OrderStatus(_)

@@ -21,7 +21,8 @@
 //! by a later session, whose numbers begin at 1.
 //!
 //! **Eviction.** When all slots are taken, a new session evicts one that has no connection and no
-//! live order: a finished one first, then the one disconnected longest. A negotiated session that
+//! live order (sessions/eviction.rs has the order). A session with a fill or a bust that its client
+//! has not proved to have is safe from other firms. A negotiated session that
 //! awaits its Establish is safe for [`AWAITED_NS`]. If none can be evicted, operators still get one
 //! of a few reserved slots. Establish for an evicted session is answered Unnegotiated.
 //!
@@ -82,6 +83,10 @@ pub const LINGER_NS: u64 = 60_000_000_000;
 
 /// How long a negotiated session that awaits its first Establish is safe from eviction (ns).
 pub const AWAITED_NS: u64 = 10_000_000_000;
+
+/// After a handover, a session has at least this long to reconnect before cancel on disconnect
+/// (ns).
+pub const HANDOVER_GRACE_NS: u64 = 1_000_000_000;
 
 /// The deadline of a timer that is not set.
 pub const NEVER: Nanos = Nanos(u64::MAX);
@@ -176,6 +181,13 @@ pub struct Session {
     /// Its reports hold the sequence numbers of a FIX session of the reference data, so it must not
     /// end.
     pub is_kept: bool,
+    /// Its subscription to instruments also brings their status.
+    pub hears_status: bool,
+    /// The number of its newest fill or bust, until the client has proved to have that; else 0.
+    /// Older rules neither read nor save it.
+    pub unread_fill: ReportNo,
+    /// It was found without live orders at its last expiry, and was kept for its unread fill.
+    pub is_overdue: bool,
 }
 
 impl Session {
@@ -203,6 +215,9 @@ impl Session {
         is_dormant: false,
         may_have_foreign_orders: false,
         is_kept: false,
+        hears_status: false,
+        unread_fill: ReportNo(0),
+        is_overdue: false,
     };
 
     fn new(uuid: SessionUuid) -> Self {
@@ -447,6 +462,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let at = self.free.partition_point(|other| *other > slot);
         self.free.insert(at, slot);
         self.moves.forget(slot);
+        self.tell_participant(slot.0 as usize);
         self.review_listener(slot.0 as usize);
         if self.gives_way() {
             self.machine.forget_session(slot);

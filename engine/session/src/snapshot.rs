@@ -7,7 +7,8 @@
 //! All little endian. Version 1, the first release's format and digest, has no regime (limits and
 //! matching rules) and no times. Version 2 adds those. The acknowledgement rule is saved only if
 //! the log has set one. From version 3 of the rules on, the state of symbols' moves between
-//! clusters comes before it, and from version 4 on the venue's reference data after that.
+//! clusters comes before it, and from version 4 on the venue's reference data after that. From
+//! version 6 on, the disconnect times are followed by each session's unread fill.
 //!
 //! Inputs -> outputs: state -> bytes -> the same state.
 //! Invariants: all state that affects later reports is saved or derived (the index by id, the free
@@ -19,8 +20,8 @@
 use super::{NEVER, Session, Sessioned, TERM_RUNS_MAX};
 use gavel_contract::{BadState, CopyRule, CopyRuleAt, OrderMachine, StateSink, StateSource};
 use gavel_types::{
-    ConnId, Index, KeyRole, Nanos, Regime, ReportNo, RulesVersion, SeqNo, SessionSlot, SessionUuid,
-    SetAck, StoredRegime, Term, TermRun,
+    ConnId, Feature, Index, KeyRole, Nanos, Regime, ReportNo, RulesVersion, SeqNo, SessionSlot,
+    SessionUuid, SetAck, StoredRegime, Term, TermRun,
 };
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
@@ -81,6 +82,15 @@ struct SavedRun {
 struct SavedAbsence {
     away_since: u64,
     is_awaited: u64,
+}
+
+/// What version 6 of the rules adds to a session.
+#[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout)]
+#[repr(C)]
+struct SavedUnread {
+    unread_fill: u64,
+    is_overdue: u32,
+    hears_status: u32,
 }
 
 /// The acknowledgement rule, and the index of the record that set it.
@@ -218,6 +228,14 @@ impl<M: OrderMachine> Sessioned<M> {
             let is_awaited = session.is_awaited.into();
             out.put(SavedAbsence { away_since: session.away_since.0, is_awaited }.as_bytes());
         }
+        for session in self.sessions.iter().filter(|_| self.has(Feature::UnreadFills)) {
+            let saved = SavedUnread {
+                unread_fill: session.unread_fill.0,
+                is_overdue: session.is_overdue.into(),
+                hears_status: session.hears_status.into(),
+            };
+            out.put(saved.as_bytes());
+        }
         if self.has_moves() {
             self.moves.save(self.sessions.len(), out);
         }
@@ -300,6 +318,14 @@ impl<M: OrderMachine> Sessioned<M> {
             )?;
             session.away_since = Nanos(away_since);
             session.is_awaited = is_awaited == 1;
+        }
+        for session in self.sessions.iter_mut().filter(|_| regime.rules.has(Feature::UnreadFills)) {
+            let SavedUnread { unread_fill, is_overdue, hears_status } = take(from)?;
+            need(is_overdue | hears_status <= 1, "a session's flag is neither 0 nor 1")?;
+            need(unread_fill < session.next_number.0, "a session's unread fill was never made")?;
+            session.unread_fill = ReportNo(unread_fill);
+            session.is_overdue = is_overdue == 1;
+            session.hears_status = hears_status == 1;
         }
         if self.has_moves() {
             self.moves.restore(self.sessions.len(), from)?;

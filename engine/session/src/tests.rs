@@ -1,6 +1,7 @@
 //! Tests of the session rules, with a fake machine that answers an order of quantity n with n New
 //! reports.
 
+mod establish_in_schema_6;
 mod eviction;
 mod fake_machine;
 mod order_expiry;

@@ -58,6 +58,8 @@ code! {
         Balances = 27,
         /// A text about the admin API's next transfers; from version 6 of the rules on.
         TransferText = 28,
+        /// LimitsRequest; from version 6 of the rules on.
+        Limits = 29,
         /// SecurityDefinitionRequest: adds a symbol, or changes one.
         DefineSymbol = 32,
         /// SecurityStatusRequest: moves a symbol to a phase.
@@ -145,7 +147,7 @@ pub use client_requests::{
     ReplaceOrder,
 };
 pub use feed_session_rollover::FeedCommand;
-pub use firm_orders::{OrderSelection, Participant};
+pub use firm_orders::{LimitsQuery, OrderSelection, Participant};
 pub use ledger::{
     BalanceQuery, Transfer, TransferField, TransferKind, TransferResult, TransferText,
 };
@@ -207,6 +209,8 @@ pub enum Body<'a> {
     Transfer(&'a Transfer),
     /// BalanceRequest.
     Balances(&'a BalanceQuery),
+    /// LimitsRequest.
+    Limits(&'a LimitsQuery),
     /// A text about the admin API's next transfers.
     TransferText(&'a TransferText),
     /// SecurityDefinitionRequest.
@@ -285,6 +289,8 @@ constructors! {
     transfer(Transfer, Transfer),
     /// BalanceRequest.
     balances(Balances, BalanceQuery),
+    /// LimitsRequest.
+    limits(Limits, LimitsQuery),
     /// SecurityDefinitionRequest.
     define_symbol(DefineSymbol, DefineSymbol),
     /// SecurityStatusRequest.
@@ -431,6 +437,7 @@ impl Command {
             CommandKind::FirmCancel => view!(FirmCancel, OrderSelection),
             CommandKind::Transfer => view!(Transfer, Transfer),
             CommandKind::Balances => view!(Balances, BalanceQuery),
+            CommandKind::Limits => view!(Limits, LimitsQuery),
             CommandKind::TransferText => view!(TransferText, TransferText),
             CommandKind::DefineSymbol => view!(DefineSymbol, DefineSymbol),
             CommandKind::SetPhase => view!(SetPhase, SetPhase),

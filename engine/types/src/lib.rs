@@ -23,6 +23,7 @@ mod log_record;
 mod money;
 mod numeric_newtypes;
 mod order_codes;
+mod past_fills;
 mod planted_bugs;
 mod price_ranges;
 mod product_terms;
@@ -45,7 +46,7 @@ pub use command::{
     ReplaceOrder, RiskLimits, SetAck, SetBands, SetPhase, SetRisk, SkipSequence, VenueCommand,
     VenueStep, routing,
 };
-pub use command::{BalanceQuery, Transfer, TransferKind, TransferResult};
+pub use command::{BalanceQuery, LimitsQuery, Transfer, TransferKind, TransferResult};
 pub use command::{Centre, FeedCommand, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use command::{Quarantine, VoidRecord};
 pub use command::{TransferField, TransferText};
@@ -69,6 +70,7 @@ pub use order_codes::{
     MassActionType, OrdStatus, OrdType, RiskScope, Side, SteeringResult, StpInstruction,
     TimeInForce, TradingPhase, exec_inst,
 };
+pub use past_fills::{FillsCursor, FillsEnd, FillsQuery, PastFill};
 pub use planted_bugs::never_planted;
 pub use price_ranges::{Ranges, Width};
 pub use product_terms::{Contract, Product, TICK_ROWS_MAX, TickRow, TickTable};
@@ -83,13 +85,13 @@ pub use reference_data::{
     QuotaEntry, ROW_BYTES, SessionControl, SettingsEntry, Sharing, SplitEntry, Table, Transition,
 };
 pub use report::{
-    BadReport, Balance, BalancesEnd, BusinessReject, CancelReject, ConnectionClosed,
+    AuctionCause, BadReport, Balance, BalancesEnd, BusinessReject, CancelReject, ConnectionClosed,
     EstablishmentAccepted, EstablishmentRefused, ExecBust, ExecCanceled, ExecNew, ExecRejected,
     ExecReplaced, ExecRestated, ExecStatus, ExecTrade, ExecTriggered, FlowFinished,
-    InstrumentNotice, InstrumentsEnd, MarketDataPart, MassActionReport, MdLevel,
-    NegotiationAccepted, NegotiationRefused, NotAppliedRange, OpenOrder, OpenOrderPart,
-    OpenOrdersEnd, OrderState, ProductPart, Report, ReportBody, ReportKind, Settlement,
-    SteeringReport, TransferReport,
+    InstrumentNotice, InstrumentStatus, InstrumentsEnd, LimitsInForce, LimitsPart, MarketDataPart,
+    MassActionReport, MdLevel, NegotiationAccepted, NegotiationRefused, NotAppliedRange, OpenOrder,
+    OpenOrderPart, OpenOrdersEnd, OrderState, PartyLimits, ProductPart, Report, ReportBody,
+    ReportKind, Settlement, SteeringReport, TransferReport,
 };
 pub use rule_version_features::Feature;
 pub use rules_and_limits::{NamedLimit, Regime, RulesVersion, StoredRegime, VenueLimits};

@@ -67,8 +67,8 @@ code! {
         OpenOrder = 32,
         /// OpenOrdersEnd.
         OpenOrdersEnd = 33,
-/// A further part of a SecurityDefinition.
-Product = 34,
+        /// A further part of a SecurityDefinition.
+        Product = 34,
         /// The second part of a Trade or a Bust in a funded instrument.
         Settlement = 35,
         /// BalanceReport.
@@ -77,6 +77,10 @@ Product = 34,
         BalancesEnd = 37,
         /// TransferReport.
         Transfer = 38,
+        /// InstrumentStatus.
+        InstrumentStatus = 39,
+        /// LimitsReport, in parts.
+        Limits = 40,
     }
 }
 
@@ -126,7 +130,9 @@ macro_rules! body {
 }
 
 mod connection;
+mod instrument_status;
 mod ledger;
+mod limits_in_force;
 mod notice;
 mod open_order;
 mod receive_time;
@@ -135,7 +141,9 @@ pub use connection::{
     ConnectionClosed, EstablishmentAccepted, EstablishmentRefused, FlowFinished,
     NegotiationAccepted, NegotiationRefused,
 };
+pub use instrument_status::{AuctionCause, InstrumentStatus};
 pub use ledger::{Balance, BalancesEnd, Settlement, TransferReport};
+pub use limits_in_force::{LimitsInForce, LimitsPart, PartyLimits};
 pub use notice::{ExecBust, InstrumentNotice, InstrumentsEnd, ProductPart};
 pub use open_order::{OpenOrder, OpenOrderPart, OpenOrdersEnd};
 pub use typed_body::ReportBody;

@@ -131,6 +131,22 @@ features! {
     SpareBalanceSlots since 6,
     /// A calendar's halt is stored, and a crossed book resumes with a call.
     CalendarHalts since 6,
+    /// A cancel finds its order by a ClOrdID that a replace has superseded.
+    CancelByFormerId since 6,
+    /// A firm reaches every order in its accounts, and no FIX session of another does.
+    AccountOwners since 6,
+    /// A firm's cancel of one order is rejected if it cancels nothing.
+    NamedFirmCancels since 6,
+    /// An auction refuses a replace into an order that it would refuse as a new one.
+    ReplaceLikeEntry since 6,
+    /// Other firms do not evict a session that has an unread fill or bust.
+    UnreadFills since 6,
+    /// Establish skips no number of a new client, and names every rollback as one.
+    SimpleEstablish since 6,
+    /// After a handover, sessions have a second to return before cancel on disconnect.
+    HandoverGrace since 6,
+    /// A firm can ask for an instrument's status, and for its own limits and fees.
+    FirmQueries since 6,
 }
 
 impl RulesVersion {

@@ -35,6 +35,8 @@ pub struct VenueState {
     pub keys: BTreeMap<u64, ClientKey>,
     /// The ids of the keys that have a session.
     pub(crate) keys_in_use: BTreeSet<u64>,
+    /// The firm of each session that a firm's key has negotiated.
+    pub(crate) session_firms: BTreeMap<SessionUuid, FirmId>,
     /// The FIX sessions by id.
     pub fix: BTreeMap<u64, FixInForce>,
     pub(crate) orders_max: u32,
@@ -190,7 +192,10 @@ impl VenueState {
             // A new machine assumes the newest rules, until a record sets its rules and limits.
             has_reference_data: machine.has_reference_data() && machine.regime().has_limits(),
             rules: machine.regime().logged_rules(),
-            keys_in_use: sessions.map(|it| it.key_id).collect(),
+            keys_in_use: sessions.clone().map(|it| it.key_id).collect(),
+            session_firms: (sessions.filter(|it| it.firm != FirmId::NONE))
+                .map(|it| (it.uuid, it.firm))
+                .collect(),
             orders_max: machine.regime().limits.orders_max,
             symbols: symbols.collect(),
             is_unreconciled: book.ledger().is_some_and(|it| it.status().is_unreconciled),
@@ -517,6 +522,7 @@ fn key(reference_data: &ReferenceData, key_id: u64) -> Option<ClientKey> {
         name: text.name,
         identity: Identity { key_id, role: stored.role },
         public_key: stored.public_key,
+        firm: stored.firm,
         sessions: parse_sessions(&text.sessions).ok()?,
     };
     Some(ClientKey {

@@ -15,7 +15,9 @@
     also has contracts, tick tables and the ledger, and takes 0 as the StopPx of a replace.
     Version 5 has the AckRule Memory. Reports to older clients always wait for a disk.
     Version 6 has ReceiveTime in the answers to orders, cancels and replaces. It is null in an
-    unsolicited report, and before version 6 of the venue's matching rules.
+    unsolicited report, and before version 6 of the venue's matching rules. It also has an
+    instrument's status, a firm's limits and its fills of the day. Its clients get reports from
+    memory only if they ask for that AckRule.
 
     Codes are FIXP's and FIX's; those that neither has are numbered from 100 on. Versions 0 and 1
     number some codes in another way. The version in the header of Negotiate and Establish says
@@ -151,6 +153,17 @@
               description="the SecurityDefinition that the sender means. The scale part is QtyScale
                            + 1. The name part is 32 * (1 + Symbol mod 524099), with Symbol read as
                            one little-endian number. A part that is 0 is not checked"/>
+        <type name="Position" primitiveType="uint32" sinceVersion="6"/>
+        <enum name="AuctionCause" encodingType="uint8" sinceVersion="6">
+            <validValue name="None">0</validValue>
+            <validValue name="Scheduled">1</validValue>
+            <validValue name="Volatility">2</validValue>
+        </enum>
+        <enum name="Holder" encodingType="uint8" sinceVersion="6">
+            <validValue name="Session">0</validValue>
+            <validValue name="Account">1</validValue>
+            <validValue name="Firm">2</validValue>
+        </enum>
         <enum name="FlowType" encodingType="uint8">
             <validValue name="Recoverable">0</validValue>
             <validValue name="Idempotent">1</validValue>
@@ -698,7 +711,52 @@
     <sbe:message name="AckRuleRequest" id="25" blockLength="1" sinceVersion="2"
             description="from the client, before Establish; holds for this connection">
         <field name="AckRule" id="20005" type="AckRule" offset="0"
-               description="reports wait for this rule where the cluster's own is weaker"/>
+               description="reports wait for this rule where the cluster's own is weaker; Memory
+                            accepts reports of orders that are on no disk yet"/>
+    </sbe:message>
+    <sbe:message name="TradeCaptureReportRequest" id="26" blockLength="20" semanticType="AD"
+            sinceVersion="6"
+            description="asks for a page of the firm's fills of the day; takes no number">
+        <field name="RequestID" id="20059" type="ID" offset="0"/>
+        <field name="CursorIndex" id="20150" type="Index" offset="8"
+               description="0 for the first page; then that of the last TradeCaptureReportEnd"/>
+        <field name="CursorPosition" id="20151" type="Position" offset="16"/>
+    </sbe:message>
+    <sbe:message name="TradeCaptureReport" id="27" blockLength="123" semanticType="AE"
+            sinceVersion="6"
+            description="a fill of any of the firm's sessions; has no MsgSeqNum">
+        <field name="RequestID" id="20059" type="ID" offset="0"/>
+        <field name="SessionID" id="20010" type="UUID" offset="8"
+               description="the session that entered the order"/>
+        <field name="OrderID" id="37" type="ID" offset="24"/>
+        <field name="ClOrdID" id="11" type="ID" offset="32"/>
+        <field name="ExecID" id="17" type="ID" offset="40"
+               description="that of the fill's ExecutionReportTrade"/>
+        <field name="TrdMatchID" id="880" type="ID" offset="48"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="56"/>
+        <field name="LastPx" id="31" type="Price" offset="64"/>
+        <field name="LastQty" id="32" type="Qty" offset="72"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="80"/>
+        <field name="Account" id="1" type="Account" offset="84"/>
+        <field name="Side" id="54" type="Side" offset="88"/>
+        <field name="QtyScale" id="20042" type="Scale" offset="89"/>
+        <field name="IsAggressor" id="20152" type="Flag" offset="90"/>
+        <field name="IsBusted" id="20153" type="Flag" offset="91"/>
+        <field name="FeeAsset" id="20154" type="Text12" offset="92"
+               description="empty unless the instrument is funded"/>
+        <field name="FeeAssetID" id="20155" type="AssetID" offset="104"/>
+        <field name="Fee" id="12" type="Money" offset="106"/>
+    </sbe:message>
+    <sbe:message name="TradeCaptureReportEnd" id="28" blockLength="22"
+            sinceVersion="6"
+            description="follows a page of fills, which may be empty">
+        <field name="RequestID" id="20059" type="ID" offset="0"/>
+        <field name="CursorIndex" id="20150" type="Index" offset="8"
+               description="asks for the next page; unchanged if the node is busy"/>
+        <field name="CursorPosition" id="20151" type="Position" offset="16"/>
+        <field name="IsLast" id="20156" type="Flag" offset="20"/>
+        <field name="HasGap" id="20157" type="Flag" offset="21"
+               description="the node lacks some of the day's trades, so fills may be missing"/>
     </sbe:message>
 
     <!-- Application, from clients: each takes the next number of the client's flow. -->
@@ -827,6 +885,16 @@
             description="keeps bytes in the log; answered by MemoReport">
         <field name="MemoData" id="20080" type="Bytes88" offset="0"
                description="the client's own; the node does not read them"/>
+    </sbe:message>
+    <sbe:message name="SecurityMassStatusRequest" id="109" blockLength="14" semanticType="CN"
+            sinceVersion="6"
+            description="as SecurityListRequest; an InstrumentStatus precedes each SecurityDefinition">
+        <field name="SecurityReqID" id="320" type="ID" offset="0"
+               description="name of this request, not 0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"
+               description="0 if the request is for all"/>
+        <field name="SecurityListRequestType" id="559" type="SecurityListRequestType" offset="12"/>
+        <field name="SubscriptionRequestType" id="263" type="SubscriptionRequestType" offset="13"/>
     </sbe:message>
 
     <!-- Application, from the server. -->
@@ -1786,6 +1854,85 @@
                description="what the account gains of QuoteAsset, before Fee"/>
         <field name="Fee" id="12" type="Money" offset="178"
                description="in QuoteAsset; below 0 if the account receives it"/>
+    </sbe:message>
+    <sbe:message name="InstrumentStatus" id="160" blockLength="104" semanticType="f"
+            sinceVersion="6"
+            description="an instrument's prices, and the cause of its auction">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="LowLimitPrice" id="1148" type="OptionalPrice" offset="50" presence="optional"
+               description="an order with a price outside the limits is rejected"/>
+        <field name="HighLimitPrice" id="1149" type="OptionalPrice" offset="58" presence="optional"/>
+        <field name="LowRangePrice" id="20158" type="OptionalPrice" offset="66" presence="optional"
+               description="trades within the range interrupt nothing"/>
+        <field name="HighRangePrice" id="20159" type="OptionalPrice" offset="74" presence="optional"/>
+        <field name="TradingReferencePrice" id="1150" type="OptionalPrice" offset="82" presence="optional"/>
+        <field name="LastPx" id="31" type="OptionalPrice" offset="90" presence="optional"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="98"/>
+        <field name="SecurityTradingStatus" id="326" type="TradingPhase" offset="102"/>
+        <field name="AuctionCause" id="20160" type="AuctionCause" offset="103"/>
+    </sbe:message>
+    <sbe:message name="LimitsRequest" id="161" blockLength="16"
+            sinceVersion="6"
+            description="from the client; answered by LimitsReport">
+        <field name="RequestID" id="20059" type="ID" offset="0"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="8"/>
+        <field name="Account" id="1" type="Account" offset="12"
+               description="0 for the firm's default account"/>
+    </sbe:message>
+    <sbe:message name="LimitsReport" id="162" blockLength="78"
+            sinceVersion="6"
+            description="the fee rates and risk limits of an account in an instrument">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="RequestID" id="20059" type="ID" offset="50"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="58"/>
+        <field name="Account" id="1" type="Account" offset="62"/>
+        <field name="MakerFee" id="20140" type="FeeRate" offset="66"/>
+        <field name="TakerFee" id="20141" type="FeeRate" offset="70"/>
+        <field name="AuctionFee" id="20142" type="FeeRate" offset="74"/>
+        <group name="Limits" id="20161" dimensionType="groupSizeEncoding" blockLength="50"
+               description="an order must meet all entries; 0 is no limit">
+            <field name="OrderQtyMax" id="20049" type="Qty" offset="0"/>
+            <field name="NotionalMax" id="20050" type="Amount" offset="8"/>
+            <field name="PositionMax" id="20051" type="Qty" offset="16"/>
+            <field name="PriceCollar" id="20052" type="Price" offset="24"/>
+            <field name="OpenOrdersMax" id="20053" type="OrderCount" offset="32"/>
+            <field name="OrderRate" id="20054" type="Rate" offset="36"/>
+            <field name="OrderBurst" id="20055" type="Rate" offset="40"/>
+            <field name="DuplicateWindow" id="20056" type="Millis" offset="44"/>
+            <field name="Holder" id="20162" type="Holder" offset="48"/>
+            <field name="IsBlocked" id="20163" type="Flag" offset="49"
+                   description="a kill switch is on, or order entry is stopped"/>
+        </group>
     </sbe:message>
 
     <!-- The feed's wide channel. Each message of a MoldUDP64 packet, or of a snapshot, is

@@ -43,8 +43,8 @@ mod logon;
 use crate::client::{ClientMessage, Credentials, RetransmitRequest};
 use crate::credentials::Signed;
 use gavel_types::{
-    Command, ConnId, DisconnectCause, DisconnectSession, EstablishmentRejectCode, Nanos,
-    NegotiationRejectCode, SeqNo, SessionSlot, SessionUuid, TerminationCode,
+    Command, ConnId, DisconnectCause, DisconnectSession, EstablishmentRejectCode, FillsQuery,
+    Nanos, NegotiationRejectCode, SeqNo, SessionSlot, SessionUuid, TerminationCode,
 };
 use logon::Ask;
 
@@ -133,6 +133,8 @@ pub enum Verdict {
     Verify(Claim),
     /// Have egress retransmit the reports, or reject the request.
     Retransmit(RetransmitRequest),
+    /// Have egress fetch a page of the firm's fills.
+    Fills(FillsQuery),
     /// Send NegotiationReject; the connection stays open.
     RefuseNegotiate {
         uuid: SessionUuid,
@@ -369,6 +371,16 @@ impl Acceptor {
                 });
             }
             _ => panic!("Establish is answered once"),
+        }
+    }
+
+    /// Notes, after [`Acceptor::on_established`], the number that the machine expects. If Establish
+    /// has named a higher one and has not skipped to it, a Sequence message still can.
+    pub fn on_expected(&mut self, expected: SeqNo) {
+        if let State::Established(session) = &mut self.state
+            && !session.is_finished
+        {
+            session.high = session.high.min(expected);
         }
     }
 

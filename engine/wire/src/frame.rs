@@ -47,11 +47,14 @@ pub const PRODUCTS_VERSION: u16 = 4;
 /// First version that has balances, transfers and the money of fills.
 pub const LEDGER_VERSION: u16 = 4;
 
-/// First version whose clients take reports of orders that are on no disk yet.
+/// The only version whose clients take reports of orders that are on no disk yet without asking.
 pub const MEMORY_VERSION: u16 = 5;
 
 /// First version in which the answers to orders, cancels and replaces end with ReceiveTime.
 pub const RECEIVE_TIME_VERSION: u16 = 6;
+
+/// First version that has an instrument's status, a firm's limits and its fills of the day.
+pub const FIRM_QUERIES_VERSION: u16 = 6;
 
 const MARK_BYTES: usize = 8;
 

@@ -19,8 +19,8 @@ pub(crate) use pre_v6_reports::{
     BusinessRejectBlock, CancelRejectBlock, CanceledBlock, NewBlock, RejectedBlock, ReplacedBlock,
 };
 pub(crate) use shared_field_blocks::{
-    Common, GroupSize, MdEntry, OrderBlock, Selection, TermRunEntry, TickRule, WireContract,
-    WireCredentials, WirePrimary,
+    Common, GroupSize, LimitsEntry, MdEntry, OrderBlock, Selection, TermRunEntry, TickRule,
+    WireContract, WireCredentials, WirePrimary,
 };
 
 use crate::layout::{Field, GroupLayout, TemplateLayout};
@@ -164,6 +164,38 @@ templates! {
     25 AckRuleRequest(1) {
         ack_rule: u8,
     };
+    26 TradeCaptureReportRequest(20) {
+        request_id: U64,
+        cursor_index: U64,
+        cursor_position: U32,
+    };
+    27 TradeCaptureReport(123) {
+        request_id: U64,
+        session_id: [u8; 16],
+        order_id: U64,
+        cl_ord_id: U64,
+        exec_id: U64,
+        trd_match_id: U64,
+        transact_time: U64,
+        last_px: I64,
+        last_qty: U64,
+        security_id: U32,
+        account: U32,
+        side: u8,
+        qty_scale: u8,
+        is_aggressor: u8,
+        is_busted: u8,
+        fee_asset: [u8; 12],
+        fee_asset_id: U16,
+        fee: WireMoney,
+    };
+    28 TradeCaptureReportEnd(22) {
+        request_id: U64,
+        cursor_index: U64,
+        cursor_position: U32,
+        is_last: u8,
+        has_gap: u8,
+    };
     100 NewOrderSingle(101, 85 before version 1) {
         cl_ord_id: U64,
         security_id: U32,
@@ -242,6 +274,7 @@ templates! {
     108 Memo(88) {
         memo_data: [u8; 88],
     };
+    109 SecurityMassStatusRequest(14) { request: SecurityListRequest };
     110 ExecutionReportNew(121, 113 before version 6) {
         answer: NewBlock,
         receive_time: U64,
@@ -458,6 +491,32 @@ templates! {
         bust: ExecutionReportTradeCancel,
         settlement: WireSettlement,
     };
+    160 InstrumentStatus(104) {
+        common: Common,
+        low_limit_price: I64,
+        high_limit_price: I64,
+        low_range_price: I64,
+        high_range_price: I64,
+        trading_reference_price: I64,
+        last_px: I64,
+        security_id: U32,
+        security_trading_status: u8,
+        auction_cause: u8,
+    };
+    161 LimitsRequest(16) {
+        request_id: U64,
+        security_id: U32,
+        account: U32,
+    };
+    162 LimitsReport(78) {
+        common: Common,
+        request_id: U64,
+        security_id: U32,
+        account: U32,
+        maker_fee: I32,
+        taker_fee: I32,
+        auction_fee: I32,
+    } ["Limits": LimitsEntry];
 }
 
 impl Grown for NewOrderSingle {}

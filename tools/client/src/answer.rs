@@ -15,6 +15,7 @@
 //! | SecurityListRequest | SecurityListEnd |
 //! | OpenOrdersRequest | OpenOrdersEnd |
 //! | BalanceRequest | BalancesEnd |
+//! | LimitsRequest | LimitsReport |
 //! | TransferRequest | TransferReport |
 //! | Memo | MemoReport |
 //! | whatever steers the venue | SteeringReport |
@@ -52,6 +53,7 @@ pub(crate) enum RequestKind {
     OpenOrders,
     Balances,
     Transfer,
+    Limits,
 }
 
 /// The kind and id of a message, which its answer must match.
@@ -205,6 +207,7 @@ pub(crate) fn answer_in(notice: &NoticeBody) -> Option<Answer> {
             Request { kind: RequestKind::Balances, name: end.request_id }
         }
         NoticeBody::Transfer(it) => Request { kind: RequestKind::Transfer, name: it.number },
+        NoticeBody::Limits(it) => Request { kind: RequestKind::Limits, name: it.request_id },
         NoticeBody::Memo(_) => Request::MEMO,
         _ => return None,
     }))

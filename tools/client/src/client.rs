@@ -9,10 +9,13 @@
 //! other nodes while one is silent (client/elsewhere.rs).
 
 mod elsewhere;
+mod event_loop;
 mod firm_orders;
+mod firm_queries;
 mod ledger;
 mod notices;
 mod shared;
+mod updates;
 
 use crate::config::{Checkpoint, ClientConfig};
 use crate::event::{ClientError, Counters, DisconnectReason, Event, SubmitError};
@@ -28,6 +31,7 @@ use mio::{Events, Interest, Poll, Token};
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+pub use updates::{Depth, Report, Update};
 
 /// Bytes read at once.
 pub(crate) const IN_BYTES: usize = 256 << 10;
@@ -66,6 +70,10 @@ pub struct Client {
     input_used: usize,
     /// True if the last poll may have left bytes unread.
     more: bool,
+    /// Most socket reads in the next poll.
+    reads_max: usize,
+    /// `None` unless the program takes updates.
+    updates: Option<Box<updates::Updates>>,
 }
 
 impl Client {
@@ -113,6 +121,8 @@ impl Client {
             input: vec![0; IN_BYTES].into(),
             input_used: 0,
             more: false,
+            reads_max: READS_MAX,
+            updates: None,
             config,
         })
     }
@@ -131,6 +141,25 @@ impl Client {
     /// seen.
     pub fn require_history(&mut self, term: Option<Term>) {
         self.session.require_history(term);
+    }
+
+    /// By default, the client withdraws an order or a replace that has not reached the venue when a
+    /// connection is back, if a later message cancels it. A NotApplied then names its number. With
+    /// this call the client sends it all the same, as a program that replays a script wants.
+    pub fn send_cancelled_orders(&mut self) {
+        self.session.send_cancelled_orders();
+    }
+
+    /// Also withdraws each order or replace that has not reached the venue when a connection is
+    /// back, and was submitted longer ago than this.
+    pub fn limit_order_age(&mut self, age_max: Duration) {
+        self.session.limit_order_age(age_max);
+    }
+
+    /// True from [`Event::RolledBack`] until [`Client::confirm_rollback`].
+    #[must_use]
+    pub fn is_rolled_back(&self) -> bool {
+        self.session.is_rolled_back()
     }
 
     /// True while the session is established on a connection.
@@ -171,7 +200,9 @@ impl Client {
     /// The session's current position, to be saved for [`ClientConfig::resume`].
     #[must_use]
     pub fn checkpoint(&self) -> Checkpoint {
-        self.session.checkpoint()
+        let checkpoint = self.session.checkpoint();
+        let last = self.updates.as_ref().and_then(|updates| updates.last_taken());
+        Checkpoint { last: last.unwrap_or(checkpoint.last), ..checkpoint }
     }
 
     /// The client's statistics so far.
@@ -256,29 +287,6 @@ impl Client {
             return Err(ClientError::GaveUp { attempts: self.attempts, last: self.last });
         }
         Ok(())
-    }
-
-    /// Waits until there may be something to poll, at most for `timeout`.
-    ///
-    /// # Errors
-    /// If the system's readiness queue fails.
-    pub fn wait(&mut self, timeout: Duration) -> io::Result<()> {
-        let timer = Duration::from_millis(u64::from(self.config.keepalive_ms / 4).max(1));
-        let mut timeout = timeout.min(timer);
-        match &self.link {
-            Link::Waiting { until } => {
-                std::thread::sleep(timeout.min(until.saturating_duration_since(Instant::now())));
-                return Ok(());
-            }
-            _ if self.more => return Ok(()),
-            // A failed connect does not signal readiness on every system.
-            Link::Connecting { .. } => timeout = timeout.min(Duration::from_millis(10)),
-            _ => timeout = timeout.min(self.until_elsewhere()),
-        }
-        match self.poll.poll(&mut self.events, Some(timeout)) {
-            Err(error) if error.kind() != ErrorKind::Interrupted => Err(error),
-            _ => Ok(()),
-        }
     }
 
     /// Polls and waits in turn until `done` returns true. Returns false on timeout.
@@ -445,7 +453,7 @@ impl Client {
     fn read(&mut self, sink: &mut impl FnMut(Event<'_>)) -> Result<(), DisconnectReason> {
         let now = self.now();
         self.more = true;
-        for _ in 0..READS_MAX {
+        for _ in 0..self.reads_max {
             let Link::Open { stream } = &mut self.link else { return Ok(()) };
             match stream.read(&mut self.input[self.input_used..]) {
                 Ok(0) => return Err(DisconnectReason::PeerClosed),

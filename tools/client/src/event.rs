@@ -17,7 +17,8 @@ pub enum Event<'a> {
     Established(Established),
     /// The session's next report: every number once, in ascending order, without a gap (but for
     /// [`Event::HistoryLost`]). A NotApplied in it names client numbers that never reached the
-    /// engine and never will be accepted.
+    /// engine and never will be accepted, such as those of
+    /// [withdrawn orders](crate::Client::send_cancelled_orders).
     Report(Sequenced<'a>),
     /// The engine no longer has these reports: the application should query the state of its
     /// orders.

@@ -74,4 +74,6 @@ pub enum ListError {
     Refused(BusinessReject),
     #[error("a page of the list did not come in time, or was lost: ask again")]
     Unanswered,
+    #[error("the node lacks some of the day's trades: ask the venue for its export")]
+    Incomplete,
 }

@@ -28,6 +28,7 @@ mod firm_orders;
 mod flow;
 mod handshake;
 mod ledger;
+mod past_fills;
 mod shared;
 mod submit;
 
@@ -36,6 +37,7 @@ use crate::config::{Checkpoint, ClientConfig};
 use crate::event::{Counters, DisconnectReason, Event};
 use crate::inflow::Inflow;
 use crate::pending::Pending;
+use crate::stale_orders::Withdrawal;
 pub use cluster::Cluster;
 use cluster::Hearsay;
 pub(crate) use elsewhere::{Finding, Inquiry};
@@ -121,7 +123,11 @@ pub struct Initiator {
     is_shared: bool,
     /// The notices that the application has not taken; `None` unless it reads notices.
     notices: Option<std::collections::VecDeque<crate::Notice>>,
+    /// The sink also gets each notice's stand-in, which shows its place among the reports.
+    marks_notices: bool,
     settlements: Option<crate::Settlements>,
+    past_fills: past_fills::PastFills,
+    withdrawal: Withdrawal,
     /// `None` unless the application reads receive times.
     receive_times: Option<crate::ReceiveTimes>,
     history: History,
@@ -165,7 +171,10 @@ impl Initiator {
             accepts_memory: false,
             is_shared: false,
             notices: None,
+            marks_notices: false,
             settlements: None,
+            past_fills: past_fills::PastFills::default(),
+            withdrawal: Withdrawal { if_cancelled: true, age_max: None },
             receive_times: None,
             history: History::new(config.acknowledged_max, config.in_flight_max),
             surviving: LastReport::default(),
@@ -441,15 +450,30 @@ impl Initiator {
             if self.out.len() + frame.len() + SESSION_BYTES > OUT_BYTES {
                 break;
             }
+            if frame.is_empty() {
+                self.skip_withdrawn(now);
+                continue;
+            }
             self.out.extend_from_slice(frame);
             self.pending.mark_sent();
             self.counters.sent += 1;
             self.spoke = now.mono;
         }
+        if self.past_fills.is_due(now.mono) && self.has_room(SESSION_BYTES / 2) {
+            self.ask_for_page(now);
+        }
         if self.finish == Finish::Asked && self.pending.unsent().is_none() {
             self.finish = Finish::Said;
             self.say_finished(now);
         }
+    }
+
+    /// Skips the number of the next message to send. The engine answers that with NotApplied.
+    #[cold]
+    fn skip_withdrawn(&mut self, now: Now) {
+        self.pending.mark_sent();
+        let next = self.pending.next_unsent();
+        self.say(now, |out| encode_sequence(next, out));
     }
 
     fn has_room(&self, bytes: usize) -> bool {

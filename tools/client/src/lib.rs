@@ -60,12 +60,13 @@ mod receive_times;
 mod request;
 mod route;
 mod silence;
+mod stale_orders;
 mod steer;
 mod transfer;
 
 pub use acknowledged::Acknowledged;
 pub use answer::is_answer;
-pub use client::{Client, Probes};
+pub use client::{Client, Depth, Probes, Report, Update};
 pub use config::{Checkpoint, ClientConfig};
 pub use event::{ClientError, Counters, DisconnectReason, Established, Event, SubmitError};
 pub use firm_orders::{FirmOrders, ListError};

@@ -28,36 +28,54 @@ pub struct Notice {
 /// let request = Instruments::all(1).subscribe().message();
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Instruments(InstrumentQuery);
+pub struct Instruments {
+    query: InstrumentQuery,
+    wants_status: bool,
+}
 
 impl Instruments {
     /// Asks for all instruments. `request_id` must not be 0.
     #[must_use]
     pub const fn all(request_id: u64) -> Self {
-        Self(InstrumentQuery { request_id, symbol: None, subscribes: None })
+        Self {
+            query: InstrumentQuery { request_id, symbol: None, subscribes: None },
+            wants_status: false,
+        }
     }
 
     /// Asks for one instrument.
     #[must_use]
     pub const fn one(request_id: u64, symbol: SymbolId) -> Self {
-        Self(InstrumentQuery { request_id, symbol: Some(symbol), subscribes: None })
+        let query = InstrumentQuery { request_id, symbol: Some(symbol), subscribes: None };
+        Self { query, wants_status: false }
     }
 
     /// Also asks for a notice of every later change of any instrument's definition or phase.
     #[must_use]
     pub const fn subscribe(self) -> Self {
-        Self(InstrumentQuery { subscribes: Some(true), ..self.0 })
+        Self { query: InstrumentQuery { subscribes: Some(true), ..self.query }, ..self }
     }
 
     /// Also ends the session's subscription.
     #[must_use]
     pub const fn unsubscribe(self) -> Self {
-        Self(InstrumentQuery { subscribes: Some(false), ..self.0 })
+        Self { query: InstrumentQuery { subscribes: Some(false), ..self.query }, ..self }
+    }
+
+    /// Also asks for each instrument's bands, prices and cause of an auction. They come in a notice
+    /// just before its definition. This needs
+    /// [`Client::use_schema_6`](crate::Client::use_schema_6).
+    #[must_use]
+    pub const fn with_status(self) -> Self {
+        Self { wants_status: true, ..self }
     }
 
     /// The message to submit.
     #[must_use]
     pub fn message(self) -> Application {
-        Application::MarketData(self.0.logged())
+        Application::MarketData(match self.wants_status {
+            true => self.query.logged_with_status(),
+            false => self.query.logged(),
+        })
     }
 }

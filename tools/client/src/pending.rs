@@ -8,8 +8,9 @@
 //! Not here: which report is an answer (answer.rs), when to send.
 
 use crate::answer::{Answer, Request};
-use gavel_types::{Nanos, SeqNo};
-use gavel_wire::client::{Application, encode_application};
+use gavel_types::{CancelOrder, Nanos, SeqNo};
+use gavel_wire::client::{Application, ClientMessage, decode, encode_application, encode_cancel};
+use gavel_wire::frame::split;
 
 /// Room for the longest application message (bytes): NewOrderSingle with its headers takes 115.
 pub(crate) const SLOT_BYTES: usize = 120;
@@ -17,11 +18,15 @@ pub(crate) const SLOT_BYTES: usize = 120;
 #[derive(Clone, Copy)]
 struct Slot {
     request: Request,
+    /// When the message was queued (UTC); 0 if it cannot trade.
+    queued: Nanos,
+    /// 0 if the message was withdrawn.
     len_bytes: u8,
     bytes: [u8; SLOT_BYTES],
 }
 
-const EMPTY: Slot = Slot { request: Request::NONE, len_bytes: 0, bytes: [0; SLOT_BYTES] };
+const EMPTY: Slot =
+    Slot { request: Request::NONE, queued: Nanos(0), len_bytes: 0, bytes: [0; SLOT_BYTES] };
 
 /// Error: a report does not answer the oldest message in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,6 +93,7 @@ impl Pending {
         let bytes = encode_application(message, transact_time, &mut slot.bytes)?;
         slot.len_bytes = u8::try_from(bytes).expect("an application message is below 120 bytes");
         slot.request = Request::of(message);
+        slot.queued = transact_time;
         let seq = self.next_seq();
         self.len += 1;
         Some(seq)
@@ -105,11 +111,12 @@ impl Pending {
         let slot = &mut self.slots[at];
         slot.len_bytes = encode(&mut slot.bytes) as u8;
         slot.request = request;
+        slot.queued = Nanos(0);
         self.len += 1;
         seq
     }
 
-    /// The oldest message that was not sent yet on this connection.
+    /// The oldest message that was not sent yet on this connection; empty if it was withdrawn.
     pub(crate) fn unsent(&self) -> Option<&[u8]> {
         (self.sent < self.len).then(|| {
             let slot = &self.slots[self.place(self.sent)];
@@ -121,6 +128,25 @@ impl Pending {
     pub(crate) fn mark_sent(&mut self) {
         assert!(self.sent < self.len, "only what is there is sent");
         self.sent += 1;
+    }
+
+    /// The message at this distance from the oldest, and when it was queued. `None` if it was
+    /// withdrawn.
+    pub(crate) fn message(&self, offset: usize) -> Option<(ClientMessage, Nanos)> {
+        let slot = &self.slots[self.place(offset)];
+        let frame = split(&slot.bytes[..usize::from(slot.len_bytes)]).ok()??;
+        Some((decode(&frame).ok()?, slot.queued))
+    }
+
+    /// Gives up a message that the engine does not have. Its number is skipped.
+    pub(crate) fn withdraw(&mut self, offset: usize) {
+        self.slots[self.place(offset)].len_bytes = 0;
+    }
+
+    /// Changes the order that a cancel names, which the engine does not have.
+    pub(crate) fn rewrite(&mut self, offset: usize, cancel: &CancelOrder) {
+        let slot = &mut self.slots[self.place(offset)];
+        slot.len_bytes = encode_cancel(cancel, &mut slot.bytes) as u8;
     }
 
     /// Marks all messages as unsent, for a new connection.

@@ -473,9 +473,9 @@ pub(crate) fn saved(book: &Book) -> Vec<u8> {
     bytes
 }
 
-fn set_participants(book: &mut impl OrderMachine, plan: &BookPlan) {
+pub(crate) fn set_participants(book: &mut impl OrderMachine, plan: &BookPlan) {
     for session in (0..plan.sessions_max).map(SessionSlot) {
-        book.set_participant(session, participant(session));
+        book.set_participant(session, participant(session), session.0 % 3 == 0);
     }
 }
 

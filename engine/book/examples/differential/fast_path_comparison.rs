@@ -5,7 +5,7 @@
 
 use super::boundary_flow::{BoundaryFlow, SESSIONS, plan};
 use super::coverage::Coverage;
-use super::driver::{Input, Pair, saved};
+use super::driver::{Input, Pair, saved, set_participants};
 use super::report_invariants::ReportInvariants;
 use gavel_book::Book;
 use gavel_contract::{Machine, OrderMachine, Slots, StepResult};
@@ -22,9 +22,14 @@ use gavel_types::{
 pub(crate) fn run(seed: u64, commands: u64, coverage: &mut Coverage) {
     let mut random = Random::new(seed);
     let plan = plan(&mut random);
+    let [fast_path, general_path] = [(); 2].map(|()| {
+        let mut book = Book::new(&plan);
+        set_participants(&mut book, &plan);
+        book
+    });
     let mut books = Books {
-        fast_path: Book::new(&plan),
-        general_path: Book::new(&plan),
+        fast_path,
+        general_path,
         pair: Pair::new(seed, plan, RulesVersion::CURRENT, None),
         flow: BoundaryFlow::new(seed),
         invariants: ReportInvariants::default(),

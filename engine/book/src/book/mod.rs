@@ -72,6 +72,8 @@ pub struct Book {
     pub(crate) session_orders: SessionOrders,
     /// By session slot. It is not saved.
     pub(crate) participants: Vec<Participant>,
+    /// By session: false only if all its orders are for accounts of its own firm.
+    pub(crate) may_have_foreign_orders: Vec<bool>,
     pub(crate) ended: Ended,
     pub(crate) timers: Timers,
     pub(crate) risk: Risk,
@@ -132,6 +134,7 @@ impl Book {
             cl_ord_ids: ClOrdIds::new(plan.orders_max),
             session_orders: SessionOrders::new(plan.orders_max, plan.sessions_max, symbols_max),
             participants: alloc::vec![Participant::default(); plan.sessions_max as usize],
+            may_have_foreign_orders: alloc::vec![false; plan.sessions_max as usize],
             ended: Ended::new(plan.sessions_max),
             timers: Timers::new(plan.orders_max, symbols_max),
             risk: Risk::new(&limits),
@@ -475,6 +478,7 @@ impl Machine for Book {
             + self.cl_ord_ids.memory_bytes()
             + self.session_orders.memory_bytes()
             + size_of_val(&self.participants[..])
+            + self.may_have_foreign_orders.len()
             + self.ended.memory_bytes()
             + self.timers.memory_bytes()
             + self.risk.memory_bytes()

@@ -13,9 +13,9 @@ use gavel_contract::{
     OrderMachine, Outbox, SessionOrders, StateSink, StepResult, SymbolState, VenueMachine,
 };
 use gavel_types::{
-    Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
-    Participant, Product, QuotaEntry, Regime, ReplaceOrder, SessionSlot, Stamp, SteeringResult,
-    SymbolId, TrdMatchId, VenueLimits,
+    Account, CancelReason, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
+    OpenOrder, OrderId, OrderSelection, Participant, Product, QuotaEntry, Regime, ReplaceOrder,
+    SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 use zerocopy::IntoBytes;
 
@@ -88,8 +88,16 @@ impl SessionOrders for Book {
         self.orders.live()
     }
 
-    fn set_participant(&mut self, session: SessionSlot, participant: Participant) {
-        self.participants.get_mut(session.0 as usize).into_iter().for_each(|it| *it = participant);
+    fn set_participant(
+        &mut self,
+        session: SessionSlot,
+        participant: Participant,
+        may_have_foreign_orders: bool,
+    ) {
+        if let Some(own) = self.participants.get_mut(session.0 as usize) {
+            *own = participant;
+            self.may_have_foreign_orders[session.0 as usize] = may_have_foreign_orders;
+        }
     }
 
     fn used_order_slots(&self) -> u32 {
@@ -181,6 +189,19 @@ impl VenueMachine for Book {
             has_timed_call: book.guards.after_call().is_some() || halt.has_timed_call,
             expires: book.rules.contract.expires,
         })
+    }
+
+    fn instrument_status(&self, symbol: SymbolId) -> Option<InstrumentStatus> {
+        Some(self.status_of(self.book_of(symbol)?))
+    }
+
+    fn limits_in_force(
+        &self,
+        session: SessionSlot,
+        account: Account,
+        symbol: SymbolId,
+    ) -> Option<LimitsInForce> {
+        Some(self.limits_of_sender(session, account, self.book_of(symbol)?))
     }
 
     fn made_for(&self) -> VenueLimits {

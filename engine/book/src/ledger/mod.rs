@@ -107,6 +107,11 @@ impl Funds {
         !funding.is_funded() || is_known(&funding.base) && is_known(&funding.quote)
     }
 
+    /// The rates that a firm pays in place of the instruments' own.
+    pub(crate) fn fees_of_firm(&self, firm: FirmId) -> Option<Fees> {
+        *self.firm_fees.get(firm.0 as usize)?
+    }
+
     pub(crate) fn set_fees(&mut self, firm: FirmId, fees: Option<Fees>) {
         self.firm_fees.resize(self.firm_fees.len().max(firm.0 as usize + 1), None);
         self.firm_fees[firm.0 as usize] = fees;

@@ -124,7 +124,8 @@ impl Book {
         target: &Target,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Option<Slot> {
-        let Some(slot) = self.named(session, target.order_id, target.orig_cl_ord_id) else {
+        let named = self.named(session, target.order_id, target.orig_cl_ord_id);
+        let Some(slot) = named.or_else(|| self.formerly_named(session, target)) else {
             self.refuse_past(session, target, emit);
             return None;
         };
@@ -138,6 +139,20 @@ impl Book {
             return None;
         }
         Some(slot)
+    }
+
+    /// The live order that a cancel names by a ClOrdID which a replace has superseded. The sender
+    /// may not know yet whether that replace was accepted.
+    #[cold]
+    fn formerly_named(&self, session: SessionSlot, target: &Target) -> Option<Slot> {
+        let Target { orig_cl_ord_id, order_id, symbol, side, response_to, .. } = *target;
+        if response_to != b'1' || !self.has(Feature::CancelByFormerId) {
+            return None;
+        }
+        match self.past(session, &Sought { order_id, cl_ord_id: orig_cl_ord_id, symbol, side }) {
+            Past::Renamed(slot) => Some(slot),
+            _ => None,
+        }
     }
 
     /// Refuses a request that names no live order.

@@ -341,7 +341,7 @@ impl Book {
 }
 
 /// True if a phase accepts this kind of order.
-fn phase_takes(phase: TradingPhase, order: &Order) -> bool {
+pub(super) fn phase_takes(phase: TradingPhase, order: &Order) -> bool {
     let instructions = flag::POST_ONLY | flag::SLIDES | flag::ALL_OR_NONE;
     let may_collect = (order.may_rest() || order.is(flag::WAITS)) && !order.is(instructions);
     phase == TradingPhase::Continuous || phase.is_collecting() && may_collect

@@ -10,6 +10,7 @@
 
 use crate::book::{Book, Step};
 use crate::matching::cancel::target;
+use crate::matching::new_order::phase_takes;
 use crate::reports::Emit;
 use crate::risk::order_exposure::Then;
 use crate::tables::auction_order_placement::Call;
@@ -238,7 +239,10 @@ impl Book {
         }
         let waits = new.is(flag::WAITS);
         let phase = self.coming_phase(new.book);
-        let collects = phase.is_collecting() && (new.may_rest() || waits);
+        let collects = match self.has(Feature::ReplaceLikeEntry) {
+            true => phase_takes(phase, new),
+            false => phase.is_collecting() && (new.may_rest() || waits),
+        };
         if phase != TradingPhase::Continuous && !collects || !self.call_of(slot).suits(phase) {
             return Err(No::ExchangeClosed);
         }

@@ -5,14 +5,28 @@
 //! Not here: pages (the session layer), cancelling (scheduler/mass_cancel.rs).
 
 use crate::book::Book;
-use crate::tables::orders::{Slot, flag};
+use crate::tables::orders::{Order, Slot, flag};
 use core::ops::Range;
 use gavel_types::{
-    Account, ClOrdId, OpenOrder, OrderId, OrderSelection, Participant, Price, SessionSlot,
+    Account, ClOrdId, Feature, OpenOrder, OrderId, OrderSelection, Participant, Price, SessionSlot,
     SessionUuid, exec_inst,
 };
 
 impl Book {
+    /// True if the order is of one of the participant's sessions, or for an account of its firm.
+    pub(crate) fn belongs_to(&self, of: Participant, order: &Order) -> bool {
+        self.participants[order.session.0 as usize] == of
+            || self.may_be_for_firm(of, order.session)
+                && u64::from(self.risk.firms.of(order.account).0) == of.firm
+    }
+
+    /// False if another participant's session surely has no order for an account of this one.
+    pub(crate) fn may_be_for_firm(&self, of: Participant, session: SessionSlot) -> bool {
+        of.firm != 0
+            && self.may_have_foreign_orders[session.0 as usize]
+            && self.has(Feature::AccountOwners)
+    }
+
     pub(crate) fn first_selected(
         &self,
         of: Participant,
@@ -25,7 +39,7 @@ impl Book {
             let node = self.orders.node(*slot);
             let order = &node.order;
             node.is_live()
-                && self.participants[order.session.0 as usize] == of
+                && self.belongs_to(of, order)
                 && book.is_none_or(|book| book == order.book)
                 && [OrderId(0), self.orders.id(*slot)].contains(&asked.order_id)
                 && [ClOrdId(0), order.cl_ord_id].contains(&asked.cl_ord_id)

@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: [`OrderStatusQuery`] -> one Status, or a BusinessReject if the order may have
 //! dropped out of the session's history.
-//! Invariants: no state or counter changes; another session's order is reported as unknown.
+//! Invariants: no state or counter changes; another firm's order is reported as unknown.
 //! Limits: those of tables/ended_orders.rs.
 
 use crate::ORDER_STATUS_REQUEST_TEMPLATE;
@@ -10,10 +10,11 @@ use crate::book::Book;
 use crate::reports::Emit;
 use crate::tables::ended_orders::Past;
 use crate::tables::ended_orders::Sought;
+use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::{
     BusinessReject, BusinessRejectReason, ClOrdId, Command, Feature, OrderId, OrderState,
-    OrderStatusQuery, Report, SessionSlot, Side,
+    OrderStatusQuery, Participant, Report, SessionSlot, Side,
 };
 
 /// The FIX tag of ClOrdID.
@@ -47,19 +48,21 @@ impl Book {
     ) {
         let session = command.session;
         let named = self.named(session, asked.order_id, asked.cl_ord_id);
+        let named = named.or_else(|| self.live_in_firm(session, asked.order_id));
         let meant = named.map(|slot| self.view(slot)).filter(|shown| {
             // A live order matches only if its symbol and side equal those of the query.
             shown.symbol == asked.symbol && shown.order.side == asked.side
         });
         if let Some(shown) = meant {
-            return emit.status(shown, shown.order.cl_ord_id);
+            return emit.status(session, shown, shown.order.cl_ord_id);
         }
         if !emit.rules.has(Feature::TradingDays) {
             return emit.unknown_status(session, asked);
         }
         let OrderStatusQuery { order_id, cl_ord_id, symbol, side, .. } = *asked;
-        match self.past(session, &Sought { order_id, cl_ord_id, symbol, side }) {
-            Past::Renamed(slot) => emit.status(self.view(slot), cl_ord_id),
+        let sought = Sought { order_id, cl_ord_id, symbol, side };
+        match self.ended_in_firm(session, &sought).unwrap_or_else(|| self.past(session, &sought)) {
+            Past::Renamed(slot) => emit.status(session, self.view(slot), cl_ord_id),
             Past::Ended(order) => {
                 let name = if order_id == OrderId(0) { cl_ord_id } else { order.cl_ord_id };
                 emit.ended_status(session, order, name);
@@ -78,6 +81,25 @@ impl Book {
             }
             Past::Never => emit.unknown_status(session, asked),
         }
+    }
+
+    /// The session's participant, if it is a firm that may ask for this OrderID in all its
+    /// sessions.
+    fn asking_firm(&self, session: SessionSlot, order_id: OrderId) -> Option<Participant> {
+        let own = self.participants[session.0 as usize];
+        (own.firm != 0 && order_id != OrderId(0) && self.has(Feature::AccountOwners)).then_some(own)
+    }
+
+    fn live_in_firm(&self, session: SessionSlot, order_id: OrderId) -> Option<Slot> {
+        let firm = self.asking_firm(session, order_id)?;
+        self.orders.find(order_id).filter(|slot| self.belongs_to(firm, self.orders.order(*slot)))
+    }
+
+    fn ended_in_firm(&self, session: SessionSlot, sought: &Sought) -> Option<Past<'_>> {
+        let firm = self.asking_firm(session, sought.order_id)?;
+        let sessions = (0..).map(SessionSlot).zip(&self.participants);
+        let mut own = sessions.filter(|(_, participant)| **participant == firm);
+        own.find_map(|(session, _)| self.ended.find(session, sought)).map(Past::Ended)
     }
 
     /// Searches the session's history for an id that no live order has.

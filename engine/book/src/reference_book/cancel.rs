@@ -70,7 +70,13 @@ impl ReferenceBook {
 
     /// The index in `live` of the request's order; refuses the request if there is none.
     pub(super) fn meant(&mut self, session: SessionSlot, request: &Request) -> Option<usize> {
-        let Some(at) = self.named(session, request.order_id, request.orig_cl_ord_id) else {
+        let Request { order_id: id, orig_cl_ord_id: name, symbol, side, .. } = *request;
+        let takes_former = request.response_to == b'1' && self.has(Feature::CancelByFormerId);
+        let former = match self.past_of(session, &Meant { id, name, symbol, side }) {
+            Past::Renamed(at) if takes_former => Some(at),
+            _ => None,
+        };
+        let Some(at) = self.named(session, id, name).or(former) else {
             self.refuse_past(session, request);
             return None;
         };

@@ -71,9 +71,24 @@ impl ReferenceBook {
         self.participants.get(&session).copied().unwrap_or_default()
     }
 
+    fn may_be_for_firm(&self, of: Participant, session: SessionSlot) -> bool {
+        self.has(Feature::AccountOwners)
+            && of.firm != 0
+            && self.may_have_foreign_orders.get(&session) == Some(&true)
+    }
+
+    /// "A firm's orders are those of its sessions, and those for its accounts."
+    pub(super) fn belongs_to(&self, of: Participant, order: &Order) -> bool {
+        let is_for_account = Participant::of(self.firm(order.account), 0) == of;
+        self.participant(order.session) == of
+            || is_for_account && self.may_be_for_firm(of, order.session)
+    }
+
     fn takes_in(&self, mass: &MassCancel, session: SessionSlot) -> bool {
         mass.session.is_none_or(|it| it == session)
-            && mass.participant.is_none_or(|it| it == self.participant(session))
+            && mass.participant.is_none_or(|it| {
+                it == self.participant(session) || self.may_be_for_firm(it, session)
+            })
     }
 
     pub(super) fn mass_action(
@@ -101,7 +116,9 @@ impl ReferenceBook {
 
     fn answer_mass_action(&mut self, mass: &MassCancel, reject_reason: MassActionRejectReason) {
         self.mass_reports += 1;
-        let is_done = reject_reason == MassActionRejectReason::None;
+        let has_missed =
+            self.has(Feature::NamedFirmCancels) && mass.ids != <_>::default() && mass.affected == 0;
+        let is_done = reject_reason == MassActionRejectReason::None && !has_missed;
         let body = MassActionReport {
             cl_ord_id: ClOrdId(mass.request_id),
             report_id: self.mass_reports,
@@ -211,6 +228,7 @@ impl ReferenceBook {
         let cleaned = self.work.backlogs.get(&order.symbol).map_or(0, |backlog| backlog.cleaned);
         order.deferral.map_or(cleaned, |deferral| deferral.after) < mass.serial
             && self.takes_in(mass, order.session)
+            && mass.participant.is_none_or(|it| self.belongs_to(it, order))
             && [OrderId(0), order.id].contains(&mass.ids.0)
             && [ClOrdId(0), order.cl_ord_id].contains(&mass.ids.1)
             && mass.symbol.is_none_or(|it| it == order.symbol)
@@ -256,12 +274,20 @@ impl ReferenceBook {
         asked: &OrderStatusQuery,
     ) {
         let OrderStatusQuery { order_id: id, cl_ord_id: name, symbol, side, .. } = *asked;
-        let at = self.named(session, id, name);
+        let own = self.participant(session);
+        let asks_firm = self.has(Feature::AccountOwners) && own.firm != 0 && id != OrderId(0);
+        let of_firm =
+            self.live.iter().position(|o| asks_firm && o.id == id && self.belongs_to(own, o));
+        let at = self.named(session, id, name).or(of_firm);
         let found = at.map(|at| &self.live[at]);
         let order = if let Some(order) = found.filter(|o| o.symbol == symbol && o.side == side) {
             state(order, order.status(), 0)
         } else {
-            let past = self.past_of(session, &Meant { id, name, symbol, side });
+            let meant = Meant { id, name, symbol, side };
+            let others = self.participants.iter().filter(|it| asks_firm && *it.1 == own);
+            let mut pasts = others.map(|(other, _)| self.past_of(*other, &meant));
+            let ended = pasts.find(|it| matches!(it, Past::Ended(_)));
+            let past = ended.unwrap_or_else(|| self.past_of(session, &meant));
             match past {
                 _ if !self.has(Feature::TradingDays) => unknown(asked),
                 Past::Renamed(at) => {

@@ -20,6 +20,7 @@ mod ended_orders;
 mod expiry;
 mod field_combinations;
 mod fillable_quantity;
+mod firm_queries;
 mod holds;
 mod id_gap_after_restore;
 mod invariants;
@@ -82,6 +83,8 @@ pub struct ReferenceBook {
     live: Vec<Order>,
     /// Whose each session is.
     participants: BTreeMap<SessionSlot, Participant>,
+    /// By session: whether it may have orders for accounts of another firm than its own.
+    may_have_foreign_orders: BTreeMap<SessionSlot, bool>,
     /// A stack of free order slots.
     free_slots: Vec<u32>,
     /// Next generation of each slot.
@@ -154,6 +157,7 @@ impl ReferenceBook {
             auctions_wait_until: None,
             is_trial: false,
             participants: BTreeMap::new(),
+            may_have_foreign_orders: BTreeMap::new(),
             free_slots: (0..plan.orders_max).rev().collect(),
             generations: alloc::vec![1; plan.orders_max as usize],
             skipped: 0,

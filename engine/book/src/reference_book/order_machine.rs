@@ -10,9 +10,9 @@ use gavel_contract::{
     OrderMachine, Outbox, SessionOrders, StateSink, StepResult, SymbolState, VenueMachine,
 };
 use gavel_types::{
-    Account, CancelReason, Event, ExecId, FirmId, Nanos, OpenOrder, OrderId, OrderSelection,
-    Participant, Product, QuotaEntry, Regime, ReplaceOrder, SessionSlot, Stamp, SteeringResult,
-    SymbolId, TimeInForce, TrdMatchId, VenueLimits,
+    Account, CancelReason, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
+    OpenOrder, OrderId, OrderSelection, Participant, Product, QuotaEntry, Regime, ReplaceOrder,
+    SessionSlot, Stamp, SteeringResult, SymbolId, TimeInForce, TrdMatchId, VenueLimits,
 };
 
 impl OrderMachine for ReferenceBook {
@@ -100,8 +100,14 @@ impl SessionOrders for ReferenceBook {
         self.live.len() as u32
     }
 
-    fn set_participant(&mut self, session: SessionSlot, participant: Participant) {
+    fn set_participant(
+        &mut self,
+        session: SessionSlot,
+        participant: Participant,
+        may_have_foreign_orders: bool,
+    ) {
         self.participants.insert(session, participant);
+        self.may_have_foreign_orders.insert(session, may_have_foreign_orders);
     }
 
     fn used_order_slots(&self) -> u32 {
@@ -119,7 +125,7 @@ impl SessionOrders for ReferenceBook {
         let order = self
             .live
             .iter()
-            .filter(|o| slots.contains(&(o.id.0 as u32)) && self.participant(o.session) == of)
+            .filter(|o| slots.contains(&(o.id.0 as u32)) && self.belongs_to(of, o))
             .filter(|o| [OrderId(0), o.id].contains(&asked.order_id))
             .filter(|o| asked.cl_ord_id.0 == 0 || asked.cl_ord_id == o.cl_ord_id)
             .filter(|o| !asked.has_symbol || asked.symbol == o.symbol)
@@ -208,6 +214,19 @@ impl VenueMachine for ReferenceBook {
             quarantine: self.quarantine(symbol),
             has_timed_call: put_off.map_or(known.guards.call_ends.0 != 0, |it| it.is_timed),
         })
+    }
+
+    fn instrument_status(&self, symbol: SymbolId) -> Option<InstrumentStatus> {
+        Some(self.status_of(symbol, self.symbol_state(symbol)?.phase))
+    }
+
+    fn limits_in_force(
+        &self,
+        session: SessionSlot,
+        account: Account,
+        symbol: SymbolId,
+    ) -> Option<LimitsInForce> {
+        self.symbols.contains_key(&symbol).then(|| self.limits_of_sender(session, account, symbol))
     }
 
     fn made_for(&self) -> VenueLimits {

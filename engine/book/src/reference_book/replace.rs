@@ -123,7 +123,10 @@ impl ReferenceBook {
         ensure(self.has_few_slices(new), No::IncorrectQuantity)?;
         ensure(symbol.is_large_enough(new, self.rules), No::IncorrectQuantity)?;
         let coming = self.coming_phase(old.symbol);
-        ensure(new.has_phase(coming, new.may_rest() || new.is_stop()), No::ExchangeClosed)?;
+        let has_instruction = new.is_passive() || new.is_all_or_none();
+        let may_collect = (new.may_rest() || new.is_stop())
+            && !(has_instruction && self.has(Feature::ReplaceLikeEntry));
+        ensure(new.has_phase(coming, may_collect), No::ExchangeClosed)?;
         if !symbol.is_within_static_band(new.price) {
             ensure(!self.is_blocked_before_band(new), No::Killed)?;
             if symbol.would_halt()

@@ -17,7 +17,7 @@ use crate::work_limits::LOOKS_PER_REPORT;
 use gavel_contract::Outbox;
 use gavel_types::limits::firm_accounts_max;
 use gavel_types::{
-    Account, CancelReason, ClOrdId, CommandKind, FirmId, Kill, KillScope, MassAction,
+    Account, CancelReason, ClOrdId, CommandKind, Feature, FirmId, Kill, KillScope, MassAction,
     MassActionRejectReason, MassActionScope, MassActionType, OrderId, OrderSelection, Participant,
     SessionSlot, SteeringResult, SymbolId,
 };
@@ -136,7 +136,7 @@ impl Book {
         let Some(book) = book else {
             let why = MassActionRejectReason::UnknownSecurity;
             let report_id = self.counters.mass();
-            emit.mass_action(report_id, session, asked, 0, why);
+            emit.mass_action(report_id, session, asked, Err(why));
             return Step::Done;
         };
         let own = MassCancel {
@@ -273,10 +273,12 @@ impl Book {
         }
     }
 
-    /// True if a session is in a mass cancel's scope.
+    /// True if a session may have orders in a mass cancel's scope.
     fn takes_in(&self, mass: &MassCancel, session: SessionSlot) -> bool {
         [SessionSlot::NONE, session].contains(&mass.session)
-            && (!mass.has_participant || self.participants[session.0 as usize] == mass.participant)
+            && (!mass.has_participant
+                || self.participants[session.0 as usize] == mass.participant
+                || self.may_be_for_firm(mass.participant, session))
     }
 
     /// True if the order is in a mass cancel's scope, and was live when that began.
@@ -291,6 +293,7 @@ impl Book {
         after < mass.serial
             && mass.covers(order.book)
             && self.takes_in(mass, order.session)
+            && (!mass.has_participant || self.belongs_to(mass.participant, order))
             && [OrderId(0), self.orders.id(slot)].contains(&mass.order_id)
             && [ClOrdId(0), order.cl_ord_id].contains(&mass.cl_ord_id)
             && (mass.side == 0 || mass.side == order.side.code())
@@ -380,13 +383,11 @@ impl Book {
         let action = MassActionType::CancelOrders;
         let asked =
             MassAction { cl_ord_id, symbol, account, action, scope, side, reserved: [0; 5] };
-        emit.mass_action(
-            self.counters.mass(),
-            session,
-            &asked,
-            affected,
-            MassActionRejectReason::None,
-        );
+        let names_order = mass.order_id != OrderId(0) || mass.cl_ord_id != ClOrdId(0);
+        let has_missed = names_order && affected == 0 && self.has(Feature::NamedFirmCancels);
+        // Released clients know no reason for this.
+        let outcome = if has_missed { Err(MassActionRejectReason::None) } else { Ok(affected) };
+        emit.mass_action(self.counters.mass(), session, &asked, outcome);
     }
 
     /// Moves the walks that have kept an order back to the one before it, because it ends.

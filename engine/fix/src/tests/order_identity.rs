@@ -95,7 +95,7 @@ fn no_reject_says_that_a_live_order_has_ended() {
             reject.has("150=8|55=AMZN|54=1|38=5|151=5");
         }
         rig.order("G|11=B|41=A|55=AMZN|54=1|38=6|40=2|44=10").expect("150=5");
-        rig.order("F|11=C|41=A|55=AMZN|54=1").expect(&live);
+        rig.order("G|11=C|41=A|55=AMZN|54=1|38=7|40=2|44=10").expect(&live);
     }
 }
 

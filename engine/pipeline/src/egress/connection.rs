@@ -15,8 +15,9 @@ mod schema_conversion;
 
 use super::connection_ack_rule::Gate;
 use super::partial_frame::Unfinished;
+use super::past_fills::FillsAnswer;
 use super::resend::{Announce, Resend};
-use super::resend_window::{Cursor, Windows};
+use super::resend_window::{Cursor, Windows, frame_length};
 use crate::resend_fetch_messages::{Flow, Page};
 use alloc::boxed::Box;
 use gavel_contract::{Deadline, Egress as Port, Sent};
@@ -91,6 +92,8 @@ pub(super) struct Link {
     pub(super) behind: Option<Stamps>,
     /// The page being sent, and the flow that it belongs to.
     pub(super) page: Option<(Flow, Box<Page>)>,
+    /// The client's request for fills, until its answer is queued.
+    pub(super) fills: Option<FillsAnswer>,
     /// The shadow is filling a page for this connection.
     pub(super) is_fetching: bool,
     /// The connection is queued for a free page.
@@ -150,6 +153,7 @@ impl Link {
         resend: None,
         behind: None,
         page: None,
+        fills: None,
         is_fetching: false,
         is_waiting: false,
         is_dirty: false,
@@ -191,6 +195,22 @@ impl Link {
         encode(room);
         self.control_used += server::retell(room, self.numbers);
         true
+    }
+
+    /// Queues the leading whole frames of `frames` as they are, while room for any other
+    /// unsequenced message stays. Returns their bytes.
+    pub(super) fn say_frames(&mut self, frames: &[u8]) -> usize {
+        if !self.has_room() {
+            return 0;
+        }
+        let room = CONTROL_BYTES - super::CONTROL_FRAME_BYTES_MAX - self.control_used;
+        let mut bytes = 0;
+        while bytes < frames.len() && bytes + frame_length(&frames[bytes..]) <= room {
+            bytes += frame_length(&frames[bytes..]);
+        }
+        self.control[self.control_used..][..bytes].copy_from_slice(&frames[..bytes]);
+        self.control_used += bytes;
+        bytes
     }
 
     /// Drops all unsent output except the rest of a partly sent frame.
@@ -255,6 +275,7 @@ impl Link {
     fn is_retold(&self, windows: &Windows, slot: SessionSlot, cursor: &Cursor) -> bool {
         self.numbers == Numbers::Early
             || self.numbers != Numbers::WithOrders && windows.has_newer_from(slot, cursor.number)
+            || !self.reads_receive_times && windows.has_version_6_from(slot, cursor.number)
     }
 
     /// Makes one send attempt from the source that is next.

@@ -15,6 +15,7 @@ mod connection;
 mod connection_ack_rule;
 mod leadership;
 mod partial_frame;
+mod past_fills;
 mod report_dispatch;
 mod requests_from_gateway;
 mod resend;
@@ -369,6 +370,11 @@ impl<P: Port> Egress<P> {
         }
         if !self.pages.is_off() {
             self.provide(at, pumped);
+        }
+        if self.conns[at as usize].fills.is_some()
+            && let Some(left) = self.go_on_with_fills(at, now, pumped)
+        {
+            return left;
         }
         let due = self.beat_every[at as usize];
         if self.beat_at[at as usize] != NEVER && pumped == Pumped::Idle {

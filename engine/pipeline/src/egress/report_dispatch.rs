@@ -187,6 +187,8 @@ impl<P: Port> Egress<P> {
             ended_at: (body.finished == 1).then_some(body.expected_seq),
             takes_memos: body.takes_memos == 1,
             has_firm_orders: body.has_firm_orders(),
+            has_firm_queries: body.has_firm_queries(),
+            expected_seq: body.expected_seq,
         });
     }
 
@@ -218,6 +220,9 @@ impl<P: Port> Egress<P> {
                 | ReportKind::Settlement
                 | ReportKind::Balance,
             ) => self.windows.note_newer(report.session, report.number),
+            Some(ReportKind::InstrumentStatus | ReportKind::Limits) => {
+                self.windows.note_of_version_6(report.session, report.number);
+            }
             _ => {}
         }
         append(&mut self.windows, &self.parts, stamps);
@@ -225,10 +230,13 @@ impl<P: Port> Egress<P> {
     }
 }
 
-/// True for a part of a SecurityDefinition, by which all subscribers learn of a halt or an opening.
+/// True for an instrument's status or definition, by which all subscribers learn of a halt or an
+/// opening.
 #[inline]
 fn is_notice(report: &Report) -> bool {
-    report.kind == ReportKind::Instrument.code() || report.kind == ReportKind::Product.code()
+    const KINDS: [ReportKind; 3] =
+        [ReportKind::Instrument, ReportKind::Product, ReportKind::InstrumentStatus];
+    report.kind >= ReportKind::Instrument.code() && KINDS.iter().any(|it| it.code() == report.kind)
 }
 
 #[inline(always)]

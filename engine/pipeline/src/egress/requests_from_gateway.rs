@@ -73,6 +73,7 @@ impl<P: Port> Egress<P> {
                 self.conns[at as usize].is_free = true;
             }
             ToEgress::Retransmit { conn, request } => self.retransmit(conn, &request, now),
+            ToEgress::Fills { conn, query } => self.fetch_fills(conn, query),
             ToEgress::Close { conn, uuid, code } => {
                 let Some(at) = self.open(conn) else { return };
                 self.conns[at as usize].uuid = uuid;

@@ -48,6 +48,8 @@ struct Chain {
     next: ReportNo,
     /// The last report that must be converted for clients of versions 2 and 3; 0 if none.
     newer: ReportNo,
+    /// The newest notice that only clients of schema version 6 can read; 0 if there is none.
+    of_version_6: ReportNo,
     /// Bytes ever appended.
     total_bytes: u64,
 }
@@ -142,6 +144,7 @@ impl Windows {
             chunks: 0,
             next: ReportNo(1),
             newer: ReportNo(0),
+            of_version_6: ReportNo(0),
             total_bytes: 0,
         };
         Self {
@@ -182,6 +185,7 @@ impl Windows {
         chain.chunks = 0;
         chain.next = next;
         chain.newer = ReportNo(0);
+        chain.of_version_6 = ReportNo(0);
         while head != NONE {
             let chunk = &mut self.chunks[head as usize];
             let after = chunk.next;
@@ -227,6 +231,15 @@ impl Windows {
     /// True if this report or a later one must be converted for versions 2 and 3.
     pub(super) fn has_newer_from(&self, slot: SessionSlot, number: ReportNo) -> bool {
         self.chains[slot.0 as usize].newer >= number
+    }
+
+    pub(super) fn note_of_version_6(&mut self, slot: SessionSlot, number: ReportNo) {
+        self.chains[slot.0 as usize].of_version_6 = number;
+    }
+
+    /// True if a report from this number on is a notice that needs schema version 6.
+    pub(super) fn has_version_6_from(&self, slot: SessionSlot, number: ReportNo) -> bool {
+        self.chains[slot.0 as usize].of_version_6 >= number
     }
 
     fn grow(&mut self, slot: SessionSlot, first: ReportNo) -> u32 {

@@ -7,6 +7,7 @@
 //! Not here: disks, files, decompression.
 
 use super::connection::{LinkState, Pumped};
+use super::past_fills::FillsAnswer;
 use super::resend::Announce;
 use super::{Egress, HOLD_NS};
 use crate::resend_fetch_messages::{Answer, Fetch, Fetched, Flow, PAGE_BYTES, Page};
@@ -62,6 +63,18 @@ impl Pages {
             + self.waiting.capacity() * size_of::<u32>()
     }
 
+    /// A free page that no retransmission waits for.
+    pub(super) fn take_spare(&mut self) -> Option<Box<Page>> {
+        if self.waiting.is_empty() { self.free.pop() } else { None }
+    }
+
+    /// Sends a page to the shadow.
+    pub(super) fn send(&mut self, fetch: Fetch) {
+        if let Some(links) = &mut self.links {
+            links.fetches.push(fetch);
+        }
+    }
+
     /// True if a connection is waiting and no page is free.
     fn is_scarce(&self) -> bool {
         self.free.is_empty() && !self.waiting.is_empty()
@@ -109,6 +122,9 @@ impl<P: Port> Egress<P> {
         if let Some((_, page)) = self.conns[at as usize].page.take() {
             self.pages.free.push(page);
         }
+        if let Some(FillsAnswer::Leaving(page)) = self.conns[at as usize].fills.take() {
+            self.pages.free.push(page);
+        }
     }
 
     /// Hands filled pages to their connections.
@@ -143,7 +159,9 @@ impl<P: Port> Egress<P> {
         let Some(want) = link.wanted(&self.windows).filter(|_| !is_over) else { return };
         let stamps = match want.flow {
             Flow::Live => *link.behind.get_or_insert(now_stamped),
-            Flow::Resend => link.resend.map_or(now_stamped, |resend| resend.stamps),
+            Flow::Resend | Flow::Fills(_) => {
+                link.resend.map_or(now_stamped, |resend| resend.stamps)
+            }
         };
         let Some(page) = self.pages.free.pop() else { return };
         link.is_fetching = true;
@@ -161,13 +179,14 @@ impl<P: Port> Egress<P> {
             stamps,
             page,
         };
-        if let Some(links) = &mut self.pages.links {
-            links.fetches.push(fetch);
-        }
+        self.pages.send(fetch);
     }
 
     fn take_fetched(&mut self, fetched: Fetched, now: Nanos) {
         let Fetched { conn, flow, page, answer } = fetched;
+        if let Flow::Fills(query) = flow {
+            return self.take_fills((conn, query), page, answer);
+        }
         let at = conn.0 as u32;
         let link = &mut self.conns[at as usize];
         let is_over = matches!(link.state, LinkState::Free | LinkState::Stuck);

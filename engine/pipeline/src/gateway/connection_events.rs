@@ -34,12 +34,19 @@ impl<P: Ingress> Gateway<P> {
                     ended_at,
                     takes_memos,
                     has_firm_orders,
+                    has_firm_queries,
+                    expected_seq,
                 } => {
                     if let Some(conn) = self.conn(id) {
                         conn.takes_memos = takes_memos;
                         conn.takes_firm_orders = has_firm_orders
                             && conn.version >= gavel_wire::frame::FIRM_ORDERS_VERSION;
                         conn.acceptor.on_established(slot, keepalive_ms, client_next_seq, ended_at);
+                        conn.takes_firm_queries = has_firm_queries
+                            && conn.version >= gavel_wire::frame::FIRM_QUERIES_VERSION;
+                        if conn.takes_firm_queries {
+                            conn.acceptor.on_expected(expected_seq);
+                        }
                     }
                     self.wake(id);
                 }

@@ -35,7 +35,9 @@ impl<P: Ingress> Gateway<P> {
             conn.version = frame.version;
             conn.acceptor.set_version(frame.version);
         }
-        let takes_memory = frame.version >= MEMORY_VERSION && !conn.has_asked_for_disk;
+        let accepts_memory = frame.version == MEMORY_VERSION
+            || frame.version > MEMORY_VERSION && conn.has_asked_for_memory;
+        let takes_memory = accepts_memory && !conn.has_asked_for_disk;
         if opens && (numbers, takes_memory) != conn.reads {
             // This message takes a second ring slot.
             conn.reads = (numbers, takes_memory);
@@ -45,7 +47,11 @@ impl<P: Ingress> Gateway<P> {
         if matches!(message, ClientMessage::Memo(_)) && !conn.takes_memos {
             return Some(client::refuse_memo(BusinessRejectReason::UnsupportedMessageType));
         }
-        let is_barred = self.is_rehearsal && matches!(message, ClientMessage::Transfer(_));
+        let is_barred = match message {
+            ClientMessage::Transfer(_) => self.is_rehearsal,
+            ClientMessage::Limits(_) => !conn.takes_firm_queries,
+            _ => false,
+        };
         if (is_barred || !conn.takes_firm_orders)
             && let Some(refusal) = client::refuse_newer(frame.template, &message)
         {
@@ -67,7 +73,9 @@ impl<P: Ingress> Gateway<P> {
             return false;
         }
         let Some(rule) = client::decode_ack_rule_request(frame) else {
-            return client::is_memory_request(frame);
+            let is_memory = client::is_memory_request(frame);
+            conn.has_asked_for_memory |= is_memory;
+            return is_memory;
         };
         conn.has_asked_for_disk = true;
         self.links.requests.push(ToEgress::Requires { conn: conn.acceptor.conn(), rule });

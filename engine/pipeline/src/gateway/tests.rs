@@ -9,14 +9,14 @@ use gavel_types::{
     Account, ClOrdId, CommandKind, Index, MarketDataQuery, MassAction, MassActionScope,
     MassActionType, MdReqId, SeqNo, SessionSlot, SymbolId,
 };
-use gavel_wire::client::{LastReport, encode_market_data};
+use gavel_wire::client::{self, LastReport, encode_market_data};
 
 struct Bench {
     gateway: Gateway<Net>,
     net: Net,
     commands: Reader<Command>,
     events: Writer<FromEgress>,
-    _requests: Reader<ToEgress>,
+    requests: Reader<ToEgress>,
     /// For a gateway that is paced: `taken`, `given` and `worked`, and `applied`.
     progress: Option<([CounterWriter; 3], WatermarkWriter)>,
     now: Nanos,
@@ -74,7 +74,7 @@ impl Bench {
         let net = Net::default();
         let plan = SessionPlan { connections_max: 64, ..crate::testing::plan().session };
         let gateway = Gateway::new(&plan, links, net.clone());
-        Self { gateway, net, commands, events, _requests: requests, progress: None, now: Nanos(1) }
+        Self { gateway, net, commands, events, requests, progress: None, now: Nanos(1) }
     }
 
     fn turn(&mut self) {
@@ -97,6 +97,8 @@ impl Bench {
             ended_at: None,
             takes_memos: slot == 0,
             has_firm_orders: slot == 0,
+            has_firm_queries: slot == 0,
+            expected_seq: SeqNo(1),
         });
         self.turn();
         conn
@@ -305,4 +307,30 @@ fn a_new_primary_whose_shadow_is_far_behind_trades_at_the_shadows_pace() {
     assert_eq!(allowance(applied), 0);
     shadowed.0.raise(LogPosition { generation: 0, index: Index(700) });
     assert_eq!(allowance(applied), 700);
+}
+
+#[test]
+fn a_client_of_schema_6_takes_the_rule_memory_only_if_it_asks_for_it() {
+    for (version, asks, takes) in [(5, false, true), (6, false, false), (6, true, true)] {
+        let mut bench = Bench::new();
+        let conn = bench.net.connect(0);
+        if asks {
+            bench.net.say(conn, client::encode_memory_request);
+        }
+        let message = client::Negotiate {
+            uuid: crate::testing::uuid(1),
+            timestamp: Nanos(7),
+            client_flow: gavel_types::FlowType::Idempotent,
+            credentials: client::Credentials::NONE,
+        };
+        bench.net.say(conn, |out| {
+            let bytes = client::encode_negotiate(&message, out);
+            gavel_wire::frame::set_version(out, version);
+            bytes
+        });
+        assert_eq!(bench.round(1).len(), 1, "Negotiate is in the log");
+        let mut requests = core::iter::from_fn(|| bench.requests.pop());
+        let took = requests.any(|it| matches!(it, ToEgress::Reads { takes_memory: true, .. }));
+        assert_eq!(took, takes, "version {version}");
+    }
 }

@@ -30,6 +30,7 @@ mod log_reader;
 mod log_retention;
 pub(crate) mod missing_history_peer_search;
 mod operator_events;
+mod past_fills;
 mod report_server;
 pub(crate) mod report_store;
 mod scrub;
@@ -45,6 +46,7 @@ pub use operator_events::{NEWS_MAX, ShadowNews};
 pub(crate) use state_comparison::Auditor;
 
 use crate::config_compatibility::Given;
+use crate::resend_fetch_messages::Answer;
 use crate::resend_fetch_messages::{Fetch, Fetched};
 use crate::standby_state_repair;
 use crate::trades::{StoredTrades, SymbolNames};
@@ -397,6 +399,14 @@ where
         };
         let applied = following.applied();
         let served = self.report_server.serve(&mut following.store, &mut self.context, applied);
+        let served = served
+            + self.report_server.serve_fills(now.mono, applied, |fetch| {
+                let Some(trades) = &following.trades else {
+                    return Answer::Gone { oldest: fetch.until };
+                };
+                let ports = (&mut self.context.files, &mut self.context.codec);
+                past_fills::fill(fetch, (following.machine(), trades.stored()), now.utc, ports)
+            });
         let target = self.pace.as_mut().map_or(LogPosition::INDEX_MAX, |pace| {
             let is_awaited = self.is_hurried
                 || following.owes_snapshot()

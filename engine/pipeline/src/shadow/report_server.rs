@@ -8,8 +8,8 @@
 
 use super::report_store::{Found, ReportStore};
 use super::{Context, FETCHES_PER_CYCLE};
-use crate::resend_fetch_messages::{Answer, Fetch, Fetched};
-use alloc::collections::BTreeSet;
+use crate::resend_fetch_messages::{Answer, Fetch, Fetched, Flow};
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileStore};
 use gavel_link::{Reader, Writer};
@@ -18,12 +18,18 @@ use gavel_types::{Index, Nanos};
 /// How long a request for reports that are being fetched keeps its page from other connections.
 const PARKED_NS: u64 = 20_000_000;
 
+/// The least time between two pages of fills, so that firms' queries cannot make the shadow lag.
+const FILLS_INTERVAL_NS: u64 = 5_000_000;
+
 #[derive(Debug)]
 pub(super) struct ReportServer {
     fetches: Reader<Fetch>,
     fetched: Writer<Fetched>,
     /// Requests for records that the shadow has not applied yet.
     waiting: Vec<Fetch>,
+    /// Requests for a firm's fills, oldest first, and when the next may be served (monotone).
+    for_fills: VecDeque<Fetch>,
+    fills_at: Nanos,
     /// True if absent reports are fetched from other members.
     pub(super) has_peers: bool,
     /// True while they are sought there.
@@ -47,6 +53,8 @@ impl ReportServer {
             fetches,
             fetched,
             waiting: Vec::with_capacity(pages),
+            for_fills: VecDeque::with_capacity(pages),
+            fills_at: Nanos(0),
             has_peers: false,
             is_lacking: false,
             is_overdue: false,
@@ -60,7 +68,7 @@ impl ReportServer {
 
     /// True if a request waits for the shadow to apply more records.
     pub(super) fn has_waiting(&self) -> bool {
-        !self.waiting.is_empty()
+        !self.waiting.is_empty() || !self.for_fills.is_empty()
     }
 
     /// True if what the stores lack may still come from another member.
@@ -130,6 +138,9 @@ impl ReportServer {
         codec: &mut impl Codec,
         applied: Index,
     ) {
+        if matches!(fetch.flow, Flow::Fills(_)) {
+            return self.for_fills.push_back(fetch);
+        }
         if applied < fetch.begun {
             self.waiting.push(fetch);
             return;
@@ -157,6 +168,22 @@ impl ReportServer {
         self.give_back(fetch, answer);
     }
 
+    /// Has `fill` answer the oldest request for fills, once its turn has come and the shadow has
+    /// every trade of which its client may know. Returns how many requests it has answered.
+    pub(super) fn serve_fills(
+        &mut self,
+        now: Nanos,
+        applied: Index,
+        fill: impl FnOnce(&mut Fetch) -> Answer,
+    ) -> usize {
+        let is_due = |fetch: &mut Fetch| fetch.released <= applied && self.fills_at <= now;
+        let Some(mut fetch) = self.for_fills.pop_front_if(is_due) else { return 0 };
+        self.fills_at = Nanos(now.0 + FILLS_INTERVAL_NS);
+        let answer = fill(&mut fetch);
+        self.give_back(fetch, answer);
+        1
+    }
+
     fn give_back(&mut self, fetch: Fetch, answer: Answer) {
         let Fetch { conn, flow, page, .. } = fetch;
         self.fetched.push(Fetched { conn, flow, page, answer });
@@ -166,6 +193,7 @@ impl ReportServer {
     pub(super) fn refuse_all(&mut self) -> usize {
         let mut refused = 0;
         self.waiting.append(&mut self.parked);
+        self.waiting.extend(self.for_fills.drain(..));
         while let Some(fetch) = self.waiting.pop().or_else(|| self.fetches.pop()) {
             let answer = Answer::Gone { oldest: fetch.until };
             self.give_back(fetch, answer);

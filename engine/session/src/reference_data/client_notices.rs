@@ -12,13 +12,17 @@ use crate::{Session, Sessioned};
 use alloc::vec::Vec;
 use gavel_contract::{Amendment, BustedFill, OrderMachine, Outbox, StepResult};
 use gavel_types::{
-    BustSide, Contract, ExecBust, FirmId, InstrumentNotice, InstrumentQuery, InstrumentsEnd,
-    Listing, LogRecord, Name, Report, SessionSlot, Side, Stamp, SymbolId, TrdMatchId, planted,
+    AuctionCause, BustSide, Contract, ExecBust, FirmId, InstrumentNotice, InstrumentQuery,
+    InstrumentStatus, InstrumentsEnd, Listing, LogRecord, MarketDataQuery, Name, Report,
+    SessionSlot, Side, Stamp, SymbolId, TrdMatchId, planted,
 };
 
 /// Most instruments that are listed between two pauses. A pause can end the executor's duty cycle,
 /// so the reports of earlier records leave while a long list is made.
 const INSTRUMENTS_PER_CALL: usize = 16;
+
+/// The most slots that an instrument's status and definition take.
+const REPORTS_PER_INSTRUMENT: usize = 1 + InstrumentNotice::PARTS_MAX;
 
 /// The notices of the current record that are not made yet.
 #[derive(Debug)]
@@ -94,9 +98,12 @@ impl<M: OrderMachine> Sessioned<M> {
                 if !self.sessions[slot.0 as usize].is_subscribed {
                     continue;
                 }
-                if out.free() < InstrumentNotice::PARTS_MAX {
+                if out.free() < REPORTS_PER_INSTRUMENT {
                     self.notices.telling = Some((symbol, nth));
                     return StepResult::Paused;
+                }
+                if self.sessions[slot.0 as usize].hears_status {
+                    self.tell_status(stamp, slot, &notice, out);
                 }
                 notice.parts(&product, stamp, slot).for_each(|part| self.push(part, out));
             }
@@ -134,9 +141,11 @@ impl<M: OrderMachine> Sessioned<M> {
     pub(crate) fn list(
         &mut self,
         record: &LogRecord,
-        query: InstrumentQuery,
+        logged: &MarketDataQuery,
         out: &mut impl Outbox,
     ) -> StepResult {
+        let query = InstrumentQuery::of(logged).expect("it asks for instruments");
+        let wants_status = InstrumentQuery::wants_status(logged);
         let stamp = record.stamp;
         let slot = record.command.session;
         // A failure in a query is no reason to halt the instrument that it names.
@@ -144,7 +153,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let mut listed = self.notices.listed.take().unwrap_or(0);
         let mut next_row = 0;
         for _ in 0..INSTRUMENTS_PER_CALL {
-            if out.free() < InstrumentNotice::PARTS_MAX {
+            if out.free() < REPORTS_PER_INSTRUMENT {
                 break;
             }
             let symbol = match query.symbol {
@@ -155,9 +164,16 @@ impl<M: OrderMachine> Sessioned<M> {
             else {
                 let end = InstrumentsEnd { request_id: query.request_id, count: listed as u64 };
                 self.push(Report::instruments_end(stamp, slot, &end), out);
-                query.subscribes.into_iter().for_each(|is_on| self.subscribe(slot, is_on));
+                if let Some(is_on) = query.subscribes {
+                    self.subscribe(slot, is_on);
+                    let session = &mut self.sessions[slot.0 as usize];
+                    session.hears_status = is_on && (wants_status || session.hears_status);
+                }
                 return StepResult::Done;
             };
+            if wants_status {
+                self.tell_status(stamp, slot, &notice, out);
+            }
             match &self.machine.product(notice.symbol) {
                 Some(it) if it.contract != Contract::default() || !it.ticks.rows().is_empty() => {
                     notice.parts(it, stamp, slot).for_each(|part| self.push(part, out));
@@ -169,6 +185,20 @@ impl<M: OrderMachine> Sessioned<M> {
         self.notices.listed = Some(listed);
         self.pause = Some(Pause::Waiting(*record));
         StepResult::Paused
+    }
+
+    /// Sends the status that precedes this definition. It has the phase that the definition shows.
+    fn tell_status(
+        &mut self,
+        stamp: Stamp,
+        to: SessionSlot,
+        notice: &InstrumentNotice,
+        out: &mut impl Outbox,
+    ) {
+        let Some(status) = self.machine.instrument_status(notice.symbol) else { return };
+        let cause = if status.phase == notice.phase { status.cause } else { AuctionCause::None };
+        let status = InstrumentStatus { phase: notice.phase, cause, ..status };
+        self.push(Report::instrument_status(stamp, to, &status), out);
     }
 
     fn subscribe(&mut self, slot: SessionSlot, is_on: bool) {
@@ -248,6 +278,9 @@ impl<M: OrderMachine> Sessioned<M> {
                 side,
                 reserved: [0; 7],
             };
+            let session = &mut self.sessions[slot.0 as usize];
+            session.unread_fill = session.next_number;
+            session.is_overdue = false;
             let report = Report::exec_bust(stamp, slot, &report);
             match funded.map(|(funds, assets)| funds.opposite().settlement(side, account, assets)) {
                 Some(settled) => {

@@ -113,8 +113,27 @@ impl<M: OrderMachine> Sessioned<M> {
         session.firm = firm;
         session.is_kept = entry.is_some() && !has_left;
         session.default_account = own.map_or(Account(0), |it| it.default_account);
-        self.machine.set_participant(SessionSlot(slot as u32), session.participant());
+        self.tell_participant(slot);
         self.review_listener(slot);
+    }
+
+    /// Tells the machine whose the session in this slot is.
+    pub(crate) fn tell_participant(&mut self, slot: usize) {
+        let session = &self.sessions[slot];
+        // A session without a firm may be the venue's desk, which trades for any account.
+        let may_be_foreign = session.may_have_foreign_orders || session.firm == FirmId::NONE;
+        self.machine.set_participant(
+            SessionSlot(slot as u32),
+            session.participant(),
+            may_be_foreign,
+        );
+    }
+
+    /// True if the session may trade for every firm's accounts, and see them. Without keys any
+    /// session may, but for a FIX session that an operator has added: that has only its own rights.
+    pub(crate) fn acts_for_all_firms(&self, session: &Session) -> bool {
+        let is_added_fix = session.is_kept && self.has(Feature::AccountOwners);
+        session.firm == FirmId::NONE && session.may(Right::Steer) && !is_added_fix
     }
 
     pub(crate) fn firm_of_key(&self, key_id: u64) -> FirmId {
@@ -157,6 +176,7 @@ impl<M: OrderMachine> Sessioned<M> {
                     || regrouped.get(firm.0 as usize) == Some(&true);
                 session.may_have_foreign_orders = (may_have_foreign_orders || is_changed)
                     && self.machine.live_orders(SessionSlot(at as u32)) > 0;
+                self.tell_participant(at);
             }
         }
     }
@@ -181,8 +201,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let session = &self.sessions[slot.0 as usize];
         let firm = session.firm;
         let account = session.default_account;
-        if firm == FirmId::NONE && session.may(Right::Steer) || planted!(self, ForeignAccountTaken)
-        {
+        if self.acts_for_all_firms(session) || planted!(self, ForeignAccountTaken) {
             return self.pass_on(record, out);
         }
         if order.account == Account(0) && self.machine.firm_of(account) == firm {
@@ -199,7 +218,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let slot = record.command.session;
         let session = &self.sessions[slot.0 as usize];
         session.may_have_foreign_orders
-            && !(session.firm == FirmId::NONE && session.may(Right::Steer))
+            && !self.acts_for_all_firms(session)
             && self
                 .machine
                 .account_of(slot, replace)
@@ -261,7 +280,10 @@ impl<M: OrderMachine> Sessioned<M> {
         let session = self.sessions[command.session.0 as usize];
         match body {
             Body::MarketData(query) => {
-                let query = InstrumentQuery::of(query).filter(|_| session.reads_notices)?;
+                InstrumentQuery::of(query).filter(|_| session.reads_notices)?;
+                if InstrumentQuery::wants_status(query) && !self.has(Feature::FirmQueries) {
+                    return None;
+                }
                 return Some(self.list(record, query, out));
             }
             Body::OrderStatus(_) => return None,

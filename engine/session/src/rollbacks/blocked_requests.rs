@@ -19,12 +19,13 @@ use zerocopy::{FromBytes, Immutable, IntoBytes};
 const BLOCKED_MAX: usize = 64;
 
 /// The kinds of request that programs send at each connection. A FIX Logon is logged as a memo.
-pub const REPEATED_KINDS: [CommandKind; 6] = [
+pub const REPEATED_KINDS: [CommandKind; 7] = [
     CommandKind::Negotiate,
     CommandKind::Establish,
     CommandKind::Memo,
     CommandKind::OpenOrders,
     CommandKind::Balances,
+    CommandKind::Limits,
     CommandKind::MarketData,
 ];
 

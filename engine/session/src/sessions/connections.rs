@@ -3,7 +3,7 @@
 
 use super::report_numbering::Numbering;
 use crate::reference_data::slot_release::tell;
-use crate::{NEVER, Session, Sessioned};
+use crate::{HANDOVER_GRACE_NS, NEVER, Session, Sessioned};
 use gavel_contract::{Amendment, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::{AUCTION_DELAY_NS_MAX, GAP_MAX, STALL_NS_MIN};
 use gavel_types::{
@@ -29,7 +29,18 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) -> StepResult {
         let had_revisions = self.has(Feature::Revisions);
+        let had_unread_fills = self.has(Feature::UnreadFills);
+        let had_account_owners = self.has(Feature::AccountOwners);
         self.note_who_is_away(stamp, start);
+        if !had_unread_fills {
+            // A member that has started from a snapshot does not know the earlier fills.
+            self.sessions.iter_mut().for_each(|session| session.unread_fill = ReportNo(0));
+        }
+        if self.has(Feature::AccountOwners) && !had_account_owners {
+            (0..self.sessions.len()).for_each(|at| self.review_listener(at));
+        }
+        let is_handover = start.incarnation & AdminStart::HANDOVER != 0;
+        let window_ns_min = if is_handover { HANDOVER_GRACE_NS } else { 0 };
         self.rollbacks.note_start(stamp, start, self.regime.rules);
         if self.has(Feature::Revisions) && !had_revisions {
             self.upgrade_reference_data(stamp);
@@ -49,7 +60,8 @@ impl<M: OrderMachine> Sessioned<M> {
             let is_lost =
                 session.conn.take().is_some() && session.cod_type & COD_ON_DISCONNECT != 0;
             if is_lost || session.cod_at != NEVER {
-                session.cod_at = Nanos(stamp.time.0.saturating_add(session.cod_window_ns));
+                let window_ns = session.cod_window_ns.max(if is_lost { window_ns_min } else { 0 });
+                session.cod_at = Nanos(stamp.time.0.saturating_add(window_ns));
             }
             session.expire_at = expire_at;
         }
@@ -236,10 +248,25 @@ impl<M: OrderMachine> Sessioned<M> {
                     self.note_lost_report(stamp, known, ask);
                 }
                 self.note_client_told(stamp, ask, code);
+                let is_lost_whole = code == EstablishmentRejectCode::Unnegotiated
+                    && self.is_simple(ask)
+                    && self.names_report(ask)
+                    && !self.holds(ask.last_term, ask.last_index);
+                let code = if is_lost_whole { EstablishmentRejectCode::RolledBack } else { code };
                 self.refuse_establishment(stamp, ask, code, known, out);
             }
         }
         StepResult::Done
+    }
+
+    /// True if the node decides for this client what older ones must work out for themselves.
+    fn is_simple(&self, ask: &EstablishSession) -> bool {
+        ask.has_schema_6() && self.has(Feature::SimpleEstablish)
+    }
+
+    /// True if the client names its last report, be it only by that report's record.
+    fn names_report(&self, ask: &EstablishSession) -> bool {
+        ask.last_number.0 > 0 || ask.last_index.0 > 0 && self.has(Feature::SimpleEstablish)
     }
 
     /// `known` is the session, if its sequence numbers may be disclosed.
@@ -293,7 +320,7 @@ impl<M: OrderMachine> Sessioned<M> {
             return refuse(EstablishmentRejectCode::Unspecified);
         }
         // SAFETY 18: a report that the client has and this log does not contain was rolled back.
-        if ask.last_number.0 > 0 {
+        if self.names_report(ask) {
             let in_log = self.holds(ask.last_term, ask.last_index);
             if !in_log || ask.last_number >= session.next_number {
                 return refuse(EstablishmentRejectCode::RolledBack);
@@ -321,6 +348,11 @@ impl<M: OrderMachine> Sessioned<M> {
             session.is_finished &= !reopens;
             session.reads_notices = reads_notices;
             session.is_subscribed &= reads_notices;
+            session.hears_status &= ask.has_schema_6();
+            session.is_overdue = false;
+            if ask.last_number >= session.unread_fill {
+                session.unread_fill = ReportNo(0);
+            }
             session.hears_balances &= reads_notices;
             session.role = ask.role;
             session.cod_type = ask.cod_type;
@@ -337,9 +369,10 @@ impl<M: OrderMachine> Sessioned<M> {
             self.shorten_auction_delay(stamp);
         }
         let session = self.sessions[slot.0 as usize];
-        self.machine.set_participant(slot, session.participant());
+        self.tell_participant(slot.0 as usize);
         self.review_listener(slot.0 as usize);
-        let has_firm_orders = self.has(Feature::FirmOrders);
+        let requests =
+            u8::from(self.has(Feature::FirmOrders)) + u8::from(self.has(Feature::FirmQueries));
         out.push(Report::establishment_accepted(
             stamp,
             slot,
@@ -353,14 +386,14 @@ impl<M: OrderMachine> Sessioned<M> {
                 keepalive_ms: ask.keepalive_ms,
                 finished: u8::from(session.is_finished),
                 takes_memos: reads_notices.into(),
-                reserved: [has_firm_orders.into(), ask.reserved],
+                reserved: [requests, ask.reserved],
             },
         ));
         if session.is_finished {
             // Repeat FinishedReceiving: the client may have missed it, and has no other way to
             // know.
             self.say_finished(stamp, slot, ask.uuid, out);
-        } else {
+        } else if !self.is_simple(ask) {
             self.burn_until(stamp, slot, ask.next_seq, out);
         }
     }
@@ -387,6 +420,11 @@ impl<M: OrderMachine> Sessioned<M> {
                 session.conn = None;
                 session.expire_at = expire_at;
                 session.away_since = away_since;
+                // Who has ended its flow and says Terminate has had FinishedReceiving, which counts
+                // the reports.
+                if session.is_finished && gone.cause == DisconnectCause::Terminated {
+                    session.unread_fill = ReportNo(0);
+                }
                 if session.cod_type & covers != 0 {
                     session.cod_at = Nanos(stamp.time.0.saturating_add(session.cod_window_ns));
                 }

@@ -2,18 +2,24 @@
 //! connections.
 //!
 //! Inputs -> outputs: a Negotiate -> whether a slot is free after eviction.
-//! Invariants: a session with a connection or a live order is never evicted; none is evicted unless
+//! Invariants: a session with a connection or a live order is never evicted, and one with an unread
+//! fill only as [`Sessioned::evictable`] says; none is evicted unless
 //! that makes room; reserved slots go only to operators, FIX gateways and cancel-only sessions.
 //! Limits: scans every session, but only if 3/4 of the slots are used, the firm has a set quota or
 //! the new session is cancel-only.
 //! Not here: expiry by timer (timers.rs).
 
 use crate::{AWAITED_NS, Session, Sessioned};
+use core::cmp::Reverse;
 use gavel_contract::{BadState, OrderMachine};
+use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
-    Feature, Identity, KeyRole, Nanos, NegotiateSession, Quota, Regime, SessionSlot, SessionUuid,
-    VenueLimits,
+    Feature, Identity, KeyRole, Nanos, NegotiateSession, Participant, Quota, Regime, SessionSlot,
+    SessionUuid, VenueLimits,
 };
+
+/// The number of idle sessions of each firm, by its id. Those without a firm count as firm 0.
+type IdleOfFirms = [u16; FIRMS_MAX as usize + 1];
 
 impl<M: OrderMachine> Sessioned<M> {
     /// True if the rules in force allow eviction.
@@ -62,7 +68,9 @@ impl<M: OrderMachine> Sessioned<M> {
         let who = Identity { key_id: ask.key_id, role: ask.role };
         // More than one eviction is needed if operators' sessions have exceeded the ordinary limit.
         let needed = known + 1 - most;
-        let idle = self.idle(now).take(needed).count();
+        let asker = Some(self.participant_of(ask));
+        let idle_of_firms = self.idle_of_firms(now);
+        let idle = self.evictable(now, asker, &idle_of_firms).take(needed).count();
         let leave = if idle >= needed {
             needed
         } else if !who.is_operator(&ask.uuid) && !self.may_use_reserve(now, ask, needed - idle) {
@@ -75,11 +83,50 @@ impl<M: OrderMachine> Sessioned<M> {
             return false;
         };
         for _ in 0..leave {
-            let first = self.idle(now).min_by_key(|(slot, session)| eviction_rank(*slot, session));
-            let (slot, _) = first.expect("as many are idle as were counted");
+            let first = self.first_to_evict(now, asker, &idle_of_firms);
+            let slot = first.expect("as many are idle as were counted");
             self.forget(slot);
         }
         true
+    }
+
+    fn participant_of(&self, ask: &NegotiateSession) -> Participant {
+        let entry = self.reference_data.fix_session(&ask.uuid);
+        Participant::of(
+            entry.map_or_else(|| self.firm_of_key(ask.key_id), |it| it.firm),
+            ask.key_id,
+        )
+    }
+
+    /// Chooses the session that costs its firm the least: one without an unread fill, then one that
+    /// is finished, then one of the firm that has the most idle sessions, then the one away
+    /// longest.
+    fn first_to_evict(
+        &self,
+        now: Nanos,
+        asker: Option<Participant>,
+        idle_of_firms: &IdleOfFirms,
+    ) -> Option<SessionSlot> {
+        let rank = |(slot, session): &(SessionSlot, &Session)| {
+            let (has_unread_fill, is_open, away_since, slot) = self.eviction_rank(*slot, session);
+            let crowd = Reverse(idle_of_firms[session.firm.0 as usize]);
+            (has_unread_fill, is_open, crowd, away_since, slot)
+        };
+        self.evictable(now, asker, idle_of_firms).min_by_key(rank).map(|(slot, _)| slot)
+    }
+
+    /// Of a firm's idle sessions, the one with the lowest rank is evicted first.
+    fn eviction_rank(
+        &self,
+        slot: SessionSlot,
+        session: &Session,
+    ) -> (bool, bool, Nanos, SessionSlot) {
+        (self.has_unread_fill(session), !session.is_finished, session.away_since, slot)
+    }
+
+    /// True if the session has a fill or a bust that its client has not proved to have.
+    pub(crate) fn has_unread_fill(&self, session: &Session) -> bool {
+        session.unread_fill.0 != 0 && self.has(Feature::UnreadFills)
     }
 
     /// True if a session may take the `nth` of the slots that are reserved for operators. Gateways
@@ -137,10 +184,10 @@ impl<M: OrderMachine> Sessioned<M> {
             if !self.is_idle(now, slot) {
                 continue;
             }
-            let rank = eviction_rank(slot, session);
+            let rank = self.eviction_rank(slot, session);
             if is_counted {
                 own = Some(own.map_or(rank, |first| rank.min(first)));
-            } else {
+            } else if !self.has_unread_fill(session) {
                 free += 1;
             }
         }
@@ -183,7 +230,9 @@ impl<M: OrderMachine> Sessioned<M> {
     /// True if an unreserved slot is free, or can be freed without evicting a just-created session.
     pub(crate) fn has_sure_room(&self) -> bool {
         let needed = (self.by_uuid.len() + 1).saturating_sub(self.sessions_max as usize);
-        self.idle(Nanos(0)).take(needed).count() == needed
+        needed == 0
+            || self.evictable(Nanos(0), None, &self.idle_of_firms(Nanos(0))).take(needed).count()
+                == needed
     }
 
     /// True if the slot's session cannot be evicted, even after the grace period ([`AWAITED_NS`])
@@ -211,9 +260,33 @@ impl<M: OrderMachine> Sessioned<M> {
         Regime { limits, rules: self.regime.rules }.places() as usize
     }
 
-    /// The sessions that may be evicted.
-    fn idle(&self, now: Nanos) -> impl Iterator<Item = (SessionSlot, &Session)> {
-        (0..).map(SessionSlot).zip(&self.sessions).filter(move |(slot, _)| self.is_idle(now, *slot))
+    /// All zero under rules that do not ask whose a session is.
+    fn idle_of_firms(&self, now: Nanos) -> IdleOfFirms {
+        let mut counts: IdleOfFirms = [0; _];
+        let slots = (0..).map(SessionSlot).zip(&self.sessions);
+        for (slot, session) in slots.filter(|_| self.has(Feature::UnreadFills)) {
+            let count = &mut counts[session.firm.0 as usize];
+            *count = count.saturating_add(self.is_idle(now, slot).into());
+        }
+        counts
+    }
+
+    /// The idle sessions that a new one of this participant may evict. Another participant's
+    /// session with an unread fill is among them only if its firm's idle sessions take more than a
+    /// quarter of the slots. Otherwise one firm's abandoned sessions could keep all others out.
+    fn evictable(
+        &self,
+        now: Nanos,
+        asker: Option<Participant>,
+        idle_of_firms: &IdleOfFirms,
+    ) -> impl Iterator<Item = (SessionSlot, &Session)> {
+        (0..).map(SessionSlot).zip(&self.sessions).filter(move |(slot, session)| {
+            let idle = u32::from(idle_of_firms[session.firm.0 as usize]);
+            let is_protected = self.has_unread_fill(session)
+                && asker != Some(session.participant())
+                && idle <= self.sessions_max.div_ceil(4);
+            self.is_idle(now, *slot) && !is_protected
+        })
     }
 
     fn is_idle(&self, now: Nanos, slot: SessionSlot) -> bool {
@@ -232,9 +305,4 @@ impl<M: OrderMachine> Sessioned<M> {
             expire_at => Nanos(expire_at.0.saturating_sub(patience_ns)),
         }
     }
-}
-
-/// Of the idle sessions, the one with the lowest rank is evicted first.
-fn eviction_rank(slot: SessionSlot, session: &Session) -> (bool, Nanos, SessionSlot) {
-    (!session.is_finished, session.away_since, slot)
 }

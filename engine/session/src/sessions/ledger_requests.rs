@@ -138,8 +138,11 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     fn sight(&self, session: &Session) -> FirmId {
-        let steers = session.firm == FirmId::NONE && session.may(Right::Steer);
-        if steers || self.is_custodian(session) { ALL } else { session.firm }
+        if self.acts_for_all_firms(session) || self.is_custodian(session) {
+            ALL
+        } else {
+            session.firm
+        }
     }
 
     /// The least sight that sees an account.

@@ -40,6 +40,7 @@ impl<O: Outbox> Outbox for Numbering<'_, O> {
     #[inline(always)]
     fn fill(&mut self, report: Report, account: Account) {
         let mut report = self.numbered(report);
+        self.sessions[report.session.0 as usize].unread_fill = report.number;
         if report.body[AUCTION_MARK_AT] != 0 {
             let is_fix = self.sessions[report.session.0 as usize].uuid.fix_id().is_some();
             report.body[AUCTION_MARK_AT] = is_fix.into();

@@ -99,7 +99,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// How long a disconnected session without live orders is kept (ns); None for no limit.
     pub(crate) fn patience_ns(&self, session: &Session) -> Option<u64> {
-        match (self.idle_expiry_ns, session.is_finished) {
+        match (self.idle_expiry_ns, session.is_finished && !self.has_unread_fill(session)) {
             (0, false) => None,
             (0, true) => Some(LINGER_NS),
             (idle_ns, true) => Some(idle_ns.min(LINGER_NS)),
@@ -152,9 +152,15 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     fn expire(&mut self, slot: SessionSlot, now: Nanos) {
-        if self.is_needed(slot) {
+        let session = &self.sessions[slot.0 as usize];
+        let is_needed = self.is_needed(slot);
+        // The last order may have filled a moment ago, so its fill is kept for a whole period more.
+        if is_needed || self.has_unread_fill(session) && !session.is_overdue {
             let expire_at = self.expiry(slot, now);
-            self.change(slot, |session| session.expire_at = expire_at);
+            self.change(slot, |session| {
+                session.expire_at = expire_at;
+                session.is_overdue = !is_needed;
+            });
         } else if self.is_held(slot) {
             self.make_dormant(slot);
         } else {
@@ -169,6 +175,7 @@ impl<M: OrderMachine> Sessioned<M> {
             session.is_finished = true;
             session.reads_notices = false;
             session.is_subscribed = false;
+            session.hears_status = false;
             session.cod_at = NEVER;
             session.expire_at = NEVER;
         });

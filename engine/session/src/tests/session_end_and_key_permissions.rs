@@ -113,6 +113,18 @@ fn a_start_restarts_every_cancel_on_disconnect_window() {
 }
 
 #[test]
+fn a_handover_leaves_a_second_to_reconnect_and_a_failover_only_the_window() {
+    for (incarnation, window_ms) in [(1, 100), (1 | AdminStart::HANDOVER, HANDOVER_GRACE_NS / MS)] {
+        let mut bench = covered(1, 100);
+        let regime = <_>::default();
+        let start = AdminStart { incarnation, configuration: 0, idle_expiry_ms: 0, regime };
+        bench.apply(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
+        assert_eq!(bench.tick_after(window_ms - 1), []);
+        assert_eq!(canceled(&bench.tick_after(1)).len(), 1);
+    }
+}
+
+#[test]
 fn a_sweep_over_several_sessions_pauses_and_cancels_each_order_once() {
     let mut bench = Bench::new(4);
     bench.out.room = 70;

@@ -6,6 +6,7 @@ use gavel_contract::{BookPlan, Machine};
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::limits::{PAGE_ORDERS_MAX, PAGE_SLOTS_MAX};
 use gavel_types::*;
+use gavel_wire::client::Application;
 
 type Request = fn(SessionSlot, SeqNo, &OrderSelection) -> Command;
 
@@ -37,6 +38,8 @@ fn cancel(venue: &mut Cluster, client: u8, asked: OrderSelection) -> Vec<(u8, u6
     let (to, answer) = venue.reports.pop().unwrap();
     let Ok(ReportBody::MassAction(answer)) = answer.parse() else { panic!("{answer:?}") };
     assert_eq!((to, answer.cl_ord_id.0, answer.total_affected), (client, 777, listed.len() as u32));
+    let names_one = asked.order_id != OrderId(0) || asked.cl_ord_id != ClOrdId(0);
+    assert_eq!(answer.response == MassActionResponse::Rejected, names_one && listed.is_empty());
     let ended = Vec::from_iter(venue.reports.iter().map(|(owner, report)| {
         let Ok(ReportBody::Canceled(it)) = report.parse() else { panic!("{report:?}") };
         assert_eq!(it.order.detail, CancelReason::MassAction.code());
@@ -73,6 +76,51 @@ fn each_filter_selects_among_the_orders_of_the_own_firm_only() {
         assert_eq!(cancel(&mut venue, 3, asked), Vec::from_iter(name.map(|it| (1, it))));
     }
     assert_eq!(page(&mut venue, 2, all()).0.len(), 6);
+}
+
+#[test]
+fn a_firm_lists_and_cancels_what_the_venues_desk_has_entered_in_its_account() {
+    let mut venue = with_firms();
+    venue.must(|draft| draft.key(3, &KeyEntry { role: KeyRole::Admin, ..key(0) }, ""));
+    venue.connect(3, 3, 0);
+    assert_eq!(venue.try_order(3, order(1, Buy, 5, 10)), ["3: new"]);
+    assert_eq!(venue.try_order(3, order(2, Buy, 5, 20)), ["3: new"]);
+    venue.restart();
+    assert_eq!(cancel(&mut venue, 1, all()), [(3, 1)]);
+    assert_eq!(cancel(&mut venue, 3, all()), [(3, 2)], "the desk still reaches its own");
+}
+
+#[test]
+fn a_firm_that_gains_an_account_reaches_its_orders() {
+    let mut venue = with_firms();
+    venue.enter(1, order(1, Buy, 5, 11));
+    venue.must(|draft| {
+        draft.accounts(FirmId(1), &[Account(10)]);
+        draft.accounts(FirmId(2), &[Account(11), Account(20)])
+    });
+    venue.restart();
+    assert_eq!(cancel(&mut venue, 2, all()), [(1, 1)]);
+}
+
+#[test]
+fn a_session_asks_for_the_status_of_its_firms_orders_and_of_no_others() {
+    let mut venue = with_firms();
+    venue.connect(3, 1, 0);
+    venue.enter(1, order(1, Buy, 5, 0));
+    let order_id = page(&mut venue, 1, all()).0[0].order_id;
+    let asked = OrderStatusQuery {
+        order_id,
+        cl_ord_id: ClOrdId(0),
+        symbol: SYMBOL,
+        side: Buy,
+        reserved: [0; 3],
+    };
+    for (client, status) in [(3, OrdStatus::New), (2, OrdStatus::Rejected)] {
+        venue.send(client, Application::OrderStatus(asked));
+        let (to, report) = venue.reports.pop().unwrap();
+        let Ok(ReportBody::Status(it)) = report.parse() else { panic!("{report:?}") };
+        assert_eq!((to, it.order.ord_status), (client, status));
+    }
 }
 
 #[test]

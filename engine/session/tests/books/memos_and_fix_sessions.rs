@@ -83,6 +83,18 @@ fn a_fix_session_has_its_firms_rights_at_every_gateway_and_only_there() {
 }
 
 #[test]
+fn a_fix_session_without_a_firm_trades_for_no_firms_account_even_without_keys() {
+    let mut venue = with_firms();
+    venue.must(|draft| draft.fix_session(5, &zeroed(), "ACME"));
+    let slot = open(&mut venue, SESSION, 0).unwrap();
+    venue.heard();
+    for (seq, account) in [(1, 10), (2, 99)] {
+        venue.apply(Command::new_order(slot, SeqNo(seq), &order(seq, Side::Buy, 5, account)));
+    }
+    assert_eq!(heard(&mut venue), ["NotAuthorized 1", "new"]);
+}
+
+#[test]
 fn a_fix_session_expires_only_once_its_entry_is_removed() {
     let mut venue = with_gateways();
     let slot = open(&mut venue, SESSION, GATEWAYS[0]);

@@ -1,4 +1,4 @@
-//! Requests for the orders of all of a firm's sessions.
+//! Requests that concern a whole firm: the orders of all its sessions, and its limits.
 
 use crate::limits::COMMAND_BODY_BYTES;
 use crate::{
@@ -46,6 +46,16 @@ body! {
         side: u8,
         /// Must be zero.
         reserved: [u8; 2],
+    }
+}
+
+body! {
+    /// LimitsRequest: what applies to this session's orders for an account in an instrument.
+    LimitsQuery {
+        request_id: u64,
+        symbol: SymbolId,
+        /// 0 for the firm's default account.
+        account: Account,
     }
 }
 

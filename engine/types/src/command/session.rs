@@ -10,8 +10,8 @@ use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 body! {
     /// A leader begins its term on this node.
     AdminStart {
-        /// The node's process incarnation, and the bits [`AdminStart::UNDER_QUORUM`] and
-        /// [`AdminStart::CLOSED`].
+        /// The node's process incarnation, and the bits [`AdminStart::UNDER_QUORUM`],
+        /// [`AdminStart::CLOSED`] and [`AdminStart::HANDOVER`].
         incarnation: u64,
         /// The digest of the configuration that affects reports: instruments and limits. A node
         /// with another digest must not replay this log; 0 = not recorded.
@@ -32,6 +32,8 @@ impl AdminStart {
     /// Closes the venue if the record is the first after a rollback; from version 6 of the rules
     /// on.
     pub const CLOSED: u64 = 1 << 62;
+    /// Set from version 6 of the rules on if the last leader has handed the lead to this one.
+    pub const HANDOVER: u64 = 1 << 61;
 }
 
 body! {
@@ -96,6 +98,15 @@ body! {
         key_id: u64,
     }
 }
+
+impl EstablishSession {
+    /// True if the client speaks version 6 of the schema, or a later one.
+    #[must_use]
+    pub const fn has_schema_6(&self) -> bool {
+        self.reserved == 1
+    }
+}
+
 body! {
     /// The session's connection is gone.
     DisconnectSession {

@@ -141,10 +141,24 @@ impl InstrumentQuery {
         }
     }
 
+    /// As [`Self::logged`], for a query that wants each instrument's status too.
+    #[must_use]
+    pub fn logged_with_status(&self) -> MarketDataQuery {
+        let mut logged = self.logged();
+        logged.reserved[0] = 2;
+        logged
+    }
+
+    /// True for what [`Self::logged_with_status`] has made.
+    #[must_use]
+    pub fn wants_status(logged: &MarketDataQuery) -> bool {
+        logged.reserved[0] == 2
+    }
+
     /// Reads an instrument query from its logged form; `None` for an ordinary market data query.
     #[must_use]
     pub fn of(logged: &MarketDataQuery) -> Option<Self> {
-        let [1, is_one, subscribes] = logged.reserved else { return None };
+        let [1 | 2, is_one, subscribes] = logged.reserved else { return None };
         Some(Self {
             request_id: logged.md_req_id.0,
             symbol: (is_one == 1).then_some(logged.symbol),

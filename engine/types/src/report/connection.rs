@@ -57,7 +57,8 @@ body! {
         finished: u8,
         /// 1 if both the rules in force and the client's schema version have memos.
         takes_memos: u8,
-        /// Two flags: [`Self::has_firm_orders`] and [`Self::reads_receive_times`].
+        /// See [`Self::has_firm_orders`], [`Self::has_firm_queries`] and
+        /// [`Self::reads_receive_times`].
         reserved: [u8; 2],
     }
 }
@@ -108,7 +109,13 @@ impl EstablishmentAccepted {
     /// True if the rules in force have the requests for a firm's orders.
     #[must_use]
     pub fn has_firm_orders(&self) -> bool {
-        self.reserved[0] == 1
+        self.reserved[0] >= 1
+    }
+
+    /// True if the rules in force also have the request for a firm's limits.
+    #[must_use]
+    pub fn has_firm_queries(&self) -> bool {
+        self.reserved[0] >= 2
     }
 
     /// True if the client's schema version has receive times.

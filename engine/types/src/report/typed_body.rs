@@ -68,6 +68,10 @@ pub enum ReportBody<'a> {
     BalancesEnd(&'a BalancesEnd),
     /// TransferReport.
     Transfer(&'a TransferReport),
+    /// InstrumentStatus.
+    InstrumentStatus(&'a InstrumentStatus),
+    /// LimitsReport, one part.
+    Limits(&'a LimitsPart),
 }
 
 macro_rules! constructors {
@@ -160,4 +164,8 @@ constructors! {
     balances_end(BalancesEnd, BalancesEnd),
     /// TransferReport.
     transfer(Transfer, TransferReport),
+    /// InstrumentStatus.
+    instrument_status(InstrumentStatus, InstrumentStatus),
+    /// LimitsReport, one part.
+    limits(Limits, LimitsPart),
 }

@@ -180,7 +180,13 @@ impl Planner<'_> {
         })?;
         let mut new = old.cloned().unwrap_or_else(|| {
             let identity = Identity { key_id, role: KeyRole::Trade };
-            unowned(&SessionKey { name: String::new(), identity, public_key, sessions: Vec::new() })
+            unowned(&SessionKey {
+                name: String::new(),
+                identity,
+                public_key,
+                firm: FirmId::NONE,
+                sessions: Vec::new(),
+            })
         });
         if public_key != new.key.public_key {
             let what = format!("is not that of key {key_id}, {:?}", new.key.name);
@@ -212,7 +218,25 @@ impl Planner<'_> {
         new.is_revoked |= given.revoked == Some(true);
         new.firm = given.firm.as_deref().map_or(Ok(new.firm), |name| firm_named(name, firms))?;
         self.check_firm_of(&new)?;
+        self.check_sessions_of(&new, old)?;
         Ok(new)
+    }
+
+    /// Refuses to tie a firm's key to a session that another firm has, since it could never log on.
+    fn check_sessions_of(
+        &self,
+        new: &ClientKey,
+        old: Option<&ClientKey>,
+    ) -> Result<(), InvalidField> {
+        let is_added = |id: &_| old.is_none_or(|old| !old.key.sessions.contains(id));
+        for id in new.key.sessions.iter().filter(|id| is_added(id) && new.firm != FirmId::NONE) {
+            if let Some(&holder) = self.before.session_firms.get(id).filter(|it| **it != new.firm) {
+                let holder = self.before.firm_name(holder).unwrap_or_default();
+                let what = format!("has {id}, which is a session of the firm {holder}");
+                return Err(InvalidField::new("sessions", what, "Choose another session id"));
+            }
+        }
+        Ok(())
     }
 
     fn check_firm_of(&self, key: &ClientKey) -> Result<(), InvalidField> {

@@ -28,6 +28,10 @@ impl Acceptor {
             ClientMessage::Balances(asked) => {
                 self.application(session, Command::balances(session.slot, session.next, asked))
             }
+            ClientMessage::Limits(asked) => {
+                self.application(session, Command::limits(session.slot, session.next, asked))
+            }
+            ClientMessage::Fills(asked) => Verdict::Fills(*asked),
             ClientMessage::Sequence { next_seq } => self.sequence(session, *next_seq),
             ClientMessage::UnsequencedHeartbeat => Verdict::Nothing,
             // FIXP: the session is established already, so a further Establish is redundant.

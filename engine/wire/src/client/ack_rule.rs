@@ -14,6 +14,11 @@ pub fn encode_ack_rule_request(rule: AckRule, out: &mut [u8]) -> usize {
     put(&AckRuleRequest { ack_rule: rule.code() }, out)
 }
 
+/// Writes the AckRuleRequest by which a client accepts the rule `memory`, and returns its length.
+pub fn encode_memory_request(out: &mut [u8]) -> usize {
+    put(&AckRuleRequest { ack_rule: MEMORY_CODE }, out)
+}
+
 /// The rule that a frame asks for; None unless it is a well-formed AckRuleRequest.
 #[must_use]
 pub fn decode_ack_rule_request(frame: &Frame<'_>) -> Option<AckRule> {
@@ -24,7 +29,7 @@ pub fn decode_ack_rule_request(frame: &Frame<'_>) -> Option<AckRule> {
     AckRule::from_code(block.ack_rule)
 }
 
-/// True of an AckRuleRequest for `memory`, which every report meets.
+/// True of an AckRuleRequest for `memory`, by which a client accepts that rule.
 #[must_use]
 pub fn is_memory_request(frame: &Frame<'_>) -> bool {
     frame.template == AckRuleRequest::ID && frame.block.first() == Some(&MEMORY_CODE)

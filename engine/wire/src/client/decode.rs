@@ -31,6 +31,8 @@ pub fn decode(frame: &Frame<'_>) -> Result<ClientMessage, DecodeFault> {
             Ok(super::firm_orders::decode(frame))
         }
         wire::TransferRequest::ID | wire::BalanceRequest::ID => Ok(super::ledger::decode(frame)),
+        wire::LimitsRequest::ID => Ok(super::firm_queries::decode_limits(frame)),
+        wire::TradeCaptureReportRequest::ID => super::firm_queries::decode_fills(frame),
         APPLICATION_FIRST.. => Ok(ClientMessage::Application(application(frame))),
         wire::Negotiate::ID => negotiate(frame),
         wire::Establish::ID => establish(frame),
@@ -130,8 +132,9 @@ fn application(frame: &Frame<'_>) -> Application {
         wire::OrderMassActionRequest::ID => mass_action(frame).map(Application::MassAction),
         wire::OrderStatusRequest::ID => order_status(frame).map(Application::OrderStatus),
         wire::MarketDataRequest::ID => market_data(frame).map(Application::MarketData),
-        wire::SecurityListRequest::ID => super::security_list_request::decode(frame)
-            .map(|query| Application::MarketData(query.logged())),
+        wire::SecurityListRequest::ID | wire::SecurityMassStatusRequest::ID => {
+            super::security_list_request::decode(frame).map(Application::MarketData)
+        }
         wire::OrderReduceRequest::ID => reduce(frame).map(Application::Reduce),
         _ => admin::decode(frame),
     };

@@ -171,8 +171,9 @@ pub fn encode_order_status(query: &OrderStatusQuery, out: &mut [u8]) -> usize {
 
 /// Encodes MarketDataRequest.
 pub fn encode_market_data(query: &MarketDataQuery, out: &mut [u8]) -> usize {
-    if let Some(query) = gavel_types::InstrumentQuery::of(query) {
-        return super::security_list_request::encode(&query, out);
+    if let Some(list) = gavel_types::InstrumentQuery::of(query) {
+        let wants_status = gavel_types::InstrumentQuery::wants_status(query);
+        return super::security_list_request::encode(&list, wants_status, out);
     }
     let block = wire::MarketDataRequest {
         md_req_id: query.md_req_id.0.into(),

@@ -15,12 +15,15 @@ mod admin;
 mod decode;
 mod encode;
 mod firm_orders;
+mod firm_queries;
 mod ledger;
 mod memo;
 mod order_validation;
 mod security_list_request;
 
-pub use ack_rule::{decode_ack_rule_request, encode_ack_rule_request, is_memory_request};
+pub use ack_rule::{
+    decode_ack_rule_request, encode_ack_rule_request, encode_memory_request, is_memory_request,
+};
 pub use admin::{
     encode_define_symbol, encode_kill, encode_set_bands, encode_set_phase, encode_set_risk,
 };
@@ -33,6 +36,7 @@ pub use encode::{
     encode_terminate, encode_unsequenced_heartbeat,
 };
 pub use firm_orders::{encode_firm_cancel, encode_open_orders};
+pub use firm_queries::{encode_fills, encode_limits};
 pub use ledger::{encode_balances, encode_transfer};
 pub use memo::{encode_memo, refuse_memo};
 pub use order_validation::check_form;
@@ -40,10 +44,10 @@ pub use order_validation::check_form;
 use crate::template::{self as wire, Template};
 use gavel_types::{
     BalanceQuery, BusinessReject, BusinessRejectReason, CancelOrder, Command, CommandKind,
-    DefineSymbol, FlowType, Index, InstrumentNotice, Kill, MarketDataQuery, MassAction,
-    MassActionScope, Memo, Nanos, NewOrder, OrderSelection, OrderStatusQuery, ReduceOrder,
-    RejectedMessage, ReplaceOrder, ReportNo, SecurityMark, SeqNo, SessionSlot, SessionUuid,
-    SetBands, SetPhase, SetRisk, Term, TerminationCode, Transfer,
+    DefineSymbol, FillsQuery, FlowType, Index, InstrumentNotice, Kill, LimitsQuery,
+    MarketDataQuery, MassAction, MassActionScope, Memo, Nanos, NewOrder, OrderSelection,
+    OrderStatusQuery, ReduceOrder, RejectedMessage, ReplaceOrder, ReportNo, SecurityMark, SeqNo,
+    SessionSlot, SessionUuid, SetBands, SetPhase, SetRisk, Term, TerminationCode, Transfer,
 };
 
 /// A message of a client.
@@ -79,9 +83,13 @@ pub enum ClientMessage {
     Transfer(Transfer),
     /// BalanceRequest, which takes a number too.
     Balances(BalanceQuery),
+    /// LimitsRequest, which takes a number too.
+    Limits(LimitsQuery),
+    /// TradeCaptureReportRequest. It takes no number, and is not logged.
+    Fills(FillsQuery),
 }
 
-/// The message that is logged instead of a request for a firm's orders or to the ledger, if the
+/// The message that is logged instead of a request for a firm's orders, money or limits, if the
 /// rules in force or the client's version lack it. `None` for any other message.
 #[must_use]
 pub fn refuse_newer(ref_template: u16, message: &ClientMessage) -> Option<ClientMessage> {
@@ -89,6 +97,7 @@ pub fn refuse_newer(ref_template: u16, message: &ClientMessage) -> Option<Client
         ClientMessage::OpenOrders(it) | ClientMessage::FirmCancel(it) => it.request_id,
         ClientMessage::Transfer(it) => it.number,
         ClientMessage::Balances(it) => it.request_id,
+        ClientMessage::Limits(it) => it.request_id,
         _ => return None,
     };
     let reason = BusinessRejectReason::UnsupportedMessageType;
@@ -253,6 +262,7 @@ pub const fn template_of(kind: CommandKind) -> Option<u16> {
         CommandKind::FirmCancel => wire::FirmCancelRequest::ID,
         CommandKind::Transfer => wire::TransferRequest::ID,
         CommandKind::Balances => wire::BalanceRequest::ID,
+        CommandKind::Limits => wire::LimitsRequest::ID,
         CommandKind::DefineSymbol => wire::SecurityDefinitionRequest::ID,
         CommandKind::SetPhase => wire::SecurityStatusRequest::ID,
         CommandKind::SetBands => wire::PriceBandsRequest::ID,

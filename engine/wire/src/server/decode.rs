@@ -34,6 +34,12 @@ pub fn decode<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, DecodeFault> {
         wire::NegotiationResponse::ID | wire::NegotiationReject::ID => negotiation_answer(frame),
         wire::EstablishmentAck::ID => establishment_ack(frame),
         wire::EstablishmentReject::ID => establishment_reject(frame),
+        wire::TradeCaptureReport::ID => {
+            super::firm_queries::decode_fill(frame).map(ServerMessage::PastFill)
+        }
+        wire::TradeCaptureReportEnd::ID => {
+            super::firm_queries::decode_fills_end(frame).map(ServerMessage::FillsEnd)
+        }
         wire::Challenge::ID => {
             let block: &wire::Challenge = view(frame)?;
             Ok(ServerMessage::Challenge { nonce: block.nonce })

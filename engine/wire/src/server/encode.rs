@@ -112,6 +112,8 @@ fn encode_any(parts: &[Report], common: Common, out: &mut [u8]) -> usize {
         | ReportBody::Balance(_)
         | ReportBody::BalancesEnd(_)
         | ReportBody::Transfer(_)
+        | ReportBody::InstrumentStatus(_)
+        | ReportBody::Limits(_)
         | ReportBody::OpenOrder(_)
         | ReportBody::OpenOrdersEnd(_) => notice::encode(common, parts, out),
         ReportBody::NegotiationAccepted(_)

@@ -11,6 +11,7 @@
 
 mod decode;
 mod encode;
+mod firm_queries;
 mod ledger;
 mod notice;
 mod receive_time;
@@ -22,6 +23,7 @@ pub use encode::{
     finished_receiving, intake_status, negotiation_reject, negotiation_response, new_leader,
     redirect, reenvelope, restamp, retransmission, retransmit_reject, sequence, terminate,
 };
+pub use firm_queries::{FILL_FRAME_BYTES, fills_end, past_fill};
 pub use ledger::decode_settlement;
 pub use notice::{NoticeBody, TRADE_CANCEL, decode_notice, decode_product, is_notice};
 pub use receive_time::{Copied, copy_without_receive_times, decode_receive_time};
@@ -34,10 +36,10 @@ pub use gavel_types::TermRun;
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{
     AckRule, BusinessReject, CancelReject, EstablishmentRejectCode, ExecCanceled, ExecNew,
-    ExecRejected, ExecReplaced, ExecRestated, ExecStatus, ExecTrade, ExecTriggered, Index,
-    IntakeReason, IntakeState, MassActionReport, MdLevel, MdReqId, Nanos, NegotiationRejectCode,
-    NotAppliedRange, Price, Qty, ReportNo, RetransmitRejectCode, SeqNo, SessionUuid, Stamp,
-    SteeringReport, SymbolId, Term, TerminationCode,
+    ExecRejected, ExecReplaced, ExecRestated, ExecStatus, ExecTrade, ExecTriggered, FillsEnd,
+    Index, IntakeReason, IntakeState, MassActionReport, MdLevel, MdReqId, Nanos,
+    NegotiationRejectCode, NotAppliedRange, PastFill, Price, Qty, ReportNo, RetransmitRejectCode,
+    SeqNo, SessionUuid, Stamp, SteeringReport, SymbolId, Term, TerminationCode,
 };
 
 /// The AggressorIndicator of an auction's fill in a FIX session, which only FIX gateways read.
@@ -211,6 +213,10 @@ pub enum ServerMessage<'a> {
         /// client.
         runs: TermRuns<'a>,
     },
+    /// TradeCaptureReport.
+    PastFill(PastFill),
+    /// TradeCaptureReportEnd.
+    FillsEnd(FillsEnd),
     /// A message that takes a server sequence number.
     Sequenced(Sequenced<'a>),
 }

@@ -1,5 +1,6 @@
 //! Notices: the reports of instruments, busts and memos, which need version 3 of the schema, and
-//! those of open orders, balances and transfers, which need version 4.
+//! those of open orders, balances and transfers, which need version 4. An instrument's status and a
+//! firm's limits need version 6.
 //!
 //! Inputs -> outputs: a report -> its frame; a frame -> a [`NoticeBody`], or its *stand-in*.
 //! Invariants: a client that cannot read a notice gets a stand-in with the same number: a
@@ -8,7 +9,7 @@
 
 use super::decode::{group, known, nothing_left, view, view_with_groups};
 use super::encode::put_with_group;
-use super::ledger;
+use super::{firm_queries, ledger};
 use crate::client::DecodeFault;
 use crate::frame::{
     FIRM_ORDERS_VERSION, Frame, NOTICES_VERSION, PRODUCTS_VERSION, RECEIVE_TIME_VERSION,
@@ -18,10 +19,10 @@ use crate::numbers::{Numbered, Numbers};
 use crate::template::{self as wire, Common, Template, TickRule};
 use gavel_types::{
     Account, Balance, BalancesEnd, BusinessReject, BusinessRejectReason, ClOrdId, Contract,
-    ExecBust, ExecId, InstrumentNotice, InstrumentsEnd, Listing, Memo, Name, Nanos, OpenOrder,
-    OpenOrdersEnd, OrderId, Price, Product, Qty, Report, ReportBody, SeqNo, SessionUuid, Side,
-    StpInstruction, SymbolId, TICK_ROWS_MAX, TickRow, TickTable, TimeInForce, TradingPhase,
-    TransferReport, TrdMatchId,
+    ExecBust, ExecId, InstrumentNotice, InstrumentStatus, InstrumentsEnd, LimitsInForce, Listing,
+    Memo, Name, Nanos, OpenOrder, OpenOrdersEnd, OrderId, Price, Product, Qty, Report, ReportBody,
+    SeqNo, SessionUuid, Side, StpInstruction, SymbolId, TICK_ROWS_MAX, TickRow, TickTable,
+    TimeInForce, TradingPhase, TransferReport, TrdMatchId,
 };
 
 /// ExecType (FIX tag 150) of a bust.
@@ -49,6 +50,10 @@ pub enum NoticeBody {
     BalancesEnd(BalancesEnd),
     /// TransferReport. Its `result` says whether the transfer was done.
     Transfer(TransferReport),
+    /// InstrumentStatus. The instrument's definition follows it.
+    Status(InstrumentStatus),
+    /// LimitsReport.
+    Limits(LimitsInForce),
 }
 
 /// True if the template is a notice's.
@@ -59,6 +64,11 @@ pub fn is_notice(template: u16) -> bool {
         || matches!(template, wire::OpenOrder::ID | wire::OpenOrdersEnd::ID)
         || (wire::TransferReport::ID..=wire::BalancesEnd::ID).contains(&template)
         || template == wire::ExecutionReportFundedTradeCancel::ID
+        || is_of_version_6(template)
+}
+
+pub(super) fn is_of_version_6(template: u16) -> bool {
+    matches!(template, wire::InstrumentStatus::ID | wire::LimitsReport::ID)
 }
 
 /// Decodes a notice's body. For its report number and stamps, call [`super::decode`].
@@ -92,6 +102,8 @@ pub fn decode_notice(frame: &Frame<'_>) -> Result<NoticeBody, DecodeFault> {
                 cursor: block.cursor.get(),
             }))
         }
+        wire::InstrumentStatus::ID => firm_queries::decode_status(frame).map(NoticeBody::Status),
+        wire::LimitsReport::ID => firm_queries::decode_limits(frame).map(NoticeBody::Limits),
         _ => ledger::decode(frame),
     }
 }
@@ -267,6 +279,11 @@ pub(super) fn encode(common: Common, parts: &[Report], out: &mut [u8]) -> usize 
                 cursor: it.cursor.into(),
             };
             put_as(FIRM_ORDERS_VERSION, &block, out)
+        }
+        ReportBody::InstrumentStatus(it) => firm_queries::encode_status(common, it, out),
+        ReportBody::Limits(_) => {
+            let limits = LimitsInForce::from_parts(parts).expect("a report is encoded whole");
+            firm_queries::encode_limits(common, &limits, out)
         }
         body => ledger::encode(common, body, out),
     }

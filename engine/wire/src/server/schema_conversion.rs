@@ -56,6 +56,11 @@ pub fn retell_with_receive_time(frame: &mut [u8]) -> usize {
 /// # Panics
 /// If there is no whole frame, or it would grow and there is no room.
 pub fn retell(frame: &mut [u8], numbers: Numbers) -> usize {
+    let (head, _) = Preamble::ref_from_prefix(frame).expect("a frame has a preamble");
+    let template = head.template.get();
+    if notice::is_of_version_6(template) {
+        notice::replace(frame, template);
+    }
     receive_time::remove(frame);
     convert(frame, numbers)
 }

@@ -104,6 +104,22 @@ block! {
     }
 }
 
+block! {
+    /// Entry of Limits: those of a session, an account or a firm.
+    LimitsEntry(50) {
+        order_qty_max: U64,
+        notional_max: U64,
+        position_max: U64,
+        price_collar: I64,
+        open_orders_max: U32,
+        order_rate: U32,
+        order_burst: U32,
+        duplicate_window: U32,
+        holder: u8,
+        is_blocked: u8,
+    }
+}
+
 impl From<Contract> for WireContract {
     fn from(it: Contract) -> Self {
         Self {

@@ -171,6 +171,7 @@ fn only_a_newer_client_may_send_extra_bytes() {
                     | ClientMessage::Memo(_)
                     | ClientMessage::Transfer(_)
                     | ClientMessage::Balances(_)
+                    | ClientMessage::Limits(_)
                     | ClientMessage::OpenOrders(_)
                     | ClientMessage::FirmCancel(_),
                 ) => {
@@ -197,6 +198,7 @@ fn a_block_that_is_too_short_is_refused_whatever_the_version() {
                     | ClientMessage::Memo(_)
                     | ClientMessage::Transfer(_)
                     | ClientMessage::Balances(_)
+                    | ClientMessage::Limits(_)
                     | ClientMessage::OpenOrders(_)
                     | ClientMessage::FirmCancel(_) => {
                         let missing = BusinessRejectReason::ConditionallyRequiredFieldMissing;
@@ -512,11 +514,11 @@ fn unknown_and_server_templates_from_a_client_are_refused() {
         match (template, decode_client(&frame)) {
             // The block is Negotiate's: too short for Establish, too long for the others.
             (1, outcome) => assert!(outcome.is_ok()),
-            (5 | 8 | 10 | 11 | 14 | 15, outcome) => {
+            (5 | 8 | 10 | 11 | 14 | 15 | 26, outcome) => {
                 assert_eq!(outcome, Err(DecodeFault::Size { template }));
             }
             (0..100, outcome) => assert_eq!(outcome, Err(DecodeFault::Template { template })),
-            (100..=108 | 130..=134 | 140 | 141 | 150 | 151, outcome) => {
+            (100..=109 | 130..=134 | 140 | 141 | 150 | 151 | 161, outcome) => {
                 assert_eq!(reason_of(outcome.unwrap()), BusinessRejectReason::Other);
             }
             (_, outcome) => {

@@ -245,6 +245,7 @@ fn judge(seen: &mut Seen, said: &ClientMessage, verdict: Verdict) {
             assert!(!is_application, "an application message is logged or ends the connection");
         }
         Verdict::Verify(_) => {}
+        Verdict::Fills(_) => assert!(seen.next.is_some(), "only a session asks for fills"),
         Verdict::Retransmit(request) => assert_eq!(request.uuid, samples::UUID),
         Verdict::RefuseNegotiate { .. } => {}
         Verdict::RefuseEstablish { code, .. } => {

@@ -138,7 +138,9 @@ fn retold(frame: &[u8], numbers: Numbers) -> Vec<u8> {
 #[test]
 fn converted_frames_equal_the_golden_bytes_of_the_other_version() {
     let mut compared = 0;
-    for (name, frame) in samples::server_frames() {
+    // The fills of the day are not stored, and only clients of version 6 ask for them.
+    let is_stored = |(name, _): &(&str, _)| !name.contains("TradeCaptureReport");
+    for (name, frame) in samples::server_frames().into_iter().filter(is_stored) {
         let early = retold(&frame, Numbers::Early);
         if let Some(golden) = bytes_of(1, name) {
             compared += 1;
@@ -159,7 +161,7 @@ fn converted_frames_equal_the_golden_bytes_of_the_other_version() {
 fn a_notice_decodes_and_older_clients_get_a_stand_in_with_its_number() {
     for (name, body, frame) in samples::notices::all() {
         assert_eq!(decode_notice(&split_server(&frame).unwrap().unwrap()), Ok(body), "{name}");
-        assert_eq!(retold(&frame, Numbers::WithOrders), frame, "{name}");
+        assert_eq!(retold(&frame, Numbers::WithOrders) == frame, name < "160", "{name}");
         let is_read_by_3 =
             retold(&frame, Numbers::WithNotices) == bytes_of(3, name).unwrap_or(frame.clone());
         assert_eq!(is_read_by_3, name < "140", "{name}");

@@ -232,6 +232,7 @@ fn every_enumeration_has_the_values_of_ours() {
         "MassActionScope" = MassActionScope,
         "MassActionResponse" = MassActionResponse,
         "TradingPhase" = TradingPhase,
+        "AuctionCause" = AuctionCause,
         "BandAction" = BandAction,
         "RiskScope" = RiskScope,
         "KillScope" = KillScope,
@@ -267,6 +268,7 @@ fn every_enumeration_has_the_values_of_ours() {
         "SubscriptionRequestType",
         plain(&[("Snapshot", b'0'), ("Subscribe", b'1'), ("Unsubscribe", b'2')]),
     );
+    ours.insert("Holder", plain(&[("Session", 0), ("Account", 1), ("Firm", 2)]));
     ours.insert("Flag", plain(&[("No", 0), ("Yes", 1)]));
     ours.insert("StatusRejReason", plain(&[("None", 120), ("UnknownOrder", 5)]));
     ours.insert("SideOrBoth", plain(&[("Both", 0), ("Buy", b'1'), ("Sell", b'2')]));

@@ -196,6 +196,10 @@ fn ordered(body: &Body<'_>) -> (&'static str, Value) {
             }),
         ),
         Body::Balances(b) => ("balances", balance_query(b)),
+        Body::Limits(b) => (
+            "limits",
+            json!({ "request_id": b.request_id, "symbol": b.symbol.0, "account": b.account.0 }),
+        ),
         Body::OpenOrders(b) => ("open_orders", selection(b)),
         Body::FirmCancel(b) => ("firm_cancel", selection(b)),
         other => steered(other),

@@ -15,9 +15,9 @@ use gavel_client::{
 };
 use gavel_types::{
     Account, BusinessReject, BusinessRejectReason, CancelOrder, ClOrdId, Contract, ExecId,
-    InstrumentNotice, MassActionResponse, MdLevel, Name, Nanos, OrderId, OrderState, Price,
-    Product, Qty, ReplaceOrder, ReportNo, SecurityMark, Settlement, Side, SymbolId, TimeInForce,
-    TrdMatchId,
+    InstrumentNotice, MassActionRejectReason, MassActionResponse, MdLevel, Name, Nanos, OrderId,
+    OrderState, Price, Product, Qty, ReplaceOrder, ReportNo, SecurityMark, Settlement, Side,
+    SymbolId, TimeInForce, TrdMatchId,
 };
 use gavel_venue::Amount;
 use std::collections::{BTreeMap, BTreeSet};
@@ -59,6 +59,8 @@ pub(super) struct Blotter {
     /// The executions that a resumed session receives before the list of instruments, without
     /// which their quantities cannot be shown. `None` once the list has come.
     early: Option<Vec<Reported>>,
+    /// When an earlier run last asked for the book. It has shown every fill up to then.
+    shown_until: Option<Nanos>,
     pub(super) settlements: Settlements,
     account: Account,
     /// Bids and asks, or why there are none.
@@ -90,6 +92,7 @@ impl Blotter {
             listed: Listed::default(),
             products: BTreeMap::new(),
             early: Some(Vec::new()),
+            shown_until: None,
             settlements: Settlements::default(),
             account,
             book: Err("waiting for the book".into()),
@@ -124,6 +127,13 @@ impl Blotter {
         }
         past.for_each(|notice| self.on_notice(&notice));
         self.notices.sort_by_key(|notice| notice.time);
+    }
+
+    /// Drops the session's past from the notices, but for the fills and busts that no earlier run
+    /// is known to have shown.
+    pub(super) fn keep_missed_fills(&mut self) {
+        let shown_until = self.shown_until;
+        self.notices.retain(|it| it.tone == Tone::Fill && it.time > shown_until);
     }
 
     /// The words that end a report about another instrument than the chosen one, as ` in ACME`.
@@ -325,6 +335,9 @@ impl Blotter {
 
     fn on_report(&mut self, report: &Sequenced<'_>) {
         let settlement = self.settlements.of(report);
+        if self.early.is_some() && matches!(report.body, SequencedBody::MarketData(_)) {
+            self.shown_until = Some(report.stamp.time);
+        }
         let (tone, text) = match &report.body {
             SequencedBody::MarketData(book) if book.symbol == self.symbol => {
                 self.book = Ok([book.bids, book.asks].map(|side| side.iter().collect()));
@@ -338,7 +351,13 @@ impl Blotter {
             }
             SequencedBody::BusinessReject(reject) => (Tone::Refusal, refused(reject)),
             SequencedBody::MassAction(done) if done.response == MassActionResponse::Rejected => {
-                (Tone::Refusal, format!("cancel all refused: {:?}", done.reject_reason))
+                let text = match done.reject_reason {
+                    MassActionRejectReason::None => {
+                        "nothing was canceled: no such live order".into()
+                    }
+                    reason => format!("cancel all refused: {reason:?}"),
+                };
+                (Tone::Refusal, text)
             }
             SequencedBody::MassAction(done) => {
                 (Tone::Plain, format!("orders canceled: {}", done.total_affected))

@@ -282,8 +282,7 @@ impl<'a> Desk<'a> {
 
 /// Runs the commands of standard input, each after the answer to the one before.
 fn run_script(desk: &mut Desk<'_>) -> Result<Outcome> {
-    // The history of a resumed session is not this script's output.
-    desk.blotter.notices.clear();
+    desk.blotter.keep_missed_fills();
     desk.blotter.last_trade = None;
     let lines = read_lines();
     let mut is_refused = false;

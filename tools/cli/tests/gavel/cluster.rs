@@ -51,7 +51,7 @@ fn up(dir: &Path, flags: &[&str]) -> Up {
 }
 
 /// Another node leads once `gavel cluster transfer` says so.
-fn hands_over(dir: &Path) {
+pub(crate) fn hands_over(dir: &Path) {
     let leader = || {
         let (status, report) = gavel_json(dir, &["cluster", "status", "nodes"]);
         let nodes = report["nodes"].as_array().unwrap();

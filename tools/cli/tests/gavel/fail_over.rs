@@ -1,7 +1,9 @@
 //! The client SDK on a real cluster: it is redirected to the primary, and follows a failover.
 
+use crate::cluster::hands_over;
+use crate::firm_orders::settle;
 use crate::place;
-use gavel_client::{Client, ClientConfig, Event, Follow, Limit, SequencedBody};
+use gavel_client::{Client, ClientConfig, Event, FirmOrders, Follow, Limit, SequencedBody};
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce};
 use std::net::SocketAddr;
@@ -74,4 +76,30 @@ fn a_client_that_knows_one_node_finds_every_primary() {
     println!("all was answered {:?} after the kill", killed.unwrap().elapsed());
     assert_eq!(accepted, (1..=200).collect::<Vec<_>>());
     assert!(standbys.contains(&client.address().unwrap()));
+}
+
+#[test]
+fn a_planned_handover_sets_off_no_cancel_on_disconnect() {
+    let dir = place();
+    let setup = ClusterSetup {
+        nodes: 3,
+        ack: "quorum".to_owned(),
+        dir: Some(dir.path().join("nodes")),
+        config: Some(dir.path().join("small.toml")),
+    };
+    let cluster = PrivateCluster::start_as(Path::new(env!("CARGO_BIN_EXE_gavel")), &setup).unwrap();
+    let config = ClientConfig::new(cluster.addrs()[0], SessionUuid([1; 16]));
+    let config = ClientConfig { addrs: cluster.addrs(), cod_type: 1, ..config };
+    let mut client = Client::connect_following(config, Follow::Any).unwrap();
+    client.read_notices();
+    assert!(client.poll_until(TIMEOUT, &mut |_| {}, Client::is_established).unwrap());
+    submit(&mut client, 1);
+    settle(&mut client);
+    let before = client.address();
+    std::thread::scope(|scope| {
+        scope.spawn(|| hands_over(dir.path()));
+        let has_moved = |it: &Client| it.is_established() && it.address() != before;
+        assert!(client.poll_until(TIMEOUT, &mut |_| {}, has_moved).unwrap());
+    });
+    assert_eq!(client.open_orders(FirmOrders::all(1), TIMEOUT, &mut |_| {}).unwrap().len(), 1);
 }

@@ -11,7 +11,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// Lists ETH-USD with the id 2. Account 1 gets 5 ETH, and account 2 gets 300 USD.
-fn fund(venue: &Venue) {
+pub(crate) fn fund(venue: &Venue) {
     for line in [
         "ledger asset add ETH --decimals 18",
         "ledger asset add USD --decimals 2",
@@ -27,12 +27,17 @@ pub(crate) fn usd(amount: &str) -> Amount {
     Amount::parse(amount, "USD").unwrap()
 }
 
-fn sign_on(venue: &Venue, node: SocketAddr, seed: u8, flags: &str) -> Client {
+/// Adds a key, and returns a client that has it and is not connected yet.
+pub(crate) fn with_key(venue: &Venue, node: SocketAddr, seed: u8, flags: &str) -> Client {
     let key = Key::from_seed(&[seed; 32]);
     let public = String::from_iter(key.public().map(|byte| format!("{byte:02x}")));
     venue.json(0, &format!("venue key add k{seed} --public-key {public} {flags} --admin data"));
     let config = ClientConfig::new(node, SessionUuid([seed; 16]));
-    let mut client = Client::connect(ClientConfig { key: Some(key), ..config }).unwrap();
+    Client::connect(ClientConfig { key: Some(key), ..config }).unwrap()
+}
+
+fn sign_on(venue: &Venue, node: SocketAddr, seed: u8, flags: &str) -> Client {
+    let mut client = with_key(venue, node, seed, flags);
     client.read_notices();
     assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());
     client

@@ -17,14 +17,16 @@ fn orders_are_entered_replaced_filled_and_cancelled_across_two_runs() {
 
     let (status, said) =
         trade_with(node.addr(), &resume, b"orders\nbuy 1 @ 2\ncancel 1\nr 2 6 101\n");
-    assert!(
-        said.starts_with("#1 buy 20 @ 100, 4 filled (symbol 1) ACME\n#2 sell 5 @ 101"),
-        "{said}"
-    );
+    let missed = "#1 trade     bought 4 @ 100, 16 left\n";
+    let orders = "#1 buy 20 @ 100, 4 filled (symbol 1) ACME\n#2 sell 5 @ 101";
+    assert!(said.starts_with(&format!("{missed}{orders}")), "{said}");
     assert!(said.contains("#3 new") && said.contains("#1 canceled"), "{said}");
     assert!(status == 2 && said.contains("line 4: #2 is from an earlier run"), "{said}");
     let (status, said) = trade_with(node.addr(), &resume, b"cancel all\nbook\n");
     assert!(status == 0 && said.contains("canceled: 2") && said.contains("empty"), "{said}");
+    assert!(!said.contains("bought"), "a fill is shown once: {said}");
+    let (status, said) = trade_with(node.addr(), &[], b"firm cancel 4294967296\n");
+    assert!(status == 1 && said.contains("no such live order"), "{said}");
 }
 
 #[test]

@@ -12,7 +12,8 @@ const THROTTLED_WAIT: Duration = Duration::from_millis(20);
 
 impl Client {
     /// Queues a cancel of these orders. Its answer is an OrderMassActionReport with their number.
-    /// Each order's own session gets its Canceled.
+    /// Each order's own session gets its Canceled. If one order is named and none is cancelled, the
+    /// report's response is Rejected.
     ///
     /// # Errors
     /// [`SubmitError`]: the request was not queued.

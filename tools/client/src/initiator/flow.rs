@@ -32,6 +32,8 @@ impl Initiator {
                 Ok(())
             }
             ServerMessage::UnsequencedHeartbeat => Ok(()),
+            ServerMessage::PastFill(fill) => self.past_fills.on_fill(fill),
+            ServerMessage::FillsEnd(end) => self.past_fills.on_end(now.mono, end),
             ServerMessage::Retransmission { uuid, timestamp, next, count } => {
                 self.check_resend(*uuid, *timestamp)?;
                 if self.inflow.on_granted(now.mono, *next, *count) {
@@ -132,6 +134,9 @@ impl Initiator {
                     product,
                     settlement: frame.and_then(|it| server::decode_settlement(&it)),
                 });
+                if self.marks_notices {
+                    sink(Event::Report(*report));
+                }
             }
             None => {
                 if let (Some(kept), SequencedBody::Trade(_)) = (&self.settlements, &report.body) {

@@ -10,8 +10,8 @@ use gavel_types::{
     AckRule, EstablishmentRejectCode, FlowType, Nanos, ReportNo, SeqNo, SessionUuid,
 };
 use gavel_wire::client::{
-    Credentials, Establish, Negotiate, encode_ack_rule_request, encode_establish, encode_negotiate,
-    encode_sequence,
+    Credentials, Establish, Negotiate, encode_ack_rule_request, encode_establish,
+    encode_memory_request, encode_negotiate, encode_sequence,
 };
 use gavel_wire::credentials::Signed;
 use gavel_wire::frame::{
@@ -22,13 +22,18 @@ use gavel_wire::server::{EstablishmentAck, EstablishmentReject};
 /// Most Sequence messages on the way to the engine's number. They fit the send buffer.
 const JUMPS_MAX: usize = 2_048;
 
-/// Encodes Establish, preceded by an AckRuleRequest if a rule is required.
+/// Encodes Establish, preceded by an AckRuleRequest if a rule is required. A client of version 6
+/// that requires none accepts the rule `memory`, and has to say so.
 pub(super) fn encode_opening(
     (rule, version): (Option<AckRule>, u16),
     message: &Establish,
     out: &mut [u8],
 ) -> usize {
-    let before = rule.map_or(0, |rule| encode_ack_rule_request(rule, out));
+    let before = match rule {
+        Some(rule) => encode_ack_rule_request(rule, out),
+        None if version > MEMORY_VERSION => encode_memory_request(out),
+        None => 0,
+    };
     let bytes = encode_establish(message, &mut out[before..]);
     set_version(&mut out[before..], version);
     before + bytes
@@ -76,10 +81,25 @@ impl Initiator {
         self.notices.as_mut()?.pop_front()
     }
 
+    /// The oldest notice that has arrived and was not taken.
+    pub(crate) fn next_notice(&self) -> Option<&crate::Notice> {
+        self.notices.as_ref()?.front()
+    }
+
+    /// Makes room for so many notices, so that their queue need not grow.
+    pub(crate) fn reserve_notices(&mut self, count: usize) {
+        self.notices.get_or_insert_default().reserve(count);
+    }
+
+    /// Says whether the sink also gets the stand-in of each notice that is queued.
+    pub(crate) fn mark_notices(&mut self, is_on: bool) {
+        self.marks_notices = is_on;
+    }
+
     /// The acknowledgement rule and the schema version that this client's Establish asks for.
     pub(super) fn terms(&self) -> (Option<AckRule>, u16) {
         if self.receive_times.is_some() {
-            // This version accepts the rule `memory`, unless the client asks for a disk.
+            // A node of release 0.4 takes this version as consent to the rule `memory`.
             let weakest = (!self.accepts_memory).then_some(AckRule::Local);
             return (self.ack_rule.or(weakest), RECEIVE_TIME_VERSION);
         }
@@ -269,7 +289,7 @@ impl Initiator {
         ack: &EstablishmentAck<'_>,
         sink: &mut impl FnMut(Event<'_>),
     ) -> Result<(), Close> {
-        // Establish itself skips the numbers below `asked` that the engine has not seen.
+        // The numbers below `asked` that the engine has not seen are skipped.
         let expected = ack.expected_seq.max(asked);
         if self.is_shared {
             self.take_over(expected, ack.next_number);
@@ -307,6 +327,8 @@ impl Initiator {
         }
         let resent = self.pending.sent() as u64;
         self.pending.rewind();
+        self.withdrawal.apply(&mut self.pending, now.utc);
+        self.past_fills.on_established(self.hearsay.serves);
         self.standing = Standing::Known;
         self.state = State::Established { keepalive_ns: ns(ack.keepalive_ms) };
         self.counters.established += 1;
@@ -314,7 +336,9 @@ impl Initiator {
         for step in (asked.0..expected.0).step_by(GAP_MAX as usize).skip(1).take(JUMPS_MAX) {
             self.say(now, |out| encode_sequence(SeqNo(step), out));
         }
-        if expected != asked {
+        // From version 6 on, Establish skips no number by itself.
+        let must_skip = self.receive_times.is_some() && ack.expected_seq < asked;
+        if expected != asked || must_skip {
             self.say(now, |out| encode_sequence(expected, out));
         }
         sink(Event::Established(Established {

@@ -2,10 +2,11 @@
 
 use super::finish::Finish;
 use super::{Initiator, Standing, State};
-use crate::answer::Request;
+use crate::answer::{Request, RequestKind};
 use crate::event::SubmitError;
-use gavel_types::{Memo, Nanos, SeqNo};
-use gavel_wire::client::{Application, encode_memo};
+use gavel_types::{LimitsQuery, Memo, Nanos, SeqNo};
+use gavel_wire::client::{Application, encode_limits, encode_memo};
+use std::time::Duration;
 
 impl Initiator {
     /// Queues a message and returns its sequence number.
@@ -25,6 +26,25 @@ impl Initiator {
     /// [`SubmitError`]: the memo was not queued.
     pub fn submit_memo(&mut self, memo: &Memo) -> Result<SeqNo, SubmitError> {
         self.submit_encoded(Request::MEMO, |out| encode_memo(memo, out))
+    }
+
+    /// As [`Client::ask_limits`](crate::Client::ask_limits).
+    ///
+    /// # Errors
+    /// [`SubmitError`]: the request was not queued.
+    pub fn ask_limits(&mut self, asked: LimitsQuery) -> Result<SeqNo, SubmitError> {
+        let request = Request { kind: RequestKind::Limits, name: asked.request_id };
+        self.submit_encoded(request, |out| encode_limits(&asked, out))
+    }
+
+    /// As [`Client::send_cancelled_orders`](crate::Client::send_cancelled_orders).
+    pub fn send_cancelled_orders(&mut self) {
+        self.withdrawal.if_cancelled = false;
+    }
+
+    /// As [`Client::limit_order_age`](crate::Client::limit_order_age).
+    pub fn limit_order_age(&mut self, age_max: Duration) {
+        self.withdrawal.age_max = Some(age_max);
     }
 
     pub(super) fn submit_encoded(

@@ -49,6 +49,7 @@ struct World {
 impl World {
     fn new(config: ClientConfig) -> Self {
         let mut client = ClientSide::new(&config);
+        client.initiator.send_cancelled_orders();
         let mut engine = Engine::new();
         engine.connect();
         client.connect();

@@ -18,4 +18,5 @@ mod rollbacks;
 mod rules;
 mod scripted;
 mod shared;
+mod stale_orders;
 mod subscriber;

@@ -131,6 +131,8 @@ impl Flow {
     fn consumes(&mut self, at: usize, report: &Sequenced<'_>, routes: &mut Routes) -> bool {
         let reject = match report.body {
             SequencedBody::BusinessReject(it) => Some((it.reason, it.ref_tag)),
+            // It stands for the answer to one order that the client has withdrawn.
+            SequencedBody::NotApplied(_) => None,
             body if !is_answer(&body) => return hold(at, report, routes),
             _ => None,
         };

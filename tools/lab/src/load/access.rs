@@ -46,6 +46,8 @@ impl Access {
         adjust(&mut config);
         let mut client =
             Client::connect_following(config, follow).context("cannot create a client")?;
+        // Scripts and generated flows are judged by what every one of their messages does.
+        client.send_cancelled_orders();
         if self.accepts_memory {
             client.accept_memory();
         } else if !self.accounts.is_empty() {

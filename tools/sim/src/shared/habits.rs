@@ -43,6 +43,8 @@ impl Habits {
     #[must_use]
     pub fn initiator(&self, client: usize, config: &ClientConfig) -> Initiator {
         let mut initiator = Initiator::new(config);
+        // The checkers expect the log to have each request that a client has made.
+        initiator.send_cancelled_orders();
         if self.reads_notices {
             initiator.read_notices();
         }

@@ -11,10 +11,10 @@ use gavel_contract::{
     SymbolState, VenueMachine,
 };
 use gavel_types::{
-    Account, Body, CancelReason, Command, Event, ExecId, FirmId, LogRecord, Nanos, NewOrder,
-    OpenOrder, OrderId, OrderSelection, Participant, Price, Product, Qty, QuotaEntry, Regime,
-    ReplaceOrder, Report, ReportBody, SessionSlot, Side, Stamp, SteeringResult, SymbolId,
-    TrdMatchId, VenueLimits,
+    Account, Body, CancelReason, Command, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce,
+    LogRecord, Nanos, NewOrder, OpenOrder, OrderId, OrderSelection, Participant, Price, Product,
+    Qty, QuotaEntry, Regime, ReplaceOrder, Report, ReportBody, SessionSlot, Side, Stamp,
+    SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 use std::cell::Cell;
 
@@ -99,18 +99,22 @@ impl<O: Outbox> Outbox for Leaky<'_, O> {
     }
 
     fn push(&mut self, report: Report) {
+        self.out.push(report);
+    }
+
+    fn fill(&mut self, report: Report, account: Account) {
         let spoiled = match report.parse() {
             Ok(ReportBody::Trade(exec))
                 if exec.last_qty.0 > 1 && self.index.is_multiple_of(SPOILED_ONE_IN) =>
             {
                 let mut exec = *exec;
                 exec.last_qty.0 -= 1;
-                let number = report.number;
-                Report { number, ..Report::exec_trade(report.stamp, report.session, &exec) }
+                let body = Report::exec_trade(report.stamp, report.session, &exec).body;
+                Report { body, ..report }
             }
             _ => report,
         };
-        self.out.push(spoiled);
+        self.out.fill(spoiled, account);
     }
 }
 
@@ -254,8 +258,13 @@ impl SessionOrders for SimBook {
         self.book.all_live_orders()
     }
 
-    fn set_participant(&mut self, session: SessionSlot, participant: Participant) {
-        self.book.set_participant(session, participant);
+    fn set_participant(
+        &mut self,
+        session: SessionSlot,
+        participant: Participant,
+        may_have_foreign_orders: bool,
+    ) {
+        self.book.set_participant(session, participant, may_have_foreign_orders);
     }
 
     fn used_order_slots(&self) -> u32 {
@@ -330,6 +339,19 @@ impl VenueMachine for SimBook {
 
     fn symbol_state(&self, symbol: SymbolId) -> Option<SymbolState> {
         self.book.symbol_state(symbol)
+    }
+
+    fn instrument_status(&self, symbol: SymbolId) -> Option<InstrumentStatus> {
+        self.book.instrument_status(symbol)
+    }
+
+    fn limits_in_force(
+        &self,
+        session: SessionSlot,
+        account: Account,
+        symbol: SymbolId,
+    ) -> Option<LimitsInForce> {
+        self.book.limits_in_force(session, account, symbol)
     }
 
     fn made_for(&self) -> VenueLimits {

@@ -100,7 +100,7 @@ fn a_replaced_cl_ord_id_still_finds_the_order<M: Subject>() {
     for name in [1, 2, 3] {
         assert_eq!(ask(&mut harness, A, status(name, Side::Buy)), format!("{name} New 0/8 left 8"));
     }
-    assert_eq!(harness.cancel(A, cancel_of(9, 1, Side::Buy)), ["A refused 9 UnknownOrder"]);
+    assert_eq!(harness.replace(A, replace_of(9, 1, 8, 99)), ["A refused 9 UnknownOrder"]);
     harness.enter(B, sell(2, 8, 101));
     for name in [1, 2, 3] {
         assert_eq!(

@@ -22,6 +22,25 @@ fn requests_name_an_order_of_their_session<M: Subject>() {
     assert_eq!(harness.cancel(A, cancel), ["A refused 9 TooLateToCancel"]);
 }
 
+fn a_cancel_behind_a_replace_finds_the_order_by_its_former_id<M: Subject>() {
+    let mut harness = Harness::<M>::new();
+    harness.rest(&[(A, buy(1, 5, 100))]);
+    harness.replace(A, replace_of(2, 1, 5, 99));
+    harness.replace(A, replace_of(3, 2, 5, 98));
+    assert_eq!(harness.cancel(B, cancel_of(9, 1, Side::Buy)), ["B refused 9 UnknownOrder"]);
+    assert!(harness.replace(A, replace_of(4, 1, 5, 97))[0].starts_with("A refused 4"));
+    assert_eq!(harness.cancel(A, cancel_of(9, 1, Side::Buy)), ["A canceled 3 Requested by 9"]);
+    assert_eq!(harness.depth(), []);
+}
+
+fn an_auction_refuses_to_replace_an_order_that_it_would_not_accept<M: Subject>() {
+    let mut harness = Harness::<M>::new();
+    harness.rest(&[(A, post_only(buy(1, 5, 100))), (B, sell(1, 5, 110))]);
+    harness.phase(PreOpen, None);
+    assert_eq!(harness.replace(A, replace_of(2, 1, 5, 110)), ["A refused 2 ExchangeClosed"]);
+    assert_eq!(harness.replace(A, replace_of(2, 1, 4, 100)), ["A replaced 2 4@100 was 1 left 4"]);
+}
+
 fn a_reduce_takes_hidden_quantity_first_and_keeps_the_place<M: Subject>() {
     let mut harness = Harness::<M>::new();
     harness.rest(&[(A, iceberg(buy(1, 10, 100), 4)), (B, buy(1, 5, 100))]);
@@ -249,6 +268,8 @@ fn a_replace_keeps_the_entry_order<M: Subject>() {
 
 examples!(
     requests_name_an_order_of_their_session,
+    a_cancel_behind_a_replace_finds_the_order_by_its_former_id,
+    an_auction_refuses_to_replace_an_order_that_it_would_not_accept,
     a_reduce_takes_hidden_quantity_first_and_keeps_the_place,
     keeping_priority,
     a_decrease_takes_hidden_quantity_first,

@@ -1,5 +1,6 @@
 //! A sample message for every template, their frames, and helpers to re-encode decoded messages.
 
+pub(crate) mod firm_queries;
 pub(crate) mod ledger;
 pub(crate) mod notices;
 
@@ -508,6 +509,8 @@ pub(crate) fn client_frame(message: &ClientMessage, transact_time: Nanos) -> Opt
         ClientMessage::FirmCancel(asked) => client::encode_firm_cancel(asked, out),
         ClientMessage::Transfer(asked) => client::encode_transfer(asked, out),
         ClientMessage::Balances(asked) => client::encode_balances(asked, out),
+        ClientMessage::Limits(asked) => client::encode_limits(asked, out),
+        ClientMessage::Fills(asked) => client::encode_fills(asked, out),
         ClientMessage::UnsequencedHeartbeat => client::encode_unsequenced_heartbeat(out),
         ClientMessage::RetransmitRequest(request) => {
             client::encode_retransmit_request(request, out)
@@ -554,6 +557,9 @@ pub(crate) fn client_messages() -> Vec<(&'static str, ClientMessage)> {
         ("141_FirmCancelRequest", ClientMessage::FirmCancel(notices::selection(0))),
         ("150_TransferRequest", ClientMessage::Transfer(ledger::transfer())),
         ("151_BalanceRequest", ClientMessage::Balances(ledger::QUERY)),
+        ("161_LimitsRequest", ClientMessage::Limits(firm_queries::LIMITS)),
+        ("026_TradeCaptureReportRequest", ClientMessage::Fills(firm_queries::FILLS)),
+        ("109_SecurityMassStatusRequest", application(A::MarketData(firm_queries::statuses()))),
         ("130_SecurityDefinitionRequest", application(A::DefineSymbol(define_symbol()))),
         ("131_SecurityStatusRequest", application(A::SetPhase(set_phase()))),
         ("132_PriceBandsRequest", application(A::SetBands(set_bands()))),
@@ -610,6 +616,8 @@ pub(crate) fn session_frames() -> Vec<(&'static str, Vec<u8>)> {
             frame(&|out| server::establishment_reject(&unbound, &RUNS, out)),
         ),
         ("016_FinishedReceiving", frame(&|out| server::finished_receiving(&finished, out))),
+        ("027_TradeCaptureReport", frame(&|out| server::past_fill(&firm_queries::fill(), out))),
+        ("028_TradeCaptureReportEnd", frame(&|out| server::fills_end(&firm_queries::END, out))),
         ("022_Challenge", frame(&|out| server::challenge(&[0x5A; 32], out))),
         ("008_Sequence_server", frame(&|out| server::sequence(ReportNo(10), out))),
         (
@@ -733,6 +741,8 @@ pub(crate) fn server_frame(message: &ServerMessage<'_>) -> Vec<u8> {
     use ServerMessage as M;
     let conn = ConnId(0);
     framed(MAX_SERVER_FRAME_BYTES, |out| match *message {
+        M::PastFill(fill) => server::past_fill(&fill, out),
+        M::FillsEnd(end) => server::fills_end(&end, out),
         M::NegotiationResponse { uuid, timestamp } => {
             server::negotiation_response(&negotiated(uuid, timestamp), out)
         }

@@ -131,5 +131,9 @@ pub(crate) fn all() -> Vec<(&'static str, NoticeBody, Vec<u8>)> {
             frame(Report::open_orders_end(stamp, slot, &page)),
         ),
     ];
-    older.into_iter().chain(super::ledger::notices()).collect()
+    older
+        .into_iter()
+        .chain(super::ledger::notices())
+        .chain(super::firm_queries::notices())
+        .collect()
 }

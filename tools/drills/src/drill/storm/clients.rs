@@ -39,7 +39,8 @@ pub(super) fn trade(
     let mut random = Random::new(args.seed);
     for _ in 0..SESSIONS {
         let config = ClientConfig::new(addrs[0], crate::session::new_uuid());
-        let client = Client::connect(ClientConfig { addrs: addrs.to_vec(), ..config })?;
+        let mut client = Client::connect(ClientConfig { addrs: addrs.to_vec(), ..config })?;
+        client.send_cancelled_orders();
         traders.push(Trader { client, session: Session::default(), quiet_ns: 0 });
     }
     let mut due = Instant::now();

@@ -256,6 +256,8 @@ fn unsequenced(message: &ServerMessage<'_>) -> &'static str {
         ServerMessage::Redirect { .. } => "Redirect",
         ServerMessage::NewLeader { .. } => "NewLeaderEvent",
         ServerMessage::UnsequencedHeartbeat => "UnsequencedHeartbeat",
+        ServerMessage::PastFill(_) => "TradeCaptureReport",
+        ServerMessage::FillsEnd(_) => "TradeCaptureReportEnd",
         ServerMessage::Sequenced(report) => sequenced(&report.body),
     }
 }

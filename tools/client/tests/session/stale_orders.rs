@@ -1,0 +1,93 @@
+//! What the client sends of the messages that have waited through an outage.
+
+use crate::client_side::{ClientSide, SeenEvent, cancel, config, order};
+use crate::engine::Engine;
+use gavel_client::{Application, DisconnectReason, MassCancel};
+use gavel_types::{ClOrdId, NewOrder, OrderId, Price, ReplaceOrder, Side};
+use std::time::Duration;
+
+/// Passes bytes both ways until all is answered, and returns the reports in words.
+fn settle(client: &mut ClientSide, engine: &mut Engine) -> Vec<String> {
+    for _ in 0..8 {
+        client.initiator.fill(client.now);
+        let bytes = client.initiator.transmit().to_vec();
+        client.initiator.on_sent(bytes.len());
+        engine.receive(&bytes);
+        client.receive(&engine.transmit(usize::MAX)).unwrap();
+    }
+    assert!(client.initiator.is_established() && client.initiator.in_flight() == 0);
+    let words = |event| match event {
+        SeenEvent::Report { what, .. } => Some(what),
+        _ => None,
+    };
+    client.events().into_iter().filter_map(words).collect()
+}
+
+/// The reports of these messages, which are submitted in an outage while order 1 rests.
+fn after_outage(prepare: impl FnOnce(&mut ClientSide), messages: &[Application]) -> Vec<String> {
+    let mut client = ClientSide::new(&config());
+    let mut engine = Engine::new();
+    engine.connect();
+    client.connect();
+    settle(&mut client, &mut engine);
+    client.submit(&order(1));
+    assert_eq!(settle(&mut client, &mut engine), ["new 1"]);
+    client.disconnect(DisconnectReason::PeerClosed);
+    messages.iter().for_each(|message| _ = client.submit(message));
+    prepare(&mut client);
+    engine.connect();
+    client.connect();
+    settle(&mut client, &mut engine)
+}
+
+fn replace(id: u64, orig: u64) -> Application {
+    let Application::NewOrder(NewOrder { qty, symbol, side, time_in_force, .. }) = order(1) else {
+        unreachable!()
+    };
+    Application::Replace(ReplaceOrder {
+        cl_ord_id: ClOrdId(id),
+        orig_cl_ord_id: ClOrdId(orig),
+        order_id: OrderId(0),
+        price: Price(1_004),
+        qty,
+        symbol,
+        side,
+        time_in_force,
+        exec_inst: 0,
+        reserved: 0,
+        stop_px: Price(0),
+    })
+}
+
+#[test]
+fn an_order_that_is_cancelled_in_an_outage_is_never_entered() {
+    let messages = [order(2), order(5), cancel(20, 2)];
+    assert_eq!(after_outage(|_| {}, &messages), ["not applied 2+1", "new 5", "cancel reject 20"]);
+    let sends_all = |client: &mut ClientSide| client.initiator.send_cancelled_orders();
+    assert_eq!(after_outage(sends_all, &messages), ["new 2", "new 5", "canceled 20"]);
+}
+
+#[test]
+fn a_cancel_of_a_withdrawn_replace_ends_the_order_at_its_old_price() {
+    let reports = after_outage(|_| {}, &[replace(7, 1), replace(10, 7), cancel(20, 10)]);
+    assert_eq!(reports, ["not applied 2+1", "not applied 3+1", "canceled 20"]);
+}
+
+#[test]
+fn a_mass_cancel_withdraws_only_the_earlier_orders_in_its_scope() {
+    let buys = MassCancel { side: Some(Side::Buy), ..MassCancel::all(ClOrdId(20)) }.into();
+    let reports = after_outage(|_| {}, &[order(2), order(9), buys, order(5)]);
+    assert_eq!(reports[..2], ["not applied 2+1", "new 9"]);
+    assert_eq!(reports.last().unwrap(), "new 5");
+}
+
+#[test]
+fn an_order_that_has_waited_too_long_is_withdrawn_and_a_cancel_never() {
+    let waits = |client: &mut ClientSide| {
+        client.initiator.limit_order_age(Duration::from_secs(1));
+        client.now.utc.0 += 2_000_000_000;
+        client.submit(&order(5));
+    };
+    let reports = after_outage(waits, &[order(2), cancel(20, 1)]);
+    assert_eq!(reports, ["not applied 2+1", "canceled 20", "new 5"]);
+}
