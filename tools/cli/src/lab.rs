@@ -4,7 +4,7 @@ use crate::directory::Connection;
 use crate::outcome::Outcome;
 use anyhow::Result;
 use gavel_drills::directory::{bench, scale};
-use gavel_drills::{cases, demo, drill, replay};
+use gavel_drills::{cases, certify, demo, drill, replay};
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum LabVerb {
@@ -15,6 +15,8 @@ pub(crate) enum LabVerb {
     Drill(drill::DrillVerb),
     /// Replay a recorded day through a real session, and check every fill and every book.
     Replay(replay::ReplayArgs),
+    /// Test a firm's own client against a private venue, and print a checklist.
+    Certify(certify::CertifyArgs),
     /// Run files of matching test cases against the order book and its reference implementation.
     Cases(cases::CasesArgs),
     /// Measure reads or writes of a directory or of etcd. It writes keys under /bench/.
@@ -38,6 +40,7 @@ pub(crate) fn run(verb: &LabVerb) -> Result<Outcome> {
         LabVerb::Demo(args) => return demo::run(args),
         LabVerb::Drill(verb) => return drill::run(verb),
         LabVerb::Replay(args) => return replay::run(args),
+        LabVerb::Certify(args) => return certify::run(args),
         LabVerb::Cases(args) => return cases::run(args),
         LabVerb::DirectoryBench { args, connection } => {
             (connection, bench::run(args, &connection.config()?)?)

@@ -1,5 +1,5 @@
-//! The verbs of `gavel` that test and measure: demonstrations, drills, replay and matching cases,
-//! and local clusters to try things on.
+//! The verbs of `gavel` that test and measure: demonstrations, drills, replay, matching cases,
+//! the certification of clients, and local clusters to try things on.
 //!
 //! Inputs -> outputs: a verb's arguments -> a report on standard output, and an outcome.
 //! Invariants: checks rest on what clients received. With `--json` the report is one line.
@@ -8,6 +8,7 @@
 #![forbid(unsafe_code)]
 
 pub mod cases;
+pub mod certify;
 pub mod demo;
 pub mod directory;
 pub mod drill;
