@@ -69,6 +69,8 @@ ANSWERS = {
     "OrderStatusRequest": "ExecutionReportStatus",
     "MarketDataRequest": "MarketDataSnapshotFullRefresh",
     "SecurityListRequest": "SecurityListEnd",
+    "SecurityMassStatusRequest": "SecurityListEnd",
+    "LimitsRequest": "LimitsReport",
     "Memo": "MemoReport",
     "OpenOrdersRequest": "OpenOrdersEnd",
     "TransferRequest": "TransferReport",

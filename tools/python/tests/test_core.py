@@ -443,9 +443,11 @@ def test_a_replaced_history_is_named_once(term: int) -> None:
 
 
 @pytest.mark.parametrize(
-    ("ack", "first"), [(None, m.AckRuleRequest), (m.AckRule.MEMORY, m.Establish)]
+    ("ack", "asked"), [(None, m.AckRule.LOCAL), (m.AckRule.MEMORY, m.AckRule.MEMORY)]
 )
-def test_a_session_asks_for_a_disk_unless_it_accepts_memory(ack: m.AckRule, first: type) -> None:
+def test_a_session_asks_for_a_disk_unless_it_accepts_memory(
+    ack: m.AckRule, asked: m.AckRule
+) -> None:
     stage = Stage(A, ack=ack)
     _, frames = stage.session.inquire(stage.now, bytes(32))
-    assert isinstance(m.SCHEMA.take(bytearray(frames)), first)
+    assert m.SCHEMA.take(bytearray(frames)) == m.AckRuleRequest(ack_rule=asked)

@@ -16,6 +16,7 @@ from gavel.desk import (
     NAMES_PAUSE_S,
     NAMES_TRIES,
     NO_ANSWER,
+    NO_FILLS,
     NO_ROOM,
     NOT_FINISHED,
     Desk,
@@ -35,13 +36,15 @@ from gavel.events import Done, Event, Request
 from gavel.listing import THROTTLE_PAUSE_S, Entry, Listing, is_throttled, of_balances, of_orders
 from gavel.messages import (
     BalanceReport,
+    InstrumentStatus,
     OpenOrder,
     OpenOrdersRequest,
     Report,
+    TradeCaptureReport,
     TransferReport,
     TransferRequest,
 )
-from gavel.orders import Instrument, list_instruments
+from gavel.orders import Instrument, list_instruments, list_statuses
 from gavel.process import exit_by
 
 _Turns = deque[asyncio.Future[None]]
@@ -141,6 +144,20 @@ class AsyncClient(Desk):
         if self._must_ask(name):
             await self.instruments(timeout)
         return self._known(name)
+
+    async def instrument_status(
+        self, instrument: Instrument, timeout: float | None = None
+    ) -> InstrumentStatus:
+        """An instrument's bands, reference and last price, and the cause of its auction."""
+        await self.request(list_statuses(instrument), timeout)
+        return self._status(instrument)
+
+    async def fills(self, timeout: float | None = None) -> list[TradeCaptureReport]:
+        """The fills that all of the firm's sessions have had in the current trading day."""
+        wanted = self._ask_fills()
+        return in_time(
+            await self._driver.until(lambda: self._poll_fills(wanted), timeout), NO_FILLS
+        )
 
     async def open_orders(
         self, selection: OpenOrdersRequest | None = None, timeout: float | None = None

@@ -11,6 +11,7 @@ from gavel.desk import (
     NAMES_PAUSE_S,
     NAMES_TRIES,
     NO_ANSWER,
+    NO_FILLS,
     NO_ROOM,
     NOT_FINISHED,
     Desk,
@@ -22,13 +23,15 @@ from gavel.events import Done, Event, Request
 from gavel.listing import THROTTLE_PAUSE_S, Entry, Listing, is_throttled, of_balances, of_orders
 from gavel.messages import (
     BalanceReport,
+    InstrumentStatus,
     OpenOrder,
     OpenOrdersRequest,
     Report,
+    TradeCaptureReport,
     TransferReport,
     TransferRequest,
 )
-from gavel.orders import Instrument, list_instruments
+from gavel.orders import Instrument, list_instruments, list_statuses
 from gavel.process import exit_by
 
 
@@ -105,6 +108,18 @@ class Client(Desk):
         if self._must_ask(name):
             self.instruments(timeout)
         return self._known(name)
+
+    def instrument_status(
+        self, instrument: Instrument, timeout: float | None = None
+    ) -> InstrumentStatus:
+        """An instrument's bands, reference and last price, and the cause of its auction."""
+        self.request(list_statuses(instrument), timeout)
+        return self._status(instrument)
+
+    def fills(self, timeout: float | None = None) -> list[TradeCaptureReport]:
+        """The fills that all of the firm's sessions have had in the current trading day."""
+        wanted = self._ask_fills()
+        return in_time(self._driver.wait(lambda: self._poll_fills(wanted), timeout), NO_FILLS)
 
     def open_orders(
         self, selection: OpenOrdersRequest | None = None, timeout: float | None = None

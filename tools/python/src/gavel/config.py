@@ -1,5 +1,6 @@
 """A client's options, and the checkpoint from which it resumes after a restart."""
 
+import math
 import struct
 import uuid
 from dataclasses import dataclass, field
@@ -76,10 +77,14 @@ class Options:
     history_max: int = 65_536
     # The most events that the application may leave unread.
     unread_max: int = 1_048_576
+    # When a connection is back, the client withdraws each order or replace that has not reached the
+    # venue, if a later request cancels it or if it is older than `order_age_max_s`.
+    send_cancelled_orders: bool = False
+    order_age_max_s: float = math.inf
 
     def __post_init__(self) -> None:
         times = ("keepalive_s", "answer_timeout_s", "connect_timeout_s", "give_up_after_s")
-        for name in (*times, "in_flight_max", "history_max", "unread_max"):
+        for name in (*times, "in_flight_max", "history_max", "unread_max", "order_age_max_s"):
             if not getattr(self, name) > 0:
                 raise ValueError(f"{name} must be above 0")
         for name in (*times, "cancel_window_s"):

@@ -15,6 +15,7 @@ from gavel.config import Checkpoint, Mark, Options, session_id
 from gavel.core.answers import is_cancel, refusal
 from gavel.core.connector import Connector
 from gavel.core.link import CLOSED
+from gavel.core.past_fills import PastFills
 from gavel.driver import Driver
 from gavel.errors import (
     AnswerLostError,
@@ -25,7 +26,7 @@ from gavel.errors import (
     WaitTimeoutError,
 )
 from gavel.events import Event, Request, RolledBack
-from gavel.orders import Instrument, list_instruments
+from gavel.orders import Instrument, list_instruments, next_id
 from gavel.rejects import explain, outdated
 
 T = TypeVar("T")
@@ -178,6 +179,29 @@ class Desk:
             self._session.is_finishing = True
         return None
 
+    def _ask_fills(self) -> PastFills:
+        wanted = PastFills(next_id())
+        with self._driver.lock:
+            self._session.fills.append(wanted)
+        return wanted
+
+    def _poll_fills(self, wanted: PastFills) -> list[m.TradeCaptureReport] | None:
+        if wanted.is_done and wanted.has_gap:
+            raise LookupError("the node lacks some of the day's trades: ask the venue for them")
+        if wanted.is_done:
+            return wanted.fills
+        self._check()
+        if self._session.fills[0] is wanted and not wanted.due and self._connector.address:
+            self._driver.kick()
+        return None
+
+    def _status(self, instrument: Instrument) -> m.InstrumentStatus:
+        with self._driver.lock:
+            found = self._session.catalog.statuses.get(instrument.id)
+        if not found:
+            raise LookupError(f"the venue has no instrument {instrument.id}")
+        return found
+
     def _listed(self) -> list[Instrument]:
         """The instruments whose definitions the session has received."""
         with self._driver.lock:
@@ -217,3 +241,4 @@ def in_time(result: T | None, missed: str, request: Request | None = None) -> T:
 NO_ROOM = "the request was not submitted in time, and is not sent"
 NO_ANSWER = "no answer came in time. The request may still be applied: do not submit it again"
 NOT_FINISHED = "the venue has not confirmed the end of the session in time"
+NO_FILLS = "the list of fills did not come in time"

@@ -1,5 +1,6 @@
 """What a client tells its application: the session's reports, and the events of this module."""
 
+import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Generic, TypeVar
 
@@ -33,6 +34,10 @@ class Request(Generic[Done]):
     listed: tuple[OpenOrder | BalanceReport, ...] = field(default=(), repr=False)
     # True if the answer is a book, and the `Instrument` that asked for it was out of date.
     is_outdated: bool = field(default=False, repr=False)
+    # True if the client has given up this order or replace, which the venue never had.
+    is_withdrawn: bool = field(default=False, repr=False)
+    # When the request was submitted, by `time.monotonic`.
+    submitted: float = field(default_factory=time.monotonic, repr=False)
 
 
 @dataclass(frozen=True)

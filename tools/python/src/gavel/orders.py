@@ -221,7 +221,10 @@ def cancel(
 def cancel(
     order: NamedOrder, *, cl_ord_id: SupportsIndex | None = None
 ) -> m.OrderCancelRequest | m.FirmCancelRequest:
-    """Cancels an order. One from `Client.open_orders` may be of any of the firm's sessions."""
+    """Cancels an order. One from `Client.open_orders` may be of any of the firm's sessions.
+
+    While a replace is under way, name the order by a report: that works whatever becomes of it.
+    """
     if isinstance(order, m.OpenOrder):
         return m.FirmCancelRequest(
             request_id=_id(cl_ord_id), order_id=order.order_id, **_selection(None, None, 0)
@@ -349,6 +352,29 @@ def list_instruments(*, subscribe: bool = False) -> m.SecurityListRequest:
         subscription_request_type=m.SubscriptionRequestType[
             "SUBSCRIBE" if subscribe else "SNAPSHOT"
         ],
+    )
+
+
+def list_statuses(
+    instrument: Instrument | None = None, *, subscribe: bool = False
+) -> m.SecurityMassStatusRequest:
+    """As `list_instruments`, and an InstrumentStatus comes before each SecurityDefinition."""
+    return m.SecurityMassStatusRequest(
+        security_req_id=next_id(),
+        security_id=instrument.id if instrument else 0,
+        security_list_request_type=m.SecurityListRequestType[
+            "SYMBOL" if instrument else "ALL_SECURITIES"
+        ],
+        subscription_request_type=list_instruments(subscribe=subscribe).subscription_request_type,
+    )
+
+
+def limits(instrument: Instrument, account: SupportsIndex = 0) -> m.LimitsRequest:
+    """Asks for the fee rates and risk limits of an account; 0 is the firm's default account."""
+    return m.LimitsRequest(
+        request_id=next_id(),
+        security_id=instrument.id,
+        account=_named("account", as_integer, account),
     )
 
 

@@ -4,7 +4,14 @@ import dataclasses
 
 from gavel.codec import Application, Code, as_decimal
 from gavel.core.catalog import Catalog, tick_at
-from gavel.messages import NewOrderSingle, OrderCancelReject, Report, TransferRequest
+from gavel.messages import (
+    FirmCancelRequest,
+    NewOrderSingle,
+    NotApplied,
+    OrderCancelReject,
+    Report,
+    TransferRequest,
+)
 
 # Symbol and QtyScale, for which a SecurityMark stands.
 _MARKED_TAGS = (55, 20_042)
@@ -14,7 +21,7 @@ _CURES = {
     "TOO_LATE_TO_ENTER": "Give an expire_time in the future",
     "DUPLICATE_ORDER": "Give a cl_ord_id that no live order has: make a new message",
     "DUPLICATE_CL_ORD_ID": "Give a cl_ord_id that no live order has: make a new message",
-    "UNKNOWN_ORDER": "Name the order by its newest report, in the session that entered it",
+    "UNKNOWN_ORDER": "Name the order by one of its reports, in the session that entered it",
     "TOO_LATE_TO_CANCEL": "The order has ended: gavel.status(order) says how",
     "PRICE_EXCEEDS_BAND": "Give a price within the instrument's band",
     "THROTTLE_LIMIT_EXCEEDED": "Send fewer requests a second",
@@ -47,6 +54,11 @@ _TRANSFER_CURES = {
 
 
 def explain(message: Application, answer: Report, reason: Code, catalog: Catalog) -> str:
+    if isinstance(answer, NotApplied):
+        return (
+            f"the client withdrew {type(message).__name__}, which had not reached the venue: it "
+            "was cancelled during an outage, or was older than order_age_max_s"
+        )
     text = f"the venue rejected {type(message).__name__}: {reason!r}"
     if tag := getattr(answer, "ref_tag_id", 0):
         text += f", tag {tag}"
@@ -57,6 +69,8 @@ def explain(message: Application, answer: Report, reason: Code, catalog: Catalog
     it = catalog.find(getattr(message, "security_id", 0))
     if tag in _MARKED_TAGS:
         cure = outdated(message, catalog)
+    elif reason.name == "UNKNOWN_ORDER" and isinstance(message, FirmCancelRequest):
+        cure = "The order is not live: gavel.status(order) says how it has ended"
     elif reason.name == "INVALID_PRICE_INCREMENT":
         cure = "Give a price that is a multiple of the tick"
         if it:

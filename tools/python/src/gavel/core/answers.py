@@ -11,6 +11,8 @@ from gavel import messages as m
 from gavel.codec import Code
 from gavel.events import Request
 
+InstrumentsRequest = m.SecurityListRequest | m.SecurityMassStatusRequest
+
 _ASKED_FOR = (m.ExecRestatementReason.REQUESTED, m.ExecRestatementReason.REPLACED_TO_FILLED)
 _CHANGES = (m.OrderCancelRequest, m.OrderCancelReplaceRequest, m.OrderReduceRequest)
 _UNSOLICITED = (
@@ -19,6 +21,7 @@ _UNSOLICITED = (
     m.ExecutionReportRestated,
     m.ExecutionReportTradeCancel,
     m.SecurityDefinition,
+    m.InstrumentStatus,
     m.OpenOrder,
     m.BalanceReport,
     m.NotApplied,
@@ -40,6 +43,12 @@ def is_answer(report: m.Report) -> bool:
     if isinstance(report, m.ExecutionReportCanceled):
         return report.exec_restatement_reason in _ASKED_FOR
     return not isinstance(report, _UNSOLICITED)
+
+
+def skips(report: m.Report, request: Request) -> bool:
+    """True for the NotApplied that stands for the answer to a withdrawn request."""
+    is_skip = isinstance(report, m.NotApplied) and report.from_seq_no == request.seq
+    return is_skip and request.is_withdrawn
 
 
 def is_listed(report: m.Report) -> TypeGuard[m.OpenOrder | m.BalanceReport]:
@@ -71,7 +80,11 @@ def fits(report: m.Report, request: Request) -> bool:
         case m.MarketDataSnapshotFullRefresh(md_req_id=name):
             return isinstance(asked, m.MarketDataRequest) and asked.md_req_id == name
         case m.SecurityListEnd(security_req_id=name):
-            return isinstance(asked, m.SecurityListRequest) and asked.security_req_id == name
+            return isinstance(asked, InstrumentsRequest) and asked.security_req_id == name
+        case m.LimitsReport(request_id=name):
+            return isinstance(asked, m.LimitsRequest) and asked.request_id == name
+        case m.NotApplied():
+            return skips(report, request)
         case m.SteeringReport(request_id=name):
             # Every administrative request has its id as its first field.
             return bool(getattr(asked, dataclasses.fields(asked)[0].name) == name)
@@ -100,6 +113,8 @@ def refusal(answer: m.Report) -> Code | None:
     match answer:
         case m.ExecutionReportRejected():
             return answer.ord_rej_reason
+        case m.NotApplied():
+            return m.OrdRejReason.TOO_LATE_TO_ENTER
         case m.OrderCancelReject():
             return answer.cxl_rej_reason
         case m.BusinessMessageReject():
@@ -107,7 +122,10 @@ def refusal(answer: m.Report) -> Code | None:
         case m.ExecutionReportStatus(ord_status=m.OrdStatus.REJECTED):
             return answer.ord_rej_reason
         case m.OrderMassActionReport(mass_action_response=m.MassActionResponse.REJECTED):
-            return answer.mass_action_reject_reason
+            reason = answer.mass_action_reject_reason
+            # Without a reason, the one order that the request has named is not live.
+            is_missed = reason is m.MassActionRejectReason.NONE
+            return m.CxlRejReason.UNKNOWN_ORDER if is_missed else reason
         case m.SteeringReport() if answer.steering_result is not m.SteeringResult.DONE:
             return answer.steering_result
         case m.TransferReport() if answer.result is not m.TransferResult.DONE:

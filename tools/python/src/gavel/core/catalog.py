@@ -7,6 +7,7 @@ from decimal import Decimal
 
 from gavel import messages as m
 from gavel.codec import Application
+from gavel.core.answers import InstrumentsRequest
 from gavel.events import Request
 
 # Stands in a replace for the order's own time in force, which reports do not carry.
@@ -43,6 +44,7 @@ class BookRequest(m.MarketDataRequest):
 class Catalog:
     def __init__(self, ended_max: int) -> None:
         self.definitions: dict[int, m.SecurityDefinition] = {}
+        self.statuses: dict[int, m.InstrumentStatus] = {}
         # True if the venue tells every change of an instrument, and none of those was lost.
         self.is_subscribed = False
         self._ids: dict[str, int] = {}
@@ -67,7 +69,9 @@ class Catalog:
                 self.definitions[report.security_id] = report
                 self._ids[_name(report)] = report.security_id
                 self._marked[name_mark(report)] = report.security_id
-            case m.SecurityListEnd() if isinstance(asked, m.SecurityListRequest):
+            case m.InstrumentStatus():
+                self.statuses[report.security_id] = report
+            case m.SecurityListEnd() if isinstance(asked, InstrumentsRequest):
                 kind, kinds = asked.subscription_request_type, m.SubscriptionRequestType
                 if kind is not kinds.SNAPSHOT:
                     self.is_subscribed = kind is kinds.SUBSCRIBE and not asked.security_id
@@ -80,7 +84,7 @@ class Catalog:
 
     def forget(self) -> None:
         """After a rollback, an id or a ClOrdID may name something else."""
-        self._live, self._ended = {}, OrderedDict()
+        self._live, self._ended, self.statuses = {}, OrderedDict(), {}
         self.definitions, self._ids, self._marked, self.is_subscribed = {}, {}, {}, False
 
     def find(self, name: str | int) -> m.SecurityDefinition | None:

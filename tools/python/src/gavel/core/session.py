@@ -18,12 +18,14 @@ from gavel import messages as m
 from gavel.address import Address
 from gavel.codec import Application, Message
 from gavel.config import Checkpoint, Mark, Options
-from gavel.core.answers import fits, is_answer, is_cancel, is_listed
+from gavel.core.answers import fits, is_answer, is_cancel, is_listed, skips
 from gavel.core.catalog import Catalog
 from gavel.core.ending import Ending, Next, broken, silent
 from gavel.core.history import History, is_in_log
 from gavel.core.inflow import Inflow
 from gavel.core.link import Now
+from gavel.core.past_fills import PastFills
+from gavel.core.stale_orders import withdraw
 from gavel.events import Established, Event, HistoryLost, Request, RolledBack
 
 # A node that is silent for this many keepalive intervals is given up.
@@ -80,6 +82,8 @@ class Session:
         self.settled: list[Request] = []
         self.catalog = Catalog(options.history_max)
         self.pending: deque[Request] = deque()
+        # The lists of fills that are wanted. The first is being fetched.
+        self.fills: deque[PastFills] = deque()
         self.next_seq = start.next_seq
         self.inflow = Inflow(start.last)
         # A rollback that the application has not confirmed yet.
@@ -101,6 +105,8 @@ class Session:
         self._generation = 0
         # The term of the node that answered Establish last.
         self._serving_term = 0
+        # The term of the node that accepted Establish last.
+        self._established_in = 0
         # A term of the history in which the pending requests got their numbers.
         self._numbered_in = 0
         # A term of the history that a confirmed rollback described; None once established again.
@@ -234,9 +240,7 @@ class Session:
             signature=signature,
         )
         rule = self.options.ack
-        if rule is m.AckRule.MEMORY:
-            return Inquiry(establish, nonce), m.SCHEMA.frame(establish)
-        # A client of this schema accepts the rule `memory`, unless it asks for a disk.
+        # To a node of release 0.4, this schema without a request for a disk accepts `memory`.
         before = m.SCHEMA.frame(m.AckRuleRequest(ack_rule=rule or m.AckRule.LOCAL))
         return Inquiry(establish, nonce), before + m.SCHEMA.frame(establish)
 
@@ -376,7 +380,7 @@ class Session:
 
     def _on_established(self, now: Now, ack: m.EstablishmentAck) -> None:
         self._check_numbers(ack)
-        # If Establish named a higher number than the node expected, the node skips ahead to it.
+        # If Establish named a higher number than the node expected, those between are skipped.
         expected = max(ack.next_expected_seq_no, self._asked_seq)
         self.inflow.on_established(ack.next_seq_no)
         self._history.on_established()
@@ -393,7 +397,12 @@ class Session:
         self._unsent, self._acked = expected, (ack.next_seq_no, expected)
         self.has_begun, self._must_negotiate, self._must_renumber = True, False, False
         self.state, self._keepalive_s = State.ESTABLISHED, ack.keepalive_interval / 1_000
-        if expected != self._asked_seq:
+        withdraw([it for it in self.pending if it.seq >= expected], self.options, now.mono)
+        if self.fills:
+            distance = abs(self._serving_term - self._established_in)
+            self.fills[0].on_established(is_other_history=distance >= TERMS_PER_HISTORY)
+        self._established_in = self._serving_term
+        if expected != self._asked_seq or expected != ack.next_expected_seq_no:
             self.say(now, m.Sequence(next_seq_no=expected))
         self.events.append(Established(self._address, resent, self.inflow.missing))
 
@@ -412,6 +421,10 @@ class Session:
             case m.FinishedReceiving():
                 self._check_echo(message.session_id, self._timestamp)
                 self._finished_at = self._finished_at or message.next_seq_no
+            case m.TradeCaptureReport() | m.TradeCaptureReportEnd() if self.fills:
+                self.fills[0].on_message(now.mono, message)
+                if self.fills[0].is_done:
+                    self.fills.popleft()
             case m.IntakeStatus():
                 self.events.append(message)
             case m.UnsequencedHeartbeat():
@@ -437,8 +450,10 @@ class Session:
     def _deliver(self, now: Now) -> None:
         while report := self.inflow.take(now.mono):
             request = None
-            if report.msg_seq_num >= self._answers_from and is_answer(report):
-                request = self.pending[0] if self.pending else None
+            oldest = self.pending[0] if self.pending else None
+            is_awaited = is_answer(report) or bool(oldest and skips(report, oldest))
+            if report.msg_seq_num >= self._answers_from and is_awaited:
+                request = oldest
                 if not request or request.seq >= self._unsent or not fits(report, request):
                     raise broken(f"{type(report).__name__} answers no request that is under way")
                 request.answer = report
@@ -460,6 +475,7 @@ class Session:
             self.inflow.waiting_since + self.options.answer_timeout_s,
             self._spoke + self._keepalive_s / 2,
             math.inf if self._defers_gaps else self.inflow.request_at,
+            self.fills[0].due if self.fills else math.inf,
         )
 
     def on_timer(self, now: Now) -> None:
@@ -481,8 +497,10 @@ class Session:
             self.say(now, request)
         if count := self.next_seq - self._unsent:
             newest = list(itertools.islice(reversed(self.pending), count))
-            self.out += b"".join(request.frame for request in reversed(newest))
+            self.out += b"".join(map(_frame, reversed(newest)))
             self._unsent, self._spoke = self.next_seq, now.mono
+        if self.fills and now.mono >= self.fills[0].due:
+            self.say(now, self.fills[0].ask())
         is_idle = now.mono >= self._spoke + self._keepalive_s / 2
         # FinishedSending serves as the heartbeat until it is answered.
         if self.is_finishing and not self._finished_at and (is_idle or not self._has_said_finished):
@@ -490,6 +508,13 @@ class Session:
             self.say(now, m.FinishedSending(session_id=self.id, last_seq_no=self.next_seq - 1))
         elif is_idle:
             self.say(now, m.Sequence(next_seq_no=self._unsent))
+
+
+def _frame(request: Request) -> bytes:
+    """The request's bytes, or those that skip its number. The node answers these by NotApplied."""
+    if request.is_withdrawn:
+        return m.SCHEMA.frame(m.Sequence(next_seq_no=request.seq + 1))
+    return request.frame
 
 
 def _refused(code: str) -> Ending:

@@ -6,6 +6,18 @@ generate.py writes this file from the schema. Do not edit it.
 from gavel.codec import Code
 
 
+class AuctionCause(Code):
+    NONE = 0
+    SCHEDULED = 1
+    VOLATILITY = 2
+
+
+class Holder(Code):
+    SESSION = 0
+    ACCOUNT = 1
+    FIRM = 2
+
+
 class FlowType(Code):
     RECOVERABLE = 0
     IDEMPOTENT = 1

@@ -11,6 +11,7 @@ from gavel.codec import (
     U16,
     U32,
     U64,
+    Amount,
     Block,
     Bytes88,
     FeeRate,
@@ -30,11 +31,13 @@ from gavel.codec import (
 )
 from gavel.messages.codes import (
     AckRule,
+    AuctionCause,
     BusinessRejectReason,
     CxlRejReason,
     CxlRejResponseTo,
     ExecRestatementReason,
     ExecType,
+    Holder,
     MassActionRejectReason,
     MassActionResponse,
     MassActionScope,
@@ -481,3 +484,49 @@ class ExecutionReportFundedTradeCancel(ExecutionReportTradeCancel):
     quote_asset_id: U16
     quote_amount: Money  # what the account gains of QuoteAsset, before Fee
     fee: Money  # in QuoteAsset; below 0 if the account receives it
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class InstrumentStatus(Report):
+    """An instrument's prices, and the cause of its auction."""
+
+    TEMPLATE = 160
+    low_limit_price: OptionalPrice = None  # an order with a price outside the limits is rejected
+    high_limit_price: OptionalPrice = None
+    low_range_price: OptionalPrice = None  # trades within the range interrupt nothing
+    high_range_price: OptionalPrice = None
+    trading_reference_price: OptionalPrice = None
+    last_px: OptionalPrice = None
+    security_id: U32
+    security_trading_status: TradingPhase
+    auction_cause: AuctionCause
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LimitsEntry(Block):
+    """An entry of a repeating group."""
+
+    order_qty_max: U64
+    notional_max: Amount
+    position_max: U64
+    price_collar: Price
+    open_orders_max: U32
+    order_rate: U32
+    order_burst: U32
+    duplicate_window: U32
+    holder: Holder
+    is_blocked: Flag  # a kill switch is on, or order entry is stopped
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LimitsReport(Report):
+    """The fee rates and risk limits of an account in an instrument."""
+
+    TEMPLATE = 162
+    request_id: U64
+    security_id: U32
+    account: U32
+    maker_fee: FeeRate
+    taker_fee: FeeRate
+    auction_fee: FeeRate
+    limits: tuple[LimitsEntry, ...] = ()

@@ -44,6 +44,7 @@ from gavel.messages.reports import (
     ExecutionReportNew,
     ExecutionReportReplaced,
     ExecutionReportStatus,
+    LimitsReport,
     MarketDataSnapshotFullRefresh,
     MemoReport,
     OpenOrdersEnd,
@@ -195,6 +196,19 @@ class Memo(Application):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class SecurityMassStatusRequest(Application):
+    """As SecurityListRequest; an InstrumentStatus precedes each SecurityDefinition."""
+
+    TEMPLATE = 109
+    TAGS = (320, 48, 559, 263)
+    _answer: ClassVar[SecurityListEnd]
+    security_req_id: U64  # name of this request, not 0
+    security_id: U32  # 0 if the request is for all
+    security_list_request_type: SecurityListRequestType
+    subscription_request_type: SubscriptionRequestType
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class SecurityDefinitionRequest(Application):
     """Adds an instrument (Closed at first), or changes one."""
 
@@ -338,3 +352,15 @@ class BalanceRequest(Application):
     account: U32  # 0: every account of the firm
     # for changes of all accounts that the session may see
     subscription_request_type: SubscriptionRequestType
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LimitsRequest(Application):
+    """From the client; answered by LimitsReport."""
+
+    TEMPLATE = 161
+    TAGS = (20059, 48, 1)
+    _answer: ClassVar[LimitsReport]
+    request_id: U64
+    security_id: U32
+    account: U32  # 0 for the firm's default account

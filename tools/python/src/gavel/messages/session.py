@@ -5,7 +5,22 @@ generate.py writes this file from the schema. Do not edit it.
 
 from dataclasses import dataclass
 
-from gavel.codec import U16, U32, U64, Block, Bytes32, Bytes64, IpAddress, Message, Uuid
+from gavel.codec import (
+    U8,
+    U16,
+    U32,
+    U64,
+    Block,
+    Bytes32,
+    Bytes64,
+    Flag,
+    IpAddress,
+    Message,
+    Money,
+    Price,
+    Text12,
+    Uuid,
+)
 from gavel.messages.codes import (
     AckRule,
     CancelOnDisconnectType,
@@ -15,6 +30,7 @@ from gavel.messages.codes import (
     IntakeState,
     NegotiationRejectCode,
     RetransmitRejectCode,
+    Side,
     TerminationCode,
 )
 
@@ -227,4 +243,53 @@ class AckRuleRequest(Message):
     """From the client, before Establish; holds for this connection."""
 
     TEMPLATE = 25
-    ack_rule: AckRule  # reports wait for this rule where the cluster's own is weaker
+    # reports wait for this rule where the cluster's own is weaker; Memory accepts reports of orders
+    # that are on no disk yet
+    ack_rule: AckRule
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TradeCaptureReportRequest(Message):
+    """Asks for a page of the firm's fills of the day; takes no number."""
+
+    TEMPLATE = 26
+    request_id: U64
+    cursor_index: U64  # 0 for the first page; then that of the last TradeCaptureReportEnd
+    cursor_position: U32
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TradeCaptureReport(Message):
+    """A fill of any of the firm's sessions; has no MsgSeqNum."""
+
+    TEMPLATE = 27
+    request_id: U64
+    session_id: Uuid  # the session that entered the order
+    order_id: U64
+    cl_ord_id: U64
+    exec_id: U64  # that of the fill's ExecutionReportTrade
+    trd_match_id: U64
+    transact_time: U64
+    last_px: Price
+    last_qty: U64
+    security_id: U32
+    account: U32
+    side: Side
+    qty_scale: U8
+    is_aggressor: Flag
+    is_busted: Flag
+    fee_asset: Text12  # empty unless the instrument is funded
+    fee_asset_id: U16
+    fee: Money
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TradeCaptureReportEnd(Message):
+    """Follows a page of fills, which may be empty."""
+
+    TEMPLATE = 28
+    request_id: U64
+    cursor_index: U64  # asks for the next page; unchanged if the node is busy
+    cursor_position: U32
+    is_last: Flag
+    has_gap: Flag  # the node lacks some of the day's trades, so fills may be missing

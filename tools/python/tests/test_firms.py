@@ -1,0 +1,97 @@
+"""What a firm asks of a real node, and what becomes of its requests in an outage."""
+
+from collections.abc import Callable
+from decimal import Decimal
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import gavel
+import venues
+from gavel import messages as m
+from gavel.codec import Application
+
+BUY, SELL = gavel.Side.BUY, gavel.Side.SELL
+Script = Callable[[gavel.Instrument, m.NewOrderSingle], list[Application]]
+
+
+def after_outage(folder: Path, script: Script, **options: Any) -> list[str]:
+    """The answers to requests that are submitted while the node is down, and a bid at 1 rests."""
+    with venues.node(folder) as address:
+        client = gavel.Client(address, gavel.Options(**options))
+        gvl1 = client.instrument("GVL1")
+        bid = gvl1.order(BUY, 1, 1)
+        client.request(bid)
+    venues.eventually(lambda: client.address is None, "the client notices the outage")
+    requests = [client.submit(message) for message in script(gvl1, bid)]
+    with venues.node(folder, listen=address), client:
+        client.request(gvl1.book())
+    return [type(request.answer).__name__.removeprefix("ExecutionReport") for request in requests]
+
+
+def cancelled_order(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Application]:
+    order = gvl1.order(BUY, 1, 2)
+    return [order, gvl1.order(BUY, 1, 3), gavel.cancel(order)]
+
+
+def cancelled_replaces(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
+    first = gavel.replace(bid, price=2)
+    second = gavel.replace(first, price=3)
+    return [first, second, gavel.cancel(second)]
+
+
+def mass_cancel(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Application]:
+    orders = [gvl1.order(BUY, 1, 2), gvl1.order(SELL, 1, 9)]
+    return [*orders, gavel.cancel_all(side=BUY), gvl1.order(BUY, 1, 2)]
+
+
+@pytest.mark.parametrize(
+    ("script", "options", "answers"),
+    [
+        (cancelled_order, {}, ["NotApplied", "New", "OrderCancelReject"]),
+        (cancelled_order, {"send_cancelled_orders": True}, ["New", "New", "Canceled"]),
+        (cancelled_order, {"order_age_max_s": 1e-6}, ["NotApplied"] * 2 + ["OrderCancelReject"]),
+        (cancelled_replaces, {}, ["NotApplied", "NotApplied", "Canceled"]),
+        (mass_cancel, {}, ["NotApplied", "New", "OrderMassActionReport", "New"]),
+    ],
+)
+def test_what_is_cancelled_in_an_outage_is_withdrawn(
+    tmp_path: Path, script: Script, options: dict[str, Any], answers: list[str]
+) -> None:
+    assert after_outage(tmp_path, script, **options) == answers
+
+
+def test_a_cancel_succeeds_only_if_it_has_cancelled(tmp_path: Path) -> None:
+    with venues.node(tmp_path) as address, gavel.Client(address) as client:
+        gvl1 = client.instrument("GVL1")
+        bid = gvl1.order(BUY, 1, 1)
+        client.submit(bid)
+        client.submit(gavel.replace(bid, price=2))
+        assert client.request(gavel.cancel(bid)).price == 2
+        client.request(gvl1.order(BUY, 1, 1))
+        [listed] = client.open_orders()
+        client.request(gvl1.order(SELL, 1, 1))
+        with pytest.raises(gavel.RejectedError, match="not live"):
+            client.request(gavel.cancel(listed))
+
+
+def test_a_new_session_learns_prices_limits_and_the_fills_of_the_day(tmp_path: Path) -> None:
+    admin = ["--admin", tmp_path / "data"]
+    with venues.node(tmp_path) as address:
+        venues.run("gavel", "venue", "bands", "GVL1", "--high", "20", *admin)
+        venues.run("gavel", "venue", "limits", "7", "--orders-max", "5", *admin)
+        with gavel.Client(address) as first:
+            gvl1 = first.instrument("GVL1")
+            for side in gavel.Side:
+                first.request(gvl1.order(side, 3, "10.5", account=7))
+        with gavel.Client(address) as client:
+            status = client.instrument_status(gvl1)
+            limits = client.request(gavel.limits(gvl1, 7)).limits
+            fills = client.fills()
+    assert (status.low_limit_price, status.high_limit_price) == (None, 20)
+    assert (status.last_px, status.auction_cause) == (Decimal("10.5"), m.AuctionCause.NONE)
+    assert [it.open_orders_max for it in limits] == [0, 5, 0]
+    assert [(it.side, it.last_qty, it.session_id) for it in fills] == [
+        (side, 3, first.session) for side in gavel.Side
+    ]
