@@ -62,7 +62,6 @@ pub struct Depth {
     pub asks: Vec<MdLevel>,
 }
 
-#[expect(clippy::large_enum_variant, reason = "reports are the rule, and must not allocate")]
 enum Queued {
     /// A report, or the stand-in of the oldest notice.
     Report(Report),

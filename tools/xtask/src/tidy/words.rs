@@ -42,7 +42,7 @@ const SLEEPERS: &[(&str, &str)] = &[
     ),
     ("tuning/src/measure/probe.rs", "a sleep and an idle connection are what it measures"),
     ("tools/xtask/src/hosts/mod.rs", "the interval at which a condition on a host is polled"),
-    ("tools/client/src/client.rs", "the pause between two attempts to connect; nothing to wait on"),
+    ("tools/client/src/client/event_loop.rs", "the pause between two attempts to connect"),
     ("tools/directory-client/src/", "the pause between two attempts to connect"),
     ("tools/fix-gateway/src/", "the periods of its housekeeping, and pauses between two requests"),
     ("tools/load/src/drive.rs", "an open loop waits for the time of its next message"),

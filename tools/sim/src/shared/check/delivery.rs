@@ -7,7 +7,7 @@
 //!
 //! Inputs -> outputs: client restarts, deliveries and losses -> verdicts.
 //! Not here: what a report says (ledger.rs), which message it answers (once.rs).
-//! Source: docs/clients/order-entry.md.
+//! Source: docs/clients/protocol.md.
 
 use super::{Verdict, Violation};
 
