@@ -12,6 +12,7 @@ use socket2::{Domain, Socket, Type};
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4};
+use std::os::fd::{AsRawFd, RawFd};
 use std::time::{Duration, Instant};
 
 /// The receive buffer that each socket asks for. Linux grants at most `net.core.rmem_max`.
@@ -74,6 +75,8 @@ pub struct Subscriber {
     /// The previous session, whose late packets may still arrive.
     last_session: Option<SessionName>,
     counts: FeedCounts,
+    /// When the next poll is due, unless a socket becomes ready first.
+    due: Instant,
     began: Instant,
 }
 
@@ -117,6 +120,7 @@ impl Subscriber {
             answered: now,
             last_session: None,
             counts: FeedCounts::default(),
+            due: now,
             began: now,
         })
     }
@@ -218,14 +222,40 @@ impl Subscriber {
             let is_busy = self.read_sockets(on_event)? | self.ask_glimpse(on_event)?;
             let next_request = self.mend(on_event)?;
             let left = timeout.saturating_sub(began.elapsed());
+            let pause = next_request.unwrap_or(PAUSE).min(PAUSE);
             if is_busy || left.is_zero() {
+                self.due = if is_busy { began } else { began + pause };
                 return Ok(());
             }
-            let wait = left.min(next_request.unwrap_or(PAUSE)).min(PAUSE);
-            match self.poll.poll(&mut self.events, Some(wait)) {
-                Err(error) if error.kind() != ErrorKind::Interrupted => return Err(error.into()),
-                _ => {}
-            }
+            self.take_readiness(left.min(pause))?;
+        }
+    }
+
+    /// A descriptor for the program's own event loop, as [`crate::Client::descriptor`]. Call
+    /// [`Subscriber::prepare_wait`] before each wait on it, and poll with a timeout of zero.
+    #[must_use]
+    pub fn descriptor(&self) -> RawFd {
+        self.poll.as_raw_fd()
+    }
+
+    /// Resets [`Subscriber::descriptor`], and returns how long the program may wait on that before
+    /// it must poll again.
+    ///
+    /// # Errors
+    /// If the system's readiness queue fails.
+    pub fn prepare_wait(&mut self) -> std::io::Result<Duration> {
+        if self.take_readiness(Duration::ZERO)? {
+            self.due = self.began;
+        }
+        Ok(self.due.saturating_duration_since(Instant::now()))
+    }
+
+    /// Waits for the sockets, and returns whether one may have become ready.
+    fn take_readiness(&mut self, timeout: Duration) -> std::io::Result<bool> {
+        match self.poll.poll(&mut self.events, Some(timeout)) {
+            Ok(()) => Ok(!self.events.is_empty()),
+            Err(error) if error.kind() == ErrorKind::Interrupted => Ok(true),
+            Err(error) => Err(error),
         }
     }
 
