@@ -1,11 +1,11 @@
 //! Sends a buy and a sell that fill each other, and prints the reports in plain words.
 //!
-//! `cargo run -p gavel-client --example trade -- 127.0.0.1:9010`
+//! `cargo run -p gavel-client --example trade -- 127.0.0.1:9010 [KEY_FILE]`
 //!
 //! It needs a node on that address: `cargo run --release` starts one.
 
 use gavel_client::{
-    Application, Client, ClientConfig, ClientError, DisconnectReason, Event, Follow, Limit,
+    Application, Client, ClientConfig, ClientError, DisconnectReason, Event, Follow, Key, Limit,
     MarketDataSnapshot, MassCancel, SequencedBody,
 };
 use gavel_types::{
@@ -86,7 +86,9 @@ fn connect(addr: SocketAddr, address: &str) -> Outcome<Client> {
     let nanos = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos());
     // A unique session id, from the time and the process id.
     let name = nanos << 32 | u128::from(std::process::id());
+    let key = std::env::args_os().nth(2).map(|path| Key::read(path.as_ref()));
     let config = ClientConfig {
+        key: key.transpose().map_err(|error| error.to_string())?,
         give_up_after_ms: LOOK_FOR_MS,
         ..ClientConfig::new(addr, SessionUuid(name.to_le_bytes()))
     };
@@ -198,7 +200,7 @@ fn explain(error: &ClientError, address: &str) -> String {
             );
         }
         ClientError::Fatal(DisconnectReason::NegotiationRejected(_)) => {
-            "The node may require a key (sessions.keys); this example has none"
+            "The node may require a key (sessions.keys). Give its file after the address"
         }
         _ => "Is a Gavel node running there?",
     };
