@@ -139,6 +139,7 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
         "fix_resets": parties.sessions.iter().map(|it| it.resets()).sum::<usize>(),
         "disagreements": disagreements.len(),
         "python": parties.has_python,
+        "cpp": parties.has_cpp,
     });
     output::print(&report, args.json, output::print_fields)?;
     Ok(Outcome::success_if(disagreements.is_empty()))

@@ -16,7 +16,7 @@ use gavel_types::{Account, Asset, AssetId, Random, Transfer, TransferReport, Tra
 /// The assets of assets.toml, with the decimals in which a usual order needs about 30.
 const ASSETS: [(&str, u8); 3] = [("USD", 1), ("GOLD", 3), ("WASTE", 0)];
 /// The firms' default accounts, one of each range, and the fee account.
-const ACCOUNTS: [u32; 8] = [101, 101, 201, 201, 301, 151, 251, Account::FEES.0];
+const ACCOUNTS: [u32; 9] = [101, 101, 201, 201, 301, 401, 151, 251, Account::FEES.0];
 /// The largest deposit, in those decimals. It keeps funds scarce.
 const DEPOSIT_MAX: u64 = 500;
 /// How many of the last transfers may be repeated.

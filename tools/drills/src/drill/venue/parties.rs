@@ -2,13 +2,15 @@
 //! keeps what it is told, for the judge.
 
 mod binary;
+mod cpp;
 mod fix;
 mod fix_prices;
+mod process;
 mod python;
 mod requests;
 mod subscriber;
 
-use super::site::{CUSTODIAN, FIRMS, Site};
+use super::site::{CPP_FIRM, CUSTODIAN, FIRMS, PYTHON_FIRM, Site};
 use super::statement::Statement;
 use crate::pause::pause;
 use anyhow::{Context, Result, bail};
@@ -68,12 +70,18 @@ pub(super) struct Parties {
     pub(super) sessions: Vec<Box<dyn Session>>,
     pub(super) subscribers: Vec<Listener>,
     pub(super) has_python: bool,
+    pub(super) has_cpp: bool,
 }
 
 impl Parties {
     /// Connects all parties, and waits for the sessions. A drop copy that came late would begin
     /// with the current trading day, and not with the first report.
     pub(super) fn connect(site: &Site, random: &mut Random) -> Result<Self> {
+        // These take seconds, in which no session would send its heartbeats.
+        let python = python::command()?;
+        let cpp = cpp::command(&site.dir)?;
+        let has_python = python.is_some();
+        let has_cpp = cpp.is_some();
         let mut sessions: Vec<Box<dyn Session>> = Vec::new();
         for (firm, _) in FIRMS {
             sessions.push(Box::new(binary::Firm::connect(site, firm, random.split())?));
@@ -81,12 +89,15 @@ impl Parties {
                 sessions.push(Box::new(fix::Firm::new(site, firm, is_copy, random.split())));
             }
         }
-        let python = python::Firm::start(site, random.split())?;
-        let has_python = python.is_some();
-        sessions.extend(python.map(|it| Box::new(it) as Box<dyn Session>));
+        for (firm, command) in [(PYTHON_FIRM, python), (CPP_FIRM, cpp)] {
+            let random = random.split();
+            if let Some(command) = command {
+                sessions.push(Box::new(process::Firm::start(site, firm, command, random)?));
+            }
+        }
         let subscribers = FeedChannel::BOTH.into_iter().map(|it| Listener::join(site, it));
         let subscribers = subscribers.collect::<Result<_>>()?;
-        let mut parties = Self { sessions, subscribers, has_python };
+        let mut parties = Self { sessions, subscribers, has_python, has_cpp };
         parties.settle()?;
         Ok(parties)
     }

@@ -38,6 +38,7 @@ pub(super) const CUSTODIAN: &str = "custodian";
 /// The firms that have a binary session, a FIX session and a drop copy, and what the copy gets.
 pub(super) const FIRMS: [(&str, &str); 2] = [("alpha", "all"), ("beta", "fills")];
 pub(super) const PYTHON_FIRM: &str = "gamma";
+pub(super) const CPP_FIRM: &str = "delta";
 /// The name by which a FIX session may call its firm's account.
 pub(super) const ACCOUNT_NAME: &str = "HOUSE";
 /// How long the venue may take to recover from a fault, or refuse a command.
@@ -145,7 +146,7 @@ impl Site {
     /// Writes the keys and the operators' files, and applies the venue file.
     fn found(&self, random: &mut Random) -> Result<()> {
         let mut text = String::from(include_str!("venue.toml"));
-        for name in [FIRMS[0].0, FIRMS[1].0, PYTHON_FIRM, "gateway", CUSTODIAN] {
+        for name in [FIRMS[0].0, FIRMS[1].0, PYTHON_FIRM, CPP_FIRM, "gateway", CUSTODIAN] {
             let secret = secret(random);
             let path = self.dir.join(format!("{name}.key"));
             let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
@@ -284,6 +285,15 @@ pub(super) fn secret(random: &mut Random) -> [u8; 32] {
 /// The id of a firm's binary session.
 pub(super) fn session_of(firm: &str) -> SessionUuid {
     SessionUuid(std::array::from_fn(|at| firm.as_bytes()[at % firm.len()]))
+}
+
+/// The name of a firm's party, if the firm trades from a process of its own.
+pub(super) fn process_party(firm: &str) -> Option<String> {
+    match firm {
+        PYTHON_FIRM => Some(format!("{firm}-python")),
+        CPP_FIRM => Some(format!("{firm}-cpp")),
+        _ => None,
+    }
 }
 
 /// The account that venue.toml gives to one of [`FIRMS`].

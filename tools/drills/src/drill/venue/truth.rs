@@ -12,7 +12,7 @@ use super::made::{Made, receive_time};
 use super::money::{Accounts, fee_fields, fee_words};
 use super::moved::Moved;
 use super::restarted;
-use super::site::{CUSTODIAN, FIRMS, PYTHON_FIRM, session_of};
+use super::site::{CUSTODIAN, FIRMS, process_party, session_of};
 use super::statement::{Statement, product_words, received_words, settlement_words};
 use anyhow::{Result, ensure};
 use gavel_book::Book;
@@ -333,9 +333,8 @@ impl Truth {
         match self.firm_name(session.firm) {
             _ if session.uuid == session_of(CUSTODIAN) => format!("{CUSTODIAN}-binary"),
             firm if session.uuid.fix_id().is_some() => format!("{firm}-fix"),
-            firm if firm == PYTHON_FIRM => format!("{firm}-python"),
             firm if session.uuid == session_of(&firm) => format!("{firm}-binary"),
-            _ => restarted::name(session.uuid),
+            firm => process_party(&firm).unwrap_or_else(|| restarted::name(session.uuid)),
         }
     }
 
@@ -416,11 +415,11 @@ impl Truth {
         let firm = self.firm_name(session.firm);
         let is_fix = session.uuid.fix_id().is_some();
         let settled = made.settlement(report);
-        if let (PYTHON_FIRM, ReportBody::Trade(fill)) = (firm.as_str(), body) {
+        if let (Some(party), ReportBody::Trade(fill)) = (process_party(&firm), body) {
             let content = format!("{} {} {}", fill.order.order_id, fill.last_qty, fill.last_px.0);
             let content = format!("{content} {}", fee_words(settled));
             let subject = format!("execution {}", fill.exec_id);
-            return self.owe(format!("{firm}-python"), Statement { subject, content });
+            return self.owe(party, Statement { subject, content });
         }
         let copied = FIRMS.into_iter().find(|(name, _)| *name == firm).map(|it| it.1);
         if copied.is_none() && session.uuid != session_of(CUSTODIAN) {
