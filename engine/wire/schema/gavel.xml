@@ -9,8 +9,8 @@
     appends to a block is to be skipped by blockLength, and what an older one does not have is null
     (sinceVersion says which). Version 1 has more kinds of orders and reports, and steering; version
     2 has Redirect and NewLeaderEvent, by which a cluster's clients find the node that leads.
-    Version 3 has instruments, busts, memos and two more codes of Terminate. The node writes 3 in
-    the headers of those messages, and 2 in all others.
+    Version 3 has instruments, busts, memos and two more codes of Terminate. The version in the
+    node's headers differs from message to message, so do not check it.
     Version 4 has SecurityMark, and the messages by which a firm lists and cancels its orders. It
     also has contracts, tick tables and the ledger, and takes 0 as the StopPx of a replace.
     Version 5 has the AckRule Memory. Reports to older clients always wait for a disk.

@@ -53,6 +53,20 @@ fn assert_fails(mistake: Mistake, check: &str, words: &str) {
 }
 
 #[test]
+fn the_example_in_java_compiles_without_a_warning_and_passes() {
+    let classes = tempfile::tempdir().unwrap();
+    let sources = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../java")).unwrap();
+    let mut javac = Command::new("javac");
+    javac.args(["-Xlint:all", "-Werror", "-d"]).arg(classes.path());
+    let Ok(compiled) = javac.args(sources.map(|it| it.unwrap().path())).status() else {
+        return eprintln!("SKIPPED: javac is not installed");
+    };
+    assert!(compiled.success());
+    let line = ["--json", "--", "java", "-cp", classes.path().to_str().unwrap(), "Certify"];
+    assert_eq!(failure(&certify(&line)), None);
+}
+
+#[test]
 fn the_rust_sdk_passes() {
     assert_eq!(failure_of(|| sdk_example::main().unwrap()), None);
 }

@@ -94,6 +94,6 @@ fn a_key_is_not_tied_to_a_session_that_another_firm_has() {
     let _holder = sign_on(&venue, node.addr(), 1, "alpha");
     let public = String::from_iter(Key::from_seed(&[2; 32]).public().map(|it| format!("{it:02x}")));
     let line = format!("key add k --public-key {public} --sessions {}", SessionUuid([1; 16]));
-    venue.refuses(2, &format!("venue {line} --firm beta --admin data"), "of the firm alpha");
+    venue.refuses(1, &format!("venue {line} --firm beta --admin data"), "of the firm alpha");
     run(&venue, &format!("{line} --firm alpha"));
 }
