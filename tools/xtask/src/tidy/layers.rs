@@ -84,6 +84,7 @@ const ROOMS: &[Room] = &[
     room("tools/xtask", Layer::Tool, ""),
     room("tools/sim", Layer::Tool, ANYTHING),
     room("tools/client", Layer::Tool, "types wire text"),
+    room("tools/c", Layer::Tool, "types client"),
     room("tools/directory-client", Layer::Tool, "types directory api client"),
     room("tools/fix-gateway", Layer::Tool, "types wire text config io api venue fix client"),
     room("tools/command", Layer::Tool, "types text api client"),

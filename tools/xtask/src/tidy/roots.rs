@@ -7,8 +7,11 @@ use super::{File, Finding, Tree};
 use crate::workspace::{Package, RootKind};
 
 /// Folders that may contain unsafe code, and what for.
-const UNSAFE_ROOMS: &[(&str, &str)] =
-    &[("engine/io", "system calls"), ("engine/simd", "intrinsics")];
+const UNSAFE_ROOMS: &[(&str, &str)] = &[
+    ("engine/io", "system calls"),
+    ("engine/simd", "intrinsics"),
+    ("tools/c", "the pointers of C programs"),
+];
 
 /// Fewest lines of a library's header comment.
 const HEAD_LINES_MIN: usize = 4;
