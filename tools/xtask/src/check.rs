@@ -19,6 +19,7 @@ pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<bool> {
     steps.run("tidy", || tidy::run(workspace).map(Outcome::of))?;
     steps.run("spec", || spec::run(workspace).map(Outcome::of))?;
     steps.run("python", || python::lint(workspace).map(Outcome::of))?;
+    steps.run("c", || crate::c_sdk::checks::lint(workspace))?;
     steps.run("clippy", || {
         let mut clippy = workspace.cargo(["clippy", "--workspace", "--all-targets", "--locked"]);
         clippy.args(["--keep-going", "--", "-D", "warnings"]);

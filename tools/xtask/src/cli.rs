@@ -29,7 +29,8 @@ enum Command {
         #[arg(long)]
         json: bool,
     },
-    /// What reads the code without running it: format, tidy, spec, ruff, mypy, clippy.
+    /// What reads the code without running it: format, tidy, spec, ruff, mypy, the lints of C and
+    /// C++, clippy.
     Check,
     /// The house rules that clippy does not know.
     ///
@@ -49,6 +50,10 @@ enum Command {
     Test(TestArgs),
     /// The Python client: its wheel, and its tests against real nodes.
     Python(python::PythonArgs),
+    /// Build the library for C and C++, and install it with its headers.
+    CSdk(crate::c_sdk::CSdkArgs),
+    /// The library for C and C++: its package, and its tests against real nodes.
+    CTest(crate::c_sdk::checks::CTestArgs),
     /// Two foreign readers, itch-book and meatpy, rebuild the books of an ITCH file.
     Itch(crate::itch::ItchArgs),
     /// The long form of the fuzz tests, on stable Rust.
@@ -56,7 +61,7 @@ enum Command {
     /// Every test whose name begins with fuzz_ is one target; plain `cargo xtask test` runs each of
     /// them briefly.
     Fuzz(FuzzArgs),
-    /// Make a Debian package, a tar archive and their checksums.
+    /// Make Debian packages and tar archives of the node and the C library, with checksums.
     Package(package::PackageArgs),
     /// Run whole nodes in virtual time under faults: hands over to `gavel-sim`.
     ///
@@ -165,6 +170,8 @@ fn run(command: Command) -> anyhow::Result<bool> {
         Command::Test(args) => test::run(&workspace, &args).map(|(passed, _)| passed),
         Command::Itch(args) => crate::itch::run(&workspace, &args),
         Command::Python(args) => python::test(&workspace, &args),
+        Command::CSdk(args) => crate::c_sdk::run(&workspace, &args),
+        Command::CTest(args) => crate::c_sdk::checks::test(&workspace, &args),
         Command::Fuzz(args) => fuzz::run(&workspace, &args),
         Command::OpsTest(args) => ops_test::run(&workspace, &args),
         Command::ServerTest(args) => crate::server_test::run(&workspace, &args),

@@ -10,6 +10,7 @@
 #![forbid(unsafe_code)]
 
 mod ansible;
+mod c_sdk;
 mod check;
 mod ci;
 mod cli;

@@ -1,10 +1,12 @@
-//! `cargo xtask package`: a Debian package, a tar archive and their checksums.
+//! `cargo xtask package`: a Debian package and a tar archive of the node, the same of the library
+//! for C and C++, and their checksums.
 //!
-//! Inputs -> outputs: the programs, tools/package, tools/monitoring, docs -> three files.
+//! Inputs -> outputs: the programs, tools/package, tools/monitoring, docs, tools/c -> five files.
 //! Invariants: package and archive hold the same files; the same inputs give the same bytes.
 //! Limits: this machine's architecture; needs dpkg-dev and binutils.
 //! Not here: signing; the text of manual pages and completions, which `gavel` generates.
 
+use crate::c_sdk::{self, Rpath, SONAME};
 use crate::workspace::{Workspace, on_path, shown};
 use anyhow::{Context, Result, ensure};
 use std::fs;
@@ -54,6 +56,10 @@ pub(crate) struct PackageArgs {
     /// Take gaveld, gavel, gavel-tune and gavel-load from this folder, and build nothing.
     #[arg(long, value_name = "DIR")]
     pub(crate) binaries: Option<PathBuf>,
+    /// Make the development package from this build of libgavel_c.a. With --binaries and without
+    /// this, there is no such package.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) c_library: Option<PathBuf>,
     /// Where the files go [default: target/package].
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
@@ -83,37 +89,60 @@ pub(crate) fn run(workspace: &Workspace, args: &PackageArgs) -> Result<bool> {
             return Ok(false);
         }
     }
+    let mut library = args.c_library.clone();
+    if args.binaries.is_none() && library.is_none() {
+        let Some(built) = c_sdk::build(workspace, &[])? else { return Ok(false) };
+        library = Some(built);
+    }
     let binaries = args.binaries.clone().unwrap_or_else(|| target.join("dist"));
     let out = std::path::absolute(args.out.clone().unwrap_or_else(|| target.join("package")))?;
-    // Outside a git checkout the files are dated 1970.
-    let committed = output(workspace.tool("git").args(["log", "-1", "--format=%ct"]));
     let version = args.version.clone().unwrap_or_else(|| version_of_checkout(workspace));
     let mut programs = PROGRAMS.to_vec();
     if args.binaries.is_some() && !binaries.join(OPTIONAL).exists() {
         eprintln!("{} has no {OPTIONAL}: the package is made without it", binaries.display());
         programs.retain(|program| *program != OPTIONAL);
     }
-    let stage = Stage {
-        programs,
-        root: out.join(format!("stage-{}", std::process::id())),
-        version: &version,
-        epoch_s: committed.unwrap_or_else(|_| "0".into()),
-    };
-    stage.fill(workspace, &binaries)?;
-    let archive = stage.archive(&out)?;
-    let deb = stage.deb(workspace, &out)?;
-    let sums = output(Command::new("sha256sum").current_dir(&out).args([&deb, &archive]))?;
-    let [deb, archive, checksums] = [&deb, &archive, "SHA256SUMS"].map(|name| out.join(name));
+    let stage = Stage::new(workspace, "gavel", &version, &out);
+    stage.fill(workspace, &binaries, &programs)?;
+    let archive =
+        stage.archive(&out, &["usr/bin", "etc", "usr/lib", "lib/systemd", "usr/share"])?;
+    stage.add_scripts(workspace)?;
+    let linked = Vec::from_iter(programs.iter().map(|program| format!("usr/bin/{program}")));
+    let deb = stage.deb(&workspace.root.join("tools/package/control"), &linked, &out)?;
+    let mut names = vec![deb, archive];
+    if let Some(library) = library {
+        names.extend(for_developers(workspace, &library, &out, &version)?);
+    }
+    let sums = output(Command::new("sha256sum").current_dir(&out).args(&names))?;
+    let paths = Vec::from_iter(names.iter().map(|name| out.join(name)));
+    let checksums = out.join("SHA256SUMS");
     fs::write(&checksums, sums + "\n")?;
     if args.json {
         let made = serde_json::json!({
-            "deb": deb, "archive": archive, "checksums": checksums, "version": version,
+            "deb": paths[0], "archive": paths[1], "checksums": checksums, "version": version,
+            "dev_deb": paths.get(2), "dev_archive": paths.get(3),
         });
         println!("{made}");
     } else {
-        println!("{}\n{}\n{}", deb.display(), archive.display(), checksums.display());
+        paths.iter().chain([&checksums]).for_each(|path| println!("{}", path.display()));
     }
     Ok(true)
+}
+
+/// Packages the library for C and C++ from rustc's archive. Returns the names of the Debian package
+/// and of the tar archive.
+pub(crate) fn for_developers(
+    workspace: &Workspace,
+    library: &Path,
+    out: &Path,
+    version: &str,
+) -> Result<[String; 2]> {
+    let stage = Stage::new(workspace, "libgavel-dev", version, out);
+    c_sdk::install(workspace, library, &stage.root.join("usr"), Rpath::Unset)?;
+    let archive = stage.archive(out, &["usr/include", "usr/lib", "usr/share"])?;
+    fs::write(stage.place("DEBIAN/triggers")?, "activate-noawait ldconfig\n")?;
+    let control = workspace.root.join("tools/c/package/control");
+    Ok([stage.deb(&control, &[format!("usr/lib/{SONAME}")], out)?, archive])
 }
 
 /// A version that rises with each commit, so that apt treats a newer build as an upgrade.
@@ -132,16 +161,24 @@ fn version_of_checkout(workspace: &Workspace) -> String {
 
 /// The files as they are installed, under a temporary root.
 struct Stage<'a> {
-    programs: Vec<&'static str>,
+    package: &'static str,
     root: PathBuf,
     version: &'a str,
     /// The modification time of every file.
     epoch_s: String,
 }
 
-impl Stage<'_> {
-    fn fill(&self, workspace: &Workspace, binaries: &Path) -> Result<()> {
-        for program in &self.programs {
+impl<'a> Stage<'a> {
+    fn new(workspace: &Workspace, package: &'static str, version: &'a str, out: &Path) -> Self {
+        // Outside a git checkout the files are dated 1970.
+        let committed = output(workspace.tool("git").args(["log", "-1", "--format=%ct"]));
+        let root = out.join(format!("stage-{package}-{}", std::process::id()));
+        Self { package, root, version, epoch_s: committed.unwrap_or_else(|_| "0".into()) }
+    }
+
+    /// Adds the files of the node's package.
+    fn fill(&self, workspace: &Workspace, binaries: &Path, programs: &[&str]) -> Result<()> {
+        for program in programs {
             let built = binaries.join(program);
             ensure!(
                 built.is_file(),
@@ -157,7 +194,7 @@ impl Stage<'_> {
         }
         let gavel = || self.tool(self.root.join("usr/bin/gavel"));
         for (shell, path) in COMPLETIONS {
-            for &program in &self.programs {
+            for &program in programs {
                 let script = output(gavel().args(["completions", shell, "--program", program]))?;
                 fs::write(self.place(&path.replace("PROGRAM", program))?, script + "\n")?;
             }
@@ -168,36 +205,42 @@ impl Stage<'_> {
     }
 
     /// Writes the archive, laid out like a prefix; returns its name.
-    fn archive(&self, out: &Path) -> Result<String> {
-        let name = format!("gavel-{}-{}-linux.tar.gz", self.version, std::env::consts::ARCH);
+    fn archive(&self, out: &Path, folders: &[&str]) -> Result<String> {
+        let stem = format!("{}-{}", self.package, self.version);
+        let name = format!("{stem}-{}-linux.tar.gz", std::env::consts::ARCH);
         let mut tar = self.tool("tar");
         tar.args(["--sort=name", "--owner=0", "--group=0", "--mode=u=rwX,go=rX"]);
         tar.arg(format!("--mtime=@{}", self.epoch_s));
-        tar.arg(format!("--transform=s,^usr/,,;s,^,gavel-{}/,", self.version));
+        tar.arg(format!("--transform=s,^usr/,,;s,^,{stem}/,S"));
         tar.arg("-czf").arg(out.join(&name));
-        output(tar.args(["usr/bin", "etc", "usr/lib", "lib/systemd", "usr/share"]))?;
+        output(tar.args(folders))?;
         Ok(name)
     }
 
-    /// Writes the Debian package; returns its name.
-    fn deb(&self, workspace: &Workspace, out: &Path) -> Result<String> {
+    /// Adds the node's maintainer scripts, and the list of its configuration files.
+    fn add_scripts(&self, workspace: &Workspace) -> Result<()> {
         let source = workspace.root.join("tools/package");
-        let architecture = output(self.tool("dpkg").arg("--print-architecture"))?;
-        let size = output(self.tool("du").args(["-sk", "--apparent-size"]))?;
-        let control = fs::read_to_string(source.join("control"))?
-            .replace("{version}", self.version)
-            .replace("{architecture}", &architecture)
-            .replace("{size_kib}", size.split_whitespace().next().unwrap_or_default())
-            .replace("{libraries}", &self.libraries()?);
-        fs::write(self.place("DEBIAN/control")?, control)?;
         let conffiles = FILES.iter().filter(|(_, to)| to.starts_with("etc/"));
         let conffiles: String = conffiles.map(|(_, to)| format!("/{to}\n")).collect();
         fs::write(self.place("DEBIAN/conffiles")?, conffiles)?;
         for script in ["postinst", "prerm", "postrm"] {
             fs::copy(source.join(script), self.root.join("DEBIAN").join(script))?;
         }
+        Ok(())
+    }
+
+    /// Writes the Debian package, which depends on what the files `linked` need; returns its name.
+    fn deb(&self, control: &Path, linked: &[String], out: &Path) -> Result<String> {
+        let architecture = output(self.tool("dpkg").arg("--print-architecture"))?;
+        let size = output(self.tool("du").args(["-sk", "--apparent-size", "--exclude=DEBIAN"]))?;
+        let control = fs::read_to_string(control)?
+            .replace("{version}", self.version)
+            .replace("{architecture}", &architecture)
+            .replace("{size_kib}", size.split_whitespace().next().unwrap_or_default())
+            .replace("{libraries}", &self.libraries(linked)?);
+        fs::write(self.place("DEBIAN/control")?, control)?;
         output(self.tool("chmod").args(["-R", "u=rwX,go=rX,g-s", "."]))?;
-        let name = format!("gavel_{}_{architecture}.deb", self.version);
+        let name = format!("{}_{}_{architecture}.deb", self.package, self.version);
         let mut build = self.tool("dpkg-deb");
         build.env("SOURCE_DATE_EPOCH", &self.epoch_s);
         build.args(["--root-owner-group", "-Zgzip", "-z6", "--build", "."]);
@@ -205,12 +248,11 @@ impl Stage<'_> {
         Ok(name)
     }
 
-    /// The packages of the shared libraries that the programs need, with their least versions.
-    fn libraries(&self) -> Result<String> {
+    /// The packages of the shared libraries that these files need, with their least versions.
+    fn libraries(&self, linked: &[String]) -> Result<String> {
         // dpkg-shlibdeps runs only where this file exists.
         fs::write(self.place("debian/control")?, "")?;
-        let programs = self.programs.iter().map(|program| format!("usr/bin/{program}"));
-        let found = output(self.tool("dpkg-shlibdeps").arg("-O").args(programs))?;
+        let found = output(self.tool("dpkg-shlibdeps").arg("-O").args(linked))?;
         fs::remove_dir_all(self.root.join("debian"))?;
         Ok(found.trim_start_matches("shlibs:Depends=").into())
     }
@@ -238,7 +280,7 @@ impl Drop for Stage<'_> {
 }
 
 /// Standard output of a command that must succeed.
-fn output(command: &mut Command) -> Result<String> {
+pub(crate) fn output(command: &mut Command) -> Result<String> {
     let ended = command.output().with_context(|| format!("cannot start `{}`", shown(command)))?;
     let stderr = String::from_utf8_lossy(&ended.stderr);
     ensure!(ended.status.success(), "`{}` failed: {}", shown(command), stderr.trim());

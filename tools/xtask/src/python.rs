@@ -26,7 +26,7 @@ pub(crate) struct PythonArgs {
 }
 
 /// The Python of the virtual environment with the linters and pytest, which is made if necessary.
-fn interpreter(workspace: &Workspace) -> Result<PathBuf> {
+pub(crate) fn interpreter(workspace: &Workspace) -> Result<PathBuf> {
     let folder = workspace.target()?.join("python-venv");
     venv::ensure(workspace, &folder, REQUIREMENTS)?;
     Ok(folder.join("bin/python"))

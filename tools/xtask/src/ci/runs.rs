@@ -86,6 +86,8 @@ pub(super) const ROUTINE: &[Run] = &[
     run("build-gavel", "cargo build-for-ci"),
     Run { name: "engine-copies", work: Work::EngineCopies, needs: &[] },
     run("python", "cargo xtask python --binaries {RELEASE}"),
+    // This step installs the library with which the C++ firm of the step `venue` is built.
+    run("c", "cargo xtask c-test --binaries {RELEASE}"),
     run("instructions", "{RELEASE}/instructions").needs(&[X86_64]),
     run("packet-budget", "{RELEASE}/packet_budget").needs(&[X86_64, ROOT]),
     run("generate-day", "python3 tools/drills/generate_day.py {RELEASE}/day --commands 50000"),
@@ -129,6 +131,8 @@ pub(super) const LONG: &[Run] = &[
     run("day-itch", readers!(recorded)).needs(&[RECORDED_DAY]),
     run("feed-drill", gavel!("lab drill feed --ack local --trials 3 --json")).needs(&[ROOT]),
     run("cluster-storm", gavel!("lab drill storm --seconds 0")).needs(&[ROOT]),
+    // This step installs the library with which the C++ firm of the next one is built.
+    run("c-long", "cargo xtask c-test --binaries {RELEASE} --failovers 100"),
     run("venue-long", gavel!("lab drill venue --seconds 180 --seed 2 --json")),
     // Half of the races are at an idle node, and half beside busy sessions.
     run("race-epoll-long", gavel!("lab drill race --transport epoll --races 200000")),
