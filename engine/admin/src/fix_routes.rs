@@ -14,6 +14,9 @@ use gavel_api::{Problem, lock};
 
 const ANY: Values = Values::Between(0, u64::MAX);
 
+/// The most instruments in one request for prices.
+const PRICES_SYMBOLS_MAX: usize = 256;
+
 pub(crate) const TABLE: &[Parameter] = &[("known", ANY, "The revision that the caller has")];
 pub(crate) const FILLS: &[Parameter] = &[
     ("after", Values::Text, "Only rows after this cursor"),
@@ -23,6 +26,10 @@ pub(crate) const FILLS: &[Parameter] = &[
         Values::Text,
         "Without `after`: the day to find: current, kept, or an instant in Unix ns",
     ),
+];
+pub(crate) const PRICES: &[Parameter] = &[
+    ("symbols", Values::Text, "The instruments' ids, separated by commas"),
+    ("trades", Values::Flag, "Also find each one's last trade"),
 ];
 pub(crate) const REPORTS: &[Parameter] = &[
     ("from", ANY, "The number of the first report that is wanted"),
@@ -57,6 +64,17 @@ pub(crate) fn fills(api: &Api, call: &Call) -> Result<Reply, Problem> {
         }
     };
     ok(&api.node.fix_fills(&call.parameter, &from)?)
+}
+
+pub(crate) fn prices(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    check(call, PRICES)?;
+    let list = call.query::<String>("symbols")?.unwrap_or_default();
+    let symbols: Result<Vec<u32>, _> = list.split(',').map(str::parse).collect();
+    let Some(symbols) = symbols.ok().filter(|it| it.len() <= PRICES_SYMBOLS_MAX) else {
+        let text = format!("`symbols` takes 1 to {PRICES_SYMBOLS_MAX} ids, separated by commas.");
+        return Err(Problem::malformed(text));
+    };
+    ok(&api.node.fix_prices(symbols, call.query("trades")? == Some(true))?)
 }
 
 pub(crate) fn reports(api: &Api, call: &Call) -> Result<Reply, Problem> {

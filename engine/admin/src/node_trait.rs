@@ -12,7 +12,8 @@ use gavel_api::model::{
 };
 use gavel_api::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
 use gavel_api::model::{
-    FillsFrom, FixFeed, FixFills, FixRollback, FixSessions, FixTable, ReportPage, ReportsFrom,
+    FillsFrom, FixFeed, FixFills, FixPrices, FixRollback, FixSessions, FixTable, ReportPage,
+    ReportsFrom,
 };
 use std::sync::Arc;
 use std::time::Instant;
@@ -233,6 +234,14 @@ pub trait Node: Send + Sync {
     /// If the node cannot tell in time.
     fn fix_feed(&self) -> Result<FixFeed, Problem> {
         Ok(FixFeed::default())
+    }
+
+    /// The prices of the instruments with these ids and, `with_trades`, their last trades.
+    ///
+    /// # Errors
+    /// If the node cannot tell in time.
+    fn fix_prices(&self, _symbols: Vec<u32>, _with_trades: bool) -> Result<FixPrices, Problem> {
+        Ok(FixPrices::default())
     }
 
     /// A page of the fills and busts that the drop copy with this name gets.

@@ -22,7 +22,7 @@ use gavel_api::model::{
 };
 use gavel_api::model::{Export, Exposure, Feed, Market, PositionChange, ScopedLimit, Split};
 use gavel_api::model::{
-    FixFeed, FixFills, FixNumbers, FixSession, FixSessionList, FixVenue, ReportPage,
+    FixFeed, FixFills, FixNumbers, FixPrices, FixSession, FixSessionList, FixVenue, ReportPage,
 };
 use gavel_api::{CSV, Problem};
 use schemars::JsonSchema;
@@ -217,6 +217,10 @@ pub(crate) static ROUTES: &[Route] = &[
     })
     .slow()
     .role(Gateway),
+    read::<FixPrices>("GET /admin/fix/prices", "Bands, prices and last trades", fix_routes::prices)
+        .query(fix_routes::PRICES)
+        .slow()
+        .role(Gateway),
     read::<FixTickets>(
         "POST /admin/fix/tickets",
         "The gateways' tickets, in exchange for its own",

@@ -100,6 +100,50 @@ documents! {
         pub next: u64,
     }
 
+    /// Instruments' prices after all that is committed.
+    #[derive(Default)]
+    pub struct FixPrices {
+        /// Those of the wanted instruments that the venue has.
+        pub instruments: Vec<FixInstrumentPrices>,
+        /// Where the feed stands at these prices: one for each channel; empty without a session.
+        pub positions: Vec<FeedPosition>,
+    }
+
+    /// An instrument's phase and prices. Prices are in units of 10^-9.
+    pub struct FixInstrumentPrices {
+        /// SecurityID (tag 48).
+        pub symbol: u32,
+        /// The code of the trading phase in the binary protocol.
+        pub phase: u8,
+        /// The code of the auction's cause in the binary protocol.
+        pub cause: u8,
+        /// The lower and the upper limit of the static band.
+        pub band: [Option<i64>; 2],
+        /// The lowest and the highest price of a trade that leaves no price range.
+        pub range: [Option<i64>; 2],
+        /// The reference price.
+        pub reference: Option<i64>,
+        /// The price around which ranges and collars lie.
+        pub last: Option<i64>,
+        /// The newest trade that is not busted, if trades were asked for.
+        pub last_trade: Option<FixLastTrade>,
+        /// The node cannot tell which trade is the newest.
+        pub lacks_trades: bool,
+    }
+
+    /// A trade, or an auction's whole volume.
+    #[derive(Copy)]
+    pub struct FixLastTrade {
+        /// When it happened (Unix ns).
+        pub time_ns: u64,
+        /// The price in units of 10^-9.
+        pub price: i64,
+        /// The quantity in units of 10^-`qty_scale`.
+        pub qty: u64,
+        /// The decimals of the instrument's quantities at the trade.
+        pub qty_scale: u8,
+    }
+
     /// A restore, a `cluster alone`, or the start of an old image.
     pub struct FixRollback {
         /// When the new history began (Unix ns).

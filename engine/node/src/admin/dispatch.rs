@@ -17,7 +17,8 @@ use gavel_api::model::{
 };
 use gavel_api::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
 use gavel_api::model::{
-    FillsFrom, FixFeed, FixFills, FixRollback, FixSessions, FixTable, ReportPage, ReportsFrom,
+    FillsFrom, FixFeed, FixFills, FixPrices, FixRollback, FixSessions, FixTable, ReportPage,
+    ReportsFrom,
 };
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
@@ -168,6 +169,10 @@ impl Node for Service {
 
     fn fix_feed(&self) -> Result<FixFeed, Problem> {
         self.read_fix_feed()
+    }
+
+    fn fix_prices(&self, symbols: Vec<u32>, with_trades: bool) -> Result<FixPrices, Problem> {
+        self.read_fix_prices(symbols, with_trades)
     }
 
     fn fix_rollback(&self) -> Result<Option<FixRollback>, Problem> {

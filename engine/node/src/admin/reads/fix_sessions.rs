@@ -39,12 +39,20 @@ const PAGE_CHUNKS_MAX: usize = 256;
 /// A page of reports takes whole chunks of the report store until it has at least this many bytes.
 const PAGE_BYTES_MAX: usize = 256 << 10;
 /// Longest wait for the shadow. A gateway then asks another node.
-const SHADOW_WAIT: Duration = Duration::from_secs(1);
+pub(super) const SHADOW_WAIT: Duration = Duration::from_secs(1);
 /// Longest wait for the shadow to tell the reference data's revision; then the executor's is used.
 const REVISION_WAIT: Duration = Duration::from_millis(20);
 const DAY_NS: u64 = 86_400_000_000_000;
 /// Terms from this one on are times in microseconds. Older builds jumped to lower ones.
 const TIMED_TERMS: u64 = 1 << 50;
+
+/// The position of each channel of the feed; none while the feed has no session.
+pub(super) fn feed_positions(machine: &Sessioned<Book>) -> Vec<FeedPosition> {
+    let feed = machine.feed();
+    let channels = FeedChannel::BOTH.into_iter().filter(|_| feed.session != FeedSession::NONE);
+    let position = |(it, next)| FeedPosition { session: name_of(feed.session, it), next };
+    channels.zip(feed.next).map(position).collect()
+}
 
 impl Service {
     pub(in crate::admin) fn read_fix_sessions(
@@ -100,16 +108,10 @@ impl Service {
 
     pub(in crate::admin) fn read_fix_feed(&self) -> Result<FixFeed, Problem> {
         self.reference_handle.catch_up(Consistency::Linearizable)?;
-        self.reference_handle.ask_within(SHADOW_WAIT, |machine, _| {
-            let feed = machine.feed();
-            let channels =
-                FeedChannel::BOTH.into_iter().filter(|_| feed.session != FeedSession::NONE);
-            let position = |(it, next)| FeedPosition { session: name_of(feed.session, it), next };
-            FixFeed {
-                is_upgraded: machine.regime().rules.has(Feature::CompleteMarketData),
-                is_whole: !machine.feed_is_catching_up(),
-                positions: channels.zip(feed.next).map(position).collect(),
-            }
+        self.reference_handle.ask_within(SHADOW_WAIT, |machine, _| FixFeed {
+            is_upgraded: machine.regime().rules.has(Feature::CompleteMarketData),
+            is_whole: !machine.feed_is_catching_up(),
+            positions: feed_positions(machine),
         })
     }
 

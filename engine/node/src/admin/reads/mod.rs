@@ -3,6 +3,7 @@
 mod audit_trail;
 mod balances;
 mod fix_order_ids;
+mod fix_prices;
 mod fix_sessions;
 mod instrument_scale_for_drop_copy;
 mod market_overview;
