@@ -24,7 +24,8 @@ struct Book {
     int type = std::stoi(entry.getField(269));
     int action = entry.isSetField(279) ? std::stoi(entry.getField(279)) : 0;
     if (type == 2) {
-      volume += std::stol(entry.getField(271));
+      bool is_earlier = entry.isSetField(58) && entry.getField(58) == "Last trade";
+      if (!is_earlier) volume += std::stol(entry.getField(271));
       return action == 0;
     }
     long price = std::lround(std::stod(entry.getField(270)) * 10000);

@@ -1,7 +1,7 @@
 //! The venue's instruments, by name and by id.
 
 use crate::codec::{Message, integer, tag, time_text};
-use gavel_types::{InstrumentNotice, Product, SymbolId};
+use gavel_types::{AuctionCause, InstrumentNotice, Product, SymbolId};
 use std::collections::{BTreeMap, HashMap};
 
 /// The SecurityIDSource (22) of the venue's own ids.
@@ -20,6 +20,7 @@ pub(crate) struct Instrument {
     pub(crate) product: Product,
     /// Symbol (55): the name, or the id of an instrument without one.
     pub(crate) name: String,
+    pub(crate) cause: AuctionCause,
 }
 
 impl Instrument {
@@ -28,7 +29,7 @@ impl Instrument {
             "" => notice.symbol.to_string(),
             name => name.replace(char::is_control, " "),
         };
-        Self { notice, product: *product, name }
+        Self { notice, product: *product, name, cause: AuctionCause::None }
     }
 
     /// The contract's expiry as a UTCTimestamp.
@@ -57,6 +58,11 @@ impl Instruments {
         self.by_id.insert(notice.symbol, instrument);
     }
 
+    /// Notes why an instrument is in an auction. The next insertion of the instrument forgets it.
+    pub fn set_cause(&mut self, symbol: SymbolId, cause: AuctionCause) {
+        self.by_id.entry(symbol).and_modify(|it| it.cause = cause);
+    }
+
     pub(crate) fn by_id(&self, symbol: SymbolId) -> Option<&Instrument> {
         self.by_id.get(&symbol)
     }
@@ -67,7 +73,7 @@ impl Instruments {
     }
 
     /// The instrument with this Symbol (55).
-    fn by_name(&self, name: &[u8]) -> Option<&Instrument> {
+    pub(crate) fn by_name(&self, name: &[u8]) -> Option<&Instrument> {
         match self.by_name.get(name) {
             Some(symbol) => self.by_id(*symbol),
             None => self.by_digits(name).filter(|it| it.name.as_bytes() == name),

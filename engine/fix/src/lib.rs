@@ -26,6 +26,7 @@ mod instruments;
 mod logon;
 pub mod market_data;
 mod node_messages;
+mod node_prices;
 mod session;
 mod session_config;
 mod session_state;
@@ -37,7 +38,8 @@ pub use codec::{MESSAGE_BYTES_MAX, Version, for_log};
 pub use export_fields::{Identified, Identities, Identity, Lookup, Refused};
 pub use instruments::Instruments;
 pub use logon::{BadLogon, Logon};
-pub use node_messages::{Fee, Report, Request};
+pub use node_messages::{Fee, FillsItem, FirmSelection, Report, Request};
+pub use node_prices::{LastTrade, NodePrices, PriceQuery};
 pub use session::{Close, Session, Status};
 #[cfg(feature = "mutate")]
 pub use session_config::Mutation;

@@ -1,9 +1,11 @@
 //! The requests that a FIX session sends to the node, and the reports that it gets back.
 
 use gavel_types::{
-    Balance, BalanceQuery, BalancesEnd, BusinessReject, CancelReason, CancelReject, ExecBust,
-    ExecCanceled, ExecId, ExecNew, ExecRejected, ExecReplaced, ExecRestated, ExecStatus, ExecTrade,
-    ExecTriggered, MassActionReport, Money, Name, OrderState, ReportBody, Settlement, SymbolId,
+    Account, Balance, BalanceQuery, BalancesEnd, BusinessReject, CancelReason, CancelReject,
+    ExecBust, ExecCanceled, ExecId, ExecNew, ExecRejected, ExecReplaced, ExecRestated, ExecStatus,
+    ExecTrade, ExecTriggered, FillsEnd, InstrumentNotice, LimitsInForce, LimitsQuery,
+    MassActionReport, Money, Name, OpenOrder, OpenOrdersEnd, OrderId, OrderSelection, OrderState,
+    PastFill, ReportBody, SecurityMark, Settlement, Side, SymbolId,
 };
 use gavel_wire::client::Application;
 use gavel_wire::server::{NoticeBody, SequencedBody};
@@ -18,6 +20,47 @@ pub enum Request {
     Application(Application),
     /// Asks for a page of balances. Its answer is the end of that page.
     Balances(BalanceQuery),
+    /// Asks for the page of the firm's orders at a cursor. Its answer is the end of that page.
+    OpenOrders(FirmSelection, u64),
+    /// Cancels orders of any of the firm's sessions.
+    FirmCancel(FirmSelection),
+    Limits(LimitsQuery),
+}
+
+/// The live orders of all of a firm's sessions that fit each given field.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct FirmSelection {
+    /// Not 0.
+    pub request_id: u64,
+    pub order_id: Option<OrderId>,
+    pub instrument: Option<InstrumentNotice>,
+    pub account: Option<Account>,
+    pub side: Option<Side>,
+}
+
+impl FirmSelection {
+    /// The form that the request has in the log.
+    #[must_use]
+    pub fn logged(&self, cursor: u64) -> OrderSelection {
+        OrderSelection {
+            request_id: self.request_id,
+            order_id: self.order_id.unwrap_or_default(),
+            cursor,
+            symbol: self.instrument.map(|it| it.symbol).unwrap_or_default(),
+            account: self.account.unwrap_or_default(),
+            mark: self.instrument.map_or(SecurityMark::NONE, |it| SecurityMark::of_name(&it.name)),
+            has_symbol: self.instrument.is_some(),
+            side: self.side.map_or(0, Side::code),
+            ..OrderSelection::default()
+        }
+    }
+}
+
+/// A part of the list of a firm's fills of the day, which the node sends without numbers.
+#[derive(Clone, Copy, Debug)]
+pub enum FillsItem {
+    Fill(PastFill),
+    End(FillsEnd),
 }
 
 /// What one side has paid for a funded fill; below zero for a rebate. A bust repeats its fill's.
@@ -52,6 +95,9 @@ pub enum Report {
     Bust(ExecBust, Option<Fee>),
     Balance(Balance),
     BalancesEnd(BalancesEnd),
+    OpenOrder(OpenOrder),
+    OpenOrdersEnd(OpenOrdersEnd),
+    Limits(LimitsInForce),
     CancelReject(CancelReject),
     MassAction(MassActionReport),
     BusinessReject(BusinessReject),
@@ -102,6 +148,8 @@ impl Report {
             | Self::Status(_)
             | Self::CancelReject(_)
             | Self::BalancesEnd(_)
+            | Self::OpenOrdersEnd(_)
+            | Self::Limits(_)
             | Self::MassAction(_) => true,
             // A reject with `ref_seq` 0 answers no request: the node sends it in place of a notice,
             // such as a bust, to a client that does not take notices.
@@ -137,7 +185,9 @@ impl From<&NoticeBody> for Report {
         match body {
             NoticeBody::Memo(memo) => Self::Memo(memo.bytes),
             NoticeBody::Instrument(notice) => Self::Instrument(notice.symbol),
-            _ => convert!(body, NoticeBody: Balance BalancesEnd; Bust),
+            _ => {
+                convert!(body, NoticeBody: Balance BalancesEnd OpenOrder OpenOrdersEnd Limits; Bust)
+            }
         }
     }
 }
@@ -151,6 +201,6 @@ impl From<ReportBody<'_>> for Report {
             return Self::Instrument(notice.symbol);
         }
         convert!(body, ReportBody: New Canceled Replaced Rejected Triggered Restated Status
-            CancelReject MassAction BusinessReject Balance BalancesEnd; Trade Bust)
+            CancelReject MassAction BusinessReject Balance BalancesEnd OpenOrdersEnd; Trade Bust)
     }
 }

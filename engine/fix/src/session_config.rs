@@ -23,6 +23,8 @@ pub struct Config {
     /// The firm's TargetCompID: the venue's name.
     pub target: String,
     pub service: Service,
+    /// The name of the session's firm, if it has one.
+    pub firm: Option<String>,
     /// Account numbers by the name that a firm sends in Account (1). A number needs no entry.
     pub accounts: BTreeMap<String, Account>,
     /// Whether a name that `accounts` lacks is accepted too, with its hash as the account number.
@@ -57,6 +59,12 @@ impl Config {
         named.copied().or_else(|| digits().or_else(made_up).map(Account))
     }
 
+    /// The value of Account (1) for an account: its name in this session, or else its number.
+    pub(crate) fn name_of(&self, account: Account) -> String {
+        let named = self.accounts.iter().find(|it| *it.1 == account);
+        named.map_or_else(|| account.0.to_string(), |it| it.0.clone())
+    }
+
     /// A session for orders, with every default.
     #[must_use]
     pub fn new(version: Version, sender: &str, target: &str) -> Self {
@@ -65,6 +73,7 @@ impl Config {
             sender: sender.to_owned(),
             target: target.to_owned(),
             service: Service::Orders,
+            firm: None,
             accounts: BTreeMap::new(),
             takes_any_account: false,
             ignored_tags: Vec::new(),

@@ -10,6 +10,7 @@ use crate::copy::ReaderThread;
 use crate::gateway::{Gateway, event};
 use crate::link::{self, Binary};
 use crate::market::Watch;
+use crate::prices::PriceLookup;
 use crate::reference_data::{CONFIRM_WAIT, Entry};
 use crate::reports::run_recall;
 use crate::sessions::{Held, Shown};
@@ -55,6 +56,7 @@ struct Firm<'a> {
     watch: Watch<'a>,
     /// The thread that searches for the order of a bust.
     recall: Option<JoinHandle<Recall>>,
+    lookup: PriceLookup,
     /// How often the gateway had reloaded its TLS files at the last check of the certificate.
     reloads: u64,
     reference_data_version: u64,
@@ -90,6 +92,7 @@ pub(crate) fn serve<'a>(gateway: &'a Arc<Gateway>, admitted: Admitted, mut held:
         copy,
         watch: Watch::new(gateway),
         recall: None,
+        lookup: PriceLookup::default(),
         reloads,
         reference_data_version: 0,
         instrument_changes: usize::MAX,
@@ -126,10 +129,11 @@ fn run(connection: &mut Connection<Binary<'_>, Firm<'_>>) -> io::Result<End> {
             }
             Next::Wait => {
                 connection.host.watch.reference_data(&connection.link.binary.client)?;
-                let Firm { copy, recall, watch, .. } = &connection.host;
+                let Firm { copy, recall, lookup, watch, .. } = &connection.host;
+                let has_thread = copy.is_some() || recall.is_some() || lookup.is_running();
                 let longest = if watch.was_locked_out {
                     WAIT_FOR_MARKET
-                } else if copy.is_some() || recall.is_some() || connection.is_over_rate(now) {
+                } else if has_thread || connection.is_over_rate(now) {
                     WAIT_BRIEFLY
                 } else if gateway.connections.count() < CROWD {
                     WAIT
@@ -227,8 +231,13 @@ impl Host for Firm<'_> {
     }
 
     fn follow_instruments(&mut self, session: &mut Session, now: Now) {
-        for notice in self.gateway.listing.changes(&mut self.instrument_changes) {
-            session.on_instrument(now, &notice, &self.gateway.listing.instruments());
+        for (notice, status) in self.gateway.listing.changes(&mut self.instrument_changes) {
+            session.on_instrument(
+                now,
+                &notice,
+                status.as_ref(),
+                &self.gateway.listing.instruments(),
+            );
         }
     }
 
@@ -252,6 +261,10 @@ impl Host for Firm<'_> {
             let thread = std::thread::Builder::new().name("fix-recall".into());
             self.recall = thread.spawn(move || run_recall(&gateway, id, recall)).ok();
         }
+    }
+
+    fn look_up_prices(&mut self, session: &mut Session, now: Now) -> bool {
+        self.lookup.pump(self.gateway, session, now)
     }
 
     fn log(&mut self, direction: Direction, messages: &[u8]) {

@@ -2,7 +2,8 @@
 //!
 //! Invariants: the list is asked for again on every connection, so no change is missed. The
 //! subscription uses the first free one of [`SESSION_IDS`] fixed session ids, so restarts leave no
-//! unused sessions at the node.
+//! unused sessions at the node. A cluster that is being upgraded refuses to tell the cause of an
+//! auction, so it is asked again every [`STATUS_RETRY_NS`].
 //! Limits: [`CHANGES_KEPT`].
 
 use crate::gateway::{Gateway, Trouble};
@@ -10,8 +11,10 @@ use gavel_api::lock;
 use gavel_client::{Client, ClientError, DisconnectReason, Event, Follow, NoticeBody};
 use gavel_fix::Instruments;
 use gavel_types::{
-    AckRule, EstablishmentRejectCode, InstrumentNotice, Product, SessionUuid, SymbolId,
+    AckRule, AuctionCause, EstablishmentRejectCode, InstrumentNotice, InstrumentStatus, Nanos,
+    Product, SessionUuid, SymbolId,
 };
+use gavel_wire::server::SequencedBody;
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
@@ -22,12 +25,19 @@ const CHANGES_KEPT: usize = 65_536;
 const SESSION_IDS: u8 = 64;
 const RETRY: Duration = Duration::from_millis(20);
 const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(1);
+const STATUS_RETRY_NS: u64 = 10_000_000_000;
+
+/// An instrument's definition, and the status that came with it.
+pub(crate) type Change = (InstrumentNotice, Option<InstrumentStatus>);
+
+/// What the gateway last heard of each instrument, and whether it was in a volatility auction.
+type Known = HashMap<SymbolId, (InstrumentNotice, Product, bool)>;
 
 #[derive(Default)]
 pub(crate) struct Listing {
     instruments: RwLock<Instruments>,
     /// The count of all instrument changes so far, and the last [`CHANGES_KEPT`] changes.
-    changes: Mutex<(usize, VecDeque<InstrumentNotice>)>,
+    changes: Mutex<(usize, VecDeque<Change>)>,
     is_complete: AtomicBool,
     pub(crate) has_primary: AtomicBool,
 }
@@ -42,22 +52,22 @@ impl Listing {
     }
 
     /// The changes after the first `seen` ones. Sets `seen` to the number of all changes.
-    pub(crate) fn changes(&self, seen: &mut usize) -> Vec<InstrumentNotice> {
+    pub(crate) fn changes(&self, seen: &mut usize) -> Vec<Change> {
         let (count, newest) = &*lock(&self.changes);
         let new = count.saturating_sub(std::mem::replace(seen, *count));
         newest.range(newest.len().saturating_sub(new)..).copied().collect()
     }
 
-    fn insert(&self, notice: InstrumentNotice, product: &Product) {
-        self.instruments
-            .write()
-            .unwrap_or_else(PoisonError::into_inner)
-            .insert_with(notice, product);
+    fn insert(&self, (notice, status): Change, product: &Product) {
+        let mut instruments = self.instruments.write().unwrap_or_else(PoisonError::into_inner);
+        instruments.insert_with(notice, product);
+        instruments.set_cause(notice.symbol, status.map_or(AuctionCause::None, |it| it.cause));
+        drop(instruments);
         let (count, newest) = &mut *lock(&self.changes);
         if newest.len() == CHANGES_KEPT {
             newest.pop_front();
         }
-        newest.push_back(notice);
+        newest.push_back((notice, status));
         *count += 1;
     }
 }
@@ -109,25 +119,29 @@ fn await_keys(gateway: &Gateway, trouble: &mut Trouble) {
 fn subscribe(
     gateway: &Gateway,
     session: SessionUuid,
-    known: &mut HashMap<SymbolId, (InstrumentNotice, Product)>,
+    known: &mut Known,
     trouble: &mut Trouble,
 ) -> Result<(), String> {
     let listing = &gateway.listing;
     let mut client = Client::connect_following(gateway.client_config(session), Follow::Any)
         .map_err(|it| it.to_string())?;
     client.require_ack(AckRule::Quorum);
-    client.read_notices();
+    client.use_schema_6();
     client.share_session();
     let mut lost_at = gateway.now().mono;
     let mut ports_seen = 0;
+    let mut status = None;
+    let mut retry_at = None;
     loop {
         gateway.update_client(&mut client, &mut ports_seen);
         let mut is_new = false;
         let mut is_taken = false;
+        let mut is_refused = false;
         let polled = client.poll(&mut |event| match event {
             Event::Established(_) => is_new = true,
             Event::Disconnected(DisconnectReason::AlreadyEstablished) => is_taken = true,
             Event::RolledBack { .. } => is_taken = true,
+            Event::Report(it) => is_refused |= matches!(it.body, SequencedBody::BusinessReject(_)),
             _ => {}
         });
         let foreign = DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::Credentials);
@@ -138,19 +152,28 @@ fn subscribe(
             Ok(_) if !is_taken => {}
             _ => return Ok(()),
         }
-        if is_new && client.submit(&gavel_client::Instruments::all(1).subscribe().message()).is_ok()
-        {
+        let now = gateway.now().mono;
+        let all = gavel_client::Instruments::all(1).subscribe();
+        let is_due = retry_at.take_if(|at| is_new || *at <= now).is_some();
+        if (is_new || is_due) && client.submit(&all.with_status().message()).is_ok() {
             gateway.order_ports.note_primary(client.address());
+            client.flush();
+        } else if is_refused && retry_at.is_none() && client.submit(&all.message()).is_ok() {
+            retry_at = Some(Nanos(now.0 + STATUS_RETRY_NS));
             client.flush();
         }
         while let Some(notice) = client.take_notice() {
             let product = notice.product;
             match notice.body {
-                NoticeBody::Instrument(new)
-                    if known.insert(new.symbol, (new, product)) != Some((new, product)) =>
-                {
-                    gateway.market.change(|it| it.on_redefined(&listing.instruments(), &new));
-                    listing.insert(new, &product);
+                NoticeBody::Status(new) => status = Some(new),
+                NoticeBody::Instrument(new) => {
+                    let status = status.take().filter(|it| it.symbol == new.symbol);
+                    let is_volatile = status.is_some_and(|it| it.cause == AuctionCause::Volatility);
+                    let heard = (new, product, is_volatile);
+                    if known.insert(new.symbol, heard) != Some(heard) {
+                        gateway.market.change(|it| it.on_redefined(&listing.instruments(), &new));
+                        listing.insert((new, status), &product);
+                    }
                 }
                 NoticeBody::InstrumentsEnd(_) => listing.is_complete.store(true, SeqCst),
                 _ => {}

@@ -28,6 +28,7 @@ mod market;
 mod members;
 mod message_log;
 mod passwords;
+mod prices;
 mod reference_data;
 mod reload;
 mod reports;

@@ -7,16 +7,20 @@ use crate::gateway::Gateway;
 use crate::reference_data::Entry;
 use gavel_api::model::FixSession;
 use gavel_client::{
-    Balances, Checkpoint, Client, ClientConfig, ClientError, DisconnectReason, Event, Follow,
-    LastReport, Settlements,
+    Balances, Checkpoint, Client, ClientConfig, ClientError, DisconnectReason, Event, FirmOrders,
+    Follow, LastReport, Notice, Settlements, Update,
 };
 use gavel_fix::driver::{self, BinarySession, Kept, Link};
-use gavel_fix::{Config, Instruments, Numbers, Report, Request, Service, Session, Version};
+use gavel_fix::{
+    Config, FillsItem, FirmSelection, Instruments, Numbers, Report, Request, Service, Session,
+    Version,
+};
 use gavel_types::{
     Account, AckRule, EstablishmentRejectCode, Memo, NegotiationRejectCode, ReportNo, SeqNo,
     SessionUuid, TerminationCode,
 };
 use gavel_venue::fix_sessions::{CANCEL_TYPES, DEFAULT_CANCEL_AFTER_MS, RESET_AT_LOGON, comp_ids};
+use std::collections::VecDeque;
 use std::io;
 use std::ops::Deref;
 use std::time::Duration;
@@ -24,12 +28,19 @@ use std::time::Duration;
 /// The longest wait between two polls of the node, while no firm is connected to the session.
 const TICK: Duration = Duration::from_millis(50);
 
+/// While this many fills wait for the session, no more are taken from the client.
+const FILLS_MAX: usize = 1_024;
+
 pub(crate) struct Binary<'a> {
     gateway: &'a Gateway,
     config: ClientConfig,
     pub(crate) client: Client,
     /// The version of the gateway's order ports that `client` has.
     ports_seen: u64,
+    /// The client is fetching the firm's fills of the day.
+    is_fetching_fills: bool,
+    /// Those of them that the session has not taken.
+    fills: VecDeque<FillsItem>,
 }
 
 /// Begins to connect to the primary. `kept` is the session's state from its last connection here.
@@ -49,8 +60,16 @@ pub(crate) fn open<'a>(
         cod_window_ms: window_ms.unwrap_or(0).into(),
         ..gateway.client_config(SessionUuid::of_fix(entry.id))
     };
-    let binary =
-        |last| Ok(Binary { gateway, client: connect(&config, last)?, config, ports_seen: 0 });
+    let binary = |last| {
+        Ok(Binary {
+            gateway,
+            client: connect(&config, last)?,
+            config,
+            ports_seen: 0,
+            is_fetching_fills: false,
+            fills: VecDeque::new(),
+        })
+    };
     let mut link = Link::new(config_of(gateway, entry), kept, binary)?;
     configure(&mut link.session, gateway, entry);
     link.session.set_rollback(gateway.reference_data.rollback(entry.id));
@@ -84,6 +103,7 @@ pub(crate) fn config(definition: &FixSession) -> Config {
     let cancels = definition.cancel_on_disconnect.as_deref();
     Config {
         service: if definition.drop_copy.is_some() { Service::DropCopy } else { Service::Orders },
+        firm: definition.firm.clone().filter(|it| !it.is_empty()),
         accounts: accounts.map(|(name, id)| (name.clone(), Account(*id))).collect(),
         resets_on_logon: definition.reset.as_ref().is_some_and(|it| it.0 == RESET_AT_LOGON),
         cancels_after_loss: matches!(cancels, Some("disconnect" | "both")),
@@ -159,19 +179,62 @@ fn translate(event: Event<'_>, settlements: &Settlements) -> Option<driver::Even
     })
 }
 
+fn translate_notice(notice: &Notice) -> driver::Event {
+    let report = Report::from(&notice.body).settled(notice.settlement);
+    driver::Event::Report(notice.number, notice.stamp, report)
+}
+
+impl Binary<'_> {
+    /// Polls by the one call that also gives fills. The client gives a fill only when it has no
+    /// other update, so none is left behind for the next ordinary poll.
+    fn poll_with_fills(&mut self, sink: &mut impl FnMut(driver::Event)) -> Result<(), ClientError> {
+        let settlements = self.client.settlements();
+        while self.is_fetching_fills
+            && self.fills.len() < FILLS_MAX
+            && let Some(update) = self.client.next_update()?
+        {
+            match update {
+                Update::Report(gavel_client::Report { sequenced: it, settlement, .. }) => {
+                    let report = Report::from(&it.body).settled(*settlement);
+                    sink(driver::Event::Report(it.number, it.stamp, report));
+                }
+                Update::Notice(notice) => sink(translate_notice(notice)),
+                Update::Event(it) => translate(it, &settlements).into_iter().for_each(&mut *sink),
+                Update::PastFill(fill) => self.fills.push_back(FillsItem::Fill(*fill)),
+                Update::FillsEnd(end) => {
+                    self.fills.push_back(FillsItem::End(end));
+                    self.is_fetching_fills = false;
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+fn firm_orders(which: &FirmSelection) -> FirmOrders {
+    let orders = FirmOrders::all(which.request_id).account(which.account.unwrap_or_default());
+    let orders = which.order_id.map_or(orders, |id| orders.order(id));
+    let orders = which.instrument.map_or(orders, |it| orders.instrument(&it));
+    which.side.map_or(orders, |side| orders.side(side))
+}
+
 impl BinarySession for Binary<'_> {
     fn poll(&mut self, sink: &mut impl FnMut(driver::Event)) {
         self.gateway.update_client(&mut self.client, &mut self.ports_seen);
         let settlements = self.client.settlements();
-        let polled = self
-            .client
-            .poll(&mut |it| translate(it, &settlements).into_iter().for_each(&mut *sink));
+        let polled = if self.is_fetching_fills && self.fills.len() < FILLS_MAX {
+            self.poll_with_fills(sink)
+        } else {
+            let mut sink =
+                |it: Event<'_>| translate(it, &settlements).into_iter().for_each(&mut *sink);
+            self.client.poll(&mut sink).map(drop)
+        };
         if let Err(why) = polled {
             sink(driver::Event::Failed(explain(why)));
         }
         while let Some(it) = self.client.take_notice() {
-            let report = Report::from(&it.body).settled(it.settlement);
-            sink(driver::Event::Report(it.number, it.stamp, report));
+            sink(translate_notice(&it));
         }
     }
 
@@ -217,6 +280,11 @@ impl BinarySession for Binary<'_> {
                     };
                     self.client.ask_balances(which, query.cursor)
                 }
+                Request::OpenOrders(which, cursor) => {
+                    self.client.ask_open_orders(firm_orders(&which), cursor)
+                }
+                Request::FirmCancel(which) => self.client.cancel_firm_orders(firm_orders(&which)),
+                Request::Limits(query) => self.client.ask_limits(query),
             };
             submitted.expect("an established client with room takes every request");
             has_sent = true;
@@ -224,6 +292,19 @@ impl BinarySession for Binary<'_> {
         if has_sent {
             self.client.flush();
         }
+    }
+
+    fn ask_fills(&mut self) {
+        // Only a client that has ended refuses, and its next poll ends the firm's connection.
+        self.is_fetching_fills = self.client.ask_fills(1).is_ok();
+        self.client.flush();
+    }
+
+    fn read_fills(
+        &mut self,
+        take: impl FnOnce(&Instruments, &mut dyn FnMut() -> Option<FillsItem>),
+    ) {
+        take(&self.gateway.listing.instruments(), &mut || self.fills.pop_front());
     }
 
     fn reconnect(&mut self, last: LastReport) -> io::Result<()> {

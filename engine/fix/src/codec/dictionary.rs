@@ -2,7 +2,8 @@
 //!
 //! A message may have the fields that the gateway acts on, and standard fields that only describe
 //! an order. A field that would change how an order trades and that Gavel lacks, such as a peg, is
-//! left out, so it is rejected and not ignored.
+//! left out, so it is rejected and not ignored. Fields of which only some values can be honoured
+//! are checked later (session/unsupported_fields.rs).
 
 use super::{Tag, Version, is_session_message, msg_type};
 
@@ -45,12 +46,14 @@ pub(super) fn format(version: Version, tag: Tag) -> Format {
         528 => Format::Code("AGIPRW"),
         530 => by_version(["", "1234567", "123456789ABC"]),
         559 => Format::Code("012345"),
+        569 => Format::Code("01234"),
         585 => Format::Word("1 2 3 4 5 6 7 8 9 10"),
         725 => Format::Code("01"),
         896 => Format::Code("01234567"),
         1128 => Format::Code("9"),
         1373 => Format::Code("123"),
         1374 => Format::Word("1 2 3 4 5 6 7 8 9 10 11 12"),
+        1760 => Format::Code("123"),
         2964 => Format::Word("1 2 3 100 101"),
         _ => Format::Text,
     }
@@ -61,7 +64,8 @@ pub(super) fn group(kind: &[u8], tag: Tag) -> Option<&'static [Tag]> {
     Some(match tag {
         146 if kind == msg_type::MARKET_DATA_REQUEST => &[
             55, 65, 48, 22, 454, 460, 461, 167, 762, 200, 541, 205, 201, 202, 206, 231, 223, 207,
-            106, 348, 349, 107, 350, 351, 15, 336,
+            106, 348, 349, 107, 350, 351, 15, 336, 63, 64, 225, 470, 471, 472, 537, 543, 969, 996,
+            1151, 1227,
         ],
         146 => &[311, 312, 309, 305],
         267 => &[269],
@@ -72,6 +76,9 @@ pub(super) fn group(kind: &[u8], tag: Tag) -> Option<&'static [Tag]> {
         627 => &[628, 629, 630],
         802 => &[523, 803],
         938 => &[896],
+        1461 => &[1462, 1463, 1464],
+        1534 => &[1535, 1536],
+        2593 => &[2594, 2595],
         _ => return None,
     })
 }
@@ -95,8 +102,8 @@ pub(crate) fn is_trailer(tag: Tag) -> bool {
     matches!(tag, 10 | 89 | 93)
 }
 
-/// True if the version defines this tag. Username, Password, NextExpectedMsgSeqNum and the fields
-/// of self-trade prevention are accepted in every version.
+/// True if the version defines this tag. Username, Password, NextExpectedMsgSeqNum, TargetParties
+/// and the fields of self-trade prevention are accepted in every version.
 pub(super) fn has_tag(version: Version, kind: &[u8], tag: Tag) -> bool {
     let last = match version {
         Version::Fix42 => 446,
@@ -104,7 +111,10 @@ pub(super) fn has_tag(version: Version, kind: &[u8], tag: Tag) -> bool {
         Version::Fixt11 if is_session_message(kind) && !is_header(tag) && !allows(kind, tag) => 956,
         Version::Fixt11 => 4_999,
     };
-    (1..=last).contains(&tag) || matches!(tag, 553 | 554 | 789 | 2362 | 2964)
+    let is_extension = last > 956 && (40_000..=50_002).contains(&tag);
+    (1..=last).contains(&tag)
+        || is_extension
+        || matches!(tag, 553 | 554 | 789 | 1461..=1464 | 2362 | 2964)
 }
 
 /// True if the version defines this MsgType, or reserves it for user-defined messages.
@@ -152,6 +162,8 @@ pub(super) fn required(version: Version, kind: &[u8]) -> Option<&'static [Tag]> 
         (msg_type::ORDER_MASS_STATUS_REQUEST, _) => &[584, 585],
         (msg_type::COLLATERAL_INQUIRY, _) => &[909],
         (msg_type::ORDER_MASS_ACTION_REQUEST, _) => &[11, 1373, 1374, 60],
+        (msg_type::TRADE_CAPTURE_REPORT_REQUEST, _) => &[568, 569],
+        (msg_type::PARTY_RISK_LIMITS_REQUEST, _) => &[1666],
         _ => return None,
     })
 }
@@ -165,8 +177,13 @@ pub(super) fn allows(kind: &[u8], tag: Tag) -> bool {
     let is_term = matches!(tag, 18 | 21 | 38 | 40 | 44 | 59 | 99 | 110 | 111 | 126 | 152 | 432)
         || matches!(tag, 1138 | 2362 | 2964);
     let describes = matches!(tag, 47 | 75 | 77 | 100 | 114 | 203 | 204 | 229 | 376 | 377 | 386)
-        || matches!(tag, 439 | 440 | 528 | 529 | 582 | 583 | 1028 | 1031 | 1724 | 1815);
-    let names_security = is_text || is_instrument || matches!(tag, 263 | 336 | 625);
+        || matches!(tag, 439 | 440 | 528 | 529 | 582 | 583 | 1028 | 1031 | 1724 | 1815)
+        || matches!(tag, 70 | 140 | 427 | 480 | 481 | 494 | 513 | 589..=591 | 635 | 797 | 1133)
+        || matches!(tag, 1300 | 1688 | 1816 | 2102 | 2404 | 2422 | 2593 | 2704);
+    let is_conditional = matches!(tag, 63 | 64 | 81 | 120 | 121 | 168 | 210 | 423 | 544 | 775)
+        || matches!(tag, 854 | 1090 | 1091 | 1390);
+    let is_scope = matches!(tag, 336 | 625 | 1461);
+    let names_security = is_text || is_instrument || matches!(tag, 263 | 336 | 625 | 1300 | 1301);
     match kind {
         msg_type::HEARTBEAT | msg_type::TEST_REQUEST => tag == 112,
         msg_type::RESEND_REQUEST => matches!(tag, 7 | 16),
@@ -178,20 +195,24 @@ pub(super) fn allows(kind: &[u8], tag: Tag) -> bool {
                 || matches!(tag, 95 | 96 | 98 | 108 | 141 | 383 | 384 | 464 | 553 | 554 | 789)
                 || matches!(tag, 1137 | 1407..=1409 | 1603..=1605)
         }
-        msg_type::NEW_ORDER_SINGLE => names_order || is_term || describes,
+        msg_type::NEW_ORDER_SINGLE => names_order || is_term || describes || is_conditional,
         msg_type::ORDER_CANCEL_REPLACE_REQUEST => {
-            names_order || is_term || describes || matches!(tag, 37 | 41 | 586)
+            names_order || is_term || describes || is_conditional || matches!(tag, 37 | 41 | 586)
         }
         msg_type::ORDER_CANCEL_REQUEST => {
             names_order || describes || matches!(tag, 37 | 38 | 41 | 152 | 586)
         }
         msg_type::ORDER_STATUS_REQUEST => names_order || matches!(tag, 37 | 583 | 790),
-        msg_type::ORDER_MASS_CANCEL_REQUEST => names_order || tag == 530,
-        msg_type::ORDER_MASS_ACTION_REQUEST => names_order || matches!(tag, 1373 | 1374),
-        msg_type::ORDER_MASS_STATUS_REQUEST => {
-            is_instrument || is_party || matches!(tag, 54 | 584 | 585)
+        msg_type::ORDER_MASS_CANCEL_REQUEST => names_order || is_scope || tag == 530,
+        msg_type::ORDER_MASS_ACTION_REQUEST => {
+            names_order || is_scope || matches!(tag, 376 | 1373 | 1374 | 2404 | 2675)
         }
-        msg_type::MARKET_DATA_REQUEST => matches!(tag, 146 | 262..=267 | 386 | 453 | 547),
+        msg_type::ORDER_MASS_STATUS_REQUEST => {
+            is_instrument || is_party || is_scope || matches!(tag, 54 | 584 | 585)
+        }
+        msg_type::MARKET_DATA_REQUEST => {
+            matches!(tag, 146 | 262..=267 | 286 | 386 | 453 | 546 | 547 | 812 | 815 | 1070)
+        }
         msg_type::SECURITY_DEFINITION_REQUEST => names_security || matches!(tag, 320 | 321),
         msg_type::SECURITY_DEFINITION => {
             names_security || matches!(tag, 146 | 320 | 322 | 323 | 393)
@@ -203,6 +224,14 @@ pub(super) fn allows(kind: &[u8], tag: Tag) -> bool {
                 || is_party
                 || is_unsupported_criterion(tag)
                 || matches!(tag, 15 | 263 | 725 | 726 | 909 | 938)
+        }
+        msg_type::TRADE_CAPTURE_REPORT_REQUEST => {
+            is_text
+                || is_instrument
+                || matches!(tag, 17 | 37 | 54 | 263 | 453 | 568 | 569 | 725 | 726 | 880)
+        }
+        msg_type::PARTY_RISK_LIMITS_REQUEST => {
+            is_text || matches!(tag, 263 | 453 | 1534 | 1666 | 1760)
         }
         _ => false,
     }
@@ -220,4 +249,5 @@ pub(crate) fn is_unsupported_criterion(tag: Tag) -> bool {
 fn is_of_instrument(tag: Tag) -> bool {
     matches!(tag, 22 | 48 | 55 | 65 | 106 | 107 | 167 | 200..=202 | 205..=207 | 223 | 231)
         || matches!(tag, 348..=351 | 454 | 460 | 461 | 541 | 762)
+        || matches!(tag, 225 | 470..=472 | 543 | 969 | 996 | 1151 | 1227)
 }

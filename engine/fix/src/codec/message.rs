@@ -116,6 +116,13 @@ impl<'a> Message<'a> {
         self.get(tag) == Some(b"Y")
     }
 
+    /// The PartyID (448) of the first party with this PartyRole (452).
+    pub(crate) fn party(&self, role: u64) -> Option<&'a [u8]> {
+        let entries = self.fields.chunk_by(|_, next| next.tag != tag::PARTY_ID);
+        let mut parties = entries.map(|fields| Self::of(self.bytes, fields));
+        parties.find(|it| it.integer(tag::PARTY_ROLE) == Some(role))?.get(tag::PARTY_ID)
+    }
+
     /// Appends the header fields that route an answer back to the message's originator.
     pub(crate) fn put_return_route(&self, out: &mut Vec<u8>) {
         use super::Put;

@@ -27,12 +27,17 @@ pub(crate) const ORDER_MASS_CANCEL_REQUEST: &[u8] = b"q";
 pub(crate) const ORDER_MASS_CANCEL_REPORT: &[u8] = b"r";
 pub(crate) const SECURITY_LIST_REQUEST: &[u8] = b"x";
 pub(crate) const SECURITY_LIST: &[u8] = b"y";
+pub(crate) const TRADE_CAPTURE_REPORT_REQUEST: &[u8] = b"AD";
+pub(crate) const TRADE_CAPTURE_REPORT: &[u8] = b"AE";
 pub(crate) const ORDER_MASS_STATUS_REQUEST: &[u8] = b"AF";
+pub(crate) const TRADE_CAPTURE_REPORT_REQUEST_ACK: &[u8] = b"AQ";
 pub(crate) const COLLATERAL_REPORT: &[u8] = b"BA";
 pub(crate) const COLLATERAL_INQUIRY: &[u8] = b"BB";
 pub(crate) const COLLATERAL_INQUIRY_ACK: &[u8] = b"BG";
 pub(crate) const ORDER_MASS_ACTION_REPORT: &[u8] = b"BZ";
 pub(crate) const ORDER_MASS_ACTION_REQUEST: &[u8] = b"CA";
+pub(crate) const PARTY_RISK_LIMITS_REQUEST: &[u8] = b"CL";
+pub(crate) const PARTY_RISK_LIMITS_REPORT: &[u8] = b"CM";
 
 pub(crate) fn is_status_request(kind: &[u8]) -> bool {
     matches!(kind, ORDER_STATUS_REQUEST | ORDER_MASS_STATUS_REQUEST)

@@ -2,6 +2,11 @@
 
 use super::{Put, SOH, Tag, Version, integer, tag};
 
+/// Values of PartyRole (452).
+pub(crate) const EXECUTING_FIRM: u64 = 1;
+pub(crate) const CUSTOMER_ACCOUNT: u64 = 24;
+pub(crate) const SESSION_ID: u64 = 55;
+
 fn fields(encoded: &[u8]) -> impl Iterator<Item = (Tag, &[u8])> {
     encoded.split(|byte| *byte == SOH).filter_map(|field| {
         let at = field.iter().position(|byte| *byte == b'=')?;

@@ -2,7 +2,8 @@
 
 use super::dictionary::{self, Format, is_header, is_trailer};
 use super::{
-    BadDecimal, Field, MESSAGE_BYTES_MAX, Message, Tag, Version, decimal, integer, tag, timestamp,
+    BadDecimal, Field, MESSAGE_BYTES_MAX, Message, Tag, Version, decimal, integer,
+    is_session_message, tag, timestamp,
 };
 
 /// SessionRejectReason (373).
@@ -23,9 +24,15 @@ pub(crate) enum Reason {
     GroupCount = 16,
     /// FIX calls this code Other.
     TooLong = 99,
+    /// The gateway does not take this field in this application message. Its code is Other too.
+    Unsupported,
 }
 
 impl Reason {
+    pub(crate) fn code(self) -> u64 {
+        (self as u64).min(Self::TooLong as u64)
+    }
+
     pub(crate) const fn at(self, tag: Tag) -> Fault {
         Fault { reason: self, tag: Some(tag) }
     }
@@ -45,6 +52,7 @@ impl Reason {
             Self::Order => "Tag specified out of required order",
             Self::GroupOrder => "Repeating group fields out of order",
             Self::TooLong => "A message is longer than 8192 bytes",
+            Self::Unsupported => "The venue does not support this tag in this message",
             Self::GroupCount => "Incorrect NumInGroup count for repeating group",
         }
     }
@@ -104,7 +112,9 @@ pub(crate) fn validate(version: Version, message: &Message<'_>) -> Result<(), Fa
             return Err(Reason::InvalidTag.at(tag));
         }
         if place == 1 && !dictionary::allows(kind, tag) {
-            return Err(Reason::NotForMessage.at(tag));
+            // The dictionary has all fields of session messages, but not of the others.
+            let is_known = is_session_message(kind);
+            return Err(if is_known { Reason::NotForMessage } else { Reason::Unsupported }.at(tag));
         }
         if seen.has(tag) {
             return Err(Reason::Repeated.at(tag));
@@ -130,7 +140,7 @@ fn check_field<'a>(
     check_value(dictionary::format(version, field.tag), value).map_err(|it| it.at(field.tag))?;
     let Some(members) = dictionary::group(message.kind(), field.tag) else { return Ok(rest) };
     let mut entries = 0;
-    let mut in_entry = 0_u32;
+    let mut in_entry = 0_u64;
     while let [member, after @ ..] = rest
         && let Some(nth) = members.iter().position(|tag| *tag == member.tag)
     {

@@ -137,6 +137,8 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
         self.host.recall(&mut self.link.session);
         has_more |= self.write(now);
         has_more |= self.host.pump_market(&mut self.link.session, now);
+        has_more |= self.host.look_up_prices(&mut self.link.session, now);
+        self.link.pump_fills(now);
         self.link.submit();
         match self.end(now) {
             Some(end) => Next::End(end),

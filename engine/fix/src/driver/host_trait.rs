@@ -38,6 +38,9 @@ pub trait Host {
     /// Runs the search that the session [wants](Session::wanted_recall) in the background, and
     /// gives it back once it has ended.
     fn recall(&mut self, session: &mut Session);
+    /// Asks a node in the background for the prices that the session
+    /// [wants](Session::take_price_query). Returns true if it has given the session an answer.
+    fn look_up_prices(&mut self, session: &mut Session, now: Now) -> bool;
 
     /// Writes whole FIX messages to the gateway's message log.
     fn log(&mut self, _direction: Direction, _messages: &[u8]) {}

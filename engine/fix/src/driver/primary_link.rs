@@ -5,7 +5,7 @@
 //! Invariants: the session learns of every new connection before it submits anything on it.
 
 use super::offline_session::Kept;
-use crate::{Config, Instruments, Now, Report, Request, Session};
+use crate::{Config, FillsItem, Instruments, Now, Report, Request, Session};
 use gavel_types::{ReportNo, Stamp, planted};
 use gavel_wire::client::LastReport;
 use std::io;
@@ -29,6 +29,13 @@ pub trait BinarySession {
     fn replay_from(&mut self, from: ReportNo) -> bool;
     /// Sends as many requests as the connection has room for; the rest stay in the iterator.
     fn submit(&mut self, requests: impl Iterator<Item = Request>);
+    /// Begins to fetch the firm's fills of the day. No earlier list is unfinished.
+    fn ask_fills(&mut self);
+    /// Gives `take` the instruments, and the source of the fills that have come, oldest first.
+    fn read_fills(
+        &mut self,
+        take: impl FnOnce(&Instruments, &mut dyn FnMut() -> Option<FillsItem>),
+    );
     /// Drops the connection, and begins a new one that goes on after the report `last`.
     ///
     /// # Errors
@@ -42,6 +49,7 @@ pub trait BinarySession {
 
 /// What has happened on a binary session.
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "reports are the rule, and must not allocate")]
 pub enum Event {
     Established,
     Report(ReportNo, Stamp, Report),
@@ -82,6 +90,7 @@ pub struct Link<B> {
     pub fault: Option<String>,
 }
 
+#[expect(clippy::large_enum_variant, reason = "reports are the rule, and must not allocate")]
 enum Heard {
     Report(Stamp, Report),
     /// The node has lost the reports below this number.
@@ -178,6 +187,16 @@ impl<B: BinarySession> Link<B> {
             session.take_replay().or(self.replay).filter(|it| session.history.expects(*it));
         self.replay.take_if(|from| binary.replay_from(*from));
         has_news || is_new || is_lost
+    }
+
+    /// Asks for the firm's fills if the session wants them, and gives it those that have come.
+    pub(super) fn pump_fills(&mut self, now: Now) {
+        if self.session.take_fills_query(now) {
+            self.binary.ask_fills();
+        }
+        if self.session.awaits_fills() {
+            self.binary.read_fills(|known, next| self.session.on_fills(now, known, next));
+        }
     }
 
     /// Sends the session's requests, as far as the binary session has room.

@@ -9,6 +9,7 @@
 //! Not here: sockets and orders (the gateway's subscriber), MsgSeqNums (session/market_data.rs).
 
 mod book;
+mod last_trade;
 mod recent_trades;
 mod request;
 mod subscription;
@@ -247,6 +248,13 @@ impl Market {
         {
             self.change_all();
         }
+    }
+
+    /// True unless the channel that has this name lacks messages from before its position.
+    fn has_reached(&self, name: &str, positions: &[(SessionName, u64)]) -> bool {
+        !self.channels.iter().zip(positions).any(|(channel, (session, next))| {
+            channel.listed.contains_key(name) && channel.session == *session && channel.next < *next
+        })
     }
 
     /// The book with this name, if it is whole and current.

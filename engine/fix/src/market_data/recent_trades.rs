@@ -28,6 +28,8 @@ pub(super) enum Kind {
     Bust,
     /// What is left of an auction's volume after a bust.
     Correction,
+    /// The trade before a subscription, which its first snapshot shows.
+    Last,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -156,6 +158,11 @@ impl Tapes {
         let tape = self.tape(name);
         tape.prints.push_back(Print { follows_gap: std::mem::take(&mut tape.has_gap), ..print });
         tape.count += 1;
+    }
+
+    /// The number of the instrument's prints so far.
+    pub(super) fn count(&self, name: &str) -> usize {
+        self.by_name.get(name).map_or(0, |it| it.count)
     }
 
     /// The instrument's last trade, if it is known and stands.

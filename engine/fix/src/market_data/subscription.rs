@@ -4,13 +4,14 @@
 //! Limits: [`PRINTS_PER_MESSAGE`], [`WITHDRAW_NS`], [`GIVE_UP_NS`].
 
 use super::book::{Book, Difference, Level, LevelKey, Levels, Revision};
+use super::last_trade::Lookup;
 use super::recent_trades::{Kind, Print};
 use super::{FeedName, Market, Rejection, Terms, feed_name};
 use crate::codec::{Put, Version, msg_type, tag, time_text};
 use crate::instruments::Instrument;
 use crate::session_state::put_news;
-use crate::{Instruments, Now, SECOND_NS};
-use gavel_types::{Listing, Nanos, SymbolId};
+use crate::{Instruments, LastTrade, NodePrices, Now, SECOND_NS};
+use gavel_types::{Listing, Nanos, SymbolId, TrdMatchId};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -66,6 +67,7 @@ pub(crate) struct View {
     has_gap: bool,
     /// Since when the book has not been available (monotone).
     lacking_since: Option<Nanos>,
+    lookup: Lookup,
 }
 
 impl View {
@@ -85,11 +87,26 @@ impl View {
             ends_seen: 0,
             has_gap: false,
             lacking_since: None,
+            lookup: Lookup::default(),
         }
     }
 
     pub(crate) fn is_answered(&self) -> bool {
         self.stage != Stage::Asked
+    }
+
+    pub(crate) fn wants_lookup(&self) -> bool {
+        self.lookup.is_wanted()
+    }
+
+    /// The instrument, if a node is to be asked for its last trade now.
+    pub(crate) fn take_lookup(&mut self) -> Option<SymbolId> {
+        self.wants_lookup().then(|| self.lookup.on_asked())?;
+        Some(self.symbol)
+    }
+
+    pub(crate) fn on_looked_up(&mut self, answer: &NodePrices) {
+        self.lookup.on_answer(self.symbol, answer);
     }
 
     /// Makes the next message a snapshot, because the firm may have missed one.
@@ -172,22 +189,39 @@ impl View {
 
     fn show(&mut self, now: Now, market: &Market, book: &Book, out: &mut Queue) {
         let Terms { extent, has_trades, is_subscription, .. } = *self.terms;
+        let mut last = None;
+        if has_trades && !self.is_answered() {
+            let Some(found) = self.lookup.poll(market, &self.feed_name, book) else { return };
+            last = self.last_print(found, out);
+        }
         let mut differences = book.show(extent, self.revision, &mut self.shown);
         let is_fresh = self.stage != Stage::Shown || self.scale != book.scale;
         self.stage = Stage::Shown;
         self.revision = book.revision;
         self.scale = book.scale;
         if !is_subscription {
-            let last = market.tapes.last(&self.feed_name).filter(|_| has_trades);
             return out.push_back(self.snapshot(now, last.as_slice()));
         }
         if is_fresh {
             differences.clear();
-            out.push_back(self.snapshot(now, &[]));
+            out.push_back(self.snapshot(now, last.as_slice()));
         }
         let prints = has_trades.then(|| market.tapes.read(&self.feed_name, &mut self.prints_seen));
         self.ends_seen = market.tapes.ends(&self.feed_name).0;
         self.tell(now, prints.unwrap_or_default(), &differences, out);
+    }
+
+    /// The first snapshot's entry for the last trade. If that is unknown, queues a News message.
+    fn last_print(&self, last: LastTrade, out: &mut Queue) -> Option<Print> {
+        if last == LastTrade::Unknown {
+            let mut body = Vec::new();
+            put_news(&format!("The last trade of {} is not available", self.name), &mut body);
+            out.push_back(self.message(msg_type::NEWS, body));
+        }
+        let LastTrade::Stands { time, price, qty, scale } = last else { return None };
+        let kind = if self.terms.is_subscription { Kind::Last } else { Kind::Trade };
+        let size = Some((price, qty, scale));
+        Some(Print { kind, id: TrdMatchId(0), time, size, follows_gap: false })
     }
 
     /// Queues a subscription's new prints and changes of levels.
@@ -280,6 +314,7 @@ fn put_print(print: &Print, body: &mut Vec<u8>) {
     let text = match print.kind {
         _ if print.follows_gap => "Earlier trades may be missing",
         Kind::Correction => "Corrected auction volume",
+        Kind::Last => "Last trade",
         Kind::Trade | Kind::Bust => "",
     };
     body.words(tag::MD_ENTRY_DATE, date).words(tag::MD_ENTRY_TIME, time).words(tag::TEXT, text);

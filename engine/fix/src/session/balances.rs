@@ -4,15 +4,15 @@
 //! logged messages.
 //! Invariants: a balance from the node takes no MsgSeqNum until the connection logs its message, so
 //! the fold knows nothing of inquiries. The node decides which accounts a session may see.
-//! Limits: [`INQUIRIES_MAX`], [`UNSENT_MAX`], and the rate of lists (order_status.rs).
+//! Limits: [`INQUIRIES_MAX`], and the pace of lists (order_status.rs).
 
 use super::connection::Connected;
 use super::instrument_requests::REQUEST_ID_BYTES_MAX;
 use super::{Connection, Session};
 use crate::codec::{Message, Put, Reason, is_unsupported_criterion, msg_type, tag};
-use crate::session_state::log_records::{Entry, Outgoing};
+use crate::session_state::log_records::Entry;
 use crate::session_state::reason_codes;
-use crate::{Now, Report};
+use crate::{Now, Report, Request};
 use gavel_types::{
     Account, AssetId, Balance, BalanceQuery, BalancesEnd, BusinessReject, BusinessRejectReason,
     Money,
@@ -22,9 +22,6 @@ use std::sync::Arc;
 
 /// The most unanswered inquiries and subscriptions of a connection, together.
 const INQUIRIES_MAX: usize = 1_024;
-
-/// Pages and changes wait while this many messages are unsent, or requests unconfirmed.
-const UNSENT_MAX: u64 = 512;
 
 /// The request ids of queries, by what each does besides listing a page.
 const LISTS: u64 = 1;
@@ -106,18 +103,14 @@ impl Balances {
 
 impl Session {
     /// Takes each report of the node. `answered` is this gateway's query that the report ends.
-    pub(super) fn relay_balances(
-        &mut self,
-        now: Now,
-        report: &Report,
-        answered: Option<BalanceQuery>,
-    ) {
+    pub(super) fn relay_balances(&mut self, now: Now, report: &Report, answered: Option<Request>) {
         self.link.hears_balances = match report {
             Report::Balance(it) if it.request_id == 0 => true,
             Report::BalancesEnd(it) if it.request_id != LISTS => it.request_id == SUBSCRIBES,
             _ => self.link.hears_balances,
         };
-        let ends_page = answered.is_some_and(|it| it.request_id != UNSUBSCRIBES);
+        let ends_page =
+            matches!(answered, Some(Request::Balances(it)) if it.request_id != UNSUBSCRIBES);
         let Some(mut turn) = self.turn(now).filter(|it| it.peer.leaving.is_none()) else { return };
         match report {
             Report::Balance(it) if it.request_id == 0 => turn.peer.balances.note_change(it),
@@ -186,7 +179,7 @@ impl Connected<'_> {
     pub(super) fn serve_balances(&mut self) {
         if let Some(inquiry) = self.peer.balances.inquiries.front()
             && !(self.link.has_query || self.peer.balances.is_throttled || self.has_listed_enough())
-            && self.has_room_for_balances()
+            && self.has_room_for_lists()
         {
             let Inquiry { account, subscribes, cursor, .. } = *inquiry;
             let request_id = if subscribes { SUBSCRIBES } else { LISTS };
@@ -200,7 +193,7 @@ impl Connected<'_> {
                 reserved,
             });
         }
-        while !self.peer.balances.changed.is_empty() && self.has_room_for_balances() {
+        while !self.peer.balances.changed.is_empty() && self.has_room_for_lists() {
             let balances = &mut self.peer.balances;
             if let Some(key) = balances.changed.pop_front()
                 && let Some(balance) = balances.newest.remove(&key)
@@ -209,12 +202,6 @@ impl Connected<'_> {
                 self.send_balance(&asker, &balance);
             }
         }
-    }
-
-    fn has_room_for_balances(&self) -> bool {
-        self.peer.is_logged_on()
-            && self.link.unconfirmed() < UNSENT_MAX
-            && self.peer.outflow.unsent(&self.history.fold.store) < UNSENT_MAX
     }
 
     /// The node lists all assets of an account, so the inquiry's Currency is applied here.
@@ -275,13 +262,12 @@ impl Connected<'_> {
     fn send_balance(&mut self, asker: &Asker, balance: &Balance) {
         let Balance { available, held, asset, account, request_id, .. } = *balance;
         let id = self.response_id();
-        let names = &self.config.accounts;
+        let config = self.config;
         self.answer_inquiry(msg_type::COLLATERAL_REPORT, asker, |body| {
             body.words(tag::COLL_RPT_ID, &id).number(tag::COLL_STATUS, 3);
-            match names.iter().filter(|it| *it.1 == account).map(|it| it.0).min() {
-                _ if !asker.account.is_empty() => body.text(tag::ACCOUNT, &asker.account),
-                Some(name) => body.words(tag::ACCOUNT, name),
-                None => body.number(tag::ACCOUNT, account.0.into()),
+            match &asker.account[..] {
+                [] => body.words(tag::ACCOUNT, &config.name_of(account)),
+                named => body.text(tag::ACCOUNT, named),
             };
             let total = Money::new(available.get().saturating_add(held.get()));
             body.words(tag::CURRENCY, asset.name.as_str())
@@ -293,12 +279,7 @@ impl Connected<'_> {
     }
 
     fn answer_inquiry(&mut self, kind: &[u8], asker: &Asker, write: impl FnOnce(&mut Vec<u8>)) {
-        let mut body = std::mem::take(&mut self.buffers.body);
-        body.clear();
-        write(body.text(tag::COLL_INQUIRY_ID, &asker.id));
-        self.note(Entry::Send(Outgoing { kind, route: &asker.route, body: &body }));
-        self.buffers.body = body;
-        self.peer.spoke = self.now.mono;
+        self.send_routed(kind, &asker.route, |it| write(it.text(tag::COLL_INQUIRY_ID, &asker.id)));
     }
 }
 

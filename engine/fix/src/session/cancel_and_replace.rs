@@ -1,6 +1,7 @@
 //! Cancels, replaces and mass cancels.
 
 use super::order_entry::{Draft, Outcome, Refusal};
+use crate::FirmSelection;
 use crate::codec::{Put, SOH, Tag, tag};
 use crate::session_state::reason_codes::order_rejected;
 use crate::session_state::{Order, number_of};
@@ -15,12 +16,45 @@ use std::fmt::Display;
 impl<'a> Draft<'a> {
     /// The order that a request names: by the ClOrdID in field `tag`, or else by OrderID (37).
     pub(super) fn target(&self, tag: Tag) -> Result<(ClOrdId, OrderId), Refusal> {
-        let id = self.message.integer(tag::ORDER_ID).filter(|id| (1..u64::MAX).contains(id));
-        match (self.message.get(tag), id) {
-            (None | Some(b"NONE"), Some(id)) => Ok((ClOrdId(0), OrderId(id))),
+        match (self.message.get(tag), self.order_id()) {
+            (None | Some(b"NONE"), Some(id)) => Ok((ClOrdId(0), id)),
             (Some(name), _) => Ok((number_of(name), OrderId(0))),
             (None, None) => Err(Refusal::of(OrderRejectReason::UnknownOrder, "Unknown order")),
         }
+    }
+
+    /// OrderID (37), if it is a number that an order can have.
+    pub(super) fn order_id(&self) -> Option<OrderId> {
+        self.message.integer(tag::ORDER_ID).filter(|id| (1..u64::MAX).contains(id)).map(OrderId)
+    }
+
+    /// True if this ClOrdID belongs to another order, and not to this one.
+    pub(super) fn names_another(&self, name: ClOrdId, order: &Order) -> bool {
+        let own = order.state.order_id;
+        if let Some(live) = self.fold.orders.live_under(name) {
+            return live.state.order_id != own;
+        }
+        let is_anothers = self.fold.past.fates(name).next().is_some_and(|it| it.order.0 != 0);
+        is_anothers && self.fold.past.fates(name).all(|it| it.order != own)
+    }
+
+    /// As [`Self::target`], for a cancel or replace. The OrderID of a live order replaces an
+    /// OrigClOrdID that the order lacks or may be losing. `None` if the request must wait, because
+    /// an unconfirmed one may be giving its OrigClOrdID to another order.
+    fn target_of_change(&mut self) -> Result<Option<(ClOrdId, OrderId)>, Refusal> {
+        let target @ (name, _) = self.target(tag::ORIG_CL_ORD_ID)?;
+        let live = self.order_id().and_then(|id| self.fold.orders.by_id(id));
+        let Some(order) = live.filter(|_| name.0 != 0) else { return Ok(Some(target)) };
+        let by_id = Some((ClOrdId(0), order.state.order_id));
+        let new_names = self.link.new_names(&order.state);
+        if name == order.state.cl_ord_id {
+            return Ok(if new_names.is_empty() { Some(target) } else { by_id });
+        }
+        if self.link.may_use(name) {
+            let is_own = new_names.contains(&name) && self.fold.orders.live_under(name).is_none();
+            return Ok(by_id.filter(|_| is_own));
+        }
+        Ok(if self.names_another(name, order) { Some(target) } else { by_id })
     }
 
     /// The live or ended order of a cancel or replace, if the fold has it.
@@ -73,7 +107,8 @@ impl<'a> Draft<'a> {
     }
 
     pub(super) fn cancel(&mut self) -> Result<Outcome, Refusal> {
-        let target @ (orig_cl_ord_id, order_id) = self.target(tag::ORIG_CL_ORD_ID)?;
+        let Some(target) = self.target_of_change()? else { return Ok(Outcome::Wait) };
+        let (orig_cl_ord_id, order_id) = target;
         let order = self.order(target)?;
         let name = self.cl_ord_id();
         let namesake = self.fold.orders.live_under(name);
@@ -87,18 +122,32 @@ impl<'a> Draft<'a> {
             let reason = OrderRejectReason::DuplicateOrder;
             return Err(Refusal::of(reason, order_rejected(reason.code())));
         }
-        Ok(Outcome::Submit(Application::Cancel(CancelOrder {
+        let cancel = CancelOrder {
             cl_ord_id: self.cl_ord_id(),
             orig_cl_ord_id,
             order_id,
             symbol: self.symbol_of(order.as_deref())?,
             side: self.side()?,
             reserved: [0; 3],
-        })))
+        };
+        let is_unknown = order.is_none() && !self.link.may_use(orig_cl_ord_id);
+        let foreign = self.order_id().filter(|id| is_unknown && self.fold.order(*id).is_none());
+        if foreign.is_none() || self.config.firm.is_none() {
+            return Ok(Outcome::Submit(Application::Cancel(cancel)));
+        }
+        let selection = FirmSelection {
+            request_id: name.0,
+            order_id: foreign,
+            instrument: self.symbol().map(|it| self.instruments.by_id(it))?.map(|it| it.notice),
+            account: None,
+            side: Some(cancel.side),
+        };
+        Ok(Outcome::CancelForFirm(selection, cancel))
     }
 
     pub(super) fn replace(&mut self) -> Result<Outcome, Refusal> {
-        let target @ (orig_cl_ord_id, order_id) = self.target(tag::ORIG_CL_ORD_ID)?;
+        let Some(target) = self.target_of_change()? else { return Ok(Outcome::Wait) };
+        let (orig_cl_ord_id, order_id) = target;
         let order = self.order(target)?;
         let order = order.as_deref();
         let live = order.filter(|order| order.is_live());
@@ -192,6 +241,22 @@ impl<'a> Draft<'a> {
         })
     }
 
+    /// Reads the Account and the Side by which the node is to choose among many orders.
+    pub(super) fn filters(&self) -> Result<(Option<Account>, Option<Side>), Refusal> {
+        let message = self.message;
+        let account = message.get(tag::ACCOUNT).map(|text| self.account_of(text)).transpose()?;
+        if account == Some(Account(0)) {
+            // To the node, 0 means every account.
+            return Err(Refusal::unsupported("Account (1) cannot be 0 here"));
+        }
+        if matches!(message.code(tag::SIDE), Some(b'5' | b'6')) {
+            return Err(Refusal::unsupported(
+                "Side (54) must be 1 or 2 here; 2 covers short sales",
+            ));
+        }
+        Ok((account, message.get(tag::SIDE).map(|_| self.side()).transpose()?))
+    }
+
     /// Reads an OrderMassCancelRequest or an OrderMassActionRequest.
     pub(super) fn mass_cancel(&mut self) -> Result<Outcome, Refusal> {
         let message = self.message;
@@ -209,18 +274,12 @@ impl<'a> Draft<'a> {
             Some(b"7") => (MassActionScope::AllOrders, SymbolId(0)),
             _ => return Err(Refusal::unsupported("The scope must be 1 or 7")),
         };
-        let account = message.get(tag::ACCOUNT).map(|text| self.account_of(text)).transpose()?;
-        if account == Some(Account(0)) {
-            // To the node, 0 means every account.
-            return Err(Refusal::unsupported("Account (1) cannot be 0 here"));
-        }
-        if matches!(message.code(tag::SIDE), Some(b'5' | b'6')) {
-            return Err(Refusal::unsupported(
-                "Side (54) must be 1 or 2 here; 2 covers short sales",
-            ));
-        }
-        let side = message.get(tag::SIDE).map(|_| self.side()).transpose()?;
+        let (account, side) = self.filters()?;
         self.echo.text(tag::SIDE, message.get(tag::SIDE).unwrap_or_default());
+        if self.is_for_firm()? {
+            let symbol = Some(symbol).filter(|_| scope == MassActionScope::Security);
+            return self.firm_selection(symbol).map(Outcome::MassCancelForFirm);
+        }
         Ok(self.marked(
             symbol,
             Application::MassAction(MassAction {

@@ -2,10 +2,14 @@
 
 use super::balances::Balances;
 use super::delivery_tracking::Receipts;
+use super::firm_orders::FirmOrders;
 use super::instrument_requests::Subscriptions;
 use super::market_data::Prices;
 use super::pending_requests::Link;
+use super::price_lookups::PriceLookups;
+use super::risk_limits::LimitsAsker;
 use super::rollback_detection::Evidence;
+use super::trade_capture::TradeRequest;
 use super::transmit::Outflow;
 use super::{Close, Status};
 use crate::codec::{Fault, Message, Put, Version, msg_type, tag};
@@ -13,7 +17,7 @@ use crate::session_state::log_records::{Closure, Entry, Outgoing, Record};
 use crate::session_state::{Fold, History, put_news};
 use crate::{Config, Logon, Now, Numbers, SECOND_NS, Service};
 use gavel_types::Nanos;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashSet, VecDeque};
 
 /// After a Logout, the connection is closed once nothing has been sent for this long.
 const LOGOUT_IDLE_NS: u64 = 2 * SECOND_NS;
@@ -71,6 +75,11 @@ pub(super) struct Peer {
     pub(super) subscriptions: Subscriptions,
     pub(super) balances: Balances,
     pub(super) prices: Prices,
+    pub(super) lookups: PriceLookups,
+    pub(super) firm_orders: FirmOrders,
+    /// The requests for limits that the node has not answered, oldest first.
+    pub(super) limits_askers: VecDeque<LimitsAsker>,
+    pub(super) trade_request: Option<TradeRequest>,
     /// The ClOrdIDs that [`Service::Echo`](crate::Service::Echo) has sent back.
     pub(super) echoed: HashSet<u64>,
     ended: Option<Close>,
@@ -146,6 +155,10 @@ impl Peer {
             subscriptions: Subscriptions::default(),
             balances: Balances::default(),
             prices: Prices::default(),
+            lookups: PriceLookups::default(),
+            firm_orders: FirmOrders::default(),
+            limits_askers: VecDeque::new(),
+            trade_request: None,
             echoed: HashSet::new(),
             ended: None,
         }
@@ -232,10 +245,24 @@ impl Connected<'_> {
         self.peer.spoke = self.now.mono;
     }
 
+    /// As [`Self::send`], for the answer to a request of which only the return route is kept.
+    pub(super) fn send_routed(
+        &mut self,
+        kind: &[u8],
+        route: &[u8],
+        write: impl FnOnce(&mut Vec<u8>),
+    ) {
+        let body = &mut self.buffers.body;
+        body.clear();
+        write(body);
+        self.link.push_record(&self.peer.record(Entry::Send(Outgoing { kind, route, body })));
+        self.peer.spoke = self.now.mono;
+    }
+
     /// Sends a session-level Reject.
     pub(super) fn reject(&mut self, message: &Message<'_>, fault: Fault) {
         // FIX 4.2 has the reasons up to 11.
-        let has_code = self.config.version != Version::Fix42 || fault.reason as u64 <= 11;
+        let has_code = self.config.version != Version::Fix42 || fault.reason.code() <= 11;
         self.counts.rejected += 1;
         self.note_received(message);
         self.send(msg_type::REJECT, Some(message), |body| {
@@ -245,7 +272,7 @@ impl Connected<'_> {
             }
             body.text(tag::REF_MSG_TYPE, message.kind());
             if has_code {
-                body.number(tag::SESSION_REJECT_REASON, fault.reason as u64);
+                body.number(tag::SESSION_REJECT_REASON, fault.reason.code());
             }
             body.words(tag::TEXT, fault.reason.text());
         });
@@ -321,6 +348,8 @@ impl Connected<'_> {
     pub(super) fn on_timer(&mut self) {
         self.peer.balances.is_throttled = false;
         self.serve_balances();
+        self.peer.firm_orders.is_throttled = false;
+        self.serve_order_lists();
         let now = self.now.mono;
         let peer = &mut *self.peer;
         peer.prices.on_timer();

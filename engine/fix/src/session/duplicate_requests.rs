@@ -10,7 +10,7 @@ use crate::logon::CLOCK_ERROR_MAX_NS;
 use crate::session_state::log_records::Particulars;
 use crate::session_state::reason_codes::STALE;
 use crate::session_state::{Fate, number_of};
-use gavel_types::{Nanos, OrderRejectReason, planted};
+use gavel_types::{Nanos, OrderId, OrderRejectReason, planted};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// How far an engine's OrigSendingTime may be after the SendingTime that it stands for.
@@ -130,10 +130,11 @@ impl Connected<'_> {
         // After a reset of any kind, a forgotten request may come again under a free number.
         let is_yesterdays = time < self.peer.reset_time
             || !fold.past.is_whole() && particulars.sent_ms <= fold.sent_before_reset_ms;
-        let order =
-            message.get(tag::ORIG_CL_ORD_ID).and_then(|it| fold.orders.live_under(number_of(it)));
+        let named = |name| fold.order_named((number_of(name), OrderId(0)));
+        let by_id = || fold.order(OrderId(message.integer(tag::ORDER_ID)?));
+        let order = message.get(tag::ORIG_CL_ORD_ID).and_then(named).or_else(by_id);
         let cancels = message.kind() == msg_type::ORDER_CANCEL_REQUEST
-            && order.is_some_and(|it| it.origin.sent_ms <= particulars.sent_ms);
+            && order.is_some_and(|it| it.is_live() && it.origin.sent_ms <= particulars.sent_ms);
         !cancels
             && message.is_yes(tag::POSS_DUP_FLAG)
             && (is_yesterdays || self.peer.began.since(time) > CLOCK_ERROR_MAX_NS)

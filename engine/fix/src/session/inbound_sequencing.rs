@@ -362,11 +362,13 @@ impl Connected<'_> {
             | msg_type::ORDER_MASS_STATUS_REQUEST => {
                 return self.on_request(message, known);
             }
-            msg_type::SECURITY_DEFINITION_REQUEST => self.on_definition_request(message, known),
+            msg_type::SECURITY_DEFINITION_REQUEST
+            | msg_type::SECURITY_STATUS_REQUEST
+            | msg_type::SECURITY_LIST_REQUEST => return self.on_instrument_request(message, known),
             msg_type::COLLATERAL_INQUIRY => self.on_inquiry(message),
             msg_type::MARKET_DATA_REQUEST => self.on_market_request(message, known),
-            msg_type::SECURITY_STATUS_REQUEST => self.on_status_request(message, known),
-            msg_type::SECURITY_LIST_REQUEST => self.on_list_request(message, known),
+            msg_type::TRADE_CAPTURE_REPORT_REQUEST => self.on_trade_request(message, known),
+            msg_type::PARTY_RISK_LIMITS_REQUEST => self.on_limits_request(message, known),
             _ => self.reject_type(message),
         }
         Step::Done

@@ -4,18 +4,19 @@
 
 use crate::codec::{PRICE_SCALE, Put, Version, tag};
 use crate::instruments::Instrument;
-use gavel_types::{Decimal, InstrumentNotice, Listing, Product, Qty};
+use gavel_types::{Decimal, InstrumentNotice, InstrumentStatus, Listing, Price, Product, Qty};
 
 /// Appends the instrument of a SecurityDefinition.
 pub(super) fn put_definition<'a>(
     version: Version,
     instrument: &Instrument,
+    prices: Option<&InstrumentStatus>,
     body: &'a mut Vec<u8>,
 ) -> &'a mut Vec<u8> {
     put_maturity(version, instrument, put_name(instrument, body));
     put_multiplier(instrument, body);
     body.words(tag::CURRENCY, instrument.product.contract.currency.as_str());
-    body.words(tag::TEXT, &rules(instrument));
+    body.words(tag::TEXT, &joined([Some(rules(instrument)), prices.and_then(named_prices)]));
     if version == Version::Fix44 && instrument.product.contract.qty_min.0 != 0 {
         body.qty(tag::MIN_TRADE_VOL, least_qty(instrument), instrument.notice.qty_scale);
     }
@@ -23,7 +24,12 @@ pub(super) fn put_definition<'a>(
 }
 
 /// Appends an entry of a SecurityList.
-pub(super) fn put_list_entry(version: Version, instrument: &Instrument, body: &mut Vec<u8>) {
+pub(super) fn put_list_entry(
+    version: Version,
+    instrument: &Instrument,
+    prices: Option<&InstrumentStatus>,
+    body: &mut Vec<u8>,
+) {
     let InstrumentNotice { tick, lot, qty_max, qty_scale, listing, .. } = instrument.notice;
     let Product { contract, ticks } = &instrument.product;
     put_maturity(version, instrument, put_name(instrument, body));
@@ -52,6 +58,16 @@ pub(super) fn put_list_entry(version: Version, instrument: &Instrument, body: &m
             body.price(tag::END_TICK_PRICE_RANGE, next.from);
         }
         body.price(tag::TICK_INCREMENT, row.tick);
+    }
+    let limits = prices.into_iter().flat_map(|it| {
+        [
+            (tag::LOW_LIMIT_PRICE, it.band_low),
+            (tag::HIGH_LIMIT_PRICE, it.band_high),
+            (tag::TRADING_REFERENCE_PRICE, it.reference),
+        ]
+    });
+    for (tag, price) in limits.filter(|it| it.1 != Price::NULL) {
+        body.price(tag, price);
     }
     body.qty(tag::MIN_TRADE_VOL, least_qty(instrument), qty_scale)
         .qty(tag::MAX_TRADE_VOL, qty_max, qty_scale)
@@ -114,6 +130,22 @@ fn rules(instrument: &Instrument) -> String {
         (!ticks.rows().is_empty()).then(|| format!("ticks {ticks}")),
         assets(instrument),
     ])
+}
+
+/// The prices that an instrument has, each after its name; `None` if it has none.
+fn named_prices(status: &InstrumentStatus) -> Option<String> {
+    let named = [
+        ("band_low", status.band_low),
+        ("band_high", status.band_high),
+        ("range_low", status.range_low),
+        ("range_high", status.range_high),
+        ("reference", status.reference),
+        ("last", status.last),
+    ];
+    let text = |(name, price): (&str, Price)| {
+        (price != Price::NULL).then(|| format!("{name} {}", price.decimal()))
+    };
+    Some(joined(named.map(text))).filter(|it| !it.is_empty())
 }
 
 fn assets(instrument: &Instrument) -> Option<String> {

@@ -15,8 +15,8 @@ use crate::codec::{Message, Put, msg_type, tag};
 use crate::market_data::{FeedName, Market, Rejection, Terms, Unnumbered, View, instruments_of};
 use crate::session_state::BLOCK_MAX;
 use crate::session_state::log_records::{Entry, Outgoing};
-use crate::{Instruments, Now};
-use gavel_types::planted;
+use crate::{Instruments, NodePrices, Now};
+use gavel_types::{OrderRejectReason, SymbolId, planted};
 use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
@@ -36,6 +36,8 @@ pub(super) struct Prices {
     views: VecDeque<View>,
     /// The views have changed since [`Session::take_watched`].
     are_new: bool,
+    /// A view has asked for its last trade since [`Self::take_lookups`].
+    wants_lookup: bool,
     queue: VecDeque<Unnumbered>,
     /// The requests that have ended, and are rejected once the queue is sent.
     ended: Vec<(Arc<Terms>, Rejection)>,
@@ -70,6 +72,18 @@ impl Prices {
         }
     }
 
+    /// Up to `count` instruments whose last trades the views need from a node.
+    pub(super) fn take_lookups(&mut self, count: usize) -> impl Iterator<Item = SymbolId> {
+        let views = if self.wants_lookup { self.views.iter_mut() } else { Default::default() };
+        self.wants_lookup = false;
+        views.filter_map(View::take_lookup).take(count)
+    }
+
+    pub(super) fn on_looked_up(&mut self, answer: &NodePrices) {
+        self.views.iter_mut().for_each(|view| view.on_looked_up(answer));
+        self.seen = None;
+    }
+
     fn has(&self, id: &[u8]) -> bool {
         self.views.iter().any(|it| *it.terms.id == *id)
     }
@@ -82,6 +96,7 @@ impl Prices {
             let before = self.queue.len();
             match view.update(now, sources, &mut self.queue) {
                 Ok(()) if view.terms.is_subscription || !view.is_answered() => {
+                    self.wants_lookup |= view.wants_lookup();
                     self.views.push_back(view);
                 }
                 Ok(()) => self.are_new = true,
@@ -184,8 +199,9 @@ impl Connected<'_> {
         if prices.has(&terms.id) || prices.ended.iter().any(|it| it.0.id == terms.id) {
             return Err(Rejection(Rejection::DUPLICATE_ID, "MDReqID (262) is in use".into()));
         }
-        if let Some((_, text)) = unhonoured(self.config, known, message) {
-            return Err(Rejection(Rejection::UNKNOWN_SYMBOL, text));
+        if let Some((reason, text)) = unhonoured(self.config, known, message) {
+            let is_of_symbol = reason == OrderRejectReason::UnknownSymbol;
+            return Err(Rejection(Rejection::UNKNOWN_SYMBOL.filter(|_| is_of_symbol), text));
         }
         let instruments = instruments_of(message, known)?;
         if prices.views.len() + instruments.len() > VIEWS_MAX {

@@ -16,6 +16,7 @@ mod connection;
 mod delivery_tracking;
 mod drop_copy_requests;
 mod duplicate_requests;
+mod firm_orders;
 mod inbound_sequencing;
 mod instrument_fields;
 mod instrument_requests;
@@ -24,10 +25,13 @@ mod market_data;
 mod order_entry;
 mod order_status;
 mod pending_requests;
+mod price_lookups;
 mod rejected_request_logging;
+mod risk_limits;
 mod rollback_detection;
 mod rollback_lockout;
 mod status_for_monitoring;
+mod trade_capture;
 mod transmit;
 mod unsupported_fields;
 
@@ -39,7 +43,7 @@ use crate::session_state::History;
 use crate::session_state::log_records::{Entry, Record, is_checkpoint, is_last};
 use crate::{Config, Instruments, Logon, Now, Numbers, Report, Request, SECOND_NS};
 use connection::{Buffers, Connected, Peer};
-use gavel_types::{InstrumentNotice, Nanos, ReportNo, Stamp, planted};
+use gavel_types::{InstrumentNotice, InstrumentStatus, Nanos, ReportNo, Stamp, planted};
 use pending_requests::{Author, Link};
 use rollback_detection::Evidence;
 
@@ -414,7 +418,19 @@ impl Session {
         }
         let unsent = self.peer().map_or(u64::MAX, |peer| peer.outflow.oldest_unsent());
         self.history.on_report(&self.config, stamp, report, instruments, unsent);
-        self.relay_balances(now, report, query.filter(|_| author == Author::This));
+        let answered = query.filter(|_| author == Author::This);
+        self.relay_balances(now, report, answered);
+        if let Some(mut turn) = self.turn(now) {
+            match query.filter(|_| author != Author::Another) {
+                // A cancel that crosses the venue's Logout is still carried out and answered.
+                Some(Request::FirmCancel(_)) => turn.on_firm_cancel(report),
+                _ if turn.peer.leaving.is_some() => {}
+                Some(Request::OpenOrders(..)) => turn.on_order_page(report, instruments),
+                Some(Request::Limits(_)) => turn.on_limits(report),
+                _ => {}
+            }
+            turn.serve_order_lists();
+        }
         if author == Author::This {
             self.review_subscription();
             self.on_confirmed(now, stamp, report);
@@ -458,9 +474,16 @@ impl Session {
         self.is_current().then(|| self.link.next_request())?
     }
 
-    /// Tells the firm about a changed instrument, if it has subscribed to it.
-    pub fn on_instrument(&mut self, now: Now, notice: &InstrumentNotice, known: &Instruments) {
-        self.turn(now).into_iter().for_each(|mut turn| turn.on_instrument(notice, known));
+    /// Tells the firm about a changed instrument, if it has subscribed to it. `status` is the one
+    /// that the node has sent with the notice.
+    pub fn on_instrument(
+        &mut self,
+        now: Now,
+        notice: &InstrumentNotice,
+        status: Option<&InstrumentStatus>,
+        known: &Instruments,
+    ) {
+        self.turn(now).into_iter().for_each(|mut turn| turn.on_instrument(notice, status, known));
     }
 
     /// Sends a News message.

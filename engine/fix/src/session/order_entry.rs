@@ -13,10 +13,10 @@ use crate::codec::{
 use crate::session_state::log_records::{Appended, Asked, Entry, Particulars, Terms};
 use crate::session_state::reason_codes::{OTHER, UNKNOWN_ACCOUNT};
 use crate::session_state::{Fold, number_of};
-use crate::{Config, Instruments};
+use crate::{Config, FirmSelection, Instruments, Request};
 use gavel_types::{
-    Account, ClOrdId, InstrumentNotice, Nanos, NewOrder, OrdType, OrderId, OrderRejectReason,
-    Price, Qty, Side, StpInstruction, SymbolId, TimeInForce, exec_inst,
+    Account, CancelOrder, ClOrdId, InstrumentNotice, Nanos, NewOrder, OrdType, OrderId,
+    OrderRejectReason, Price, Qty, Side, StpInstruction, SymbolId, TimeInForce, exec_inst,
 };
 use gavel_wire::client::{Application, ClientMessage, check_form};
 
@@ -33,6 +33,11 @@ pub(super) enum Outcome {
     Status(OrderId),
     /// Answer with the status of each of these orders.
     MassStatus(Vec<OrderId>),
+    /// Answer with the status of each of the firm's orders that the node finds.
+    ListForFirm(FirmSelection),
+    MassCancelForFirm(FirmSelection),
+    /// Cancel an order of any of the firm's sessions. If none is live, submit the ordinary cancel.
+    CancelForFirm(FirmSelection, CancelOrder),
     /// The request is too old. It gets no order status, because it may have been carried out.
     Forgotten(&'static str),
     Wait,
@@ -182,6 +187,14 @@ impl Connected<'_> {
                 self.reject_business(message, &format!("{why}. Any earlier answer to it stands"))
             }
             Ok(Outcome::MassStatus(orders)) => self.mass_status(asked, &orders),
+            Ok(Outcome::ListForFirm(orders)) => self.list_for_firm(message, asked, orders),
+            Ok(Outcome::MassCancelForFirm(orders)) => {
+                self.note(Entry::Request(asked));
+                self.link.push_for_firm(Request::FirmCancel(orders));
+            }
+            Ok(Outcome::CancelForFirm(order, own)) => {
+                return self.cancel_for_firm(asked, order, own);
+            }
             Err(Refusal(code, text)) => {
                 self.note_received(message);
                 self.note(Entry::Refused(asked, code, text.as_bytes()));

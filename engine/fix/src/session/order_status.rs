@@ -13,6 +13,9 @@ use gavel_wire::client::Application;
 const LISTED_COST_NS: u64 = 1_000_000;
 const LISTED_BURST: u64 = 10_000;
 
+/// A long answer pauses while this many messages are unsent, or requests unconfirmed.
+const UNSENT_MAX: u64 = 512;
+
 impl Draft<'_> {
     /// Reads an OrderStatusRequest. The node is asked only if the gateway does not know the order.
     pub(super) fn status(&mut self) -> Result<Outcome, Refusal> {
@@ -21,9 +24,14 @@ impl Draft<'_> {
         }
         let symbol = self.symbol();
         let target @ (cl_ord_id, order_id) = self.target(tag::CL_ORD_ID)?;
-        if let Some(order) = self.fold.order_named(target) {
+        let id = self.order_id();
+        let by_id = id.and_then(|id| self.fold.order(id));
+        let by_id = by_id.filter(|it| !self.names_another(cl_ord_id, it));
+        if let Some(order) = by_id.or_else(|| self.fold.order_named(target)) {
             return Ok(Outcome::Status(order.state.order_id));
         }
+        // The node finds an order of any of the firm's sessions by its OrderID.
+        let order_id = id.filter(|_| self.config.firm.is_some()).unwrap_or(order_id);
         let unknown = |_| Refusal::of(OrderRejectReason::UnknownOrder, "Unknown order");
         let symbol = symbol.map_err(unknown)?;
         let side = self.side()?;
@@ -39,9 +47,12 @@ impl Draft<'_> {
         let message = self.message;
         let symbol = match (message.get(tag::MASS_STATUS_REQ_TYPE), self.symbol()) {
             (Some(b"1"), symbol) => Some(symbol?),
-            (Some(b"7"), _) => None,
-            _ => return Err(Refusal::unsupported("MassStatusReqType (585) must be 1 or 7")),
+            (Some(b"7" | b"8"), _) => None,
+            _ => return Err(Refusal::unsupported("MassStatusReqType (585) must be 1, 7 or 8")),
         };
+        if self.is_for_firm()? {
+            return self.firm_selection(symbol).map(Outcome::ListForFirm);
+        }
         let matching = self.fold.orders.live().into_iter().filter(|order| {
             symbol.is_none_or(|symbol| symbol == order.state.symbol)
                 && message
@@ -57,6 +68,13 @@ impl Connected<'_> {
     /// True while the session is over its rate limit on lists.
     pub(super) fn has_listed_enough(&self) -> bool {
         self.link.listed_until.since(self.now.mono) > LISTED_BURST * LISTED_COST_NS
+    }
+
+    /// True if the log and the firm keep up with a long answer.
+    pub(super) fn has_room_for_lists(&self) -> bool {
+        self.peer.is_logged_on()
+            && self.link.unconfirmed() < UNSENT_MAX
+            && self.peer.outflow.unsent(&self.history.fold.store) < UNSENT_MAX
     }
 
     /// Rejects a request for a list, and returns true, if the session is over its rate limit.

@@ -6,7 +6,7 @@
 
 use crate::session_state::log_records::{self, Item, Record};
 use crate::{Report, Request};
-use gavel_types::{BalanceQuery, ClOrdId, Nanos};
+use gavel_types::{BalanceQuery, ClOrdId, Nanos, OrderState};
 use gavel_wire::client::Application;
 use std::collections::VecDeque;
 
@@ -60,9 +60,15 @@ impl Link {
         self.queue.push_back(Request::Balances(query));
     }
 
-    /// The oldest unconfirmed request, if that is a query for balances.
-    pub(super) fn due_query(&self) -> Option<BalanceQuery> {
-        if let Request::Balances(query) = self.queue.front()? { Some(*query) } else { None }
+    /// Queues a request about the firm's orders or limits.
+    pub(super) fn push_for_firm(&mut self, request: Request) {
+        self.queue.push_back(request);
+    }
+
+    /// The oldest unconfirmed request, unless that is a memo or concerns the session's own orders.
+    pub(super) fn due_query(&self) -> Option<Request> {
+        let is_query = |it: &&Request| !matches!(it, Request::Memo(_) | Request::Application(_));
+        self.queue.front().filter(is_query).copied()
     }
 
     pub(super) fn push_record(&mut self, record: &Record<'_>) {
@@ -88,6 +94,21 @@ impl Link {
         self.names.contains(&name.0)
     }
 
+    /// The ClOrdIDs that unconfirmed replaces would give to this order.
+    pub(super) fn new_names(&self, order: &OrderState) -> Vec<ClOrdId> {
+        let mut names = Vec::new();
+        for request in &self.queue {
+            if let Request::Application(Application::Replace(it)) = request
+                && (it.order_id == order.order_id
+                    || it.orig_cl_ord_id == order.cl_ord_id
+                    || names.contains(&it.orig_cl_ord_id))
+            {
+                names.push(it.cl_ord_id);
+            }
+        }
+        names
+    }
+
     pub(super) fn next_request(&mut self) -> Option<Request> {
         let request = *self.queue.get(self.submitted)?;
         self.submitted += 1;
@@ -101,6 +122,7 @@ impl Link {
             (Report::Memo(_), _) => return Author::Another,
             _ if !report.is_answer() => return Author::Nobody,
             (_, Some(Request::Balances(_))) => self.has_query = false,
+            (_, Some(Request::OpenOrders(..) | Request::FirmCancel(_) | Request::Limits(_))) => {}
             (_, Some(Request::Application(own))) => {
                 name_of(own).and_then(|_| self.names.pop_front());
             }

@@ -14,10 +14,9 @@ const PLAIN_TYPES: &str = "CS DR ETF ETN ETC MF FOR FXSPOT CASH DIGITAL INDEX NO
 
 /// The field's name and the reason for a reject, if this value cannot be honoured.
 fn objection(tag: Tag, value: &[u8]) -> Option<(&'static str, OrderRejectReason)> {
-    let is_plain_type = || PLAIN_TYPES.split(' ').any(|it| it.as_bytes() == value);
     Some(match tag {
         65 => ("SymbolSfx", UnknownSymbol),
-        167 if !is_plain_type() => ("SecurityType", UnknownSymbol),
+        167 if !has_word(PLAIN_TYPES, value) => ("SecurityType", UnknownSymbol),
         200 => ("MaturityMonthYear", UnknownSymbol),
         201 => ("PutOrCall", UnknownSymbol),
         202 => ("StrikePrice", UnknownSymbol),
@@ -34,13 +33,53 @@ fn objection(tag: Tag, value: &[u8]) -> Option<(&'static str, OrderRejectReason)
         114 if value == b"Y" => ("LocateReqd", UnsupportedOrderCharacteristic),
         336 if value != b"1" => ("TradingSessionID", UnsupportedOrderCharacteristic),
         625 => ("TradingSessionSubID", UnsupportedOrderCharacteristic),
+        64 => ("SettlDate", UnsupportedOrderCharacteristic),
+        120 => ("SettlCurrency", UnsupportedOrderCharacteristic),
+        168 => ("EffectiveTime", UnsupportedOrderCharacteristic),
+        210 => ("MaxShow", UnsupportedOrderCharacteristic),
+        1090 => ("MaxPriceLevels", UnsupportedOrderCharacteristic),
+        _ => {
+            let (name, _) = honoured_values(tag).filter(|it| !has_word(it.1, value))?;
+            (name, UnsupportedOrderCharacteristic)
+        }
+    })
+}
+
+/// A field's name, and those of its values that ask for what the venue does anyway.
+fn honoured_values(tag: Tag) -> Option<(&'static str, &'static str)> {
+    Some(match tag {
+        63 => ("SettlType", "0"),
+        81 => ("ProcessCode", "0"),
+        121 => ("ForexReq", "N"),
+        423 => ("PriceType", "2"),
+        537 => ("QuoteType", "1"),
+        544 => ("CashMargin", "1"),
+        546 => ("Scope", "1"),
+        775 => ("BookingType", "0"),
+        815 => ("ApplQueueAction", "0"),
+        854 => ("QtyType", "0 1"),
+        1070 => ("MDQuoteType", "1 4"),
+        1091 => ("PreTradeAnonymity", "Y"),
+        1390 => ("TradePublishIndicator", "1"),
         _ => return None,
     })
 }
 
-/// True if the field repeats the instrument's own multiplier or maturity.
+fn has_word(words: &str, value: &[u8]) -> bool {
+    words.split(' ').any(|it| it.as_bytes() == value)
+}
+
+/// True if the field repeats the instrument's own kind, currency, multiplier or maturity. An
+/// instrument with an expiry counts as a future.
 fn describes(instrument: Option<&Instrument>, tag: Tag, value: &[u8]) -> bool {
+    let expiry = instrument.and_then(Instrument::expiry);
     let digits = match tag {
+        tag::SECURITY_TYPE => return value == b"FUT" && expiry.is_some(),
+        tag::CFI_CODE => return value.starts_with(b"F") && expiry.is_some(),
+        tag::SETTL_CURRENCY => {
+            let own = instrument.map_or("", |it| it.product.contract.currency.as_str());
+            return own.as_bytes() == value;
+        }
         tag::CONTRACT_MULTIPLIER => {
             return match instrument.map_or(0, |it| it.product.contract.multiplier) {
                 0 => decimal(value, 0) == Ok(1),
@@ -52,7 +91,6 @@ fn describes(instrument: Option<&Instrument>, tag: Tag, value: &[u8]) -> bool {
         tag::MATURITY_DATE => 0..8,
         _ => return false,
     };
-    let expiry = instrument.and_then(Instrument::expiry);
     expiry.is_some_and(|it| integer(&it.as_bytes()[digits]) == integer(value))
 }
 
@@ -80,9 +118,11 @@ fn first_objection(
         let (name, reason) = objection(field.tag, value)
             .filter(|_| !config.ignored_tags.contains(&field.tag))
             .filter(|_| !describes(known.named_by(message), field.tag, value))?;
-        let why = match reason {
-            UnknownSymbol => "may choose another instrument: send the venue's Symbol alone",
-            _ => "is not supported",
+        let why = match (reason, honoured_values(field.tag)) {
+            (UnknownSymbol, _) => "may choose another instrument: send the venue's Symbol alone",
+            (_, Some((_, values))) => &format!("must be {}", values.replace(' ', " or ")),
+            (_, None) if field.tag == tag::SETTL_CURRENCY => "must be the instrument's currency",
+            (_, None) => "is not supported",
         };
         Some((reason, format!("{name} ({}) {why}", field.tag)))
     })

@@ -7,7 +7,7 @@ use super::rejects_and_status::Answer;
 use super::{Class, Fate, Fold, Order, Stored, number_of, reason_codes};
 use crate::codec::msg_type;
 use crate::{Config, Instruments, Report};
-use gavel_types::{ClOrdId, ExecId, MassActionResponse, OrderId, Stamp, planted};
+use gavel_types::{ClOrdId, MassActionResponse, OrderId, Stamp, planted};
 use std::borrow::Cow;
 
 impl Fold {
@@ -58,6 +58,12 @@ impl Fold {
             asked.filter(|_| reject.is_some() || matches!(report, Report::MassAction(_)))
         {
             self.note_fate(config, asked, reject);
+        }
+        if let Report::Status(exec) = report
+            && let Some(asked) = asked.filter(|it| it.kind == msg_type::ORDER_CANCEL_REQUEST)
+        {
+            self.note_fate(config, asked, None);
+            return self.answer(config, stamp, asked, |it, _| it.canceled_for_firm(&exec.order));
         }
         if self.execute(config, stamp, report, asked, instruments) {
             return;
@@ -159,10 +165,8 @@ impl Fold {
             let nothing = Outgoing { kind: msg_type::HEARTBEAT, route: b"", body: b"" };
             return self.store.push(stamp.time, Class::Session, nothing);
         };
-        let event = Event::Status;
-        let exec_id = ExecId(0);
         let time = stamp.time;
-        let execution = Execution::new(&order, event, exec_id, time);
+        let execution = Execution::status(&order, time);
         let name = if asked.cl_ord_id.is_empty() { &order.name } else { asked.cl_ord_id };
         self.body.clear();
         execution.write(config.version, name, &mut self.body);

@@ -55,6 +55,10 @@ impl<'a> Execution<'a> {
         }
     }
 
+    pub(crate) fn status(order: &'a Order, time: Nanos) -> Self {
+        Self::new(order, Event::Status, ExecId(0), time)
+    }
+
     /// Appends the report's body, without the order's version-specific fields (`Order::extra`).
     pub(crate) fn write(&self, version: Version, cl_ord_id: &[u8], out: &mut Vec<u8>) {
         let Order { state, terms, scale, echo, .. } = self.order;
@@ -97,7 +101,7 @@ impl<'a> Execution<'a> {
     }
 
     /// Appends the report's body for the order's own session.
-    pub(super) fn write_own(&self, version: Version, out: &mut Vec<u8>) {
+    pub(crate) fn write_own(&self, version: Version, out: &mut Vec<u8>) {
         self.write(version, &self.order.name, out);
         out.extend_from_slice(&self.order.extra);
     }

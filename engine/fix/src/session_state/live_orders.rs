@@ -7,10 +7,10 @@ use super::execution_report::{Event, Execution};
 use super::log_records::{Asked, Item, Particulars, Terms, item_as, item_of};
 use super::used_cl_ord_ids::Fate;
 use crate::codec::{Put, integer, tag};
-use crate::{Instruments, Report};
+use crate::{Config, Instruments, Report};
 use gavel_types::{
-    ClOrdId, ExecBust, ExecId, ExecRestated, Nanos, OrdStatus, OrderId, OrderState, Price, Qty,
-    Side, SymbolId, TimeInForce,
+    ClOrdId, ExecBust, ExecId, ExecRestated, Nanos, OpenOrder, OrdStatus, OrdType, OrderId,
+    OrderState, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce, exec_inst,
 };
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
@@ -19,13 +19,21 @@ use xxhash_rust::xxh3::xxh3_64;
 /// How long after the last move the orders that have left are remembered.
 const AWAY_NS_MAX: u64 = 30 * 86_400 * crate::SECOND_NS;
 
+/// The bit that marks the hash of a ClOrdID.
+const HASHED: u64 = 1 << 63;
+
 /// The number under which the node knows a ClOrdID. Plain digits stand for themselves, and any
 /// other text for its hash. So a request can name an order that is not acknowledged yet.
 #[must_use]
 pub fn number_of(text: &[u8]) -> ClOrdId {
-    const HASHED: u64 = 1 << 63;
     let plain = integer(text).filter(|number| text[0] != b'0' && *number < HASHED);
     ClOrdId(plain.unwrap_or_else(|| (xxh3_64(text) | HASHED).min(u64::MAX - 1)))
+}
+
+/// The ClOrdID that an order has in its own session; empty if the node knows only its hash.
+pub(crate) fn name_in(session: SessionUuid, number: ClOrdId) -> String {
+    let is_hash = session.fix_id().is_some() && number.0 >= HASHED;
+    if is_hash { String::new() } else { number.to_string() }
 }
 
 #[derive(Clone, Debug)]
@@ -119,6 +127,48 @@ impl Order {
             traded_qty: Qty(0),
             origin: Origin::of(asked),
         }
+    }
+
+    /// Builds an order of any of the firm's sessions from its entry in the node's list.
+    pub(crate) fn listed(open: &OpenOrder, config: &Config, instruments: &Instruments) -> Self {
+        let OpenOrder { order_id, cl_ord_id, price, qty, leaves_qty, symbol, side, .. } = *open;
+        let cum_qty = Qty(qty.0.saturating_sub(leaves_qty.0));
+        let state = OrderState {
+            order_id,
+            cl_ord_id,
+            price,
+            qty,
+            leaves_qty,
+            cum_qty,
+            symbol,
+            side,
+            ord_status: if cum_qty == Qty(0) { OrdStatus::New } else { OrdStatus::PartiallyFilled },
+            detail: 0,
+            reserved: 0,
+        };
+        let stop_px = Some(open.stop_px).filter(|it| *it != Price::NULL);
+        let ord_type = match (stop_px, price) {
+            (None, Price::NULL) => OrdType::Market,
+            (None, _) => OrdType::Limit,
+            (Some(_), Price::NULL) => OrdType::Stop,
+            (Some(_), _) => OrdType::StopLimit,
+        };
+        let time_in_force = match open.exec_inst {
+            bits if bits & exec_inst::AT_OPEN != 0 => Terms::AT_OPEN,
+            bits if bits & exec_inst::AT_CLOSE != 0 => Terms::AT_CLOSE,
+            _ => open.time_in_force.code(),
+        };
+        let terms = Terms {
+            ord_type: ord_type.code(),
+            time_in_force,
+            stop_px: stop_px.map_or(Price(0), Price::explicit),
+            expire_time: open.expire_time,
+        };
+        let bare = Self::new(state, None, instruments);
+        let mut echo = Vec::new();
+        echo.words(tag::ACCOUNT, &config.name_of(open.account)).extend_from_slice(&bare.echo);
+        let name = name_in(open.session, cl_ord_id).into_bytes().into();
+        Self { name, echo: echo.into(), scale: open.qty_scale, terms, ..bare }
     }
 
     pub(crate) fn is_live(&self) -> bool {
@@ -408,7 +458,6 @@ fn busted(bust: &ExecBust) -> OrderState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Config;
     use crate::codec::Version;
     use crate::session_state::{Fold, checkpoint};
 

@@ -6,7 +6,7 @@ use super::reason_codes::{self, OTHER};
 use crate::codec::{Put, Version, msg_type, tag};
 use gavel_types::{
     CancelReject, CancelRejectReason, MassActionReport, MassActionResponse, OrdStatus, OrderId,
-    OrderRejectReason, Price, Qty, Stamp,
+    OrderRejectReason, OrderState, Price, Qty, Stamp,
 };
 
 /// The answer to one request.
@@ -79,6 +79,37 @@ impl Answer<'_> {
             .time(tag::TRANSACT_TIME, stamp.time)
             .text(tag::TEXT, text);
         out.extend_from_slice(asked.extra);
+        msg_type::EXECUTION_REPORT
+    }
+
+    /// Confirms the cancel of another session's order. That session gets the order's own report.
+    pub(super) fn canceled_for_firm(self, order: &OrderState) -> &'static [u8] {
+        let exec_id = self.own_id();
+        let Self { version, stamp, asked, out } = self;
+        put_order_id(asked.particulars.order_id, out)
+            .text(tag::CL_ORD_ID, asked.cl_ord_id)
+            .text(tag::ORIG_CL_ORD_ID, asked.orig_cl_ord_id)
+            .text(tag::EXEC_ID, &exec_id);
+        if version == Version::Fix42 {
+            out.code(tag::EXEC_TRANS_TYPE, b'0').number(tag::LAST_QTY, 0).number(tag::LAST_PX, 0);
+        }
+        out.code(tag::EXEC_TYPE, b'4').code(tag::ORD_STATUS, b'4').extend_from_slice(asked.echo);
+        out.code(tag::SIDE, asked.side);
+        // Before version 6 of the rules, the node tells no session the status of another's order.
+        let is_known = order.ord_status == OrdStatus::Canceled;
+        if is_known {
+            out.qty(tag::ORDER_QTY, order.qty, asked.scale);
+        }
+        let text = match order.cum_qty {
+            _ if !is_known => "CumQty and AvgPx lack earlier fills",
+            Qty(0) => "",
+            _ => "AvgPx lacks earlier fills",
+        };
+        out.number(tag::LEAVES_QTY, 0)
+            .qty(tag::CUM_QTY, order.cum_qty, asked.scale)
+            .number(tag::AVG_PX, 0)
+            .time(tag::TRANSACT_TIME, stamp.time)
+            .words(tag::TEXT, text);
         msg_type::EXECUTION_REPORT
     }
 

@@ -14,7 +14,7 @@ fn assets() -> [Asset; 2] {
 
 impl Rig {
     /// Account 1 has 10 COINs, and account 2 has 100 USDT. A taker pays 1 %; a maker gets 0.1 %.
-    fn funded(version: Version) -> Self {
+    pub(super) fn funded(version: Version) -> Self {
         let mut rig = Self::logged_on(version);
         let mut product = Product::default();
         let definition = rig.node.machine.machine().symbol_state(SymbolId(1)).unwrap().definition;

@@ -1,9 +1,9 @@
 //! Market data: requests, levels, trades, and their sequence numbers.
 
 use super::{Received, Rig};
-use crate::Version;
 use crate::codec::without_market_data;
 use crate::market_data::{Change, Level, Proof, Trade, Update};
+use crate::{LastTrade, Version};
 use gavel_types::FeedChannel::Wide;
 use gavel_types::{
     InstrumentNotice, Listing, Name, Price, Qty, Random, Side, SymbolId, TrdMatchId,
@@ -333,4 +333,52 @@ fn a_name_that_comes_back_after_a_gap_has_no_last_trade() {
     let mut rig = Rig::with_market(Version::Fix44);
     rig.publish(1, &[trade(7, 1), Change::Delisted]).join_feed().prove_feed(SESSION, 1);
     rig.send("V|262=s|263=0|264=0|267=1|269=2|146=1|55=AMZN").expect("35=W|268=0");
+}
+
+const SNAPSHOT: &str = "V|262=s|263=0|264=0|267=1|269=2|146=1|55=AMZN";
+
+fn stored_trade(rig: &Rig, qty: u64) -> LastTrade {
+    LastTrade::Stands { time: rig.node.time, price: Price(8 * UNIT), qty: Qty(qty), scale: 0 }
+}
+
+#[test]
+fn a_first_snapshot_has_the_last_trade_from_before_the_gateway_joined_and_after_a_bust() {
+    for version in Version::ALL {
+        let mut rig = Rig::with_market(version);
+        rig.last_trade = Some(stored_trade(&rig, 4));
+        assert_entries(&rig.send(SNAPSHOT).expect("35=W"), "268=1|269=2|270=8|271=4");
+        rig.publish(1, &[trade(7, 1)]);
+        assert_entries(&rig.send(SNAPSHOT).expect("35=W"), "268=1|269=2|270=9|271=1");
+        rig.publish(1, &[Change::Bust(TrdMatchId(7))]);
+        let first = rig.subscribe("m", "264=0|265=1").expect("35=W");
+        assert_entries(&first, "268=1|269=2|270=8|271=4|58=Last trade");
+        rig.expect_nothing();
+        rig.last_trade = Some(LastTrade::Unknown);
+        rig.send(SNAPSHOT).expect("35=B|58=The last trade of AMZN is not available");
+        rig.expect("35=W|268=0");
+    }
+}
+
+#[test]
+fn a_nodes_last_trade_waits_for_the_feed_and_is_dropped_if_a_bust_overtakes_it() {
+    let mut rig = Rig::with_market(Version::Fix44);
+    rig.last_trade = None;
+    rig.send(SNAPSHOT);
+    let query = rig.session.take_price_query(rig.now()).unwrap();
+    let mut answer = rig.node.prices(&query, stored_trade(&rig, 4));
+    answer.positions = vec![(SESSION, 2); 2];
+    rig.session.on_prices(rig.now(), &answer, &rig.node.instruments);
+    rig.expect_nothing();
+    rig.publish(1, &[Change::Bust(TrdMatchId(7))]).market.apply(Wide, &[], 2);
+    rig.expect_nothing();
+    rig.last_trade = Some(stored_trade(&rig, 3));
+    rig.expect("35=W|271=3");
+}
+
+#[test]
+fn a_request_for_tradeable_prices_is_honoured_and_one_for_others_names_its_field() {
+    let mut rig = Rig::with_market(Version::Fixt11);
+    rig.send(&format!("{SNAPSHOT}|1070=1")).expect("35=W");
+    rig.send(&format!("{SNAPSHOT}|1070=0"))
+        .expect("35=Y|281=|58=MDQuoteType (1070) must be 1 or 4");
 }

@@ -7,10 +7,12 @@ mod codec;
 mod delivery_tracking;
 mod dictionary_validator;
 mod exports;
+mod firm_queries;
 mod ledger;
 mod market_data;
 mod non_order_messages;
 mod order_identity;
+mod order_names;
 mod orders;
 mod products;
 mod quickfix_acceptance;
@@ -23,7 +25,8 @@ use crate::codec::time_text;
 use crate::drop_copy::Stored;
 use crate::market_data::Market;
 use crate::{
-    Close, Config, Instruments, Logon, Now, Recall, Report, Request, SECOND_NS, Session, Version,
+    Close, Config, Instruments, LastTrade, Logon, NodePrices, Now, PriceQuery, Recall, Report,
+    Request, SECOND_NS, Session, Version,
 };
 use gavel_contract::BookPlan;
 use gavel_types::{Nanos, ReportNo};
@@ -91,6 +94,8 @@ struct Rig {
     config: Config,
     session: Session,
     market: Market,
+    /// What the node names as an instrument's last trade; `None` while it does not answer.
+    last_trade: Option<LastTrade>,
     /// The number of the next report that the gateway gets, while it is connected to the node.
     link: Option<u64>,
     /// How many reports gateways were given.
@@ -115,6 +120,7 @@ impl Rig {
             session: Session::new(config.clone()),
             config,
             market: Market::default(),
+            last_trade: Some(LastTrade::Absent),
             link: None,
             delivered: 0,
             requests_left: usize::MAX,
@@ -283,6 +289,10 @@ impl Rig {
         let mut out = Vec::new();
         session.transmit(now, &mut out, if self.is_reading { usize::MAX } else { 0 });
         let has_prices = session.on_market(now, &self.market, &node.instruments);
+        let asked = self.last_trade.and_then(|last| Some((session.take_price_query(now)?, last)));
+        if let Some((query, last)) = &asked {
+            session.on_prices(now, &node.prices(query, *last), &node.instruments);
+        }
         let recall = session.wanted_recall().map(|recall| node.recall(0, recall));
         recall.iter().for_each(|recall| session.on_recalled(recall));
         while self.requests_left > 0
@@ -305,6 +315,7 @@ impl Rig {
         replay.is_some()
             || recall.is_some()
             || has_prices
+            || asked.is_some()
             || before
                 != (self.link, node.index, self.unread.len(), self.received.len(), self.closed)
     }

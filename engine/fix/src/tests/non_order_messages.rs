@@ -12,13 +12,14 @@ pub(super) fn instruments_are_described(rig: &mut Rig) {
     rig.send("c|320=B|321=0|55=MSFT").expect("35=d|323=6");
     rig.send("e|324=C|55=MSFT|263=0").expect("35=f|324=C|326=20");
     rig.send("e|324=D|55=AMZN|263=1").expect("35=f|324=D|55=AMZN|325=N|326=17");
-    rig.session.on_instrument(rig.now(), &amzn, &rig.node.instruments);
+    rig.session.on_instrument(rig.now(), &amzn, None, &rig.node.instruments);
     rig.expect_nothing();
     for (&phase, &listing) in TradingPhase::ALL.iter().zip(Listing::ALL.iter().cycle()) {
         for listing in [listing, Listing::Listed] {
             rig.session.on_instrument(
                 rig.now(),
                 &InstrumentNotice { phase, listing, ..amzn },
+                None,
                 &rig.node.instruments,
             );
         }
@@ -26,7 +27,7 @@ pub(super) fn instruments_are_described(rig: &mut Rig) {
         rig.received.clear();
     }
     rig.send("e|324=D|55=AMZN|263=2");
-    rig.session.on_instrument(rig.now(), &amzn, &rig.node.instruments);
+    rig.session.on_instrument(rig.now(), &amzn, None, &rig.node.instruments);
     rig.expect_nothing();
     if rig.config.version == Version::Fix42 {
         return;
@@ -40,6 +41,7 @@ pub(super) fn instruments_are_described(rig: &mut Rig) {
     rig.session.on_instrument(
         rig.now(),
         &InstrumentNotice { listing: Listing::Delisted, ..amzn },
+        None,
         &rig.node.instruments,
     );
     rig.expect("35=y|320=E|146=1|55=AMZN");

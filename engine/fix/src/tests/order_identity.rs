@@ -87,7 +87,7 @@ fn no_reject_says_that_a_live_order_has_ended() {
         let live = format!("37={}|39=0", new.get("37").unwrap());
         let by_id = format!("41=NONE|37={}", new.get("37").unwrap());
         rig.order(&format!("G|11=B|{by_id}|55=AMZN|54=1|38=5.5|40=2|44=10")).expect(&live);
-        rig.order(&format!("F|11=C|{}|55=AMZN|54=1", by_id.replace("NONE", "B"))).expect(&live);
+        rig.order(&format!("F|11=C|{}|55=AMZN|54=2", by_id.replace("NONE", "B"))).expect(&live);
         rig.order("F|11=B|41=A|55=BTC|54=1").expect(&live);
         for symbol in ["AMZN", "NONE"] {
             let reject =

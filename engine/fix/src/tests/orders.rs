@@ -107,7 +107,7 @@ fn bad_orders_are_rejected_with_their_reason(rig: &mut Rig) {
     }
     rig.order(&format!("D|11={}|55=AMZN|54=1|38=1|40=2|44=1", "x".repeat(65)));
     rig.expect("150=8|58=ClOrdID and Account may have 64 bytes");
-    rig.order("D|11=B|55=AMZN|54=1|38=1|40=2|44=1|211=1").expect("35=3|371=211|373=2");
+    rig.order("D|11=B|55=AMZN|54=1|38=1|40=2|44=1|211=1").expect("35=3|371=211|372=D");
     assert_eq!(rig.entered(), 1);
 }
 

@@ -145,7 +145,32 @@ fn a_product_is_told_in_the_fields_of_each_version_and_an_order_may_repeat_them(
             Version::Fixt11 => "1079=13:00:00Z|1205=2|1206=0|1207=10|1208=0.01|58=value_min 1.5",
         };
         rig.send("x|320=B|559=4|263=1").expect("146=2|562=2").has(&own).has(rules);
-        rig.session.on_instrument(rig.now(), &rig.node.notice(AMZN, "AMZN"), &rig.node.instruments);
+        rig.session.on_instrument(
+            rig.now(),
+            &rig.node.notice(AMZN, "AMZN"),
+            None,
+            &rig.node.instruments,
+        );
         rig.expect("146=1").has(rules);
+    }
+}
+
+#[test]
+fn a_standard_field_is_honoured_or_refused_with_its_true_reason() {
+    for version in VERSIONS {
+        let mut rig = Rig::signed(version, &future());
+        let order = |rig: &mut Rig, more: &str, answer: &str| {
+            rig.buy(&format!("D|11={}|38=2|40=2|44=9|{more}", rig.number)).expect(answer);
+        };
+        order(&mut rig, "63=0|167=FUT|200=202606|81=0|121=N|120=EUR|140=9", "150=0");
+        order(&mut rig, "63=2", "150=8|58=SettlType (63) must be 0");
+        order(&mut rig, "167=OPT", "150=8|103=1");
+        order(&mut rig, "211=1", "35=3|58=The venue does not support this tag in this message");
+        if version != Version::Fix42 {
+            order(&mut rig, "461=FXXXXX|423=2|854=1|544=1|775=0|470=DE", "150=0");
+            order(&mut rig, "211=1", "35=3|373=99");
+            order(&mut rig, "423=9", "150=8|103=11|58=PriceType (423) must be 2");
+        }
+        rig.order("D|11=x|55=BTC|167=FUT|54=1|38=2|40=2|44=9").expect("150=8|103=1");
     }
 }

@@ -2,16 +2,17 @@
 //!
 //! The simulator includes this file too, so it takes the names of gavel-fix from its parent module.
 
-use super::{Instruments, Recall, Report, Request, Stored};
+use super::{Instruments, LastTrade, NodePrices, PriceQuery, Recall, Report, Request, Stored};
 use gavel_book::Book;
-use gavel_contract::{BookPlan, Machine, SessionPlan, SymbolSpec};
+use gavel_contract::{BookPlan, Machine, SessionOrders, SessionPlan, SymbolSpec, VenueMachine};
 use gavel_session::Sessioned;
 use gavel_session::reference_data::Draft;
 use gavel_types::{
     Account, AdminStart, CalendarId, ClOrdId, Command, ConnId, Index, InstrumentEntry,
-    InstrumentNotice, KeyRole, Listing, LogRecord, Memo, Name, Nanos, NegotiateSession, NewOrder,
-    OrdType, Price, Qty, Regime, ReportBody, RulesVersion, SeqNo, SessionSlot, SessionUuid, Side,
-    Stamp, StpInstruction, SymbolId, Term, TimeInForce, VenueLimits,
+    InstrumentNotice, KeyRole, LimitsInForce, Listing, LogRecord, Memo, Name, Nanos,
+    NegotiateSession, NewOrder, OpenOrder, OrdType, Price, Qty, Regime, ReportBody, RulesVersion,
+    SeqNo, SessionSlot, SessionUuid, Side, Stamp, StpInstruction, SymbolId, Term, TimeInForce,
+    VenueLimits,
 };
 use gavel_wire::client::{ClientMessage, check_form, decode, encode_application};
 use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split};
@@ -139,10 +140,22 @@ impl Node {
         self.log.push(LogRecord { stamp, command });
         let mut made = Vec::new();
         self.machine.apply_whole(&LogRecord { stamp, command }, &mut made);
-        for report in made.iter().filter(|report| report.is_sequenced()) {
+        for (nth, report) in made.iter().enumerate().filter(|(_, it)| it.is_sequenced()) {
             let reports = &mut self.reports[report.session.0 as usize];
+            let parts = || &made[nth..nth + usize::from(report.parts)];
             match (report.parse().expect("a machine's report is valid"), reports.last_mut()) {
                 (ReportBody::Settlement(it), Some((_, first))) => *first = first.settled(Some(*it)),
+                (ReportBody::OpenOrder(_) | ReportBody::Limits(_), _) if report.part > 0 => {}
+                (ReportBody::OpenOrder(_), _) => {
+                    reports.extend(
+                        OpenOrder::from_parts(parts()).map(|it| (stamp, Report::OpenOrder(it))),
+                    );
+                }
+                (ReportBody::Limits(_), _) => {
+                    reports.extend(
+                        LimitsInForce::from_parts(parts()).map(|it| (stamp, Report::Limits(it))),
+                    );
+                }
                 (body, _) => reports.push((stamp, body.into())),
             }
         }
@@ -166,6 +179,13 @@ impl Node {
         recall
     }
 
+    /// The machine's prices. This node stores no trades, so the caller names the last one.
+    pub(super) fn prices(&self, query: &PriceQuery, last: LastTrade) -> NodePrices {
+        let book = self.machine.machine();
+        let known = query.symbols.iter().filter_map(|it| book.instrument_status(*it));
+        NodePrices { instruments: known.map(|it| (it, last)).collect(), positions: Vec::new() }
+    }
+
     /// A session's slot, and the sequence number that its next command must have.
     fn turn_of(&self, session: usize) -> (SessionSlot, SeqNo) {
         (SessionSlot(session as u32), self.machine.sessions()[session].expected_seq)
@@ -177,6 +197,9 @@ impl Node {
         self.apply(match request {
             Request::Memo(bytes) => Command::memo(slot, seq, &Memo { bytes: *bytes }),
             Request::Balances(query) => Command::balances(slot, seq, query),
+            Request::OpenOrders(which, at) => Command::open_orders(slot, seq, &which.logged(*at)),
+            Request::FirmCancel(which) => Command::firm_cancel(slot, seq, &which.logged(0)),
+            Request::Limits(query) => Command::limits(slot, seq, query),
             Request::Application(message) => {
                 let mut bytes = [0; MAX_CLIENT_FRAME_BYTES];
                 encode_application(message, self.time, &mut bytes).expect("a request fits a frame");
@@ -186,6 +209,10 @@ impl Node {
                 message.command(slot, seq)
             }
         });
+        // A node takes no further request of a session until its mass cancel is finished.
+        while self.machine.machine().owes_answer(slot) {
+            self.apply(Command::tick());
+        }
     }
 
     /// Enters a limit order for AMZN as the binary client, the counterparty of the FIX sessions.

@@ -20,6 +20,7 @@ mod firm_queries;
 mod fix;
 mod fix_access;
 mod fix_firm;
+mod fix_firm_queries;
 mod fix_identity;
 mod fix_lag;
 mod fix_ledger;

@@ -3,8 +3,8 @@
 use super::cluster::SharedCluster;
 use super::wire::arriving;
 use gavel_fix::driver::{BinarySession, Event};
-use gavel_fix::{Instruments, Report, Request};
-use gavel_types::{ConnId, Nanos, Random, ReportNo};
+use gavel_fix::{FillsItem, Instruments, Report, Request};
+use gavel_types::{ConnId, FillsCursor, FillsEnd, Nanos, Random, ReportNo};
 use gavel_wire::client::LastReport;
 use std::cell::Ref;
 use std::ops::Deref;
@@ -145,6 +145,19 @@ impl BinarySession for Binary {
             Some(line) => line.requests.extend(requests),
             None => requests.for_each(drop),
         }
+    }
+
+    /// Does nothing, because the simulated node stores no trades.
+    fn ask_fills(&mut self) {}
+
+    /// Answers as a node without a store of trades does.
+    fn read_fills(
+        &mut self,
+        take: impl FnOnce(&Instruments, &mut dyn FnMut() -> Option<FillsItem>),
+    ) {
+        let next = FillsCursor::default();
+        let end = FillsEnd { request_id: 1, next, is_last: true, has_gap: true };
+        take(&self.instruments(), &mut || Some(FillsItem::End(end)));
     }
 
     fn reconnect(&mut self, last: LastReport) -> std::io::Result<()> {

@@ -8,7 +8,7 @@ use super::world::Turn;
 use super::{DROP_COPY, SESSIONS, now_at};
 use gavel_fix::driver::{Connection, Dismissal, Host, Kept, Link, Next};
 use gavel_fix::drop_copy::DropCopy;
-use gavel_fix::{Config, Logon, Now, Rollback, Session};
+use gavel_fix::{Config, LastTrade, Logon, Now, Rollback, Session};
 use gavel_types::{Nanos, Random, ReportNo};
 use std::io::{self, ErrorKind};
 
@@ -232,6 +232,15 @@ impl Host for Firm {
         if let Some(recall) = session.wanted_recall().filter(|_| self.random.one_in(10)) {
             session.on_recalled(&self.cluster.borrow().node.recall(self.id, recall));
         }
+    }
+
+    fn look_up_prices(&mut self, session: &mut Session, now: Now) -> bool {
+        let query = self.random.one_in(2).then(|| session.take_price_query(now)).flatten();
+        let Some(query) = query else { return false };
+        // The simulated feed's trades are not the node's.
+        let node = &self.cluster.borrow().node;
+        session.on_prices(now, &node.prices(&query, LastTrade::Absent), &node.instruments);
+        true
     }
 
     fn pump_market(&mut self, session: &mut Session, now: Now) -> bool {

@@ -27,7 +27,9 @@ pub(crate) use world::FAULTS;
 
 use crate::shared::outcome::{Outcome, Setup, violation_of};
 use gavel_fix::drop_copy::Stored;
-use gavel_fix::{Instruments, Mutation, Now, Recall, Report, Request};
+use gavel_fix::{
+    Instruments, LastTrade, Mutation, NodePrices, Now, PriceQuery, Recall, Report, Request,
+};
 use gavel_types::Nanos;
 
 /// The faults of a run with FIX gateways.

@@ -121,7 +121,7 @@ impl Screen {
                 if !self.last_trade.replace(id).is_none_or(follows) {
                     return wrong("a trade is missing or repeated");
                 }
-            } else if let Some(price) = get("270=") {
+            } else if let Some(price) = get("270=").filter(|_| !entry.starts_with('2')) {
                 book.remove(&price);
                 book.extend(get("271=").map(|size| (price, size)));
             }
