@@ -517,7 +517,7 @@
 // The venue takes requests again.
 #define GAVEL_EVENT_INTAKE_RESUMED 72
 
-// The venue has confirmed gavel_client_finish.
+// The venue has confirmed gavel_client_finish, and every earlier report has been delivered.
 #define GAVEL_EVENT_FINISHED 73
 
 // A message that this interface does not describe. Skip it, and any unknown kind.
@@ -1304,7 +1304,7 @@ gavel_status gavel_client_checkpoint(struct gavel_client *client,
 gavel_status gavel_client_confirm_rollback(struct gavel_client *client);
 
 // Tells the venue that no request follows, so that it may forget the session once its orders
-// have ended. GAVEL_EVENT_FINISHED confirms that. Live orders stay.
+// have ended. GAVEL_EVENT_FINISHED follows the reports of all requests. Live orders stay.
 gavel_status gavel_client_finish(struct gavel_client *client);
 
 // Reads a number such as "-0.25" into units of 10^-decimals. It never rounds.

@@ -1,7 +1,7 @@
 //! A client's life: opening, taking events, waiting, rollbacks, checkpoints and closing.
 
 use crate::config::gavel_config;
-use crate::event::gavel_event;
+use crate::event::{GAVEL_EVENT_FINISHED, gavel_event};
 use crate::event_conversion::Current;
 use crate::pointers::{self, Text, Versioned, required};
 use crate::status::{GAVEL_ERROR_STATE, Handle, ended, fail, gavel_status, guard, system, with};
@@ -17,6 +17,8 @@ pub struct gavel_client {
     session: SessionUuid,
     /// An allocation of its own, because the program reads the event while it uses the client.
     current: Box<Current>,
+    /// The venue has confirmed the end of the flow, and the program was not told yet.
+    is_finishing: bool,
     is_poisoned: bool,
 }
 
@@ -78,8 +80,13 @@ pub unsafe extern "C" fn gavel_client_open(
         // SAFETY: the caller guarantees the configuration's pointers.
         let (client, session) = unsafe { config.connect() }?;
         let current = Box::new(Current::new());
-        *out =
-            Box::into_raw(Box::new(gavel_client { client, session, current, is_poisoned: false }));
+        *out = Box::into_raw(Box::new(gavel_client {
+            client,
+            session,
+            current,
+            is_finishing: false,
+            is_poisoned: false,
+        }));
         Ok(())
     })
 }
@@ -108,8 +115,18 @@ pub extern "C" fn gavel_client_next(
     let event = event.map(|event| event.write(std::ptr::null()));
     with(client, |handle| {
         let event = event.ok_or_else(|| crate::status::null("event"))?;
-        if let Some(update) = handle.client.next_update().map_err(ended)? {
-            *event = handle.current.set(update);
+        while let Some(update) = handle.client.next_update().map_err(ended)? {
+            let taken = handle.current.set(update);
+            if taken.kind != GAVEL_EVENT_FINISHED {
+                *event = taken;
+                return Ok(());
+            }
+            // The venue's confirmation may overtake reports, so its event waits for them.
+            handle.is_finishing = true;
+        }
+        if handle.is_finishing && handle.client.is_finished() {
+            handle.is_finishing = false;
+            *event = handle.current.set_finished();
         }
         Ok(())
     })
@@ -215,7 +232,7 @@ pub extern "C" fn gavel_client_confirm_rollback(client: Option<&mut gavel_client
 }
 
 /// Tells the venue that no request follows, so that it may forget the session once its orders
-/// have ended. GAVEL_EVENT_FINISHED confirms that. Live orders stay.
+/// have ended. GAVEL_EVENT_FINISHED follows the reports of all requests. Live orders stay.
 #[unsafe(no_mangle)]
 pub extern "C" fn gavel_client_finish(client: Option<&mut gavel_client>) -> gavel_status {
     with(client, |handle| {

@@ -76,7 +76,7 @@ pub const GAVEL_EVENT_HISTORY_LOST: u32 = 70;
 pub const GAVEL_EVENT_INTAKE_STOPPED: u32 = 71;
 /// The venue takes requests again.
 pub const GAVEL_EVENT_INTAKE_RESUMED: u32 = 72;
-/// The venue has confirmed gavel_client_finish.
+/// The venue has confirmed gavel_client_finish, and every earlier report has been delivered.
 pub const GAVEL_EVENT_FINISHED: u32 = 73;
 
 /// Something that a session has heard.

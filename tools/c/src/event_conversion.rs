@@ -48,9 +48,7 @@ impl Current {
     #[inline(always)]
     pub(crate) fn set(&mut self, update: Update<'_>) -> &gavel_event {
         if !matches!(update, Update::Report(_)) {
-            self.event.ack_rule = 0;
-            self.event.number = 0;
-            self.event.time_ns = 0;
+            self.clear_stamps();
         }
         // Passing the whole update to another function would make each report pay for its copy.
         self.event.kind = match update {
@@ -63,6 +61,20 @@ impl Current {
             _ => GAVEL_EVENT_OTHER,
         };
         &self.event
+    }
+
+    #[cold]
+    pub(crate) fn set_finished(&mut self) -> &gavel_event {
+        self.event.kind = GAVEL_EVENT_FINISHED;
+        self.clear_stamps();
+        &self.event
+    }
+
+    #[inline(always)]
+    fn clear_stamps(&mut self) {
+        self.event.ack_rule = 0;
+        self.event.number = 0;
+        self.event.time_ns = 0;
     }
 
     /// Sets the body of a report, and returns its kind. So do the functions below.
@@ -270,6 +282,7 @@ impl Current {
         GAVEL_EVENT_DEPTH
     }
 
+    #[inline(always)]
     fn session_event(&mut self, event: Event<'_>) -> u32 {
         let body = &mut self.event.body;
         match event {

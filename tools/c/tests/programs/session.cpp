@@ -228,6 +228,24 @@ void resume(const Arguments &args) {
     CHECK(expect(second, GAVEL_EVENT_CANCELED).reason() == "CancelOnDisconnect");
 }
 
+// The venue's confirmation of the end may overtake reports, but its event must not.
+void finish(const Arguments &args) {
+    constexpr std::uint64_t ORDERS = 500;
+    Config config(args[0]);
+    config.session[0] = 1;
+    for (int process = 1; process <= 2; process++) {
+        Client client = connect(config);
+        for (std::uint64_t id = 1; id <= ORDERS; id++) {
+            client.submit(Order::limit(process * ORDERS + id, GVL1, BUY, qty(1), px("99")));
+        }
+        client.finish();
+        for (std::uint64_t number = 1; number <= process * ORDERS; number++) {
+            CHECK(expect(client, GAVEL_EVENT_NEW)->number == number);
+        }
+        expect(client, GAVEL_EVENT_FINISHED);
+    }
+}
+
 // The test stops the node, and starts it from a copy that lacks the second order.
 void rollback(const Arguments &args) {
     Client client = connect(Config(args[0]));
@@ -327,8 +345,9 @@ static_assert(Order::market(1, GVL1, BUY, Qty()).at_close().raw.exec_inst ==
 
 int main(int argc, char **argv) {
     const std::map<std::string, void (*)(const Arguments &)> scenarios = {
-        {"changes", changes},   {"kinds", kinds},     {"money", money},   {"resume", resume},
-        {"rollback", rollback}, {"threads", threads}, {"memory", memory}, {"feed", feed}};
+        {"changes", changes}, {"kinds", kinds},   {"money", money},
+        {"resume", resume},   {"finish", finish}, {"rollback", rollback},
+        {"threads", threads}, {"memory", memory}, {"feed", feed}};
     CHECK(argc >= 3);
     scenarios.at(argv[1])(Arguments(argv + 2, argv + argc));
 }
