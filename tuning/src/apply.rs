@@ -4,6 +4,7 @@
 //! is restored, and any file that could not be restored is reported.
 
 use crate::boot_line::{self, BootLine, BootLoader, DROP_IN};
+use crate::boot_setting::ONLY_THIS_BOOT;
 use crate::files::{Files, is_on_disk};
 use crate::grubby;
 use crate::knob::Place;
@@ -99,7 +100,10 @@ pub fn changes(host: &impl Files, findings: &[Finding<'_>]) -> Result<Vec<Change
 /// A change for each boot parameter, but for those that the operator has to see to.
 fn grubby_changes(host: &impl Files, findings: &[Finding<'_>], boot: &str) -> Result<Vec<Change>> {
     let mut changes = Vec::new();
-    for finding in findings.iter().filter(|it| it.state == State::Drift && it.remark.is_empty()) {
+    let is_needed = |it: &&Finding<'_>| {
+        it.state == State::Drift && it.remark.is_empty() || it.remark == ONLY_THIS_BOOT
+    };
+    for finding in findings.iter().filter(is_needed) {
         let Place::Boot(name) = &finding.knob.place else { continue };
         let path = grubby::path(name);
         let entry = Entry {
@@ -125,7 +129,8 @@ fn drop_in_change(
 ) -> Result<Option<Change>> {
     let mut next = line.next.clone();
     let mut names = Vec::new();
-    for finding in findings.iter().filter(|finding| finding.state == State::Drift) {
+    let is_needed = |it: &&Finding<'_>| it.state == State::Drift || it.remark == ONLY_THIS_BOOT;
+    for finding in findings.iter().filter(is_needed) {
         if let Place::Boot(name) = &finding.knob.place {
             next.insert(name.clone(), finding.want.clone());
             names.push(finding.knob.name.as_str());

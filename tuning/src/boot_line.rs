@@ -56,7 +56,7 @@ pub struct BootLine {
     pub now: Vec<(String, String)>,
     /// The parameters that others have set for the next boot.
     pub others: Vec<(String, String)>,
-    /// With grubby, the parameters of every boot entry, not only of the default one.
+    /// With grubby, the parameters that others have set in any boot entry.
     pub of_all_entries: Vec<(String, String)>,
     /// The parameters that gavel-tune has set for the next boot.
     pub next: Words,
@@ -114,6 +114,7 @@ impl BootLine {
         let Some(name) = entry.path.strip_prefix(grubby::FOLDER) else { return };
         let is_ours = |it: &mut (String, String)| entry.ours.contains(&word(&it.0, &it.1));
         self.next.extend(self.others.extract_if(.., is_ours));
+        self.of_all_entries.retain_mut(|it| !is_ours(it));
         if !self.next.contains_key(name) && self.others.iter().all(|it| it.0 != name) {
             self.lost.push(name.to_owned());
         } else if entry.boot != boot {

@@ -15,6 +15,9 @@ use std::collections::BTreeSet;
 /// The kernel ignores a repetition of these parameters unless it has the same CPUs as the first.
 const FIRST_COUNTS: [&str; 2] = ["isolcpus", "nohz_full"];
 
+/// The remark on a parameter that is in force, and that `apply` has to set all the same.
+pub(crate) const ONLY_THIS_BOOT: &str = "the next boot lacks it; `apply` sets it";
+
 /// The value of a parameter that names CPUs, such as `managed_irq,domain,2-6`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Cpus {
@@ -49,8 +52,14 @@ pub(crate) fn judge(
     let word = boot_line::word(name, want);
     let is_grubby = line.loader == BootLoader::Grubby;
     let then = if is_grubby { "restart the host".to_owned() } else { format!("run {THEN}") };
+    let in_other_entry = values(&line.of_all_entries, name).pop().map(|other| {
+        let remedy = format!("add `{word}` to the entry that the host boots");
+        format!("by hand: another boot entry has `{name}={other}`; {remedy}")
+    });
     let (state, remark) = if line.lost.iter().any(|lost| lost == name) {
-        (State::Drift, String::new())
+        (State::Drift, in_other_entry.unwrap_or_default())
+    } else if is_in_order && parameter.ends_with_this_boot() {
+        (State::InOrder, ONLY_THIS_BOOT.to_owned())
     } else if is_in_order {
         (State::InOrder, String::new())
     } else if let Some(earlier) = parameter.earlier_word() {
@@ -75,12 +84,8 @@ pub(crate) fn judge(
         } else {
             (State::Drift, format!("by hand: the boot entry has `{name}={other}`; add `{word}`"))
         }
-    } else if let Some(other) = values(&line.of_all_entries, name)
-        .last()
-        .filter(|_| !line.next.contains_key(name) && !line.lost.iter().any(|it| it == name))
-    {
-        let remedy = format!("add `{word}` to the entry that the host boots");
-        (State::Drift, format!("by hand: another boot entry has `{name}={other}`; {remedy}"))
+    } else if let Some(remark) = in_other_entry {
+        (State::Drift, remark)
     } else if line.loader == BootLoader::Other {
         (State::Drift, format!("by hand: give the kernel `{word}` in this host's boot loader"))
     } else {
@@ -105,6 +110,16 @@ impl Parameter<'_> {
     /// The values that the running kernel was given, in their order.
     fn booted(&self) -> Vec<&str> {
         values(&self.line.now, self.name)
+    }
+
+    /// True if the running kernel has the very word that gavel-tune writes, and nothing gives it to
+    /// the next one. That is so after a revert.
+    fn ends_with_this_boot(&self) -> bool {
+        let BootLine { others, of_all_entries, next, loader, .. } = self.line;
+        *loader != BootLoader::Other
+            && self.booted().last() == Some(&self.want)
+            && !next.contains_key(self.name)
+            && others.iter().chain(of_all_entries).all(|(name, _)| name != self.name)
     }
 
     fn is_in_order(&self) -> bool {

@@ -1,8 +1,9 @@
 //! Boot parameters on the RHEL family, whose boot entries are changed with grubby(8).
 //!
 //! Each parameter has a path, `/grubby/NAME`, so that it is recorded and reverted like a kernel
-//! file. It reads as the parameter's word in the default entry, and as empty without one. Below
-//! `--root`, the entries are edited in place of running grubby.
+//! file. It reads as the parameter's word in the default entry, and as empty without one. If
+//! another entry has another value, it reads as that, so that a revert sees the operator's change.
+//! Below `--root`, the entries are edited in place of running grubby.
 //! Source: the Boot Loader Specification.
 
 use crate::boot_line::{word, words};
@@ -32,16 +33,19 @@ fn entries(host: &impl Files) -> Vec<String> {
 
 /// The parameters of the default entry; `None` if this user sees no entry.
 pub(crate) fn parameters(host: &impl Files) -> io::Result<Option<Vec<(String, String)>>> {
+    default_entry(host)?.map(|path| parameters_of(host, &path, "")).transpose()
+}
+
+fn default_entry(host: &impl Files) -> io::Result<Option<String>> {
     let mut entries = entries(host);
     let environment = host.read(ENVIRONMENT)?.unwrap_or_default();
     let saved = variable(&environment, "saved_entry").map(|id| format!("{ENTRIES}/{id}.conf"));
-    let default = saved.filter(|it| entries.contains(it)).or_else(|| entries.pop());
-    default.map(|path| parameters_of(host, &path)).transpose()
+    Ok(saved.filter(|it| entries.contains(it)).or_else(|| entries.pop()))
 }
 
 /// The parameters of all entries. A change by grubby would replace them in each.
 pub(crate) fn parameters_of_all(host: &impl Files) -> io::Result<Vec<(String, String)>> {
-    let all = entries(host).into_iter().map(|path| parameters_of(host, &path));
+    let all = entries(host).into_iter().map(|path| parameters_of(host, &path, ""));
     Ok(all.collect::<io::Result<Vec<_>>>()?.concat())
 }
 
@@ -49,7 +53,12 @@ fn variable<'a>(environment: &'a str, name: &str) -> Option<&'a str> {
     environment.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
 }
 
-fn parameters_of(host: &impl Files, path: &str) -> io::Result<Vec<(String, String)>> {
+/// The parameters of an entry, but for those that its word `skipped` stands for.
+fn parameters_of(
+    host: &impl Files,
+    path: &str,
+    skipped: &str,
+) -> io::Result<Vec<(String, String)>> {
     let environment = host.read(ENVIRONMENT)?.unwrap_or_default();
     let entry = host.read(path)?.unwrap_or_default();
     let options = entry.lines().find_map(|line| line.strip_prefix("options ")).unwrap_or_default();
@@ -58,15 +67,23 @@ fn parameters_of(host: &impl Files, path: &str) -> io::Result<Vec<(String, Strin
         str::strip_prefix(word, '$')
             .map_or(word, |name| variable(&environment, name).unwrap_or_default())
     };
-    Ok(words(&Vec::from_iter(options.split(' ').map(expand)).join(" ")))
+    Ok(words(&Vec::from_iter(options.split(' ').filter(|it| *it != skipped).map(expand)).join(" ")))
 }
 
 pub(crate) fn read(host: &impl Files, parameter: &str) -> io::Result<Option<String>> {
-    let word_of = |all: Vec<(String, String)>| {
-        let found = all.into_iter().rfind(|(name, _)| name == parameter);
-        found.map(|(name, value)| word(&name, &value)).unwrap_or_default()
+    let word_in = |path: &str| -> io::Result<Option<String>> {
+        // grubby does not change the parameters of tuned.
+        let all = parameters_of(host, path, "$tuned_params")?;
+        Ok(all.into_iter().rfind(|it| it.0 == parameter).map(|(name, value)| word(&name, &value)))
     };
-    Ok(parameters(host)?.map(word_of))
+    let Some(default) = default_entry(host)? else { return Ok(None) };
+    let Some(own) = word_in(&default)? else { return Ok(Some(String::new())) };
+    for path in entries(host) {
+        if let Some(other) = word_in(&path)?.filter(|it| *it != own) {
+            return Ok(Some(other));
+        }
+    }
+    Ok(Some(own))
 }
 
 /// Gives all entries this word for the parameter, also those of kernels that are installed later.

@@ -68,7 +68,9 @@ fn written(changes: &[Change]) -> String {
         let entry = &change.entry;
         if entry.path == DROP_IN {
             let words = added(change.value());
-            next_boot = format!("The kernel's command line gets, by {DROP_IN}:\n  {words}\n");
+            next_boot = format!(
+                "The kernel's command line gets, by {DROP_IN} and update-grub:\n  {words}\n"
+            );
             continue;
         }
         let before = entry.before.as_deref().map_or("-".to_owned(), |raw| entry.format.value(raw));

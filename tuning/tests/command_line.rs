@@ -393,3 +393,50 @@ fn grubby_replaces_no_parameter_of_an_entry_that_is_not_the_default() {
     tune(folder.path(), "revert");
     assert_eq!(fs::read_to_string(folder.path().join(OLDER)).unwrap(), BEFORE);
 }
+
+const NEWER_ENTRY: &str = "boot/loader/entries/0-5.14.0.conf";
+
+#[test]
+fn an_apply_after_a_revert_sets_the_parameters_that_only_the_running_kernel_still_has() {
+    let debian = [("etc/default/grub", ""); 2];
+    let red_hat = [(NEWER_ENTRY, "options ro\n"), ("usr/sbin/grubby", "")];
+    for (files, written) in [(debian, "etc/default/grub.d/gavel-tune.cfg"), (red_hat, NEWER_ENTRY)]
+    {
+        let folder = host();
+        put(folder.path(), &files);
+        tune(folder.path(), "apply --only boot.skew_tick");
+        put(folder.path(), &[("proc/cmdline", "ro skew_tick=1\n")]);
+        tune(folder.path(), "revert");
+        assert!(tune(folder.path(), "report").1.contains("the next boot lacks it"));
+        assert_eq!(tune(folder.path(), "apply --only boot.skew_tick").0, 0);
+        assert!(fs::read_to_string(folder.path().join(written)).unwrap().contains("skew_tick=1"));
+    }
+}
+
+#[test]
+fn a_value_that_the_operator_gives_another_entry_later_survives_apply_and_revert() {
+    const OLDER: &str = "boot/loader/entries/0-4.18.0.conf";
+    const OWN: &str = "options ro skew_tick=0\n";
+    let apply = "apply --only boot.skew_tick";
+    for (default, verb) in [("options ro skew_tick=1\n", "revert"), ("options ro\n", apply)] {
+        let folder = host();
+        let plain = "options ro\n";
+        put(folder.path(), &[(OLDER, plain), (NEWER_ENTRY, plain), ("usr/sbin/grubby", "")]);
+        tune(folder.path(), apply);
+        put(folder.path(), &[(OLDER, OWN), (NEWER_ENTRY, default)]);
+        let (status, text) = tune(folder.path(), verb);
+        assert!(status != 0 && text.contains("skew_tick=0"), "{verb}: {text}");
+        assert_eq!(fs::read_to_string(folder.path().join(OLDER)).unwrap(), OWN, "{verb}");
+    }
+}
+
+#[test]
+fn a_revert_ends_although_tuned_has_set_the_same_parameter_meanwhile() {
+    const BEFORE: &str = "options ro $tuned_params\n";
+    let folder = host();
+    put(folder.path(), &[(NEWER_ENTRY, BEFORE), ("usr/sbin/grubby", "")]);
+    tune(folder.path(), "apply --only boot.skew_tick");
+    put(folder.path(), &[("boot/grub2/grubenv", "tuned_params=skew_tick=0\n")]);
+    assert_eq!(tune(folder.path(), "revert").0, 3);
+    assert_eq!(fs::read_to_string(folder.path().join(NEWER_ENTRY)).unwrap(), BEFORE);
+}

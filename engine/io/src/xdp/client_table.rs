@@ -1,8 +1,8 @@
 //! The node's TCP connections, in memory that it shares with the loader.
 //!
 //! The kernel resets the connections of a process that dies. For those of the node's own TCP stack
-//! the loader does that, or a quiet client would not notice a failover until its next heartbeat. The
-//! table outlives the loader too, so if both die, the next loader sends the resets.
+//! the loader does that, or a quiet client would not notice a failover until its next heartbeat.
+//! The table outlives the loader too, so if both die, the next loader sends the resets.
 //!
 //! Invariants: a connection's entry is written before its segments leave. The client's next byte is
 //! then between the two sequence numbers, and mostly at one of them. Otherwise the client answers a
