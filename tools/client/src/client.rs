@@ -324,6 +324,9 @@ impl Client {
     /// If there was no rollback.
     pub fn confirm_rollback(&mut self) {
         self.session.confirm_rollback();
+        if let Some(updates) = &mut self.updates {
+            updates.roll_back_to(self.session.checkpoint().last);
+        }
         self.lost = Instant::now();
         self.route.stay();
         self.link = Link::Waiting { until: self.lost };

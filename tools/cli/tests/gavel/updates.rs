@@ -35,6 +35,7 @@ fn becomes_readable(client: &Client, timeout: Duration) -> bool {
 fn word(update: Update<'_>) -> Option<String> {
     Some(match update {
         Update::Event(Event::Established(_)) => "established".into(),
+        Update::Event(Event::RolledBack { .. }) => "rolled back".into(),
         Update::Report(report) => match report.sequenced.body {
             SequencedBody::New(_) => "new".into(),
             SequencedBody::Trade(fill) => format!("fill {}", fill.trd_match_id),
@@ -96,4 +97,23 @@ fn the_descriptor_is_quiet_until_a_report_comes() {
     trade(node.addr(), "sell 1 @ 5\n");
     assert!(becomes_readable(&client, WITHIN));
     assert_eq!(next(&mut client), "fill 1");
+}
+
+#[test]
+fn a_checkpoint_after_a_confirmed_rollback_names_no_lost_report() {
+    let venue = Venue::new();
+    let mut node = venue.node("data");
+    let mut client = connect(node.addr(), None);
+    bid(&mut client);
+    let surviving = client.checkpoint().last;
+    venue.json(0, "backup data backup");
+    trade(node.addr(), "sell 1 @ 5\n");
+    assert_eq!(next(&mut client), "fill 1");
+    node.kill().unwrap();
+    std::fs::remove_dir_all(node.data()).unwrap();
+    venue.json(0, "restore backup data");
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    assert_eq!(next(&mut client), "rolled back");
+    client.confirm_rollback();
+    assert_eq!(client.checkpoint().last, surviving);
 }

@@ -87,6 +87,10 @@ impl Updates {
     pub(super) fn last_taken(&self) -> Option<LastReport> {
         (self.taken < self.queue.len()).then_some(self.last)
     }
+
+    pub(super) fn roll_back_to(&mut self, surviving: LastReport) {
+        self.last = surviving;
+    }
 }
 
 /// A body without borrowed data. `Err` has the one kind that has such.
