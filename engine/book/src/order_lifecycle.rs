@@ -219,6 +219,19 @@ impl Book {
         self.remove_live(slot);
     }
 
+    /// As [`Self::cancel_resting`], with a report that names a split as the cause.
+    #[cold]
+    pub(crate) fn cancel_for_split<O: Outbox>(&mut self, slot: Slot, emit: &mut Emit<'_, O>) {
+        if O::KEEPS_EVENTS {
+            self.publish_order(slot, EventKind::Delete, self.orders.order(slot).leaves, emit);
+        }
+        self.remove_from_level(slot);
+        emit.canceled_for_split(self.counters.exec(), self.view(slot));
+        let ended = EndedOrder::of(self.view(slot), Some(ended_by(CancelReason::Killed)));
+        self.ended.push(self.orders.order(slot).session, ended);
+        self.remove_live(slot);
+    }
+
     /// Cancels an order that is at no level: reports it and removes it.
     #[inline]
     pub(crate) fn cancel_aggressor(

@@ -272,6 +272,12 @@ impl<'a, O: Outbox> Emit<'a, O> {
         self.push(Report::exec_canceled(*self.stamp, shown.order.session, &body));
     }
 
+    pub(crate) fn canceled_for_split(&mut self, exec_id: ExecId, shown: OrderView<'_>) {
+        let order = shown.state(Qty(0), OrdStatus::Canceled, CancelReason::Killed.code());
+        let body = ExecCanceled { order, exec_id, request_cl_ord_id: shown.order.cl_ord_id };
+        self.push(Report::exec_canceled(*self.stamp, shown.order.session, &body.for_split()));
+    }
+
     pub(crate) fn triggered(&mut self, exec_id: ExecId, shown: OrderView<'_>) {
         let body = ExecTriggered { order: shown.now(0), exec_id };
         self.push(Report::exec_triggered(*self.stamp, shown.order.session, &body));

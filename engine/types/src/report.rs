@@ -197,7 +197,7 @@ body! {
         /// Depends on the report's kind: AggressorIndicator (b'Y' or b'N') in a Trade, a
         /// [`CancelReason`] in a Canceled, an [`OrderRejectReason`] in a Rejected, else 0.
         detail: u8,
-        /// Zero, unless [`ExecTrade::is_auction`] or [`ExecCanceled::lacks_funds`] holds.
+        /// Zero, but in an auction's fill, and in a cancel for a lack of funds or for a split.
         reserved: u8,
     }
 }
@@ -256,19 +256,38 @@ body! {
 }
 
 impl ExecCanceled {
+    /// The values of [`OrderState::reserved`] that tell causes with the same reason apart.
+    pub const LACK_OF_FUNDS: u8 = 1;
+    pub const SPLIT: u8 = 2;
+
     /// True if the order has ended because its account could pay for no more of it. Its reason is
     /// then [`CancelReason::PriceBand`], which programs of earlier releases know.
     #[must_use]
     #[inline]
     pub const fn lacks_funds(&self) -> bool {
-        self.order.reserved != 0
+        self.order.reserved == Self::LACK_OF_FUNDS
+    }
+
+    /// True if a split of the instrument has cancelled the order. Its reason is then
+    /// [`CancelReason::Killed`], which programs of earlier releases know.
+    #[must_use]
+    #[inline]
+    pub const fn is_for_split(&self) -> bool {
+        self.order.reserved == Self::SPLIT
+    }
+
+    /// This report with the mark of a split.
+    #[must_use]
+    pub const fn for_split(mut self) -> Self {
+        self.order.reserved = Self::SPLIT;
+        self
     }
 
     /// This report, with or without the mark of a lack of funds.
     #[must_use]
     #[inline]
     pub const fn with_lack_of_funds(mut self, lacks_funds: bool) -> Self {
-        self.order.reserved = lacks_funds as u8;
+        self.order.reserved = if lacks_funds { Self::LACK_OF_FUNDS } else { 0 };
         self
     }
 }

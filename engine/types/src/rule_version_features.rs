@@ -147,6 +147,8 @@ features! {
     HandoverGrace since 6,
     /// A firm can ask for an instrument's status, and for its own limits and fees.
     FirmQueries since 6,
+    /// The report of an order that a split cancels names that cause.
+    SplitCancels since 6,
 }
 
 impl RulesVersion {

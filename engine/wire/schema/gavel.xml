@@ -323,6 +323,7 @@
             <validValue name="Killed" sinceVersion="1">110</validValue>
             <validValue name="BookFull" sinceVersion="1">111</validValue>
             <validValue name="InsufficientFunds" sinceVersion="6">112</validValue>
+            <validValue name="CorporateAction" sinceVersion="6">113</validValue>
         </enum>
         <enum name="CxlRejReason" encodingType="uint8">
             <validValue name="TooLateToCancel">0</validValue>

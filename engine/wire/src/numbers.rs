@@ -159,6 +159,9 @@ pub(crate) const PARTIAL_DECLINE: u8 = 5;
 /// before version 6 get PriceBand instead.
 pub(crate) const INSUFFICIENT_FUNDS: u8 = 112;
 
+/// ExecRestatementReason of an order that a split cancels. Clients before version 6 get Killed.
+pub(crate) const CORPORATE_ACTION: u8 = 113;
+
 /// ExecType (tag 150) of a cancelled or expired order. FIX has a separate type for expiry, which
 /// versions 0 and 1 report as Canceled.
 #[inline]

@@ -89,7 +89,7 @@ def test_a_new_session_learns_prices_limits_and_the_fills_of_the_day(tmp_path: P
             status = client.instrument_status(gvl1)
             limits = client.request(gavel.limits(gvl1, 7)).limits
             fills = client.fills()
-    assert (status.low_limit_price, status.high_limit_price) == (None, 20)
+    assert (status.low_limit_price, status.high_limit_price) == (None, Decimal(20))
     assert (status.last_px, status.auction_cause) == (Decimal("10.5"), m.AuctionCause.NONE)
     assert [it.open_orders_max for it in limits] == [0, 5, 0]
     assert [(it.side, it.last_qty, it.session_id) for it in fills] == [

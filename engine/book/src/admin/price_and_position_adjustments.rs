@@ -63,7 +63,7 @@ impl Book {
         self.note_given_reference(place);
         self.rescale(place, [new.into(), old.into()]);
         self.recount();
-        self.begin_mass_cancel(MassCancel::of_symbol(place))
+        self.begin_mass_cancel(MassCancel::of_split(place, self.has(Feature::SplitCancels)))
     }
 
     /// Multiplies a symbol's net positions and limits on quantity by a fraction.

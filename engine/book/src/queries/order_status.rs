@@ -104,8 +104,12 @@ impl Book {
 
     /// Searches the session's history for an id that no live order has.
     pub(crate) fn past(&self, session: SessionSlot, sought: &Sought) -> Past<'_> {
-        let unknown =
-            || if self.ended.has_forgotten(session) { Past::Forgotten } else { Past::Never };
+        let is_live_elsewhere =
+            || self.has(Feature::AccountOwners) && self.orders.find(sought.order_id).is_some();
+        let unknown = || match self.ended.has_forgotten(session) && !is_live_elsewhere() {
+            true => Past::Forgotten,
+            false => Past::Never,
+        };
         let Some(found) = self.ended.find(session, sought) else { return unknown() };
         if found.end().is_some() {
             return Past::Ended(found);

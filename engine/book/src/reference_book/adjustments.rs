@@ -10,7 +10,7 @@ use crate::Holder;
 use gavel_contract::Additions;
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
-    Account, CancelReason, Centre, FirmId, HolderId, OrderRejectReason, Price, Reprice,
+    Account, CancelReason, Centre, Feature, FirmId, HolderId, OrderRejectReason, Price, Reprice,
     ScopedLimits, SetPosition, Split, SteeringResult as No, SymbolId, Width,
 };
 
@@ -158,7 +158,8 @@ impl ReferenceBook {
         symbol.guards.anchor_at(None);
         self.convert(asked.symbol, new, old);
         let all = MassCancel::of_all(CancelReason::Killed);
-        self.begin_mass_cancel(MassCancel { symbol: Some(asked.symbol), ..all });
+        let is_for_split = self.has(Feature::SplitCancels);
+        self.begin_mass_cancel(MassCancel { symbol: Some(asked.symbol), is_for_split, ..all });
     }
 
     /// Converts "net positions and scoped quantities and positions, towards 0".

@@ -140,6 +140,11 @@ impl ReferenceBook {
                 Some(at) => Past::Renamed(at),
                 None => self.past_of(session, &Meant { id: row.id, ..*meant }),
             },
+            None if self.has(Feature::AccountOwners)
+                && self.live.iter().any(|it| it.id == meant.id) =>
+            {
+                Past::Never
+            }
             None if memory.has_forgotten => Past::Forgotten,
             None => Past::Never,
         }

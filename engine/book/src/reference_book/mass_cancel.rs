@@ -12,11 +12,11 @@ use crate::ORDER_STATUS_REQUEST_TEMPLATE;
 use alloc::collections::BTreeSet;
 use gavel_types::limits::firm_accounts_max;
 use gavel_types::{
-    Account, BusinessReject, BusinessRejectReason, CancelReason, ClOrdId, CommandKind, ExecStatus,
-    Feature, FirmId, MassAction, MassActionRejectReason, MassActionReport, MassActionResponse,
-    MassActionScope, MassActionType, OrdStatus, OrderId, OrderRejectReason, OrderSelection,
-    OrderState, OrderStatusQuery, Participant, Price, Qty, Report, SeqNo, SessionSlot,
-    SteeringResult, SymbolId,
+    Account, BusinessReject, BusinessRejectReason, CancelReason, ClOrdId, CommandKind,
+    ExecCanceled, ExecStatus, Feature, FirmId, MassAction, MassActionRejectReason,
+    MassActionReport, MassActionResponse, MassActionScope, MassActionType, OrdStatus, OrderId,
+    OrderRejectReason, OrderSelection, OrderState, OrderStatusQuery, Participant, Price, Qty,
+    Report, SeqNo, SessionSlot, SteeringResult, SymbolId,
 };
 
 /// A session, and the entry number of its order that was looked at last.
@@ -35,6 +35,7 @@ pub(super) struct MassCancel {
     /// A side's code, or 0.
     pub(super) side: u8,
     pub(super) why: CancelReason,
+    pub(super) is_for_split: bool,
     pub(super) serial: u64,
     pub(super) request_id: u64,
     pub(super) answer_to: SessionSlot,
@@ -53,6 +54,7 @@ impl MassCancel {
             ids: (OrderId(0), ClOrdId(0)),
             side: 0,
             why,
+            is_for_split: false,
             serial: 0,
             request_id: 0,
             answer_to: SessionSlot::NONE,
@@ -258,11 +260,11 @@ impl ReferenceBook {
         if self.condemns(&mass, order) && self.admit_mass_cancel(order.symbol) {
             let is_request = mass.why == CancelReason::MassAction && mass.participant.is_none();
             self.live.remove(self.place(order.id));
-            self.canceled(
-                order,
-                mass.why,
-                if is_request { ClOrdId(mass.request_id) } else { order.cl_ord_id },
-            );
+            let request = if is_request { ClOrdId(mass.request_id) } else { order.cl_ord_id };
+            self.canceled(order, mass.why, request);
+            if mass.is_for_split {
+                self.mark_last_cancel(ExecCanceled::for_split);
+            }
             self.work.cancels[at].affected += 1;
         }
     }

@@ -59,10 +59,14 @@ impl ReferenceBook {
     /// As [`Self::canceled`], for an order whose account can pay for no more of it.
     pub(super) fn canceled_for_funds(&mut self, order: &Order) {
         self.canceled(order, CancelReason::PriceBand, order.cl_ord_id);
+        let names_funds = self.has(Feature::PartialFunds);
+        self.mark_last_cancel(|body| body.with_lack_of_funds(names_funds));
+    }
+
+    pub(super) fn mark_last_cancel(&mut self, mark: impl FnOnce(ExecCanceled) -> ExecCanceled) {
         let report = self.pending.pop_back().expect("the cancellation is reported");
         let Ok(ReportBody::Canceled(body)) = report.parse() else { unreachable!("{report:?}") };
-        let body = body.with_lack_of_funds(self.has(Feature::PartialFunds));
-        self.pending.push_back(Report::exec_canceled(self.stamp, order.session, &body));
+        self.pending.push_back(Report::exec_canceled(self.stamp, report.session, &mark(*body)));
     }
 
     /// Reports the cancellation of an order that has left `live`, records it and frees its slot.

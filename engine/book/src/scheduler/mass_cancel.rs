@@ -66,7 +66,9 @@ pub(crate) struct MassCancel {
     side: u8,
     has_account: bool,
     has_participant: bool,
-    reserved: [u8; 4],
+    /// Its reports name a split as their cause.
+    is_for_split: bool,
+    reserved: [u8; 3],
 }
 
 impl MassCancel {
@@ -89,7 +91,8 @@ impl MassCancel {
             side: 0,
             has_account: false,
             has_participant: false,
-            reserved: [0; 4],
+            is_for_split: false,
+            reserved: [0; 3],
         }
     }
 
@@ -103,6 +106,10 @@ impl MassCancel {
 
     pub(crate) const fn of_symbol(book: BookIndex) -> Self {
         Self { book, ..Self::of_all(CancelReason::Killed) }
+    }
+
+    pub(crate) const fn of_split(book: BookIndex, names_cause: bool) -> Self {
+        Self { is_for_split: names_cause, ..Self::of_symbol(book) }
     }
 
     /// Where a walk over its orders begins.
@@ -352,7 +359,10 @@ impl Book {
             self.failpoint("mass-cancel");
             let is_request = mass.why == CancelReason::MassAction && !mass.has_participant;
             let request = if is_request { ClOrdId(mass.request_id) } else { order.cl_ord_id };
-            self.cancel_resting(slot, mass.why, request, emit);
+            match mass.is_for_split {
+                true => self.cancel_for_split(slot, emit),
+                false => self.cancel_resting(slot, mass.why, request, emit),
+            }
             self.scheduler.cancels[at].affected += 1;
         }
         ends

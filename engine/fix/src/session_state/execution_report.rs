@@ -211,6 +211,10 @@ impl<'a> Execution<'a> {
                 }
                 match state.reserved {
                     0 => reason.map_or("", reason_codes::canceled),
+                    gavel_types::ExecCanceled::SPLIT => {
+                        out.number(tag::EXEC_RESTATEMENT_REASON, 0);
+                        reason_codes::SPLIT
+                    }
                     _ => reason_codes::INSUFFICIENT_FUNDS,
                 }
             }

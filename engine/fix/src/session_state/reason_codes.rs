@@ -97,6 +97,9 @@ pub(crate) fn cancel_rejected(reason: CancelRejectReason, is_funded: bool) -> &'
 /// The text of a cancel for which [`gavel_types::ExecCanceled::lacks_funds`] holds.
 pub(crate) const INSUFFICIENT_FUNDS: &str = "Insufficient funds";
 
+/// The text of a cancel for which [`gavel_types::ExecCanceled::is_for_split`] holds.
+pub(crate) const SPLIT: &str = "Cancelled for a split of the instrument";
+
 pub(crate) fn canceled(reason: CancelReason) -> &'static str {
     match reason {
         CancelReason::Requested | CancelReason::Expired => "",

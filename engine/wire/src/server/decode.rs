@@ -371,17 +371,23 @@ fn trade<'a>(
 #[inline(always)]
 fn canceled<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
     let block: &wire::CanceledBlock = view_answer(frame)?;
-    let reason = CancelReason::from_number(block.exec_restatement_reason, frame.numbers());
-    let lacks_funds = block.exec_restatement_reason == crate::numbers::INSUFFICIENT_FUNDS
-        && frame.version >= crate::frame::RECEIVE_TIME_VERSION;
-    let reason = reason.or(lacks_funds.then_some(CancelReason::PriceBand));
+    let is_newest = frame.version >= crate::frame::RECEIVE_TIME_VERSION;
+    let (reason, mark) = match block.exec_restatement_reason {
+        crate::numbers::INSUFFICIENT_FUNDS if is_newest => {
+            (Some(CancelReason::PriceBand), ExecCanceled::LACK_OF_FUNDS)
+        }
+        crate::numbers::CORPORATE_ACTION if is_newest => {
+            (Some(CancelReason::Killed), ExecCanceled::SPLIT)
+        }
+        number => (CancelReason::from_number(number, frame.numbers()), 0),
+    };
     let reason = known(reason, frame, "ExecRestatementReason")?;
     let exec_type = exec_type_of_end(reason, frame.numbers());
     let (mut order, exec_id) = order_of(frame, &block.order, exec_type, reason.code())?;
     let request_cl_ord_id = order.cl_ord_id;
     order.cl_ord_id = ClOrdId(block.orig_cl_ord_id.get());
-    let body = ExecCanceled { order, exec_id, request_cl_ord_id };
-    Ok((&block.common, SequencedBody::Canceled(body.with_lack_of_funds(lacks_funds))))
+    order.reserved = mark;
+    Ok((&block.common, SequencedBody::Canceled(ExecCanceled { order, exec_id, request_cl_ord_id })))
 }
 
 fn cancel_reject<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {

@@ -40,8 +40,9 @@ fn encode_without_receive_time(parts: &[Report], envelope: &Envelope, out: &mut 
     let mut frame = [0; PREAMBLE_BYTES + size_of::<wire::ExecutionReportCanceled>()];
     let newest_bytes = encode_newest(parts, envelope, &mut frame);
     // An older version could not say why this order has ended.
-    let lacks_funds = matches!(parts[0].parse(), Ok(ReportBody::Canceled(it)) if it.lacks_funds());
-    let whole_bytes = if lacks_funds { newest_bytes } else { receive_time::remove(&mut frame) };
+    let has_new_code =
+        matches!(parts[0].parse(), Ok(ReportBody::Canceled(it)) if it.order.reserved != 0);
+    let whole_bytes = if has_new_code { newest_bytes } else { receive_time::remove(&mut frame) };
     out[..whole_bytes].copy_from_slice(&frame[..whole_bytes]);
     whole_bytes
 }

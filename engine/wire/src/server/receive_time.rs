@@ -8,7 +8,7 @@
 
 use crate::client::DecodeFault;
 use crate::frame::{Frame, PREAMBLE_BYTES, Preamble, RECEIVE_TIME_VERSION, WRITTEN_VERSION};
-use crate::numbers::{INSUFFICIENT_FUNDS, Numbered, Numbers};
+use crate::numbers::{CORPORATE_ACTION, INSUFFICIENT_FUNDS, Numbered, Numbers};
 use crate::template::{self as wire, Block, Template};
 use core::mem::offset_of;
 use gavel_types::{CancelReason, Nanos};
@@ -77,17 +77,21 @@ pub(super) fn remove(frame: &mut [u8]) -> usize {
 fn replace_new_codes(template: u16, frame: &mut [u8]) {
     const REASON_AT: usize = offset_of!(wire::CanceledBlock, exec_restatement_reason);
     const AGGRESSOR_AT: usize = offset_of!(wire::ExecutionReportTrade, aggressor_indicator);
-    let (at, new, old) = match template {
+    match template {
         wire::ExecutionReportCanceled::ID => {
-            (REASON_AT, INSUFFICIENT_FUNDS, CancelReason::PriceBand.number(Numbers::Standard))
+            let number = &mut frame[PREAMBLE_BYTES + REASON_AT];
+            match *number {
+                INSUFFICIENT_FUNDS => *number = CancelReason::PriceBand.number(Numbers::Standard),
+                CORPORATE_ACTION => *number = CancelReason::Killed.number(Numbers::Standard),
+                _ => {}
+            }
         }
-        wire::ExecutionReportTrade::ID | wire::ExecutionReportFundedTrade::ID => {
-            (AGGRESSOR_AT, super::AUCTION_FILL, b'N')
+        wire::ExecutionReportTrade::ID | wire::ExecutionReportFundedTrade::ID
+            if frame[PREAMBLE_BYTES + AGGRESSOR_AT] == super::AUCTION_FILL =>
+        {
+            frame[PREAMBLE_BYTES + AGGRESSOR_AT] = b'N';
         }
-        _ => return,
-    };
-    if frame[PREAMBLE_BYTES + at] == new {
-        frame[PREAMBLE_BYTES + at] = old;
+        _ => {}
     }
 }
 

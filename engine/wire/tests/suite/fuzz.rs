@@ -76,7 +76,10 @@ fn try_server(bytes: &[u8]) -> bool {
         again[ACK_RULE_AT] = server::MEMORY_CODE;
     }
     // A notice decodes to its stand-in, which is another frame.
-    if frame.version == WRITTEN_VERSION && !server::is_notice(frame.template) {
+    let is_notice = server::is_notice(frame.template);
+    let is_of_version_6 =
+        matches!(message, server::ServerMessage::PastFill(_) | server::ServerMessage::FillsEnd(_));
+    if frame.version == WRITTEN_VERSION && !is_notice && !is_of_version_6 {
         assert_eq!(again, &bytes[..frame.whole_bytes], "{message:?}");
     }
     true

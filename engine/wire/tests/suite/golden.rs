@@ -6,8 +6,8 @@
 
 use crate::samples;
 use gavel_types::{
-    AckRule, CancelReason, Index, InstrumentNotice, Nanos, Price, Product, Report, SessionSlot,
-    TICK_ROWS_MAX, Term, TickRow, TickTable,
+    AckRule, CancelReason, ExecCanceled, Index, InstrumentNotice, Nanos, Price, Product, Report,
+    SessionSlot, TICK_ROWS_MAX, Term, TickRow, TickTable,
 };
 use gavel_wire::client::encode_ack_rule_request;
 use gavel_wire::frame::split_server;
@@ -302,21 +302,31 @@ fn an_answer_ends_with_its_receive_time_only_for_version_6() {
 
 #[test]
 fn a_lack_of_funds_is_a_price_band_for_clients_before_version_6() {
+    assert_older_clients_get(CancelReason::PriceBand, |it| it.with_lack_of_funds(true));
+}
+
+#[test]
+fn a_split_is_a_kill_switch_for_clients_before_version_6() {
+    assert_older_clients_get(CancelReason::Killed, ExecCanceled::for_split);
+}
+
+fn assert_older_clients_get(reason: CancelReason, mark: fn(ExecCanceled) -> ExecCanceled) {
     let mut cancels = 0;
     for (name, golden) in samples::server_frames() {
         let ServerMessage::Sequenced(message) = samples::decode_server(&golden) else { continue };
         let SequencedBody::Canceled(mut body) = message.body else { continue };
-        body.order.detail = CancelReason::PriceBand.code();
+        body.order.detail = reason.code();
         let frame_of = |body| {
             let report = samples::parts_of(&message)[0];
             let parts = [Report::exec_canceled(report.stamp, SessionSlot(3), &body)];
             let encode = |out: &mut [u8]| encode_report(&parts, &message.envelope, out);
             samples::framed(MAX_SERVER_FRAME_BYTES, encode)
         };
-        let new = frame_of(body.with_lack_of_funds(true));
+        let new = frame_of(mark(body));
         let old = frame_of(body);
         let ServerMessage::Sequenced(read) = samples::decode_server(&new) else { panic!("{name}") };
-        assert!(matches!(read.body, SequencedBody::Canceled(it) if it.lacks_funds()), "{name}");
+        let SequencedBody::Canceled(read) = read.body else { panic!("{name}") };
+        assert_eq!(read.order.reserved, mark(body).order.reserved, "{name}");
         for numbers in (0..=5).map(Numbers::read_by) {
             assert_eq!(retold(&new, numbers), retold(&old, numbers), "{name}");
         }

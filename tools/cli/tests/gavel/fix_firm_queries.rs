@@ -117,3 +117,18 @@ fn each_gateway_tells_the_last_trade_that_stands_the_bands_and_the_cause_of_an_a
     late.log_on(gateways.0[2].fix, "");
     last_trade(&mut late).has("268=1|270=20|271=3");
 }
+
+#[test]
+fn an_order_that_a_split_cancels_is_reported_as_a_corporate_action() {
+    let venue = Venue::new();
+    let cluster = one_node(&venue);
+    std::fs::write(venue.path("password"), "open sesame").unwrap();
+    run(&venue, "fix add MAIN --password-file password");
+    let gateways = PrivateGateways::start(GAVEL.as_ref(), &cluster, None).unwrap();
+    let mut firm = Firm::new("MAIN");
+    firm.log_on(gateways.0[0].fix, PASSWORD);
+    firm.order("11=quote|54=1|38=2|44=10");
+    firm.next().has("150=0");
+    run(&venue, "venue instrument split ACME 2:1 --cancel-orders");
+    assert!(firm.next().has("150=4|378=0").get(58).contains("split"));
+}

@@ -105,5 +105,6 @@ fn an_auction_takes_market_orders_and_those_for_the_open_or_the_close() {
     venue.json(0, "venue phase ACME continuous --admin data");
     let resume = ["--session", said.split_whitespace().last().unwrap()];
     let (_, said) = trade_with(node.addr(), &resume, b"orders\nr 3 2 5 day\n");
-    assert!(said.starts_with("#3 buy 2 @ market") && said.contains("#3 has no limit"), "{said}");
+    let (fills, rest) = said.split_once("#3 buy 2 @ market").expect(&said);
+    assert!(fills.contains("bought 3 @ 5") && rest.contains("#3 has no limit"), "{said}");
 }

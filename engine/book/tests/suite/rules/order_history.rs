@@ -113,6 +113,19 @@ fn a_replaced_cl_ord_id_still_finds_the_order<M: Subject>() {
     assert_eq!(ask(&mut harness, A, status(1, Side::Buy)), "1 New 0/4 left 4");
 }
 
+fn a_live_order_of_another_session_is_never_said_to_have_ended<M: Subject>() {
+    let mut harness = Harness::<M>::new();
+    harness.rest(&[(B, buy(1, 5, 100))]);
+    for name in 1..=600 {
+        harness.rest(&[(A, buy(name, 1, 90))]);
+        harness.cancel(A, cancel_of(9_000, name, Side::Buy));
+    }
+    let by_id = CancelOrder { order_id: OrderId(1 << 32), ..cancel_of(9, 1, Side::Buy) };
+    assert_eq!(harness.cancel(A, by_id), ["A refused 9 UnknownOrder"]);
+    harness.cancel(B, by_id);
+    assert_eq!(harness.cancel(A, by_id), ["A refused 9 TooLateToCancel"]);
+}
+
 fn requests_for_an_ended_order_are_too_late<M: Subject>() {
     let mut harness = Harness::<M>::new();
     harness.rest(&[(A, buy(1, 5, 100))]);
@@ -191,6 +204,7 @@ examples!(
     an_ended_order_reports_its_final_status,
     an_order_that_never_existed_is_unknown,
     a_replaced_cl_ord_id_still_finds_the_order,
+    a_live_order_of_another_session_is_never_said_to_have_ended,
     requests_for_an_ended_order_are_too_late,
     a_query_beyond_the_history_gets_a_business_reject,
 );

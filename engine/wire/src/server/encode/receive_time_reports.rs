@@ -47,9 +47,10 @@ pub(super) fn canceled(
         common,
         order,
         orig_cl_ord_id: body.order.cl_ord_id.0.into(),
-        exec_restatement_reason: match body.lacks_funds() {
-            true => crate::numbers::INSUFFICIENT_FUNDS,
-            false => reason.number(Numbers::Standard),
+        exec_restatement_reason: match body.order.reserved {
+            0 => reason.number(Numbers::Standard),
+            ExecCanceled::SPLIT => crate::numbers::CORPORATE_ACTION,
+            _ => crate::numbers::INSUFFICIENT_FUNDS,
         },
     };
     let block = wire::ExecutionReportCanceled { answer, receive_time: received.0.into() };

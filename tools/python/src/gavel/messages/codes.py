@@ -186,6 +186,7 @@ class ExecRestatementReason(Code):
     KILLED = 110
     BOOK_FULL = 111
     INSUFFICIENT_FUNDS = 112
+    CORPORATE_ACTION = 113
 
 
 class CxlRejReason(Code):
