@@ -97,6 +97,12 @@ pub fn changes(host: &impl Files, findings: &[Finding<'_>]) -> Result<Vec<Change
     Ok(changes)
 }
 
+/// True if the changes take effect only through update-grub.
+#[must_use]
+pub fn changes_drop_in(changes: &[Change]) -> bool {
+    changes.iter().any(|it| it.entry.path == DROP_IN)
+}
+
 /// A change for each boot parameter, but for those that the operator has to see to.
 fn grubby_changes(host: &impl Files, findings: &[Finding<'_>], boot: &str) -> Result<Vec<Change>> {
     let mut changes = Vec::new();

@@ -15,6 +15,9 @@ pub const DROP_IN: &str = "/etc/default/grub.d/gavel-tune.cfg";
 /// What the operator must do after the drop-in file has changed.
 pub const THEN: &str = "update-grub, and restart the host";
 
+/// The id of a boot, and the parameters that its kernel has from gavel-tune although a revert has
+/// taken them back.
+const REVERTED: &str = "/run/gavel-tune-reverted";
 const GRUB: &str = "/etc/default/grub";
 const GRUB_FOLDER: &str = "/etc/default/grub.d";
 /// Red Hat's and SUSE's GRUB has this folder, and reads no drop-in files.
@@ -65,6 +68,8 @@ pub struct BootLine {
     pub set_before_boot: Vec<String>,
     /// The names of those that gavel-tune has set, and that a new default entry lacks.
     pub lost: Vec<String>,
+    /// The names of those that the running kernel has from gavel-tune, and that were reverted.
+    pub reverted: Vec<String>,
 }
 
 impl BootLine {
@@ -85,6 +90,8 @@ impl BootLine {
             }
         }
         let boot = boot_id(host)?;
+        let reverted = host.read(REVERTED)?.unwrap_or_default();
+        let reverted = reverted.split_once('\n').filter(|it| it.0 == boot).unwrap_or_default().1;
         let mut line = Self {
             now: words(&now),
             others: assigned(&scripts.join("\n")),
@@ -93,6 +100,7 @@ impl BootLine {
             loader,
             set_before_boot: Vec::new(),
             lost: Vec::new(),
+            reverted: reverted.lines().map(str::to_owned).collect(),
         };
         if loader == BootLoader::GrubWithDropIns {
             line.next.extend(words(added(&ours)));
@@ -120,6 +128,17 @@ impl BootLine {
         } else if entry.boot != boot {
             self.set_before_boot.push(name.to_owned());
         }
+    }
+}
+
+/// Notes gavel-tune's parameters of the running kernel before a revert. An `apply` before the next
+/// boot would otherwise take them for the operator's.
+pub(crate) fn note_reverted(host: &impl Files, record: &Record) -> io::Result<()> {
+    let BootLine { now, set_before_boot, mut reverted, .. } = BootLine::read(host, record)?;
+    reverted.extend(set_before_boot.into_iter().filter(|name| now.iter().any(|it| it.0 == *name)));
+    match reverted.is_empty() {
+        true => Ok(()),
+        false => host.replace(REVERTED, &format!("{}\n{}\n", boot_id(host)?, reverted.join("\n"))),
     }
 }
 

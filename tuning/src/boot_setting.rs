@@ -59,7 +59,7 @@ pub(crate) fn judge(
     let (state, remark) = if line.lost.iter().any(|lost| lost == name) {
         (State::Drift, in_other_entry.unwrap_or_default())
     } else if is_in_order && parameter.ends_with_this_boot() {
-        (State::InOrder, ONLY_THIS_BOOT.to_owned())
+        in_other_entry.map_or((State::InOrder, ONLY_THIS_BOOT.into()), |it| (State::Drift, it))
     } else if is_in_order {
         (State::InOrder, String::new())
     } else if let Some(earlier) = parameter.earlier_word() {
@@ -112,14 +112,16 @@ impl Parameter<'_> {
         values(&self.line.now, self.name)
     }
 
-    /// True if the running kernel has the very word that gavel-tune writes, and nothing gives it to
-    /// the next one. That is so after a revert.
+    /// True if the next kernel will not get the wanted value: gavel-tune has set another one since
+    /// this boot, or has given this kernel a value that nothing gives to the next.
     fn ends_with_this_boot(&self) -> bool {
-        let BootLine { others, of_all_entries, next, loader, .. } = self.line;
-        *loader != BootLoader::Other
-            && self.booted().last() == Some(&self.want)
-            && !next.contains_key(self.name)
-            && others.iter().chain(of_all_entries).all(|(name, _)| name != self.name)
+        let BootLine { others, next, loader, reverted, .. } = self.line;
+        if let Some(value) = next.get(self.name) {
+            return value != self.want;
+        }
+        let was_ours =
+            self.booted().last() == Some(&self.want) || reverted.iter().any(|it| it == self.name);
+        *loader != BootLoader::Other && was_ours && values(others, self.name).is_empty()
     }
 
     fn is_in_order(&self) -> bool {

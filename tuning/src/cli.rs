@@ -173,7 +173,11 @@ fn looked(cli: &Cli, host: &Rooted) -> Result<(String, u8)> {
         }
         _ => Vec::new(),
     };
-    let status = status(&found);
+    let needs_update_grub = matches!(cli.verb, Verb::Apply) && apply::changes_drop_in(&changes);
+    let status = match status(&found) {
+        exit::IN_ORDER if needs_update_grub => exit::REBOOT,
+        status => status,
+    };
     let rivals = rivals(host);
     let remarks = locality::remarks(host, &cpus);
     let beside = (rivals.as_slice(), remarks.as_slice());

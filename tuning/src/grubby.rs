@@ -1,9 +1,8 @@
 //! Boot parameters on the RHEL family, whose boot entries are changed with grubby(8).
 //!
 //! Each parameter has a path, `/grubby/NAME`, so that it is recorded and reverted like a kernel
-//! file. It reads as the parameter's word in the default entry, and as empty without one. If
-//! another entry has another value, it reads as that, so that a revert sees the operator's change.
-//! Below `--root`, the entries are edited in place of running grubby.
+//! file. It reads as the parameter's word in the default entry, and as empty without one. Below
+//! `--root`, the entries are edited in place of running grubby.
 //! Source: the Boot Loader Specification.
 
 use crate::boot_line::{word, words};
@@ -71,19 +70,19 @@ fn parameters_of(
 }
 
 pub(crate) fn read(host: &impl Files, parameter: &str) -> io::Result<Option<String>> {
-    let word_in = |path: &str| -> io::Result<Option<String>> {
-        // grubby does not change the parameters of tuned.
-        let all = parameters_of(host, path, "$tuned_params")?;
-        Ok(all.into_iter().rfind(|it| it.0 == parameter).map(|(name, value)| word(&name, &value)))
-    };
-    let Some(default) = default_entry(host)? else { return Ok(None) };
-    let Some(own) = word_in(&default)? else { return Ok(Some(String::new())) };
-    for path in entries(host) {
-        if let Some(other) = word_in(&path)?.filter(|it| *it != own) {
-            return Ok(Some(other));
-        }
-    }
-    Ok(Some(own))
+    let word_of = |path: String| Ok(word_in(host, &path, parameter)?.unwrap_or_default());
+    default_entry(host)?.map(word_of).transpose()
+}
+
+/// The parameter's word in each entry that has one.
+pub(crate) fn read_all(host: &impl Files, parameter: &str) -> io::Result<Vec<String>> {
+    entries(host).iter().filter_map(|path| word_in(host, path, parameter).transpose()).collect()
+}
+
+/// The word that grubby would change in this entry. It does not change the parameters of tuned.
+fn word_in(host: &impl Files, path: &str, parameter: &str) -> io::Result<Option<String>> {
+    let all = parameters_of(host, path, "$tuned_params")?;
+    Ok(all.into_iter().rfind(|it| it.0 == parameter).map(|(name, value)| word(&name, &value)))
 }
 
 /// Gives all entries this word for the parameter, also those of kernels that are installed later.

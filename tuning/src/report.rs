@@ -2,7 +2,7 @@
 //!
 //! Limits: the JSON has a version; fields may be added to it, and none changes its meaning.
 
-use crate::apply::Change;
+use crate::apply::{Change, changes_drop_in};
 use crate::boot_line::{DROP_IN, THEN, added};
 use crate::ethtool::Setting;
 use crate::knob::{Knob, Place, Rival};
@@ -57,7 +57,12 @@ pub fn applied(changes: &[Change], found: &[Finding<'_>], rivals: &[&Rival]) -> 
         changes => written(changes) + "\n",
     };
     let back = if changes.is_empty() { "" } else { "`gavel-tune revert` takes it back.\n" };
-    format!("{done}{}{back}", wrong(found, rivals))
+    let is_told = found.iter().any(|it| it.state == State::AfterReboot);
+    let then = match changes_drop_in(changes) && !is_told {
+        true => format!("For the kernel's command line, run {THEN}.\n"),
+        false => String::new(),
+    };
+    format!("{done}{}{then}{back}", wrong(found, rivals))
 }
 
 /// Changes as a table; files of one knob that change alike share a row.
@@ -68,9 +73,7 @@ fn written(changes: &[Change]) -> String {
         let entry = &change.entry;
         if entry.path == DROP_IN {
             let words = added(change.value());
-            next_boot = format!(
-                "The kernel's command line gets, by {DROP_IN} and update-grub:\n  {words}\n"
-            );
+            next_boot = format!("The kernel's command line gets, by {DROP_IN}:\n  {words}\n");
             continue;
         }
         let before = entry.before.as_deref().map_or("-".to_owned(), |raw| entry.format.value(raw));

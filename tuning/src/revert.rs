@@ -3,7 +3,7 @@
 //! Invariants: a value that another program has changed is never overwritten. If there is one,
 //! nothing is reverted, unless `leave_changed` is set.
 
-use crate::boot_line::DROP_IN;
+use crate::boot_line::{DROP_IN, note_reverted};
 use crate::files::Files;
 use crate::grubby;
 use crate::record::{Entry, RECORD, Record, Standing, boot_id};
@@ -48,6 +48,10 @@ pub fn revert(host: &impl Files, leave_changed: bool) -> Result<Reverted> {
     let mut foreign = Vec::new();
     for entry in &record.entries {
         let path = &entry.path;
+        if let Some(conflict) = conflict_in_boot_entries(host, entry)? {
+            foreign.push(conflict);
+            continue;
+        }
         match entry.standing(host, &boot).with_context(|| format!("{path} cannot be read"))? {
             Standing::AsBefore if is_of_all_entries(entry) => ours.push(entry.clone()),
             Standing::AsBefore => {}
@@ -71,6 +75,9 @@ pub fn revert(host: &impl Files, leave_changed: bool) -> Result<Reverted> {
         );
     }
     reverted.remarks.extend(foreign.into_iter().map(|what| format!("left: {what}")));
+    if let Err(error) = note_reverted(host, &record) {
+        reverted.remarks.push(format!("restart the host before the next apply: {error}"));
+    }
     let mut failed = Vec::new();
     for entry in ours.iter().rev() {
         let standing = entry.standing(host, &boot);
@@ -105,4 +112,18 @@ pub fn revert(host: &impl Files, leave_changed: bool) -> Result<Reverted> {
         );
     }
     Ok(reverted)
+}
+
+/// Describes the operator's own value of a parameter, which grubby would remove from every entry.
+fn conflict_in_boot_entries(host: &impl Files, entry: &Entry) -> Result<Option<String>> {
+    let Some(name) = entry.path.strip_prefix(grubby::FOLDER) else { return Ok(None) };
+    let (ours, others): (Vec<_>, Vec<_>) =
+        grubby::read_all(host, name)?.into_iter().partition(|word| entry.ours.contains(word));
+    let remedy = ours.first().map_or(String::new(), |word| {
+        format!(
+            "; others still have `{word}`, so run `grubby --update-kernel=KERNEL \
+             --remove-args={name}` for each of those"
+        )
+    });
+    Ok(others.first().map(|word| format!("a boot entry has `{word}` ({}){remedy}", entry.knob)))
 }

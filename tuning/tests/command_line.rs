@@ -396,20 +396,51 @@ fn grubby_replaces_no_parameter_of_an_entry_that_is_not_the_default() {
 
 const NEWER_ENTRY: &str = "boot/loader/entries/0-5.14.0.conf";
 
+/// A host of each family, and the file that has its parameters for the next boot.
+fn hosts_of_both_families() -> [(tempfile::TempDir, &'static str); 2] {
+    let red_hat = host();
+    put(red_hat.path(), &[(NEWER_ENTRY, "options ro\n"), ("usr/sbin/grubby", "")]);
+    [(host(), DROP_IN), (red_hat, NEWER_ENTRY)]
+}
+
+/// Sets rcu_nocbs for a tile on each of these CPUs, and returns the exit status.
+fn apply_for(root: &Path, cpus: &[u32]) -> i32 {
+    let mut topology = PINNED.replace("cpu = 3", &format!("cpu = {}", cpus[0]));
+    if let Some(cpu) = cpus.get(1) {
+        topology = topology.replace("\"journal\", ", "");
+        topology += "[[tile]]\nname = 'log'\nagents = ['journal']\nidle = 'spin'\n";
+        topology += &format!("cpu = {cpu}\n");
+    }
+    put(root, &[("one.toml", &topology)]);
+    tune(root, "apply --only boot.rcu_nocbs").0
+}
+
+fn reboot(root: &Path, line: &str) {
+    put(root, &[("proc/cmdline", line), ("proc/sys/kernel/random/boot_id", "second\n")]);
+}
+
 #[test]
 fn an_apply_after_a_revert_sets_the_parameters_that_only_the_running_kernel_still_has() {
-    let debian = [("etc/default/grub", ""); 2];
-    let red_hat = [(NEWER_ENTRY, "options ro\n"), ("usr/sbin/grubby", "")];
-    for (files, written) in [(debian, "etc/default/grub.d/gavel-tune.cfg"), (red_hat, NEWER_ENTRY)]
-    {
-        let folder = host();
-        put(folder.path(), &files);
-        tune(folder.path(), "apply --only boot.skew_tick");
-        put(folder.path(), &[("proc/cmdline", "ro skew_tick=1\n")]);
-        tune(folder.path(), "revert");
-        assert!(tune(folder.path(), "report").1.contains("the next boot lacks it"));
-        assert_eq!(tune(folder.path(), "apply --only boot.skew_tick").0, 0);
-        assert!(fs::read_to_string(folder.path().join(written)).unwrap().contains("skew_tick=1"));
+    for (cpus, word) in [(&[2, 3][..], "rcu_nocbs=2-3"), (&[3], "rcu_nocbs=3")] {
+        for (folder, written) in hosts_of_both_families() {
+            apply_for(folder.path(), &[2, 3]);
+            reboot(folder.path(), "ro rcu_nocbs=2-3\n");
+            tune(folder.path(), "revert");
+            let needs_nothing_more = written == NEWER_ENTRY && cpus.len() == 2;
+            assert_eq!(apply_for(folder.path(), cpus), if needs_nothing_more { 0 } else { 3 });
+            assert!(fs::read_to_string(folder.path().join(written)).unwrap().contains(word));
+        }
+    }
+}
+
+#[test]
+fn a_change_of_cpus_that_is_undone_before_the_reboot_does_not_reach_the_next_boot() {
+    for (folder, written) in hosts_of_both_families() {
+        apply_for(folder.path(), &[3]);
+        reboot(folder.path(), "ro rcu_nocbs=3\n");
+        assert_eq!(apply_for(folder.path(), &[2]), 3);
+        apply_for(folder.path(), &[3]);
+        assert!(fs::read_to_string(folder.path().join(written)).unwrap().contains("rcu_nocbs=3"));
     }
 }
 
@@ -418,14 +449,16 @@ fn a_value_that_the_operator_gives_another_entry_later_survives_apply_and_revert
     const OLDER: &str = "boot/loader/entries/0-4.18.0.conf";
     const OWN: &str = "options ro skew_tick=0\n";
     let apply = "apply --only boot.skew_tick";
-    for (default, verb) in [("options ro skew_tick=1\n", "revert"), ("options ro\n", apply)] {
+    let tuned = "options ro skew_tick=1\n";
+    let plain = "options ro\n";
+    for (default, verb) in [(tuned, "revert"), (plain, "revert"), (plain, apply)] {
         let folder = host();
-        let plain = "options ro\n";
         put(folder.path(), &[(OLDER, plain), (NEWER_ENTRY, plain), ("usr/sbin/grubby", "")]);
         tune(folder.path(), apply);
         put(folder.path(), &[(OLDER, OWN), (NEWER_ENTRY, default)]);
         let (status, text) = tune(folder.path(), verb);
         assert!(status != 0 && text.contains("skew_tick=0"), "{verb}: {text}");
+        assert_eq!(text.contains("--remove-args=skew_tick"), default == tuned, "{text}");
         assert_eq!(fs::read_to_string(folder.path().join(OLDER)).unwrap(), OWN, "{verb}");
     }
 }
