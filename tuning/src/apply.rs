@@ -169,6 +169,12 @@ pub fn apply(host: &impl Files, changes: &[Change]) -> Result<()> {
     }
     let boot = boot_id(host)?;
     let old = Record::read(host)?;
+    if changes
+        .iter()
+        .any(|it| it.entry.path == DROP_IN || it.entry.path.starts_with(grubby::FOLDER))
+    {
+        boot_line::note_booted_ours(host, &old).context("the boot parameters cannot be noted")?;
+    }
     let mut record = old.clone();
     for change in changes {
         record.add(change.entry.clone());

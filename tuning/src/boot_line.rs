@@ -15,9 +15,8 @@ pub const DROP_IN: &str = "/etc/default/grub.d/gavel-tune.cfg";
 /// What the operator must do after the drop-in file has changed.
 pub const THEN: &str = "update-grub, and restart the host";
 
-/// The id of a boot, and the parameters that its kernel has from gavel-tune although a revert has
-/// taken them back.
-const REVERTED: &str = "/run/gavel-tune-reverted";
+/// The id of a boot, and the names of the parameters that its kernel has from gavel-tune.
+const BOOTED_OURS: &str = "/run/gavel-tune-booted";
 const GRUB: &str = "/etc/default/grub";
 const GRUB_FOLDER: &str = "/etc/default/grub.d";
 /// Red Hat's and SUSE's GRUB has this folder, and reads no drop-in files.
@@ -68,8 +67,8 @@ pub struct BootLine {
     pub set_before_boot: Vec<String>,
     /// The names of those that gavel-tune has set, and that a new default entry lacks.
     pub lost: Vec<String>,
-    /// The names of those that the running kernel has from gavel-tune, and that were reverted.
-    pub reverted: Vec<String>,
+    /// The names of those that the running kernel has from gavel-tune, as noted before a change.
+    pub booted_ours: Vec<String>,
 }
 
 impl BootLine {
@@ -90,8 +89,9 @@ impl BootLine {
             }
         }
         let boot = boot_id(host)?;
-        let reverted = host.read(REVERTED)?.unwrap_or_default();
-        let reverted = reverted.split_once('\n').filter(|it| it.0 == boot).unwrap_or_default().1;
+        let booted_ours = host.read(BOOTED_OURS)?.unwrap_or_default();
+        let booted_ours =
+            booted_ours.split_once('\n').filter(|it| it.0 == boot).unwrap_or_default().1;
         let mut line = Self {
             now: words(&now),
             others: assigned(&scripts.join("\n")),
@@ -100,7 +100,7 @@ impl BootLine {
             loader,
             set_before_boot: Vec::new(),
             lost: Vec::new(),
-            reverted: reverted.lines().map(str::to_owned).collect(),
+            booted_ours: booted_ours.lines().map(str::to_owned).collect(),
         };
         if loader == BootLoader::GrubWithDropIns {
             line.next.extend(words(added(&ours)));
@@ -131,14 +131,18 @@ impl BootLine {
     }
 }
 
-/// Notes gavel-tune's parameters of the running kernel before a revert. An `apply` before the next
-/// boot would otherwise take them for the operator's.
-pub(crate) fn note_reverted(host: &impl Files, record: &Record) -> io::Result<()> {
-    let BootLine { now, set_before_boot, mut reverted, .. } = BootLine::read(host, record)?;
-    reverted.extend(set_before_boot.into_iter().filter(|name| now.iter().any(|it| it.0 == *name)));
-    match reverted.is_empty() {
+/// Notes gavel-tune's parameters of the running kernel before they are changed or reverted. A later
+/// `apply` in this boot would otherwise take them for the operator's.
+pub(crate) fn note_booted_ours(host: &impl Files, record: &Record) -> io::Result<()> {
+    let BootLine { now, set_before_boot, lost, mut booted_ours, .. } =
+        BootLine::read(host, record)?;
+    let ours = set_before_boot.into_iter().chain(lost);
+    booted_ours.extend(ours.filter(|name| now.iter().any(|it| it.0 == *name)));
+    match booted_ours.is_empty() {
         true => Ok(()),
-        false => host.replace(REVERTED, &format!("{}\n{}\n", boot_id(host)?, reverted.join("\n"))),
+        false => {
+            host.replace(BOOTED_OURS, &format!("{}\n{}\n", boot_id(host)?, booted_ours.join("\n")))
+        }
     }
 }
 

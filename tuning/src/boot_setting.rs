@@ -115,12 +115,12 @@ impl Parameter<'_> {
     /// True if the next kernel will not get the wanted value: gavel-tune has set another one since
     /// this boot, or has given this kernel a value that nothing gives to the next.
     fn ends_with_this_boot(&self) -> bool {
-        let BootLine { others, next, loader, reverted, .. } = self.line;
+        let BootLine { others, next, loader, booted_ours, .. } = self.line;
         if let Some(value) = next.get(self.name) {
             return value != self.want;
         }
-        let was_ours =
-            self.booted().last() == Some(&self.want) || reverted.iter().any(|it| it == self.name);
+        let was_ours = self.booted().last() == Some(&self.want)
+            || booted_ours.iter().any(|it| it == self.name);
         *loader != BootLoader::Other && was_ours && values(others, self.name).is_empty()
     }
 

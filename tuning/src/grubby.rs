@@ -70,19 +70,20 @@ fn parameters_of(
 }
 
 pub(crate) fn read(host: &impl Files, parameter: &str) -> io::Result<Option<String>> {
-    let word_of = |path: String| Ok(word_in(host, &path, parameter)?.unwrap_or_default());
-    default_entry(host)?.map(word_of).transpose()
+    let last = |path: String| Ok(words_in(host, &path, parameter)?.pop().unwrap_or_default());
+    default_entry(host)?.map(last).transpose()
 }
 
-/// The parameter's word in each entry that has one.
+/// The parameter's words in all entries.
 pub(crate) fn read_all(host: &impl Files, parameter: &str) -> io::Result<Vec<String>> {
-    entries(host).iter().filter_map(|path| word_in(host, path, parameter).transpose()).collect()
+    let all = entries(host).into_iter().map(|path| words_in(host, &path, parameter));
+    Ok(all.collect::<io::Result<Vec<_>>>()?.concat())
 }
 
-/// The word that grubby would change in this entry. It does not change the parameters of tuned.
-fn word_in(host: &impl Files, path: &str, parameter: &str) -> io::Result<Option<String>> {
-    let all = parameters_of(host, path, "$tuned_params")?;
-    Ok(all.into_iter().rfind(|it| it.0 == parameter).map(|(name, value)| word(&name, &value)))
+/// The words that grubby would change in this entry. It does not change the parameters of tuned.
+fn words_in(host: &impl Files, path: &str, parameter: &str) -> io::Result<Vec<String>> {
+    let all = parameters_of(host, path, "$tuned_params")?.into_iter();
+    Ok(all.filter(|it| it.0 == parameter).map(|(name, value)| word(&name, &value)).collect())
 }
 
 /// Gives all entries this word for the parameter, also those of kernels that are installed later.

@@ -3,7 +3,7 @@
 //! Invariants: a value that another program has changed is never overwritten. If there is one,
 //! nothing is reverted, unless `leave_changed` is set.
 
-use crate::boot_line::{DROP_IN, note_reverted};
+use crate::boot_line::{DROP_IN, note_booted_ours};
 use crate::files::Files;
 use crate::grubby;
 use crate::record::{Entry, RECORD, Record, Standing, boot_id};
@@ -75,7 +75,7 @@ pub fn revert(host: &impl Files, leave_changed: bool) -> Result<Reverted> {
         );
     }
     reverted.remarks.extend(foreign.into_iter().map(|what| format!("left: {what}")));
-    if let Err(error) = note_reverted(host, &record) {
+    if let Err(error) = note_booted_ours(host, &record) {
         reverted.remarks.push(format!("restart the host before the next apply: {error}"));
     }
     let mut failed = Vec::new();

@@ -434,6 +434,39 @@ fn an_apply_after_a_revert_sets_the_parameters_that_only_the_running_kernel_stil
 }
 
 #[test]
+fn a_revert_knows_the_running_kernels_parameters_after_a_later_apply() {
+    for (folder, written) in hosts_of_both_families() {
+        apply_for(folder.path(), &[2, 3]);
+        reboot(folder.path(), "ro rcu_nocbs=2-3\n");
+        apply_for(folder.path(), &[3]);
+        tune(folder.path(), "revert");
+        assert_eq!(apply_for(folder.path(), &[3]), 3);
+        assert!(fs::read_to_string(folder.path().join(written)).unwrap().contains("rcu_nocbs=3"));
+    }
+}
+
+#[test]
+fn a_revert_knows_the_running_kernels_parameters_after_a_new_kernel_came_without_them() {
+    let [_, (folder, entry)] = hosts_of_both_families();
+    apply_for(folder.path(), &[2, 3]);
+    reboot(folder.path(), "ro rcu_nocbs=2-3\n");
+    put(folder.path(), &[(entry, "options ro\n")]);
+    tune(folder.path(), "revert");
+    assert_eq!(apply_for(folder.path(), &[3]), 3);
+}
+
+#[test]
+fn a_revert_keeps_the_operators_value_that_stands_before_ours() {
+    const BOTH: &str = "options ro rcu_nocbs=1 rcu_nocbs=3\n";
+    let [_, (folder, entry)] = hosts_of_both_families();
+    apply_for(folder.path(), &[3]);
+    put(folder.path(), &[(entry, BOTH)]);
+    assert!(tune(folder.path(), "revert").1.contains("has `rcu_nocbs=1`"));
+    assert_eq!(tune(folder.path(), "revert --leave-changed").0, 0);
+    assert_eq!(fs::read_to_string(folder.path().join(entry)).unwrap(), BOTH);
+}
+
+#[test]
 fn a_change_of_cpus_that_is_undone_before_the_reboot_does_not_reach_the_next_boot() {
     for (folder, written) in hosts_of_both_families() {
         apply_for(folder.path(), &[3]);
