@@ -420,9 +420,8 @@ impl<M: OrderMachine> Sessioned<M> {
                 session.conn = None;
                 session.expire_at = expire_at;
                 session.away_since = away_since;
-                // Who has ended its flow and says Terminate has had FinishedReceiving, which counts
-                // the reports.
-                if session.is_finished && gone.cause == DisconnectCause::Terminated {
+                // The client's reports come before the answer to its Terminate.
+                if gone.cause == DisconnectCause::Terminated {
                     session.unread_fill = ReportNo(0);
                 }
                 if session.cod_type & covers != 0 {

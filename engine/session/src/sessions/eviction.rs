@@ -272,19 +272,22 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// The idle sessions that a new one of this participant may evict. Another participant's
-    /// session with an unread fill is among them only if its firm's idle sessions take more than a
-    /// quarter of the slots. Otherwise one firm's abandoned sessions could keep all others out.
+    /// session with an unread fill is among them only if its firm has more idle sessions than its
+    /// share. The firms that have any share half of the slots, and none gets more than a quarter.
+    /// Otherwise abandoned sessions could keep all others out.
     fn evictable(
         &self,
         now: Nanos,
         asker: Option<Participant>,
         idle_of_firms: &IdleOfFirms,
     ) -> impl Iterator<Item = (SessionSlot, &Session)> {
+        let firms = idle_of_firms.iter().filter(|idle| **idle > 0).count() as u32;
+        let share = (self.sessions_max / 2 / firms.max(2)).max(1);
         (0..).map(SessionSlot).zip(&self.sessions).filter(move |(slot, session)| {
             let idle = u32::from(idle_of_firms[session.firm.0 as usize]);
             let is_protected = self.has_unread_fill(session)
                 && asker != Some(session.participant())
-                && idle <= self.sessions_max.div_ceil(4);
+                && idle <= share;
             self.is_idle(now, *slot) && !is_protected
         })
     }

@@ -1,12 +1,13 @@
 //! A session with a fill that its client has not had is safe from other firms.
 
 use crate::differential_harness::{Cluster, SYMBOL, plan, zeroed};
-use crate::venue_fixture::{SECOND, admit_firms, bust, order};
+use crate::venue_fixture::{SECOND, admit_firms, bust, firm, key, order};
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::*;
 
 fn leave(venue: &mut Cluster, client: u8) {
-    let gone = DisconnectSession { conn: ConnId(client.into()), ..zeroed() };
+    let cause = DisconnectCause::PeerClosed;
+    let gone = DisconnectSession { conn: ConnId(client.into()), cause, ..zeroed() };
     venue.apply(Command::disconnect(SessionSlot::NONE, SeqNo(0), &gone));
 }
 
@@ -98,4 +99,35 @@ fn a_session_whose_last_order_fills_just_before_its_expiry_stays_for_another_per
         venue.restart();
         assert_eq!(is_known(&venue, 1), stays, "after {second} s");
     }
+}
+
+#[test]
+fn the_abandoned_sessions_of_many_firms_keep_no_other_out() {
+    let mut venue = admit_firms(Cluster::with_slots(plan(&[SYMBOL]), 16));
+    for id in 3..=7 {
+        let of = FirmId(id.into());
+        venue.must(|draft| {
+            draft.firm(of, &firm(id, StpInstruction::Default)).key(id.into(), &key(id), "");
+            draft.accounts(of, &[Account(10 * u32::from(id))])
+        });
+    }
+    for client in 10..24 {
+        venue.connect(client, 3 + u64::from(client % 5), 0);
+        venue.enter(client, order(1, Buy, 5, 0));
+        leave(&mut venue, client);
+        venue.enter(2, order(client.into(), Sell, 5, 0));
+    }
+    churn(&mut venue, 1, 30..32);
+}
+
+#[test]
+fn a_client_that_says_terminate_has_had_its_fills() {
+    let mut venue = admit_firms(Cluster::with_slots(plan(&[SYMBOL]), 8));
+    venue.enter(1, order(1, Buy, 5, 0));
+    venue.enter(2, order(1, Sell, 5, 0));
+    let cause = DisconnectCause::Terminated;
+    let gone = DisconnectSession { conn: ConnId(1), cause, ..zeroed() };
+    venue.apply(Command::disconnect(SessionSlot::NONE, SeqNo(0), &gone));
+    leave(&mut venue, 2);
+    assert_eq!([0, 1].map(|at| venue.fast.sessions()[at].unread_fill.0), [0, 2]);
 }
