@@ -337,6 +337,11 @@ impl Initiator {
         match (self.state, message) {
             (_, ServerMessage::Terminate { code, .. }) => Err(match self.over() {
                 Some(reason) => reason,
+                // A node of release 0.4 does not know the request for fills, which is no reason to
+                // give the session up.
+                None if *code == TerminationCode::Unrecognized && self.past_fills.give_up() => {
+                    Close::Terminated(TerminationCode::UnspecifiedError)
+                }
                 None => Close::Terminated(*code),
             }),
             (_, ServerMessage::Redirect { primary, .. }) => Err(self.on_redirect(primary)),

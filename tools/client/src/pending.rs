@@ -8,8 +8,8 @@
 //! Not here: which report is an answer (answer.rs), when to send.
 
 use crate::answer::{Answer, Request};
-use gavel_types::{CancelOrder, Nanos, SeqNo};
-use gavel_wire::client::{Application, ClientMessage, decode, encode_application, encode_cancel};
+use gavel_types::{Nanos, SeqNo};
+use gavel_wire::client::{Application, ClientMessage, decode, encode_application};
 use gavel_wire::frame::split;
 
 /// Room for the longest application message (bytes): NewOrderSingle with its headers takes 115.
@@ -143,10 +143,12 @@ impl Pending {
         self.slots[self.place(offset)].len_bytes = 0;
     }
 
-    /// Changes the order that a cancel names, which the engine does not have.
-    pub(crate) fn rewrite(&mut self, offset: usize, cancel: &CancelOrder) {
+    /// Changes the order that a request names. The engine must not have the request.
+    pub(crate) fn rewrite(&mut self, offset: usize, message: &Application) {
         let slot = &mut self.slots[self.place(offset)];
-        slot.len_bytes = encode_cancel(cancel, &mut slot.bytes) as u8;
+        let bytes = encode_application(message, slot.queued, &mut slot.bytes);
+        slot.len_bytes = bytes.expect("it was encoded before") as u8;
+        slot.request = Request::of(message);
     }
 
     /// Marks all messages as unsent, for a new connection.

@@ -10,8 +10,8 @@
 
 use crate::pending::Pending;
 use gavel_types::{
-    Account, CancelOrder, ClOrdId, MassAction, MassActionScope, Nanos, NewOrder, OrderId,
-    ReplaceOrder, Side, SymbolId,
+    Account, ClOrdId, MassAction, MassActionScope, Nanos, NewOrder, OrdType, OrderId, Price,
+    ReplaceOrder, Side, SymbolId, TimeInForce,
 };
 use gavel_wire::client::{Application, ClientMessage};
 use std::collections::{HashMap, HashSet};
@@ -26,111 +26,182 @@ pub(crate) struct Withdrawal {
     pub(crate) age_max: Option<Duration>,
 }
 
+/// A ClOrdID with its order's instrument and side.
+type Name = (ClOrdId, SymbolId, u8);
+
+/// An instrument or all, and a side's code or 0 for both.
+type Scope = (Option<SymbolId>, u8);
+
 /// What the messages after some place in the queue cancel.
 #[derive(Default)]
 struct Cancelled {
-    /// The cancels by the ClOrdID that they name, each with its place in the queue.
-    by_name: HashMap<ClOrdId, Vec<(usize, CancelOrder)>>,
-    /// The ClOrdIDs that a firm's cancels name, each with the scope of that request.
-    by_name_in_firm: HashSet<(ClOrdId, Scope)>,
+    /// What the cancels without an OrderID name.
+    by_name: HashSet<Name>,
     by_id: HashSet<OrderId>,
-    in_mass: HashSet<Scope>,
-}
-
-/// An instrument or all, a side's code or 0 for both, and an account or 0 for all.
-type Scope = (Option<SymbolId>, u8, Account);
-
-fn scope_of(asked: &MassAction) -> Scope {
-    ((asked.scope == MassActionScope::Security).then_some(asked.symbol), asked.side, asked.account)
+    /// What the cancels with an OrderID name besides; the ClOrdID may be 0.
+    beside_id: HashSet<Name>,
+    /// The ClOrdIDs that a firm's cancels name.
+    by_name_in_firm: HashSet<ClOrdId>,
+    /// The accounts that mass cancels name, 0 for all. The ClOrdID is 0 unless they name one.
+    in_mass: HashMap<(ClOrdId, Scope), HashSet<Account>>,
 }
 
 impl Cancelled {
-    fn note(&mut self, place: usize, message: &ClientMessage) {
+    fn note(&mut self, message: &ClientMessage) {
         match message {
-            ClientMessage::Application(Application::Cancel(cancel)) => {
-                self.note_cancel(place, cancel)
+            ClientMessage::Application(Application::Cancel(it)) => {
+                let name = (it.orig_cl_ord_id, it.symbol, it.side.code());
+                if it.order_id == OrderId(0) {
+                    self.by_name.insert(name);
+                } else {
+                    self.by_id.insert(it.order_id);
+                    self.beside_id.insert(name);
+                }
             }
-            ClientMessage::Application(Application::MassAction(asked)) => {
-                self.in_mass.insert(scope_of(asked));
+            ClientMessage::Application(Application::MassAction(it)) => {
+                self.note_mass(ClOrdId(0), it);
             }
-            ClientMessage::FirmCancel(asked) => {
-                let scope = scope_of(&asked.mass_action());
-                match (asked.order_id, asked.cl_ord_id) {
-                    (OrderId(0), ClOrdId(0)) => self.in_mass.insert(scope),
-                    (OrderId(0), name) => self.by_name_in_firm.insert((name, scope)),
-                    (id, _) => self.by_id.insert(id),
-                };
+            ClientMessage::FirmCancel(it) if it.order_id != OrderId(0) => {
+                self.by_id.insert(it.order_id);
+            }
+            ClientMessage::FirmCancel(it) => {
+                self.by_name_in_firm.insert(it.cl_ord_id);
+                self.note_mass(it.cl_ord_id, &it.mass_action());
             }
             _ => {}
         }
     }
 
-    fn note_cancel(&mut self, place: usize, cancel: &CancelOrder) {
-        match cancel.order_id {
-            OrderId(0) => {
-                self.by_name.entry(cancel.orig_cl_ord_id).or_default().push((place, *cancel))
-            }
-            id => _ = self.by_id.insert(id),
+    fn note_mass(&mut self, name: ClOrdId, asked: &MassAction) {
+        let symbol = (asked.scope == MassActionScope::Security).then_some(asked.symbol);
+        self.in_mass.entry((name, (symbol, asked.side))).or_default().insert(asked.account);
+    }
+
+    /// True if a mass cancel may reach such an order. The client does not know which account the
+    /// venue gives an order that names none, so that order may be in any.
+    fn in_mass(&self, name: ClOrdId, (symbol, side): (SymbolId, Side), account: Account) -> bool {
+        let scopes = [None, Some(symbol)].into_iter().flat_map(|it| [(it, 0), (it, side.code())]);
+        scopes.filter_map(|scope| self.in_mass.get(&(name, scope))).any(|accounts| {
+            account == Account(0) || accounts.contains(&Account(0)) || accounts.contains(&account)
+        })
+    }
+
+    /// True if the order is cancelled. Earlier orders with its ClOrdID are not.
+    fn takes_order(&mut self, order: &NewOrder) -> bool {
+        let terms = (order.symbol, order.side);
+        self.by_name.remove(&(order.cl_ord_id, order.symbol, order.side.code()))
+            || self.in_mass(order.cl_ord_id, terms, order.account)
+            || self.in_mass(ClOrdId(0), terms, order.account) && !is_immediate(order)
+    }
+
+    /// True if the order that this replace changes is cancelled, or may be.
+    fn takes_replace(&mut self, replace: &ReplaceOrder) -> bool {
+        let name = |id| (id, replace.symbol, replace.side.code());
+        let orig = name(replace.orig_cl_ord_id);
+        let is_named = self.by_name.contains(&name(replace.cl_ord_id));
+        if is_named && replace.order_id == OrderId(0) {
+            self.by_name.insert(orig);
         }
-    }
-
-    /// True if an order with this ClOrdID and these terms is cancelled.
-    fn covers(&self, name: ClOrdId, (symbol, side, account): (SymbolId, Side, Account)) -> bool {
-        let cancels = self.by_name.get(&name).map_or(&[][..], Vec::as_slice);
-        let is_in =
-            |scope| self.in_mass.contains(&scope) || self.by_name_in_firm.contains(&(name, scope));
-        cancels.iter().any(|(_, it)| (it.symbol, it.side) == (symbol, side))
-            || [None, Some(symbol)].into_iter().any(|symbol| {
-                [0, side.code()].into_iter().any(|side| {
-                    [Account(0), account].into_iter().any(|account| is_in((symbol, side, account)))
-                })
-            })
-    }
-
-    fn covers_order(&self, order: &NewOrder) -> bool {
-        self.covers(order.cl_ord_id, (order.symbol, order.side, order.account))
-    }
-
-    fn covers_replace(&self, replace: &ReplaceOrder) -> bool {
-        let terms = (replace.symbol, replace.side, Account(0));
-        self.covers(replace.cl_ord_id, terms)
+        let is_named_as_before = self.by_name.contains(&orig) || self.beside_id.contains(&orig);
+        let may_have_the_id =
+            replace.order_id == OrderId(0) && self.beside_id.contains(&name(ClOrdId(0)));
+        is_named
             || self.by_id.contains(&replace.order_id)
-            || replace.order_id == OrderId(0) && self.covers(replace.orig_cl_ord_id, terms)
+            || replace.orig_cl_ord_id != ClOrdId(0) && is_named_as_before
+            || may_have_the_id
+            || self.in_mass(ClOrdId(0), (replace.symbol, replace.side), Account(0))
     }
+}
+
+/// True if the order ends before any later request is handled, so that no mass cancel means it.
+fn is_immediate(order: &NewOrder) -> bool {
+    order.stop_px == Price::NULL
+        && (order.ord_type == OrdType::Market
+            || matches!(order.time_in_force, TimeInForce::Ioc | TimeInForce::Fok))
 }
 
 impl Withdrawal {
     /// Withdraws messages, of which the engine must have none.
     pub(crate) fn apply(self, pending: &mut Pending, now: Nanos) {
-        let mut cancelled = Cancelled::default();
-        for place in (0..pending.len()).rev() {
-            let Some((message, queued)) = pending.message(place) else { continue };
-            let is_old =
-                self.age_max.is_some_and(|most| Duration::from_nanos(now.since(queued)) > most);
+        let places = self.choose(pending, now);
+        // The ClOrdIDs of withdrawn replaces, each with the ids by which the engine knows its
+        // order.
+        let mut renamed = HashMap::new();
+        for place in (0..pending.len()).filter(|_| !places.is_empty()) {
+            let Some((ClientMessage::Application(mut message), _)) = pending.message(place) else {
+                continue;
+            };
+            if redirect(&mut message, &renamed) {
+                pending.rewrite(place, &message);
+            }
+            let is_withdrawn = places.contains(&place);
             match message {
-                ClientMessage::Application(Application::NewOrder(order)) => {
-                    if is_old || self.if_cancelled && cancelled.covers_order(&order) {
-                        pending.withdraw(place);
-                    }
+                Application::Replace(it) if is_withdrawn => {
+                    renamed.insert(it.cl_ord_id, (it.orig_cl_ord_id, it.order_id));
                 }
-                ClientMessage::Application(Application::Replace(replace)) => {
-                    if is_old || self.if_cancelled && cancelled.covers_replace(&replace) {
-                        pending.withdraw(place);
-                        redirect(&mut cancelled, &replace, pending);
-                    }
+                Application::Replace(ReplaceOrder { cl_ord_id, .. })
+                | Application::NewOrder(NewOrder { cl_ord_id, .. }) => {
+                    renamed.remove(&cl_ord_id);
                 }
-                other => cancelled.note(place, &other),
+                _ => {}
+            }
+            if is_withdrawn {
+                pending.withdraw(place);
             }
         }
     }
+
+    /// The places of the messages to withdraw.
+    fn choose(self, pending: &Pending, now: Nanos) -> HashSet<usize> {
+        let messages = (0..pending.len()).filter_map(|at| Some((at, pending.message(at)?)));
+        let mut first_replaces = HashMap::new();
+        for (place, (message, _)) in messages.clone() {
+            if let ClientMessage::Application(Application::Replace(it)) = message {
+                first_replaces.entry(it.orig_cl_ord_id).or_insert(place);
+            }
+        }
+        let mut cancelled = Cancelled::default();
+        let mut places = HashSet::new();
+        for (place, (message, queued)) in messages.rev() {
+            let is_cancelled = match message {
+                ClientMessage::Application(Application::NewOrder(it)) => {
+                    // Without this order, its cancel would find the one that had its ClOrdID.
+                    let reuses_id = first_replaces.get(&it.cl_ord_id).is_some_and(|at| *at < place);
+                    cancelled.takes_order(&it) && !reuses_id
+                }
+                // A firm's cancel cannot be redirected: other sessions may use the earlier ClOrdID.
+                ClientMessage::Application(Application::Replace(it))
+                    if cancelled.by_name_in_firm.contains(&it.cl_ord_id) =>
+                {
+                    continue;
+                }
+                ClientMessage::Application(Application::Replace(it)) => {
+                    cancelled.takes_replace(&it)
+                }
+                other => {
+                    cancelled.note(&other);
+                    continue;
+                }
+            };
+            let age = Duration::from_nanos(now.since(queued));
+            if self.if_cancelled && is_cancelled || self.age_max.is_some_and(|most| age > most) {
+                places.insert(place);
+            }
+        }
+        places
+    }
 }
 
-/// Lets the cancels that name a withdrawn replace name the order that it would have changed.
-fn redirect(cancelled: &mut Cancelled, replace: &ReplaceOrder, pending: &mut Pending) {
-    let ReplaceOrder { orig_cl_ord_id, order_id, .. } = *replace;
-    for (place, cancel) in cancelled.by_name.remove(&replace.cl_ord_id).unwrap_or_default() {
-        let cancel = CancelOrder { orig_cl_ord_id, order_id, ..cancel };
-        pending.rewrite(place, &cancel);
-        cancelled.note_cancel(place, &cancel);
-    }
+/// Lets a request that names a withdrawn replace name the order that it would have changed. True
+/// if that has changed the request.
+fn redirect(message: &mut Application, renamed: &HashMap<ClOrdId, (ClOrdId, OrderId)>) -> bool {
+    let (name, id) = match message {
+        Application::Cancel(it) => (&mut it.orig_cl_ord_id, &mut it.order_id),
+        Application::Replace(it) => (&mut it.orig_cl_ord_id, &mut it.order_id),
+        Application::Reduce(it) => (&mut it.orig_cl_ord_id, &mut it.order_id),
+        _ => return false,
+    };
+    let Some(&known) = renamed.get(name).filter(|_| *id == OrderId(0)) else { return false };
+    (*name, *id) = known;
+    true
 }

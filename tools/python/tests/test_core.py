@@ -13,6 +13,7 @@ from gavel.codec import Message
 from gavel.config import Mark
 from gavel.core.connector import Connector
 from gavel.core.link import Dial, Link, Now, Send
+from gavel.core.past_fills import PastFills
 
 M = TypeVar("M")
 SESSION = uuid.UUID(int=7)
@@ -451,3 +452,17 @@ def test_a_session_asks_for_a_disk_unless_it_accepts_memory(
     stage = Stage(A, ack=ack)
     _, frames = stage.session.inquire(stage.now, bytes(32))
     assert m.SCHEMA.take(bytearray(frames)) == m.AckRuleRequest(ack_rule=asked)
+
+
+def test_a_node_that_does_not_know_the_request_for_fills_ends_the_list_and_not_the_session() -> (
+    None
+):
+    stage = Stage(A)
+    link = stage.begin()
+    wanted = PastFills(1)
+    stage.session.fills.append(wanted)
+    stage.step()
+    stage.hear(link, m.TradeCaptureReportRequest)
+    stage.say(link, m.Terminate(session_id=SESSION, code=m.TerminationCode.UNRECOGNIZED))
+    assert (wanted.is_done, wanted.has_gap) == (True, True)
+    stage.ack(stage.accept(A), 1, 1)

@@ -1,5 +1,6 @@
 """What a firm asks of a real node, and what becomes of its requests in an outage."""
 
+import dataclasses
 from collections.abc import Callable
 from decimal import Decimal
 from pathlib import Path
@@ -46,6 +47,31 @@ def mass_cancel(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Application
     return [*orders, gavel.cancel_all(side=BUY), gvl1.order(BUY, 1, 2)]
 
 
+def hedge_and_pull(gvl1: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
+    hedge = gvl1.order(SELL, 1, 9, time_in_force=m.TimeInForce.IOC)
+    return [gvl1.order(BUY, 1, 2), hedge, gavel.replace(bid, price=2), gavel.cancel_all(account=7)]
+
+
+def cancel_by_order_id(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
+    return [gavel.replace(bid, price=2), dataclasses.replace(gavel.cancel(bid), order_id=1 << 32)]
+
+
+def firm_cancel_of_replace(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
+    replace = gavel.replace(bid, price=2)
+    cancel = dataclasses.replace(gavel.cancel_firm_orders(), orig_cl_ord_id=replace.cl_ord_id)
+    return [replace, cancel]
+
+
+def reused_id(gvl1: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
+    order = gvl1.order(BUY, 1, 3, cl_ord_id=bid.cl_ord_id)
+    return [gavel.replace(bid, price=2), order, gavel.cancel(order)]
+
+
+def reduce_behind_replace(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
+    replace = gavel.replace(bid, price=2)
+    return [replace, gavel.reduce(replace, 1)]
+
+
 @pytest.mark.parametrize(
     ("script", "options", "answers"),
     [
@@ -54,6 +80,11 @@ def mass_cancel(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Application
         (cancelled_order, {"order_age_max_s": 1e-6}, ["NotApplied"] * 2 + ["OrderCancelReject"]),
         (cancelled_replaces, {}, ["NotApplied", "NotApplied", "Canceled"]),
         (mass_cancel, {}, ["NotApplied", "New", "OrderMassActionReport", "New"]),
+        (hedge_and_pull, {}, ["NotApplied", "New", "NotApplied", "OrderMassActionReport"]),
+        (cancel_by_order_id, {}, ["NotApplied", "Canceled"]),
+        (firm_cancel_of_replace, {}, ["Replaced", "OrderMassActionReport"]),
+        (reused_id, {}, ["Replaced", "New", "Canceled"]),
+        (reduce_behind_replace, {"order_age_max_s": 1e-6}, ["NotApplied", "Canceled"]),
     ],
 )
 def test_what_is_cancelled_in_an_outage_is_withdrawn(
@@ -74,6 +105,17 @@ def test_a_cancel_succeeds_only_if_it_has_cancelled(tmp_path: Path) -> None:
         client.request(gvl1.order(SELL, 1, 1))
         with pytest.raises(gavel.RejectedError, match="not live"):
             client.request(gavel.cancel(listed))
+
+
+def test_a_cancel_by_a_report_finds_an_order_whose_former_id_is_forgotten(tmp_path: Path) -> None:
+    with venues.node(tmp_path) as address, gavel.Client(address) as client:
+        order = client.instrument("GVL1").order(BUY, 1, 1)
+        first = client.request(order)
+        replace = gavel.replace(order, price=2)
+        for _ in range(600):
+            client.submit(replace)
+            replace = gavel.replace(replace, price=2)
+        assert client.request(gavel.cancel(first)).order_id == first.order_id
 
 
 def test_a_new_session_learns_prices_limits_and_the_fills_of_the_day(tmp_path: Path) -> None:

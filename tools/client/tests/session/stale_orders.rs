@@ -1,9 +1,13 @@
 //! What the client sends of the messages that have waited through an outage.
 
-use crate::client_side::{ClientSide, SeenEvent, cancel, config, order};
+use crate::client_side::{ClientSide, SeenEvent, UUID, cancel, config, order};
 use crate::engine::Engine;
-use gavel_client::{Application, DisconnectReason, MassCancel};
-use gavel_types::{ClOrdId, NewOrder, OrderId, Price, ReplaceOrder, Side};
+use crate::scripted::{bytes, established};
+use gavel_client::{Application, DisconnectReason, FirmOrders, MassCancel};
+use gavel_types::{
+    Account, CancelOrder, ClOrdId, NewOrder, OrderId, Price, ReplaceOrder, Side, TerminationCode,
+};
+use gavel_wire::server;
 use std::time::Duration;
 
 /// Passes bytes both ways until all is answered, and returns the reports in words.
@@ -90,4 +94,61 @@ fn an_order_that_has_waited_too_long_is_withdrawn_and_a_cancel_never() {
     };
     let reports = after_outage(waits, &[order(2), cancel(20, 1)]);
     assert_eq!(reports, ["not applied 2+1", "canceled 20", "new 5"]);
+}
+
+#[test]
+fn a_mass_cancel_leaves_an_immediate_order_and_may_mean_the_default_account() {
+    let of_account = MassCancel { account: Account(101), ..MassCancel::all(ClOrdId(20)) };
+    let reports = after_outage(|_| {}, &[order(2), order(4), replace(7, 1), of_account.into()]);
+    assert_eq!(reports[..2], ["not applied 2+1", "new 4"]);
+    assert!(reports.contains(&"not applied 4+1".into()), "{reports:?}");
+}
+
+#[test]
+fn a_cancel_by_order_id_withdraws_a_replace_by_cl_ord_id() {
+    for orig in [0, 1] {
+        let Application::Cancel(named) = cancel(20, 1) else { unreachable!() };
+        let orig_cl_ord_id = ClOrdId(orig);
+        let order_id = OrderId(1 << 32);
+        let by_id = Application::Cancel(CancelOrder { orig_cl_ord_id, order_id, ..named });
+        let reports = after_outage(|_| {}, &[replace(7, 1), by_id]);
+        assert_eq!(reports, ["not applied 2+1", "canceled 20"]);
+    }
+}
+
+#[test]
+fn a_reused_cl_ord_id_costs_the_earlier_order_nothing() {
+    let reports = after_outage(|_| {}, &[replace(7, 1), order(1), cancel(20, 1)]);
+    assert!(reports[0].starts_with("Replaced"), "{reports:?}");
+    assert_eq!(reports[1..], ["new 1", "canceled 20"]);
+}
+
+#[test]
+fn a_request_behind_a_replace_that_was_too_old_still_finds_its_order() {
+    let waits = |client: &mut ClientSide| {
+        client.initiator.limit_order_age(Duration::from_secs(1));
+        client.now.utc.0 += 2_000_000_000;
+        client.submit(&replace(10, 7));
+    };
+    let reports = after_outage(waits, &[replace(7, 1)]);
+    assert!(reports[0] == "not applied 2+1" && reports[1].starts_with("Replaced"), "{reports:?}");
+}
+
+#[test]
+fn a_replace_that_a_firms_cancel_names_is_sent() {
+    let cancels = |client: &mut ClientSide| {
+        client.initiator.cancel_firm_orders(FirmOrders::all(20).cl_ord_id(ClOrdId(7))).unwrap();
+    };
+    let reports = after_outage(cancels, &[replace(7, 1)]);
+    assert!(reports[0].starts_with("Replaced"), "{reports:?}");
+}
+
+#[test]
+fn a_node_that_does_not_know_the_request_for_fills_ends_the_list_and_not_the_session() {
+    let mut client = established();
+    client.initiator.ask_fills(1).unwrap();
+    assert_eq!(client.sent().len(), 1);
+    let end = bytes(|out| server::terminate(UUID, TerminationCode::Unrecognized, out));
+    assert!(!client.receive(&end).unwrap_err().is_fatal());
+    assert!(client.initiator.take_fills_end().unwrap().has_gap);
 }

@@ -187,7 +187,7 @@ class Desk:
 
     def _poll_fills(self, wanted: PastFills) -> list[m.TradeCaptureReport] | None:
         if wanted.is_done and wanted.has_gap:
-            raise LookupError("the node lacks some of the day's trades: ask the venue for them")
+            raise LookupError("the node lacks some of the day's trades, or needs an upgrade")
         if wanted.is_done:
             return wanted.fills
         self._check()

@@ -232,6 +232,7 @@ def cancel(
     return m.OrderCancelRequest(
         cl_ord_id=_id(cl_ord_id),
         orig_cl_ord_id=_name(order),
+        order_id=getattr(order, "order_id", None) or None,
         security_id=order.security_id,
         side=order.side,
     )

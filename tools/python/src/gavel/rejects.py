@@ -71,6 +71,8 @@ def explain(message: Application, answer: Report, reason: Code, catalog: Catalog
         cure = outdated(message, catalog)
     elif reason.name == "UNKNOWN_ORDER" and isinstance(message, FirmCancelRequest):
         cure = "The order is not live: gavel.status(order) says how it has ended"
+        if not message.order_id:
+            cure = "No live order has that ClOrdID now: find the order with open_orders()"
     elif reason.name == "INVALID_PRICE_INCREMENT":
         cure = "Give a price that is a multiple of the tick"
         if it:

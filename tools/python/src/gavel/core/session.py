@@ -271,6 +271,14 @@ class Session:
                 self._deliver(now)
             case _, m.Terminate(code=code):
                 then = Next.STOP if code in _FATAL_CODES else Next.OTHERS
+                # A node of release 0.4 does not know the request for fills.
+                if (
+                    code is m.TerminationCode.UNRECOGNIZED
+                    and self.fills
+                    and self.fills[0].give_up()
+                ):
+                    self.fills.popleft()
+                    then = Next.OTHERS
                 reason = f"the node ended the connection: {code.name}"
                 raise Ending(reason, then, m.TerminationCode.FINISHED)
             case _, (m.Redirect() | m.NewLeaderEvent()) as named:
