@@ -36,6 +36,7 @@ use crate::acknowledged::History;
 use crate::config::{Checkpoint, ClientConfig};
 use crate::event::{Counters, DisconnectReason, Event};
 use crate::inflow::Inflow;
+use crate::order_ids::OrderIds;
 use crate::pending::Pending;
 use crate::stale_orders::Withdrawal;
 pub use cluster::Cluster;
@@ -128,6 +129,7 @@ pub struct Initiator {
     settlements: Option<crate::Settlements>,
     past_fills: past_fills::PastFills,
     withdrawal: Withdrawal,
+    order_ids: OrderIds,
     /// `None` unless the application reads receive times.
     receive_times: Option<crate::ReceiveTimes>,
     history: History,
@@ -175,6 +177,7 @@ impl Initiator {
             settlements: None,
             past_fills: past_fills::PastFills::default(),
             withdrawal: Withdrawal { if_cancelled: true, age_max: None },
+            order_ids: OrderIds::new(),
             receive_times: None,
             history: History::new(config.acknowledged_max, config.in_flight_max),
             surviving: LastReport::default(),

@@ -55,6 +55,7 @@ mod key;
 mod ledger;
 mod notice;
 mod order;
+mod order_ids;
 mod pending;
 mod receive_times;
 mod request;

@@ -8,6 +8,7 @@
 //! Invariants: a cancel is always sent, and names its order as the engine knows it.
 //! Not here: skipping a withdrawn message's number (initiator.rs).
 
+use crate::order_ids::OrderIds;
 use crate::pending::Pending;
 use gavel_types::{
     Account, ClOrdId, MassAction, MassActionScope, Nanos, NewOrder, OrdType, OrderId, Price,
@@ -94,8 +95,9 @@ impl Cancelled {
             || self.in_mass(ClOrdId(0), terms, order.account) && !is_immediate(order)
     }
 
-    /// True if the order that this replace changes is cancelled, or may be.
-    fn takes_replace(&mut self, replace: &ReplaceOrder) -> bool {
+    /// True if the order that this replace changes is cancelled, or may be. `id` is that order's
+    /// OrderID, or 0 if it is not known.
+    fn takes_replace(&mut self, replace: &ReplaceOrder, id: OrderId) -> bool {
         let name = |id| (id, replace.symbol, replace.side.code());
         let orig = name(replace.orig_cl_ord_id);
         let is_named = self.by_name.contains(&name(replace.cl_ord_id));
@@ -103,10 +105,9 @@ impl Cancelled {
             self.by_name.insert(orig);
         }
         let is_named_as_before = self.by_name.contains(&orig) || self.beside_id.contains(&orig);
-        let may_have_the_id =
-            replace.order_id == OrderId(0) && self.beside_id.contains(&name(ClOrdId(0)));
+        let may_have_the_id = id == OrderId(0) && self.beside_id.contains(&name(ClOrdId(0)));
         is_named
-            || self.by_id.contains(&replace.order_id)
+            || self.by_id.contains(&id)
             || replace.orig_cl_ord_id != ClOrdId(0) && is_named_as_before
             || may_have_the_id
             || self.in_mass(ClOrdId(0), (replace.symbol, replace.side), Account(0))
@@ -122,8 +123,8 @@ fn is_immediate(order: &NewOrder) -> bool {
 
 impl Withdrawal {
     /// Withdraws messages, of which the engine must have none.
-    pub(crate) fn apply(self, pending: &mut Pending, now: Nanos) {
-        let places = self.choose(pending, now);
+    pub(crate) fn apply(self, pending: &mut Pending, order_ids: &OrderIds, now: Nanos) {
+        let places = self.choose(pending, order_ids, now);
         // The ClOrdIDs of withdrawn replaces, each with the ids by which the engine knows its
         // order.
         let mut renamed = HashMap::new();
@@ -152,14 +153,23 @@ impl Withdrawal {
     }
 
     /// The places of the messages to withdraw.
-    fn choose(self, pending: &Pending, now: Nanos) -> HashSet<usize> {
+    fn choose(self, pending: &Pending, order_ids: &OrderIds, now: Nanos) -> HashSet<usize> {
         let messages = (0..pending.len()).filter_map(|at| Some((at, pending.message(at)?)));
         let mut first_replaces = HashMap::new();
+        let mut new_names = HashSet::new();
         for (place, (message, _)) in messages.clone() {
-            if let ClientMessage::Application(Application::Replace(it)) = message {
-                first_replaces.entry(it.orig_cl_ord_id).or_insert(place);
+            match message {
+                ClientMessage::Application(Application::Replace(it)) => {
+                    first_replaces.entry(it.orig_cl_ord_id).or_insert(place);
+                    new_names.insert(it.cl_ord_id);
+                }
+                ClientMessage::Application(Application::NewOrder(it)) => {
+                    new_names.insert(it.cl_ord_id);
+                }
+                _ => {}
             }
         }
+        let id_of = |name| order_ids.find(name).filter(|_| !new_names.contains(&name));
         let mut cancelled = Cancelled::default();
         let mut places = HashSet::new();
         for (place, (message, queued)) in messages.rev() {
@@ -176,9 +186,15 @@ impl Withdrawal {
                     continue;
                 }
                 ClientMessage::Application(Application::Replace(it)) => {
-                    cancelled.takes_replace(&it)
+                    let known = id_of(it.orig_cl_ord_id).filter(|_| it.order_id == OrderId(0));
+                    cancelled.takes_replace(&it, known.unwrap_or(it.order_id))
                 }
                 other => {
+                    if let ClientMessage::Application(Application::Cancel(it)) = other
+                        && it.order_id == OrderId(0)
+                    {
+                        cancelled.by_id.extend(id_of(it.orig_cl_ord_id));
+                    }
                     cancelled.note(&other);
                     continue;
                 }

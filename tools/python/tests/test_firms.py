@@ -62,6 +62,11 @@ def firm_cancel_of_replace(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[A
     return [replace, cancel]
 
 
+def firm_cancel_by_order_id(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
+    cancel = dataclasses.replace(gavel.cancel_firm_orders(), order_id=1 << 32)
+    return [gavel.replace(bid, price=2), cancel]
+
+
 def reused_id(gvl1: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
     order = gvl1.order(BUY, 1, 3, cl_ord_id=bid.cl_ord_id)
     return [gavel.replace(bid, price=2), order, gavel.cancel(order)]
@@ -83,6 +88,7 @@ def reduce_behind_replace(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Ap
         (hedge_and_pull, {}, ["NotApplied", "New", "NotApplied", "OrderMassActionReport"]),
         (cancel_by_order_id, {}, ["NotApplied", "Canceled"]),
         (firm_cancel_of_replace, {}, ["Replaced", "OrderMassActionReport"]),
+        (firm_cancel_by_order_id, {}, ["NotApplied", "OrderMassActionReport"]),
         (reused_id, {}, ["Replaced", "New", "Canceled"]),
         (reduce_behind_replace, {"order_age_max_s": 1e-6}, ["NotApplied", "Canceled"]),
     ],

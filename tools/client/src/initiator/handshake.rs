@@ -327,7 +327,7 @@ impl Initiator {
         }
         let resent = self.pending.sent() as u64;
         self.pending.rewind();
-        self.withdrawal.apply(&mut self.pending, now.utc);
+        self.withdrawal.apply(&mut self.pending, &self.order_ids, now.utc);
         self.past_fills.on_established(self.hearsay.serves);
         self.standing = Standing::Known;
         self.state = State::Established { keepalive_ns: ns(ack.keepalive_ms) };

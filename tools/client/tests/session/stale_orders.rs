@@ -29,6 +29,15 @@ fn settle(client: &mut ClientSide, engine: &mut Engine) -> Vec<String> {
 
 /// The reports of these messages, which are submitted in an outage while order 1 rests.
 fn after_outage(prepare: impl FnOnce(&mut ClientSide), messages: &[Application]) -> Vec<String> {
+    after_history(&[], prepare, messages)
+}
+
+/// As [`after_outage`], when the messages of `history` were answered before the outage.
+fn after_history(
+    history: &[Application],
+    prepare: impl FnOnce(&mut ClientSide),
+    messages: &[Application],
+) -> Vec<String> {
     let mut client = ClientSide::new(&config());
     let mut engine = Engine::new();
     engine.connect();
@@ -36,6 +45,8 @@ fn after_outage(prepare: impl FnOnce(&mut ClientSide), messages: &[Application])
     settle(&mut client, &mut engine);
     client.submit(&order(1));
     assert_eq!(settle(&mut client, &mut engine), ["new 1"]);
+    history.iter().for_each(|message| _ = client.submit(message));
+    settle(&mut client, &mut engine);
     client.disconnect(DisconnectReason::PeerClosed);
     messages.iter().for_each(|message| _ = client.submit(message));
     prepare(&mut client);
@@ -151,4 +162,24 @@ fn a_node_that_does_not_know_the_request_for_fills_ends_the_list_and_not_the_ses
     let end = bytes(|out| server::terminate(UUID, TerminationCode::Unrecognized, out));
     assert!(!client.receive(&end).unwrap_err().is_fatal());
     assert!(client.initiator.take_fills_end().unwrap().has_gap);
+}
+
+#[test]
+fn a_cancel_by_any_other_name_of_the_order_withdraws_its_replace() {
+    let reports = after_history(&[replace(7, 1)], |_| {}, &[replace(10, 7), cancel(20, 1)]);
+    assert_eq!(reports[0], "not applied 3+1");
+    let cancels = |client: &mut ClientSide| {
+        client.initiator.cancel_firm_orders(FirmOrders::all(20).order(OrderId(1 << 32))).unwrap();
+    };
+    assert_eq!(after_outage(cancels, &[replace(7, 1)])[0], "not applied 2+1");
+}
+
+#[test]
+fn a_cancel_of_another_order_withdraws_no_replace() {
+    let Application::Cancel(named) = cancel(20, 2) else { unreachable!() };
+    let by_id = CancelOrder { orig_cl_ord_id: ClOrdId(0), order_id: OrderId(1 << 32 | 1), ..named };
+    for other in [named, by_id].map(Application::Cancel) {
+        let reports = after_history(&[order(2)], |_| {}, &[replace(7, 1), other]);
+        assert!(reports[0].starts_with("Replaced") && reports[1] == "canceled 20", "{reports:?}");
+    }
 }

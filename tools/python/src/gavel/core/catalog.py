@@ -54,6 +54,8 @@ class Catalog:
         self._live: dict[int, m.TimeInForce] = {}
         self._ended: OrderedDict[int, m.TimeInForce] = OrderedDict()
         self._ended_max = ended_max
+        # The OrderIDs of the newest ClOrdIDs, former ones included.
+        self.order_ids: OrderedDict[int, int] = OrderedDict()
 
     def on_report(self, report: m.Report, asked: Application | None) -> None:
         match report:
@@ -61,6 +63,9 @@ class Catalog:
                 if isinstance(report, m.ExecutionReportReplaced):
                     self._end(report.orig_cl_ord_id)
                 self._live[report.cl_ord_id] = asked.time_in_force
+                self.order_ids[report.cl_ord_id] = report.order_id
+                if len(self.order_ids) > self._ended_max:
+                    self.order_ids.popitem(last=False)
             case m.ExecutionReportTrade(leaves_qty=0):
                 self._end(report.cl_ord_id)
             case m.ExecutionReportCanceled():
@@ -85,6 +90,7 @@ class Catalog:
     def forget(self) -> None:
         """After a rollback, an id or a ClOrdID may name something else."""
         self._live, self._ended, self.statuses = {}, OrderedDict(), {}
+        self.order_ids.clear()
         self.definitions, self._ids, self._marked, self.is_subscribed = {}, {}, {}, False
 
     def find(self, name: str | int) -> m.SecurityDefinition | None:

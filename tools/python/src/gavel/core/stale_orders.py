@@ -7,7 +7,7 @@ that follows it in the queue. A cancel is always sent, and names its order as th
 import dataclasses
 import itertools
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from gavel import messages as m
 from gavel.config import Options
@@ -23,7 +23,10 @@ _Entry = m.NewOrderSingle | m.OrderCancelReplaceRequest
 class _Cancelled:
     """What the requests after some place in the queue cancel."""
 
-    def __init__(self) -> None:
+    def __init__(self, order_ids: Mapping[int, int], new_names: set[int]) -> None:
+        # The OrderIDs of earlier ClOrdIDs, and the ClOrdIDs that the queue gives out anew.
+        self._order_ids = order_ids
+        self._new_names = new_names
         # What the cancels without an OrderID name, and what those with one name besides.
         self._by_name: set[_Name] = set()
         self._beside_id: set[_Name] = set()
@@ -33,6 +36,9 @@ class _Cancelled:
         # The accounts that mass cancels name; 0 stands for all.
         self._in_mass: defaultdict[_Scope, set[int]] = defaultdict(set)
 
+    def _id_of(self, name: int | None) -> int | None:
+        return None if name in self._new_names else self._order_ids.get(name or 0)
+
     def note(self, request: Request) -> None:
         match request.message:
             case m.OrderCancelRequest() as it if it.order_id:
@@ -40,6 +46,8 @@ class _Cancelled:
                 self._beside_id.add((it.orig_cl_ord_id or None, it.security_id, it.side))
             case m.OrderCancelRequest() as it:
                 self._by_name.add((it.orig_cl_ord_id, it.security_id, it.side))
+                if known := self._id_of(it.orig_cl_ord_id):
+                    self._by_id.add(known)
             case m.FirmCancelRequest() as it if it.order_id:
                 self._by_id.add(it.order_id)
             case m.FirmCancelRequest() as it:
@@ -80,11 +88,12 @@ class _Cancelled:
         if is_named and not replace.order_id:
             self._by_name.add(orig)
         is_named_as_before = orig in self._by_name or orig in self._beside_id
+        order_id = replace.order_id or self._id_of(replace.orig_cl_ord_id)
         return (
             is_named
-            or replace.order_id in self._by_id
+            or order_id in self._by_id
             or (bool(replace.orig_cl_ord_id) and is_named_as_before)
-            or (not replace.order_id and (None, *terms) in self._beside_id)
+            or (not order_id and (None, *terms) in self._beside_id)
             or self._is_in_mass(None, replace, 0)
         )
 
@@ -95,13 +104,16 @@ def _is_immediate(order: m.NewOrderSingle) -> bool:
     return order.stop_px is None and (order.price is None or is_at_once)
 
 
-def withdraw(requests: Sequence[Request], options: Options, now: float) -> None:
+def withdraw(
+    requests: Sequence[Request], order_ids: Mapping[int, int], options: Options, now: float
+) -> None:
     """Marks requests as withdrawn. The venue must have none of them."""
     first_replaces: dict[int | None, int] = {}
     for request in requests:
         if isinstance(request.message, m.OrderCancelReplaceRequest):
             first_replaces.setdefault(request.message.orig_cl_ord_id, request.seq)
-    cancelled = _Cancelled()
+    entries = (it.message for it in requests if isinstance(it.message, _Entry))
+    cancelled = _Cancelled(order_ids, {it.cl_ord_id for it in entries})
     for request in reversed(requests):
         match request.message:
             case m.NewOrderSingle() as order:
