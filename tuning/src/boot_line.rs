@@ -199,7 +199,9 @@ pub fn word(name: &str, value: &str) -> String {
 pub fn drop_in(words: &Words) -> String {
     let words: String =
         words.iter().map(|(name, value)| format!(" {}", word(name, value))).collect();
-    format!("# Written by gavel-tune. `gavel-tune revert` takes it back.\n{OPENING}{words}\"\n")
+    format!(
+        "# Written by gavel-tune; do not edit. `gavel-tune revert` takes it back.\n{OPENING}{words}\"\n"
+    )
 }
 
 #[cfg(test)]

@@ -121,7 +121,9 @@ impl Parameter<'_> {
         }
         let was_ours = self.booted().last() == Some(&self.want)
             || booted_ours.iter().any(|it| it == self.name);
-        *loader != BootLoader::Other && was_ours && values(others, self.name).is_empty()
+        *loader != BootLoader::Other
+            && was_ours
+            && values(others, self.name).last() != Some(&self.want)
     }
 
     fn is_in_order(&self) -> bool {

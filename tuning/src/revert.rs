@@ -122,7 +122,7 @@ fn conflict_in_boot_entries(host: &impl Files, entry: &Entry) -> Result<Option<S
     let remedy = ours.first().map_or(String::new(), |word| {
         format!(
             "; others still have `{word}`, so run `grubby --update-kernel=KERNEL \
-             --remove-args={name}` for each of those"
+             --remove-args={word}` for each of those"
         )
     });
     Ok(others.first().map(|word| format!("a boot entry has `{word}` ({}){remedy}", entry.knob)))

@@ -456,6 +456,16 @@ fn a_revert_knows_the_running_kernels_parameters_after_a_new_kernel_came_without
 }
 
 #[test]
+fn an_apply_after_a_revert_sets_a_parameter_for_which_grub_has_another_value() {
+    let folder = host();
+    put(folder.path(), &[("etc/default/grub", "GRUB_CMDLINE_LINUX=\"rcu_nocbs=1\"\n")]);
+    apply_for(folder.path(), &[3]);
+    reboot(folder.path(), "rcu_nocbs=1 rcu_nocbs=3\n");
+    tune(folder.path(), "revert");
+    assert_eq!(apply_for(folder.path(), &[3]), 3);
+}
+
+#[test]
 fn a_revert_keeps_the_operators_value_that_stands_before_ours() {
     const BOTH: &str = "options ro rcu_nocbs=1 rcu_nocbs=3\n";
     let [_, (folder, entry)] = hosts_of_both_families();
