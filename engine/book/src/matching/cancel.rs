@@ -124,10 +124,8 @@ impl Book {
         target: &Target,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Option<Slot> {
-        let named = self.named(session, target.order_id, target.orig_cl_ord_id);
-        let Some(slot) = named.or_else(|| self.formerly_named(session, target)) else {
-            self.refuse_past(session, target, emit);
-            return None;
+        let Some(slot) = self.named(session, target.order_id, target.orig_cl_ord_id) else {
+            return self.former_target(session, target, emit);
         };
         let shown = self.view(slot);
         if shown.symbol != target.symbol || shown.order.side != target.side {
@@ -139,6 +137,23 @@ impl Book {
             return None;
         }
         Some(slot)
+    }
+
+    /// As [`Self::target`], for a request whose ids no live order of the session has.
+    #[cold]
+    #[inline(never)]
+    fn former_target(
+        &self,
+        session: SessionSlot,
+        target: &Target,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Option<Slot> {
+        match self.formerly_named(session, target) {
+            Some(slot) if !self.is_in_uncross(slot) => return Some(slot),
+            Some(slot) => self.refuse(slot, target, CancelRejectReason::ExchangeClosed, emit),
+            None => self.refuse_past(session, target, emit),
+        }
+        None
     }
 
     /// The live order that a cancel names by a ClOrdID which a replace has superseded. The sender

@@ -38,12 +38,12 @@ impl<O: Outbox> Outbox for Numbering<'_, O> {
     }
 
     #[inline(always)]
-    fn fill(&mut self, report: Report, account: Account) {
-        let mut report = self.numbered(report);
-        self.sessions[report.session.0 as usize].unread_fill = report.number;
+    fn fill(&mut self, mut report: Report, account: Account) {
+        let session = &mut self.sessions[report.session.0 as usize];
+        number(&mut report, session);
+        session.unread_fill = report.number;
         if report.body[AUCTION_MARK_AT] != 0 {
-            let is_fix = self.sessions[report.session.0 as usize].uuid.fix_id().is_some();
-            report.body[AUCTION_MARK_AT] = is_fix.into();
+            report.body[AUCTION_MARK_AT] = session.uuid.fix_id().is_some().into();
         }
         self.out.fill(report, account);
     }
@@ -64,12 +64,18 @@ impl<'a, O> Numbering<'a, O> {
     #[inline(always)]
     fn numbered(&mut self, mut report: Report) -> Report {
         if report.is_sequenced() {
-            let session = &mut self.sessions[report.session.0 as usize];
-            report.number = session.next_number;
-            if report.is_last_part() {
-                session.next_number = ReportNo(session.next_number.0 + 1);
-            }
+            let slot = report.session;
+            number(&mut report, &mut self.sessions[slot.0 as usize]);
         }
         report
+    }
+}
+
+/// Gives a report its session's next number. All parts of a report have the same.
+#[inline(always)]
+fn number(report: &mut Report, session: &mut Session) {
+    report.number = session.next_number;
+    if report.is_last_part() {
+        session.next_number = ReportNo(session.next_number.0 + 1);
     }
 }
