@@ -72,7 +72,7 @@ pub(crate) fn prices(api: &Api, call: &Call) -> Result<Reply, Problem> {
     let symbols: Result<Vec<u32>, _> = list.split(',').map(str::parse).collect();
     let Some(symbols) = symbols.ok().filter(|it| it.len() <= PRICES_SYMBOLS_MAX) else {
         let text = format!("`symbols` takes 1 to {PRICES_SYMBOLS_MAX} ids, separated by commas.");
-        return Err(Problem::invalid(text));
+        return Err(Problem::not_found(text));
     };
     ok(&api.node.fix_prices(symbols, call.query("trades")? == Some(true))?)
 }
