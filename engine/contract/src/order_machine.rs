@@ -9,7 +9,7 @@ use crate::{
 use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{
-    Account, CancelReason, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
+    Account, CancelReason, ClOrdId, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
     OpenOrder, OrderId, OrderSelection, Participant, Price, Product, Qty, QuotaEntry, Regime,
     ReplaceOrder, SessionSlot, Side, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
@@ -71,6 +71,10 @@ pub trait SessionOrders {
     /// A new session takes this slot: forget the previous session's state. The slot has no live
     /// order.
     fn begin_session(&mut self, session: SessionSlot);
+
+    /// The session layer has refused an order or a replace with this ClOrdID. So a cancel of that
+    /// id no longer means an order that once had it.
+    fn note_refused_id(&mut self, session: SessionSlot, name: ClOrdId);
 
     /// Writes the history that the machine keeps to answer queries about finished orders. It is
     /// part of the digest of the whole state. Writes nothing if there is no such history.

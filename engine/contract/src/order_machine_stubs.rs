@@ -7,7 +7,7 @@ use crate::{
 use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{
-    Account, CancelReason, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
+    Account, CancelReason, ClOrdId, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
     OpenOrder, OrderId, OrderSelection, Participant, Product, QuotaEntry, Regime, ReplaceOrder,
     SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
@@ -17,6 +17,8 @@ pub trait WithoutVenue: Machine {}
 
 impl<M: WithoutVenue> SessionOrders for M {
     fn begin_session(&mut self, _: SessionSlot) {}
+
+    fn note_refused_id(&mut self, _: SessionSlot, _: ClOrdId) {}
 
     fn show_past(&self, _: &mut impl StateSink) {}
 

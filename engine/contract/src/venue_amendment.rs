@@ -76,6 +76,9 @@ pub enum Amendment {
     Unwind(BustedFill),
     /// Posts the opposite of what a busted trade has moved between its buyer and its seller.
     Reverse(TradeFunds, [Account; 2]),
+    /// Begins a mass cancel of an account's orders. They trade no more, but are reported in later
+    /// records, because drop copies take a bust for the last execution report of its record.
+    CancelAfterBust(Account),
     /// Adds the asset with the next id, or changes the one that has this id.
     Asset(Asset),
     /// Sets or removes a firm's own fee rates.
@@ -157,6 +160,8 @@ pub struct SymbolState {
     pub phase: TradingPhase,
     /// True if a stop of order entry, a kill switch or a recovery halt refuses everybody's orders.
     pub is_blocked: bool,
+    /// True under a recovery halt, during which `phase` is the one that the symbol would have.
+    pub has_recovery_halt: bool,
     pub quarantine: Quarantine,
     /// True in a call that ends by itself.
     pub has_timed_call: bool,

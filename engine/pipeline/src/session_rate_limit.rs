@@ -12,7 +12,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::SessionPlan;
-use gavel_types::{Command, CommandKind, Nanos, SessionSlot};
+use gavel_types::{Body, Command, CommandKind, Nanos, OrderId, SessionSlot};
 
 /// Every session's bucket. Empty if there is no limit.
 #[derive(Debug)]
@@ -41,7 +41,8 @@ impl Throttle {
 
     /// True if the message exceeds the rate. Messages that reduce risk pass for free: cancels,
     /// reduces, mass actions, kill switches and phase changes. So do messages that are already
-    /// refused, and transfers, which come in batches of thousands.
+    /// refused, and transfers, which come in batches of thousands. A status request by OrderID is
+    /// free too, because a FIX gateway confirms the cancel of another session's order with it.
     #[inline]
     pub(crate) fn refuses(&mut self, now: Nanos, command: &Command) -> bool {
         if self.full_at.is_empty() {
@@ -62,7 +63,7 @@ impl Throttle {
                     | CommandKind::SetRisk
             )
         );
-        counts && !self.take(now, command.session)
+        counts && !is_status_by_order_id(command) && !self.take(now, command.session)
     }
 
     fn take(&mut self, now: Nanos, slot: SessionSlot) -> bool {
@@ -76,11 +77,16 @@ impl Throttle {
     }
 }
 
+fn is_status_by_order_id(command: &Command) -> bool {
+    command.kind == CommandKind::OrderStatus.code()
+        && matches!(command.parse(), Ok(Body::OrderStatus(it)) if it.order_id != OrderId(0))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use gavel_types::{
-        CancelOrder, ClOrdId, MarketDataQuery, MdReqId, OrderId, SeqNo, Side, SymbolId,
+        CancelOrder, ClOrdId, MarketDataQuery, MdReqId, OrderStatusQuery, SeqNo, Side, SymbolId,
     };
 
     const SLOT: SessionSlot = SessionSlot(1);
@@ -144,6 +150,23 @@ mod tests {
             assert!(!throttle.refuses(now, &cancel()));
         }
         assert!(!throttle.refuses(now, &query(SessionSlot(0))));
+    }
+
+    #[test]
+    fn a_status_request_is_throttled_unless_it_has_an_order_id() {
+        let mut throttle = throttle(10, 1);
+        assert_eq!(passed(&mut throttle, 1_000_000_000, 2), 1);
+        for (order_id, is_refused) in [(OrderId(0), true), (OrderId(1 << 32), false)] {
+            let asked = OrderStatusQuery {
+                cl_ord_id: ClOrdId(1),
+                order_id,
+                symbol: SymbolId(1),
+                side: Side::Buy,
+                reserved: [0; 3],
+            };
+            let command = Command::order_status(SLOT, SeqNo(1), &asked);
+            assert_eq!(throttle.refuses(Nanos(1_000_000_000), &command), is_refused);
+        }
     }
 
     #[test]

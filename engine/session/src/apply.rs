@@ -9,10 +9,10 @@ use gavel_contract::{
 };
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, Command, CommandKind, Feature, Index, LogRecord, Memo, Nanos, RejectedMessage, Report,
-    SeqNo, SessionSlot, SessionUuid, Stamp, TermRun,
+    Body, ClOrdId, Command, CommandKind, Feature, Index, LogRecord, Memo, Nanos, RejectedMessage,
+    Report, SeqNo, SessionSlot, SessionUuid, Stamp, TermRun,
 };
-use gavel_wire::client::business_reject;
+use gavel_wire::client::{business_reject, template_of};
 
 impl<M: OrderMachine> Machine for Sessioned<M> {
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
@@ -500,6 +500,10 @@ impl<M: OrderMachine> Sessioned<M> {
         why: &RejectedMessage,
         out: &mut impl Outbox,
     ) {
+        let names_order = [CommandKind::NewOrder, CommandKind::Replace].map(template_of);
+        if names_order.contains(&Some(why.ref_template)) {
+            self.machine.note_refused_id(record.command.session, ClOrdId(why.ref_id));
+        }
         let body = business_reject(record.command.client_seq, why);
         let report = Report::business_reject(record.stamp, record.command.session, &body);
         Numbering::answering(out, &mut self.sessions, record.command.received).push(report);

@@ -302,6 +302,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let mut bytes = [0; size_of::<StoredRegime>()];
         from.take(&mut bytes)?;
         let regime = StoredRegime::try_read_from_bytes(&bytes).map_err(|_| bad("no regime"))?.get();
+        need(regime.stored().as_bytes() == bytes, "the limits have reserved bits set")?;
         let is_known = (RulesVersion::FIRST..=RulesVersion::CURRENT).contains(&regime.rules);
         need(is_known, "this build does not have the state's rules version")?;
         // Store the limits before applying them, so that the caller can name the one that does not

@@ -1568,7 +1568,7 @@
         <field name="OrderID" id="37" type="OptionalID" offset="8" presence="optional"
                description="null: any order"/>
         <field name="OrigClOrdID" id="41" type="OptionalID" offset="16" presence="optional"
-               description="the order's present ClOrdID; null: any"/>
+               description="the order's present or former ClOrdID; null: any"/>
         <field name="MassActionScope" id="1374" type="MassActionScope" offset="24"/>
         <field name="SecurityID" id="48" type="SecurityID" offset="25"
                description="0 if the scope is all orders"/>

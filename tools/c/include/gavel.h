@@ -268,11 +268,17 @@
 // The order's next trade would have been outside the price band.
 #define GAVEL_CANCEL_REASON_PRICE_BAND 9
 
-// A kill switch.
+// A kill switch, an operator's cancel, or a bust that has taken the order's funds.
 #define GAVEL_CANCEL_REASON_KILLED 10
 
 // A triggered stop order could not rest because the book was full.
 #define GAVEL_CANCEL_REASON_BOOK_FULL 11
+
+// The order's account can pay for no more of it.
+#define GAVEL_CANCEL_REASON_INSUFFICIENT_FUNDS 112
+
+// The instrument was split.
+#define GAVEL_CANCEL_REASON_CORPORATE_ACTION 113
 
 // No other reason applies.
 #define GAVEL_BUSINESS_REJECT_OTHER 0
@@ -1189,7 +1195,7 @@ typedef struct gavel_replace {
     // The new trigger of a stop order. It counts if it is not 0, or if has_stop_px is set.
     gavel_price stop_px;
     uint8_t side;
-    // Default: day.
+    // A GAVEL_TIME_IN_FORCE_ code, which is required: the order has it from then on.
     uint8_t time_in_force;
     // GAVEL_EXEC_INST_REQUEUE or 0.
     uint8_t exec_inst;
@@ -1248,7 +1254,7 @@ typedef struct gavel_status_request {
 // The venue has refused or forgotten the session, or the feed cannot be followed. Close it.
 #define GAVEL_ERROR_FATAL -6
 
-// No session could be established for give_up_after_ms.
+// No session could be established for give_up_after_ms. The client sends nothing more.
 #define GAVEL_ERROR_GAVE_UP -7
 
 // A name cannot be resolved, a key file cannot be read, or the system has refused a resource.
@@ -1260,6 +1266,9 @@ typedef struct gavel_status_request {
 // A bug in the library. The handle returns this status from now on, and can only be closed.
 #define GAVEL_ERROR_INTERNAL -10
 
+// The client was closed before all requests were answered. The venue may lack those.
+#define GAVEL_ERROR_UNANSWERED -11
+
 #ifdef __cplusplus
 extern "C" {
 #endif // __cplusplus
@@ -1270,7 +1279,8 @@ extern "C" {
 gavel_status gavel_client_open(const struct gavel_config *config, struct gavel_client **client);
 
 // Waits up to a second for outstanding answers and up to another for the logout, drops all
-// events, and frees the client whatever the status is. Null is allowed.
+// events, and frees the client whatever the status is. Null is allowed. In a child of fork it only
+// frees the client, so that the parent keeps its session.
 gavel_status gavel_client_close(struct gavel_client *client);
 
 // Gives the next event, or null if there is none now. It never blocks. When no event is queued,

@@ -42,9 +42,12 @@ inline void check(gavel_status status) {
     }
 }
 
-// A timeout in the past is 0.
-constexpr std::uint64_t timeout_ns(std::chrono::nanoseconds timeout) noexcept {
-    return timeout.count() < 0 ? 0 : static_cast<std::uint64_t>(timeout.count());
+// A timeout in the past is 0, and one beyond a year is a year.
+template <class Rep, class Period>
+constexpr std::uint64_t timeout_ns(std::chrono::duration<Rep, Period> timeout) noexcept {
+    constexpr double YEAR_NS = 365 * 86'400 * 1e9;
+    const double asked_ns = std::chrono::duration<double, std::nano>(timeout).count();
+    return asked_ns > 0 ? static_cast<std::uint64_t>(asked_ns < YEAR_NS ? asked_ns : YEAR_NS) : 0;
 }
 
 // A number that can be compared with, added to and taken from only numbers of its own type.
@@ -135,6 +138,8 @@ enum class TimeInForce : std::uint8_t {
     gtc = GAVEL_TIME_IN_FORCE_GTC,
     ioc = GAVEL_TIME_IN_FORCE_IOC,
     fok = GAVEL_TIME_IN_FORCE_FOK,
+    // In a replace, this keeps the order's expiry. A new order gets it by Order::expire_time.
+    gtd = GAVEL_TIME_IN_FORCE_GTD,
 };
 
 enum class Subscription : std::uint8_t {
@@ -174,6 +179,12 @@ struct Request {
     Raw raw{};
 
 protected:
+    // A copy of a request with one field changed. A reference could outlive a chain of calls.
+    template <class Self, class Field, class Value>
+    static constexpr Self with(Self request, Field Raw::*field, Value value) noexcept {
+        request.raw.*field = static_cast<Field>(value);
+        return request;
+    }
     constexpr void change(std::uint64_t cl_ord_id, OrderRef order) noexcept {
         raw.cl_ord_id = cl_ord_id;
         raw.orig_cl_ord_id = order.cl_ord_id;
@@ -185,7 +196,7 @@ protected:
 
 }  // namespace detail
 
-// A new order, good for the day unless it says otherwise.
+// A new order, good for the day unless it says otherwise. Each option returns a changed copy.
 class Order : public detail::Request<gavel_order> {
 public:
     static constexpr Order limit(std::uint64_t id, Symbol symbol, Side side, Qty qty,
@@ -216,32 +227,47 @@ public:
         return order;
     }
 
-    constexpr Order &time_in_force(TimeInForce value) noexcept {
-        return set(raw.time_in_force, static_cast<std::uint8_t>(value));
+    [[nodiscard]] constexpr Order time_in_force(TimeInForce value) const noexcept {
+        return with(*this, &gavel_order::time_in_force, static_cast<std::uint8_t>(value));
     }
     // Good till this time, in nanoseconds since 1970 (UTC).
-    constexpr Order &expire_time(std::uint64_t time_ns) noexcept {
-        raw.time_in_force = GAVEL_TIME_IN_FORCE_GTD;
-        return set(raw.expire_time_ns, time_ns);
+    [[nodiscard]] constexpr Order expire_time(std::uint64_t time_ns) const noexcept {
+        return with(time_in_force(TimeInForce::gtd), &gavel_order::expire_time_ns, time_ns);
     }
-    constexpr Order &account(std::uint32_t value) noexcept { return set(raw.account, value); }
-    constexpr Order &min_qty(Qty value) noexcept { return set(raw.min_qty, value.units()); }
-    constexpr Order &display_qty(Qty value) noexcept { return set(raw.display_qty, value.units()); }
-    constexpr Order &cash_order_qty(std::uint64_t amount) noexcept {
-        return set(raw.cash_order_qty, amount);
+    [[nodiscard]] constexpr Order account(std::uint32_t value) const noexcept {
+        return with(*this, &gavel_order::account, value);
+    }
+    [[nodiscard]] constexpr Order min_qty(Qty value) const noexcept {
+        return with(*this, &gavel_order::min_qty, value.units());
+    }
+    [[nodiscard]] constexpr Order display_qty(Qty value) const noexcept {
+        return with(*this, &gavel_order::display_qty, value.units());
+    }
+    [[nodiscard]] constexpr Order cash_order_qty(std::uint64_t amount) const noexcept {
+        return with(*this, &gavel_order::cash_order_qty, amount);
     }
     // Takes a GAVEL_STP_ code.
-    constexpr Order &self_trade(std::uint8_t instruction) noexcept {
-        return set(raw.stp, instruction);
+    [[nodiscard]] constexpr Order self_trade(std::uint8_t instruction) const noexcept {
+        return with(*this, &gavel_order::stp, instruction);
     }
-    constexpr Order &stp_id(std::uint64_t value) noexcept { return set(raw.stp_id, value); }
-    constexpr Order &post_only() noexcept { return instruct(GAVEL_EXEC_INST_POST_ONLY); }
-    constexpr Order &post_only_slide() noexcept {
+    [[nodiscard]] constexpr Order stp_id(std::uint64_t value) const noexcept {
+        return with(*this, &gavel_order::stp_id, value);
+    }
+    [[nodiscard]] constexpr Order post_only() const noexcept {
+        return instruct(GAVEL_EXEC_INST_POST_ONLY);
+    }
+    [[nodiscard]] constexpr Order post_only_slide() const noexcept {
         return instruct(GAVEL_EXEC_INST_POST_ONLY_SLIDE);
     }
-    constexpr Order &all_or_none() noexcept { return instruct(GAVEL_EXEC_INST_ALL_OR_NONE); }
-    constexpr Order &at_open() noexcept { return instruct(GAVEL_EXEC_INST_AT_OPEN); }
-    constexpr Order &at_close() noexcept { return instruct(GAVEL_EXEC_INST_AT_CLOSE); }
+    [[nodiscard]] constexpr Order all_or_none() const noexcept {
+        return instruct(GAVEL_EXEC_INST_ALL_OR_NONE);
+    }
+    [[nodiscard]] constexpr Order at_open() const noexcept {
+        return instruct(GAVEL_EXEC_INST_AT_OPEN);
+    }
+    [[nodiscard]] constexpr Order at_close() const noexcept {
+        return instruct(GAVEL_EXEC_INST_AT_CLOSE);
+    }
 
 private:
     constexpr Order(std::uint8_t ord_type, std::uint64_t id, Symbol symbol, Side side,
@@ -253,13 +279,8 @@ private:
         raw.side = static_cast<std::uint8_t>(side);
         raw.qty = qty.units();
     }
-    template <class Field>
-    constexpr Order &set(Field &field, Field value) noexcept {
-        field = value;
-        return *this;
-    }
-    constexpr Order &instruct(std::uint32_t bit) noexcept {
-        return set(raw.exec_inst, raw.exec_inst | bit);
+    [[nodiscard]] constexpr Order instruct(std::uint32_t bit) const noexcept {
+        return with(*this, &gavel_order::exec_inst, raw.exec_inst | bit);
     }
 };
 
@@ -277,14 +298,12 @@ struct Replace : detail::Request<gavel_replace> {
         raw.price = price.units();
         raw.time_in_force = static_cast<std::uint8_t>(time_in_force);
     }
-    constexpr Replace &stop_px(Price value) noexcept {
-        raw.stop_px = value.units();
-        raw.has_stop_px = 1;
-        return *this;
+    [[nodiscard]] constexpr Replace stop_px(Price value) const noexcept {
+        const Replace marked = with(*this, &gavel_replace::has_stop_px, 1);
+        return with(marked, &gavel_replace::stop_px, value.units());
     }
-    constexpr Replace &requeue() noexcept {
-        raw.exec_inst = GAVEL_EXEC_INST_REQUEUE;
-        return *this;
+    [[nodiscard]] constexpr Replace requeue() const noexcept {
+        return with(*this, &gavel_replace::exec_inst, GAVEL_EXEC_INST_REQUEUE);
     }
 };
 
@@ -305,30 +324,25 @@ struct StatusRequest : detail::Request<gavel_status_request> {
     }
 };
 
-// All orders. Each method narrows the choice.
+// All orders. Each method returns a narrower copy.
 struct Selection : detail::Request<gavel_selection> {
     constexpr explicit Selection(std::uint64_t request_id) noexcept { raw.request_id = request_id; }
-    constexpr Selection &symbol(Symbol value) noexcept {
-        raw.symbol = value.id;
-        raw.has_symbol = 1;
-        return *this;
+    [[nodiscard]] constexpr Selection symbol(Symbol value) const noexcept {
+        const Selection marked = with(*this, &gavel_selection::has_symbol, 1);
+        return with(marked, &gavel_selection::symbol, value.id);
     }
-    constexpr Selection &side(Side value) noexcept {
-        raw.side = static_cast<std::uint8_t>(value);
-        return *this;
+    [[nodiscard]] constexpr Selection side(Side value) const noexcept {
+        return with(*this, &gavel_selection::side, static_cast<std::uint8_t>(value));
     }
-    constexpr Selection &account(std::uint32_t value) noexcept {
-        raw.account = value;
-        return *this;
+    [[nodiscard]] constexpr Selection account(std::uint32_t value) const noexcept {
+        return with(*this, &gavel_selection::account, value);
     }
     // The id 0 selects no order, and not all.
-    constexpr Selection &order_id(std::uint64_t id) noexcept {
-        raw.order_id = id == 0 ? UINT64_MAX : id;
-        return *this;
+    [[nodiscard]] constexpr Selection order_id(std::uint64_t id) const noexcept {
+        return with(*this, &gavel_selection::order_id, id == 0 ? UINT64_MAX : id);
     }
-    constexpr Selection &cl_ord_id(std::uint64_t id) noexcept {
-        raw.cl_ord_id = id == 0 ? UINT64_MAX : id;
-        return *this;
+    [[nodiscard]] constexpr Selection cl_ord_id(std::uint64_t id) const noexcept {
+        return with(*this, &gavel_selection::cl_ord_id, id == 0 ? UINT64_MAX : id);
     }
 };
 
@@ -601,7 +615,8 @@ public:
     }
 
     void flush() { detail::check(gavel_client_flush(get())); }
-    void wait(std::chrono::nanoseconds timeout) {
+    template <class Rep, class Period>
+    void wait(std::chrono::duration<Rep, Period> timeout) {
         detail::check(gavel_client_wait(get(), detail::timeout_ns(timeout)));
     }
     int descriptor() const {
@@ -674,7 +689,8 @@ public:
         return FeedEvent(event);
     }
 
-    void wait(std::chrono::nanoseconds timeout) {
+    template <class Rep, class Period>
+    void wait(std::chrono::duration<Rep, Period> timeout) {
         detail::check(gavel_feed_wait(get(), detail::timeout_ns(timeout)));
     }
     int descriptor() const {

@@ -4,7 +4,10 @@ use crate::config::gavel_config;
 use crate::event::{GAVEL_EVENT_FINISHED, gavel_event};
 use crate::event_conversion::Current;
 use crate::pointers::{self, Text, Versioned, required};
-use crate::status::{GAVEL_ERROR_STATE, Handle, ended, fail, gavel_status, guard, system, with};
+use crate::status::{
+    GAVEL_ERROR_STATE, GAVEL_ERROR_UNANSWERED, Handle, ended, fail, gavel_status, guard, system,
+    with,
+};
 use ::gavel_client::{Checkpoint, Client};
 use gavel_types::SessionUuid;
 use std::ffi::{c_char, c_int};
@@ -19,6 +22,8 @@ pub struct gavel_client {
     current: Box<Current>,
     /// The venue has confirmed the end of the flow, and the program was not told yet.
     is_finishing: bool,
+    /// The process that has opened the client. A child of `fork` shares its socket.
+    process: u32,
     is_poisoned: bool,
 }
 
@@ -85,6 +90,7 @@ pub unsafe extern "C" fn gavel_client_open(
             session,
             current,
             is_finishing: false,
+            process: std::process::id(),
             is_poisoned: false,
         }));
         Ok(())
@@ -92,14 +98,19 @@ pub unsafe extern "C" fn gavel_client_open(
 }
 
 /// Waits up to a second for outstanding answers and up to another for the logout, drops all
-/// events, and frees the client whatever the status is. Null is allowed.
+/// events, and frees the client whatever the status is. Null is allowed. In a child of fork it only
+/// frees the client, so that the parent keeps its session.
 #[unsafe(no_mangle)]
 pub extern "C" fn gavel_client_close(client: Option<Box<gavel_client>>) -> gavel_status {
     guard(|| {
-        if let Some(handle) = client.filter(|handle| !handle.is_poisoned) {
-            handle.client.close();
+        let own = client.filter(|it| !it.is_poisoned && it.process == std::process::id());
+        match own.map_or(0, |handle| handle.client.close_and_count()) {
+            0 => Ok(()),
+            count => Err(fail(
+                GAVEL_ERROR_UNANSWERED,
+                format_args!("the client is closed, and has no answer to {count} of its requests"),
+            )),
         }
-        Ok(())
     })
 }
 

@@ -166,10 +166,14 @@ pub const GAVEL_CANCEL_REASON_FILL_OR_KILL: u8 = 7;
 pub const GAVEL_CANCEL_REASON_NO_LIQUIDITY: u8 = 8;
 /// The order's next trade would have been outside the price band.
 pub const GAVEL_CANCEL_REASON_PRICE_BAND: u8 = 9;
-/// A kill switch.
+/// A kill switch, an operator's cancel, or a bust that has taken the order's funds.
 pub const GAVEL_CANCEL_REASON_KILLED: u8 = 10;
 /// A triggered stop order could not rest because the book was full.
 pub const GAVEL_CANCEL_REASON_BOOK_FULL: u8 = 11;
+/// The order's account can pay for no more of it.
+pub const GAVEL_CANCEL_REASON_INSUFFICIENT_FUNDS: u8 = 112;
+/// The instrument was split.
+pub const GAVEL_CANCEL_REASON_CORPORATE_ACTION: u8 = 113;
 
 /// No other reason applies.
 pub const GAVEL_BUSINESS_REJECT_OTHER: u8 = 0;

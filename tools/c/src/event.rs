@@ -1,5 +1,6 @@
 //! The events of a client, as a C program reads them.
 
+use crate::codes::{GAVEL_CANCEL_REASON_CORPORATE_ACTION, GAVEL_CANCEL_REASON_INSUFFICIENT_FUNDS};
 use crate::decimal::{gavel_money, gavel_price, gavel_qty};
 use crate::pointers::print;
 use crate::status::{gavel_status, guard, null};
@@ -527,7 +528,12 @@ pub unsafe extern "C" fn gavel_event_reason(
         }
         match event.kind {
             GAVEL_EVENT_REJECTED => name!(execution, OrderRejectReason),
-            GAVEL_EVENT_CANCELED => name!(execution, CancelReason),
+            // SAFETY: the event's kind says that this member is set.
+            GAVEL_EVENT_CANCELED => match unsafe { event.body.execution.reason } {
+                GAVEL_CANCEL_REASON_INSUFFICIENT_FUNDS => show(&format_args!("InsufficientFunds")),
+                GAVEL_CANCEL_REASON_CORPORATE_ACTION => show(&format_args!("CorporateAction")),
+                _ => name!(execution, CancelReason),
+            },
             GAVEL_EVENT_CANCEL_REJECT => name!(cancel_reject, CancelRejectReason),
             GAVEL_EVENT_BUSINESS_REJECT => name!(business_reject, BusinessRejectReason),
             GAVEL_EVENT_MASS_CANCEL => name!(mass_cancel, MassActionRejectReason),

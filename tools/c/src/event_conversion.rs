@@ -6,8 +6,8 @@ use crate::event::*;
 use crate::pointers::Text;
 use gavel_client::{Depth, Event, Notice, NoticeBody, Report, SequencedBody, Update};
 use gavel_types::{
-    Asset, ExecId, Fees, InstrumentNotice, MassActionResponse, OpenOrder, OrderState, PartyLimits,
-    PastFill, Product, SecurityMark, Settlement, TICK_ROWS_MAX,
+    Asset, ExecCanceled, ExecId, Fees, InstrumentNotice, MassActionResponse, OpenOrder, OrderState,
+    PartyLimits, PastFill, Product, SecurityMark, Settlement, TICK_ROWS_MAX,
 };
 
 /// The most levels of a depth snapshot: 64 on each side.
@@ -106,7 +106,9 @@ impl Current {
             }
             SequencedBody::Canceled(it) => {
                 let request_cl_ord_id = it.request_cl_ord_id.0;
-                body.execution = gavel_execution { request_cl_ord_id, ..of(&it.order, it.exec_id) };
+                let reason = cancel_reason(it);
+                body.execution =
+                    gavel_execution { request_cl_ord_id, reason, ..of(&it.order, it.exec_id) };
                 GAVEL_EVENT_CANCELED
             }
             SequencedBody::Replaced(it) => {
@@ -330,6 +332,15 @@ impl Current {
             Event::Finished { .. } => GAVEL_EVENT_FINISHED,
             Event::Report(_) => unreachable!("a report comes as an update of its own"),
         }
+    }
+}
+
+#[inline(always)]
+fn cancel_reason(report: &ExecCanceled) -> u8 {
+    match report.order.reserved {
+        ExecCanceled::LACK_OF_FUNDS => crate::codes::GAVEL_CANCEL_REASON_INSUFFICIENT_FUNDS,
+        ExecCanceled::SPLIT => crate::codes::GAVEL_CANCEL_REASON_CORPORATE_ACTION,
+        _ => report.order.detail,
     }
 }
 

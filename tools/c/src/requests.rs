@@ -85,7 +85,7 @@ pub struct gavel_replace {
     /// The new trigger of a stop order. It counts if it is not 0, or if has_stop_px is set.
     pub stop_px: gavel_price,
     pub side: u8,
-    /// Default: day.
+    /// A GAVEL_TIME_IN_FORCE_ code, which is required: the order has it from then on.
     pub time_in_force: u8,
     /// GAVEL_EXEC_INST_REQUEUE or 0.
     pub exec_inst: u8,
@@ -382,7 +382,8 @@ impl gavel_replace {
             qty: Qty(self.qty),
             symbol: SymbolId(self.symbol),
             side: side(self.side)?,
-            time_in_force: time_in_force(self.time_in_force)?,
+            time_in_force: TimeInForce::from_code(self.time_in_force)
+                .ok_or_else(|| invalid("time_in_force", self.time_in_force))?,
             exec_inst: self.exec_inst,
             reserved: 0,
             stop_px: if self.has_stop_px == 0 { stop_px } else { stop_px.explicit() },

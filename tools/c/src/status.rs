@@ -27,7 +27,7 @@ pub const GAVEL_ERROR_HALTED: gavel_status = -4;
 pub const GAVEL_ERROR_STATE: gavel_status = -5;
 /// The venue has refused or forgotten the session, or the feed cannot be followed. Close it.
 pub const GAVEL_ERROR_FATAL: gavel_status = -6;
-/// No session could be established for give_up_after_ms.
+/// No session could be established for give_up_after_ms. The client sends nothing more.
 pub const GAVEL_ERROR_GAVE_UP: gavel_status = -7;
 /// A name cannot be resolved, a key file cannot be read, or the system has refused a resource.
 pub const GAVEL_ERROR_SYSTEM: gavel_status = -8;
@@ -35,6 +35,8 @@ pub const GAVEL_ERROR_SYSTEM: gavel_status = -8;
 pub const GAVEL_ERROR_LIBRARY_TOO_OLD: gavel_status = -9;
 /// A bug in the library. The handle returns this status from now on, and can only be closed.
 pub const GAVEL_ERROR_INTERNAL: gavel_status = -10;
+/// The client was closed before all requests were answered. The venue may lack those.
+pub const GAVEL_ERROR_UNANSWERED: gavel_status = -11;
 
 /// The size of an error's text, with its terminating zero. A longer text is cut.
 const ERROR_BYTES: usize = 512;

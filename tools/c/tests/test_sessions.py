@@ -61,7 +61,7 @@ def session(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return builds.build(PROGRAMS / "session.cpp", folder, *builds.SANITIZERS)
 
 
-@pytest.mark.parametrize("scenario", ["changes", "kinds", "resume", "finish", "threads"])
+@pytest.mark.parametrize("scenario", ["changes", "kinds", "resume", "finish", "threads", "hosts"])
 def test_requests_get_their_events(tmp_path: Path, session: Path, scenario: str) -> None:
     with venues.node(tmp_path) as address:
         run(session, scenario, address)
@@ -100,6 +100,28 @@ def test_a_rollback_names_the_lost_order(tmp_path: Path, session: Path) -> None:
                 shutil.copytree(source, target)
                 node.enter_context(venues.node(tmp_path, listen=address))
                 client.go_on()
+
+
+def test_what_is_queued_when_a_client_ends_is_reported_and_never_sent(
+    tmp_path: Path, session: Path
+) -> None:
+    with ExitStack() as node:
+        address = node.enter_context(venues.node(tmp_path))
+        with child(session, "outage", address) as client:
+            client.hear()
+            node.close()
+            client.go_on()
+            client.hear()
+            node.enter_context(venues.node(tmp_path, listen=address))
+            client.go_on()
+
+
+def test_a_split_is_named_as_the_cause_of_a_cancel(tmp_path: Path, session: Path) -> None:
+    with venues.node(tmp_path) as address, child(session, "split", address) as client:
+        client.hear()
+        words = "venue instrument split 1 2:1 --cancel-orders --admin"
+        venues.run("gavel", *words.split(), tmp_path / "data")
+        client.go_on()
 
 
 def test_the_rule_memory_needs_the_programs_word(tmp_path: Path, session: Path) -> None:

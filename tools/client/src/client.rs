@@ -70,6 +70,10 @@ pub struct Client {
     input_used: usize,
     /// True if the last poll may have left bytes unread.
     more: bool,
+    /// A socket has become ready since the last poll. Its readiness is signalled only once.
+    is_due: bool,
+    /// The error with which [`Client::next_update`] has given the session up for good.
+    gave_up: Option<ClientError>,
     /// Most socket reads in the next poll.
     reads_max: usize,
     /// `None` unless the program takes updates.
@@ -121,6 +125,8 @@ impl Client {
             input: vec![0; IN_BYTES].into(),
             input_used: 0,
             more: false,
+            is_due: false,
+            gave_up: None,
             reads_max: READS_MAX,
             updates: None,
             config,
@@ -263,7 +269,13 @@ impl Client {
             count += 1;
             sink(event);
         };
+        self.is_due = false;
         match &self.link {
+            Link::Waiting { .. } if self.route.address().is_none() => {
+                // The time to give up counts from the first attempt.
+                self.lost = Instant::now();
+                self.dial(&mut counted);
+            }
             Link::Waiting { until } if Instant::now() >= *until => self.dial(&mut counted),
             Link::Waiting { .. } | Link::Halted => {}
             Link::Connecting { .. } => self.check_dialled(&mut counted),
@@ -277,7 +289,7 @@ impl Client {
 
     fn verdict(&self) -> Result<(), ClientError> {
         match self.session.over() {
-            Some(DisconnectReason::Closed) => return Ok(()),
+            Some(DisconnectReason::Closed) => return self.gave_up.map_or(Ok(()), Err),
             Some(reason) => return Err(ClientError::Fatal(reason)),
             None => {}
         }
@@ -334,7 +346,14 @@ impl Client {
 
     /// Waits up to a second for outstanding answers, drops them, and closes the connection cleanly.
     /// To be sure that every message is applied, first poll until [`Client::in_flight`] is 0.
-    pub fn close(mut self) {
+    pub fn close(self) {
+        let _ = self.close_and_count();
+    }
+
+    /// As [`Client::close`]. Returns the number of messages without an answer, which the engine may
+    /// or may not have applied.
+    #[must_use]
+    pub fn close_and_count(mut self) -> usize {
         let is_settled = |it: &Self| it.in_flight() == 0 || it.session.is_rolled_back();
         if !is_settled(&self) {
             // A session that has failed cannot send anything, and is closed all the same.
@@ -350,10 +369,11 @@ impl Client {
                     closed |= matches!(event, Event::Disconnected(_));
                 };
                 if self.poll(&mut sink).is_err() || self.wait(Duration::from_millis(10)).is_err() {
-                    return;
+                    break;
                 }
             }
         }
+        self.in_flight()
     }
 
     fn now(&self) -> Now {

@@ -165,6 +165,8 @@ impl Initiator {
             Some(Checkpoint { next_seq, last }) => (next_seq, last),
             None => (SeqNo(1), LastReport::default()),
         };
+        assert!(config.in_flight_max >= 1, "at least one message may be under way");
+        let queued_max = config.in_flight_max + submit::SPARE_MASS_CANCELS;
         Self {
             state: State::Offline,
             finish: Finish::No,
@@ -179,10 +181,10 @@ impl Initiator {
             withdrawal: Withdrawal { if_cancelled: true, age_max: None },
             order_ids: OrderIds::new(),
             receive_times: None,
-            history: History::new(config.acknowledged_max, config.in_flight_max),
+            history: History::new(config.acknowledged_max, queued_max),
             surviving: LastReport::default(),
             standing: Standing::Unknown { next, negotiate: config.resume.is_none() },
-            pending: Pending::new(config.in_flight_max),
+            pending: Pending::new(queued_max),
             inflow: Inflow::new(last, config.retransmit_max, config.early_bytes),
             hearsay: Hearsay::default(),
             out: Vec::with_capacity(OUT_BYTES),
@@ -226,8 +228,8 @@ impl Initiator {
     /// The number of messages that can be submitted now.
     #[must_use]
     pub fn room(&self) -> usize {
-        if self.standing == Standing::Known {
-            self.config.in_flight_max - self.pending.len()
+        if self.standing == Standing::Known && self.finish == Finish::No {
+            self.config.in_flight_max.saturating_sub(self.pending.len())
         } else {
             0
         }

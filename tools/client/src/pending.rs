@@ -4,7 +4,7 @@
 //! released.
 //! Invariants: numbers are consecutive; what was sent is a prefix; only the oldest is ever
 //! released.
-//! Limits: `in_flight_max` slots of [`SLOT_BYTES`], taken at construction.
+//! Limits: a fixed number of slots of [`SLOT_BYTES`], taken at construction.
 //! Not here: which report is an answer (answer.rs), when to send.
 
 use crate::answer::{Answer, Request};
@@ -44,9 +44,8 @@ pub(crate) struct Pending {
 }
 
 impl Pending {
-    pub(crate) fn new(in_flight_max: usize) -> Self {
-        assert!(in_flight_max >= 1, "at least one message may be under way");
-        Self { slots: vec![EMPTY; in_flight_max].into(), first: SeqNo(1), len: 0, sent: 0 }
+    pub(crate) fn new(slots: usize) -> Self {
+        Self { slots: vec![EMPTY; slots].into(), first: SeqNo(1), len: 0, sent: 0 }
     }
 
     /// The oldest number that is not acknowledged.

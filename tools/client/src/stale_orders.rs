@@ -11,8 +11,8 @@
 use crate::order_ids::OrderIds;
 use crate::pending::Pending;
 use gavel_types::{
-    Account, ClOrdId, MassAction, MassActionScope, Nanos, NewOrder, OrdType, OrderId, Price,
-    ReplaceOrder, Side, SymbolId, TimeInForce,
+    Account, CancelOrder, ClOrdId, MassAction, MassActionScope, Nanos, NewOrder, OrdType, OrderId,
+    Price, ReplaceOrder, Side, SymbolId, TimeInForce,
 };
 use gavel_wire::client::{Application, ClientMessage};
 use std::collections::{HashMap, HashSet};
@@ -27,8 +27,56 @@ pub(crate) struct Withdrawal {
     pub(crate) age_max: Option<Duration>,
 }
 
-/// A ClOrdID with its order's instrument and side.
-type Name = (ClOrdId, SymbolId, u8);
+/// One order, however a message names it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Order {
+    Id(OrderId),
+    /// The new order at this place of the queue.
+    Queued(usize),
+    /// An order whose OrderID is not known, by the first ClOrdID under which the queue has it.
+    Named(ClOrdId),
+}
+
+/// The order that each ClOrdID stands for, at some place of the queue.
+struct Names<'a> {
+    given: HashMap<ClOrdId, Order>,
+    order_ids: &'a OrderIds,
+}
+
+impl Names<'_> {
+    /// The order that has this OrderID, and the one that has this ClOrdID. An id of 0 names none.
+    fn find(&self, id: OrderId, name: ClOrdId) -> [Option<Order>; 2] {
+        let earlier = || self.order_ids.find(name).map_or(Order::Named(name), Order::Id);
+        let named = || self.given.get(&name).copied().unwrap_or_else(earlier);
+        [(id != OrderId(0)).then_some(Order::Id(id)), (name != ClOrdId(0)).then(named)]
+    }
+
+    /// Takes the next message of the queue, and returns the orders that it names.
+    fn follow(&mut self, place: usize, message: &ClientMessage) -> [Option<Order>; 2] {
+        let (orders, new_name) = match message {
+            ClientMessage::Application(Application::NewOrder(it)) => {
+                ([None, Some(Order::Queued(place))], Some(it.cl_ord_id))
+            }
+            ClientMessage::Application(Application::Replace(it)) => {
+                (self.find(it.order_id, it.orig_cl_ord_id), Some(it.cl_ord_id))
+            }
+            ClientMessage::Application(Application::Cancel(it)) => {
+                let is_by_name = it.order_id == CancelOrder::PRESENT_ID_ONLY;
+                let id = if is_by_name { OrderId(0) } else { it.order_id };
+                (self.find(id, it.orig_cl_ord_id), None)
+            }
+            ClientMessage::FirmCancel(it) => (self.find(it.order_id, it.cl_ord_id), None),
+            _ => ([None; 2], None),
+        };
+        // No OrderID is that of an order which is still queued.
+        let orders = match orders {
+            [Some(by_id), Some(Order::Queued(_) | Order::Id(_))] => [Some(by_id), None],
+            both => both,
+        };
+        self.given.extend(new_name.zip(orders[0].or(orders[1])));
+        orders
+    }
+}
 
 /// An instrument or all, and a side's code or 0 for both.
 type Scope = (Option<SymbolId>, u8);
@@ -36,82 +84,63 @@ type Scope = (Option<SymbolId>, u8);
 /// What the messages after some place in the queue cancel.
 #[derive(Default)]
 struct Cancelled {
-    /// What the cancels without an OrderID name.
-    by_name: HashSet<Name>,
-    by_id: HashSet<OrderId>,
-    /// What the cancels with an OrderID name besides; the ClOrdID may be 0.
-    beside_id: HashSet<Name>,
+    /// The accounts that cancels name, 0 for all, by their order and scope. A mass cancel has no
+    /// order.
+    accounts: HashMap<(Option<Order>, Scope), HashSet<Account>>,
+    /// The scopes of the cancels that have only an OrderID.
+    by_id_alone: HashSet<Scope>,
     /// The ClOrdIDs that a firm's cancels name.
     by_name_in_firm: HashSet<ClOrdId>,
-    /// The accounts that mass cancels name, 0 for all. The ClOrdID is 0 unless they name one.
-    in_mass: HashMap<(ClOrdId, Scope), HashSet<Account>>,
 }
 
 impl Cancelled {
-    fn note(&mut self, message: &ClientMessage) {
-        match message {
+    fn note(&mut self, message: &ClientMessage, orders: [Option<Order>; 2]) {
+        let (scope, account) = match message {
             ClientMessage::Application(Application::Cancel(it)) => {
-                let name = (it.orig_cl_ord_id, it.symbol, it.side.code());
-                if it.order_id == OrderId(0) {
-                    self.by_name.insert(name);
-                } else {
-                    self.by_id.insert(it.order_id);
-                    self.beside_id.insert(name);
-                }
+                let scope = (Some(it.symbol), it.side.code());
+                self.by_id_alone.extend((it.orig_cl_ord_id == ClOrdId(0)).then_some(scope));
+                (scope, Account(0))
             }
-            ClientMessage::Application(Application::MassAction(it)) => {
-                self.note_mass(ClOrdId(0), it);
-            }
-            ClientMessage::FirmCancel(it) if it.order_id != OrderId(0) => {
-                self.by_id.insert(it.order_id);
-            }
+            ClientMessage::Application(Application::MassAction(it)) => (scope_of(it), it.account),
             ClientMessage::FirmCancel(it) => {
-                self.by_name_in_firm.insert(it.cl_ord_id);
-                self.note_mass(it.cl_ord_id, &it.mass_action());
+                self.by_name_in_firm.extend((it.order_id == OrderId(0)).then_some(it.cl_ord_id));
+                (scope_of(&it.mass_action()), it.account)
             }
-            _ => {}
+            _ => return,
+        };
+        for order in orders.into_iter().filter(|it| it.is_some() || orders == [None; 2]) {
+            self.accounts.entry((order, scope)).or_default().insert(account);
         }
     }
 
-    fn note_mass(&mut self, name: ClOrdId, asked: &MassAction) {
-        let symbol = (asked.scope == MassActionScope::Security).then_some(asked.symbol);
-        self.in_mass.entry((name, (symbol, asked.side))).or_default().insert(asked.account);
-    }
-
-    /// True if a mass cancel may reach such an order. The client does not know which account the
-    /// venue gives an order that names none, so that order may be in any.
-    fn in_mass(&self, name: ClOrdId, (symbol, side): (SymbolId, Side), account: Account) -> bool {
+    /// True if a cancel of this order, or without one a mass cancel, may reach these terms. The
+    /// client does not know which account the venue gives an order that names none, so that order
+    /// may be in any.
+    fn has(&self, order: Option<Order>, (symbol, side): (SymbolId, Side), of: Account) -> bool {
         let scopes = [None, Some(symbol)].into_iter().flat_map(|it| [(it, 0), (it, side.code())]);
-        scopes.filter_map(|scope| self.in_mass.get(&(name, scope))).any(|accounts| {
-            account == Account(0) || accounts.contains(&Account(0)) || accounts.contains(&account)
+        scopes.filter_map(|scope| self.accounts.get(&(order, scope))).any(|accounts| {
+            of == Account(0) || accounts.contains(&Account(0)) || accounts.contains(&of)
         })
     }
 
-    /// True if the order is cancelled. Earlier orders with its ClOrdID are not.
-    fn takes_order(&mut self, order: &NewOrder) -> bool {
+    fn takes_order(&self, place: usize, order: &NewOrder) -> bool {
         let terms = (order.symbol, order.side);
-        self.by_name.remove(&(order.cl_ord_id, order.symbol, order.side.code()))
-            || self.in_mass(order.cl_ord_id, terms, order.account)
-            || self.in_mass(ClOrdId(0), terms, order.account) && !is_immediate(order)
+        self.has(Some(Order::Queued(place)), terms, order.account)
+            || self.has(None, terms, order.account) && !is_immediate(order)
     }
 
-    /// True if the order that this replace changes is cancelled, or may be. `id` is that order's
-    /// OrderID, or 0 if it is not known.
-    fn takes_replace(&mut self, replace: &ReplaceOrder, id: OrderId) -> bool {
-        let name = |id| (id, replace.symbol, replace.side.code());
-        let orig = name(replace.orig_cl_ord_id);
-        let is_named = self.by_name.contains(&name(replace.cl_ord_id));
-        if is_named && replace.order_id == OrderId(0) {
-            self.by_name.insert(orig);
-        }
-        let is_named_as_before = self.by_name.contains(&orig) || self.beside_id.contains(&orig);
-        let may_have_the_id = id == OrderId(0) && self.beside_id.contains(&name(ClOrdId(0)));
-        is_named
-            || self.by_id.contains(&id)
-            || replace.orig_cl_ord_id != ClOrdId(0) && is_named_as_before
-            || may_have_the_id
-            || self.in_mass(ClOrdId(0), (replace.symbol, replace.side), Account(0))
+    /// True if the order that this replace changes is cancelled, or may be.
+    fn takes_replace(&self, replace: &ReplaceOrder, orders: [Option<Order>; 2]) -> bool {
+        let terms = (replace.symbol, replace.side);
+        let may_have_the_id = matches!(orders, [None, Some(Order::Named(_))])
+            && self.by_id_alone.contains(&(Some(replace.symbol), replace.side.code()));
+        may_have_the_id
+            || orders.into_iter().chain([None]).any(|order| self.has(order, terms, Account(0)))
     }
+}
+
+fn scope_of(asked: &MassAction) -> Scope {
+    ((asked.scope == MassActionScope::Security).then_some(asked.symbol), asked.side)
 }
 
 /// True if the order ends before any later request is handled, so that no mass cancel means it.
@@ -125,8 +154,8 @@ impl Withdrawal {
     /// Withdraws messages, of which the engine must have none.
     pub(crate) fn apply(self, pending: &mut Pending, order_ids: &OrderIds, now: Nanos) {
         let places = self.choose(pending, order_ids, now);
-        // The ClOrdIDs of withdrawn replaces, each with the ids by which the engine knows its
-        // order.
+        // The ClOrdIDs that withdrawn messages were to give out, each with the ids by which a later
+        // request must name that order.
         let mut renamed = HashMap::new();
         for place in (0..pending.len()).filter(|_| !places.is_empty()) {
             let Some((ClientMessage::Application(mut message), _)) = pending.message(place) else {
@@ -138,7 +167,15 @@ impl Withdrawal {
             let is_withdrawn = places.contains(&place);
             match message {
                 Application::Replace(it) if is_withdrawn => {
-                    renamed.insert(it.cl_ord_id, (it.orig_cl_ord_id, it.order_id));
+                    let is_of_withdrawn = it.order_id == OrderId(0)
+                        && renamed.get(&it.orig_cl_ord_id)
+                            == Some(&(it.orig_cl_ord_id, CancelOrder::PRESENT_ID_ONLY));
+                    let id =
+                        if is_of_withdrawn { CancelOrder::PRESENT_ID_ONLY } else { it.order_id };
+                    renamed.insert(it.cl_ord_id, (it.orig_cl_ord_id, id));
+                }
+                Application::NewOrder(it) if is_withdrawn => {
+                    renamed.insert(it.cl_ord_id, (it.cl_ord_id, CancelOrder::PRESENT_ID_ONLY));
                 }
                 Application::Replace(ReplaceOrder { cl_ord_id, .. })
                 | Application::NewOrder(NewOrder { cl_ord_id, .. }) => {
@@ -154,30 +191,17 @@ impl Withdrawal {
 
     /// The places of the messages to withdraw.
     fn choose(self, pending: &Pending, order_ids: &OrderIds, now: Nanos) -> HashSet<usize> {
-        let messages = (0..pending.len()).filter_map(|at| Some((at, pending.message(at)?)));
-        let mut first_replaces = HashMap::new();
-        let mut new_names = HashSet::new();
-        for (place, (message, _)) in messages.clone() {
-            match message {
-                ClientMessage::Application(Application::Replace(it)) => {
-                    first_replaces.entry(it.orig_cl_ord_id).or_insert(place);
-                    new_names.insert(it.cl_ord_id);
-                }
-                ClientMessage::Application(Application::NewOrder(it)) => {
-                    new_names.insert(it.cl_ord_id);
-                }
-                _ => {}
-            }
-        }
-        let id_of = |name| order_ids.find(name).filter(|_| !new_names.contains(&name));
+        let mut names = Names { given: HashMap::new(), order_ids };
+        let messages = (0..pending.len()).filter_map(|place| {
+            let (message, queued) = pending.message(place)?;
+            Some((place, message, queued, names.follow(place, &message)))
+        });
         let mut cancelled = Cancelled::default();
         let mut places = HashSet::new();
-        for (place, (message, queued)) in messages.rev() {
+        for (place, message, queued, orders) in Vec::from_iter(messages).into_iter().rev() {
             let is_cancelled = match message {
                 ClientMessage::Application(Application::NewOrder(it)) => {
-                    // Without this order, its cancel would find the one that had its ClOrdID.
-                    let reuses_id = first_replaces.get(&it.cl_ord_id).is_some_and(|at| *at < place);
-                    cancelled.takes_order(&it) && !reuses_id
+                    cancelled.takes_order(place, &it)
                 }
                 // A firm's cancel cannot be redirected: other sessions may use the earlier ClOrdID.
                 ClientMessage::Application(Application::Replace(it))
@@ -186,16 +210,10 @@ impl Withdrawal {
                     continue;
                 }
                 ClientMessage::Application(Application::Replace(it)) => {
-                    let known = id_of(it.orig_cl_ord_id).filter(|_| it.order_id == OrderId(0));
-                    cancelled.takes_replace(&it, known.unwrap_or(it.order_id))
+                    cancelled.takes_replace(&it, orders)
                 }
                 other => {
-                    if let ClientMessage::Application(Application::Cancel(it)) = other
-                        && it.order_id == OrderId(0)
-                    {
-                        cancelled.by_id.extend(id_of(it.orig_cl_ord_id));
-                    }
-                    cancelled.note(&other);
+                    cancelled.note(&other, orders);
                     continue;
                 }
             };
@@ -208,9 +226,10 @@ impl Withdrawal {
     }
 }
 
-/// Lets a request that names a withdrawn replace name the order that it would have changed. True
-/// if that has changed the request.
+/// Lets a request that names a withdrawn message name its order as the engine knows it. True if
+/// that has changed the request.
 fn redirect(message: &mut Application, renamed: &HashMap<ClOrdId, (ClOrdId, OrderId)>) -> bool {
+    let is_cancel = matches!(message, Application::Cancel(_));
     let (name, id) = match message {
         Application::Cancel(it) => (&mut it.orig_cl_ord_id, &mut it.order_id),
         Application::Replace(it) => (&mut it.orig_cl_ord_id, &mut it.order_id),
@@ -218,6 +237,10 @@ fn redirect(message: &mut Application, renamed: &HashMap<ClOrdId, (ClOrdId, Orde
         _ => return false,
     };
     let Some(&known) = renamed.get(name).filter(|_| *id == OrderId(0)) else { return false };
-    (*name, *id) = known;
+    *name = known.0;
+    // Only a cancel could find an order by a former ClOrdID.
+    if is_cancel || known.1 != CancelOrder::PRESENT_ID_ONLY {
+        *id = known.1;
+    }
     true
 }

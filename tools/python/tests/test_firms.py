@@ -67,6 +67,20 @@ def firm_cancel_by_order_id(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[
     return [gavel.replace(bid, price=2), cancel]
 
 
+def firm_cancel_of_old_id(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
+    cancel = dataclasses.replace(gavel.cancel_firm_orders(), orig_cl_ord_id=bid.cl_ord_id)
+    return [gavel.replace(bid, price=2), cancel]
+
+
+def pull_from_full_queue(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Application]:
+    return [gvl1.order(BUY, 1, 2), gvl1.order(BUY, 1, 3), gavel.cancel_all()]
+
+
+def cancel_of_first_id(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
+    first = gavel.replace(bid, price=2)
+    return [first, gavel.replace(first, price=3), gavel.cancel(bid)]
+
+
 def reused_id(gvl1: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
     order = gvl1.order(BUY, 1, 3, cl_ord_id=bid.cl_ord_id)
     return [gavel.replace(bid, price=2), order, gavel.cancel(order)]
@@ -89,7 +103,14 @@ def reduce_behind_replace(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Ap
         (cancel_by_order_id, {}, ["NotApplied", "Canceled"]),
         (firm_cancel_of_replace, {}, ["Replaced", "OrderMassActionReport"]),
         (firm_cancel_by_order_id, {}, ["NotApplied", "OrderMassActionReport"]),
-        (reused_id, {}, ["Replaced", "New", "Canceled"]),
+        (firm_cancel_of_old_id, {}, ["NotApplied", "OrderMassActionReport"]),
+        (
+            pull_from_full_queue,
+            {"in_flight_max": 2},
+            ["NotApplied", "NotApplied", "OrderMassActionReport"],
+        ),
+        (cancel_of_first_id, {}, ["NotApplied", "NotApplied", "Canceled"]),
+        (reused_id, {}, ["Replaced", "NotApplied", "OrderCancelReject"]),
         (reduce_behind_replace, {"order_age_max_s": 1e-6}, ["NotApplied", "Canceled"]),
     ],
 )

@@ -212,6 +212,7 @@ impl Market {
                 Amendment::Expire(symbol),
                 Amendment::Delist(symbol),
                 Amendment::Leave(firm),
+                Amendment::CancelAfterBust(account),
                 Amendment::Close(AccountRange { first: account, last: Account(account.0 | 1) }),
             ]),
         }

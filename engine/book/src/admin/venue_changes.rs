@@ -108,6 +108,7 @@ impl Book {
             | Amendment::Close(_)
             | Amendment::Delist(_)
             | Amendment::Unwind(_)
+            | Amendment::CancelAfterBust(_)
             | Amendment::RecoveryHalt(_)
             | Amendment::DelayAuctions(_)
             | Amendment::ShortenAuctionDelay(_)
@@ -211,6 +212,11 @@ impl Book {
             Amendment::Close(range) => self.close_accounts(range),
             Amendment::Unwind(fill) => self.unwind(&fill),
             Amendment::Reverse(funds, sides) if !is_refused() => self.reverse(&funds, sides),
+            Amendment::CancelAfterBust(account) => {
+                self.recount();
+                self.grant(0);
+                return self.begin_mass_cancel(MassCancel::of_account(account));
+            }
             Amendment::Asset(asset) if !is_refused() => self.put_asset(asset),
             Amendment::Fees(firm, fees) if !is_refused() => self.funds.set_fees(firm, fees),
             Amendment::Range(firm, range) if !is_refused() => self.set_range(firm, range),

@@ -13,7 +13,7 @@ use gavel_contract::{
     OrderMachine, Outbox, SessionOrders, StateSink, StepResult, SymbolState, VenueMachine,
 };
 use gavel_types::{
-    Account, CancelReason, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
+    Account, CancelReason, ClOrdId, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
     OpenOrder, OrderId, OrderSelection, Participant, Product, QuotaEntry, Regime, ReplaceOrder,
     SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
@@ -69,6 +69,10 @@ impl SessionOrders for Book {
     fn begin_session(&mut self, session: SessionSlot) {
         self.ended.begin(session);
         self.drop_answers(session);
+    }
+
+    fn note_refused_id(&mut self, session: SessionSlot, name: ClOrdId) {
+        self.refuse_id(session, name, OrderId(0));
     }
 
     fn show_past(&self, out: &mut impl StateSink) {
@@ -185,6 +189,7 @@ impl VenueMachine for Book {
             definition: book.rules.definition(),
             phase: self.intended_phase(place),
             is_blocked: is_blocked || self.has_halt_cause(place),
+            has_recovery_halt: halt.is_on,
             quarantine: halt.quarantine,
             has_timed_call: book.guards.after_call().is_some() || halt.has_timed_call,
             expires: book.rules.contract.expires,

@@ -28,6 +28,8 @@ pub(crate) struct Target {
     pub(crate) side: Side,
     /// CxlRejResponseTo (tag 434), for use in a CancelReject.
     pub(crate) response_to: u8,
+    /// True if a ClOrdID that a replace has superseded finds the order too.
+    pub(crate) takes_former_id: bool,
 }
 
 /// Builds a [`Target`] from a cancel, reduce or replace request.
@@ -40,6 +42,7 @@ macro_rules! target {
             symbol: $asked.symbol,
             side: $asked.side,
             response_to: $response_to,
+            takes_former_id: false,
         }
     };
 }
@@ -55,7 +58,13 @@ impl Book {
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
         self.failpoint("cancel");
-        let target = target!(asked, b'1');
+        let mut target = target!(asked, b'1');
+        if self.has(Feature::CancelByFormerId) {
+            match asked.order_id {
+                CancelOrder::PRESENT_ID_ONLY => target.order_id = OrderId(0),
+                _ => target.takes_former_id = true,
+            }
+        }
         let Some(slot) = self.target(session, &target, emit) else {
             return Step::Done;
         };
@@ -160,13 +169,23 @@ impl Book {
     /// may not know yet whether that replace was accepted.
     #[cold]
     fn formerly_named(&self, session: SessionSlot, target: &Target) -> Option<Slot> {
-        let Target { orig_cl_ord_id, order_id, symbol, side, response_to, .. } = *target;
-        if response_to != b'1' || !self.has(Feature::CancelByFormerId) {
+        let Target { orig_cl_ord_id, order_id, symbol, side, takes_former_id, .. } = *target;
+        if !takes_former_id {
             return None;
         }
         match self.past(session, &Sought { order_id, cl_ord_id: orig_cl_ord_id, symbol, side }) {
             Past::Renamed(slot) => Some(slot),
             _ => None,
+        }
+    }
+
+    /// Notes that a refused order or replace has asked for this ClOrdID. A cancel that follows
+    /// means the refused request's order, which is `own` or else 0, and no other that once had the
+    /// id.
+    #[cold]
+    pub(crate) fn refuse_id(&mut self, session: SessionSlot, name: ClOrdId, own: OrderId) {
+        if self.has(Feature::CancelByFormerId) {
+            self.ended.release_name(session, name, own);
         }
     }
 
@@ -177,7 +196,7 @@ impl Book {
         let Target { orig_cl_ord_id, order_id, symbol, side, .. } = *target;
         let sought = Sought { order_id, cl_ord_id: orig_cl_ord_id, symbol, side };
         let past = match emit.rules.has(Feature::TradingDays) {
-            true => self.past(session, &sought),
+            true => self.past_in_firm(session, &sought),
             false => Past::Never,
         };
         let (reason, order_id, ord_status) = match past {

@@ -18,7 +18,7 @@ use crate::tables::orders::order_of;
 use crate::tables::orders::{Extra, Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{
-    BandAction, Event, Feature, Nanos, NewOrder, OrdType, OrderRejectReason, Price, Qty,
+    BandAction, Event, Feature, Nanos, NewOrder, OrdType, OrderId, OrderRejectReason, Price, Qty,
     SessionSlot, Side, TimeInForce, TradingPhase, exec_inst,
 };
 
@@ -39,6 +39,7 @@ impl Book {
         reason: OrderRejectReason,
         emit: &mut Emit<'_, impl Outbox>,
     ) {
+        self.refuse_id(session, asked.cl_ord_id, OrderId(0));
         emit.rejected(self.counters.exec(), session, asked, reason);
     }
 

@@ -19,8 +19,8 @@ use crate::tables::ended_orders::EndedOrder;
 use crate::tables::orders::{Order, Slot, flag};
 use gavel_contract::Outbox;
 use gavel_types::{
-    CancelReason, CancelRejectReason, EventKind, Feature, Price, Qty, ReplaceOrder, SessionSlot,
-    TimeInForce, TradingPhase, exec_inst,
+    CancelReason, CancelRejectReason, EventKind, Feature, OrderId, Price, Qty, ReplaceOrder,
+    SessionSlot, TimeInForce, TradingPhase, exec_inst,
 };
 
 /// The effect of a replace.
@@ -48,16 +48,19 @@ impl Book {
         self.failpoint("replace");
         let target = target!(asked, b'2');
         let Some(slot) = self.target(session, &target, emit) else {
+            self.refuse_id(session, asked.cl_ord_id, OrderId(0));
             return Step::Done;
         };
         let place = self.orders.order(slot).book;
         let is_behind = self.is_busy(place);
         match self.check_fate(slot, is_behind).and_then(|()| self.may_replace(slot, asked)) {
             Err(reason) => {
+                self.refuse_id(session, asked.cl_ord_id, self.orders.id(slot));
                 self.refuse(slot, &target, reason, emit);
                 Step::Done
             }
             Ok(Effect::Halts) => {
+                self.refuse_id(session, asked.cl_ord_id, self.orders.id(slot));
                 self.refuse(slot, &target, CancelRejectReason::PriceExceedsBand, emit);
                 self.halt(place, emit);
                 Step::Done

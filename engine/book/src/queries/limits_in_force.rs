@@ -19,6 +19,10 @@ impl Book {
                 .unwrap_or_default()
         });
         let own = &self.risk.sessions[session.0 as usize];
+        let mut of_session = shown(own, own.limits);
+        of_session.is_blocked |= self.risk.is_venue_killed
+            || self.risk.is_venue_stopped
+            || self.books[place.index()].is_killed;
         let funding = rules.contract.funding;
         let of_its_firm = self.funds.fees_of_firm(self.risk.firms.of(account));
         LimitsInForce {
@@ -27,7 +31,7 @@ impl Book {
             account,
             fees: of_its_firm.filter(|_| funding.is_funded()).unwrap_or(funding.fees),
             reserved: 0,
-            of_session: shown(own, own.limits),
+            of_session,
             of_account,
             of_firm,
         }

@@ -8,13 +8,12 @@
 use crate::ORDER_STATUS_REQUEST_TEMPLATE;
 use crate::book::Book;
 use crate::reports::Emit;
-use crate::tables::ended_orders::Past;
-use crate::tables::ended_orders::Sought;
+use crate::tables::ended_orders::{EndedOrder, Past, Sought};
 use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::{
-    BusinessReject, BusinessRejectReason, ClOrdId, Command, Feature, OrderId, OrderState,
-    OrderStatusQuery, Participant, Report, SessionSlot, Side,
+    BusinessReject, BusinessRejectReason, ClOrdId, Command, Feature, OrderId, OrderSelection,
+    OrderState, OrderStatusQuery, Participant, Report, SessionSlot, Side,
 };
 
 /// The FIX tag of ClOrdID.
@@ -30,7 +29,7 @@ impl Book {
         if let Some(slot) = self.named(session, order_id, cl_ord_id) {
             return Some(self.view(slot).now(0));
         }
-        let known = self.ended.known(session).filter(|it| it.cl_ord_id == cl_ord_id).last()?;
+        let known = self.ended.find_name(session, cl_ord_id)?;
         let symbol = known.symbol;
         let side = Side::from_code(known.side)?;
         match self.past(session, &Sought { order_id, cl_ord_id, symbol, side }) {
@@ -61,7 +60,7 @@ impl Book {
         }
         let OrderStatusQuery { order_id, cl_ord_id, symbol, side, .. } = *asked;
         let sought = Sought { order_id, cl_ord_id, symbol, side };
-        match self.ended_in_firm(session, &sought).unwrap_or_else(|| self.past(session, &sought)) {
+        match self.past_in_firm(session, &sought) {
             Past::Renamed(slot) => emit.status(session, self.view(slot), cl_ord_id),
             Past::Ended(order) => {
                 let name = if order_id == OrderId(0) { cl_ord_id } else { order.cl_ord_id };
@@ -95,11 +94,61 @@ impl Book {
         self.orders.find(order_id).filter(|slot| self.belongs_to(firm, self.orders.order(*slot)))
     }
 
+    /// As [`Self::past`], but an OrderID also finds the ended orders of the firm's other sessions.
+    pub(crate) fn past_in_firm(&self, session: SessionSlot, sought: &Sought) -> Past<'_> {
+        self.ended_in_firm(session, sought).unwrap_or_else(|| self.past(session, sought))
+    }
+
     fn ended_in_firm(&self, session: SessionSlot, sought: &Sought) -> Option<Past<'_>> {
         let firm = self.asking_firm(session, sought.order_id)?;
         let sessions = (0..).map(SessionSlot).zip(&self.participants);
         let mut own = sessions.filter(|(_, participant)| **participant == firm);
         own.find_map(|(session, _)| self.ended.find(session, sought)).map(Past::Ended)
+    }
+
+    /// The selection of a firm's cancel, by OrderID if its ClOrdID is a former one. That is
+    /// so only if no other order of the participant has or had the ClOrdID, because each session
+    /// may number its orders from 1.
+    pub(crate) fn resolve_former_id(
+        &self,
+        of: Participant,
+        asked: &OrderSelection,
+    ) -> OrderSelection {
+        let name = asked.cl_ord_id;
+        if name == ClOrdId(0) || !self.has(Feature::CancelByFormerId) {
+            return *asked;
+        }
+        self.note_effort(self.participants.len() as u64);
+        let fits = |order: &EndedOrder| {
+            [OrderId(0), order.order_id].contains(&asked.order_id)
+                && [0, order.side].contains(&asked.side)
+                && (!asked.has_symbol || asked.symbol == order.symbol)
+        };
+        let sessions = (0..self.participants.len() as u32).map(SessionSlot);
+        let mut live = sessions.clone().filter_map(|it| self.live_of_participant(of, it, name));
+        if live.any(|slot| fits(&EndedOrder::of(self.view(slot), None))) {
+            return *asked;
+        }
+        let own = sessions.filter(|it| self.participants[it.0 as usize] == of);
+        let mut meant = own.filter_map(|it| self.ended.find_name(it, name)).filter(|it| fits(it));
+        match (meant.next(), meant.next()) {
+            (Some(only), None) if only.end().is_none() => {
+                OrderSelection { order_id: only.order_id, cl_ord_id: ClOrdId(0), ..*asked }
+            }
+            _ => *asked,
+        }
+    }
+
+    /// The live order of this session that has the ClOrdID, if it belongs to the participant.
+    fn live_of_participant(
+        &self,
+        of: Participant,
+        session: SessionSlot,
+        name: ClOrdId,
+    ) -> Option<Slot> {
+        (self.session_orders.count(session) > 0).then_some(())?;
+        let slot = self.named(session, OrderId(0), name)?;
+        self.belongs_to(of, self.orders.order(slot)).then_some(slot)
     }
 
     /// Searches the session's history for an id that no live order has.

@@ -70,8 +70,12 @@ impl ReferenceBook {
 
     /// The index in `live` of the request's order; refuses the request if there is none.
     pub(super) fn meant(&mut self, session: SessionSlot, request: &Request) -> Option<usize> {
+        let is_new_cancel = request.response_to == b'1' && self.has(Feature::CancelByFormerId);
+        let is_strict = is_new_cancel && request.order_id == CancelOrder::PRESENT_ID_ONLY;
+        let takes_former = is_new_cancel && !is_strict;
+        let order_id = if is_strict { OrderId(0) } else { request.order_id };
+        let request = &Request { order_id, ..*request };
         let Request { order_id: id, orig_cl_ord_id: name, symbol, side, .. } = *request;
-        let takes_former = request.response_to == b'1' && self.has(Feature::CancelByFormerId);
         let former = match self.past_of(session, &Meant { id, name, symbol, side }) {
             Past::Renamed(at) if takes_former => Some(at),
             _ => None,
@@ -95,7 +99,7 @@ impl ReferenceBook {
     /// Refuses a request that identifies no live order.
     fn refuse_past(&mut self, session: SessionSlot, request: &Request) {
         let Request { order_id: id, orig_cl_ord_id: name, symbol, side, .. } = *request;
-        let past = self.past_of(session, &Meant { id, name, symbol, side });
+        let past = self.past_in_firm(session, &Meant { id, name, symbol, side });
         let (order, reason) = match past {
             _ if !self.has(Feature::TradingDays) => ((id, OrdStatus::Rejected), No::UnknownOrder),
             Past::Renamed(at) => ((self.live[at].id, self.live[at].status()), No::UnknownOrder),

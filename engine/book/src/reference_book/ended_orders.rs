@@ -102,6 +102,17 @@ impl ReferenceBook {
         }
     }
 
+    /// "A refused order or replace takes its ClOrdID from every other order that has retired it."
+    pub(super) fn release_id(&mut self, session: SessionSlot, name: ClOrdId, own: Option<OrderId>) {
+        let is_in_force = self.has(Feature::CancelByFormerId);
+        let history = self.past.get_mut(&session).filter(|_| is_in_force);
+        for row in history.into_iter().flat_map(|it| &mut it.rows) {
+            if row.name == name && row.end.is_none() && Some(row.id) != own {
+                row.name = ClOrdId(0);
+            }
+        }
+    }
+
     /// Switches the rules version. Orders that ended before `TRADING_DAYS` count as forgotten.
     pub(super) fn take_rules(&mut self, rules: RulesVersion) {
         let days = Feature::TradingDays.since();
@@ -122,6 +133,16 @@ impl ReferenceBook {
     pub(super) fn filled(&mut self, order: &Order) {
         self.remember(order, Some(OrdStatus::Filled));
         self.free(order.id);
+    }
+
+    /// "An OrderID also finds an order that has ended in another of the firm's sessions."
+    pub(super) fn past_in_firm(&self, session: SessionSlot, meant: &Meant) -> Past {
+        let own = self.participant(session);
+        let asks_firm = self.has(Feature::AccountOwners) && own.firm != 0 && meant.id != OrderId(0);
+        let others = self.participants.iter().filter(|it| asks_firm && *it.1 == own);
+        let mut pasts = others.map(|(other, _)| self.past_of(*other, meant));
+        let ended = pasts.find(|it| matches!(it, Past::Ended(_)));
+        ended.unwrap_or_else(|| self.past_of(session, meant))
     }
 
     pub(super) fn past_of(&self, session: SessionSlot, meant: &Meant) -> Past {

@@ -49,13 +49,15 @@ impl ReferenceBook {
         let own_rates = self.funds.rates.get(&firm).filter(|_| funding.is_funded());
         let of_account = HolderId { firm: FirmId::NONE, account };
         let of_firm = HolderId { firm, account: Account(0) };
+        let own = self.shown(self.sessions.get(&session), None, symbol);
+        let is_closed_to_all = self.killed || self.stopped || self.symbol(symbol).killed;
         LimitsInForce {
             request_id: 0,
             symbol,
             account,
             fees: *own_rates.unwrap_or(&funding.fees),
             reserved: 0,
-            of_session: self.shown(self.sessions.get(&session), None, symbol),
+            of_session: PartyLimits { is_blocked: own.is_blocked || is_closed_to_all, ..own },
             of_account: self.shown(self.accounts.get(&account), Some(of_account), symbol),
             of_firm: self.shown(self.firms.get(&firm), Some(of_firm), symbol),
         }

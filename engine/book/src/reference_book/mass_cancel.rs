@@ -10,13 +10,14 @@ use super::reports::state;
 use super::scheduler::{REPORT, Work};
 use crate::ORDER_STATUS_REQUEST_TEMPLATE;
 use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
 use gavel_types::limits::firm_accounts_max;
 use gavel_types::{
     Account, BusinessReject, BusinessRejectReason, CancelReason, ClOrdId, CommandKind,
     ExecCanceled, ExecStatus, Feature, FirmId, MassAction, MassActionRejectReason,
     MassActionReport, MassActionResponse, MassActionScope, MassActionType, OrdStatus, OrderId,
     OrderRejectReason, OrderSelection, OrderState, OrderStatusQuery, Participant, Price, Qty,
-    Report, SeqNo, SessionSlot, SteeringResult, SymbolId,
+    Report, SeqNo, SessionSlot, Side, SteeringResult, SymbolId,
 };
 
 /// A session, and the entry number of its order that was looked at last.
@@ -102,7 +103,7 @@ impl ReferenceBook {
         let mass = MassCancel {
             session: of_firm.is_none().then_some(session),
             participant: of_firm.map(|_| self.participant(session)),
-            ids: of_firm.map(|it| (it.order_id, it.cl_ord_id)).unwrap_or_default(),
+            ids: of_firm.map(|it| self.ids_meant(session, it)).unwrap_or_default(),
             symbol: (asked.scope == MassActionScope::Security).then_some(asked.symbol),
             account: Some(asked.account).filter(|account| account.0 != 0),
             side: asked.side,
@@ -113,6 +114,33 @@ impl ReferenceBook {
         match mass.symbol.is_none_or(|symbol| self.symbols.contains_key(&symbol)) {
             true => self.begin_mass_cancel(mass),
             false => self.answer_mass_action(&mass, MassActionRejectReason::UnknownSecurity),
+        }
+    }
+
+    /// "A retired ClOrdID stands for its order's OrderID, if no live order of the firm has it and
+    /// only one of the participant's sessions has it in its history."
+    fn ids_meant(&self, session: SessionSlot, asked: &OrderSelection) -> (OrderId, ClOrdId) {
+        let given = (asked.order_id, asked.cl_ord_id);
+        let own = self.participant(session);
+        let fits = |id: OrderId, symbol: SymbolId, side: Side| {
+            (given.0 == OrderId(0) || given.0 == id)
+                && (asked.side == 0 || asked.side == side.code())
+                && (!asked.has_symbol || asked.symbol == symbol)
+        };
+        let is_live = self.live.iter().any(|o| {
+            o.cl_ord_id == given.1 && self.belongs_to(own, o) && fits(o.id, o.symbol, o.side)
+        });
+        if given.1 == ClOrdId(0) || is_live || !self.has(Feature::CancelByFormerId) {
+            return given;
+        }
+        let histories = self.past.iter().filter(|(other, _)| self.participant(**other) == own);
+        let rows: Vec<_> = histories
+            .filter_map(|(_, history)| history.rows.iter().rfind(|row| row.name == given.1))
+            .filter(|row| fits(row.id, row.symbol, row.side))
+            .collect();
+        match rows[..] {
+            [row] if row.end.is_none() => (row.id, ClOrdId(0)),
+            _ => given,
         }
     }
 
@@ -285,12 +313,7 @@ impl ReferenceBook {
         let order = if let Some(order) = found.filter(|o| o.symbol == symbol && o.side == side) {
             state(order, order.status(), 0)
         } else {
-            let meant = Meant { id, name, symbol, side };
-            let others = self.participants.iter().filter(|it| asks_firm && *it.1 == own);
-            let mut pasts = others.map(|(other, _)| self.past_of(*other, &meant));
-            let ended = pasts.find(|it| matches!(it, Past::Ended(_)));
-            let past = ended.unwrap_or_else(|| self.past_of(session, &meant));
-            match past {
+            match self.past_in_firm(session, &Meant { id, name, symbol, side }) {
                 _ if !self.has(Feature::TradingDays) => unknown(asked),
                 Past::Renamed(at) => {
                     let order = &self.live[at];

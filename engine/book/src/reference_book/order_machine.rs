@@ -10,7 +10,7 @@ use gavel_contract::{
     OrderMachine, Outbox, SessionOrders, StateSink, StepResult, SymbolState, VenueMachine,
 };
 use gavel_types::{
-    Account, CancelReason, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
+    Account, CancelReason, ClOrdId, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
     OpenOrder, OrderId, OrderSelection, Participant, Product, QuotaEntry, Regime, ReplaceOrder,
     SessionSlot, Stamp, SteeringResult, SymbolId, TimeInForce, TrdMatchId, VenueLimits,
 };
@@ -69,6 +69,10 @@ impl SessionOrders for ReferenceBook {
     fn begin_session(&mut self, session: SessionSlot) {
         self.past.remove(&session);
         self.askers().filter(|to| **to == session).for_each(|to| *to = SessionSlot::NONE);
+    }
+
+    fn note_refused_id(&mut self, session: SessionSlot, name: ClOrdId) {
+        self.release_id(session, name, None);
     }
 
     fn show_past(&self, out: &mut impl StateSink) {
@@ -211,6 +215,7 @@ impl VenueMachine for ReferenceBook {
             definition: known.terms.definition(symbol),
             phase: put_off.map_or(self.coming_phase(symbol), |it| it.phase),
             is_blocked: self.killed || self.stopped || known.killed || self.has_halt_cause(symbol),
+            has_recovery_halt: put_off.is_some(),
             quarantine: self.quarantine(symbol),
             has_timed_call: put_off.map_or(known.guards.call_ends.0 != 0, |it| it.is_timed),
         })

@@ -33,9 +33,12 @@ impl ReferenceBook {
             side: asked.side,
             response_to: b'2',
         };
-        let Some(at) = self.meant(session, &request) else { return };
+        let Some(at) = self.meant(session, &request) else {
+            return self.release_id(session, asked.cl_ord_id, None);
+        };
         let old = self.live[at].clone();
         if self.is_about_to_end(&old) {
+            self.release_id(session, asked.cl_ord_id, Some(old.id));
             return self.refuse_order(&request, &old, No::TooLateToCancel);
         }
         let is_busy = self.is_busy(old.symbol);
@@ -45,6 +48,7 @@ impl ReferenceBook {
             new.stake = self.new_stake(&new);
         }
         if let Err(reason) = self.check_replace(&old, &new, asked, outcome) {
+            self.release_id(session, asked.cl_ord_id, Some(old.id));
             return self.refuse_order(&request, &old, reason);
         }
         if outcome != Outcome::Ends && new.cl_ord_id != old.cl_ord_id {

@@ -19,6 +19,7 @@ impl ReferenceBook {
     }
 
     pub(super) fn rejected(&mut self, order: &Order, reason: OrderRejectReason) {
+        self.release_id(order.session, order.cl_ord_id, None);
         let shown = state(order, OrdStatus::Rejected, reason.code());
         let shown = OrderState { leaves_qty: Qty(0), ..shown };
         let body = ExecRejected { order: shown, exec_id: self.exec_id() };

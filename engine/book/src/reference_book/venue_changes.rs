@@ -86,6 +86,7 @@ impl ReferenceBook {
             | Amendment::Close(_)
             | Amendment::Delist(_)
             | Amendment::Unwind(_)
+            | Amendment::CancelAfterBust(_)
             | Amendment::End => Ok(()),
             Amendment::RecoveryHalt(_)
             | Amendment::DelayAuctions(_)
@@ -253,6 +254,13 @@ impl ReferenceBook {
                 }
             }
             Amendment::Unwind(fill) => self.unwind(&fill),
+            Amendment::CancelAfterBust(account) => {
+                self.work.stop = Some(0);
+                self.begin_mass_cancel(MassCancel {
+                    account: Some(account),
+                    ..MassCancel::of_all(CancelReason::Killed)
+                });
+            }
             Amendment::Asset(asset) if self.funds.asset(asset.id).is_some() => {
                 self.change_asset(asset)
             }

@@ -100,6 +100,10 @@ impl MassCancel {
         Self { session, ..Self::of_all(why) }
     }
 
+    pub(crate) const fn of_account(account: Account) -> Self {
+        Self { account, has_account: true, ..Self::of_all(CancelReason::Killed) }
+    }
+
     pub(crate) const fn of_firm(firm: FirmId) -> Self {
         Self { firm, ..Self::of_all(CancelReason::Killed) }
     }
@@ -155,14 +159,18 @@ impl Book {
             answer_to: session,
             ..MassCancel::of_session(session, CancelReason::MassAction)
         };
-        self.begin_mass_cancel(of_firm.map_or(own, |it| MassCancel {
+        let Some(selection) = of_firm else { return self.begin_mass_cancel(own) };
+        let participant = self.participants[session.0 as usize];
+        let OrderSelection { order_id, cl_ord_id, .. } =
+            self.resolve_former_id(participant, selection);
+        self.begin_mass_cancel(MassCancel {
             session: SessionSlot::NONE,
-            participant: self.participants[session.0 as usize],
+            participant,
             has_participant: true,
-            order_id: it.order_id,
-            cl_ord_id: it.cl_ord_id,
+            order_id,
+            cl_ord_id,
             ..own
-        }))
+        })
     }
 
     /// Starts to cancel the orders in the scope of a kill switch. A symbol that it names exists.
@@ -170,9 +178,7 @@ impl Book {
         let all = MassCancel::of_all(CancelReason::Killed);
         let scoped = match kill.scope {
             KillScope::Venue => all,
-            KillScope::Account => {
-                MassCancel { account: Account(kill.target), has_account: true, ..all }
-            }
+            KillScope::Account => MassCancel::of_account(Account(kill.target)),
             KillScope::Session => MassCancel { session: SessionSlot(kill.target), ..all },
             KillScope::Symbol => {
                 MassCancel::of_symbol(self.book_of(SymbolId(kill.target)).expect("it was checked"))

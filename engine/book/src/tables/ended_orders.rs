@@ -194,17 +194,47 @@ impl Ended {
     /// The session's newest entry that matches `sought`.
     pub(crate) fn find(&self, session: SessionSlot, sought: &Sought) -> Option<&EndedOrder> {
         let ring = self.rings.get(session.0 as usize)?;
-        let (tags, wanted) = match sought.order_id {
+        let tagged = match sought.order_id {
             OrderId(0) => (&ring.name_tags, tag(sought.cl_ord_id.0)),
             OrderId(id) => (&ring.id_tags, tag(id)),
         };
+        self.newest(ring, tagged, |entry| sought.is(entry))
+    }
+
+    /// The session's newest entry with this ClOrdID, in any symbol and on either side.
+    pub(crate) fn find_name(&self, session: SessionSlot, name: ClOrdId) -> Option<&EndedOrder> {
+        let ring = self.rings.get(session.0 as usize)?;
+        self.newest(ring, (&ring.name_tags, tag(name.0)), |entry| entry.cl_ord_id == name)
+    }
+
+    /// Takes a ClOrdID from the orders that have retired it, except from the order `kept`.
+    pub(crate) fn release_name(&mut self, session: SessionSlot, name: ClOrdId, kept: OrderId) {
+        let Some(ring) = self.rings.get_mut(session.0 as usize) else { return };
+        let mut end = ring.count.min(ENDED_MAX as u64) as usize;
+        while let Some(at) = self.isa.rposition(&ring.name_tags[..end], tag(name.0)) {
+            end = at;
+            let entry = &mut ring.entries[at];
+            if entry.cl_ord_id == name && entry.end().is_none() && entry.order_id != kept {
+                entry.cl_ord_id = ClOrdId(0);
+                ring.name_tags[at] = tag(0);
+            }
+        }
+    }
+
+    /// The newest entry of a ring that has the wanted tag and passes `is_match`.
+    fn newest<'a>(
+        &self,
+        ring: &'a Ring,
+        (tags, wanted): (&[u16; ENDED_MAX], u16),
+        is_match: impl Fn(&EndedOrder) -> bool,
+    ) -> Option<&'a EndedOrder> {
         let next = place(ring.count);
         let kept = ring.count.min(ENDED_MAX as u64) as usize;
         // The newer entries lie before the next one to be overwritten, the older ones from it on.
         for (start, mut end) in [(0, next), (next, kept)] {
             while let Some(at) = self.isa.rposition(&tags[start..end], wanted) {
                 end = start + at;
-                if sought.is(&ring.entries[end]) {
+                if is_match(&ring.entries[end]) {
                     return Some(&ring.entries[end]);
                 }
             }

@@ -13,6 +13,9 @@ use gavel_wire::client::Application;
 use std::borrow::Cow;
 use std::fmt::Display;
 
+/// No order has a lower OrderID, so an engine that sends one has made it up.
+const ORDER_ID_MIN: u64 = 1 << 32;
+
 impl<'a> Draft<'a> {
     /// The order that a request names: by the ClOrdID in field `tag`, or else by OrderID (37).
     pub(super) fn target(&self, tag: Tag) -> Result<(ClOrdId, OrderId), Refusal> {
@@ -26,6 +29,18 @@ impl<'a> Draft<'a> {
     /// OrderID (37), if it is a number that an order can have.
     pub(super) fn order_id(&self) -> Option<OrderId> {
         self.message.integer(tag::ORDER_ID).filter(|id| (1..u64::MAX).contains(id)).map(OrderId)
+    }
+
+    /// OrderID (37), if it can only mean an order of another of the firm's sessions. It then
+    /// decides, because each session may number its orders from 1. An order that has moved between
+    /// clusters is still found by the ClOrdID `name`, since its firm may send an earlier OrderID.
+    pub(super) fn foreign_order_id(&self, name: ClOrdId) -> Option<OrderId> {
+        let id = self.order_id().filter(|id| id.0 >= ORDER_ID_MIN && self.config.firm.is_some())?;
+        let orders = &self.fold.orders;
+        let may_have_moved = orders.live_under(name).is_some_and(|it| orders.may_have_moved(it));
+        // Before the acknowledgement, some engines fill the field with their own id.
+        let is_own_id = name.0 == id.0;
+        (self.fold.order(id).is_none() && !may_have_moved && !is_own_id).then_some(id)
     }
 
     /// True if this ClOrdID belongs to another order, and not to this one.
@@ -108,6 +123,8 @@ impl<'a> Draft<'a> {
 
     pub(super) fn cancel(&mut self) -> Result<Outcome, Refusal> {
         let Some(target) = self.target_of_change()? else { return Ok(Outcome::Wait) };
+        let foreign = self.foreign_order_id(target.0);
+        let target = foreign.map_or(target, |id| (ClOrdId(0), id));
         let (orig_cl_ord_id, order_id) = target;
         let order = self.order(target)?;
         let name = self.cl_ord_id();
@@ -130,9 +147,7 @@ impl<'a> Draft<'a> {
             side: self.side()?,
             reserved: [0; 3],
         };
-        let is_unknown = order.is_none() && !self.link.may_use(orig_cl_ord_id);
-        let foreign = self.order_id().filter(|id| is_unknown && self.fold.order(*id).is_none());
-        if foreign.is_none() || self.config.firm.is_none() {
+        if foreign.is_none() {
             return Ok(Outcome::Submit(Application::Cancel(cancel)));
         }
         let selection = FirmSelection {
@@ -147,6 +162,7 @@ impl<'a> Draft<'a> {
 
     pub(super) fn replace(&mut self) -> Result<Outcome, Refusal> {
         let Some(target) = self.target_of_change()? else { return Ok(Outcome::Wait) };
+        let target = self.foreign_order_id(target.0).map_or(target, |id| (ClOrdId(0), id));
         let (orig_cl_ord_id, order_id) = target;
         let order = self.order(target)?;
         let order = order.as_deref();

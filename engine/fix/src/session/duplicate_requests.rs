@@ -91,6 +91,13 @@ impl Connected<'_> {
         if is_again && !self.link.is_idle() {
             return Some(Ok(Outcome::Wait));
         }
+        // The ids of a cancel that a backup session repeats for another session may be its own too.
+        // Trying such a cancel twice does no harm.
+        let named = number_of(message.get(tag::ORIG_CL_ORD_ID).unwrap_or(b"NONE"));
+        let is_cancel = message.kind() == msg_type::ORDER_CANCEL_REQUEST;
+        if is_cancel && draft.foreign_order_id(named).is_some() {
+            return None;
+        }
         let name = draft.cl_ord_id();
         let Particulars { digest, sent_ms, .. } = draft.particulars;
         let live = draft.fold.orders.live_under(name).map(|order| order.fate());

@@ -23,7 +23,8 @@ impl Draft<'_> {
             return Ok(Outcome::Wait);
         }
         let symbol = self.symbol();
-        let target @ (cl_ord_id, order_id) = self.target(tag::CL_ORD_ID)?;
+        let (cl_ord_id, order_id) = self.target(tag::CL_ORD_ID)?;
+        let target = (cl_ord_id, self.foreign_order_id(cl_ord_id).unwrap_or(order_id));
         let id = self.order_id();
         let by_id = id.and_then(|id| self.fold.order(id));
         let by_id = by_id.filter(|it| !self.names_another(cl_ord_id, it));

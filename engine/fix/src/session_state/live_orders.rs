@@ -262,6 +262,11 @@ impl Orders {
         self.by_id(*self.by_name.get(&name)?)
     }
 
+    /// False only if a live order has never had another OrderID.
+    pub(crate) fn may_have_moved(&self, order: &Order) -> bool {
+        !order.has_request() || self.left_at != Nanos(0)
+    }
+
     /// Adds a live order. If it is known from its reports alone, it gets the FIX fields of `order`.
     pub(crate) fn adopt(&mut self, order: Order) {
         match self.by_id.entry(order.state.order_id) {

@@ -84,7 +84,8 @@ impl Answer<'_> {
 
     /// Confirms the cancel of another session's order. That session gets the order's own report.
     pub(super) fn canceled_for_firm(self, order: &OrderState) -> &'static [u8] {
-        let exec_id = self.own_id();
+        // A restore uses a record's index again, but not its time.
+        let exec_id = format!("R{}-{}", self.stamp.index, self.stamp.time.0).into_bytes();
         let Self { version, stamp, asked, out } = self;
         put_order_id(asked.particulars.order_id, out)
             .text(tag::CL_ORD_ID, asked.cl_ord_id)

@@ -187,3 +187,20 @@ fn a_cancel_of_another_sessions_order_succeeds_only_if_it_cancels() {
         rig.buy(&format!("F|11=c|41=NONE|37={id}")).expect("35=9|11=c");
     }
 }
+
+#[test]
+fn another_sessions_order_id_decides_although_an_own_order_has_the_same_cl_ord_id() {
+    let mut rig = of_a_firm(Version::Fix44);
+    rig.buy("D|11=1|38=5|40=2|44=0.5").expect("150=0");
+    let id = rest_anothers_order(&mut rig);
+    rig.buy(&format!("G|11=a|41=1|37={id}|38=9|40=2|44=0.5")).expect("35=9|11=a");
+    rig.buy(&format!("F|11=b|41=1|37={id}")).expect(&format!("150=4|11=b|37={id}"));
+    assert!(matches!(rig.node.reports[1].last().unwrap().1, crate::Report::Canceled(_)));
+    rig.buy(&format!("F|11=c|41=1|37={id}")).expect("35=9|11=c");
+    rig.send("H|11=1|55=AMZN|54=1").expect("150=I|39=0|151=5");
+    rig.buy("F|11=d|41=1|37=7").expect("150=4|11=d|41=1");
+    let id = rest_anothers_order(&mut rig);
+    rig.buy(&format!("F|97=Y|11=d|41=1|37={id}")).expect(&format!("150=4|11=d|37={id}"));
+    rig.buy("D|11=20270104000001|38=5|40=2|44=0.5").expect("150=0");
+    rig.buy("F|11=e|41=20270104000001|37=20270104000001").expect("150=4|11=e");
+}

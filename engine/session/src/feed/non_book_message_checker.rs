@@ -121,8 +121,11 @@ impl FeedCheck {
             let takes_orders =
                 (is_called || state.phase == TradingPhase::Continuous) && !state.is_blocked;
             open[usize::from(is_called)] += usize::from(takes_orders);
-            auctions += usize::from(!is_called && before.contains(&symbol));
-            self.called.extend(is_called.then_some(symbol));
+            // A recovery halt begins a new session of the feed, which shows no call of the symbol.
+            if !state.has_recovery_halt {
+                auctions += usize::from(!is_called && before.contains(&symbol));
+                self.called.extend(is_called.then_some(symbol));
+            }
         }
         let count = |state| self.states.iter().flatten().filter(|(_, it)| **it == state).count();
         let shown = [TradingState::Trading, TradingState::Call].map(count);

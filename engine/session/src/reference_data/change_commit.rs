@@ -7,7 +7,6 @@
 use super::change_builder::ANY_REVISION;
 use super::change_validation::{ChangeRefusal, allows, amendment_of, amendment_of_row, symbol_of};
 use super::{ReferenceData, accounts_in};
-use crate::sessions::ledger_requests::mass_cancel_of;
 use crate::sessions::report_numbering::Numbering;
 use crate::sessions::timers::Pause;
 use crate::{Sessioned, feed};
@@ -393,7 +392,7 @@ impl<M: OrderMachine> Sessioned<M> {
             return StepResult::Done;
         };
         applying.parts = nth + 1;
-        self.amend(stamp, &Amendment::Control(mass_cancel_of(account)), out)
+        self.amend(stamp, &Amendment::CancelAfterBust(account), out)
     }
 
     /// The account of a busted trade's n-th side, if its balance does not cover its holds.

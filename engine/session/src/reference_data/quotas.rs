@@ -157,6 +157,7 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) {
         let NewOrder { cl_ord_id, price, qty, symbol, side, .. } = *asked;
+        self.machine.note_refused_id(record.command.session, cl_ord_id);
         let order = OrderState {
             order_id: OrderId(0),
             cl_ord_id,

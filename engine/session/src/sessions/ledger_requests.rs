@@ -65,7 +65,7 @@ impl BalanceNotifier {
 }
 
 /// The command that cancels the orders of an account whose money has left without a check.
-pub(crate) fn mass_cancel_of(account: Account) -> OperatorCommand {
+fn mass_cancel_of(account: Account) -> OperatorCommand {
     OperatorCommand {
         request_id: 0,
         limits: RiskLimits::default(),

@@ -158,6 +158,18 @@ proptest! {
 }
 
 #[test]
+fn limits_that_would_be_saved_differently_are_refused() {
+    let bench = established();
+    let mut bytes = saved(&bench);
+    let regime = bench.machine.regime().stored();
+    let regime = zerocopy::IntoBytes::as_bytes(&regime);
+    let start = bytes.windows(regime.len()).position(|it| it == regime).unwrap();
+    // The highest byte of `levels_max` holds the exponent of a limit of the ledger.
+    bytes[start + 7] = 0x90;
+    assert!(restored(&bytes, 4).is_err());
+}
+
+#[test]
 fn the_node_digest_covers_every_field_of_a_session() {
     let mut bench = established();
     bench.order(0, 1, 1);

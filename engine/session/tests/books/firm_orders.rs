@@ -123,6 +123,98 @@ fn a_session_asks_for_the_status_of_its_firms_orders_and_of_no_others() {
     }
 }
 
+fn rename(former: u64, present: u64) -> Application {
+    Application::Replace(ReplaceOrder {
+        cl_ord_id: ClOrdId(present),
+        orig_cl_ord_id: ClOrdId(former),
+        order_id: OrderId(0),
+        price: Price(4),
+        qty: Qty(5),
+        stop_px: Price(0),
+        symbol: SYMBOL,
+        side: Buy,
+        time_in_force: TimeInForce::Day,
+        exec_inst: 0,
+        reserved: 0,
+    })
+}
+
+#[test]
+fn a_cancel_of_a_refused_order_spares_the_order_that_once_had_its_id() {
+    let off_tick = Application::NewOrder(order(1, Buy, 5_000, 0));
+    let foreign_account = Application::NewOrder(order(1, Buy, 5, 20));
+    for refused in [off_tick, foreign_account, rename(99, 1)] {
+        let mut venue = with_firms();
+        venue.enter(1, order(1, Buy, 5, 0));
+        venue.send(1, rename(1, 2));
+        venue.send(1, refused);
+        venue.restart();
+        let cancel = CancelOrder {
+            cl_ord_id: ClOrdId(9),
+            orig_cl_ord_id: ClOrdId(1),
+            order_id: OrderId(0),
+            symbol: SYMBOL,
+            side: Buy,
+            reserved: [0; 3],
+        };
+        venue.send(1, Application::Cancel(cancel));
+        assert_eq!(venue.book().len(), 1, "{refused:?}");
+    }
+}
+
+#[test]
+fn a_cancel_finds_an_order_by_its_former_id_unless_another_order_had_that_id() {
+    let mut venue = with_firms();
+    venue.must(|draft| draft.key(3, &key(1), ""));
+    venue.connect(3, 3, 0);
+    for (client, former, present) in [(1, 1, 11), (1, 2, 12), (3, 2, 13), (2, 1, 11)] {
+        venue.enter(client, order(former, Buy, 5, 0));
+        venue.send(client, rename(former, present));
+    }
+    venue.restart();
+    for (former, cancelled) in [(2, vec![]), (1, vec![(1, 11)]), (1, vec![])] {
+        let asked = OrderSelection { cl_ord_id: ClOrdId(former), ..all() };
+        send(&mut venue, 3, Command::firm_cancel, asked);
+        let ended = venue.reports.iter().filter_map(|(owner, report)| match report.parse() {
+            Ok(ReportBody::Canceled(it)) => Some((*owner, it.order.cl_ord_id.0)),
+            _ => None,
+        });
+        assert_eq!(Vec::from_iter(ended), cancelled, "{former}");
+    }
+    let order_id = page(&mut venue, 3, all()).0[0].order_id;
+    venue.enter(3, order(2, Buy, 5, 0));
+    let asked = OrderSelection { order_id, cl_ord_id: ClOrdId(2), ..all() };
+    send(&mut venue, 3, Command::firm_cancel, asked);
+    assert_eq!(venue.heard()[0], "1: canceled MassAction", "the OrderID settles the doubt");
+}
+
+#[test]
+fn a_cancel_of_an_order_that_has_filled_in_another_session_is_too_late() {
+    let mut venue = with_firms();
+    venue.must(|draft| draft.key(3, &key(1), ""));
+    venue.connect(3, 3, 0);
+    venue.enter(1, order(1, Buy, 5, 0));
+    let order_id = page(&mut venue, 1, all()).0[0].order_id;
+    venue.enter(2, order(1, Sell, 5, 0));
+    let cancel = CancelOrder {
+        cl_ord_id: ClOrdId(9),
+        orig_cl_ord_id: ClOrdId(0),
+        order_id,
+        symbol: SYMBOL,
+        side: Buy,
+        reserved: [0; 3],
+    };
+    for (client, told) in [
+        (3, (CancelRejectReason::TooLateToCancel, OrdStatus::Filled)),
+        (2, (CancelRejectReason::UnknownOrder, OrdStatus::Rejected)),
+    ] {
+        venue.send(client, Application::Cancel(cancel));
+        let (_, report) = venue.reports.pop().unwrap();
+        let Ok(ReportBody::CancelReject(it)) = report.parse() else { panic!("{report:?}") };
+        assert_eq!((it.reason, it.ord_status), told);
+    }
+}
+
 #[test]
 fn a_read_key_lists_but_does_not_cancel_and_a_revoked_one_does_neither() {
     let mut venue = with_firms();

@@ -63,6 +63,18 @@ fn a_firm_learns_its_own_limits_and_not_those_of_another() {
         assert_eq!((told.request_id, told.account.0), (7, 10 * u32::from(client)));
         assert_eq!((told.of_firm.orders_max, told.of_account.orders_max), (orders_max, 0));
     }
+    let stop = OperatorCommand {
+        request_id: 1,
+        limits: RiskLimits::default(),
+        target: 0,
+        scope: KillScope::Venue,
+        action: OperatorAction::Stop,
+        reserved: [0; 2],
+    };
+    venue.apply(Command::operator(&stop));
+    ask_limits(&mut venue, 1, SYMBOL, 0);
+    let parts = Vec::from_iter(venue.reports.iter().map(|(_, it)| *it));
+    assert!(LimitsInForce::from_parts(&parts).unwrap().of_session.is_blocked);
     ask_limits(&mut venue, 2, SYMBOL, 10);
     assert_eq!(venue.heard(), ["2: NotAuthorized 1"]);
     ask_limits(&mut venue, 1, SymbolId(99), 0);

@@ -220,7 +220,14 @@ fn a_bust_cancels_the_orders_whose_funds_it_takes_away() {
     let funds = TradeFunds { size, value, fees, base: AssetId(1), quote: AssetId(2), reserved: 0 };
     let sides = [10, 20].map(|id| BustSide { account: Account(id), ..zeroed() });
     let entry = BustEntry { qty: Qty(10), symbol: SYMBOL, ..zeroed() };
+    venue.heard();
     venue.must(|it| it.bust(TrdMatchId(1), &entry, &sides, Some(&funds)));
+    let heard = venue.heard();
+    assert!(heard.iter().all(|it| !it.contains("canceled")), "a bust ends its record: {heard:?}");
+    venue.restart();
+    let sweep = NewOrder { time_in_force: TimeInForce::Ioc, ..order(3, Buy, 90, 0) };
+    let heard = venue.try_order(ADMIN, NewOrder { account: Account(10), ..sweep });
+    assert_eq!(heard[..2], ["1: canceled Killed", "2: canceled Killed"]);
     assert_eq!(venue.book().len(), 0);
     assert_eq!(venue.balances(2, 0, 0)[0], "2: 20 has 10+0 COIN");
 }

@@ -151,6 +151,24 @@ fn a_day_that_ends_while_the_venue_is_closed_ends_before_anything_trades() {
 }
 
 #[test]
+fn the_feed_owes_no_cross_for_a_call_that_a_closed_start_has_cut_off() {
+    let mut venue = with_firms();
+    venue.feed_check = Some(gavel_session::FeedCheck::default());
+    venue.change_session(700_101);
+    venue.must(|draft| {
+        draft.schedule(CalendarId(1), &days(9)).instrument(SYMBOL, &entry("A", 1, Listing::Listed));
+        draft.align(SYMBOL, false)
+    });
+    venue.settle_at(75);
+    assert_eq!(venue.phase(SYMBOL), ClosingAuction);
+    venue.start_closed(RESTORED);
+    venue.settle_at(85);
+    venue.must(|draft| draft.open(None, false));
+    venue.settle_at(86);
+    assert_eq!(venue.phase(SYMBOL), Closed);
+}
+
+#[test]
 fn a_voided_request_is_rejected_once_and_only_its_instrument_stands_still() {
     let mut venue = in_auction();
     venue.now = Nanos(20 * SECOND);

@@ -168,6 +168,12 @@ body! {
     }
 }
 
+impl CancelOrder {
+    /// In place of an OrderID: OrigClOrdID must be an order's present ClOrdID, and not a former
+    /// one. A client sets it once it has withdrawn the order that the cancel was meant for.
+    pub const PRESENT_ID_ONLY: OrderId = OrderId(u64::MAX);
+}
+
 impl Memo {
     /// Flag in the first byte of a FIX session's memo: the session is closed after a rollback. The
     /// machine notes that for operators.

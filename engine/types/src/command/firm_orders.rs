@@ -32,7 +32,7 @@ body! {
         request_id: u64,
         /// 0 for any order.
         order_id: OrderId,
-        /// The order's present ClOrdID; 0 for any.
+        /// The order's ClOrdID, in a cancel also a former one; 0 for any.
         cl_ord_id: ClOrdId,
         /// The order slot at which a list goes on.
         cursor: u64,

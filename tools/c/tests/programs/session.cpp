@@ -1,6 +1,8 @@
 // Uses every request and reads its events. Arguments: SCENARIO ADDRESSES [MORE...].
 
 #include <poll.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <cstring>
 #include <map>
@@ -333,6 +335,61 @@ void feed(const Arguments &args) {
     CHECK(feed.levels(added.instrument, SELL, levels, 2) == 0);
 }
 
+// The node ends at the first hand-over, and is back after the second.
+void outage(const Arguments &args) {
+    Config config(args[0]);
+    config.give_up_after_ms = 2'000;
+    Client closing = connect(config);
+    Client leaving = connect(config);
+    hand_over("connected");
+    closing.submit(Order::limit(1, GVL1, BUY, qty(1), px("99")));
+    try {
+        closing.close();
+        CHECK(false);
+    } catch (const Error &error) {
+        CHECK(error.status() == GAVEL_ERROR_UNANSWERED);
+    }
+    const Order order = Order::limit(2, GVL1, BUY, qty(1), px("99"));
+    leaving.submit(order);
+    const gavel_event *event = nullptr;
+    while (gavel_client_next(leaving.get(), &event) == GAVEL_OK) {
+        leaving.wait(std::chrono::seconds::max());
+    }
+    hand_over("gave up");
+    CHECK(leaving.try_submit(order) == GAVEL_ERROR_HALTED);
+    Client witness = connect(config);
+    CHECK(gavel_client_next(leaving.get(), &event) == GAVEL_ERROR_GAVE_UP);
+    witness.ask_depth(3, GVL1, 1);
+    CHECK(!expect(witness, GAVEL_EVENT_DEPTH).depth().bid(0));
+}
+
+void split(const Arguments &args) {
+    Client client = connect(Config(args[0]));
+    client.submit(Order::limit(1, GVL1, BUY, qty(1), px("99")));
+    expect(client, GAVEL_EVENT_NEW);
+    hand_over("resting");
+    CHECK(expect(client, GAVEL_EVENT_CANCELED).reason() == "CorporateAction");
+}
+
+void hosts(const Arguments &args) {
+    Client client = connect(Config(args[0]));
+    const pid_t child = fork();
+    if (child == 0) {
+        client.close();
+        _exit(0);
+    }
+    CHECK(waitpid(child, nullptr, 0) == child);
+    client.submit(Order::limit(1, GVL1, BUY, qty(1), px("99")));
+    client.flush();
+    pollfd answer{client.state().socket, POLLIN, 0};
+    CHECK(poll(&answer, 1, -1) == 1);
+    CHECK(client.prepare_wait().count() == 0 && client.prepare_wait().count() == 0);
+    const OrderRef order = expect(client, GAVEL_EVENT_NEW).execution().order();
+    Replace vague(2, order, qty(2), px("99"), TimeInForce::gtc);
+    vague.raw.time_in_force = 0;
+    CHECK(client.try_submit(vague) == GAVEL_ERROR_ARGUMENT);
+}
+
 static_assert(sizeof(Price) == sizeof(gavel_price) && sizeof(Order) == sizeof(gavel_order));
 static_assert(sizeof(Client) == sizeof(void *) && sizeof(Event) == sizeof(void *));
 static_assert(!std::is_convertible_v<int, Price> && !std::is_convertible_v<Qty, Price>);
@@ -345,9 +402,9 @@ static_assert(Order::market(1, GVL1, BUY, Qty()).at_close().raw.exec_inst ==
 
 int main(int argc, char **argv) {
     const std::map<std::string, void (*)(const Arguments &)> scenarios = {
-        {"changes", changes}, {"kinds", kinds},   {"money", money},
-        {"resume", resume},   {"finish", finish}, {"rollback", rollback},
-        {"threads", threads}, {"memory", memory}, {"feed", feed}};
+        {"changes", changes}, {"kinds", kinds},       {"money", money},     {"resume", resume},
+        {"finish", finish},   {"rollback", rollback}, {"threads", threads}, {"memory", memory},
+        {"feed", feed},       {"outage", outage},     {"hosts", hosts},     {"split", split}};
     CHECK(argc >= 3);
     scenarios.at(argv[1])(Arguments(argv + 2, argv + argc));
 }

@@ -97,6 +97,16 @@ fn a_client_that_asks_for_no_retransmission_fails() {
 }
 
 #[test]
+fn a_client_that_delivers_a_live_report_before_the_missed_ones_fails() {
+    assert_fails(Mistake::DeliversBeyondGap, "retransmit", "and skipped");
+}
+
+#[test]
+fn a_client_that_judges_a_rollback_by_report_numbers_alone_fails() {
+    assert_fails(Mistake::JudgesRollbackByNumber, "rollback", "but only the reports up to");
+}
+
+#[test]
 fn a_client_that_ignores_a_bust_fails() {
     assert_fails(Mistake::IgnoresBust, "bust", "has not printed `bust ");
 }

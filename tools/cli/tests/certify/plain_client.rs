@@ -37,6 +37,8 @@ pub(crate) enum Mistake {
     DeliversTwice,
     NoResend,
     NoRetransmitRequest,
+    DeliversBeyondGap,
+    JudgesRollbackByNumber,
     IgnoresBust,
     IgnoresRollback,
     NegotiatesOnce,
@@ -273,9 +275,10 @@ impl Session {
     }
 
     fn roll_back(&mut self, reject: &EstablishmentReject<'_>) {
+        let checks_terms = !self.errs(Mistake::JudgesRollbackByNumber);
         let is_lost = |it: &mut LastReport| {
             it.number >= reject.next_number
-                || !reject.runs.hold(it.term, it.index, reject.log_index)
+                || checks_terms && !reject.runs.hold(it.term, it.index, reject.log_index)
         };
         self.received.pop();
         while self.received.pop_if(is_lost).is_some() {}
@@ -292,6 +295,7 @@ impl Session {
         link.end = link.end.max(ReportNo(number.0 + 1));
         let is_taken = number == self.next_report
             || number < self.next_report && self.errs(Mistake::DeliversTwice)
+            || number > self.next_report && self.errs(Mistake::DeliversBeyondGap)
             || number > self.next_report && self.errs(Mistake::NoRetransmitRequest);
         if !is_taken {
             return;

@@ -22,7 +22,7 @@ impl Client {
             std::thread::sleep(timeout);
             return Ok(());
         }
-        self.take_readiness(timeout).map(drop)
+        self.take_readiness(timeout)
     }
 
     /// A descriptor for the program's own event loop. It is the same for the client's whole life,
@@ -40,15 +40,15 @@ impl Client {
     /// If the system's readiness queue fails.
     pub fn prepare_wait(&mut self) -> io::Result<Duration> {
         self.flush();
-        let was_ready = self.take_readiness(Duration::ZERO)?;
-        Ok(if was_ready { Duration::ZERO } else { self.patience() })
+        self.take_readiness(Duration::ZERO)?;
+        Ok(self.patience())
     }
 
     /// The time until a poll is due, unless a socket becomes ready first.
     fn patience(&self) -> Duration {
         let heartbeat = Duration::from_millis(u64::from(self.config.keepalive_ms / 4).max(1));
         let own = match &self.link {
-            _ if self.has_update() => Duration::ZERO,
+            _ if self.has_update() || self.is_due => Duration::ZERO,
             Link::Waiting { until } => until.saturating_duration_since(Instant::now()),
             _ if self.more => Duration::ZERO,
             Link::Connecting { .. } => CONNECT_POLL,
@@ -58,12 +58,13 @@ impl Client {
         own.min(heartbeat).min(page.map_or(Duration::MAX, Duration::from_nanos))
     }
 
-    /// Waits for the sockets, and returns whether one has become ready.
-    fn take_readiness(&mut self, timeout: Duration) -> io::Result<bool> {
-        match self.poll.poll(&mut self.events, Some(timeout)) {
-            Ok(()) => Ok(!self.events.is_empty()),
-            Err(error) if error.kind() == ErrorKind::Interrupted => Ok(true),
-            Err(error) => Err(error),
-        }
+    /// Waits for the sockets, and notes whether one has become ready.
+    fn take_readiness(&mut self, timeout: Duration) -> io::Result<()> {
+        self.is_due |= match self.poll.poll(&mut self.events, Some(timeout)) {
+            Ok(()) => !self.events.is_empty(),
+            Err(error) if error.kind() == ErrorKind::Interrupted => true,
+            Err(error) => return Err(error),
+        };
+        Ok(())
     }
 }

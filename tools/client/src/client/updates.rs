@@ -233,7 +233,18 @@ impl Client {
         self.reads_max = super::READS_MAX;
         self.session.mark_notices(false);
         self.updates = Some(updates);
-        polled.map(drop)
+        polled.map(drop).inspect_err(|error| self.halt_if_given_up(*error))
+    }
+
+    /// Keeps queued orders from reaching a venue that comes back after the program was told that
+    /// the client has given up.
+    #[cold]
+    fn halt_if_given_up(&mut self, error: ClientError) {
+        if matches!(error, ClientError::GaveUp { .. }) {
+            self.gave_up = Some(error);
+            self.session.close(self.now());
+            self.link = super::Link::Halted;
+        }
     }
 
     #[inline]

@@ -8,13 +8,17 @@ use gavel_types::{LimitsQuery, Memo, Nanos, SeqNo};
 use gavel_wire::client::{Application, encode_limits, encode_memo};
 use std::time::Duration;
 
+/// The mass cancels that are queued beyond `in_flight_max`, so that a firm can pull its orders
+/// although they have filled the queue in an outage.
+pub(super) const SPARE_MASS_CANCELS: usize = 16;
+
 impl Initiator {
     /// Queues a message and returns its sequence number.
     ///
     /// # Errors
     /// [`SubmitError`]: the message was not queued.
     pub fn submit(&mut self, message: &Application, utc: Nanos) -> Result<SeqNo, SubmitError> {
-        self.check_room()?;
+        self.check_room(matches!(message, Application::MassAction(_)))?;
         let seq = self.pending.push(message, utc).ok_or(SubmitError::NotAMessage)?;
         self.counters.submitted += 1;
         Ok(seq)
@@ -52,12 +56,12 @@ impl Initiator {
         request: Request,
         encode: impl FnOnce(&mut [u8]) -> usize,
     ) -> Result<SeqNo, SubmitError> {
-        self.check_room()?;
+        self.check_room(request.kind == RequestKind::MassAction)?;
         self.counters.submitted += 1;
         Ok(self.pending.push_encoded(request, encode))
     }
 
-    fn check_room(&self) -> Result<(), SubmitError> {
+    fn check_room(&self, is_mass_cancel: bool) -> Result<(), SubmitError> {
         match self.standing {
             Standing::Known => {}
             Standing::Unknown { .. } => return Err(SubmitError::NotEstablished),
@@ -69,7 +73,8 @@ impl Initiator {
         if self.finish != Finish::No {
             return Err(SubmitError::Finished);
         }
-        if self.pending.is_full() {
+        let is_full = self.pending.len() >= self.config.in_flight_max;
+        if is_full && (!is_mass_cancel || self.pending.is_full()) {
             return Err(SubmitError::Full);
         }
         Ok(())

@@ -98,7 +98,7 @@ impl Engine {
             incarnation: self.term,
             configuration: 0,
             idle_expiry_ms: 0,
-            regime: <_>::default(),
+            regime: self.machine.regime().stored(),
         };
         self.apply(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
     }

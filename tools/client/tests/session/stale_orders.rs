@@ -3,7 +3,7 @@
 use crate::client_side::{ClientSide, SeenEvent, UUID, cancel, config, order};
 use crate::engine::Engine;
 use crate::scripted::{bytes, established};
-use gavel_client::{Application, DisconnectReason, FirmOrders, MassCancel};
+use gavel_client::{Application, DisconnectReason, FirmOrders, MassCancel, SubmitError};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, NewOrder, OrderId, Price, ReplaceOrder, Side, TerminationCode,
 };
@@ -131,7 +131,23 @@ fn a_cancel_by_order_id_withdraws_a_replace_by_cl_ord_id() {
 fn a_reused_cl_ord_id_costs_the_earlier_order_nothing() {
     let reports = after_outage(|_| {}, &[replace(7, 1), order(1), cancel(20, 1)]);
     assert!(reports[0].starts_with("Replaced"), "{reports:?}");
-    assert_eq!(reports[1..], ["new 1", "canceled 20"]);
+    assert_eq!(reports[1..], ["not applied 3+1", "cancel reject 20"]);
+    let reports = after_history(&[replace(7, 1)], |_| {}, &[order(1), cancel(20, 1)]);
+    assert_eq!(reports, ["not applied 3+1", "cancel reject 20"]);
+}
+
+#[test]
+fn the_cancel_of_an_order_that_was_sent_twice_still_ends_it() {
+    let reports = after_outage(|_| {}, &[order(1), cancel(20, 1)]);
+    assert_eq!(reports, ["not applied 2+1", "canceled 20"]);
+}
+
+#[test]
+fn a_cancel_by_any_cl_ord_id_of_a_chain_withdraws_all_its_replaces() {
+    for name in [1, 7, 10] {
+        let reports = after_outage(|_| {}, &[replace(7, 1), replace(10, 7), cancel(20, name)]);
+        assert_eq!(reports, ["not applied 2+1", "not applied 3+1", "canceled 20"], "{name}");
+    }
 }
 
 #[test]
@@ -152,6 +168,28 @@ fn a_replace_that_a_firms_cancel_names_is_sent() {
     };
     let reports = after_outage(cancels, &[replace(7, 1)]);
     assert!(reports[0].starts_with("Replaced"), "{reports:?}");
+}
+
+#[test]
+fn a_firms_cancel_of_the_old_cl_ord_id_withdraws_a_replace() {
+    let cancels = |client: &mut ClientSide| {
+        client.initiator.cancel_firm_orders(FirmOrders::all(20).cl_ord_id(ClOrdId(1))).unwrap();
+    };
+    assert_eq!(after_outage(cancels, &[replace(7, 1)])[0], "not applied 2+1");
+}
+
+#[test]
+fn a_full_queue_still_takes_a_mass_cancel() {
+    let fills_and_pulls = |client: &mut ClientSide| {
+        for id in 0..client.initiator.room() as u64 {
+            client.submit(&order(2 + 12 * id));
+        }
+        assert_eq!(client.initiator.submit(&order(5), client.now.utc), Err(SubmitError::Full));
+        client.submit(&MassCancel::all(ClOrdId(20)).into());
+        assert_eq!(client.initiator.room(), 0);
+    };
+    let reports = after_outage(fills_and_pulls, &[]);
+    assert!(reports.iter().all(|it| !it.starts_with("new")), "{reports:?}");
 }
 
 #[test]

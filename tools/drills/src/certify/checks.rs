@@ -172,8 +172,12 @@ impl Run {
         self.proxy.disconnect();
         self.trade()?;
         self.low_bid();
+        self.proxy.hold_retransmit_requests(true);
         self.proxy.refuse_connections(false);
         let again = self.await_logon(logons)?.establish;
+        // This fill overtakes the reports that the program has missed.
+        self.trade()?;
+        self.proxy.hold_retransmit_requests(false);
         if again.uuid != first.uuid {
             bail!(Mistake("the program has begun another session".into()));
         }
@@ -223,10 +227,6 @@ impl Run {
     }
 
     fn throttle(&mut self) -> Result<String> {
-        // The later rollback loses this check's orders, and the bust.
-        self.venue.back_up(LATE_BACKUP)?;
-        let last_report = self.proxy.traffic(|it| it.last_report());
-        self.late_backup = Backup { expected: self.judge.expected.clone(), last_report };
         let count = 2 * THROTTLE_BURST;
         self.judge.throttled = self.last_id + 1..self.last_id + 1 + count;
         for _ in 0..count {
@@ -241,6 +241,10 @@ impl Run {
     }
 
     fn bust(&mut self) -> Result<String> {
+        // The later rollback loses the bust.
+        self.venue.back_up(LATE_BACKUP)?;
+        let last_report = self.proxy.traffic(|it| it.last_report());
+        self.late_backup = Backup { expected: self.judge.expected.clone(), last_report };
         let trade = self.last_trade.context("nothing has traded")?;
         self.judge.expected.push(Execution::Bust { trade });
         self.venue.bust(trade)?;
@@ -249,6 +253,7 @@ impl Run {
 
     fn rollback(&mut self) -> Result<String> {
         self.trade()?;
+        self.low_bid();
         self.settle()?;
         self.restore(LATE_BACKUP, self.late_backup.clone())
     }
@@ -306,11 +311,17 @@ impl Run {
     /// Destroys the venue and restores it. One order is commanded meanwhile, and one afterwards.
     fn restore(&mut self, name: &str, backup: Backup) -> Result<String> {
         let Backup { expected, last_report } = backup;
+        self.proxy.refuse_connections(true);
         self.venue.destroy()?;
         let lost = self.proxy.traffic(|it| it.reports.split_off(&ReportNo(last_report.0 + 1)));
         self.judge.restore(expected, last_report);
         self.low_bid();
         self.venue.restore(name)?;
+        // New fills take the lost reports' numbers, so the numbers alone do not show the loss.
+        if last_report > ReportNo(0) {
+            (0..=lost.len()).try_for_each(|_| self.trade())?;
+        }
+        self.proxy.refuse_connections(false);
         self.settle()?;
         self.low_bid();
         let seen = self.settle()?;

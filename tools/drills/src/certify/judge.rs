@@ -17,6 +17,7 @@ pub(super) struct Judge {
     printed: ReportNo,
     /// The last report that has survived a restore, until the program prints `rollback`.
     surviving: Option<ReportNo>,
+    was_restored: bool,
 }
 
 impl Judge {
@@ -28,6 +29,7 @@ impl Judge {
     pub(super) fn restore(&mut self, expected: Vec<Execution>, surviving: ReportNo) {
         self.expected = expected;
         self.surviving = Some(surviving);
+        self.was_restored = true;
     }
 
     /// Judges a line of the program.
@@ -44,6 +46,9 @@ impl Judge {
         match (word, self.surviving) {
             (Some("rollback"), Some(surviving)) if number > surviving => {
                 return mistake(format!(", but only the reports up to {surviving} survive"));
+            }
+            (Some("rollback"), None) if !self.was_restored => {
+                return mistake(", although the venue has lost nothing".into());
             }
             (Some("rollback"), _) => {
                 self.surviving = None;

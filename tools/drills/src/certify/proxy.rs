@@ -9,6 +9,7 @@ use super::traffic::{Kind, Logon, Traffic};
 use crate::pause::pause;
 use anyhow::Result;
 use gavel_api::lock;
+use gavel_wire::client::{self, ClientMessage};
 use gavel_wire::frame::{self, Frame, PREAMBLE_BYTES, SCHEMA_VERSION};
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -58,6 +59,7 @@ struct State {
     /// The proxy's port for each node's port.
     ports: BTreeMap<u16, u16>,
     refuses_connections: bool,
+    holds_retransmit_requests: bool,
     alteration: Option<Alteration>,
 }
 
@@ -109,6 +111,11 @@ impl Proxy {
 
     pub(super) fn refuse_connections(&self, refuses: bool) {
         lock(&self.state).refuses_connections = refuses;
+    }
+
+    /// While this is on, a RetransmitRequest waits in the proxy, and all later requests behind it.
+    pub(super) fn hold_retransmit_requests(&self, holds: bool) {
+        lock(&self.state).holds_retransmit_requests = holds;
     }
 
     /// From now on, nothing that a node sends on an existing connection arrives.
@@ -213,6 +220,11 @@ impl Pump {
                 Direction::Requests => lock(&self.state).on_request(self.link, &frame, bytes),
                 Direction::Reports => lock(&self.state).on_report(self.link, &frame, bytes),
             };
+            let may_be_held = matches!(self.direction, Direction::Requests)
+                && matches!(client::decode(&frame), Ok(ClientMessage::RetransmitRequest(_)));
+            while may_be_held && lock(&self.state).holds_retransmit_requests {
+                pause(PIECE_GAP);
+            }
             for (place, piece) in pieces.iter().enumerate() {
                 if place > 0 {
                     pause(PIECE_GAP);

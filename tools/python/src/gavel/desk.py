@@ -31,6 +31,9 @@ from gavel.rejects import explain, outdated
 
 T = TypeVar("T")
 
+# The mass cancels that are queued beyond `in_flight_max`.
+SPARE_MASS_CANCELS = 16
+
 # A new cluster logs its instruments' names a moment after it begins to serve. While no instrument
 # has a name, the list is asked for again: this often at most, with this pause in seconds.
 NAMES_TRIES, NAMES_PAUSE_S = 40, 0.05
@@ -120,6 +123,9 @@ class Desk:
             raise SessionError("the session is finished")
         # While too many events are unread, answers may be held back, and no room would come.
         has_room = len(session.pending) < session.options.in_flight_max or session.is_backlogged
+        # A firm can pull its orders although they have filled the queue in an outage.
+        if isinstance(message, m.OrderMassActionRequest | m.FirmCancelRequest):
+            has_room |= len(session.pending) < session.options.in_flight_max + SPARE_MASS_CANCELS
         if not (session.takes_requests and has_room):
             return None
         # An interrupt may prevent the second kick, and a signal handler may use up the first.

@@ -11,10 +11,10 @@ use gavel_contract::{
     SymbolState, VenueMachine,
 };
 use gavel_types::{
-    Account, Body, CancelReason, Command, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce,
-    LogRecord, Nanos, NewOrder, OpenOrder, OrderId, OrderSelection, Participant, Price, Product,
-    Qty, QuotaEntry, Regime, ReplaceOrder, Report, ReportBody, SessionSlot, Side, Stamp,
-    SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    Account, Body, CancelReason, ClOrdId, Command, Event, ExecId, FirmId, InstrumentStatus,
+    LimitsInForce, LogRecord, Nanos, NewOrder, OpenOrder, OrderId, OrderSelection, Participant,
+    Price, Product, Qty, QuotaEntry, Regime, ReplaceOrder, Report, ReportBody, SessionSlot, Side,
+    Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 use std::cell::Cell;
 
@@ -240,6 +240,10 @@ impl OrderMachine for SimBook {
 impl SessionOrders for SimBook {
     fn begin_session(&mut self, session: SessionSlot) {
         self.book.begin_session(session);
+    }
+
+    fn note_refused_id(&mut self, session: SessionSlot, name: ClOrdId) {
+        self.book.note_refused_id(session, name);
     }
 
     fn show_past(&self, out: &mut impl StateSink) {

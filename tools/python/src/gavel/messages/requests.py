@@ -315,7 +315,7 @@ class FirmCancelRequest(Application):
     _answer: ClassVar[OrderMassActionReport]
     request_id: U64  # name of this request, not 0
     order_id: OptionalU64 = None  # null: any order
-    orig_cl_ord_id: OptionalU64 = None  # the order's present ClOrdID; null: any
+    orig_cl_ord_id: OptionalU64 = None  # the order's present or former ClOrdID; null: any
     mass_action_scope: MassActionScope
     security_id: U32  # 0 if the scope is all orders
     account: U32  # 0: every account
