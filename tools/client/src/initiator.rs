@@ -260,6 +260,7 @@ impl Initiator {
     pub fn confirm_rollback(&mut self) {
         assert!(self.is_rolled_back(), "only a rollback is confirmed");
         self.inflow.go_back(self.surviving);
+        self.order_ids.clear();
         self.forget_term();
         self.hearsay.confirmed_in = Some(self.hearsay.serves);
         if self.finish != Finish::No {

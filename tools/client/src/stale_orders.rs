@@ -3,8 +3,8 @@
 //! An order that has waited through an outage would trade at its stale price, just before the
 //! cancel that follows it in the queue.
 //!
-//! Inputs -> outputs: the messages that the engine lacks -> the same, less some orders and
-//! replaces.
+//! Inputs -> outputs: the unanswered messages -> the same, less some orders and replaces that the
+//! engine lacks.
 //! Invariants: a cancel is always sent, and names its order as the engine knows it.
 //! Not here: skipping a withdrawn message's number (initiator.rs).
 
@@ -151,13 +151,21 @@ fn is_immediate(order: &NewOrder) -> bool {
 }
 
 impl Withdrawal {
-    /// Withdraws messages, of which the engine must have none.
-    pub(crate) fn apply(self, pending: &mut Pending, order_ids: &OrderIds, now: Nanos) {
-        let places = self.choose(pending, order_ids, now);
+    /// Withdraws messages. The engine has the first `applied` ones, whose answers are still to
+    /// come, and no others.
+    pub(crate) fn apply(
+        self,
+        pending: &mut Pending,
+        applied: usize,
+        order_ids: &OrderIds,
+        now: Nanos,
+    ) {
+        let mut places = self.choose(pending, order_ids, now);
+        places.retain(|place| *place >= applied);
         // The ClOrdIDs that withdrawn messages were to give out, each with the ids by which a later
         // request must name that order.
         let mut renamed = HashMap::new();
-        for place in (0..pending.len()).filter(|_| !places.is_empty()) {
+        for place in (applied..pending.len()).filter(|_| !places.is_empty()) {
             let Some((ClientMessage::Application(mut message), _)) = pending.message(place) else {
                 continue;
             };

@@ -1,5 +1,6 @@
 """What a firm asks of a real node, and what becomes of its requests in an outage."""
 
+import asyncio
 import dataclasses
 from collections.abc import Callable
 from decimal import Decimal
@@ -12,6 +13,7 @@ import gavel
 import venues
 from gavel import messages as m
 from gavel.codec import Application
+from gavel.core.stale_orders import withdraw
 
 BUY, SELL = gavel.Side.BUY, gavel.Side.SELL
 Script = Callable[[gavel.Instrument, m.NewOrderSingle], list[Application]]
@@ -134,7 +136,10 @@ def test_a_cancel_succeeds_only_if_it_has_cancelled(tmp_path: Path) -> None:
             client.request(gavel.cancel(listed))
 
 
-def test_a_cancel_by_a_report_finds_an_order_whose_former_id_is_forgotten(tmp_path: Path) -> None:
+@pytest.mark.parametrize("by_report", [True, False])
+def test_a_cancel_finds_an_order_whose_former_id_is_forgotten(
+    tmp_path: Path, by_report: bool
+) -> None:
     with venues.node(tmp_path) as address, gavel.Client(address) as client:
         order = client.instrument("GVL1").order(BUY, 1, 1)
         first = client.request(order)
@@ -142,7 +147,43 @@ def test_a_cancel_by_a_report_finds_an_order_whose_former_id_is_forgotten(tmp_pa
         for _ in range(600):
             client.submit(replace)
             replace = gavel.replace(replace, price=2)
-        assert client.request(gavel.cancel(first)).order_id == first.order_id
+        cancel = gavel.cancel(first if by_report else order)
+        assert client.request(cancel).order_id == first.order_id
+
+
+def test_a_cancel_withdraws_the_orders_of_tasks_that_wait_for_room(tmp_path: Path) -> None:
+    async def answers() -> list[str]:
+        with venues.node(tmp_path) as address:
+            client = gavel.AsyncClient(address, gavel.Options(in_flight_max=2))
+            gvl1 = await client.instrument("GVL1")
+        venues.eventually(lambda: client.address is None, "the client notices the outage")
+        messages: list[Application] = [gvl1.order(BUY, 1, 2) for _ in range(20)]
+        submits = (client.submit(it, timeout=10) for it in [*messages, gavel.cancel_all()])
+        requests = await asyncio.gather(*submits)
+        with venues.node(tmp_path, listen=address):
+            await client.request(gvl1.book())
+            await client.close()
+        return [type(request.answer).__name__ for request in requests]
+
+    assert asyncio.run(answers()) == ["NotApplied"] * 20 + ["OrderMassActionReport"]
+
+
+def test_a_request_whose_answer_is_lost_links_a_later_replace_to_its_order() -> None:
+    bid = m.OrderCancelReplaceRequest(
+        cl_ord_id=2,
+        orig_cl_ord_id=1,
+        price=Decimal(2),
+        order_qty=1,
+        security_id=1,
+        side=BUY,
+        time_in_force=m.TimeInForce.DAY,
+        exec_inst=0,
+    )
+    cancel = dataclasses.replace(gavel.cancel(bid), orig_cl_ord_id=1)
+    messages: list[Application] = [bid, gavel.replace(bid, price=3), cancel]
+    requests = [gavel.Request(it, seq, b"") for seq, it in enumerate(messages, 1)]
+    withdraw(requests, 2, {}, gavel.Options(), requests[0].submitted)
+    assert [it.is_withdrawn for it in requests] == [False, True, False]
 
 
 def test_a_new_session_learns_prices_limits_and_the_fills_of_the_day(tmp_path: Path) -> None:

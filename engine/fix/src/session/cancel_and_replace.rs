@@ -59,7 +59,10 @@ impl<'a> Draft<'a> {
     fn target_of_change(&mut self) -> Result<Option<(ClOrdId, OrderId)>, Refusal> {
         let target @ (name, _) = self.target(tag::ORIG_CL_ORD_ID)?;
         let live = self.order_id().and_then(|id| self.fold.orders.by_id(id));
-        let Some(order) = live.filter(|_| name.0 != 0) else { return Ok(Some(target)) };
+        let Some(order) = live.filter(|_| name.0 != 0) else {
+            let is_known = || self.order_id().is_some_and(|id| self.fold.order(id).is_some());
+            return Ok(Some(target).filter(|_| !(self.link.may_use(name) && is_known())));
+        };
         let by_id = Some((ClOrdId(0), order.state.order_id));
         let new_names = self.link.new_names(&order.state);
         if name == order.state.cl_ord_id {
@@ -70,6 +73,33 @@ impl<'a> Draft<'a> {
             return Ok(by_id.filter(|_| is_own));
         }
         Ok(if self.names_another(name, order) { Some(target) } else { by_id })
+    }
+
+    /// Lets a cancel name a live order by its OrderID, if the ClOrdID is or may become a former
+    /// one, which the node soon forgets. `None` if the request must wait, because an unconfirmed
+    /// refusal may have used that ClOrdID again.
+    fn target_of_cancel(&mut self) -> Result<Option<(ClOrdId, OrderId)>, Refusal> {
+        let target = self.target_of_change()?;
+        let Some((name, OrderId(0))) = target else { return Ok(target) };
+        if self.link.may_use(name) || self.order_id().is_some_and(|id| id.0 >= ORDER_ID_MIN) {
+            return Ok(target);
+        }
+        let order = self.fold.order_named((name, OrderId(0))).filter(|it| it.is_live());
+        let Some(state) = order.map(|it| it.state) else { return Ok(target) };
+        let by_id = Some((ClOrdId(0), state.order_id));
+        if state.cl_ord_id == name {
+            return Ok(if self.link.new_names(&state).is_empty() { target } else { by_id });
+        }
+        if !self.link.is_idle() {
+            return Ok(None);
+        }
+        let was_refused = self.fold.past.fates(name).next().is_some_and(|it| it.reject.is_some());
+        if was_refused && self.cl_ord_id() != name {
+            self.particulars.order_id = OrderId(0);
+            let text = "Unknown order: the last request with that ClOrdID was rejected";
+            return Err(Refusal::of(OrderRejectReason::UnknownOrder, text));
+        }
+        Ok(by_id)
     }
 
     /// The live or ended order of a cancel or replace, if the fold has it.
@@ -85,9 +115,12 @@ impl<'a> Draft<'a> {
         let Some(order) = self.fold.order_named(target) else { return Ok(None) };
         let is_named = order.is_live() && order.state.cl_ord_id == name;
         self.particulars.order_id = if is_named { OrderId(0) } else { order.state.order_id };
-        if other
-            .is_some_and(|it| it != order.state.order_id && self.fold.orders.by_id(it).is_some())
-        {
+        // An order that has moved may be named by the OrderID of an order that has ended here.
+        let is_another = |id: OrderId| match self.fold.orders.may_have_moved(&order) {
+            true => self.fold.orders.by_id(id).is_some(),
+            false => self.fold.order(id).is_some(),
+        };
+        if other.is_some_and(|it| it != order.state.order_id && is_another(it)) {
             return Err(Refusal::unsupported("OrderID (37) and OrigClOrdID (41) name two orders"));
         }
         Ok(Some(order))
@@ -122,7 +155,7 @@ impl<'a> Draft<'a> {
     }
 
     pub(super) fn cancel(&mut self) -> Result<Outcome, Refusal> {
-        let Some(target) = self.target_of_change()? else { return Ok(Outcome::Wait) };
+        let Some(target) = self.target_of_cancel()? else { return Ok(Outcome::Wait) };
         let foreign = self.foreign_order_id(target.0);
         let target = foreign.map_or(target, |id| (ClOrdId(0), id));
         let (orig_cl_ord_id, order_id) = target;

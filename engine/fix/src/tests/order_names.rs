@@ -72,3 +72,42 @@ fn a_cancel_whose_two_names_are_of_two_orders_cancels_neither() {
     rig.expect("35=9|58=OrderID (37) and OrigClOrdID (41) name two orders");
     assert_eq!(rig.session.status().live_orders, 2);
 }
+
+#[test]
+fn a_request_with_the_order_id_of_an_ended_order_spares_the_next_order_of_that_name() {
+    for request in ["F|11=d|41=o", "G|11=d|41=o|38=50|40=2|44=8"] {
+        for requests_left in [usize::MAX, 0] {
+            let (mut rig, id) = quoting(Version::Fix44);
+            rig.buy("F|11=c|41=o").expect("150=4");
+            rig.requests_left = requests_left;
+            rig.buy("D|11=o|38=7|40=2|44=8").buy(&format!("{request}|37={id}"));
+            rig.requests_left = usize::MAX;
+            rig.expect("150=0|11=o");
+            rig.expect("35=9|58=OrderID (37) and OrigClOrdID (41) name two orders");
+        }
+    }
+}
+
+#[test]
+fn the_cancel_of_an_order_that_the_gateway_has_refused_spares_a_former_owner_of_its_name() {
+    for requests_left in [usize::MAX, 0] {
+        let (mut rig, _) = quoting(Version::Fix44);
+        rig.buy("G|11=r|41=o|38=5|40=2|44=8").expect("150=5");
+        rig.requests_left = requests_left;
+        rig.buy("D|11=o|38=7|40=2|44=8.0000000001").buy("F|11=c|41=o");
+        rig.requests_left = usize::MAX;
+        rig.expect("150=8|11=o");
+        rig.expect("35=9|11=c|102=1");
+        assert_eq!(rig.session.status().live_orders, 1);
+    }
+}
+
+#[test]
+fn a_cancel_finds_its_order_by_a_former_cl_ord_id_that_the_node_has_forgotten() {
+    let (mut rig, id) = quoting(Version::Fix44);
+    rig.buy("G|11=0r|41=o|38=5|40=2|44=8").expect("150=5");
+    for nth in 0..600 {
+        rig.buy(&format!("G|11={}r|41={nth}r|38=5|40=2|44=8", nth + 1)).expect("150=5");
+    }
+    rig.buy("F|11=c|41=o").expect(&format!("150=4|11=c|37={id}"));
+}

@@ -300,6 +300,10 @@ impl Initiator {
         self.check_confirmation(ack, sink)?;
         let applied_until = self.check_numbers(asked, ack, sink)?;
         self.pending.below(applied_until).for_each(|message| self.history.owe(message));
+        let is_confirmed = matches!(self.standing, Standing::Confirmed);
+        let applied =
+            self.pending.below(if is_confirmed { applied_until } else { expected }).count();
+        self.withdrawal.apply(&mut self.pending, applied, &self.order_ids, now.utc);
         match self.standing {
             Standing::Unknown { .. } => {
                 self.pending.start_at(expected);
@@ -327,7 +331,6 @@ impl Initiator {
         }
         let resent = self.pending.sent() as u64;
         self.pending.rewind();
-        self.withdrawal.apply(&mut self.pending, &self.order_ids, now.utc);
         self.past_fills.on_established(self.hearsay.serves);
         self.standing = Standing::Known;
         self.state = State::Established { keepalive_ns: ns(ack.keepalive_ms) };

@@ -221,3 +221,40 @@ fn a_cancel_of_another_order_withdraws_no_replace() {
         assert!(reports[0].starts_with("Replaced") && reports[1] == "canceled 20", "{reports:?}");
     }
 }
+
+#[test]
+fn a_replace_whose_answer_was_lost_still_links_the_next_one_to_its_order() {
+    let mut client = ClientSide::new(&config());
+    let mut engine = Engine::new();
+    engine.connect();
+    client.connect();
+    settle(&mut client, &mut engine);
+    client.submit(&order(1));
+    client.submit(&replace(7, 1));
+    client.initiator.fill(client.now);
+    let bytes = client.initiator.transmit().to_vec();
+    client.initiator.on_sent(bytes.len());
+    engine.receive(&bytes);
+    client.disconnect(DisconnectReason::PeerClosed);
+    client.submit(&replace(10, 7));
+    client.submit(&cancel(20, 1));
+    engine.connect();
+    client.connect();
+    assert_eq!(settle(&mut client, &mut engine)[2..], ["not applied 3+1", "canceled 20"]);
+}
+
+#[test]
+fn a_cancel_finds_its_order_by_a_former_cl_ord_id_that_the_node_has_forgotten() {
+    let mut client = ClientSide::new(&config());
+    let mut engine = Engine::new();
+    engine.connect();
+    client.connect();
+    settle(&mut client, &mut engine);
+    client.submit(&order(1));
+    for nth in 0..600 {
+        settle(&mut client, &mut engine);
+        client.submit(&replace(7 + 6 * nth, 1 + 6 * nth));
+    }
+    client.submit(&cancel(20, 1));
+    assert_eq!(settle(&mut client, &mut engine)[1..], ["canceled 20"]);
+}

@@ -11,6 +11,7 @@ from typing import Any, SupportsIndex, cast, overload
 from gavel.address import Addresses
 from gavel.codec import Application, Asks
 from gavel.config import Options
+from gavel.core.answers import is_cancel
 from gavel.core.link import CLOSE_S
 from gavel.desk import (
     NAMES_PAUSE_S,
@@ -57,6 +58,9 @@ class AsyncClient(Desk):
         super().__init__(addresses, options)
         # Tasks queue here in `submit`, so that they keep their order and an answer wakes only one.
         self._turns = weakref.WeakKeyDictionary[asyncio.AbstractEventLoop, _Turns]()
+        # The turns of the cancels among them. In an outage those must reach the session's queue
+        # however full it is, or they could not withdraw the orders before them.
+        self._cancels: set[asyncio.Future[None]] = set()
 
     async def __aenter__(self) -> "AsyncClient":
         try:
@@ -87,16 +91,23 @@ class AsyncClient(Desk):
         turns = self._turns.setdefault(loop, deque())
         try:
             turns.append(turn)
+            if is_cancel(message):
+                self._cancels.add(turn)
+                self._driver.kick()
             if turns[0] is not turn:
                 # Before Python 3.12, `wait_for` can swallow a cancellation.
                 await asyncio.wait([turn], timeout=timeout)
                 if not turn.done():
                     raise WaitTimeoutError(NO_ROOM)
             left = None if timeout is None else timeout - (loop.time() - began)
-            request = await self._driver.until(lambda: self._poll_submit(message), left)
+            request = await self._driver.until(
+                lambda: self._poll_submit(message, precedes_cancel=bool(self._cancels)), left
+            )
+            self._cancels.discard(turn)
             _pass_on(turns, turn)
         except BaseException:
             # Unlike `finally`, this also covers an interrupt of `_pass_on`.
+            self._cancels.discard(turn)
             _pass_on(turns, turn)
             raise
         return in_time(request, NO_ROOM)

@@ -69,6 +69,8 @@ def explain(message: Application, answer: Report, reason: Code, catalog: Catalog
     it = catalog.find(getattr(message, "security_id", 0))
     if tag in _MARKED_TAGS:
         cure = outdated(message, catalog)
+    elif reason.name == "TOO_LATE_TO_CANCEL" and not getattr(answer, "order_id", None):
+        cure = "The venue has forgotten that ClOrdID. The order may be live: see open_orders()"
     elif reason.name == "UNKNOWN_ORDER" and isinstance(message, FirmCancelRequest):
         cure = "The order is not live: gavel.status(order) says how it has ended"
         if not message.order_id:

@@ -405,8 +405,7 @@ class Session:
         self._unsent, self._acked = expected, (ack.next_seq_no, expected)
         self.has_begun, self._must_negotiate, self._must_renumber = True, False, False
         self.state, self._keepalive_s = State.ESTABLISHED, ack.keepalive_interval / 1_000
-        unsent = [it for it in self.pending if it.seq >= expected]
-        withdraw(unsent, self.catalog.order_ids, self.options, now.mono)
+        withdraw(list(self.pending), expected, self.catalog.order_ids, self.options, now.mono)
         if self.fills:
             distance = abs(self._serving_term - self._established_in)
             self.fills[0].on_established(is_other_history=distance >= TERMS_PER_HISTORY)

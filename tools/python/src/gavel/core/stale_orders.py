@@ -106,12 +106,17 @@ def _is_immediate(order: m.NewOrderSingle) -> bool:
 
 
 def withdraw(
-    requests: Sequence[Request], order_ids: Mapping[int, int], options: Options, now: float
+    requests: Sequence[Request],
+    expected: int,
+    order_ids: Mapping[int, int],
+    options: Options,
+    now: float,
 ) -> None:
-    """Marks requests as withdrawn. The venue must have none of them."""
+    """Marks unanswered requests as withdrawn. The venue has those before number `expected`."""
     cancelled = _Cancelled()
     named = zip(requests, _orders_named(requests, order_ids), strict=True)
-    for request, orders in reversed(list(named)):
+    unsent = [(request, orders) for request, orders in named if request.seq >= expected]
+    for request, orders in reversed(unsent):
         match request.message:
             case m.NewOrderSingle() as order:
                 is_cancelled = cancelled.takes_order(order, orders[0])
@@ -126,7 +131,7 @@ def withdraw(
         is_old = now - request.submitted > options.order_age_max_s
         if is_old or (is_cancelled and not options.send_cancelled_orders):
             request.is_withdrawn = True
-    _redirect(requests)
+    _redirect([request for request, _ in unsent])
 
 
 def _redirect(requests: Sequence[Request]) -> None:
