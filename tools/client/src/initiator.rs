@@ -261,6 +261,7 @@ impl Initiator {
         assert!(self.is_rolled_back(), "only a rollback is confirmed");
         self.inflow.go_back(self.surviving);
         self.order_ids.clear();
+        crate::stale_orders::drop_order_ids(&mut self.pending);
         self.forget_term();
         self.hearsay.confirmed_in = Some(self.hearsay.serves);
         if self.finish != Finish::No {

@@ -234,6 +234,26 @@ impl Withdrawal {
     }
 }
 
+/// Lets the queued requests that have a ClOrdID and an OrderID name their orders by the ClOrdID
+/// alone. After a rollback, a new order may get the OrderID of a lost one.
+pub(crate) fn drop_order_ids(pending: &mut Pending) {
+    for place in 0..pending.len() {
+        let Some((ClientMessage::Application(mut message), _)) = pending.message(place) else {
+            continue;
+        };
+        let (name, id) = match &mut message {
+            Application::Cancel(it) => (it.orig_cl_ord_id, &mut it.order_id),
+            Application::Replace(it) => (it.orig_cl_ord_id, &mut it.order_id),
+            Application::Reduce(it) => (it.orig_cl_ord_id, &mut it.order_id),
+            _ => continue,
+        };
+        if name != ClOrdId(0) && *id != CancelOrder::PRESENT_ID_ONLY {
+            *id = OrderId(0);
+            pending.rewrite(place, &message);
+        }
+    }
+}
+
 /// Lets a request that names a withdrawn message name its order as the engine knows it. True if
 /// that has changed the request.
 fn redirect(message: &mut Application, renamed: &HashMap<ClOrdId, (ClOrdId, OrderId)>) -> bool {
@@ -251,4 +271,29 @@ fn redirect(message: &mut Application, renamed: &HashMap<ClOrdId, (ClOrdId, Orde
         *id = known.1;
     }
     true
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn after_a_rollback_a_cancel_with_both_ids_keeps_only_the_cl_ord_id() {
+        let cancel = |name, id| {
+            Application::Cancel(CancelOrder {
+                cl_ord_id: ClOrdId(9),
+                orig_cl_ord_id: ClOrdId(name),
+                order_id: OrderId(id),
+                symbol: SymbolId(1),
+                side: Side::Buy,
+                reserved: [0; 3],
+            })
+        };
+        let mut pending = Pending::new(2);
+        pending.push(&cancel(1, 7), Nanos(0));
+        pending.push(&cancel(0, 7), Nanos(0));
+        drop_order_ids(&mut pending);
+        let queued = [0, 1].map(|place| pending.message(place).unwrap().0);
+        assert_eq!(queued, [cancel(1, 0), cancel(0, 7)].map(ClientMessage::Application));
+    }
 }

@@ -13,7 +13,7 @@ import gavel
 import venues
 from gavel import messages as m
 from gavel.codec import Application
-from gavel.core.stale_orders import withdraw
+from gavel.core.stale_orders import drop_order_ids, withdraw
 
 BUY, SELL = gavel.Side.BUY, gavel.Side.SELL
 Script = Callable[[gavel.Instrument, m.NewOrderSingle], list[Application]]
@@ -78,6 +78,11 @@ def pull_from_full_queue(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Ap
     return [gvl1.order(BUY, 1, 2), gvl1.order(BUY, 1, 3), gavel.cancel_all()]
 
 
+def cancel_in_full_queue(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Application]:
+    order = gvl1.order(BUY, 1, 2)
+    return [order, gavel.cancel(order)]
+
+
 def cancel_of_first_id(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
     first = gavel.replace(bid, price=2)
     return [first, gavel.replace(first, price=3), gavel.cancel(bid)]
@@ -111,6 +116,7 @@ def reduce_behind_replace(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Ap
             {"in_flight_max": 2},
             ["NotApplied", "NotApplied", "OrderMassActionReport"],
         ),
+        (cancel_in_full_queue, {"in_flight_max": 1}, ["NotApplied", "OrderCancelReject"]),
         (cancel_of_first_id, {}, ["NotApplied", "NotApplied", "Canceled"]),
         (reused_id, {}, ["Replaced", "NotApplied", "OrderCancelReject"]),
         (reduce_behind_replace, {"order_age_max_s": 1e-6}, ["NotApplied", "Canceled"]),
@@ -136,10 +142,7 @@ def test_a_cancel_succeeds_only_if_it_has_cancelled(tmp_path: Path) -> None:
             client.request(gavel.cancel(listed))
 
 
-@pytest.mark.parametrize("by_report", [True, False])
-def test_a_cancel_finds_an_order_whose_former_id_is_forgotten(
-    tmp_path: Path, by_report: bool
-) -> None:
+def test_a_cancel_by_a_report_finds_an_order_whose_former_id_is_forgotten(tmp_path: Path) -> None:
     with venues.node(tmp_path) as address, gavel.Client(address) as client:
         order = client.instrument("GVL1").order(BUY, 1, 1)
         first = client.request(order)
@@ -147,8 +150,9 @@ def test_a_cancel_finds_an_order_whose_former_id_is_forgotten(
         for _ in range(600):
             client.submit(replace)
             replace = gavel.replace(replace, price=2)
-        cancel = gavel.cancel(first if by_report else order)
-        assert client.request(cancel).order_id == first.order_id
+        with pytest.raises(gavel.RejectedError, match="may be live"):
+            client.request(gavel.cancel(order))
+        assert client.request(gavel.cancel(first)).order_id == first.order_id
 
 
 def test_a_cancel_withdraws_the_orders_of_tasks_that_wait_for_room(tmp_path: Path) -> None:
@@ -184,6 +188,14 @@ def test_a_request_whose_answer_is_lost_links_a_later_replace_to_its_order() -> 
     requests = [gavel.Request(it, seq, b"") for seq, it in enumerate(messages, 1)]
     withdraw(requests, 2, {}, gavel.Options(), requests[0].submitted)
     assert [it.is_withdrawn for it in requests] == [False, True, False]
+
+
+def test_after_a_rollback_a_cancel_with_both_ids_keeps_only_the_cl_ord_id() -> None:
+    by_id = m.OrderCancelRequest(cl_ord_id=9, order_id=7, security_id=1, side=BUY)
+    by_both = dataclasses.replace(by_id, orig_cl_ord_id=1)
+    requests = [gavel.Request(it, 1, b"") for it in (by_id, by_both)]
+    drop_order_ids(requests)
+    assert [it.message for it in requests] == [by_id, dataclasses.replace(by_both, order_id=None)]
 
 
 def test_a_new_session_learns_prices_limits_and_the_fills_of_the_day(tmp_path: Path) -> None:

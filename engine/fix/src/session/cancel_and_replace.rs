@@ -16,6 +16,10 @@ use std::fmt::Display;
 /// No order has a lower OrderID, so an engine that sends one has made it up.
 const ORDER_ID_MIN: u64 = 1 << 32;
 
+/// For this long after its order's last replace, a cancel by a former ClOrdID is sent with the
+/// OrderID. A later one may be for a lost order that has used the ClOrdID again.
+const RECENT_REPLACE_MS: u64 = 60_000;
+
 impl<'a> Draft<'a> {
     /// The order that a request names: by the ClOrdID in field `tag`, or else by OrderID (37).
     pub(super) fn target(&self, tag: Tag) -> Result<(ClOrdId, OrderId), Refusal> {
@@ -75,8 +79,8 @@ impl<'a> Draft<'a> {
         Ok(if self.names_another(name, order) { Some(target) } else { by_id })
     }
 
-    /// Lets a cancel name a live order by its OrderID, if the ClOrdID is or may become a former
-    /// one, which the node soon forgets. `None` if the request must wait, because an unconfirmed
+    /// Lets a cancel name a live order by its OrderID, if a replace is just giving up the
+    /// ClOrdID, which the node soon forgets. `None` if the request must wait, because an unconfirmed
     /// refusal may have used that ClOrdID again.
     fn target_of_cancel(&mut self) -> Result<Option<(ClOrdId, OrderId)>, Refusal> {
         let target = self.target_of_change()?;
@@ -85,7 +89,9 @@ impl<'a> Draft<'a> {
             return Ok(target);
         }
         let order = self.fold.order_named((name, OrderId(0))).filter(|it| it.is_live());
-        let Some(state) = order.map(|it| it.state) else { return Ok(target) };
+        let Some((state, origin)) = order.map(|it| (it.state, it.origin)) else {
+            return Ok(target);
+        };
         let by_id = Some((ClOrdId(0), state.order_id));
         if state.cl_ord_id == name {
             return Ok(if self.link.new_names(&state).is_empty() { target } else { by_id });
@@ -93,13 +99,15 @@ impl<'a> Draft<'a> {
         if !self.link.is_idle() {
             return Ok(None);
         }
-        let was_refused = self.fold.past.fates(name).next().is_some_and(|it| it.reject.is_some());
-        if was_refused && self.cl_ord_id() != name {
+        let mut fates = self.fold.past.fates(name);
+        let newest = fates.find(|it| it.order.0 != 0 || it.origin.is_new_order());
+        if newest.is_some_and(|it| it.reject.is_some()) {
             self.particulars.order_id = OrderId(0);
-            let text = "Unknown order: the last request with that ClOrdID was rejected";
+            let text = "Unknown order: the last order with that ClOrdID was rejected";
             return Err(Refusal::of(OrderRejectReason::UnknownOrder, text));
         }
-        Ok(by_id)
+        let is_recent = self.particulars.sent_ms.abs_diff(origin.sent_ms) < RECENT_REPLACE_MS;
+        Ok(if is_recent { by_id } else { target })
     }
 
     /// The live or ended order of a cancel or replace, if the fold has it.

@@ -68,6 +68,11 @@ pub(crate) struct Origin {
 item_of!(Origin: side digest sent_ms stp);
 
 impl Origin {
+    /// True for a NewOrderSingle in a known instrument. No other request has these digests.
+    pub(crate) fn is_new_order(&self) -> bool {
+        self.stp != (0, 0)
+    }
+
     pub(super) fn of(asked: &Asked<'_>) -> Self {
         let Particulars { digest, sent_ms, stp, .. } = asked.particulars;
         Self { side: asked.side, digest, sent_ms, stp }

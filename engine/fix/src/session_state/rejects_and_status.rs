@@ -9,6 +9,8 @@ use gavel_types::{
     OrderRejectReason, OrderState, Price, Qty, Stamp,
 };
 
+const FORGOTTEN_NAME: &[u8] = b"The order is live: name it by its OrderID or its present ClOrdID";
+
 /// The answer to one request.
 pub(super) struct Answer<'a> {
     pub(super) version: Version,
@@ -124,6 +126,10 @@ impl Answer<'_> {
         let known = order.filter(|_| reject.ord_status == OrdStatus::Rejected).map(|it| it.state);
         let state =
             known.map_or((reject.order_id, reject.ord_status), |it| (it.order_id, it.ord_status));
+        let is_forgotten = reject.reason == CancelRejectReason::TooLateToCancel
+            && matches!(state.1, OrdStatus::New | OrdStatus::PartiallyFilled)
+            && known.is_some();
+        let text = if is_forgotten { FORGOTTEN_NAME } else { text };
         self.refuse_change(state, reject.reason.code(), text)
     }
 

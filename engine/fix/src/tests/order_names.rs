@@ -111,3 +111,11 @@ fn a_cancel_finds_its_order_by_a_former_cl_ord_id_that_the_node_has_forgotten() 
     }
     rig.buy("F|11=c|41=o").expect(&format!("150=4|11=c|37={id}"));
 }
+
+#[test]
+fn a_rejected_request_of_the_same_order_leaves_it_its_former_cl_ord_id() {
+    let (mut rig, id) = quoting(Version::Fix44);
+    rig.buy("G|11=r|41=o|38=5|40=2|44=8").expect("150=5");
+    rig.buy("G|11=o|41=r|38=5|40=2|44=10").expect("35=9");
+    rig.buy("F|11=c|41=o").expect(&format!("150=4|11=c|37={id}"));
+}

@@ -19,8 +19,6 @@ impl Initiator {
     /// [`SubmitError`]: the message was not queued.
     pub fn submit(&mut self, message: &Application, utc: Nanos) -> Result<SeqNo, SubmitError> {
         self.check_room(matches!(message, Application::MassAction(_)))?;
-        let with_order_id = self.order_ids.on_request(message);
-        let message = with_order_id.as_ref().unwrap_or(message);
         let seq = self.pending.push(message, utc).ok_or(SubmitError::NotAMessage)?;
         self.counters.submitted += 1;
         Ok(seq)

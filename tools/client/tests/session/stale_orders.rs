@@ -242,19 +242,3 @@ fn a_replace_whose_answer_was_lost_still_links_the_next_one_to_its_order() {
     client.connect();
     assert_eq!(settle(&mut client, &mut engine)[2..], ["not applied 3+1", "canceled 20"]);
 }
-
-#[test]
-fn a_cancel_finds_its_order_by_a_former_cl_ord_id_that_the_node_has_forgotten() {
-    let mut client = ClientSide::new(&config());
-    let mut engine = Engine::new();
-    engine.connect();
-    client.connect();
-    settle(&mut client, &mut engine);
-    client.submit(&order(1));
-    for nth in 0..600 {
-        settle(&mut client, &mut engine);
-        client.submit(&replace(7 + 6 * nth, 1 + 6 * nth));
-    }
-    client.submit(&cancel(20, 1));
-    assert_eq!(settle(&mut client, &mut engine)[1..], ["canceled 20"]);
-}

@@ -113,7 +113,7 @@ class Desk:
         return self._connector.address
 
     def _poll_submit(self, message: object, precedes_cancel: bool = False) -> Request | None:
-        """`precedes_cancel` is true for a cancel, and for a request behind which one waits."""
+        """`precedes_cancel` is true for a request behind which a cancel waits."""
         if not isinstance(message, Application):
             raise TypeError(f"{message!r} is not a request: make one with Instrument.order")
         self._check(message)
@@ -127,7 +127,7 @@ class Desk:
         # A firm can pull its orders although they have filled the queue in an outage.
         if isinstance(message, m.OrderMassActionRequest | m.FirmCancelRequest):
             has_room |= len(session.pending) < session.options.in_flight_max + SPARE_MASS_CANCELS
-        has_room |= precedes_cancel and self._connector.address is None
+        has_room |= (precedes_cancel or is_cancel(message)) and self._connector.address is None
         if not (session.takes_requests and has_room):
             return None
         # An interrupt may prevent the second kick, and a signal handler may use up the first.

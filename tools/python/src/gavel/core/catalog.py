@@ -56,8 +56,6 @@ class Catalog:
         self._ended_max = ended_max
         # The OrderIDs of the newest ClOrdIDs, former ones included.
         self.order_ids: OrderedDict[int, int] = OrderedDict()
-        # Those of them that a replace has given up, unless a later request has asked for them.
-        self._former: set[int] = set()
 
     def on_report(self, report: m.Report, asked: Application | None) -> None:
         match report:
@@ -67,10 +65,7 @@ class Catalog:
                 self._live[report.cl_ord_id] = asked.time_in_force
                 self.order_ids[report.cl_ord_id] = report.order_id
                 if len(self.order_ids) > self._ended_max:
-                    self._former.discard(self.order_ids.popitem(last=False)[0])
-            case m.ExecutionReportRestated() if report.cl_ord_id in self.order_ids:
-                # An order that comes back from another cluster has a new OrderID.
-                self.order_ids[report.cl_ord_id] = report.order_id
+                    self.order_ids.popitem(last=False)
             case m.ExecutionReportTrade(leaves_qty=0):
                 self._end(report.cl_ord_id)
             case m.ExecutionReportCanceled():
@@ -96,7 +91,6 @@ class Catalog:
         """After a rollback, an id or a ClOrdID may name something else."""
         self._live, self._ended, self.statuses = {}, OrderedDict(), {}
         self.order_ids.clear()
-        self._former.clear()
         self.definitions, self._ids, self._marked, self.is_subscribed = {}, {}, {}, False
 
     def find(self, name: str | int) -> m.SecurityDefinition | None:
@@ -128,18 +122,8 @@ class Catalog:
         return not any(isinstance(it, m.SecurityListRequest) and not it.security_id for it in asked)
 
     def complete(self, message: Application, pending: Reversible[Request]) -> Application:
-        """Updates a new order's mark, and gives a replace by a report its time in force.
-
-        A cancel by a former ClOrdID gets the OrderID, because the venue soon forgets such a name.
-        """
-        if isinstance(message, _Entry):
-            if (given_up := getattr(message, "orig_cl_ord_id", 0)) in self.order_ids:
-                self._former.add(given_up)
-            self._former.discard(message.cl_ord_id)
+        """Updates a new order's mark, and gives a replace by a report its time in force."""
         match message:
-            case m.OrderCancelRequest(orig_cl_ord_id=int(name), order_id=None | 0):
-                if name in self._former:
-                    return dataclasses.replace(message, order_id=self.order_ids[name])
             case m.NewOrderSingle() if mark := message.security_mark:
                 if (new := self._renamed(message.security_id, mark)) != mark:
                     return dataclasses.replace(message, security_mark=new or None)

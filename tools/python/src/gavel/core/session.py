@@ -25,7 +25,7 @@ from gavel.core.history import History, is_in_log
 from gavel.core.inflow import Inflow
 from gavel.core.link import Now
 from gavel.core.past_fills import PastFills
-from gavel.core.stale_orders import withdraw
+from gavel.core.stale_orders import drop_order_ids, withdraw
 from gavel.events import Established, Event, HistoryLost, Request, RolledBack
 
 # A node that is silent for this many keepalive intervals is given up.
@@ -182,6 +182,7 @@ class Session:
         self.rollback, self._finished_at, self._must_renumber = None, None, True
         self._confirmed_in = self._serving_term
         self.catalog.forget()
+        drop_order_ids(self.pending)
 
     def on_connected(self, now: Now, address: Address, inquiry: Inquiry | None = None) -> None:
         """Begins the handshake, or awaits the answer to `inquiry` if that was sent already."""

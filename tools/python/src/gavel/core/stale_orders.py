@@ -7,7 +7,7 @@ that follows it in the queue. A cancel is always sent, and names its order as th
 import dataclasses
 import itertools
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Literal
 
 from gavel import messages as m
@@ -132,6 +132,20 @@ def withdraw(
         if is_old or (is_cancelled and not options.send_cancelled_orders):
             request.is_withdrawn = True
     _redirect([request for request, _ in unsent])
+
+
+def drop_order_ids(requests: Iterable[Request]) -> None:
+    """Lets the requests that have a ClOrdID and an OrderID name their orders by the ClOrdID alone.
+
+    After a rollback, a new order may get the OrderID of a lost one.
+    """
+    for request in requests:
+        match request.message:
+            case (
+                m.OrderCancelRequest() | m.OrderCancelReplaceRequest() | m.OrderReduceRequest()
+            ) as it if it.orig_cl_ord_id and it.order_id and it.order_id != PRESENT_ID_ONLY:
+                request.message = dataclasses.replace(it, order_id=None)
+                request.frame = m.SCHEMA.frame(request.message)
 
 
 def _redirect(requests: Sequence[Request]) -> None:
