@@ -40,13 +40,23 @@ SPECIAL = {
     "Text36": ("Text36", 36),
     "Money": ("Money", 17),
     "FeeRate": ("FeeRate", 4),
+    "OptionalSize": ("OptionalSize", 8),
+    "ShortMark": ("OptionalU32", 4),
+    "Millionths": ("Millionths", 8),
     "Flag": ("Flag", 1),
     "YesNo": ("YesNo", 1),
 }
 # Fields, by tag, whose bytes are text.
 TEXT = {"55": "Text32"}
 # The name of the class for an entry of each repeating group.
-ENTRIES = {"TermRuns": "TermRun", "Bids": "Level", "Asks": "Level", "TickRules": "TickRule"}
+ENTRIES = {
+    "TermRuns": "TermRun",
+    "Bids": "Level",
+    "Asks": "Level",
+    "TickRules": "TickRule",
+    "QuoteEntries": "QuoteEntry",
+    "RejectedEntries": "RejectedEntry",
+}
 # Every report begins with this many fields, MsgSeqNum to PossResend.
 REPORT_FIELDS = 8
 # A node of an older release sends reports without the fields from this version of the schema on.
@@ -71,6 +81,10 @@ ANSWERS = {
     "SecurityListRequest": "SecurityListEnd",
     "SecurityMassStatusRequest": "SecurityListEnd",
     "LimitsRequest": "LimitsReport",
+    "MassQuote": "MassQuoteAck",
+    "QuoteCancel": "OrderMassActionReport",
+    "ProtectionRequest": "ProtectionReport",
+    "KillSwitchRequest": "OrderMassActionReport",
     "Memo": "MemoReport",
     "OpenOrdersRequest": "OpenOrdersEnd",
     "TransferRequest": "TransferReport",

@@ -119,12 +119,16 @@ pub(crate) fn kill_switches(api: &Api, call: &Call) -> Result<Reply, Problem> {
 pub(crate) fn all_limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
     confirm_if_asked(api, call)?;
     let venue = api.node.venue()?;
-    let accounts =
-        venue.members.iter().map(|it| venue.account_limits(it.account, it.limits.clone()));
+    let mut unlisted = venue.protections.clone();
+    venue.members.iter().for_each(|it| _ = unlisted.remove(&it.account));
+    let accounts = (venue.members.iter().map(|it| (it.account, it.limits.clone())))
+        .chain(unlisted.into_keys().map(|account| (account, Limits::default())))
+        .map(|(account, limits)| venue.account_limits(account, limits));
     let sessions =
         venue.sessions.iter().map(|it| MemberLimits::new(it.id.clone(), it.limits.clone()));
-    let has_any =
-        |it: &MemberLimits| it.limits != Limits::default() || !it.scoped_limits.is_empty();
+    let has_any = |it: &MemberLimits| {
+        it.limits != Limits::default() || !it.scoped_limits.is_empty() || it.protection.is_some()
+    };
     let members = accounts.chain(sessions).filter(has_any).collect();
     ok(&AllLimits { members })
 }

@@ -20,7 +20,9 @@ use gavel_api::model::{Asset, LedgerSummary, TRANSFERS_ROUTE, Transfers};
 use gavel_api::model::{
     Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueFile,
 };
-use gavel_api::model::{Export, Exposure, Feed, Market, PositionChange, ScopedLimit, Split};
+use gavel_api::model::{
+    Export, Exposure, Feed, Market, PositionChange, QuoteLimits, ScopedLimit, Split,
+};
 use gavel_api::model::{
     FixFeed, FixFills, FixNumbers, FixPrices, FixSession, FixSessionList, FixVenue, ReportPage,
 };
@@ -370,6 +372,13 @@ pub(crate) static ROUTES: &[Route] = &[
         venue_routes::limit_account_in_scope,
     )
     .takes::<ScopedLimit>()
+    .role(Risk),
+    change(
+        "PATCH /admin/limits/{member}/protection",
+        "Change an account's market-maker protection",
+        venue_routes::protect_account,
+    )
+    .takes::<QuoteLimits>()
     .role(Risk),
     change("POST /admin/keys", "Add a client's key", venue_routes::add_key).needs::<Key>(),
     change("DELETE /admin/keys/{key}", "Revoke a client's key", venue_routes::revoke_key),

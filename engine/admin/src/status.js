@@ -147,6 +147,8 @@ function show({ replication: view, findings, rates, venue, storage, host, ...sta
     [count(rates.orders_per_s), "orders a second"], [count(rates.trades_per_s), "trades a second"],
     [count(rates.rejects_per_s), "rejects a second"], [total.requests ? duration(total.p99_us) : "–", "p99 latency"],
     [count(venue.orders), "live orders"], [count(venue.sessions_connected), "sessions connected"],
+    ...(venue.quotes + venue.tripped_accounts.length === 0 ? []
+      : [[count(venue.quotes), "live quotes"], [count(venue.tripped_accounts.length), "protections tripped"]]),
   ].map(([value, label]) => element("div", "figure", element("b", "", value), element("span", "", label))));
   showAssets(venue.ledger.assets);
   showPeers(view);

@@ -101,6 +101,14 @@ pub(crate) fn limit_account_in_scope(call: &Call) -> Parsed {
     change(VenueChange::Amend(VenueFile { account, ..VenueFile::default() }))
 }
 
+pub(crate) fn protect_account(call: &Call) -> Parsed {
+    let detail = "Market-maker protection needs an account's number.";
+    let id = Some(call.parameter.parse().map_err(|_| Problem::invalid(detail))?);
+    let protection = Some(call.json()?);
+    let account = vec![AccountLimits { id, protection, ..AccountLimits::default() }];
+    change(VenueChange::Amend(VenueFile { account, ..VenueFile::default() }))
+}
+
 pub(crate) fn open(call: &Call) -> Parsed {
     change(VenueChange::Open(call.json()?))
 }

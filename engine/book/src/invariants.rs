@@ -53,6 +53,7 @@ impl Book {
         self.verify_owners();
         self.verify_accounts();
         self.verify_quotas();
+        self.verify_protected();
         self.verify_free(levels);
     }
 

@@ -42,6 +42,7 @@ mod order_lifecycle;
 mod planted_bugs;
 mod prefetch;
 mod queries;
+mod quotes;
 pub mod reference_book;
 mod reports;
 mod risk;

@@ -7,6 +7,7 @@
 //! Not here: the rules that cause these changes (one file each).
 
 use crate::book::Book;
+use crate::quotes::protected_orders::Protected;
 use crate::reports::{Emit, ended_by};
 use crate::tables::book_and_ladder_ids::{BookIndex, LadderIndex, resting, waiting};
 use crate::tables::cl_ord_ids::Vacancy;
@@ -45,9 +46,14 @@ impl Book {
     /// Stores a live order's rare fields, and starts its expiry timer if it has an ExpireTime.
     pub(crate) fn insert_extra(&mut self, slot: Slot, extra: &Extra) {
         *self.orders.extra_mut(slot) = *extra;
-        if extra.expire_time != Nanos(0) {
+        if extra.expire_time != Nanos(0) || extra.protected != Protected::No {
             self.entries += 1;
             self.orders.extra_mut(slot).entry = self.entries;
+        }
+        if extra.protected != Protected::No {
+            self.link_protected(slot);
+        }
+        if extra.expire_time != Nanos(0) {
             self.timers.insert(self.orders.order(slot).book, slot, self.orders.extra(slot));
         }
     }
@@ -83,11 +89,14 @@ impl Book {
         self.orders.release(slot);
     }
 
-    /// Removes an order's expiry timer and its share of its account's risk counters.
+    /// Removes an order from the timers, the protected orders and its account's risk counters.
     #[cold]
     fn remove_rare(&mut self, slot: Slot, flags: u8) {
         if flags & flag::EXTRA != 0 {
             self.clear_expiry(slot);
+            if self.orders.extra(slot).protected != Protected::No {
+                self.unlink_protected(slot);
+            }
         }
         if flags & flag::RISK_TRACKED != 0 {
             self.uncount_live(slot);
@@ -219,14 +228,19 @@ impl Book {
         self.remove_live(slot);
     }
 
-    /// As [`Self::cancel_resting`], with a report that names a split as the cause.
+    /// As [`Self::cancel_resting`], as Killed, with a mark of `ExecCanceled` that names the cause.
     #[cold]
-    pub(crate) fn cancel_for_split<O: Outbox>(&mut self, slot: Slot, emit: &mut Emit<'_, O>) {
+    pub(crate) fn cancel_marked<O: Outbox>(
+        &mut self,
+        slot: Slot,
+        mark: u8,
+        emit: &mut Emit<'_, O>,
+    ) {
         if O::KEEPS_EVENTS {
             self.publish_order(slot, EventKind::Delete, self.orders.order(slot).leaves, emit);
         }
         self.remove_from_level(slot);
-        emit.canceled_for_split(self.counters.exec(), self.view(slot));
+        emit.canceled_marked(self.counters.exec(), self.view(slot), mark);
         let ended = EndedOrder::of(self.view(slot), Some(ended_by(CancelReason::Killed)));
         self.ended.push(self.orders.order(slot).session, ended);
         self.remove_live(slot);

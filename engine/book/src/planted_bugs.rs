@@ -1,4 +1,4 @@
-//! Bugs that tests plant in the fast ledger, to show that the naive one exposes them.
+//! Bugs that tests plant in the fast book, to show that the naive one exposes them.
 
 use crate::Book;
 
@@ -35,6 +35,9 @@ mutations! {
     ReentryIsAlwaysForced,
     ReleaseMayBePartial,
     BustKeepsFees,
+    RefusedUpdateKeepsQuote,
+    HaltKeepsQuotes,
+    ParkedOrderEscapesTrip,
 }
 
 impl Book {

@@ -272,10 +272,11 @@ impl<'a, O: Outbox> Emit<'a, O> {
         self.push(Report::exec_canceled(*self.stamp, shown.order.session, &body));
     }
 
-    pub(crate) fn canceled_for_split(&mut self, exec_id: ExecId, shown: OrderView<'_>) {
+    pub(crate) fn canceled_marked(&mut self, exec_id: ExecId, shown: OrderView<'_>, mark: u8) {
         let order = shown.state(Qty(0), OrdStatus::Canceled, CancelReason::Killed.code());
+        let order = OrderState { reserved: mark, ..order };
         let body = ExecCanceled { order, exec_id, request_cl_ord_id: shown.order.cl_ord_id };
-        self.push(Report::exec_canceled(*self.stamp, shown.order.session, &body.for_split()));
+        self.push(Report::exec_canceled(*self.stamp, shown.order.session, &body));
     }
 
     pub(crate) fn triggered(&mut self, exec_id: ExecId, shown: OrderView<'_>) {

@@ -52,6 +52,8 @@ pub(crate) enum Section {
     Claims = 39,
     RecoveryHalts = 40,
     MarketState = 50,
+    Protections = 51,
+    Fills = 52,
 }
 
 /// The header of a section.

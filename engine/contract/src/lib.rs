@@ -57,7 +57,9 @@ pub use log_storage::{
     StoreFaultKind,
 };
 pub use member_address::{Address, BadAddress, HOST_BYTES_MAX, HostName};
-pub use order_machine::{FeedSource, Indicative, OrderMachine, SessionOrders, VenueMachine};
+pub use order_machine::{
+    FeedSource, Indicative, OrderMachine, Quote, QuoteMachine, SessionOrders, VenueMachine,
+};
 pub use order_machine_stubs::{WithoutOrders, WithoutVenue};
 pub use outbox::{Discard, DynOutbox, EVENTS_PER_REPORT, ForEach, ForEachMessage, Outbox, Slots};
 pub use replicated_log::{Leadership, ReplicatedLog};

@@ -10,8 +10,9 @@ use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{
     Account, CancelReason, ClOrdId, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
-    OpenOrder, OrderId, OrderSelection, Participant, Price, Product, Qty, QuotaEntry, Regime,
-    ReplaceOrder, SessionSlot, Side, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    OpenOrder, OrderId, OrderSelection, Participant, Price, Product, ProtectionReport, Qty,
+    QuotaEntry, QuoteEntry, Regime, ReplaceOrder, SessionSlot, Side, Stamp, SteeringResult,
+    SymbolId, TrdMatchId, VenueLimits,
 };
 
 /// The price and quantities that an auction would have if it ended now.
@@ -30,7 +31,7 @@ pub struct Indicative {
 }
 
 /// A machine that keeps the orders of client sessions.
-pub trait OrderMachine: Machine + SessionOrders + VenueMachine + FeedSource {
+pub trait OrderMachine: Machine + SessionOrders + QuoteMachine + VenueMachine + FeedSource {
     /// The machine's ledger, if it has one.
     fn ledger(&self) -> Option<&dyn Ledger>;
 
@@ -118,6 +119,42 @@ pub trait SessionOrders {
 
     /// True if the session has risk limits or an active kill switch, or its order entry is stopped.
     fn has_controls(&self, session: SessionSlot) -> bool;
+}
+
+/// One entry of a mass quote that the session layer has admitted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Quote {
+    pub entry: QuoteEntry,
+    pub account: Account,
+    /// A set of [`gavel_types::quote_option`] bits.
+    pub options: u8,
+    /// False if the firm has used up its quota of orders.
+    pub may_add: bool,
+}
+
+/// What market makers ask of a machine. Each call belongs to a record that has advanced the time.
+/// It pauses and resumes as [`Machine::apply`] does, but may be made however little room `out` has.
+pub trait QuoteMachine {
+    /// Applies one entry. Each side gets the reports of an order, a replace or a cancel.
+    fn quote(
+        &mut self,
+        stamp: Stamp,
+        session: SessionSlot,
+        quote: &Quote,
+        out: &mut impl Outbox,
+    ) -> StepResult;
+
+    /// Cancels a session's quotes, or with [`SessionSlot::NONE`] those of all sessions.
+    fn cancel_quotes(
+        &mut self,
+        stamp: Stamp,
+        session: SessionSlot,
+        why: CancelReason,
+        out: &mut impl Outbox,
+    ) -> StepResult;
+
+    /// The state of an account's market-maker protection.
+    fn protection(&self, account: Account) -> ProtectionReport;
 }
 
 /// What the reference data asks of a machine: to show and change its instruments and firms.

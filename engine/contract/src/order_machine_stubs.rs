@@ -2,14 +2,15 @@
 
 use crate::{
     Additions, Amendment, BadState, FeedSource, Indicative, Ledger, Machine, MoveRefusal, MoveRow,
-    OrderMachine, Outbox, SessionOrders, StateSink, StepResult, SymbolState, VenueMachine,
+    OrderMachine, Outbox, Quote, QuoteMachine, SessionOrders, StateSink, StepResult, SymbolState,
+    VenueMachine,
 };
 use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{
     Account, CancelReason, ClOrdId, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
-    OpenOrder, OrderId, OrderSelection, Participant, Product, QuotaEntry, Regime, ReplaceOrder,
-    SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    OpenOrder, OrderId, OrderSelection, Participant, Product, ProtectionReport, QuotaEntry, Regime,
+    ReplaceOrder, SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 
 /// Marks a machine without instruments and firms, such as the directory or a fake in a test.
@@ -55,6 +56,26 @@ impl<M: WithoutVenue> SessionOrders for M {
 
     fn has_controls(&self, _: SessionSlot) -> bool {
         false
+    }
+}
+
+impl<M: WithoutVenue> QuoteMachine for M {
+    fn quote(&mut self, _: Stamp, _: SessionSlot, _: &Quote, _: &mut impl Outbox) -> StepResult {
+        StepResult::Done
+    }
+
+    fn cancel_quotes(
+        &mut self,
+        _: Stamp,
+        _: SessionSlot,
+        _: CancelReason,
+        _: &mut impl Outbox,
+    ) -> StepResult {
+        StepResult::Done
+    }
+
+    fn protection(&self, account: Account) -> ProtectionReport {
+        ProtectionReport::unprotected(account)
     }
 }
 

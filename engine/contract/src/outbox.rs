@@ -23,6 +23,12 @@ pub trait Outbox {
         self.push(report);
     }
 
+    /// Shows the report of a quote that its session does not get, because one answer stands for the
+    /// whole mass quote. It has no number, and takes no slot.
+    fn unsent(&mut self, report: &Report) {
+        let _ = report;
+    }
+
     /// Whether this outbox keeps market data events. If not, the machine does not produce them.
     const KEEPS_EVENTS: bool = false;
 
@@ -84,6 +90,10 @@ impl Outbox for DynOutbox<'_> {
         self.0.take_fill(report, account);
     }
 
+    fn unsent(&mut self, report: &Report) {
+        self.0.take_unsent(report);
+    }
+
     #[inline]
     fn event(&mut self, event: &Event) {
         self.0.take_event(event);
@@ -95,6 +105,7 @@ trait Receiver {
     fn free_slots(&self) -> usize;
     fn take_report(&mut self, report: Report);
     fn take_fill(&mut self, report: Report, account: Account);
+    fn take_unsent(&mut self, report: &Report);
     fn take_event(&mut self, event: &Event);
 }
 
@@ -109,6 +120,10 @@ impl<O: Outbox> Receiver for O {
 
     fn take_fill(&mut self, report: Report, account: Account) {
         self.fill(report, account);
+    }
+
+    fn take_unsent(&mut self, report: &Report) {
+        self.unsent(report);
     }
 
     fn take_event(&mut self, event: &Event) {

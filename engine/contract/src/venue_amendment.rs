@@ -2,8 +2,9 @@
 
 use gavel_types::{
     Account, AccountRange, Asset, AuctionRules, DefineSymbol, Fees, FirmId, HolderId, Nanos,
-    OperatorCommand, Product, Qty, Quarantine, Ranges, Reprice, ScopedLimits, SetBands, SetPhase,
-    SetPosition, Side, Split, StpInstruction, SymbolId, TradeFunds, TradingPhase, TrdMatchId,
+    OperatorCommand, Product, ProtectionLimits, Qty, Quarantine, Ranges, Reprice, ScopedLimits,
+    SetBands, SetPhase, SetPosition, Side, Split, StpInstruction, SymbolId, TradeFunds,
+    TradingPhase, TrdMatchId,
 };
 
 /// One part of a change of the venue. It has no report of its own.
@@ -26,6 +27,8 @@ pub enum Amendment {
     /// Closes a contract that has expired, and ends all its orders.
     Expire(SymbolId),
     Limit(ScopedLimits),
+    /// Replaces the venue's limits of an account's market-maker protection.
+    Protect(Account, ProtectionLimits),
     Position(SetPosition),
     Split(Split),
     Reprice(Reprice),
@@ -140,6 +143,8 @@ pub struct Additions {
     pub pages: u32,
     /// New entries of scoped limits.
     pub scoped: u32,
+    /// Accounts that get market-maker protection.
+    pub protections: u32,
     /// Positions that begin to be counted.
     pub positions: u32,
     /// The account of the last scoped limits or position, which `accounts` counts once.

@@ -38,7 +38,7 @@ pub use codec::{MESSAGE_BYTES_MAX, Version, for_log};
 pub use export_fields::{Identified, Identities, Identity, Lookup, Refused};
 pub use instruments::Instruments;
 pub use logon::{BadLogon, Logon};
-pub use node_messages::{Fee, FillsItem, FirmSelection, Report, Request};
+pub use node_messages::{Fee, FillsItem, FirmSelection, QuoteRequest, Report, Request};
 pub use node_prices::{LastTrade, NodePrices, PriceQuery};
 pub use session::{Close, Session, Status};
 #[cfg(feature = "mutate")]

@@ -4,17 +4,19 @@ use gavel_types::{
     Account, Balance, BalanceQuery, BalancesEnd, BusinessReject, CancelReason, CancelReject,
     ExecBust, ExecCanceled, ExecId, ExecNew, ExecRejected, ExecReplaced, ExecRestated, ExecStatus,
     ExecTrade, ExecTriggered, FillsEnd, InstrumentNotice, LimitsInForce, LimitsQuery,
-    MassActionReport, Money, Name, OpenOrder, OpenOrdersEnd, OrderId, OrderSelection, OrderState,
-    PastFill, ReportBody, SecurityMark, Settlement, Side, SymbolId,
+    MassActionReport, MassQuote, MassQuoteAck, Money, Name, OpenOrder, OpenOrdersEnd, OrderId,
+    OrderSelection, OrderState, PastFill, ProtectionReport, ProtectionRequest, QuoteEntry,
+    ReportBody, SecurityMark, Settlement, Side, SymbolId,
 };
 use gavel_wire::client::Application;
 use gavel_wire::server::{NoticeBody, SequencedBody};
+use std::sync::Arc;
 
 /// The bytes of one memo.
 pub(crate) type Memo = [u8; gavel_types::limits::MEMO_BYTES];
 
 /// A message for the node. Each is answered by exactly one report.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
     Memo(Memo),
     Application(Application),
@@ -25,6 +27,20 @@ pub enum Request {
     /// Cancels orders of any of the firm's sessions.
     FirmCancel(FirmSelection),
     Limits(LimitsQuery),
+    Quotes(QuoteRequest),
+}
+
+/// A request of a market maker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum QuoteRequest {
+    MassQuote(MassQuote, Arc<[QuoteEntry]>),
+    /// Cancels the session's quotes in one instrument or all, for one account or with 0 for all.
+    Cancel(Option<SymbolId>, Account),
+    Protection(ProtectionRequest),
+}
+
+impl QuoteRequest {
+    pub(crate) const CANCEL_ALL: Self = Self::Cancel(None, Account(0));
 }
 
 /// The live orders of all of a firm's sessions that fit each given field.
@@ -98,6 +114,8 @@ pub enum Report {
     OpenOrder(OpenOrder),
     OpenOrdersEnd(OpenOrdersEnd),
     Limits(LimitsInForce),
+    MassQuoteAck(MassQuoteAck),
+    Protection(ProtectionReport),
     CancelReject(CancelReject),
     MassAction(MassActionReport),
     BusinessReject(BusinessReject),
@@ -139,9 +157,24 @@ impl Report {
         }
     }
 
+    /// The instrument and the side of the quote that a mass quote has entered, changed or ended
+    /// with this report. The mass quote's acknowledgement stands for all such reports.
+    pub(crate) fn quoted(&self) -> Option<(SymbolId, Side)> {
+        match self {
+            Self::New(it) => it.order.cl_ord_id.quote(),
+            Self::Replaced(it) => it.order.cl_ord_id.quote(),
+            Self::Canceled(it) if it.order.detail == CancelReason::Requested.code() => {
+                it.request_cl_ord_id.quote()
+            }
+            _ => None,
+        }
+    }
+
     /// True if this is the one answer to a [`Request`] that is no memo.
     pub(crate) fn is_answer(&self) -> bool {
         match self {
+            _ if self.quoted().is_some() => false,
+            Self::Protection(it) => it.request_id != 0,
             Self::New(_)
             | Self::Replaced(_)
             | Self::Rejected(_)
@@ -150,6 +183,7 @@ impl Report {
             | Self::BalancesEnd(_)
             | Self::OpenOrdersEnd(_)
             | Self::Limits(_)
+            | Self::MassQuoteAck(_)
             | Self::MassAction(_) => true,
             // A reject with `ref_seq` 0 answers no request: the node sends it in place of a notice,
             // such as a bust, to a client that does not take notices.
@@ -186,7 +220,8 @@ impl From<&NoticeBody> for Report {
             NoticeBody::Memo(memo) => Self::Memo(memo.bytes),
             NoticeBody::Instrument(notice) => Self::Instrument(notice.symbol),
             _ => {
-                convert!(body, NoticeBody: Balance BalancesEnd OpenOrder OpenOrdersEnd Limits; Bust)
+                convert!(body, NoticeBody: Balance BalancesEnd OpenOrder OpenOrdersEnd Limits
+                    MassQuoteAck Protection; Bust)
             }
         }
     }
@@ -201,6 +236,7 @@ impl From<ReportBody<'_>> for Report {
             return Self::Instrument(notice.symbol);
         }
         convert!(body, ReportBody: New Canceled Replaced Rejected Triggered Restated Status
-            CancelReject MassAction BusinessReject Balance BalancesEnd OpenOrdersEnd; Trade Bust)
+            CancelReject MassAction BusinessReject Balance BalancesEnd OpenOrdersEnd Protection;
+            Trade Bust)
     }
 }

@@ -20,6 +20,7 @@ mod decode;
 mod frame_reader;
 mod input_quota;
 mod leadership;
+mod mass_quotes;
 mod pause_during_mass_cancel;
 mod ready_connections;
 mod shadow_lag_throttle;
@@ -48,7 +49,7 @@ use gavel_replication::Standing;
 use gavel_types::limits::{GATEWAY_ROOM_MIN, SPARE_CONNECTIONS};
 use gavel_types::{BusinessRejectReason, Command, ConnId, DisconnectCause, Nanos, TerminationCode};
 use gavel_wire::acceptor::{Acceptor, Claim, Close, Limits, NO_ROOM, Verdict};
-use gavel_wire::client;
+use gavel_wire::client::{self, ClientMessage};
 use gavel_wire::frame::{self, MAX_CLIENT_FRAME_BYTES};
 use gavel_wire::numbers::Numbers;
 use input_quota::{InputBudget, QUANTUM_MAX, SESSION_WEIGHT, extra_weight};
@@ -58,7 +59,7 @@ use ready_connections::{Arrival, Backlog, Queue};
 
 /// Most buffered input per connection: a partial frame, or frames that arrived before the session
 /// was established.
-pub const HELD_BYTES: usize = 1_024;
+pub const HELD_BYTES: usize = 4_096;
 /// Below this many free slots, spare connections not yet proven to be an operator's are closed.
 const SPARE_LEFT_MIN: usize = SPARE_CONNECTIONS as usize / 2;
 
@@ -108,7 +109,7 @@ struct Conn {
     takes_memos: bool,
     /// As `takes_memos`, for the requests for a firm's orders.
     takes_firm_orders: bool,
-    /// Both the rules in force and the client's schema version have LimitsRequest.
+    /// Both the rules in force and the client's schema version have LimitsRequest and quotes.
     takes_firm_queries: bool,
     /// The connection is in [`Gateway::woken`].
     is_woken: bool,
@@ -154,7 +155,6 @@ pub struct Gateway<P> {
     limits: Limits,
     conns: Vec<Option<Conn>>,
     /// Unused input buffers, for new connections.
-    #[expect(clippy::vec_box, reason = "a buffer moves between here and its connection")]
     buffers: Vec<Box<[u8; HELD_BYTES]>>,
     /// The slots of the connections that have had an event, such as new input or an answer.
     woken: VecDeque<u32>,
@@ -368,7 +368,19 @@ impl<P: Ingress> Gateway<P> {
                         *moved += 1;
                         continue;
                     }
+                    if self.lacks_room_for(&frame) {
+                        self.budget.end_turn();
+                        return used - frame.whole_bytes;
+                    }
                     match self.hear(conn, &frame) {
+                        Some(message @ ClientMessage::MassQuote(_)) if self.serves(conn) => {
+                            match conn.acceptor.on_message(now, &message) {
+                                Verdict::Log(it) => self.admit_mass_quote(conn, now, it, &frame),
+                                other => self.carry_out(conn, now, other),
+                            }
+                            *moved += 1;
+                            continue;
+                        }
                         None if self.hear_ack_rule(conn, &frame) => {
                             *moved += 1;
                             continue;
@@ -456,6 +468,11 @@ impl<P: Ingress> Gateway<P> {
         if !self.throttle.refuses(now, &command) {
             return self.submit(command);
         }
+        self.submit_throttled(command);
+    }
+
+    #[inline(always)]
+    fn submit_throttled(&mut self, command: Command) {
         let body = client::refusal(&{ command }, BusinessRejectReason::ThrottleLimitExceeded);
         let refusal = Command::rejected(command.session, command.client_seq, &body);
         self.submit(Command { received: command.received, ..refusal });

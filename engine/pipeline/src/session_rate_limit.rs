@@ -58,6 +58,8 @@ impl Throttle {
                     | CommandKind::OpenOrders
                     | CommandKind::Balances
                     | CommandKind::Limits
+                    | CommandKind::MassQuote
+                    | CommandKind::Protection
                     | CommandKind::DefineSymbol
                     | CommandKind::SetBands
                     | CommandKind::SetRisk

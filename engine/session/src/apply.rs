@@ -12,7 +12,7 @@ use gavel_types::{
     Body, ClOrdId, Command, CommandKind, Feature, Index, LogRecord, Memo, Nanos, RejectedMessage,
     Report, SeqNo, SessionSlot, SessionUuid, Stamp, TermRun,
 };
-use gavel_wire::client::{business_reject, template_of};
+use gavel_wire::client::{MASS_QUOTE_TEMPLATE, business_reject, template_of};
 
 impl<M: OrderMachine> Machine for Sessioned<M> {
     fn apply(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
@@ -94,6 +94,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
             + self.feed.memory_bytes()
             + self.balance_notifier.memory_bytes()
             + self.transfer_texts.memory_bytes()
+            + self.mass_quotes.memory_bytes()
             + crate::rollbacks::Rollbacks::MEMORY_BYTES
             + self.term_runs.capacity() * size_of::<TermRun>()
     }
@@ -126,6 +127,7 @@ impl Right {
             | Body::Replace(_)
             | Body::Reduce(_)
             | Body::FirmCancel(_)
+            | Body::QuoteCancel(_)
             | Body::MassAction(_) => Some(Self::Trade),
             Body::DefineSymbol(_)
             | Body::SetPhase(_)
@@ -150,6 +152,10 @@ impl Right {
             | Body::TransferText(_)
             | Body::Balances(_)
             | Body::Limits(_)
+            | Body::QuoteEntries(_)
+            | Body::MassQuote(_)
+            | Body::Protection(_)
+            | Body::KillSwitch(_)
             | Body::Tick
             | Body::Skip(_)
             | Body::Rejected(_) => None,
@@ -220,6 +226,13 @@ impl<M: OrderMachine> Sessioned<M> {
             Pause::Waiting(_) | Pause::Sweep(_) | Pause::Telling(_) => false,
             Pause::Turning { is_inside, .. } => is_inside,
             Pause::Publishing => false,
+            Pause::Quoting(record) => {
+                if self.resume_entry(&record, out) == StepResult::Paused {
+                    self.pause = Some(pause);
+                    return StepResult::Paused;
+                }
+                false
+            }
         };
         if is_inside {
             let received = if let Pause::Machine(_, time) = pause { time } else { Nanos(0) };
@@ -232,7 +245,7 @@ impl<M: OrderMachine> Sessioned<M> {
         let (stamp, progress) = match pause {
             Pause::Machine(stamp, _) | Pause::Telling(stamp) => (stamp, StepResult::Done),
             Pause::Cancelling(stamp) | Pause::Sweep(stamp) => (stamp, self.tick(stamp, out)),
-            Pause::Ending(record) | Pause::Waiting(record) => {
+            Pause::Ending(record) | Pause::Waiting(record) | Pause::Quoting(record) => {
                 (record.stamp, self.handle_with_room(&record, &parse(&record.command), out))
             }
             Pause::Turning { record, .. } => (record.stamp, self.transition_then(&record, out)),
@@ -375,6 +388,13 @@ impl<M: OrderMachine> Sessioned<M> {
             Body::TransferText(part) => self.take_transfer_text(part),
             Body::Balances(asked) => self.list_balances(record, asked, out),
             Body::Limits(asked) => self.tell_limits(record, asked, out),
+            Body::QuoteEntries(part) => {
+                self.mass_quotes.add(slot, part);
+                StepResult::Done
+            }
+            Body::MassQuote(asked) => self.mass_quote(record, asked, out),
+            Body::Protection(asked) => self.protection(record, asked, out),
+            Body::KillSwitch(asked) => self.kill_switch(record, asked, out),
             Body::Move(step) => self.move_step(record, step, out),
             Body::Venue(step) => self.venue_step(record, step, out),
             Body::Feed(command) => self.ask_feed(stamp, command),
@@ -402,6 +422,7 @@ impl<M: OrderMachine> Sessioned<M> {
             | Body::Reduce(_)
             | Body::MassAction(_)
             | Body::FirmCancel(_)
+            | Body::QuoteCancel(_)
             | Body::DefineSymbol(_)
             | Body::SetPhase(_)
             | Body::SetBands(_)
@@ -476,9 +497,13 @@ impl<M: OrderMachine> Sessioned<M> {
         why: &RejectedMessage,
         out: &mut impl Outbox,
     ) -> StepResult {
-        if self.take_seq(record, out) {
-            self.refuse(record, why, out);
+        if !self.take_seq(record, out) {
+            return StepResult::Done;
         }
+        if why.ref_template == MASS_QUOTE_TEMPLATE {
+            return self.refuse_mass_quote(record, why, out);
+        }
+        self.refuse(record, why, out);
         StepResult::Done
     }
 

@@ -13,7 +13,8 @@
 //! | expiry pending | having no connection         | Establish, or its timer with no live orders  |
 //!
 //! **Cancel-on-disconnect** (the types of the B3 exchange): 0 never, 1 when the connection is lost,
-//! 2 when the client sends Terminate, 3 both. It cancels all orders, Day and Gtc alike.
+//! 2 when the client sends Terminate, 3 both. It cancels all orders, Day and Gtc alike. Quotes end
+//! at once with every connection.
 //!
 //! **Expiry.** A disconnected session without live orders expires after the time given by the last
 //! AdminStart; one with live orders is checked again after the same time. A finished session
@@ -51,6 +52,7 @@ extern crate alloc;
 
 mod apply;
 mod feed;
+mod quotes;
 pub mod reference_data;
 mod rollbacks;
 mod sessions;
@@ -278,6 +280,7 @@ pub struct Sessioned<M> {
     notices: Notices,
     balance_notifier: sessions::ledger_requests::BalanceNotifier,
     transfer_texts: sessions::transfer_texts::TransferTexts,
+    mass_quotes: quotes::mass_quote::MassQuotes,
     page: Option<sessions::list_open_orders::Page>,
     order_quotas: OrderQuotas,
     feed: feed::Publisher,
@@ -318,6 +321,7 @@ impl<M: OrderMachine> Sessioned<M> {
             notices: Notices::new(places),
             balance_notifier: sessions::ledger_requests::BalanceNotifier::new(places),
             transfer_texts: sessions::transfer_texts::TransferTexts::new(),
+            mass_quotes: quotes::mass_quote::MassQuotes::new(),
             page: None,
             order_quotas: OrderQuotas::new(places),
             term_runs: Vec::with_capacity(TERM_RUNS_MAX),

@@ -80,6 +80,16 @@ code! {
         Feed = 40,
         /// The next bytes of a stream of commands of any length: the directory's log.
         Fragment = 48,
+        /// Entries of the next MassQuote. It and the next four are from version 6 of the rules on.
+        QuoteEntries = 49,
+        /// MassQuote.
+        MassQuote = 50,
+        /// QuoteCancel.
+        QuoteCancel = 51,
+        /// ProtectionRequest.
+        Protection = 52,
+        /// KillSwitchRequest.
+        KillSwitch = 53,
     }
 }
 
@@ -137,6 +147,7 @@ mod ledger;
 mod limits_and_adjustments;
 mod market_admin;
 mod order_fields_of_any_kind;
+mod quotes;
 mod session;
 mod symbol_move;
 mod venue_change;
@@ -154,6 +165,10 @@ pub use ledger::{
 pub use limits_and_adjustments::{Centre, HolderId, Reprice, ScopedLimits, SetPosition, Split};
 pub use market_admin::{DefineSymbol, Kill, SetBands, SetPhase, SetRisk};
 pub use order_fields_of_any_kind::Opening;
+pub use quotes::{
+    KillSwitch, MassQuote, ProtectionAction, ProtectionLimits, ProtectionRequest, QuoteEntries,
+    QuoteEntry, QuoteSide, quote_option,
+};
 pub use session::{
     AdminStart, DisconnectSession, EstablishSession, FinishSending, NegotiateSession,
     RejectedMessage, SetAck, SkipSequence,
@@ -231,6 +246,16 @@ pub enum Body<'a> {
     Venue(&'a VenueCommand),
     /// A change of the feed's session.
     Feed(&'a FeedCommand),
+    /// Entries of the next MassQuote.
+    QuoteEntries(&'a QuoteEntries),
+    /// MassQuote.
+    MassQuote(&'a MassQuote),
+    /// QuoteCancel: a mass action for the session's quotes alone.
+    QuoteCancel(&'a MassAction),
+    /// ProtectionRequest.
+    Protection(&'a ProtectionRequest),
+    /// KillSwitchRequest.
+    KillSwitch(&'a KillSwitch),
     /// Part of a byte stream; [`Command::len`] bytes of it count.
     Fragment(&'a [u8; COMMAND_BODY_BYTES]),
 }
@@ -301,6 +326,16 @@ constructors! {
     set_risk(SetRisk, SetRisk),
     /// PartyActionRequest.
     kill(Kill, Kill),
+    /// Entries of the next MassQuote. They take no sequence number.
+    quote_entries(QuoteEntries, QuoteEntries),
+    /// MassQuote.
+    mass_quote(MassQuote, MassQuote),
+    /// QuoteCancel.
+    quote_cancel(QuoteCancel, MassAction),
+    /// ProtectionRequest.
+    protection(Protection, ProtectionRequest),
+    /// KillSwitchRequest.
+    kill_switch(KillSwitch, KillSwitch),
 }
 
 impl Command {
@@ -448,6 +483,11 @@ impl Command {
             CommandKind::Move => view!(Move, MoveCommand),
             CommandKind::Venue => view!(Venue, VenueCommand),
             CommandKind::Feed => view!(Feed, FeedCommand),
+            CommandKind::QuoteEntries => view!(QuoteEntries, QuoteEntries),
+            CommandKind::MassQuote => view!(MassQuote, MassQuote),
+            CommandKind::QuoteCancel => view!(QuoteCancel, MassAction),
+            CommandKind::Protection => view!(Protection, ProtectionRequest),
+            CommandKind::KillSwitch => view!(KillSwitch, KillSwitch),
             CommandKind::Fragment => Ok(Body::Fragment(&self.body)),
         }
     }

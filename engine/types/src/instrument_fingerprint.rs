@@ -7,7 +7,7 @@
 //! Limits: one pair of unrelated names in [`NAME_MODULUS`] has the same mark.
 
 use crate::{InstrumentNotice, MassAction, Name, NewOrder, ReduceOrder, ReplaceOrder};
-use zerocopy::{Immutable, IntoBytes, TryFromBytes};
+use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
 /// A prime by which no two ASCII names that differ in one or two bytes have the same remainder.
 const NAME_MODULUS: u64 = 524_099;
@@ -16,7 +16,9 @@ const SCALE_MASK: u32 = (1 << SCALE_BITS) - 1;
 
 /// SecurityMark. The low 5 bits stand for the scale, and the next 19 for the name. A part that is
 /// zero is not checked.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable, KnownLayout,
+)]
 #[repr(transparent)]
 pub struct SecurityMark(u32);
 

@@ -48,6 +48,10 @@ pub use command::{
 };
 pub use command::{BalanceQuery, LimitsQuery, Transfer, TransferKind, TransferResult};
 pub use command::{Centre, FeedCommand, HolderId, Reprice, ScopedLimits, SetPosition, Split};
+pub use command::{
+    KillSwitch, MassQuote, ProtectionAction, ProtectionLimits, ProtectionRequest, QuoteEntries,
+    QuoteEntry, QuoteSide, quote_option,
+};
 pub use command::{Quarantine, VoidRecord};
 pub use command::{TransferField, TransferText};
 pub use decimal::Decimal;
@@ -93,6 +97,7 @@ pub use report::{
     OpenOrderPart, OpenOrdersEnd, OrderState, PartyLimits, ProductPart, Report, ReportBody,
     ReportKind, Settlement, SteeringReport, TransferReport,
 };
+pub use report::{MassQuoteAck, MassQuoteAckPart, ProtectionReport, QuoteRejectReason, TripCause};
 pub use rule_version_features::Feature;
 pub use rules_and_limits::{NamedLimit, Regime, RulesVersion, StoredRegime, VenueLimits};
 pub use session_codes::{

@@ -28,6 +28,12 @@ pub const PAGE_ORDERS_MAX: u64 = 256;
 /// Most order slots that are searched for one such page.
 pub const PAGE_SLOTS_MAX: u32 = 8_192;
 
+/// Most entries of one mass quote.
+pub const QUOTE_ENTRIES_MAX: usize = 100;
+
+/// Most accounts with market-maker protection, however high `accounts_max` is.
+pub const PROTECTIONS_MAX: u32 = 1_024;
+
 /// Most sequence numbers that a client may skip at once; a larger gap is refused as a mistake.
 pub const GAP_MAX: u64 = 1 << 32;
 

@@ -138,6 +138,9 @@ pub mod exec_inst {
     pub const AT_OPEN: u8 = 16;
     /// Trades only in the day's closing auction, and is not displayed before that.
     pub const AT_CLOSE: u8 = 32;
+    /// Counts for its account's market-maker protection, and ends when that trips. It goes with any
+    /// other instruction.
+    pub const PROTECTED: u8 = 64;
 }
 
 code! {

@@ -81,6 +81,10 @@ code! {
         InstrumentStatus = 39,
         /// LimitsReport, in parts.
         Limits = 40,
+        /// MassQuoteAck, in parts.
+        MassQuoteAck = 41,
+        /// ProtectionReport.
+        Protection = 42,
     }
 }
 
@@ -135,6 +139,7 @@ mod ledger;
 mod limits_in_force;
 mod notice;
 mod open_order;
+mod quotes;
 mod receive_time;
 mod typed_body;
 pub use connection::{
@@ -146,6 +151,7 @@ pub use ledger::{Balance, BalancesEnd, Settlement, TransferReport};
 pub use limits_in_force::{LimitsInForce, LimitsPart, PartyLimits};
 pub use notice::{ExecBust, InstrumentNotice, InstrumentsEnd, ProductPart};
 pub use open_order::{OpenOrder, OpenOrderPart, OpenOrdersEnd};
+pub use quotes::{MassQuoteAck, MassQuoteAckPart, ProtectionReport, QuoteRejectReason, TripCause};
 pub use typed_body::ReportBody;
 
 body! {
@@ -197,7 +203,7 @@ body! {
         /// Depends on the report's kind: AggressorIndicator (b'Y' or b'N') in a Trade, a
         /// [`CancelReason`] in a Canceled, an [`OrderRejectReason`] in a Rejected, else 0.
         detail: u8,
-        /// Zero, but in an auction's fill, and in a cancel for a lack of funds or for a split.
+        /// Zero, but in an auction's fill, and in a cancel that has a mark of [`ExecCanceled`].
         reserved: u8,
     }
 }
@@ -259,6 +265,15 @@ impl ExecCanceled {
     /// The values of [`OrderState::reserved`] that tell causes with the same reason apart.
     pub const LACK_OF_FUNDS: u8 = 1;
     pub const SPLIT: u8 = 2;
+    pub const PROTECTION: u8 = 3;
+
+    /// True if a trip of the account's market-maker protection has cancelled the order. Its reason
+    /// is then [`CancelReason::Killed`].
+    #[must_use]
+    #[inline]
+    pub const fn is_for_protection(&self) -> bool {
+        self.order.reserved == Self::PROTECTION
+    }
 
     /// True if the order has ended because its account could pay for no more of it. Its reason is
     /// then [`CancelReason::PriceBand`], which programs of earlier releases know.

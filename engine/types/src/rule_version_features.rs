@@ -149,6 +149,8 @@ features! {
     FirmQueries since 6,
     /// The report of an order that a split cancels names that cause.
     SplitCancels since 6,
+    /// Sessions send mass quotes, accounts have protection, and firms their own kill switch.
+    Quotes since 6,
 }
 
 impl RulesVersion {

@@ -21,6 +21,7 @@ mod node_config_import;
 mod open_after_recovery;
 mod phases;
 mod products;
+mod protection;
 mod quotas;
 mod reference_prices;
 mod schedule_renewal;

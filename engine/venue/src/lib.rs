@@ -52,7 +52,7 @@ pub use feed_session_date::{feed_day, feed_zone};
 pub use phase_effects::PhaseEffects;
 pub use product_terms::{is_signed, product_terms, shown_product};
 pub use reference_data_copy::{ClientKey, FixInForce, VenueState};
-pub use state_to_documents::{calendars, firms, keys, past_split, quotas, show};
+pub use state_to_documents::{calendars, firms, keys, past_split, quotas, quote_limits, show};
 pub use symbol_move_owners::{FIRM_SETTING, Owners};
 pub use time_zone::check_zone;
 pub use value_formats::{instant, parse_quantity, quantity, snake_case};

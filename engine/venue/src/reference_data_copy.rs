@@ -10,9 +10,9 @@ use gavel_session::Sessioned;
 use gavel_session::reference_data::ReferenceData;
 use gavel_session::symbol_move::MoveState;
 use gavel_types::{
-    Account, AccountRange, Asset, AssetId, CalendarId, Fees, FirmId, Identity, Nanos, Quarantine,
-    QuotaEntry, RiskLimits, RulesVersion, ScopedLimits, SessionUuid, SettingsEntry, SplitEntry,
-    StpInstruction, SymbolId, Table, TickTable, Transition,
+    Account, AccountRange, Asset, AssetId, CalendarId, Fees, FirmId, Identity, Nanos,
+    ProtectionLimits, Quarantine, QuotaEntry, RiskLimits, RulesVersion, ScopedLimits, SessionUuid,
+    SettingsEntry, SplitEntry, StpInstruction, SymbolId, Table, TickTable, Transition,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -66,6 +66,8 @@ pub struct VenueState {
     pub(crate) calendars: BTreeMap<CalendarId, (Calendar, Vec<Transition>)>,
     pub(crate) firms: BTreeMap<FirmId, FirmInForce>,
     pub(crate) account_limits: BTreeMap<Account, RiskLimits>,
+    /// The venue's limits of each account's market-maker protection.
+    pub(crate) protections: BTreeMap<Account, ProtectionLimits>,
     /// Ascending by their keys.
     pub(crate) scoped: Vec<ScopedLimits>,
     pub(crate) tick_tables: BTreeMap<u64, TickTable>,
@@ -202,6 +204,9 @@ impl VenueState {
             is_closed: book.is_closed(),
             blocked_sessions: machine.blocked_sessions().collect(),
             scoped: book.scoped_limits().to_vec(),
+            protections: ((0..).map_while(|nth| book.nth_protection(nth)))
+                .map(|it| (it.account, it.of_venue))
+                .collect(),
             account_limits: accounts.map(|(id, controls)| (id, controls.limits)).collect(),
             configured: configured.map(|spec| (spec.symbol, spec.name.clone())).collect(),
             ..Self::default()

@@ -56,12 +56,14 @@ pub fn show(venue: &VenueState) -> VenueFile {
             ..instrument(settings)
         }
     };
-    let ids: BTreeSet<_> = venue.account_limits.keys().chain(&venue.frozen).collect();
+    let limited = venue.account_limits.keys().chain(venue.protections.keys());
+    let ids: BTreeSet<_> = limited.chain(&venue.frozen).collect();
     let accounts = ids.into_iter().map(|id| AccountLimits {
         id: Some(id.0),
         frozen: venue.frozen.contains(id).then_some(true),
         limits: venue.account_limits.get(id).and_then(|it| if_set(limits(it))),
         scoped_limits: venue.shown_scopes(of_account(*id)),
+        protection: venue.protections.get(id).and_then(|it| if_set(quote_limits(it))),
     });
     let mut fix_session: Vec<_> = venue.fix.values().map(|it| venue.fix_definition(it)).collect();
     fix_session.sort_by(|a, b| a.name.cmp(&b.name));
@@ -202,6 +204,19 @@ pub(crate) fn limits(limits: &RiskLimits) -> LimitChange {
         rate_per_s: if_set(limits.rate_per_s),
         rate_burst: if_set(limits.rate_burst),
         duplicate_ms: if_set(limits.duplicate_ms),
+    }
+}
+
+/// The limits of a market-maker protection that are set.
+#[must_use]
+pub fn quote_limits(limits: &gavel_types::ProtectionLimits) -> model::QuoteLimits {
+    let scale = gavel_types::ProtectionLimits::SCALE;
+    let in_units = |millionths| if_set(millionths).map(|it| crate::quantity(it, scale).into());
+    model::QuoteLimits {
+        quote_volume_max: in_units(limits.volume_max),
+        quote_net_max: in_units(limits.net_max),
+        quote_fills_max: if_set(limits.fills_max),
+        quote_window_ms: if_set(limits.window_ms),
     }
 }
 

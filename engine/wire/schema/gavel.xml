@@ -16,8 +16,8 @@
     Version 5 has the AckRule Memory. Reports to older clients always wait for a disk.
     Version 6 has ReceiveTime in the answers to orders, cancels and replaces. It is null in an
     unsolicited report, and before version 6 of the venue's matching rules. It also has an
-    instrument's status, a firm's limits and its fills of the day. Its clients get reports from
-    memory only if they ask for that AckRule.
+    instrument's status, a firm's limits and its fills of the day, and mass quotes with their
+    protection. Its clients get reports from memory only if they ask for that AckRule.
 
     Codes are FIXP's and FIX's; those that neither has are numbered from 100 on. Versions 0 and 1
     number some codes in another way. The version in the header of Negotiate and Establish says
@@ -154,6 +154,48 @@
                            + 1. The name part is 32 * (1 + Symbol mod 524099), with Symbol read as
                            one little-endian number. A part that is 0 is not checked"/>
         <type name="Position" primitiveType="uint32" sinceVersion="6"/>
+        <type name="OptionalSize" primitiveType="uint64" presence="optional"
+              nullValue="18446744073709551615" sinceVersion="6"
+              description="smallest units of the instrument"/>
+        <type name="ShortMark" primitiveType="uint32" presence="optional" nullValue="0"
+              sinceVersion="6" description="as Mark"/>
+        <type name="Millionths" primitiveType="uint64" sinceVersion="6"
+              description="units of 10^-6 of a whole unit, whatever an instrument's QtyScale"/>
+        <type name="TripNumber" primitiveType="uint32" sinceVersion="6"/>
+        <type name="EntryCount" primitiveType="uint8" sinceVersion="6"/>
+        <enum name="QuoteRejectReason" encodingType="uint8" sinceVersion="6">
+            <validValue name="None">0</validValue>
+            <validValue name="UnknownSymbol">1</validValue>
+            <validValue name="ExchangeClosed">2</validValue>
+            <validValue name="OrderExceedsLimit">3</validValue>
+            <validValue name="DuplicateOrder">6</validValue>
+            <validValue name="IncorrectQuantity">13</validValue>
+            <validValue name="PriceExceedsBand">16</validValue>
+            <validValue name="InvalidPriceIncrement">18</validValue>
+            <validValue name="BookFull">100</validValue>
+            <validValue name="PostOnly">103</validValue>
+            <validValue name="Killed">110</validValue>
+            <validValue name="RiskRate">111</validValue>
+            <validValue name="RiskQty">112</validValue>
+            <validValue name="RiskNotional">113</validValue>
+            <validValue name="RiskOpenOrders">114</validValue>
+            <validValue name="RiskPosition">115</validValue>
+            <validValue name="RiskCollar">116</validValue>
+            <validValue name="RiskDuplicate">117</validValue>
+            <validValue name="Crossed">120</validValue>
+            <validValue name="ProtectionTripped">121</validValue>
+        </enum>
+        <enum name="ProtectionAction" encodingType="uint8" sinceVersion="6">
+            <validValue name="Status">0</validValue>
+            <validValue name="Set">1</validValue>
+            <validValue name="Reset">2</validValue>
+        </enum>
+        <enum name="TripCause" encodingType="uint8" sinceVersion="6">
+            <validValue name="None">0</validValue>
+            <validValue name="Volume">1</validValue>
+            <validValue name="Net">2</validValue>
+            <validValue name="Fills">3</validValue>
+        </enum>
         <enum name="AuctionCause" encodingType="uint8" sinceVersion="6">
             <validValue name="None">0</validValue>
             <validValue name="Scheduled">1</validValue>
@@ -324,6 +366,7 @@
             <validValue name="BookFull" sinceVersion="1">111</validValue>
             <validValue name="InsufficientFunds" sinceVersion="6">112</validValue>
             <validValue name="CorporateAction" sinceVersion="6">113</validValue>
+            <validValue name="Protection" sinceVersion="6">114</validValue>
         </enum>
         <enum name="CxlRejReason" encodingType="uint8">
             <validValue name="TooLateToCancel">0</validValue>
@@ -770,7 +813,8 @@
         <field name="TimeInForce" id="59" type="TimeInForce" offset="14"/>
         <field name="ExecInst" id="18" type="Bits" offset="15"
                description="bit set: 1 post-only; 2 post-only with a sliding price; 4 all or none;
-                            16 for the opening auction only; 32 for the closing auction only"/>
+                            16 for the opening auction only; 32 for the closing auction only;
+                            64 market-maker protection covers it"/>
         <field name="Price" id="44" type="OptionalPrice" offset="16" presence="optional"
                description="null in a Market or Stop order"/>
         <field name="OrderQty" id="38" type="Qty" offset="24"/>
@@ -1934,6 +1978,133 @@
             <field name="IsBlocked" id="20163" type="Flag" offset="49"
                    description="a kill switch is on, or order entry is stopped"/>
         </group>
+    </sbe:message>
+    <sbe:message name="MassQuote" id="163" blockLength="13" semanticType="i" sinceVersion="6"
+            description="from the client; answered by MassQuoteAck">
+        <field name="QuoteID" id="117" type="ID" offset="0"/>
+        <field name="Account" id="1" type="Account" offset="8"
+               description="0 for the firm's default account"/>
+        <field name="QuoteOptions" id="20164" type="Bits" offset="12"
+               description="bit set: 1 post-only; 2 ends when an auction begins; 4 a report for each side"/>
+        <group name="QuoteEntries" id="295" dimensionType="groupSizeEncoding" blockLength="40"
+               description="at most 100, applied in their order">
+            <field name="BidPx" id="132" type="OptionalPrice" offset="0" presence="optional"/>
+            <field name="BidSize" id="134" type="OptionalSize" offset="8" presence="optional"
+                   description="what shall rest; 0 cancels; null leaves the side as it is"/>
+            <field name="OfferPx" id="133" type="OptionalPrice" offset="16" presence="optional"/>
+            <field name="OfferSize" id="135" type="OptionalSize" offset="24" presence="optional"/>
+            <field name="SecurityID" id="48" type="SecurityID" offset="32"/>
+            <field name="SecurityMark" id="20090" type="ShortMark" offset="36" presence="optional"
+                   description="null: unchecked"/>
+        </group>
+    </sbe:message>
+    <sbe:message name="MassQuoteAck" id="164" blockLength="75" semanticType="b" sinceVersion="6"
+            description="follows all other reports that the MassQuote has caused at once">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="QuoteID" id="117" type="ID" offset="50"/>
+        <field name="ReceiveTime" id="20143" type="OptionalTime" offset="58" presence="optional"/>
+        <field name="Account" id="1" type="Account" offset="66"/>
+        <field name="TripNumber" id="20165" type="TripNumber" offset="70"
+               description="0 unless the protection of the account is tripped now"/>
+        <field name="TotNoQuoteEntries" id="304" type="EntryCount" offset="74"/>
+        <group name="RejectedEntries" id="20166" dimensionType="groupSizeEncoding" blockLength="3"
+               description="a refused side has no quote afterwards">
+            <field name="EntryPosition" id="20167" type="EntryCount" offset="0"
+                   description="from 0"/>
+            <field name="BidRejectReason" id="20168" type="QuoteRejectReason" offset="1"/>
+            <field name="OfferRejectReason" id="20169" type="QuoteRejectReason" offset="2"/>
+        </group>
+    </sbe:message>
+    <sbe:message name="QuoteCancel" id="165" blockLength="26" semanticType="Z" sinceVersion="6"
+            description="cancels the session's quotes that match; answered by OrderMassActionReport">
+        <field name="ClOrdID" id="11" type="ID" offset="0"
+               description="name of this request, not 0"/>
+        <field name="MassActionScope" id="1374" type="MassActionScope" offset="8"/>
+        <field name="SecurityID" id="48" type="SecurityID" offset="9"
+               description="0 if the scope is all quotes"/>
+        <field name="Account" id="1" type="Account" offset="13"
+               description="0: every account"/>
+        <field name="Side" id="54" type="SideOrBoth" offset="17"/>
+        <field name="SecurityMark" id="20090" type="Mark" offset="18" presence="optional"
+               description="the name part alone; null: unchecked"/>
+    </sbe:message>
+    <sbe:message name="ProtectionRequest" id="166" blockLength="41" sinceVersion="6"
+            description="from the client; answered by ProtectionReport">
+        <field name="RequestID" id="20059" type="ID" offset="0"/>
+        <field name="Account" id="1" type="Account" offset="8"
+               description="0 for the firm's default account"/>
+        <field name="ProtectionAction" id="20170" type="ProtectionAction" offset="12"/>
+        <field name="TripNumber" id="20165" type="TripNumber" offset="13"
+               description="the trip that Reset ends"/>
+        <field name="VolumeMax" id="20171" type="Millionths" offset="17"
+               description="of bought plus sold; 0 is no limit"/>
+        <field name="NetMax" id="20172" type="Millionths" offset="25"
+               description="of the difference of bought and sold; 0 is no limit"/>
+        <field name="FillsMax" id="20173" type="OrderCount" offset="33"
+               description="0 is no limit"/>
+        <field name="Window" id="20174" type="Millis" offset="37"
+               description="for how long a fill counts"/>
+    </sbe:message>
+    <sbe:message name="ProtectionReport" id="167" blockLength="120" sinceVersion="6"
+            description="an account's market-maker protection, with the limits in force and the venue's">
+        <field name="MsgSeqNum" id="34" type="SeqNum" offset="0"
+               description="number in the session's server flow"/>
+        <field name="LogIndex" id="20001" type="Index" offset="8"
+               description="record that it answers"/>
+        <field name="LogTerm" id="20002" type="Term" offset="16"
+               description="term of that record"/>
+        <field name="TransactTime" id="60" type="UTCNanos" offset="24"
+               description="time of that record"/>
+        <field name="SenderTerm" id="20003" type="Term" offset="32"
+               description="envelope: term in which the sender leads"/>
+        <field name="CommitIndex" id="20004" type="Index" offset="40"
+               description="envelope: the sender's commit index"/>
+        <field name="AckRule" id="20005" type="AckRule" offset="48"
+               description="envelope: rule under which it was released"/>
+        <field name="PossResend" id="97" type="Flag" offset="49"
+               description="envelope: it was sent before"/>
+        <field name="RequestID" id="20059" type="OptionalID" offset="50" presence="optional"
+               description="null in the report of a trip, which answers no request"/>
+        <field name="Account" id="1" type="Account" offset="58"/>
+        <field name="TripNumber" id="20165" type="TripNumber" offset="62"
+               description="of the latest trip; 0 if there was none"/>
+        <field name="TotalAffectedOrders" id="533" type="OrderCount" offset="66"
+               description="in the report of a trip, what it has cancelled"/>
+        <field name="SteeringResult" id="20060" type="SteeringResult" offset="70"/>
+        <field name="TripCause" id="20175" type="TripCause" offset="71"
+               description="None unless the protection is tripped now"/>
+        <field name="VolumeMax" id="20171" type="Millionths" offset="72"
+               description="of bought plus sold; 0 is no limit"/>
+        <field name="NetMax" id="20172" type="Millionths" offset="80"
+               description="of the difference of bought and sold; 0 is no limit"/>
+        <field name="FillsMax" id="20173" type="OrderCount" offset="88"
+               description="0 is no limit"/>
+        <field name="Window" id="20174" type="Millis" offset="92"
+               description="for how long a fill counts"/>
+        <field name="VenueVolumeMax" id="20176" type="Millionths" offset="96"/>
+        <field name="VenueNetMax" id="20177" type="Millionths" offset="104"/>
+        <field name="VenueFillsMax" id="20178" type="OrderCount" offset="112"/>
+        <field name="VenueWindow" id="20179" type="Millis" offset="116"/>
+    </sbe:message>
+    <sbe:message name="KillSwitchRequest" id="168" blockLength="9" sinceVersion="6"
+            description="turns the firm's own kill switch on or off; answered by OrderMassActionReport">
+        <field name="RequestID" id="20059" type="ID" offset="0"/>
+        <field name="IsOn" id="20180" type="Flag" offset="8"/>
     </sbe:message>
 
     <!-- The feed's wide channel. Each message of a MoldUDP64 packet, or of a snapshot, is

@@ -56,6 +56,9 @@ pub const RECEIVE_TIME_VERSION: u16 = 6;
 /// First version that has an instrument's status, a firm's limits and its fills of the day.
 pub const FIRM_QUERIES_VERSION: u16 = 6;
 
+/// First version that has mass quotes, their protection, and a firm's own kill switch.
+pub const QUOTES_VERSION: u16 = 6;
+
 const MARK_BYTES: usize = 8;
 
 /// SOFH encoding type of SBE 1.0, little endian.
@@ -64,9 +67,11 @@ pub const ENCODING_SBE_LE: u16 = 0xEB50;
 /// The combined length of the SOFH and the SBE message header.
 pub const PREAMBLE_BYTES: usize = 14;
 
-/// The longest frame that a client may send. This version's frames are below 200 bytes; the rest is
-/// room for newer versions.
-pub const MAX_CLIENT_FRAME_BYTES: usize = 512;
+/// The longest frame that a client may send. A MassQuote with all its entries needs most of it.
+pub const MAX_CLIENT_FRAME_BYTES: usize = 4_096;
+
+/// Room for any frame of a client but a MassQuote.
+pub const SHORT_CLIENT_FRAME_BYTES: usize = 512;
 
 #[derive(FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]

@@ -162,6 +162,10 @@ pub(crate) const INSUFFICIENT_FUNDS: u8 = 112;
 /// ExecRestatementReason of an order that a split cancels. Clients before version 6 get Killed.
 pub(crate) const CORPORATE_ACTION: u8 = 113;
 
+/// ExecRestatementReason of an order that a trip of its market-maker protection cancels. Clients
+/// before version 6 get Killed.
+pub(crate) const PROTECTION: u8 = 114;
+
 /// ExecType (tag 150) of a cancelled or expired order. FIX has a separate type for expiry, which
 /// versions 0 and 1 report as Canceled.
 #[inline]

@@ -11,6 +11,7 @@
 mod macros;
 mod ledger;
 mod pre_v6_reports;
+mod quotes;
 mod shared_field_blocks;
 pub(crate) mod wide_feed;
 
@@ -18,6 +19,7 @@ pub(crate) use ledger::{WireFunding, WireMoney, WireSettlement, WireTransfer};
 pub(crate) use pre_v6_reports::{
     BusinessRejectBlock, CancelRejectBlock, CanceledBlock, NewBlock, RejectedBlock, ReplacedBlock,
 };
+pub(crate) use quotes::{RejectedEntry, WireProtection, WireQuoteEntry};
 pub(crate) use shared_field_blocks::{
     Common, GroupSize, LimitsEntry, MdEntry, OrderBlock, Selection, TermRunEntry, TickRule,
     WireContract, WireCredentials, WirePrimary,
@@ -517,6 +519,52 @@ templates! {
         taker_fee: I32,
         auction_fee: I32,
     } ["Limits": LimitsEntry];
+    163 MassQuote(13) {
+        quote_id: U64,
+        account: U32,
+        quote_options: u8,
+    } ["QuoteEntries": WireQuoteEntry];
+    164 MassQuoteAck(75) {
+        common: Common,
+        quote_id: U64,
+        receive_time: U64,
+        account: U32,
+        trip_number: U32,
+        tot_no_quote_entries: u8,
+    } ["RejectedEntries": RejectedEntry];
+    165 QuoteCancel(26) {
+        cl_ord_id: U64,
+        mass_action_scope: u8,
+        security_id: U32,
+        account: U32,
+        side: u8,
+        security_mark: U64,
+    };
+    166 ProtectionRequest(41) {
+        request_id: U64,
+        account: U32,
+        protection_action: u8,
+        trip_number: U32,
+        limits: WireProtection,
+    };
+    167 ProtectionReport(120) {
+        common: Common,
+        request_id: U64,
+        account: U32,
+        trip_number: U32,
+        total_affected_orders: U32,
+        steering_result: u8,
+        trip_cause: u8,
+        limits: WireProtection,
+        venue_volume_max: U64,
+        venue_net_max: U64,
+        venue_fills_max: U32,
+        venue_window: U32,
+    };
+    168 KillSwitchRequest(9) {
+        request_id: U64,
+        is_on: u8,
+    };
 }
 
 impl Grown for NewOrderSingle {}

@@ -280,6 +280,9 @@
 // The instrument was split.
 #define GAVEL_CANCEL_REASON_CORPORATE_ACTION 113
 
+// The market-maker protection of the order's account has tripped.
+#define GAVEL_CANCEL_REASON_PROTECTION 114
+
 // No other reason applies.
 #define GAVEL_BUSINESS_REJECT_OTHER 0
 

@@ -174,6 +174,8 @@ pub const GAVEL_CANCEL_REASON_BOOK_FULL: u8 = 11;
 pub const GAVEL_CANCEL_REASON_INSUFFICIENT_FUNDS: u8 = 112;
 /// The instrument was split.
 pub const GAVEL_CANCEL_REASON_CORPORATE_ACTION: u8 = 113;
+/// The market-maker protection of the order's account has tripped.
+pub const GAVEL_CANCEL_REASON_PROTECTION: u8 = 114;
 
 /// No other reason applies.
 pub const GAVEL_BUSINESS_REJECT_OTHER: u8 = 0;

@@ -339,6 +339,7 @@ impl Current {
 fn cancel_reason(report: &ExecCanceled) -> u8 {
     match report.order.reserved {
         ExecCanceled::LACK_OF_FUNDS => crate::codes::GAVEL_CANCEL_REASON_INSUFFICIENT_FUNDS,
+        ExecCanceled::PROTECTION => crate::codes::GAVEL_CANCEL_REASON_PROTECTION,
         ExecCanceled::SPLIT => crate::codes::GAVEL_CANCEL_REASON_CORPORATE_ACTION,
         _ => report.order.detail,
     }

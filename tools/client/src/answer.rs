@@ -10,6 +10,9 @@
 //! | OrderCancelReplaceRequest | Replaced, Canceled as replaced to filled, OrderCancelReject |
 //! | OrderReduceRequest | Replaced under its own name, Canceled as requested, OrderCancelReject |
 //! | OrderMassActionRequest, FirmCancelRequest | OrderMassActionReport |
+//! | QuoteCancel, KillSwitchRequest | OrderMassActionReport |
+//! | MassQuote | MassQuoteAck; the reports of its sides, if it asks for them, come before |
+//! | ProtectionRequest | ProtectionReport |
 //! | OrderStatusRequest | ExecutionReportStatus |
 //! | MarketDataRequest | MarketDataSnapshotFullRefresh |
 //! | SecurityListRequest | SecurityListEnd |
@@ -54,6 +57,8 @@ pub(crate) enum RequestKind {
     Balances,
     Transfer,
     Limits,
+    MassQuote,
+    Protection,
 }
 
 /// The kind and id of a message, which its answer must match.
@@ -194,6 +199,17 @@ pub(crate) fn answer_of(body: &SequencedBody<'_>) -> Option<Answer> {
     Some(Answer::To(Request { kind, name }))
 }
 
+/// True for a report that a mass quote makes of one of its sides, if it asks for those.
+pub(crate) fn is_of_quote(body: &SequencedBody<'_>) -> bool {
+    let name = match body {
+        SequencedBody::New(exec) => exec.order.cl_ord_id,
+        SequencedBody::Replaced(exec) => exec.order.cl_ord_id,
+        SequencedBody::Canceled(exec) => exec.request_cl_ord_id,
+        _ => return false,
+    };
+    name.quote().is_some()
+}
+
 /// What a notice answers. A SecurityListRequest is pending as a request for market data.
 pub(crate) fn answer_in(notice: &NoticeBody) -> Option<Answer> {
     Some(Answer::To(match notice {
@@ -208,6 +224,10 @@ pub(crate) fn answer_in(notice: &NoticeBody) -> Option<Answer> {
         }
         NoticeBody::Transfer(it) => Request { kind: RequestKind::Transfer, name: it.number },
         NoticeBody::Limits(it) => Request { kind: RequestKind::Limits, name: it.request_id },
+        NoticeBody::MassQuoteAck(it) => Request { kind: RequestKind::MassQuote, name: it.quote_id },
+        NoticeBody::Protection(it) if it.request_id != 0 => {
+            Request { kind: RequestKind::Protection, name: it.request_id }
+        }
         NoticeBody::Memo(_) => Request::MEMO,
         _ => return None,
     }))

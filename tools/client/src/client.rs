@@ -14,6 +14,7 @@ mod firm_orders;
 mod firm_queries;
 mod ledger;
 mod notices;
+mod quotes;
 mod shared;
 mod updates;
 
@@ -25,7 +26,7 @@ use elsewhere::Elsewhere;
 pub use elsewhere::Probes;
 use gavel_types::{AckRule, Nanos, SeqNo, Term};
 use gavel_wire::client::Application;
-use gavel_wire::frame::MAX_CLIENT_FRAME_BYTES;
+use gavel_wire::frame::SHORT_CLIENT_FRAME_BYTES;
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
 use std::io::{self, ErrorKind, Read, Write};
@@ -434,7 +435,7 @@ impl Client {
         };
         let was_open = matches!(self.link, Link::Open { .. });
         if let Link::Open { stream } = &mut self.link {
-            let mut frame = [0; MAX_CLIENT_FRAME_BYTES];
+            let mut frame = [0; SHORT_CLIENT_FRAME_BYTES];
             if let Some(bytes) = self.session.farewell(reason, &mut frame) {
                 // Best effort: the connection is closed whether or not Terminate arrives.
                 let _ = stream.write(&frame[..bytes]);

@@ -188,14 +188,16 @@ pub enum SubmitError {
     /// Too many messages wait for their answer: poll, and try again.
     #[error("in_flight_max messages wait for their answer")]
     Full,
-    /// The session was never established in this process, so the next number is not known yet.
-    #[error("the session was never established: poll until it is")]
+    /// The session was never established in this process, so the next number is not known yet. A
+    /// mass quote gets this between connections too.
+    #[error("the session is not established: poll until it is")]
     NotEstablished,
     /// The application has ended the flow with [`finish`](crate::Client::finish).
     #[error("the session's flow is finished")]
     Finished,
-    /// The message is an `Application::Refused`, which has no wire encoding.
-    #[error("a refused message cannot be sent")]
+    /// The message is an `Application::Refused`, or a mass quote with too many entries. Neither has
+    /// a wire encoding.
+    #[error("a refused message, or a mass quote of over 100 entries, cannot be sent")]
     NotAMessage,
     /// The client is halted by a fatal disconnect, a rollback or [`close`](crate::Client::close).
     #[error("the client is halted")]

@@ -29,6 +29,7 @@ mod flow;
 mod handshake;
 mod ledger;
 mod past_fills;
+mod quotes;
 mod shared;
 mod submit;
 
@@ -48,14 +49,14 @@ use gavel_wire::acceptor::SILENCE_INTERVALS;
 use gavel_wire::client::{
     LastReport, RetransmitRequest, encode_retransmit_request, encode_sequence, encode_terminate,
 };
-use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split_server};
+use gavel_wire::frame::{SHORT_CLIENT_FRAME_BYTES, split_server};
 use gavel_wire::server::{self, ServerMessage};
 
 /// Size of the send buffer. Messages that do not fit wait in the pending queue.
 pub const OUT_BYTES: usize = 64 << 10;
 
 /// The part of the send buffer that is reserved for session messages.
-const SESSION_BYTES: usize = 4 * MAX_CLIENT_FRAME_BYTES;
+const SESSION_BYTES: usize = 4 * SHORT_CLIENT_FRAME_BYTES;
 
 /// Monotone time, and UTC for the timestamps in messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -495,7 +496,7 @@ impl Initiator {
     /// Appends a session message, or drops it if the send buffer is full. The engine is then not
     /// reading, and the keep-alive timeout will end the connection.
     fn say(&mut self, now: Now, encode: impl FnOnce(&mut [u8]) -> usize) {
-        let mut frame = [0; MAX_CLIENT_FRAME_BYTES];
+        let mut frame = [0; SHORT_CLIENT_FRAME_BYTES];
         let bytes = encode(&mut frame);
         if self.has_room(bytes) {
             self.out.extend_from_slice(&frame[..bytes]);

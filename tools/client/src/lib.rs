@@ -64,6 +64,7 @@ mod silence;
 mod stale_orders;
 mod steer;
 mod transfer;
+mod unsent_mass_quotes;
 
 pub use acknowledged::Acknowledged;
 pub use answer::is_answer;

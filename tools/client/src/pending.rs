@@ -7,8 +7,9 @@
 //! Limits: a fixed number of slots of [`SLOT_BYTES`], taken at construction.
 //! Not here: which report is an answer (answer.rs), when to send.
 
-use crate::answer::{Answer, Request};
-use gavel_types::{Nanos, SeqNo};
+use crate::answer::{Answer, Request, RequestKind};
+use crate::unsent_mass_quotes::UnsentMassQuotes;
+use gavel_types::{MassQuote, Nanos, QuoteEntry, SeqNo};
 use gavel_wire::client::{Application, ClientMessage, decode, encode_application};
 use gavel_wire::frame::split;
 
@@ -20,13 +21,20 @@ struct Slot {
     request: Request,
     /// When the message was queued (UTC); 0 if it cannot trade.
     queued: Nanos,
-    /// 0 if the message was withdrawn.
+    /// 0 if the message was withdrawn, or is a mass quote.
     len_bytes: u8,
+    /// True for a mass quote whose frame is among the unsent ones.
+    is_long: bool,
     bytes: [u8; SLOT_BYTES],
 }
 
-const EMPTY: Slot =
-    Slot { request: Request::NONE, queued: Nanos(0), len_bytes: 0, bytes: [0; SLOT_BYTES] };
+const EMPTY: Slot = Slot {
+    request: Request::NONE,
+    queued: Nanos(0),
+    len_bytes: 0,
+    is_long: false,
+    bytes: [0; SLOT_BYTES],
+};
 
 /// Error: a report does not answer the oldest message in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,11 +49,13 @@ pub(crate) struct Pending {
     len: usize,
     /// How many messages were handed out for sending on the current connection.
     sent: usize,
+    pub(crate) mass_quotes: UnsentMassQuotes,
 }
 
 impl Pending {
     pub(crate) fn new(slots: usize) -> Self {
-        Self { slots: vec![EMPTY; slots].into(), first: SeqNo(1), len: 0, sent: 0 }
+        let mass_quotes = UnsentMassQuotes::new();
+        Self { slots: vec![EMPTY; slots].into(), first: SeqNo(1), len: 0, sent: 0, mass_quotes }
     }
 
     /// The oldest number that is not acknowledged.
@@ -115,17 +125,42 @@ impl Pending {
         seq
     }
 
+    /// As [`Pending::push`], for a mass quote. `None` if too many of those are unsent.
+    pub(crate) fn push_mass_quote(
+        &mut self,
+        asked: &MassQuote,
+        entries: &[QuoteEntry],
+    ) -> Option<SeqNo> {
+        self.mass_quotes.push(asked, entries).then_some(())?;
+        let request = Request { kind: RequestKind::MassQuote, name: asked.quote_id };
+        let seq = self.push_encoded(request, |_| 0);
+        self.slots[self.place(self.len - 1)].is_long = true;
+        Some(seq)
+    }
+
+    /// True if the oldest message is a mass quote that was sent.
+    pub(crate) fn awaits_mass_quote_ack(&self) -> bool {
+        self.sent > 0 && self.slots[self.place(0)].request.kind == RequestKind::MassQuote
+    }
+
     /// The oldest message that was not sent yet on this connection; empty if it was withdrawn.
     pub(crate) fn unsent(&self) -> Option<&[u8]> {
         (self.sent < self.len).then(|| {
             let slot = &self.slots[self.place(self.sent)];
-            &slot.bytes[..usize::from(slot.len_bytes)]
+            if slot.is_long {
+                self.mass_quotes.first()
+            } else {
+                &slot.bytes[..slot.len_bytes.into()]
+            }
         })
     }
 
     /// Marks the message that [`Pending::unsent`] returned as sent.
     pub(crate) fn mark_sent(&mut self) {
         assert!(self.sent < self.len, "only what is there is sent");
+        if std::mem::take(&mut self.slots[self.place(self.sent)].is_long) {
+            self.mass_quotes.pop();
+        }
         self.sent += 1;
     }
 
@@ -150,8 +185,11 @@ impl Pending {
         slot.request = Request::of(message);
     }
 
-    /// Marks all messages as unsent, for a new connection.
+    /// Marks all messages as unsent, for a new connection. That withdraws the mass quotes, whose
+    /// prices are stale.
     pub(crate) fn rewind(&mut self) {
+        self.slots.iter_mut().for_each(|slot| slot.is_long = false);
+        self.mass_quotes.clear();
         self.sent = 0;
     }
 

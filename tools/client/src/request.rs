@@ -86,11 +86,17 @@ impl MassCancel {
 
 impl From<MassCancel> for Application {
     fn from(cancel: MassCancel) -> Self {
+        Self::MassAction(cancel.into())
+    }
+}
+
+impl From<MassCancel> for MassAction {
+    fn from(cancel: MassCancel) -> Self {
         let scope = match cancel.symbol {
             Some(_) => MassActionScope::Security,
             None => MassActionScope::AllOrders,
         };
-        Self::MassAction(MassAction {
+        Self {
             cl_ord_id: cancel.cl_ord_id,
             symbol: cancel.symbol.unwrap_or(SymbolId(0)),
             account: cancel.account,
@@ -98,7 +104,7 @@ impl From<MassCancel> for Application {
             scope,
             side: cancel.side.map_or(0, Side::code),
             reserved: [0; 5],
-        })
+        }
     }
 }
 

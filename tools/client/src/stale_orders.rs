@@ -106,6 +106,7 @@ impl Cancelled {
                 self.by_name_in_firm.extend((it.order_id == OrderId(0)).then_some(it.cl_ord_id));
                 (scope_of(&it.mass_action()), it.account)
             }
+            ClientMessage::KillSwitch(it) if it.is_on => ((None, 0), Account(0)),
             _ => return,
         };
         for order in orders.into_iter().filter(|it| it.is_some() || orders == [None; 2]) {

@@ -8,16 +8,16 @@ use crate::reference_data::Entry;
 use gavel_api::model::FixSession;
 use gavel_client::{
     Balances, Checkpoint, Client, ClientConfig, ClientError, DisconnectReason, Event, FirmOrders,
-    Follow, LastReport, Notice, Settlements, Update,
+    Follow, LastReport, MassCancel, Notice, Settlements, Update,
 };
 use gavel_fix::driver::{self, BinarySession, Kept, Link};
 use gavel_fix::{
-    Config, FillsItem, FirmSelection, Instruments, Numbers, Report, Request, Service, Session,
-    Version,
+    Config, FillsItem, FirmSelection, Instruments, Numbers, QuoteRequest, Report, Request, Service,
+    Session, Version,
 };
 use gavel_types::{
-    Account, AckRule, EstablishmentRejectCode, Memo, NegotiationRejectCode, ReportNo, SeqNo,
-    SessionUuid, TerminationCode,
+    Account, AckRule, ClOrdId, EstablishmentRejectCode, Memo, NegotiationRejectCode, ReportNo,
+    SeqNo, SessionUuid, TerminationCode,
 };
 use gavel_venue::fix_sessions::{CANCEL_TYPES, DEFAULT_CANCEL_AFTER_MS, RESET_AT_LOGON, comp_ids};
 use std::collections::VecDeque;
@@ -264,8 +264,8 @@ impl BinarySession for Binary<'_> {
 
     fn submit(&mut self, mut requests: impl Iterator<Item = Request>) {
         let mut has_sent = false;
-        while self.client.is_established()
-            && self.client.room() > 0
+        // A client that has room for a mass quote has room for any request.
+        while self.client.has_room_for_mass_quote()
             && let Some(request) = requests.next()
         {
             let submitted = match request {
@@ -285,6 +285,14 @@ impl BinarySession for Binary<'_> {
                 }
                 Request::FirmCancel(which) => self.client.cancel_firm_orders(firm_orders(&which)),
                 Request::Limits(query) => self.client.ask_limits(query),
+                Request::Quotes(QuoteRequest::MassQuote(asked, entries)) => {
+                    self.client.mass_quote(asked, &entries)
+                }
+                Request::Quotes(QuoteRequest::Cancel(symbol, account)) => {
+                    let all = MassCancel::all(ClOrdId(1));
+                    self.client.cancel_quotes(MassCancel { symbol, account, ..all })
+                }
+                Request::Quotes(QuoteRequest::Protection(it)) => self.client.ask_protection(it),
             };
             submitted.expect("an established client with room takes every request");
             has_sent = true;

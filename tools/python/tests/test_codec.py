@@ -38,7 +38,7 @@ def test_a_golden_frame_is_read_and_written_back(name: str) -> None:
         # The Rust client leaves a null mark out.
         frame = with_field(frame, 0)
     message = decode(frame)
-    if hasattr(message, "receive_time"):
+    if hasattr(message, "receive_time") and not isinstance(message, m.MassQuoteAck):
         # The golden answers are those of a node before version 6.
         assert message.receive_time is None
         assert decode(with_field(frame, 77)).receive_time == 77

@@ -78,6 +78,11 @@ fn orders(page: &mut Text, Status { totals, venue, rates, .. }: &Status) {
         let active = venue.kill_switches.iter().filter(|each| each.kind() == scope);
         page.labelled(&[("scope", scope)], active.count());
     }
+    page.gauge("gavel_own_kill_switches", "Firms that have turned their own kill switch on.")
+        .value(venue.own_kill_switches.len());
+    page.gauge("gavel_quotes", "Live quotes and protected orders.").value(venue.quotes);
+    page.gauge("gavel_protections_tripped", "Accounts whose market-maker protection has tripped.")
+        .value(venue.tripped_accounts.len());
     page.gauge("gavel_symbols_halted", "Halted symbols, suspended ones apart.")
         .value(venue.halted.len());
     page.counter("gavel_clients_rolled_back_total", "Clients that were told of a rollback.")

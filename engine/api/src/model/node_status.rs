@@ -319,6 +319,15 @@ documents! {
         /// The names of the symbols whose price ranges have no price in common.
         #[serde(default)]
         pub disjoint_ranges: Vec<String>,
+        /// Live quotes and protected orders.
+        #[serde(default)]
+        pub quotes: u32,
+        /// The accounts whose market-maker protection has tripped, and was not reset.
+        #[serde(default)]
+        pub tripped_accounts: Vec<u32>,
+        /// The names of the firms that have turned their own kill switch on.
+        #[serde(default)]
+        pub own_kill_switches: Vec<String>,
         /// Sessions with a connection.
         pub sessions_connected: usize,
         /// Known sessions without one.

@@ -56,6 +56,21 @@ documents! {
         /// An account's limits by instrument or currency. `version` does not cover them.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub scoped_limits: Vec<ScopedLimit>,
+        /// An account's market-maker protection. `version` does not cover it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub protection: Option<Protection>,
+    }
+
+    /// The state of an account's market-maker protection.
+    pub struct Protection {
+        /// The limits that the venue has set.
+        pub of_venue: super::QuoteLimits,
+        /// The tighter of those and the firm's own.
+        pub in_force: super::QuoteLimits,
+        /// The number of the latest trip; 0 if there was none.
+        pub trip: u32,
+        /// True until the firm resets that trip.
+        pub tripped: bool,
     }
 
     /// A session.
@@ -169,6 +184,12 @@ pub struct Venue {
     pub members: Vec<Member>,
     /// The accounts' limits by instrument or currency.
     pub scoped_limits: std::collections::BTreeMap<u32, Vec<ScopedLimit>>,
+    /// The accounts' market-maker protections.
+    pub protections: std::collections::BTreeMap<u32, Protection>,
+    /// The number of live quotes and protected orders.
+    pub quotes: u32,
+    /// The names of the firms that have turned their own kill switch on.
+    pub own_kill_switches: Vec<String>,
     /// The firms that cannot enter orders.
     pub blocked_firms: Vec<BlockedFirm>,
     /// The symbols.
@@ -230,11 +251,12 @@ impl Venue {
         Ok((Scope::Session { target: Target::Name(id.clone()) }, MemberLimits::new(id, limits)))
     }
 
-    /// These limits of an account, together with its scoped ones.
+    /// These limits of an account, together with its scoped ones and its protection.
     #[must_use]
     pub fn account_limits(&self, account: u32, limits: Limits) -> MemberLimits {
         let scoped_limits = self.scoped_limits.get(&account).cloned().unwrap_or_default();
-        MemberLimits { scoped_limits, ..MemberLimits::new(account.to_string(), limits) }
+        let protection = self.protections.get(&account).cloned();
+        MemberLimits { scoped_limits, protection, ..MemberLimits::new(account.to_string(), limits) }
     }
 
     /// The names of the halted symbols. A suspended one is halted on purpose, and left out.
@@ -271,7 +293,7 @@ impl MemberLimits {
     pub fn new(member: String, limits: Limits) -> Self {
         let mut version = sha256_hex(&to_json(&limits));
         version.truncate(16);
-        Self { member, version, limits, scoped_limits: Vec::new() }
+        Self { member, version, limits, scoped_limits: Vec::new(), protection: None }
     }
 }
 

@@ -270,6 +270,20 @@ entries! {
         limits: LimitChange,
         /// Its limits by instrument or currency. Those of a scope that is left out stay.
         scoped_limits: Vec<ScopedLimit>,
+        /// The venue's limits of its market-maker protection.
+        protection: QuoteLimits,
+    }
+
+    /// How much of an account's quotes may trade within a window of time. 0 removes a limit.
+    QuoteLimits {
+        /// Bought plus sold, in whole units, at which the account's quotes are cancelled.
+        quote_volume_max: Scalar = flag("QTY", Kind::Decimal),
+        /// The difference of bought and sold, in whole units, at which they are cancelled.
+        quote_net_max: Scalar = flag("QTY", Kind::Decimal),
+        /// The number of fills at which they are cancelled.
+        quote_fills_max: u32 = flag("N", Kind::U32),
+        /// For how long a fill of a quote counts.
+        quote_window_ms: u32 = flag("MS", Kind::U32),
     }
 
     /// A client's key.

@@ -2,23 +2,26 @@
 
 use super::coverage::Coverage;
 use super::displayed_book::{DisplayedBook, displayed};
-use super::flow::{Flow, plan};
+use super::flow::{Flow, SESSIONS, plan};
 use super::ledger_comparison::is_funded;
 use super::ledger_flow::Funds;
 use super::price_guard_invariants::Guards;
 use super::products_and_auction_orders_flow::Market;
+use super::quote_flow::{LAST_ACCOUNT, Makers, QuoteCall, has_makers};
+use super::quote_invariants::QuoteInvariants;
 use gavel_book::reference_book::ReferenceBook;
 use gavel_book::{Book, Export, LiveOrder, Mutation};
 use gavel_contract::{
     Additions, Amendment, BookPlan, EVENTS_PER_REPORT, FeedSource, Indicative, Ledger, Machine,
-    MoveRefusal, MoveRow, OrderMachine, Outbox, SessionOrders, StepResult, VenueMachine,
+    MoveRefusal, MoveRow, OrderMachine, Outbox, Quote, QuoteMachine, SessionOrders, StepResult,
+    VenueMachine,
 };
 use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{
-    Body, CancelReason, Command, Event, EventKind, ExecTrade, FirmId, Index, LogRecord, MoveStep,
-    Nanos, OrderSelection, Participant, Price, Qty, Regime, Report, ReportBody, RulesVersion,
-    SessionSlot, Stamp, SymbolId, Term, VenueLimits, exec_inst,
+    Account, Body, CancelReason, Command, Event, EventKind, ExecTrade, FirmId, Index, LogRecord,
+    MoveStep, Nanos, OrderSelection, Participant, Price, Qty, Regime, Report, ReportBody,
+    RulesVersion, SessionSlot, Stamp, SymbolId, Term, VenueLimits, exec_inst,
 };
 
 /// An outbox with limited space, which collects reports and events.
@@ -88,7 +91,9 @@ pub(crate) fn run(seed: u64, commands: u64, bug: Option<Mutation>, coverage: &mu
     let mut funds = is_funded(seed).then(|| Funds::new(seed, &mut plan));
     let mut flow = Flow::new(seed, &plan);
     let mut market = Market::new(seed, &mut plan);
+    let mut makers = has_makers(seed).then(|| Makers::new(seed, &mut plan));
     let mut pair = Pair::new(seed, plan, RulesVersion(4), bug);
+    pair.quotes = makers.is_some().then(QuoteInvariants::default);
     let tight = random.one_in(2);
     // Verify after every command, or less often to get through more commands.
     let every = if random.one_in(3) { 64 } else { 1 };
@@ -101,23 +106,24 @@ pub(crate) fn run(seed: u64, commands: u64, bug: Option<Mutation>, coverage: &mu
         let stamp = Stamp { index: Index(n), term: Term(1), time };
         let command = market.adapt(command, &mut flow, &pair.fast);
         let command = funds.as_mut().map_or(command, |it| it.adapt(command, &flow, &pair.fast));
+        let is_current = n > upgrade_at;
+        let command = makers
+            .as_mut()
+            .map_or(command, |it| it.adapt(command, &mut flow, &pair.fast, is_current));
         let record = LogRecord { stamp, command };
         let room = if tight { 2 + random.below(5) as usize } else { 1 << 20 };
         if random.one_in(8) {
             pair.fast.prefetch(&[record, record]);
         }
-        let mut change = market.change(&record.command, &mut flow, &pair.fast, n > upgrade_at);
+        let mut change = market.change(&record.command, &mut flow, &pair.fast, is_current);
         change.extend(funds.iter_mut().flat_map(|it| it.change(&mut flow, &pair.fast)));
-        let input = if random.one_in(200) {
-            Input::Time(stamp)
-        } else if random.one_in(2_000) {
-            Input::SessionEnd(stamp, SessionSlot(random.below(4) as u32))
-        } else {
-            Input::Record(&record)
-        };
-        let reports = match change.is_empty() {
-            true => pair.give(input, room, coverage),
-            false => pair.amend(stamp, &change, room, coverage),
+        change.extend(makers.iter_mut().flat_map(Makers::change));
+        let input = input_of(&record, &mut random);
+        let quoting = makers.as_mut().filter(|_| is_current);
+        let reports = match quoting.and_then(|it| it.call(&mut flow, &pair.fast)) {
+            _ if !change.is_empty() => pair.amend(stamp, &change, room, coverage),
+            Some(call) => pair.call(stamp, &call, room, coverage),
+            None => pair.give(input, room, coverage),
         };
         coverage.unfinished += u64::from(pair.naive.due() == Nanos(0));
         coverage.answered(&record, &reports);
@@ -132,19 +138,20 @@ pub(crate) fn run(seed: u64, commands: u64, bug: Option<Mutation>, coverage: &mu
         if n % every == 0 {
             pair.check(&record);
         }
-        if pair.was_idle && random.one_in(300) {
-            pair.copy(stamp, flow.ticks[0].0, coverage);
-            pair.compare_ledgers(&"a move", coverage);
-        }
-        if random.one_in(500) {
-            pair.give_slot_away(SessionSlot(random.below(4) as u32));
-        }
-        if random.one_in(if pair.fast.due() == Nanos(0) { 100 } else { 500 }) {
-            pair.restore();
-            coverage.restores += 1;
-        }
+        pair.interrupt(stamp, flow.ticks[0].0, &mut random, coverage);
     }
     coverage.commands += commands;
+}
+
+/// Mostly the record itself. At times only its time passes, or a session ends.
+fn input_of<'a>(record: &'a LogRecord, random: &mut Random) -> Input<'a> {
+    if random.one_in(200) {
+        Input::Time(record.stamp)
+    } else if random.one_in(2_000) {
+        Input::SessionEnd(record.stamp, SessionSlot(random.below(4) as u32))
+    } else {
+        Input::Record(record)
+    }
 }
 
 /// The next command and its time. At times the clock jumps to when the book is `due`, or beyond.
@@ -166,6 +173,8 @@ pub(crate) enum Input<'a> {
     Record(&'a LogRecord),
     Time(Stamp),
     SessionEnd(Stamp, SessionSlot),
+    Quote(Stamp, SessionSlot, &'a Quote),
+    CancelQuotes(Stamp, SessionSlot, CancelReason),
 }
 
 impl Input<'_> {
@@ -181,12 +190,18 @@ impl Input<'_> {
             Self::Move(stamp, row) => book.move_symbol(stamp, row, out)?,
             Self::Time(stamp) => book.advance(stamp, out),
             Self::SessionEnd(stamp, session) => book.cancel_session(stamp, session, why, out),
+            Self::Quote(stamp, session, quote) => book.quote(stamp, session, quote, out),
+            Self::CancelQuotes(stamp, session, why) => book.cancel_quotes(stamp, session, why, out),
         })
     }
 
-    /// The outbox space at the start. The record that ends a session may have used up its burst.
+    /// The outbox space at the start. A call within a record may find its burst used up.
     pub(crate) fn first_room(self, room: usize) -> usize {
-        if matches!(self, Self::SessionEnd(..)) { room } else { BURST.max(room) }
+        match self {
+            Self::SessionEnd(..) => room,
+            Self::Quote(..) | Self::CancelQuotes(..) => room.saturating_sub(2),
+            _ => BURST.max(room),
+        }
     }
 }
 
@@ -200,6 +215,8 @@ pub(crate) struct Pair {
     pub(crate) limits: VenueLimits,
     pub(crate) is_watched: bool,
     displayed: DisplayedBook,
+    /// `None` unless the seed has market makers.
+    quotes: Option<QuoteInvariants>,
     rules: RulesVersion,
     /// True if the last record has left no work.
     was_idle: bool,
@@ -221,11 +238,53 @@ impl Pair {
             plan,
             is_watched: false,
             displayed: DisplayedBook::default(),
+            quotes: None,
             rules,
             was_idle: true,
         };
         pair.govern();
         pair
+    }
+
+    /// At times moves a symbol, gives a session's slot away, or goes on from a snapshot.
+    fn interrupt(
+        &mut self,
+        stamp: Stamp,
+        symbol: SymbolId,
+        random: &mut Random,
+        coverage: &mut Coverage,
+    ) {
+        if self.was_idle && random.one_in(300) {
+            self.copy(stamp, symbol, coverage);
+            self.compare_ledgers(&"a move", coverage);
+        }
+        if random.one_in(500) {
+            self.give_slot_away(SessionSlot(random.below(4) as u32));
+        }
+        if random.one_in(if self.fast.due() == Nanos(0) { 100 } else { 500 }) {
+            self.restore();
+            coverage.restores += 1;
+        }
+    }
+
+    /// Applies a record that enters or cancels quotes.
+    fn call(
+        &mut self,
+        stamp: Stamp,
+        call: &QuoteCall,
+        room: usize,
+        coverage: &mut Coverage,
+    ) -> Vec<Report> {
+        let mut inputs = vec![Input::Time(stamp)];
+        match call {
+            QuoteCall::MassQuote(session, quotes) => {
+                inputs.extend(quotes.iter().map(|it| Input::Quote(stamp, *session, it)));
+            }
+            QuoteCall::Cancel(session, why) => {
+                inputs.push(Input::CancelQuotes(stamp, *session, *why))
+            }
+        }
+        inputs.into_iter().flat_map(|input| self.give(input, room, coverage)).collect()
     }
 
     /// Checks a change of the venue whole, and applies it if it passes.
@@ -322,7 +381,8 @@ impl Pair {
             coverage.pauses += 1;
             turns += 1;
             // After expiries, the record's own command needs room for a full burst.
-            let needs_burst = matches!(input, Input::Record(_)) && turns % 4 == 0;
+            let needs_burst =
+                matches!(input, Input::Record(_) | Input::Quote(..)) && turns % 4 == 0;
             // A funded trade needs four slots.
             let room = if is_funded(self.seed) && turns % 2 == 1 { room.max(4) } else { room };
             fast.promise(if needs_burst { BURST } else { room });
@@ -335,6 +395,9 @@ impl Pair {
             naive.promise(room + 3);
             progress = self.naive.resume(&mut naive);
             assert!(naive.free < room + 3, "a resumed book makes progress");
+        }
+        if let Some(quotes) = &mut self.quotes {
+            quotes.check(input, &fast.reports, &self.fast, coverage);
         }
         let reports = self.agree(input, fast, naive);
         if self.rules == RulesVersion::CURRENT {
@@ -363,9 +426,12 @@ impl Pair {
             );
         }
         // A request is judged by the phase that was asked for, which the events may not have yet.
-        if self.was_idle {
-            let is_at_open =
-                |body| matches!(body, Body::NewOrder(it) if it.exec_inst == exec_inst::AT_OPEN);
+        // The first side of a quote may change the phase for the second.
+        if self.was_idle && !matches!(input, Input::Quote(..)) {
+            let is_at_open = |body| match body {
+                Body::NewOrder(it) => it.exec_inst & !exec_inst::PROTECTED == exec_inst::AT_OPEN,
+                _ => false,
+            };
             let is_at_open =
                 matches!(input, Input::Record(it) if it.command.parse().is_ok_and(is_at_open));
             fast.reports.iter().for_each(|report| self.displayed.check_phase(report, is_at_open));
@@ -412,6 +478,18 @@ impl Pair {
         assert_eq!(self.fast.first_open_order(of, &all, first..used), listed, "{record:?}");
         self.check_symbols(record);
         self.check_events(record);
+        if self.quotes.is_some() {
+            self.check_protections(record);
+        }
+    }
+
+    fn check_protections(&self, record: &LogRecord) {
+        for account in (0..=LAST_ACCOUNT).map(Account) {
+            assert_eq!(self.fast.protection(account), self.naive.protection(account), "{record:?}");
+            let fast = self.fast.limits_in_force(SessionSlot(0), account, SymbolId(1));
+            let naive = self.naive.limits_in_force(SessionSlot(0), account, SymbolId(1));
+            assert_eq!(fast, naive, "{record:?}");
+        }
     }
 
     fn check_symbols(&self, record: &LogRecord) {
@@ -479,7 +557,11 @@ pub(crate) fn set_participants(book: &mut impl OrderMachine, plan: &BookPlan) {
     }
 }
 
+/// The session after those that trade has a key, but no firm.
 fn participant(session: SessionSlot) -> Participant {
+    if u64::from(session.0) == SESSIONS {
+        return Participant::of(FirmId::NONE, 1);
+    }
     Participant::of(FirmId(1 + session.0 % 2), 0)
 }
 

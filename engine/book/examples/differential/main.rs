@@ -14,6 +14,8 @@ mod ledger_comparison;
 mod ledger_flow;
 mod price_guard_invariants;
 mod products_and_auction_orders_flow;
+mod quote_flow;
+mod quote_invariants;
 mod random_orders;
 mod report_invariants;
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod admin_api_commands;
 pub(crate) mod affected_order_counts;
+mod firm_kill_switch;
 pub(crate) mod missed_auctions;
 pub(crate) mod price_and_position_adjustments;
 pub(crate) mod redefine_instrument;

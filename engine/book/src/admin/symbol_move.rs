@@ -196,5 +196,6 @@ impl Book {
             || self.books[order.book.index()].is_killed
             || self.parties_of(order).iter().flatten().any(|party| party.is_killed)
             || self.risk.firms.firm(self.risk.firms.of(order.account)).party.is_killed
+            || self.has_own_kill_switch(self.risk.firms.of(order.account))
     }
 }

@@ -50,6 +50,7 @@ impl Book {
                 self.claim_symbol(definition, additions)
             }
             Amendment::Limit(asked) => self.vet_scoped(asked, additions),
+            Amendment::Protect(account, limits) => self.vet_protection(*account, limits, additions),
             Amendment::Position(asked) => self.vet_position(asked, additions),
             Amendment::Split(asked) => self.vet_split(asked),
             Amendment::Asset(asset) => self.vet_asset(asset, additions),
@@ -206,6 +207,9 @@ impl Book {
             {
                 self.set_scoped(&asked)
             }
+            Amendment::Protect(account, limits) if !is_refused() => {
+                self.set_venues_protection(account, limits)
+            }
             Amendment::Position(asked) if !is_refused() => self.set_position(&asked),
             Amendment::Split(asked) if !is_refused() => return self.split(&asked),
             Amendment::Reprice(asked) if !is_refused() => self.reprice(&asked),
@@ -309,6 +313,7 @@ impl Book {
                 self.end_partys_positions(of);
             }
         }
+        self.protections.close(range);
         self.drop_scoped(|it| it.holder.firm == FirmId::NONE && range.contains(it.holder.account));
     }
 

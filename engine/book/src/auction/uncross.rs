@@ -318,6 +318,9 @@ impl Book {
         for slot in [bid, ask] {
             self.fill_collected(slot, matched, emit);
         }
+        if !self.protections.is_empty() {
+            self.count_protected_fills([bid, ask], qty);
+        }
         for (nth, slot) in [bid, ask].into_iter().enumerate() {
             let settled = both.as_ref().map(|it| &it[nth]);
             emit.trade(self.counters.exec(), self.view(slot), matched, (Aggressor::No, settled));

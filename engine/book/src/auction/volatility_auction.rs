@@ -108,5 +108,6 @@ impl Book {
             Some(InterruptionStart { time: self.now, cause: Cause::OrderPrice });
         self.time_call(place, false);
         self.publish_event(place, emit, Event { other: Event::INTERRUPTION, ..phase_event(phase) });
+        self.note_stale_quotes(place);
     }
 }

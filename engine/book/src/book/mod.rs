@@ -21,6 +21,8 @@ use crate::instrument::halt_and_auction_causes::Interruptions;
 use crate::instrument::symbol_book::{SymbolBook, SymbolIndex};
 use crate::ledger::Funds;
 use crate::prefetch::PrefetchThresholds;
+use crate::quotes::protected_orders::ProtectedOrders;
+use crate::quotes::protection::Protections;
 use crate::reports::{Counters, Emit};
 use crate::risk::Risk;
 use crate::risk::level_and_position_quotas::Quotas;
@@ -79,6 +81,8 @@ pub struct Book {
     pub(crate) risk: Risk,
     pub(crate) funds: Funds,
     pub(crate) quotas: Quotas,
+    pub(crate) protected: ProtectedOrders,
+    pub(crate) protections: Protections,
     pub(crate) reusable: Reusable,
     pub(crate) scheduler: Scheduler,
     pub(crate) activity: Activity,
@@ -93,7 +97,7 @@ pub struct Book {
     /// In a symbol with ranges, the last trade's price before the order on the fast path.
     pub(crate) last_before: Price,
     pub(crate) counters: Counters,
-    /// Number of orders entered with an ExpireTime; breaks ties between equal ExpireTimes.
+    /// Number of orders entered with an ExpireTime or with protection, which puts those in order.
     pub(crate) entries: u64,
     /// Time of the last record.
     pub(crate) now: Nanos,
@@ -146,6 +150,8 @@ impl Book {
             probe: None,
             admin: AdminState::default(),
             quotas: Quotas::new(plan.levels_max, plan.accounts_max),
+            protected: ProtectedOrders::new(&limits),
+            protections: Protections::new(&limits),
             reusable: Reusable::new(symbols_max, plan.accounts_max, plan.symbols.len()),
             halted: None,
             interruptions: Interruptions::default(),
@@ -216,8 +222,13 @@ impl Book {
 
     /// Schedules `first` to run next, and `then` after all that it leads to.
     pub(crate) fn first_then(&mut self, first: Task, then: Task) -> Step {
-        assert!(self.then.replace(then).is_none(), "one task waits at a time");
+        self.afterwards(then);
         self.continue_with(first)
+    }
+
+    /// Schedules `task` to run after the present one, and all that it leads to.
+    pub(crate) fn afterwards(&mut self, task: Task) {
+        assert!(self.then.replace(task).is_none(), "one task waits at a time");
     }
 
     /// Pauses the record; `task` runs when it is resumed.
@@ -295,7 +306,8 @@ impl Book {
             Task::Redefinition(continue_redefinition) => {
                 self.continue_redefinition(continue_redefinition, emit)
             }
-            Task::Freeze(book) => self.freeze(book),
+            Task::Freeze(book) => self.freeze_unprotected(book, emit),
+            Task::Quote(quoting) => self.continue_quote(quoting, emit),
             Task::Handover(handover) => self.hand_over(handover, emit),
             Task::Work(book) => self.work_on(book, emit),
         }
@@ -352,6 +364,9 @@ impl Book {
             }
             Body::MassAction(asked) => self.mass_action(session, asked, None, emit),
             Body::FirmCancel(it) => self.mass_action(session, &it.mass_action(), Some(it), emit),
+            Body::QuoteCancel(asked) => self.quote_cancel(session, asked, emit),
+            Body::Protection(asked) => self.ask_protection(session, asked, emit),
+            Body::KillSwitch(asked) => self.turn_kill_switch(session, asked, emit),
             Body::OrderStatus(asked) => {
                 self.order_status(command, asked, emit);
                 Step::Done
@@ -484,6 +499,8 @@ impl Machine for Book {
             + self.risk.memory_bytes()
             + self.funds.memory_bytes()
             + self.quotas.memory_bytes()
+            + self.protected.memory_bytes()
+            + self.protections.memory_bytes()
             + self.reusable.memory_bytes()
             + self.scheduler.memory_bytes()
     }

@@ -10,12 +10,13 @@ use crate::scheduler::mass_cancel::MassCancel;
 use alloc::vec::Vec;
 use gavel_contract::{
     Additions, Amendment, BadState, FeedSource, Indicative, Ledger, MoveRefusal, MoveRow,
-    OrderMachine, Outbox, SessionOrders, StateSink, StepResult, SymbolState, VenueMachine,
+    OrderMachine, Outbox, Quote, QuoteMachine, SessionOrders, StateSink, StepResult, SymbolState,
+    VenueMachine,
 };
 use gavel_types::{
     Account, CancelReason, ClOrdId, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
-    OpenOrder, OrderId, OrderSelection, Participant, Product, QuotaEntry, Regime, ReplaceOrder,
-    SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    OpenOrder, OrderId, OrderSelection, Participant, Product, ProtectionReport, QuotaEntry, Regime,
+    ReplaceOrder, SessionSlot, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 use zerocopy::IntoBytes;
 
@@ -77,6 +78,7 @@ impl SessionOrders for Book {
 
     fn show_past(&self, out: &mut impl StateSink) {
         self.ended_rows().for_each(|row| out.put(row.as_bytes()));
+        self.protections.show(out);
     }
 
     fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
@@ -124,6 +126,41 @@ impl SessionOrders for Book {
 
     fn has_controls(&self, session: SessionSlot) -> bool {
         self.risk.sessions.get(session.0 as usize).is_some_and(crate::risk::Party::has_controls)
+    }
+}
+
+impl QuoteMachine for Book {
+    fn quote(
+        &mut self,
+        stamp: Stamp,
+        session: SessionSlot,
+        quote: &Quote,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        assert!(self.paused.is_none(), "a paused record is finished before another one enters");
+        self.begin_call(stamp.index);
+        let step = self.begin_quote(session, quote);
+        self.dispatch(Request::Resume(stamp, step), out)
+    }
+
+    fn cancel_quotes(
+        &mut self,
+        stamp: Stamp,
+        session: SessionSlot,
+        why: CancelReason,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        assert!(self.paused.is_none(), "a paused record is finished before another one enters");
+        if self.protected.count(session) == 0 {
+            return StepResult::Done;
+        }
+        self.begin_call(stamp.index);
+        let step = self.begin_mass_cancel(MassCancel::of_quotes(session, why));
+        self.dispatch(Request::Resume(stamp, step), out)
+    }
+
+    fn protection(&self, account: Account) -> ProtectionReport {
+        self.protections.report(account)
     }
 }
 

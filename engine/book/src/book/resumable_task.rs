@@ -8,6 +8,7 @@ use crate::auction::phase_change::Change;
 use crate::matching::all_or_none::AonMatch;
 use crate::matching::all_or_none_retry::AonRetry;
 use crate::matching::sweep::Sweep;
+use crate::quotes::entry::Quoting;
 use crate::scheduler::work_budget::TimerStage;
 use crate::tables::book_and_ladder_ids::BookIndex;
 use gavel_types::DefineSymbol;
@@ -21,6 +22,8 @@ pub(crate) enum Task {
     Command,
     /// A timer record goes on with the work that earlier records have left.
     Timer(TimerStage),
+    /// An entry of a mass quote goes on with its next side.
+    Quote(Quoting),
     /// An aggressor trades.
     Sweep(Sweep),
     /// An all-or-none aggressor trades with its counterparties.

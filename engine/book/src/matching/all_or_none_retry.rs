@@ -84,6 +84,10 @@ impl Book {
     pub(crate) fn retry_aon(&mut self, retry: AonRetry, emit: &mut Emit<'_, impl Outbox>) -> Step {
         let AonRetry { book, side, ticks, mut at, mut read, mut tried, .. } = retry;
         let Budgets { pass_max, retries_max, .. } = self.budgets;
+        // A trade has tripped a protection, whose orders must not trade with a further aggressor.
+        if self.needs_cleaning(book) {
+            return self.finish_symbol(book);
+        }
         while at != Slot::NIL
             && read < pass_max
             && tried < retries_max

@@ -10,6 +10,7 @@ use crate::auction::phase_change::phase_event;
 use crate::book::{Book, Step};
 use crate::instrument::halt_and_auction_causes::{Cause, InterruptionStart};
 use crate::matching::field_combinations::is_supported;
+use crate::quotes::protected_orders::Protected;
 use crate::reports::Emit;
 use crate::risk::order_exposure::Then;
 use crate::tables::book_and_ladder_ids::{BookIndex, LadderIndex, resting, waiting};
@@ -44,11 +45,26 @@ impl Book {
     }
 
     /// The general path of a new order.
-    #[inline(never)]
+    #[inline]
     pub(crate) fn enter(
         &mut self,
         session: SessionSlot,
         asked: &NewOrder,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
+        if asked.exec_inst & exec_inst::PROTECTED != 0 && self.has(Feature::Quotes) {
+            return self.enter_protected(session, asked, emit);
+        }
+        self.enter_as(session, asked, Protected::No, emit)
+    }
+
+    /// Enters an order or a quote.
+    #[inline(never)]
+    pub(crate) fn enter_as(
+        &mut self,
+        session: SessionSlot,
+        asked: &NewOrder,
+        protected: Protected,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
         self.failpoint("enter");
@@ -62,14 +78,17 @@ impl Book {
             None => (asked, None),
         };
         match self.admit(session, asked) {
-            Ok((vacancy, order)) => {
+            Ok((vacancy, mut order)) => {
+                if protected != Protected::No {
+                    order.flags |= flag::EXTRA;
+                }
                 let is_behind = self.is_busy(order.book);
                 self.note_accepted(&Order { price: asked.price, ..order }, Some(asked.stop_px));
                 self.books[order.book.index()].focus(asked.price);
                 let slot = self.insert_live(vacancy, &order);
                 if order.is(flag::EXTRA) {
                     let call = self.call_for(order.book, asked);
-                    self.insert_extra(slot, &Extra { call, ..extra_of(asked) });
+                    self.insert_extra(slot, &Extra { call, protected, ..extra_of(asked) });
                 }
                 if self.is_funded(order.book) {
                     self.hold(slot, &order, asked.stop_px, true);
@@ -85,8 +104,9 @@ impl Book {
             }
             Err(Refusal { reason, price, halts }) => {
                 self.reject(session, &NewOrder { price, ..*asked }, reason, emit);
-                halts.into_iter().for_each(|book| self.halt(book, emit));
-                Step::Done
+                let Some(book) = halts else { return Step::Done };
+                self.halt(book, emit);
+                self.finish_refusal(book)
             }
         }
     }
@@ -121,6 +141,7 @@ impl Book {
         self.books[book.index()].phase = TradingPhase::Halt;
         let event = Event { other: Event::INTERRUPTION, ..phase_event(TradingPhase::Halt) };
         self.publish_event(book, emit, event);
+        self.note_stale_quotes(book);
     }
 
     /// Runs all checks on a new order; returns the order, or the first reject reason.

@@ -52,34 +52,60 @@ impl Book {
             return Step::Done;
         };
         let place = self.orders.order(slot).book;
+        if self.is_quote(slot) {
+            self.refuse_replace(slot, asked, CancelRejectReason::Unsupported, emit);
+            return Step::Done;
+        }
+        self.replace_order(slot, asked, emit).unwrap_or_else(|| self.finish_refusal(place))
+    }
+
+    /// Replaces a live order. `None` if that is refused.
+    #[inline]
+    pub(crate) fn replace_order(
+        &mut self,
+        slot: Slot,
+        asked: &ReplaceOrder,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Option<Step> {
+        let place = self.orders.order(slot).book;
         let is_behind = self.is_busy(place);
         match self.check_fate(slot, is_behind).and_then(|()| self.may_replace(slot, asked)) {
             Err(reason) => {
-                self.refuse_id(session, asked.cl_ord_id, self.orders.id(slot));
-                self.refuse(slot, &target, reason, emit);
-                Step::Done
+                self.refuse_replace(slot, asked, reason, emit);
+                None
             }
             Ok(Effect::Halts) => {
-                self.refuse_id(session, asked.cl_ord_id, self.orders.id(slot));
-                self.refuse(slot, &target, CancelRejectReason::PriceExceedsBand, emit);
+                self.refuse_replace(slot, asked, CancelRejectReason::PriceExceedsBand, emit);
                 self.halt(place, emit);
-                Step::Done
+                None
             }
             Ok(Effect::Ends) => {
                 let why = CancelReason::ReplacedToFilled;
                 self.cancel_resting(slot, why, asked.cl_ord_id, emit);
-                self.finish_symbol(place)
+                Some(self.finish_symbol(place))
             }
             Ok(Effect::Stays) => {
                 self.stay(slot, asked, emit);
-                self.finish_symbol(place)
+                Some(self.finish_symbol(place))
             }
-            Ok(Effect::Moves) => self.go_again(slot, (asked, is_behind), emit),
+            Ok(Effect::Moves) => Some(self.go_again(slot, (asked, is_behind), emit)),
         }
     }
 
+    #[cold]
+    pub(crate) fn refuse_replace(
+        &mut self,
+        slot: Slot,
+        asked: &ReplaceOrder,
+        reason: CancelRejectReason,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) {
+        self.refuse_id(self.orders.order(slot).session, asked.cl_ord_id, self.orders.id(slot));
+        self.refuse(slot, &target!(asked, b'2'), reason, emit);
+    }
+
     /// Refuses to replace an order that its symbol's backlog is about to end.
-    fn check_fate(&self, slot: Slot, is_behind: bool) -> Result<(), CancelRejectReason> {
+    pub(crate) fn check_fate(&self, slot: Slot, is_behind: bool) -> Result<(), CancelRejectReason> {
         let order = self.orders.order(slot);
         let has_expired =
             || self.timers.has(slot) && self.orders.extra(slot).expire_time <= self.now;

@@ -162,7 +162,7 @@ impl Book {
                 self.leave_band(&sweep, ticks, emit);
                 return self.finish_symbol(book);
             }
-            let behind = self.behind(book, maker);
+            let (behind, mut keeps_turn) = self.behind(book, maker);
             if self.prevents(&sweep.terms, maker) {
                 if self.prevent(&sweep, maker, emit) {
                     return self.finish_symbol(book);
@@ -175,11 +175,13 @@ impl Book {
                     let Some(funded) = self.fund_trade(slot, maker, emit) else {
                         return self.finish_symbol(book);
                     };
+                    // A trade that funds have cut short may bring the funds for another one.
+                    keeps_turn |= funded < qty;
                     qty = funded;
                 }
                 self.trade(slot, maker, qty, emit);
             }
-            sweep.at = self.cursor(maker, behind);
+            sweep.at = self.cursor(maker, (behind, keeps_turn));
         }
         self.settle(&sweep, emit)
     }
@@ -228,10 +230,10 @@ impl Book {
     }
 
     /// The sweep's next position after `maker`, which may have been removed or requeued by a
-    /// refill.
+    /// refill. With `keeps_turn`, it is still the next order if it is live.
     #[inline]
-    fn cursor(&self, maker: Slot, (behind, is_last): (Slot, bool)) -> Slot {
-        let stays = is_last || self.conventions.iceberg_keeps_place;
+    fn cursor(&self, maker: Slot, (behind, keeps_turn): (Slot, bool)) -> Slot {
+        let stays = keeps_turn || self.conventions.iceberg_keeps_place;
         if behind != Slot::NIL && stays && self.orders.node(maker).is_live() {
             maker
         } else {
@@ -250,7 +252,8 @@ impl Book {
     ) {
         self.mark_if_recounting([slot, maker]);
         let Order { price, flags, book, .. } = *self.orders.order(maker);
-        let known = (flags | self.orders.order(slot).flags) & flag::RISK_TRACKED;
+        let flags = flags | self.orders.order(slot).flags;
+        let known = flags & flag::RISK_TRACKED;
         if known != 0 {
             self.count_positions([slot, maker], slot);
         }
@@ -274,6 +277,9 @@ impl Book {
         self.publish_trade(maker, matched, aggressor.side.code(), emit);
         if known != 0 {
             self.count_trades([slot, maker], qty);
+        }
+        if flags & flag::EXTRA != 0 && !self.protections.is_empty() {
+            self.count_protected_fills([slot, maker], qty);
         }
         if is_gone {
             self.remove_filled(maker);

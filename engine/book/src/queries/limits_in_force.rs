@@ -13,11 +13,12 @@ impl Book {
         place: BookIndex,
     ) -> LimitsInForce {
         let rules = &self.books[place.index()].rules;
-        let [of_account, of_firm] = self.risk.parties_of(account).map(|tracked| {
+        let [of_account, mut of_firm] = self.risk.parties_of(account).map(|tracked| {
             tracked
                 .map(|of| shown(self.risk.party(of), self.limits_in(of, place)))
                 .unwrap_or_default()
         });
+        of_firm.is_blocked |= self.has_own_kill_switch(self.risk.firms.of(account));
         let own = &self.risk.sessions[session.0 as usize];
         let mut of_session = shown(own, own.limits);
         of_session.is_blocked |= self.risk.is_venue_killed

@@ -5,6 +5,7 @@
 //! Not here: pages (the session layer), cancelling (scheduler/mass_cancel.rs).
 
 use crate::book::Book;
+use crate::quotes::protected_orders::Protected;
 use crate::tables::orders::{Order, Slot, flag};
 use core::ops::Range;
 use gavel_types::{
@@ -72,7 +73,8 @@ impl Book {
             exec_inst: bit(flag::POST_ONLY, exec_inst::POST_ONLY)
                 | bit(flag::SLIDES, exec_inst::POST_ONLY_SLIDE)
                 | bit(flag::ALL_OR_NONE, exec_inst::ALL_OR_NONE)
-                | extra.call.exec_inst(),
+                | extra.call.exec_inst()
+                | if extra.protected == Protected::No { 0 } else { exec_inst::PROTECTED },
             stp: order.stp,
             qty_scale: rules.qty_scale,
             reserved: [0; 3],

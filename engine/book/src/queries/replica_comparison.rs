@@ -54,6 +54,7 @@ impl crate::Book {
                 let words =
                     [extra.display.0, extra.stop_px.0 as u64, extra.expire_time.0, extra.smp_id];
                 rest = words.iter().fold(rest, |rest, word| rest.rotate_left(13) ^ word);
+                rest ^= extra.protected as u64;
             }
             show(&AuditedOrder {
                 slot: slot.0,

@@ -104,6 +104,10 @@ impl ReferenceBook {
         for &id in ids {
             // Counterparties are on the other side, so the order can stay listed during the search.
             let at = self.place(id);
+            // "A trip ends the second chances that are under way or that its aggressor would give."
+            if self.needs_cleaning(self.live[at].symbol) {
+                return;
+            }
             if let Some(gifts) = self.partners(&self.live[at], self.bound(32)) {
                 let order = self.live.remove(at);
                 self.trade_whole(order, &gifts);

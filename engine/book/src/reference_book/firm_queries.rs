@@ -64,7 +64,9 @@ impl ReferenceBook {
     }
 
     fn shown(&self, party: Option<&Party>, holder: Option<HolderId>, id: SymbolId) -> PartyLimits {
-        let Some(Party { limits, killed, stopped, .. }) = party else { return <_>::default() };
+        let Some(Party { limits, killed, is_killed_by_firm, stopped, .. }) = party else {
+            return <_>::default();
+        };
         let symbol = self.symbol(id);
         let currencies = [<_>::default(), symbol.terms.product.contract.currency];
         let scoped = || {
@@ -87,7 +89,7 @@ impl ReferenceBook {
             rate_per_s: limits.rate_per_s,
             rate_burst: limits.rate_burst,
             duplicate_ms: limits.duplicate_ms,
-            is_blocked: *killed || *stopped,
+            is_blocked: *killed || *is_killed_by_firm || *stopped,
             reserved: [0; 7],
         }
     }

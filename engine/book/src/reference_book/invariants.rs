@@ -52,6 +52,10 @@ impl ReferenceBook {
             assert!(order.may_rest() && order.price.is_some() && order.stop_px.is_none());
             assert!(order.hidden == 0 || order.displayed <= order.display_qty);
         }
+        if order.is_quote() {
+            assert!(order.is_protected, "a quote is protected");
+            assert_eq!(order.cl_ord_id.quote(), Some((order.symbol, order.side)));
+        }
         if order.is_all_or_none() {
             assert_eq!(order.exec_inst, exec_inst::ALL_OR_NONE);
             assert_eq!((order.cum, order.hidden), (0, 0), "it trades whole");

@@ -23,6 +23,18 @@ use gavel_types::{
 /// A session, and the entry number of its order that was looked at last.
 pub(super) type Cursor = (u32, u64);
 
+/// "At most 4,096 mass cancels are under way." Those of trips may exceed that number.
+pub(super) const MASS_CANCELS_MAX: usize = 4_096;
+
+/// The kinds of orders that a mass cancel ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OrderKinds {
+    All,
+    Quotes,
+    /// Quotes and protected orders. Only a trip ends these.
+    Protected,
+}
+
 /// A mass cancel that is under way. A part of its scope that is `None` takes in all.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MassCancel {
@@ -35,6 +47,7 @@ pub(super) struct MassCancel {
     pub(super) ids: (OrderId, ClOrdId),
     /// A side's code, or 0.
     pub(super) side: u8,
+    pub(super) kinds: OrderKinds,
     pub(super) why: CancelReason,
     pub(super) is_for_split: bool,
     pub(super) serial: u64,
@@ -54,6 +67,7 @@ impl MassCancel {
             participant: None,
             ids: (OrderId(0), ClOrdId(0)),
             side: 0,
+            kinds: OrderKinds::All,
             why,
             is_for_split: false,
             serial: 0,
@@ -88,7 +102,9 @@ impl ReferenceBook {
     }
 
     fn takes_in(&self, mass: &MassCancel, session: SessionSlot) -> bool {
+        let has_protected = || self.live.iter().any(|o| o.session == session && o.is_protected);
         mass.session.is_none_or(|it| it == session)
+            && (mass.kinds == OrderKinds::All || has_protected())
             && mass.participant.is_none_or(|it| {
                 it == self.participant(session) || self.may_be_for_firm(it, session)
             })
@@ -100,7 +116,22 @@ impl ReferenceBook {
         asked: &MassAction,
         of_firm: Option<&OrderSelection>,
     ) {
-        let mass = MassCancel {
+        self.begin_mass_action(self.scope_of(session, asked, of_firm));
+    }
+
+    /// "A quote cancel is a mass action for the session's quotes alone."
+    pub(super) fn quote_cancel(&mut self, session: SessionSlot, asked: &MassAction) {
+        let all = self.scope_of(session, asked, None);
+        self.begin_mass_action(MassCancel { kinds: OrderKinds::Quotes, ..all });
+    }
+
+    fn scope_of(
+        &self,
+        session: SessionSlot,
+        asked: &MassAction,
+        of_firm: Option<&OrderSelection>,
+    ) -> MassCancel {
+        MassCancel {
             session: of_firm.is_none().then_some(session),
             participant: of_firm.map(|_| self.participant(session)),
             ids: of_firm.map(|it| self.ids_meant(session, it)).unwrap_or_default(),
@@ -110,7 +141,10 @@ impl ReferenceBook {
             request_id: asked.cl_ord_id.0,
             answer_to: session,
             ..MassCancel::of_all(CancelReason::MassAction)
-        };
+        }
+    }
+
+    fn begin_mass_action(&mut self, mass: MassCancel) {
         match mass.symbol.is_none_or(|symbol| self.symbols.contains_key(&symbol)) {
             true => self.begin_mass_cancel(mass),
             false => self.answer_mass_action(&mass, MassActionRejectReason::UnknownSecurity),
@@ -145,10 +179,29 @@ impl ReferenceBook {
     }
 
     fn answer_mass_action(&mut self, mass: &MassCancel, reject_reason: MassActionRejectReason) {
-        self.mass_reports += 1;
         let has_missed =
             self.has(Feature::NamedFirmCancels) && mass.ids != <_>::default() && mass.affected == 0;
         let is_done = reject_reason == MassActionRejectReason::None && !has_missed;
+        let response =
+            if is_done { MassActionResponse::Completed } else { MassActionResponse::Rejected };
+        self.report_mass_action(mass, response, reject_reason);
+    }
+
+    pub(super) fn answer_without_reason(
+        &mut self,
+        mass: &MassCancel,
+        response: MassActionResponse,
+    ) {
+        self.report_mass_action(mass, response, MassActionRejectReason::None);
+    }
+
+    fn report_mass_action(
+        &mut self,
+        mass: &MassCancel,
+        response: MassActionResponse,
+        reject_reason: MassActionRejectReason,
+    ) {
+        self.mass_reports += 1;
         let body = MassActionReport {
             cl_ord_id: ClOrdId(mass.request_id),
             report_id: self.mass_reports,
@@ -157,11 +210,7 @@ impl ReferenceBook {
             total_affected: mass.affected,
             action: MassActionType::CancelOrders,
             scope: mass.symbol.map_or(MassActionScope::AllOrders, |_| MassActionScope::Security),
-            response: if is_done {
-                MassActionResponse::Completed
-            } else {
-                MassActionResponse::Rejected
-            },
+            response,
             reject_reason,
             side: mass.side,
             reserved: [0; 7],
@@ -171,7 +220,7 @@ impl ReferenceBook {
 
     pub(super) fn begin_mass_cancel(&mut self, mass: MassCancel) {
         let serial = self.next_serial();
-        if self.work.cancels.len() == 4_096 {
+        if self.work.cancels.len() >= MASS_CANCELS_MAX {
             self.work.stop = None;
         }
         self.work.cancels.push(MassCancel { serial, cursor: mass.start(), ..mass });
@@ -189,6 +238,9 @@ impl ReferenceBook {
                 cancels.remove(at);
                 disowned.retain(|(_, firm)| cancels.iter().any(|it| it.firm == Some(*firm)));
                 self.work.looks += REPORT;
+                if mass.kinds == OrderKinds::Protected {
+                    return self.report_trip(&mass);
+                }
                 if mass.why == CancelReason::MassAction && mass.answer_to != SessionSlot::NONE {
                     return self.answer_mass_action(&mass, MassActionRejectReason::None);
                 }
@@ -267,6 +319,11 @@ impl ReferenceBook {
                 it == self.firm(order.account) || self.work.disowned.contains(&(order.account, it))
             })
             && (mass.side == 0 || mass.side == order.side.code())
+            && match mass.kinds {
+                OrderKinds::All => true,
+                OrderKinds::Quotes => order.is_quote(),
+                OrderKinds::Protected => order.is_protected,
+            }
     }
 
     /// "A firm's mass cancel also condemns the orders of accounts that the firm loses meanwhile."
@@ -292,6 +349,12 @@ impl ReferenceBook {
             self.canceled(order, mass.why, request);
             if mass.is_for_split {
                 self.mark_last_cancel(ExecCanceled::for_split);
+            }
+            if mass.kinds == OrderKinds::Protected {
+                self.mark_last_cancel(|mut it| {
+                    it.order.reserved = ExecCanceled::PROTECTION;
+                    it
+                });
             }
             self.work.cancels[at].affected += 1;
         }

@@ -36,7 +36,9 @@ mod order_machine;
 mod phases;
 mod price_guards;
 mod price_level_capacity;
+mod protection;
 mod quote_amount_orders;
+mod quotes;
 mod recovery_halt;
 mod replace;
 mod reports;
@@ -99,6 +101,8 @@ pub struct ReferenceBook {
     accounts: BTreeMap<Account, Party>,
     /// Risk state of the firms that ever had a limit, a stop or a kill switch.
     firms: BTreeMap<FirmId, Party>,
+    /// The market-maker protection of the accounts that have a window or are tripped.
+    protections: BTreeMap<Account, protection::Protection>,
     /// The firm of each account that has one.
     owners: BTreeMap<Account, FirmId>,
     ranges: BTreeMap<FirmId, AccountRange>,
@@ -165,6 +169,7 @@ impl ReferenceBook {
             sessions: BTreeMap::new(),
             accounts: BTreeMap::new(),
             firms: BTreeMap::new(),
+            protections: BTreeMap::new(),
             owners: BTreeMap::new(),
             ranges: BTreeMap::new(),
             funds: ledger::Funds::default(),
@@ -282,10 +287,13 @@ impl ReferenceBook {
         match body {
             Body::NewOrder(asked) => self.new_order(session, asked),
             Body::Cancel(asked) => self.cancel(session, asked),
-            Body::Replace(asked) => self.replace(session, asked),
+            Body::Replace(asked) => _ = self.try_replace(session, asked, false),
             Body::Reduce(asked) => self.reduce(session, asked),
             Body::MarketData(asked) => self.market_data(session, command.client_seq, asked),
             Body::MassAction(asked) => self.mass_action(session, asked, None),
+            Body::QuoteCancel(asked) => self.quote_cancel(session, asked),
+            Body::Protection(asked) => self.protection_request(session, asked),
+            Body::KillSwitch(asked) => self.switch_firm(session, asked),
             Body::FirmCancel(it) => self.mass_action(session, &it.mass_action(), Some(it)),
             Body::OrderStatus(asked) => self.order_status(session, command.client_seq, asked),
             Body::DefineSymbol(asked) => self.define_symbol(session, asked),

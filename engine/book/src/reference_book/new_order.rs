@@ -19,6 +19,18 @@ use gavel_types::{
 impl ReferenceBook {
     pub(super) fn new_order(&mut self, session: SessionSlot, asked: &NewOrder) {
         let mut order = Order::asked(session, asked, (self.entries + 1, self.now));
+        if self.has(Feature::Quotes) {
+            order.is_protected = asked.exec_inst & exec_inst::PROTECTED != 0;
+            order.exec_inst &= !exec_inst::PROTECTED;
+        }
+        self.enter_order(order);
+    }
+
+    /// Checks an order or a quote, and lets it enter if it passes.
+    pub(super) fn enter_order(&mut self, mut order: Order) {
+        if order.is_protected && self.is_tripped(order.account) {
+            return self.rejected(&order, No::Killed);
+        }
         if let Err(reason) = self.find_quantity(&mut order) {
             return self.rejected(&order, reason);
         }

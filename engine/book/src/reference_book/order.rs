@@ -8,7 +8,7 @@ use super::scheduler::Deferral;
 use crate::tables::auction_order_placement::Call;
 use gavel_types::{
     Account, ClOrdId, FirmId, Nanos, NewOrder, OpenOrder, OrdStatus, OrdType, OrderId, Price, Qty,
-    SessionSlot, Side, StpInstruction, SymbolId, TimeInForce, exec_inst,
+    SessionSlot, Side, StpInstruction, SymbolId, TimeInForce, exec_inst, quote_option,
 };
 
 #[derive(Clone, Debug)]
@@ -39,7 +39,11 @@ pub(super) struct Order {
     pub(super) display_qty: u64,
     pub(super) time_in_force: TimeInForce,
     pub(super) expire_time: Option<Nanos>,
+    /// The ExecInst, without the bit PROTECTED once the rules know that bit.
     pub(super) exec_inst: u8,
+    pub(super) is_protected: bool,
+    /// A quote's options for post-only and auctions; `None` for any other order.
+    pub(super) quote_options: Option<u8>,
     pub(super) call: Call,
     pub(super) stp: StpInstruction,
     /// The SMPID; 0 if the order has none.
@@ -91,6 +95,8 @@ impl Order {
             time_in_force: asked.time_in_force,
             expire_time: (asked.expire_time.0 != 0).then_some(asked.expire_time),
             exec_inst: asked.exec_inst,
+            is_protected: false,
+            quote_options: None,
             call: Call::None,
             stp: asked.stp,
             stp_id: asked.stp_id,
@@ -118,7 +124,7 @@ impl Order {
             account: self.account,
             side: self.side,
             time_in_force: self.time_in_force,
-            exec_inst: self.exec_inst,
+            exec_inst: self.exec_inst | if self.is_protected { exec_inst::PROTECTED } else { 0 },
             stp: self.stp,
             qty_scale,
             reserved: [0; 3],
@@ -153,6 +159,15 @@ impl Order {
     /// True for a post-only order, sliding or not, which never trades on entry.
     pub(super) fn is_passive(&self) -> bool {
         self.exec_inst & (exec_inst::POST_ONLY | exec_inst::POST_ONLY_SLIDE) != 0
+    }
+
+    pub(super) fn is_quote(&self) -> bool {
+        self.quote_options.is_some()
+    }
+
+    /// True for a quote that ends when a call phase begins.
+    pub(super) fn ends_at_auction(&self) -> bool {
+        self.quote_options.is_some_and(|it| it & quote_option::UNTIL_AUCTION != 0)
     }
 
     pub(super) fn is_sliding(&self) -> bool {

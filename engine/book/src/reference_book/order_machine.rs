@@ -7,12 +7,14 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use gavel_contract::{
     Additions, Amendment, BadState, FeedSource, Indicative, Ledger, MoveRefusal, MoveRow,
-    OrderMachine, Outbox, SessionOrders, StateSink, StepResult, SymbolState, VenueMachine,
+    OrderMachine, Outbox, Quote, QuoteMachine, SessionOrders, StateSink, StepResult, SymbolState,
+    VenueMachine,
 };
 use gavel_types::{
     Account, CancelReason, ClOrdId, Event, ExecId, FirmId, InstrumentStatus, LimitsInForce, Nanos,
-    OpenOrder, OrderId, OrderSelection, Participant, Product, QuotaEntry, Regime, ReplaceOrder,
-    SessionSlot, Stamp, SteeringResult, SymbolId, TimeInForce, TrdMatchId, VenueLimits,
+    OpenOrder, OrderId, OrderSelection, Participant, Product, ProtectionReport, QuotaEntry, Regime,
+    ReplaceOrder, SessionSlot, Stamp, SteeringResult, SymbolId, TimeInForce, TrdMatchId,
+    VenueLimits,
 };
 
 impl OrderMachine for ReferenceBook {
@@ -77,6 +79,7 @@ impl SessionOrders for ReferenceBook {
 
     fn show_past(&self, out: &mut impl StateSink) {
         self.show_ended(out);
+        self.show_protections(out);
     }
 
     fn day_orders(&self, before: Nanos) -> Vec<(SymbolId, u64)> {
@@ -264,5 +267,39 @@ impl FeedSource for ReferenceBook {
 
     fn indicative_depends_on_accounts(&self, symbol: SymbolId) -> bool {
         self.symbols.contains_key(&symbol) && self.uncross_price(symbol).is_some()
+    }
+}
+
+impl QuoteMachine for ReferenceBook {
+    fn quote(
+        &mut self,
+        stamp: Stamp,
+        session: SessionSlot,
+        quote: &Quote,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        assert!(self.pending.is_empty(), "a paused call is finished before another one enters");
+        self.stamp = stamp;
+        self.begin_call();
+        self.enter_quote(session, quote);
+        self.deliver(out)
+    }
+
+    fn cancel_quotes(
+        &mut self,
+        stamp: Stamp,
+        session: SessionSlot,
+        why: CancelReason,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        assert!(self.pending.is_empty(), "a paused call is finished before another one enters");
+        self.stamp = stamp;
+        self.begin_call();
+        self.end_quotes(Some(session).filter(|it| *it != SessionSlot::NONE), why);
+        self.deliver(out)
+    }
+
+    fn protection(&self, account: Account) -> ProtectionReport {
+        self.protection_of(account)
     }
 }

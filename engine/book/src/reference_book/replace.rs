@@ -24,7 +24,13 @@ enum Outcome {
 }
 
 impl ReferenceBook {
-    pub(super) fn replace(&mut self, session: SessionSlot, asked: &ReplaceOrder) {
+    /// Returns false if the replace is refused. Only a mass quote may replace a quote.
+    pub(super) fn try_replace(
+        &mut self,
+        session: SessionSlot,
+        asked: &ReplaceOrder,
+        is_by_mass_quote: bool,
+    ) -> bool {
         let request = Request {
             cl_ord_id: asked.cl_ord_id,
             orig_cl_ord_id: asked.orig_cl_ord_id,
@@ -34,22 +40,23 @@ impl ReferenceBook {
             response_to: b'2',
         };
         let Some(at) = self.meant(session, &request) else {
-            return self.release_id(session, asked.cl_ord_id, None);
+            self.release_id(session, asked.cl_ord_id, None);
+            return false;
         };
         let old = self.live[at].clone();
-        if self.is_about_to_end(&old) {
-            self.release_id(session, asked.cl_ord_id, Some(old.id));
-            return self.refuse_order(&request, &old, No::TooLateToCancel);
-        }
         let is_busy = self.is_busy(old.symbol);
         let mut new = under_new_terms(&old, asked);
         let outcome = self.outcome(&old, &new, asked);
         if outcome == Outcome::GoesInAgain {
             new.stake = self.new_stake(&new);
         }
-        if let Err(reason) = self.check_replace(&old, &new, asked, outcome) {
+        let checked = ensure(is_by_mass_quote || !old.is_quote(), No::Unsupported)
+            .and(ensure(!self.is_about_to_end(&old), No::TooLateToCancel))
+            .and_then(|()| self.check_replace(&old, &new, asked, outcome));
+        if let Err(reason) = checked {
             self.release_id(session, asked.cl_ord_id, Some(old.id));
-            return self.refuse_order(&request, &old, reason);
+            self.refuse_order(&request, &old, reason);
+            return false;
         }
         if outcome != Outcome::Ends && new.cl_ord_id != old.cl_ord_id {
             self.remember(&old, None);
@@ -83,6 +90,7 @@ impl ReferenceBook {
                 }
             }
         }
+        true
     }
 
     fn outcome(&self, old: &Order, new: &Order, asked: &ReplaceOrder) -> Outcome {

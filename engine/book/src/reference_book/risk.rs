@@ -29,6 +29,8 @@ pub(super) enum Sender {
 pub(super) struct Party {
     pub(super) limits: Limits,
     pub(super) killed: bool,
+    /// A firm's own kill switch.
+    pub(super) is_killed_by_firm: bool,
     pub(super) stopped: bool,
     /// The last match before the party was tracked.
     pub(super) since: u64,
@@ -89,6 +91,7 @@ impl Party {
         Self {
             limits,
             killed: false,
+            is_killed_by_firm: false,
             stopped: false,
             since: 0,
             units: 0,
@@ -253,7 +256,7 @@ impl ReferenceBook {
         self.killed
             || self.stopped
             || self.symbol(order.symbol).killed
-            || parties.any(|p| p.killed || p.stopped)
+            || parties.any(|p| p.killed || p.is_killed_by_firm || p.stopped)
     }
 
     /// "An order under a kill switch or a stop halts nothing."
@@ -379,9 +382,10 @@ impl ReferenceBook {
         }
     }
 
-    /// Adds a trade to the positions of the account and its firm, starting to track them if
-    /// necessary.
+    /// Adds a trade to the account's protection, and to the positions of the account and its firm,
+    /// starting to track them if necessary.
     pub(super) fn count_trade(&mut self, order: &Order, qty: u64) {
+        self.count_for_protection(order, qty);
         self.begin_position(order.account, order.symbol, self.matches - 1);
         for holder in self.holders(order.account) {
             if let Some(net) = self.positions.get_mut(&(holder, order.symbol)) {

@@ -66,6 +66,7 @@ enum Action {
     Leave,
     Clean,
     Expire(OrderId),
+    EndStale(usize),
     Evict(usize),
     Elect(usize),
     Admit(usize),
@@ -171,6 +172,12 @@ impl ReferenceBook {
             || self.backlog(symbol).waiting.iter().any(|it| it.phase == TradingPhase::Halt)
     }
 
+    /// True if a mass cancel may have condemned orders that are still in the symbol.
+    pub(super) fn needs_cleaning(&self, symbol: SymbolId) -> bool {
+        let cleaned = self.backlog(symbol).cleaned;
+        self.work.cancels.iter().any(|mass| mass.serial > cleaned)
+    }
+
     /// The symbol's next action, by the order of priority in RULES.md.
     fn next_action(&self, symbol: SymbolId) -> Option<Action> {
         if self.quarantine(symbol) == Quarantine::Frozen {
@@ -180,13 +187,13 @@ impl ReferenceBook {
         let first = self.deferred(symbol).first().map(|&at| (at, self.live[at].deferral));
         let first = first.and_then(|(at, deferral)| Some((at, deferral?)));
         let change = backlog.waiting.front();
-        let is_unclean = self.work.cancels.iter().any(|mass| mass.serial > backlog.cleaned);
         let before_change =
             |it: &(usize, Deferral)| change.is_none_or(|change| it.1.after < change.serial);
         None.or(self.is_uncrossing(symbol).then_some(Action::Leave))
-            .or(is_unclean.then_some(Action::Clean))
+            .or(self.needs_cleaning(symbol).then_some(Action::Clean))
             .or_else(|| self.first_due(Some(symbol)).map(|order| Action::Expire(order.id)))
             .or(backlog.leaving.as_ref().map(|_| Action::Leave))
+            .or_else(|| self.first_stale(symbol).map(Action::EndStale))
             .or_else(|| self.first_out_of_band(symbol).map(Action::Evict))
             .or(first.filter(|it| it.1.parked.is_some()).map(|it| Action::Admit(it.0)))
             .or_else(|| {
@@ -217,6 +224,7 @@ impl ReferenceBook {
                 Action::Leave => self.leave(symbol),
                 Action::Clean => self.clean(symbol),
                 Action::Expire(id) => self.end_expired(id),
+                Action::EndStale(at) => self.end_at(at, CancelReason::Expired),
                 Action::Evict(at) => self.evict(at),
                 Action::Elect(at) => self.trigger(at),
                 Action::Admit(at) => self.admit(at),
@@ -251,8 +259,9 @@ impl ReferenceBook {
 
     /// Interrupts an order's matching, and makes it the first deferred order, to be resumed later.
     pub(super) fn park(&mut self, mut order: Order, sweep: (PriceLimits, usize)) {
-        order.deferral =
-            Some(Deferral { after: self.work.serial, is_passive: false, parked: Some(sweep) });
+        // "It is condemned where it rests or is parked, as if it had rested before."
+        let after = self.trip_that_condemns(&order).map_or(self.work.serial, |serial| serial - 1);
+        order.deferral = Some(Deferral { after, is_passive: false, parked: Some(sweep) });
         self.list(order.symbol);
         self.live.insert(0, order);
     }

@@ -79,6 +79,7 @@ impl ReferenceBook {
             MoveStep::Freeze => {
                 self.work.stop = None;
                 self.work_on(id);
+                self.end_protected(id);
                 self.symbol_mut(id).move_state = MoveState::Frozen;
             }
             MoveStep::Release if symbol.move_state != MoveState::Frozen || is_outdated(self) => {
@@ -137,7 +138,10 @@ impl ReferenceBook {
 
     fn is_under_switch(&self, order: &Order) -> bool {
         let of_party = self.parties_of(order).iter().flatten().any(|party| party.killed);
-        let of_firm = self.firms.get(&self.firm(order.account)).is_some_and(|firm| firm.killed);
+        let of_firm = self
+            .firms
+            .get(&self.firm(order.account))
+            .is_some_and(|firm| firm.killed || firm.is_killed_by_firm);
         of_party || of_firm || self.killed || self.symbol(order.symbol).killed
     }
 
@@ -239,6 +243,8 @@ impl ReferenceBook {
                 _ if matches!(row.call, Call::Closing | Call::Dormant) => exec_inst::AT_CLOSE,
                 _ => 0,
             },
+            is_protected: false,
+            quote_options: None,
             call: row.call,
             stp: row.stp,
             stp_id: row.smp_id,

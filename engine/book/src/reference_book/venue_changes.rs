@@ -105,6 +105,7 @@ impl ReferenceBook {
                 self.check_symbol_room(definition.symbol, Some(&terms), more)
             }
             Amendment::Limit(asked) => self.check_limit(&asked, more),
+            Amendment::Protect(account, limits) => self.check_venue_limits(account, &limits, more),
             Amendment::Position(asked) => self.check_position(&asked, more),
             Amendment::Split(asked) => self.check_split(asked),
             Amendment::Asset(asset) => self.check_asset(&asset, more),
@@ -228,6 +229,7 @@ impl ReferenceBook {
             }
             Amendment::Expire(symbol) => self.end_contract(symbol),
             Amendment::Limit(asked) => self.set_limit(&asked),
+            Amendment::Protect(account, limits) => self.set_venue_limits(account, limits),
             Amendment::Position(asked) => self.set_position(&asked),
             Amendment::Split(asked) => self.split(asked),
             Amendment::Reprice(asked) => {
@@ -249,6 +251,7 @@ impl ReferenceBook {
             Amendment::Delist(symbol) => self.delist(symbol),
             Amendment::Leave(firm) => self.end_holder(Holder::Firm(firm)),
             Amendment::Close(range) => {
+                self.end_protections(range);
                 for id in self.accounts.clone().into_keys().filter(|it| range.contains(*it)) {
                     self.end_holder(Holder::Account(id));
                 }

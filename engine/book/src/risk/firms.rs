@@ -20,11 +20,18 @@ const FIRST_INDEX: u32 = 1 << 31;
 pub(crate) struct Firm {
     pub(crate) party: Party,
     pub(crate) is_tracked: bool,
+    /// The firm has turned its own kill switch on. It is then tracked.
+    pub(crate) has_own_kill_switch: bool,
     /// The firm's self-trade prevention; `Default` unless all its accounts count as one owner.
     pub(crate) stp: StpInstruction,
 }
 
-const PLAIN: Firm = Firm { party: UNLIMITED, is_tracked: false, stp: StpInstruction::Default };
+const PLAIN: Firm = Firm {
+    party: UNLIMITED,
+    is_tracked: false,
+    has_own_kill_switch: false,
+    stp: StpInstruction::Default,
+};
 
 #[derive(Debug)]
 pub(crate) struct Firms {

@@ -216,6 +216,7 @@ impl Risk {
         self.is_venue_killed
             || self.is_venue_stopped
             || parties.any(|it| it.is_killed || it.is_stopped)
+            || self.firms.tracks_any && self.firms.firm(self.firms.of(account)).has_own_kill_switch
     }
 
     /// Checks a request against a firm's limits, and then as [`Risk::check`] does.

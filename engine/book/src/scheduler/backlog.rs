@@ -20,7 +20,7 @@ use crate::tables::levels::LevelId;
 use crate::tables::orders::{DEFERRED, Slot, flag};
 use crate::work_limits::LOOKS_PER_REPORT;
 use gavel_contract::Outbox;
-use gavel_types::{CancelReason, Price, SessionSlot, TimeInForce, TradingPhase};
+use gavel_types::{CancelReason, Price, SessionSlot, TimeInForce, TradingPhase, planted};
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
 /// The most phase changes that may wait in one symbol. A record that brings one more finishes the
@@ -190,6 +190,12 @@ impl Book {
             || self.backlog(book).waiting().iter().any(|change| change.phase == TradingPhase::Halt)
     }
 
+    /// True if a mass cancel may have condemned orders that are still in the symbol.
+    pub(crate) fn needs_cleaning(&self, book: BookIndex) -> bool {
+        let cleaned = self.backlog(book).cleaned;
+        self.scheduler.cancels.back().is_some_and(|newest| newest.serial > cleaned)
+    }
+
     fn next_action(&self, book: BookIndex) -> Option<Action> {
         if self.recovery.is_frozen(book) {
             return None;
@@ -198,7 +204,7 @@ impl Book {
         if backlog.leaving.is_uncrossing() {
             return Some(Action::Leave);
         }
-        if self.scheduler.cancels.back().is_some_and(|newest| newest.serial > backlog.cleaned) {
+        if self.needs_cleaning(book) {
             return Some(Action::Clean);
         }
         if let Some(slot) = self.timers.first_due_in(book, self.now) {
@@ -206,6 +212,9 @@ impl Book {
         }
         if backlog.leaving.stage != Stage::None {
             return Some(Action::Leave);
+        }
+        if let Some(slot) = self.first_stale_quote(book) {
+            return Some(Action::Expire(slot));
         }
         if let Some(slot) = self.first_out_of_band(book) {
             return Some(Action::Evict(slot));
@@ -279,6 +288,8 @@ impl Book {
 
     /// Leaves the rest of a symbol's work to timer records.
     pub(crate) fn list(&mut self, book: BookIndex) -> Step {
+        // The other side of a quote may follow within this call, and must wait behind that work.
+        self.activity.set_busy();
         if !core::mem::replace(&mut self.scheduler.backlog_mut(book).is_listed, true) {
             self.scheduler.listed.push_back(book);
         }
@@ -333,7 +344,13 @@ impl Book {
 
     /// Interrupts an order's matching, and makes it the first deferred order, to be resumed later.
     pub(crate) fn park(&mut self, sweep: &Sweep) -> Step {
-        self.link_deferred(sweep.slot, Deferral::new(self.scheduler.serial, false), true);
+        // An order that has tripped its own protection must not escape that mass cancel.
+        let after =
+            match self.is_tripped(sweep.slot) && !planted!(self.funds, ParkedOrderEscapesTrip) {
+                true => self.backlog(sweep.terms.book).cleaned,
+                false => self.scheduler.serial,
+            };
+        self.link_deferred(sweep.slot, Deferral::new(after, false), true);
         self.scheduler.backlog_mut(sweep.terms.book).parked = sweep.parked();
         self.list(sweep.terms.book)
     }

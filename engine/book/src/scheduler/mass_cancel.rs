@@ -9,6 +9,7 @@
 //! (admin/symbol_and_risk_commands.rs).
 
 use crate::book::{Book, Step, Task};
+use crate::quotes::protected_orders::Protected;
 use crate::reports::{Emit, Steered};
 use crate::scheduler::work_budget::{ACTIONS_PER_PAUSE, MASS_CANCELS_MAX};
 use crate::tables::book_and_ladder_ids::BookIndex;
@@ -17,9 +18,9 @@ use crate::work_limits::LOOKS_PER_REPORT;
 use gavel_contract::Outbox;
 use gavel_types::limits::firm_accounts_max;
 use gavel_types::{
-    Account, CancelReason, ClOrdId, CommandKind, Feature, FirmId, Kill, KillScope, MassAction,
-    MassActionRejectReason, MassActionScope, MassActionType, OrderId, OrderSelection, Participant,
-    SessionSlot, SteeringResult, SymbolId,
+    Account, CancelReason, ClOrdId, CommandKind, ExecCanceled, Feature, FirmId, Kill, KillScope,
+    MassAction, MassActionRejectReason, MassActionScope, MassActionType, OrderId, OrderSelection,
+    Participant, SessionSlot, SteeringResult, SymbolId,
 };
 use zerocopy::{Immutable, IntoBytes, TryFromBytes};
 
@@ -37,6 +38,16 @@ pub(crate) struct Cursor {
 
 impl Cursor {
     pub(crate) const START: Self = Self { session: SessionSlot(0), kept: Slot::NIL };
+}
+
+/// The kinds of orders in a mass cancel's scope. The values are part of the snapshot format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(u8)]
+enum Kinds {
+    All = 0,
+    /// Quotes and the other protected orders, after a trip.
+    Protected = 1,
+    Quotes = 2,
 }
 
 /// A mass cancel that is under way. It is also a row of a snapshot.
@@ -68,7 +79,8 @@ pub(crate) struct MassCancel {
     has_participant: bool,
     /// Its reports name a split as their cause.
     is_for_split: bool,
-    reserved: [u8; 3],
+    kinds: Kinds,
+    reserved: [u8; 2],
 }
 
 impl MassCancel {
@@ -92,7 +104,8 @@ impl MassCancel {
             has_account: false,
             has_participant: false,
             is_for_split: false,
-            reserved: [0; 3],
+            kinds: Kinds::All,
+            reserved: [0; 2],
         }
     }
 
@@ -116,6 +129,20 @@ impl MassCancel {
         Self { is_for_split: names_cause, ..Self::of_symbol(book) }
     }
 
+    pub(crate) const fn of_quotes(session: SessionSlot, why: CancelReason) -> Self {
+        Self { kinds: Kinds::Quotes, ..Self::of_session(session, why) }
+    }
+
+    /// The mass cancel of a trip, which is reported to `answer_to`.
+    pub(crate) const fn of_trip(account: Account, answer_to: SessionSlot) -> Self {
+        Self { kinds: Kinds::Protected, answer_to, ..Self::of_account(account) }
+    }
+
+    /// Lets one order expire.
+    pub(crate) const fn of_order(session: SessionSlot, book: BookIndex, order_id: OrderId) -> Self {
+        Self { book, order_id, ..Self::of_session(session, CancelReason::Expired) }
+    }
+
     /// Where a walk over its orders begins.
     fn start(&self) -> Cursor {
         let is_of_all = self.session == SessionSlot::NONE;
@@ -137,28 +164,7 @@ impl Book {
         of_firm: Option<&OrderSelection>,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        match asked.action {
-            MassActionType::CancelOrders => {}
-        }
-        let book = match asked.scope {
-            MassActionScope::AllOrders => Some(BookIndex::NONE),
-            MassActionScope::Security => self.book_of(asked.symbol),
-        };
-        let Some(book) = book else {
-            let why = MassActionRejectReason::UnknownSecurity;
-            let report_id = self.counters.mass();
-            emit.mass_action(report_id, session, asked, Err(why));
-            return Step::Done;
-        };
-        let own = MassCancel {
-            request_id: asked.cl_ord_id.0,
-            book,
-            account: asked.account,
-            has_account: asked.account != Account(0),
-            side: asked.side,
-            answer_to: session,
-            ..MassCancel::of_session(session, CancelReason::MassAction)
-        };
+        let Some(own) = self.scope_of(session, asked, emit) else { return Step::Done };
         let Some(selection) = of_firm else { return self.begin_mass_cancel(own) };
         let participant = self.participants[session.0 as usize];
         let OrderSelection { order_id, cl_ord_id, .. } =
@@ -170,6 +176,48 @@ impl Book {
             order_id,
             cl_ord_id,
             ..own
+        })
+    }
+
+    /// Starts the mass cancel of a QuoteCancel, or refuses the request.
+    pub(crate) fn quote_cancel(
+        &mut self,
+        session: SessionSlot,
+        asked: &MassAction,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
+        let Some(own) = self.scope_of(session, asked, emit) else { return Step::Done };
+        self.begin_mass_cancel(MassCancel { kinds: Kinds::Quotes, ..own })
+    }
+
+    /// The mass cancel of a session's own orders that a request asks for. `None` if it is refused.
+    fn scope_of(
+        &mut self,
+        session: SessionSlot,
+        asked: &MassAction,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Option<MassCancel> {
+        match asked.action {
+            MassActionType::CancelOrders => {}
+        }
+        let book = match asked.scope {
+            MassActionScope::AllOrders => Some(BookIndex::NONE),
+            MassActionScope::Security => self.book_of(asked.symbol),
+        };
+        let Some(book) = book else {
+            let why = MassActionRejectReason::UnknownSecurity;
+            let report_id = self.counters.mass();
+            emit.mass_action(report_id, session, asked, Err(why));
+            return None;
+        };
+        Some(MassCancel {
+            request_id: asked.cl_ord_id.0,
+            book,
+            account: asked.account,
+            has_account: asked.account != Account(0),
+            side: asked.side,
+            answer_to: session,
+            ..MassCancel::of_session(session, CancelReason::MassAction)
         })
     }
 
@@ -189,15 +237,20 @@ impl Book {
 
     /// Condemns the orders in scope, and cancels as many as the budget allows.
     pub(crate) fn begin_mass_cancel(&mut self, mass: MassCancel) -> Step {
-        let serial = self.next_serial();
         let at = self.scheduler.cancels.len();
-        self.scheduler.cancels.push_back(MassCancel { serial, cursor: mass.start(), ..mass });
-        self.scheduler.owe(mass.answer_to, 1);
-        self.activity.set_busy();
-        if at == MASS_CANCELS_MAX {
+        self.queue_mass_cancel(mass);
+        if at >= MASS_CANCELS_MAX {
             self.lift_budget();
         }
         self.continue_with(Task::MassCancel(at))
+    }
+
+    /// Condemns the orders in scope, and leaves them to later work.
+    pub(crate) fn queue_mass_cancel(&mut self, mass: MassCancel) {
+        let serial = self.next_serial();
+        self.scheduler.cancels.push_back(MassCancel { serial, cursor: mass.start(), ..mass });
+        self.scheduler.owe(mass.answer_to, 1);
+        self.activity.set_busy();
     }
 
     /// Continues the mass cancel at this place of the list, until it is done or out of budget.
@@ -289,6 +342,7 @@ impl Book {
     /// True if a session may have orders in a mass cancel's scope.
     fn takes_in(&self, mass: &MassCancel, session: SessionSlot) -> bool {
         [SessionSlot::NONE, session].contains(&mass.session)
+            && (mass.kinds == Kinds::All || self.protected.count(session) > 0)
             && (!mass.has_participant
                 || self.participants[session.0 as usize] == mass.participant
                 || self.may_be_for_firm(mass.participant, session))
@@ -306,6 +360,11 @@ impl Book {
         after < mass.serial
             && mass.covers(order.book)
             && self.takes_in(mass, order.session)
+            && match mass.kinds {
+                Kinds::All => true,
+                Kinds::Protected => self.protected_as(slot) != Protected::No,
+                Kinds::Quotes => self.is_quote(slot),
+            }
             && (!mass.has_participant || self.belongs_to(mass.participant, order))
             && [OrderId(0), self.orders.id(slot)].contains(&mass.order_id)
             && [ClOrdId(0), order.cl_ord_id].contains(&mass.cl_ord_id)
@@ -365,9 +424,10 @@ impl Book {
             self.failpoint("mass-cancel");
             let is_request = mass.why == CancelReason::MassAction && !mass.has_participant;
             let request = if is_request { ClOrdId(mass.request_id) } else { order.cl_ord_id };
-            match mass.is_for_split {
-                true => self.cancel_for_split(slot, emit),
-                false => self.cancel_resting(slot, mass.why, request, emit),
+            match mass.kinds {
+                _ if mass.is_for_split => self.cancel_marked(slot, ExecCanceled::SPLIT, emit),
+                Kinds::Protected => self.cancel_marked(slot, ExecCanceled::PROTECTION, emit),
+                Kinds::All | Kinds::Quotes => self.cancel_resting(slot, mass.why, request, emit),
             }
             self.scheduler.cancels[at].affected += 1;
         }
@@ -387,6 +447,9 @@ impl Book {
         self.scheduler.finished(serial, affected);
         self.count_cancelled(serial, affected);
         self.look(LOOKS_PER_REPORT);
+        if mass.kinds == Kinds::Protected {
+            return self.report_trip(session, account, affected, emit);
+        }
         if mass.why != CancelReason::MassAction || session == SessionSlot::NONE {
             let steered = Steered { session, command: CommandKind::Kill, request_id };
             return emit.steered(steered, SteeringResult::Done, affected.into());

@@ -17,7 +17,7 @@
 use crate::book::Book;
 use crate::scheduler::backlog::{Backlog, CHANGES_MAX, Deferral};
 use crate::scheduler::mass_cancel::{Cursor, MassCancel};
-use crate::scheduler::work_budget::MASS_CANCELS_MAX;
+use crate::scheduler::work_budget::MASS_CANCELS_LISTED_MAX;
 use crate::snapshot_section_codec::{Section, check, put_rows, take_rows};
 use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::id_gap_after_restore::SKIPPED_MAX;
@@ -46,7 +46,9 @@ pub(crate) struct WorkHead {
     pub(crate) skipped: u32,
     scoped: u32,
     /// 1 if the snapshot has the sections of the ledger.
-    pub(crate) has_ledger: u16,
+    pub(crate) has_ledger: u8,
+    /// 1 if it has those of quotes/snapshot.rs.
+    pub(crate) has_protections: u8,
     /// 1 if it has the section of recovery halts.
     pub(crate) has_recovery_halts: u8,
     /// 1 if it has the section of snapshot/market_state.rs.
@@ -71,11 +73,12 @@ impl WorkHead {
         let has_since = book.risk.positions.list().iter().any(|it| it.since != 0);
         let skipped = book.orders.skipped();
         let scoped = book.risk.scoped.len() as u32;
-        let has_ledger = u16::from(book.has_ledger());
+        let has_ledger = u8::from(book.has_ledger());
+        let has_protections = u8::from(!book.protections.is_empty());
         let has_recovery_halts = u8::from(book.recovery.is_any());
         let has_market_state = u8::from(book.has_market_state());
-        let has_sections =
-            skipped | scoped != 0 || has_ledger != 0 || has_recovery_halts | has_market_state != 0;
+        let has_sections = skipped | scoped != 0
+            || has_ledger | has_protections | has_recovery_halts | has_market_state != 0;
         (work.serial != 0 || work.is_pending() || has_since || has_sections).then(|| Self {
             serial: work.serial,
             served: work.served,
@@ -87,6 +90,7 @@ impl WorkHead {
             skipped,
             scoped,
             has_ledger,
+            has_protections,
             has_recovery_halts,
             has_market_state,
         })
@@ -114,10 +118,10 @@ impl WorkHead {
         from.take(work.as_mut_bytes())?;
         let fits = work.served <= work.serial
             && work.serial <= SERIAL_MAX
-            && work.cancels as usize <= MASS_CANCELS_MAX
+            && work.cancels as usize <= MASS_CANCELS_LISTED_MAX
             && work.deferred <= live_orders
             && work.skipped <= SKIPPED_MAX
-            && work.has_ledger <= 1
+            && work.has_ledger | work.has_protections <= 1
             && work.has_recovery_halts | work.has_market_state <= 1;
         check(fits, "a counter is out of range").map(|()| work)
     }

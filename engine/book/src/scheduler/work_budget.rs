@@ -23,11 +23,15 @@ use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::Outbox;
-use gavel_types::limits::firm_accounts_max;
+use gavel_types::limits::{PROTECTIONS_MAX, firm_accounts_max};
 use gavel_types::{Account, Feature, FirmId, Index, Nanos, SessionSlot, SymbolId, VenueLimits};
 
 /// The most unfinished mass cancels. A further one ignores the budget, and finishes in its record.
 pub(crate) const MASS_CANCELS_MAX: usize = 4_096;
+
+/// The most mass cancels in their list. A trip is never finished at once, and each protected
+/// account may add one.
+pub(crate) const MASS_CANCELS_LISTED_MAX: usize = MASS_CANCELS_MAX + PROTECTIONS_MAX as usize;
 
 /// Most pieces of work, such as cancels, before the book pauses for the thread's other agents.
 pub(crate) const ACTIONS_PER_PAUSE: usize = 128;
@@ -93,7 +97,7 @@ impl Scheduler {
     pub(crate) fn new(limits: &VenueLimits) -> Self {
         Self {
             serial: 0,
-            cancels: VecDeque::with_capacity(MASS_CANCELS_MAX + 1),
+            cancels: VecDeque::with_capacity(MASS_CANCELS_LISTED_MAX + 1),
             disowned: Vec::with_capacity(firm_accounts_max(limits.accounts_max) as usize),
             served: 0,
             has_cursors: false,

@@ -33,7 +33,8 @@
 //! SectionHead forgetful    slots of sessions that had others before those, ascending
 //! SectionHead recent       only if there are any: the orders that the duplicate check remembers
 //! the sections of scheduler/snapshot.rs, in version 4
-//! the recovery halts and the section of market_state.rs, each only if WorkHead says so
+//! the recovery halts, and the sections of market_state.rs and of quotes/snapshot.rs, each only if
+//! WorkHead says so
 //! ```
 //!
 //! Version 2 ends with positions, so its order history counts as forgotten. Version 1 has neither
@@ -107,7 +108,7 @@ layout! {
 layout! {
     /// The second header, which follows `Head` from version 2 on.
     Head2 = 48 {
-        /// The number of orders entered with an ExpireTime.
+        /// The number of orders entered with an ExpireTime or with protection.
         entries: u64,
         /// Time of the last record (ns).
         now: u64,
@@ -213,7 +214,9 @@ layout! {
         /// The firm to which the order is charged; 0 before version 5 of the rules.
         charged: u16,
         /// A `Call` code; 0 before version 5 of the rules.
-        call: u16,
+        call: u8,
+        /// A `Protected` code; 0 before version 6 of the rules.
+        protected: u8,
     }
 }
 
@@ -263,7 +266,9 @@ layout! {
         is_tracked: u8,
         /// A `StpInstruction` code.
         stp: u8,
-        reserved: [u8; 6],
+        /// 0 before version 6 of the rules.
+        has_own_kill_switch: u8,
+        reserved: [u8; 5],
     }
 }
 
@@ -394,7 +399,8 @@ impl FirmRow {
             since,
             is_tracked: firm.is_tracked.into(),
             stp: firm.stp.code(),
-            reserved: [0; 6],
+            has_own_kill_switch: firm.has_own_kill_switch.into(),
+            reserved: [0; 5],
         }
     }
 }
@@ -410,7 +416,8 @@ impl ExtraRow {
             entry: extra.entry,
             slot: slot.0,
             charged: extra.charged.0 as u16,
-            call: extra.call as u16,
+            call: extra.call as u8,
+            protected: extra.protected as u8,
         }
     }
 }

@@ -95,6 +95,9 @@ pub(crate) fn restore(book: &mut Book, from: &mut impl StateSource) -> Result<()
         book.take_market_state(from)?;
         check(book.has_market_state(), "a reserved byte is not zero")?;
     }
+    if work.is_some_and(|it| it.has_protections == 1) {
+        book.protections.restore(book.now, from)?;
+    }
     let is_served = book.book_indices().all(|place| !book.has_forgotten_work(place));
     check(is_served, "a symbol has work that no timer record would do")?;
     book.end_call();

@@ -106,6 +106,9 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     if book.has_market_state() {
         book.save_market_state(out);
     }
+    if !book.protections.is_empty() {
+        book.protections.save(out);
+    }
 }
 
 fn save_slots(book: &Book, head: &Head, out: &mut impl StateSink) {

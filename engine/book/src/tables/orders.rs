@@ -11,6 +11,7 @@
 mod generation_skip_after_restore;
 mod restore;
 
+use crate::quotes::protected_orders::Protected;
 use crate::tables::account_by_order_slot::AccountTags;
 use crate::tables::auction_order_placement::Call;
 use crate::tables::book_and_ladder_ids::BookIndex;
@@ -133,12 +134,16 @@ pub(crate) struct Extra {
     pub(crate) expire_time: Nanos,
     /// SMPID (tag 2362); 0 if none.
     pub(crate) smp_id: u64,
-    /// Entry sequence number: orders with equal ExpireTime expire in this order.
+    /// Entry sequence number: it orders those with equal ExpireTime, and protected ones.
     pub(crate) entry: u64,
     /// The firm to which the order is charged while it is queued
     /// (risk/level_and_position_quotas.rs), if any.
     pub(crate) charged: gavel_types::FirmId,
     pub(crate) call: Call,
+    pub(crate) protected: Protected,
+    /// A protected order's neighbours in its list (quotes/protected_orders.rs).
+    pub(crate) newer: Slot,
+    pub(crate) older: Slot,
 }
 
 impl Extra {
@@ -151,6 +156,9 @@ impl Extra {
         entry: 0,
         charged: gavel_types::FirmId::NONE,
         call: Call::None,
+        protected: Protected::No,
+        newer: Slot::NIL,
+        older: Slot::NIL,
     };
 }
 

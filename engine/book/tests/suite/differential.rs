@@ -22,6 +22,10 @@ mod ledger_flow;
 mod price_guard_invariants;
 #[path = "../../examples/differential/products_and_auction_orders_flow.rs"]
 mod products_and_auction_orders_flow;
+#[path = "../../examples/differential/quote_flow.rs"]
+mod quote_flow;
+#[path = "../../examples/differential/quote_invariants.rs"]
+mod quote_invariants;
 #[path = "../../examples/differential/random_orders.rs"]
 mod random_orders;
 #[path = "../../examples/differential/report_invariants.rs"]
@@ -135,6 +139,22 @@ fn the_ledgers_agree_and_meet_every_outcome() {
 }
 
 #[test]
+fn the_books_agree_on_quotes_and_meet_every_outcome() {
+    let mut coverage = coverage::Coverage::default();
+    for seed in (90..190).filter(|it| quote_flow::has_makers(*it)) {
+        println!("seed {seed}");
+        driver::run(seed, 2_000, None, &mut coverage);
+    }
+    let noted = "Protect,Protect NoRoom,Protect ValueIncorrect,Protection Done,Protection NoRoom,\
+        Protection ValueIncorrect,Trip Volume,Trip Net,Trip Fills,Quote Requested,Quote Expired,\
+        Quote Killed,Quote MassAction,Quote CancelOnDisconnect,Quote SelfTrade,Quote PriceBand,\
+        Quote refused,Quote refused in an uncross,Trade of a tripped account in an uncross,Move";
+    for case in noted.split(',') {
+        assert!(coverage.noted.contains_key(case), "never met: {case} in {:#?}", coverage.noted);
+    }
+}
+
+#[test]
 fn a_band_that_changes_during_an_uncross_leaves_no_crossed_book() {
     driver::run(44_100_618, 2_000, None, &mut coverage::Coverage::default());
 }
@@ -150,7 +170,12 @@ fn a_mass_cancel_waits_for_room_for_the_funded_trades_of_an_uncross() {
 }
 
 #[test]
-fn each_bug_that_is_planted_in_the_ledger_is_found() {
+fn a_trade_that_funds_cut_short_leaves_the_resting_order_first_in_its_queue() {
+    driver::run(395, 2_000, None, &mut coverage::Coverage::default());
+}
+
+#[test]
+fn each_bug_that_is_planted_is_found() {
     let fails = |bug, seed| {
         let run = || driver::run(seed, 2_000, bug, &mut coverage::Coverage::default());
         std::panic::catch_unwind(run).is_err()

@@ -17,7 +17,9 @@ mod order_history;
 mod phases;
 mod price_guards;
 mod price_ranges;
+mod protection;
 mod published_auctions;
+mod quotes;
 mod replace;
 mod risk;
 mod self_trade;
@@ -326,6 +328,12 @@ fn line(report: &Report) -> String {
             format!("status {} {:?} left {}", terms(o), o.ord_status, o.leaves_qty)
         }
         ReportBody::MassAction(r) => format!("mass {:?} {}", r.response, r.total_affected),
+        ReportBody::Protection(r) => {
+            format!(
+                "protection {:?} trip {} {:?} canceled {}",
+                r.result, r.trip, r.cause, r.canceled
+            )
+        }
         other => format!("{other:?}"),
     };
     format!("{} {text}", letter(report.session))

@@ -33,7 +33,8 @@ pub(super) fn format(version: Version, tag: Tag) -> Format {
             Format::Integer
         }
         _ if group(b"", tag).is_some() => Format::Integer,
-        38 | 44 | 99 | 110 | 111 | 152 | 1138 => Format::Decimal,
+        304 => Format::Integer,
+        38 | 44 | 99 | 110 | 111 | 132..=135 | 152 | 293 | 294 | 1138 => Format::Decimal,
         52 | 60 | 122 | 126 | 586 => Format::Time,
         43 | 97 | 114 | 123 | 141 | 266 | 377 | 464 | 547 => Format::Flag,
         21 => Format::Code("123"),
@@ -42,6 +43,8 @@ pub(super) fn format(version: Version, tag: Tag) -> Format {
         59 => by_version(["0123456", "01234567", "0123456789"]),
         167 => Format::Word(SECURITY_TYPES),
         263 => Format::Code("012"),
+        298 => by_version(["1234", "1234", "12345678"]),
+        301 => by_version(["012", "012", "0123"]),
         321 => by_version(["0123", "0123", "0123456789"]),
         528 => Format::Code("AGIPRW"),
         530 => by_version(["", "1234567", "123456789ABC"]),
@@ -60,7 +63,7 @@ pub(super) fn format(version: Version, tag: Tag) -> Format {
 }
 
 /// The fields of the repeating group that this tag counts. The first one begins each entry.
-pub(super) fn group(kind: &[u8], tag: Tag) -> Option<&'static [Tag]> {
+pub(crate) fn group(kind: &[u8], tag: Tag) -> Option<&'static [Tag]> {
     Some(match tag {
         146 if kind == msg_type::MARKET_DATA_REQUEST => &[
             55, 65, 48, 22, 454, 460, 461, 167, 762, 200, 541, 205, 201, 202, 206, 231, 223, 207,
@@ -69,6 +72,15 @@ pub(super) fn group(kind: &[u8], tag: Tag) -> Option<&'static [Tag]> {
         ],
         146 => &[311, 312, 309, 305],
         267 => &[269],
+        295 if kind == msg_type::MASS_QUOTE => &[
+            299, 55, 65, 48, 22, 454, 460, 461, 167, 762, 200, 541, 205, 201, 202, 206, 231, 223,
+            207, 106, 107, 132, 133, 134, 135, 62, 60, 336, 625, 64, 15,
+        ],
+        295 => &[
+            55, 65, 48, 22, 454, 460, 461, 167, 762, 200, 541, 205, 201, 202, 206, 231, 223, 207,
+            106, 107, 311,
+        ],
+        296 => &[302, 311, 312, 309, 305, 307, 308, 310, 367, 304, 893, 295],
         384 => &[372, 385, 1130, 1406, 1131, 1410],
         386 => &[336, 625],
         453 => &[448, 447, 452, 2376, 802],
@@ -153,6 +165,9 @@ pub(super) fn required(version: Version, kind: &[u8]) -> Option<&'static [Tag]> 
         (msg_type::ORDER_STATUS_REQUEST, Fix42) => &[11, 55, 54],
         (msg_type::ORDER_STATUS_REQUEST, Fix44) => &[11, 54],
         (msg_type::ORDER_STATUS_REQUEST, Fixt11) => &[54],
+        (msg_type::MASS_QUOTE, _) => &[117, 296],
+        (msg_type::QUOTE_CANCEL, Fixt11) => &[298],
+        (msg_type::QUOTE_CANCEL, _) => &[117, 298],
         (msg_type::MARKET_DATA_REQUEST, _) => &[262, 263],
         (msg_type::SECURITY_DEFINITION_REQUEST, _) => &[320, 321],
         (msg_type::SECURITY_DEFINITION, _) => &[320, 322],
@@ -210,6 +225,8 @@ pub(super) fn allows(kind: &[u8], tag: Tag) -> bool {
         msg_type::ORDER_MASS_STATUS_REQUEST => {
             is_instrument || is_party || is_scope || matches!(tag, 54 | 584 | 585)
         }
+        msg_type::MASS_QUOTE => is_party || matches!(tag, 117 | 131 | 293 | 294 | 296 | 301 | 537),
+        msg_type::QUOTE_CANCEL => is_party || matches!(tag, 117 | 131 | 295 | 298 | 301 | 1166),
         msg_type::MARKET_DATA_REQUEST => {
             matches!(tag, 146 | 262..=267 | 286 | 386 | 453 | 546 | 547 | 812 | 815 | 1070)
         }

@@ -15,7 +15,7 @@ mod validate;
 mod value;
 mod write;
 
-pub(crate) use dictionary::{is_header, is_trailer, is_unsupported_criterion};
+pub(crate) use dictionary::{group, is_header, is_trailer, is_unsupported_criterion};
 pub(crate) use frame::{SKIPPED_BYTES_MAX, Split, split, stand_in};
 pub use log_format::for_log;
 pub(crate) use log_format::without_market_data;

@@ -20,6 +20,8 @@ const LOOKBACK_MIN: u64 = 2_048;
 const LOOKBACK_MAX: u64 = 1 << 20;
 /// The most memos that precede one order: enough for the fields of the longest FIX message.
 const MEMOS_MAX: u64 = 128;
+/// The most reports that precede a quote within its mass quote: memos, other sides and their fills.
+const MASS_QUOTE_REPORTS_MAX: u64 = 2_048;
 
 pub(super) struct Source {
     session: SessionUuid,
@@ -141,23 +143,35 @@ impl Source {
         Ok(())
     }
 
-    /// True if the reading began early enough to include the memos before report `number`, which
-    /// hold a new order's FIX fields. Always true for a binary session.
-    fn has_memos_of(&self, number: u64) -> bool {
-        let is_read = |first| first == 1 || first + MEMOS_MAX <= number;
-        self.session.fix_id().is_none() || self.first.is_some_and(is_read)
+    /// True if a stored report is the first of its order, and the reading began early enough to
+    /// include the memos before it, which hold the order's FIX fields.
+    fn begins_order(&self, Stored { number, report, .. }: &Stored) -> bool {
+        let is_binary = self.session.fix_id().is_none();
+        let before = match report {
+            // A binary session need not get a quote's reports before its first fill.
+            Report::Trade(it, _) if it.order.cl_ord_id.quote().is_some() => {
+                return is_binary && it.order.cum_qty == it.last_qty;
+            }
+            Report::Canceled(it) if it.order.cl_ord_id.quote().is_some() => {
+                return is_binary && it.order.cum_qty.0 == 0;
+            }
+            Report::New(_) if report.quoted().is_some() => MASS_QUOTE_REPORTS_MAX,
+            Report::New(_) | Report::Rejected(_) => MEMOS_MAX,
+            _ => return false,
+        };
+        is_binary || self.first.is_some_and(|first| first == 1 || first + before <= *number)
     }
 
     /// Removes the oldest queued report, and updates `known` and `busts` from it.
     fn pop(&mut self) -> Option<Stored> {
         let stored = self.queue.pop_front()?;
         match (stored.report, stored.report.execution()) {
-            (Report::New(new), _) if self.has_memos_of(stored.number) => {
-                self.known.insert(new.order.order_id.0);
-            }
             (Report::Bust(bust, _), _) => _ = self.busts.insert(bust.exec_ref_id.0, stored),
             (_, Some((order, _))) if order.leaves_qty.0 == 0 => {
                 self.known.remove(&order.order_id.0);
+            }
+            (_, Some((order, _))) if self.begins_order(&stored) => {
+                self.known.insert(order.order_id.0);
             }
             _ => {}
         }
@@ -217,9 +231,8 @@ impl Source {
         loop {
             self.skip_to(at, exchange).await?;
             let head = self.head(exchange).await?.filter(|(head, _)| *head == at);
-            let Some((_, Stored { number, report, .. })) = head else { return Ok(None) };
-            let is_first = matches!(report, Report::New(_) | Report::Rejected(_));
-            let is_known = is_first && self.has_memos_of(number)
+            let Some((_, stored @ Stored { report, .. })) = head else { return Ok(None) };
+            let is_known = self.begins_order(&stored)
                 || report.execution().is_some_and(|(it, _)| self.known.contains(&it.order_id.0));
             let is_known = is_known || planted!(exchange.task, CopyLacksOrder);
             if is_known || !self.step_back(exchange).await? {

@@ -74,7 +74,8 @@ impl Identities {
             _ => self.reader.on_report(report, |request| {
                 let asked = request.map(|(_, asked)| asked);
                 let order = follow(&mut self.live, report, asked);
-                let change = asked.filter(|it| it.kind != msg_type::NEW_ORDER_SINGLE);
+                let change =
+                    asked.filter(|it| it.kind != msg_type::NEW_ORDER_SINGLE && !it.is_for_quotes());
                 let request = change.map(|it| field_formatting::text(it.cl_ord_id).into());
                 Identified { order, request, refused: None }
             }),
@@ -145,7 +146,8 @@ fn follow(live: &mut Live, report: &Report, asked: Option<&Asked<'_>>) -> Option
         }
         _ => report.execution()?.0,
     };
-    let naming = asked.filter(|it| number_of(it.cl_ord_id) == state.cl_ord_id);
+    let naming =
+        asked.filter(|it| it.is_for_quotes() || number_of(it.cl_ord_id) == state.cl_ord_id);
     // An order that returns from another cluster is restated under a new OrderID.
     let is_own = |id| id == state.order_id || matches!(report, Report::Restated(_));
     let mut take = |name| live.remove(&name).filter(|it| is_own(it.0)).map(|it| it.1);

@@ -80,8 +80,8 @@ impl<'a> Draft<'a> {
     }
 
     /// Lets a cancel name a live order by its OrderID, if a replace is just giving up the
-    /// ClOrdID, which the node soon forgets. `None` if the request must wait, because an unconfirmed
-    /// refusal may have used that ClOrdID again.
+    /// ClOrdID, which the node soon forgets. `None` if the request must wait, because an
+    /// unconfirmed refusal may have used that ClOrdID again.
     fn target_of_cancel(&mut self) -> Result<Option<(ClOrdId, OrderId)>, Refusal> {
         let target = self.target_of_change()?;
         let Some((name, OrderId(0))) = target else { return Ok(target) };

@@ -117,6 +117,7 @@ impl Leaving {
             msg_type::ORDER_CANCEL_REQUEST
                 | msg_type::ORDER_MASS_CANCEL_REQUEST
                 | msg_type::ORDER_MASS_ACTION_REQUEST
+                | msg_type::QUOTE_CANCEL
         );
         match self.close {
             _ if !self.awaits_reply || kind == msg_type::LOGON => false,

@@ -316,6 +316,9 @@ impl Connected<'_> {
         self.peer.next_in += 1;
         if let Err(fault) = validate(self.config.version, message) {
             self.reject(message, fault);
+            if (message.kind(), self.config.service) == (msg_type::MASS_QUOTE, Service::Orders) {
+                self.cancel_all_quotes();
+            }
             return Step::Done;
         }
         match (message.kind(), self.config.service) {
@@ -365,6 +368,8 @@ impl Connected<'_> {
             msg_type::SECURITY_DEFINITION_REQUEST
             | msg_type::SECURITY_STATUS_REQUEST
             | msg_type::SECURITY_LIST_REQUEST => return self.on_instrument_request(message, known),
+            msg_type::MASS_QUOTE => self.on_mass_quote(message, known),
+            msg_type::QUOTE_CANCEL => self.on_quote_cancel(message, known),
             msg_type::COLLATERAL_INQUIRY => self.on_inquiry(message),
             msg_type::MARKET_DATA_REQUEST => self.on_market_request(message, known),
             msg_type::TRADE_CAPTURE_REPORT_REQUEST => self.on_trade_request(message, known),

@@ -26,6 +26,7 @@ mod order_entry;
 mod order_status;
 mod pending_requests;
 mod price_lookups;
+mod quotes;
 mod rejected_request_logging;
 mod risk_limits;
 mod rollback_detection;
@@ -418,7 +419,7 @@ impl Session {
         }
         let unsent = self.peer().map_or(u64::MAX, |peer| peer.outflow.oldest_unsent());
         self.history.on_report(&self.config, stamp, report, instruments, unsent);
-        let answered = query.filter(|_| author == Author::This);
+        let answered = query.clone().filter(|_| author == Author::This);
         self.relay_balances(now, report, answered);
         if let Some(mut turn) = self.turn(now) {
             match query.filter(|_| author != Author::Another) {

@@ -21,7 +21,7 @@ use gavel_types::{
 use gavel_wire::client::{Application, ClientMessage, check_form};
 
 /// The longest ClOrdID and Account.
-const TEXT_BYTES_MAX: usize = 64;
+pub(super) const TEXT_BYTES_MAX: usize = 64;
 
 /// The most bytes of party and routing fields that an order may have. Its reports repeat them.
 const ECHO_BYTES_MAX: usize = 1_024;
@@ -131,6 +131,7 @@ impl Connected<'_> {
             scale,
             terms,
             particulars,
+            quotes: b"",
         };
         let step = self.carry_out(message, asked, outcome);
         *self.buffers = buffers;
@@ -151,7 +152,7 @@ impl Connected<'_> {
         Ok(outcome)
     }
 
-    fn check_size(message: &Message<'_>, echo_bytes: usize) -> Result<(), Refusal> {
+    pub(super) fn check_size(message: &Message<'_>, echo_bytes: usize) -> Result<(), Refusal> {
         if [tag::ACCOUNT, tag::CL_ORD_ID]
             .iter()
             .any(|tag| message.get(*tag).is_some_and(|it| it.len() > TEXT_BYTES_MAX))
@@ -205,7 +206,7 @@ impl Connected<'_> {
 }
 
 /// Appends the fields of `message` that its answers repeat and that depend on the FIX version.
-fn put_extra(version: Version, message: &Message<'_>, out: &mut Vec<u8>) {
+pub(super) fn put_extra(version: Version, message: &Message<'_>, out: &mut Vec<u8>) {
     let is_repeated = |tag| match (message.kind(), version) {
         (msg_type::ORDER_STATUS_REQUEST | msg_type::ORDER_MASS_STATUS_REQUEST, _) => {
             matches!(tag, tag::MASS_STATUS_REQ_ID | tag::ORD_STATUS_REQ_ID)

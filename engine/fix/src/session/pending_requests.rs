@@ -5,7 +5,7 @@
 //! reported memo that differs from the oldest unconfirmed request was written by another gateway.
 
 use crate::session_state::log_records::{self, Item, Record};
-use crate::{Report, Request};
+use crate::{QuoteRequest, Report, Request};
 use gavel_types::{BalanceQuery, ClOrdId, Nanos, OrderState};
 use gavel_wire::client::Application;
 use std::collections::VecDeque;
@@ -60,15 +60,17 @@ impl Link {
         self.queue.push_back(Request::Balances(query));
     }
 
-    /// Queues a request about the firm's orders or limits.
+    /// Queues a request about the firm's orders, quotes or limits.
     pub(super) fn push_for_firm(&mut self, request: Request) {
         self.queue.push_back(request);
     }
 
     /// The oldest unconfirmed request, unless that is a memo or concerns the session's own orders.
     pub(super) fn due_query(&self) -> Option<Request> {
-        let is_query = |it: &&Request| !matches!(it, Request::Memo(_) | Request::Application(_));
-        self.queue.front().filter(is_query).copied()
+        let is_query = |it: &&Request| {
+            !matches!(it, Request::Memo(_) | Request::Application(_) | Request::Quotes(_))
+        };
+        self.queue.front().filter(is_query).cloned()
     }
 
     pub(super) fn push_record(&mut self, record: &Record<'_>) {
@@ -110,7 +112,7 @@ impl Link {
     }
 
     pub(super) fn next_request(&mut self) -> Option<Request> {
-        let request = *self.queue.get(self.submitted)?;
+        let request = self.queue.get(self.submitted)?.clone();
         self.submitted += 1;
         Some(request)
     }
@@ -123,6 +125,7 @@ impl Link {
             _ if !report.is_answer() => return Author::Nobody,
             (_, Some(Request::Balances(_))) => self.has_query = false,
             (_, Some(Request::OpenOrders(..) | Request::FirmCancel(_) | Request::Limits(_))) => {}
+            (_, Some(Request::Quotes(_))) => {}
             (_, Some(Request::Application(own))) => {
                 name_of(own).and_then(|_| self.names.pop_front());
             }
@@ -136,9 +139,16 @@ impl Link {
         Author::This
     }
 
+    /// A mass quote that has waited for a new connection has stale prices. A cancel of all quotes
+    /// takes its place.
     pub(super) fn set_up(&mut self, is_up: bool) {
         self.is_up = is_up;
         self.submitted = 0;
+        for request in &mut self.queue {
+            if matches!(request, Request::Quotes(QuoteRequest::MassQuote(..))) {
+                *request = Request::Quotes(QuoteRequest::CANCEL_ALL);
+            }
+        }
     }
 
     pub(super) fn clear(&mut self) {

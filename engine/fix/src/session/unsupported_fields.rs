@@ -33,6 +33,8 @@ fn objection(tag: Tag, value: &[u8]) -> Option<(&'static str, OrderRejectReason)
         114 if value == b"Y" => ("LocateReqd", UnsupportedOrderCharacteristic),
         336 if value != b"1" => ("TradingSessionID", UnsupportedOrderCharacteristic),
         625 => ("TradingSessionSubID", UnsupportedOrderCharacteristic),
+        62 => ("ValidUntilTime", UnsupportedOrderCharacteristic),
+        367 => ("QuoteSetValidUntilTime", UnsupportedOrderCharacteristic),
         64 => ("SettlDate", UnsupportedOrderCharacteristic),
         120 => ("SettlCurrency", UnsupportedOrderCharacteristic),
         168 => ("EffectiveTime", UnsupportedOrderCharacteristic),
@@ -108,7 +110,7 @@ pub(super) fn unhonoured(
 }
 
 /// As [`unhonoured`], for fields that name one instrument at most.
-fn first_objection(
+pub(super) fn first_objection(
     config: &Config,
     known: &Instruments,
     message: &Message<'_>,

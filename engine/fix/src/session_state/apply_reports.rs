@@ -45,6 +45,12 @@ impl Fold {
             self.next_in = next_in;
         }
         let asked = request.map(|(_, asked)| asked);
+        if let Report::Protection(it) = report {
+            return self.tell_of_trip(stamp, it);
+        }
+        if let Some(asked) = asked.filter(|it| it.is_for_quotes() && report.is_answer()) {
+            return self.answer_quotes(config, stamp, asked, report);
+        }
         let reject = match report {
             Report::Rejected(exec) => Some(exec.order.detail),
             Report::BusinessReject(reject) => Some(reason_codes::business_rejected(reject).0),
@@ -111,19 +117,26 @@ impl Fold {
         let Some(execution) = self.orders.apply(stamp.time, report, asked, instruments) else {
             return false;
         };
-        self.body.clear();
-        execution.write_own(config.version, &mut self.body);
-        let route = asked.map_or(&execution.order.route[..], |asked| asked.route);
-        let is_status = matches!(execution.event, Event::Status);
-        let class = if is_status { Class::Answer } else { Class::Report };
-        let message = Outgoing { kind: msg_type::EXECUTION_REPORT, route, body: &self.body };
-        let mut stored = Stored::new(stamp.time, class, message);
-        stored.bust = unknown;
-        self.store.append(stored);
-        for (name, fate) in self.orders.retired.drain(..) {
+        // A mass quote's acknowledgement stands for the reports of its sides.
+        if report.quoted().is_none() {
+            self.body.clear();
+            execution.write_own(config.version, &mut self.body);
+            let route = asked.map_or(&execution.order.route[..], |asked| asked.route);
+            let is_status = matches!(execution.event, Event::Status);
+            let class = if is_status { Class::Answer } else { Class::Report };
+            let message = Outgoing { kind: msg_type::EXECUTION_REPORT, route, body: &self.body };
+            let mut stored = Stored::new(stamp.time, class, message);
+            stored.bust = unknown;
+            self.store.append(stored);
+        }
+        for (name, fate) in self.orders.retired.drain(..).filter(|it| it.0.quote().is_none()) {
             self.past.note_fate(config, name, fate);
         }
-        self.orders.ended.take().into_iter().for_each(|order| self.past.note_order(config, order));
+        // A quote that has ended is needed only for the bust of a fill.
+        let is_needed = |it: &Order| it.state.cl_ord_id.quote().is_none() || it.state.cum_qty.0 > 0;
+        if let Some(order) = self.orders.ended.take().filter(is_needed) {
+            self.past.note_order(config, order);
+        }
         true
     }
 

@@ -215,6 +215,7 @@ impl<'a> Execution<'a> {
                         out.number(tag::EXEC_RESTATEMENT_REASON, 0);
                         reason_codes::SPLIT
                     }
+                    gavel_types::ExecCanceled::PROTECTION => reason_codes::PROTECTION,
                     _ => reason_codes::INSUFFICIENT_FUNDS,
                 }
             }

@@ -23,16 +23,18 @@ const AWAY_NS_MAX: u64 = 30 * 86_400 * crate::SECOND_NS;
 const HASHED: u64 = 1 << 63;
 
 /// The number under which the node knows a ClOrdID. Plain digits stand for themselves, and any
-/// other text for its hash. So a request can name an order that is not acknowledged yet.
+/// other text for its hash. So a request can name an order that is not acknowledged yet. The
+/// numbers that the node gives to quotes are hashed too.
 #[must_use]
 pub fn number_of(text: &[u8]) -> ClOrdId {
     let plain = integer(text).filter(|number| text[0] != b'0' && *number < HASHED);
+    let plain = plain.filter(|number| ClOrdId(*number).quote().is_none());
     ClOrdId(plain.unwrap_or_else(|| (xxh3_64(text) | HASHED).min(u64::MAX - 1)))
 }
 
 /// The ClOrdID that an order has in its own session; empty if the node knows only its hash.
 pub(crate) fn name_in(session: SessionUuid, number: ClOrdId) -> String {
-    let is_hash = session.fix_id().is_some() && number.0 >= HASHED;
+    let is_hash = session.fix_id().is_some() && (number.0 >= HASHED || number.quote().is_some());
     if is_hash { String::new() } else { number.to_string() }
 }
 
@@ -385,6 +387,10 @@ impl Orders {
                 Report::Replaced(exec) => (None, exec.orig_cl_ord_id),
                 _ => (None, state.cl_ord_id),
             };
+            // A binary session need not get the report that ends a quote which a new one replaces.
+            if let Some(former) = cl_ord_id.quote().and_then(|_| self.by_name.get(&cl_ord_id)) {
+                self.by_id.remove(former);
+            }
             self.adopt(Order::new(OrderState { cl_ord_id, ..state }, asked, instruments));
         }
         let order = self.by_id.get_mut(&id).expect("the order is live or was just added");

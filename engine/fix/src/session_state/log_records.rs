@@ -164,17 +164,17 @@ macro_rules! item_as {
 }
 pub(super) use item_as;
 
-/// Implements [`Item`] for a struct by storing the listed fields in order. A field after a
-/// semicolon is newer than the format: it reads as its default, and is stored elsewhere.
+/// Implements [`Item`] for a struct by storing the listed fields in order. The fields after a
+/// semicolon are newer than the format: they read as their defaults, and are stored elsewhere.
 macro_rules! item_of {
-    ($type:ty: $($field:ident)+ $(; $apart:ident)?) => {
+    ($type:ty: $($field:ident)+ $(; $($apart:ident)+)?) => {
         impl<'a> Item<'a> for $type {
             fn write(&self, out: &mut Vec<u8>) {
                 $(self.$field.write(out);)+
             }
 
             fn read(from: &mut &'a [u8]) -> Option<Self> {
-                Some(Self { $($field: Item::read(from)?,)+ $($apart: Default::default())? })
+                Some(Self { $($field: Item::read(from)?,)+ $($($apart: Default::default(),)+)? })
             }
         }
     };
@@ -207,6 +207,9 @@ impl<'a> Item<'a> for Record<'a> {
     fn write(&self, out: &mut Vec<u8>) {
         (self.next_in, self.entry).write(out);
         if let Entry::Request(asked) | Entry::Refused(asked, ..) = &self.entry {
+            if asked.is_for_quotes() {
+                asked.quotes.write(out);
+            }
             asked.particulars.write(out);
         }
     }
@@ -214,6 +217,9 @@ impl<'a> Item<'a> for Record<'a> {
     fn read(from: &mut &'a [u8]) -> Option<Self> {
         let (next_in, mut entry) = Item::read(from)?;
         if let Entry::Request(asked) | Entry::Refused(asked, ..) = &mut entry {
+            if asked.is_for_quotes() {
+                asked.quotes = Item::read(from)?;
+            }
             asked.particulars = Item::read(from).unwrap_or_default();
         }
         Some(Self { next_in, entry })
@@ -406,8 +412,18 @@ pub(crate) struct Asked<'a> {
     pub(crate) scale: u8,
     pub(crate) terms: Terms,
     pub(crate) particulars: Particulars,
+    /// Of a MassQuote or a QuoteCancel: an encoded [`QuoteFields`](super::QuoteFields), and then
+    /// each [`QuoteEntryFields`](super::QuoteEntryFields). `cl_ord_id` is their QuoteID.
+    pub(crate) quotes: &'a [u8],
 }
-item_of!(Asked<'a>: kind cl_ord_id orig_cl_ord_id route echo extra side qty scale terms; particulars);
+item_of!(Asked<'a>: kind cl_ord_id orig_cl_ord_id route echo extra side qty scale terms;
+    particulars quotes);
+
+impl Asked<'_> {
+    pub(crate) fn is_for_quotes(&self) -> bool {
+        matches!(self.kind, msg_type::MASS_QUOTE | msg_type::QUOTE_CANCEL)
+    }
+}
 
 /// The end of a request's record. Older builds take it for padding, and their padding reads as 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -16,6 +16,7 @@ mod execution_report;
 mod live_orders;
 pub(crate) mod log_records;
 mod message_queue;
+mod quotes;
 pub(crate) mod reason_codes;
 mod rejects_and_status;
 mod resend_store;
@@ -29,6 +30,7 @@ pub use execution_report::Execution;
 pub use live_orders::number_of;
 pub(crate) use live_orders::{Order, Orders, name_in};
 pub(crate) use message_queue::{Class, Stored};
+pub(crate) use quotes::{QuoteEntryFields, QuoteFields, QuoteRefusal};
 pub(crate) use resend_store::Store;
 pub(crate) use used_cl_ord_ids::Fate;
 
@@ -56,6 +58,8 @@ pub(crate) struct Reader {
     parts: Parts,
     /// The record of the unanswered request; empty if there is none.
     request: Vec<u8>,
+    /// The fields that the reports of one of a mass quote's sides repeat.
+    echo: Vec<u8>,
 }
 
 impl Reader {
@@ -72,12 +76,20 @@ impl Reader {
     }
 
     /// Calls `apply`. If `report` answers a request of the firm, `apply` gets the inbound MsgSeqNum
-    /// that follows the request, and the request; otherwise `None`.
+    /// that follows the request, and the request; otherwise `None`. For a side of a mass quote it
+    /// gets the order that the side stands for.
     pub(crate) fn on_report<T>(
         &mut self,
         report: &Report,
         apply: impl FnOnce(Option<(u64, &Asked<'_>)>) -> T,
     ) -> T {
+        if let Some(quoted) = report.quoted()
+            && let Some(Record { next_in, entry: Entry::Request(asked) }) =
+                Record::read(&mut &self.request[..])
+        {
+            let order = quotes::order_of_side(&asked, quoted, &mut self.echo);
+            return apply(order.as_ref().map(|it| (next_in, it)));
+        }
         if !report.is_answer() {
             return apply(None);
         }
@@ -227,6 +239,9 @@ impl Fold {
                 if let Some(message) = message {
                     self.store.push(stamp.time, Class::Report, message);
                 }
+            }
+            Entry::Refused(asked, code, text) if asked.is_for_quotes() => {
+                self.refuse_quotes(config, stamp, &asked, code, text);
             }
             Entry::Refused(asked, code, text) => {
                 self.note_fate(config, &asked, Some(code));

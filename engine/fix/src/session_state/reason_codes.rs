@@ -100,6 +100,9 @@ pub(crate) const INSUFFICIENT_FUNDS: &str = "Insufficient funds";
 /// The text of a cancel for which [`gavel_types::ExecCanceled::is_for_split`] holds.
 pub(crate) const SPLIT: &str = "Cancelled for a split of the instrument";
 
+/// The text of a cancel for which [`gavel_types::ExecCanceled::is_for_protection`] holds.
+pub(crate) const PROTECTION: &str = "Market-maker protection has tripped";
+
 pub(crate) fn canceled(reason: CancelReason) -> &'static str {
     match reason {
         CancelReason::Requested | CancelReason::Expired => "",

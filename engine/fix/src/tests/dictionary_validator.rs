@@ -23,7 +23,7 @@ struct Dictionary {
 }
 
 /// The MsgTypes that the gateway sends. Only these are loaded, because loading all takes seconds.
-const SENT: &str = "0 1 2 3 4 5 8 9 A AE AQ B BA BG BZ CM D W X Y d f j r y";
+const SENT: &str = "0 1 2 3 4 5 8 9 A AE AQ B BA BG BZ CM D W X Y b d f j r y";
 
 fn elements<'a>(node: Node<'a, 'a>) -> impl Iterator<Item = Node<'a, 'a>> {
     node.children().filter(Node::is_element)

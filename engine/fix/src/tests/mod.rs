@@ -16,6 +16,7 @@ mod order_names;
 mod orders;
 mod products;
 mod quickfix_acceptance;
+mod quotes;
 mod recovery;
 mod rollbacks;
 mod test_node;
@@ -25,8 +26,8 @@ use crate::codec::time_text;
 use crate::drop_copy::Stored;
 use crate::market_data::Market;
 use crate::{
-    Close, Config, Instruments, LastTrade, Logon, NodePrices, Now, PriceQuery, Recall, Report,
-    Request, SECOND_NS, Session, Version,
+    Close, Config, Instruments, LastTrade, Logon, NodePrices, Now, PriceQuery, QuoteRequest,
+    Recall, Report, Request, SECOND_NS, Session, Version,
 };
 use gavel_contract::BookPlan;
 use gavel_types::{Nanos, ReportNo};

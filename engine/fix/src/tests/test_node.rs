@@ -2,17 +2,19 @@
 //!
 //! The simulator includes this file too, so it takes the names of gavel-fix from its parent module.
 
-use super::{Instruments, LastTrade, NodePrices, PriceQuery, Recall, Report, Request, Stored};
+use super::{
+    Instruments, LastTrade, NodePrices, PriceQuery, QuoteRequest, Recall, Report, Request, Stored,
+};
 use gavel_book::Book;
 use gavel_contract::{BookPlan, Machine, SessionOrders, SessionPlan, SymbolSpec, VenueMachine};
 use gavel_session::Sessioned;
 use gavel_session::reference_data::Draft;
 use gavel_types::{
     Account, AdminStart, CalendarId, ClOrdId, Command, ConnId, Index, InstrumentEntry,
-    InstrumentNotice, KeyRole, LimitsInForce, Listing, LogRecord, Memo, Name, Nanos,
-    NegotiateSession, NewOrder, OpenOrder, OrdType, Price, Qty, Regime, ReportBody, RulesVersion,
-    SeqNo, SessionSlot, SessionUuid, Side, Stamp, StpInstruction, SymbolId, Term, TimeInForce,
-    VenueLimits,
+    InstrumentNotice, KeyRole, LimitsInForce, Listing, LogRecord, MassAction, MassActionScope,
+    MassActionType, MassQuoteAck, Memo, Name, Nanos, NegotiateSession, NewOrder, OpenOrder,
+    OrdType, Price, Qty, QuoteEntries, Regime, ReportBody, RulesVersion, SeqNo, SessionSlot,
+    SessionUuid, Side, Stamp, StpInstruction, SymbolId, Term, TimeInForce, VenueLimits,
 };
 use gavel_wire::client::{ClientMessage, check_form, decode, encode_application};
 use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split};
@@ -145,7 +147,14 @@ impl Node {
             let parts = || &made[nth..nth + usize::from(report.parts)];
             match (report.parse().expect("a machine's report is valid"), reports.last_mut()) {
                 (ReportBody::Settlement(it), Some((_, first))) => *first = first.settled(Some(*it)),
-                (ReportBody::OpenOrder(_) | ReportBody::Limits(_), _) if report.part > 0 => {}
+                (
+                    ReportBody::OpenOrder(_) | ReportBody::Limits(_) | ReportBody::MassQuoteAck(_),
+                    _,
+                ) if report.part > 0 => {}
+                (ReportBody::MassQuoteAck(_), _) => {
+                    let ack = MassQuoteAck::from_parts(parts()).map(Report::MassQuoteAck);
+                    reports.extend(ack.map(|it| (stamp, it)));
+                }
                 (ReportBody::OpenOrder(_), _) => {
                     reports.extend(
                         OpenOrder::from_parts(parts()).map(|it| (stamp, Report::OpenOrder(it))),
@@ -194,7 +203,26 @@ impl Node {
     /// Applies a gateway's request, after checking that the binary protocol carries it unchanged.
     pub(super) fn submit(&mut self, session: usize, request: &Request) {
         let (slot, seq) = self.turn_of(session);
+        if let Request::Quotes(QuoteRequest::MassQuote(_, entries)) = request {
+            for part in QuoteEntries::all(entries.iter().copied()) {
+                self.apply(Command::quote_entries(slot, seq, &part));
+            }
+        }
         self.apply(match request {
+            Request::Quotes(QuoteRequest::MassQuote(it, _)) => Command::mass_quote(slot, seq, it),
+            Request::Quotes(QuoteRequest::Protection(it)) => Command::protection(slot, seq, it),
+            Request::Quotes(QuoteRequest::Cancel(symbol, account)) => {
+                let which = MassAction {
+                    cl_ord_id: ClOrdId(1),
+                    symbol: symbol.unwrap_or_default(),
+                    account: *account,
+                    action: MassActionType::CancelOrders,
+                    scope: symbol.map_or(MassActionScope::AllOrders, |_| MassActionScope::Security),
+                    side: 0,
+                    reserved: [0; 5],
+                };
+                Command::quote_cancel(slot, seq, &which)
+            }
             Request::Memo(bytes) => Command::memo(slot, seq, &Memo { bytes: *bytes }),
             Request::Balances(query) => Command::balances(slot, seq, query),
             Request::OpenOrders(which, at) => Command::open_orders(slot, seq, &which.logged(*at)),

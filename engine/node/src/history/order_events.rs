@@ -21,8 +21,8 @@ use anyhow::{Context, Result, anyhow};
 use gavel_book::OrderTerms;
 use gavel_fix::Identified;
 use gavel_types::{
-    Body, CommandKind, Index, LogRecord, Nanos, OrderState, Price, Qty, StpInstruction,
-    TradingPhase, TrdMatchId,
+    Body, CommandKind, Index, LogRecord, Nanos, NewOrder, OrderState, Price, Qty, StpInstruction,
+    TradingPhase, TrdMatchId, exec_inst, quote_option,
 };
 use reports_to_events::Tracker;
 use std::io::Write;
@@ -73,6 +73,7 @@ enum Reason {
     None,
     Cancel(u8),
     InsufficientFunds,
+    Protection,
     Reject(u8),
     CancelReject(u8),
     Business(u8),
@@ -133,6 +134,22 @@ pub fn export(
         let events = written.context("cannot write the events")?;
         Ok((sent.and(played)?, events))
     })
+}
+
+/// The new order that a record has asked for, and of which a report has `state`. That is the
+/// record's own order, or one side of its mass quote.
+fn entered_order(record: &LogRecord, state: &OrderState) -> Option<NewOrder> {
+    match record.command.parse().ok()? {
+        Body::NewOrder(order) => Some(*order),
+        Body::MassQuote(asked) => {
+            let OrderState { cl_ord_id, symbol, side, qty, price, .. } = *state;
+            let is_post_only = asked.options & quote_option::POST_ONLY != 0;
+            let exec_inst = if is_post_only { exec_inst::POST_ONLY } else { 0 };
+            let order = NewOrder::limit(cl_ord_id, symbol, side, qty, price);
+            Some(NewOrder { account: asked.account, exec_inst, ..order })
+        }
+        _ => None,
+    }
 }
 
 /// True for a step of a symbol's move, which brings orders or takes them away without a report.

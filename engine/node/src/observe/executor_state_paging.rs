@@ -12,10 +12,10 @@ use gavel_contract::{AssetTotals, Ledger, OrderMachine, VenueMachine};
 use gavel_link::{Reader, Writer, touched_ring};
 use gavel_session::{Session, Sessioned};
 use gavel_types::{
-    Account, AssetId, Balance, Decimal, DefineSymbol, FirmEntry, FirmId, Nanos, QuotaEntry,
-    RiskLimits, ScopedLimits, SessionSlot,
+    Account, AssetId, Balance, Decimal, DefineSymbol, FirmEntry, FirmId, Nanos, ProtectionReport,
+    QuotaEntry, RiskLimits, ScopedLimits, SessionSlot,
 };
-use gavel_venue::{VenueState, quantity, shown_product, snake_case};
+use gavel_venue::{VenueState, quantity, quote_limits, shown_product, snake_case};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -38,7 +38,9 @@ enum Row {
     Account(Account, Controls),
     /// An account's limits in one scope, and the scale of their quantities.
     Scoped(ScopedLimits, u8),
-    Firm(FirmId, FirmEntry, Controls, QuotaEntry),
+    Protection(ProtectionReport),
+    /// The last field is true if the firm has turned its own kill switch on.
+    Firm(FirmId, FirmEntry, Controls, QuotaEntry, bool),
     /// The last field is the number of levels of its fullest ladder.
     Symbol(SymbolSummary, DefineSymbol, GuardNotes, u32),
     /// An asset, and the fee account's balance in it.
@@ -56,6 +58,7 @@ enum Table {
     Sessions,
     Accounts,
     Scoped,
+    Protections,
     Firms,
     Assets,
     Debts,
@@ -151,6 +154,7 @@ impl Scanner {
                     |symbol| book.symbol_state(symbol).map_or(0, |it| it.definition.qty_scale);
                 own.map(|it| Row::Scoped(*it, scale(it.symbol)))
             }
+            Table::Protections => book.nth_protection(nth).map(Row::Protection),
             Table::Firms => {
                 // Firms are numbered without a gap, and none is ever removed.
                 let firm = FirmId(nth as u32 + 1);
@@ -160,6 +164,7 @@ impl Scanner {
                         it,
                         book.firm_controls(firm).0,
                         machine.reference_data().quotas(firm),
+                        book.has_own_kill_switch(firm),
                     )
                 })
             }
@@ -180,7 +185,8 @@ impl Scanner {
             }
             (None, Table::Sessions) => Some((Table::Accounts, 0)),
             (None, Table::Accounts) => Some((Table::Scoped, 0)),
-            (None, Table::Scoped) => Some((Table::Firms, 0)),
+            (None, Table::Scoped) => Some((Table::Protections, 0)),
+            (None, Table::Protections) => Some((Table::Firms, 0)),
             (None, Table::Firms) => Some((Table::Assets, 0)),
             (None, Table::Assets) => Some((Table::Debts, 0)),
             (None, Table::Debts) => Some((Table::Symbols, 0)),
@@ -232,14 +238,26 @@ impl Tables {
                     entry,
                     Controls { is_stopped: stopped, is_killed: killed, .. },
                     quotas,
+                    has_own_kill_switch,
                 ) => {
+                    let name = || entry.name.as_str().into();
+                    self.partial.own_kill_switches.extend(has_own_kill_switch.then(name));
                     self.tally.add_firm(id, &entry, &quotas);
-                    let firm = || BlockedFirm { name: entry.name.as_str().into(), stopped, killed };
+                    let firm = || BlockedFirm { name: name(), stopped, killed };
                     self.partial.blocked_firms.extend((stopped || killed).then(firm));
                 }
                 Row::Scoped(limits, scale) => {
                     let own = self.partial.scoped_limits.entry(limits.holder.account.0);
                     own.or_default().push(in_force.shown_scope(&limits, scale));
+                }
+                Row::Protection(it) => {
+                    let shown = model::Protection {
+                        of_venue: quote_limits(&it.of_venue),
+                        in_force: quote_limits(&it.limits),
+                        trip: it.trip,
+                        tripped: it.is_tripped(),
+                    };
+                    self.partial.protections.insert(it.account.0, shown);
                 }
                 Row::Symbol(summary, rules, notes, levels) => {
                     let name = || in_force.label(summary.symbol);
@@ -257,6 +275,7 @@ impl Tables {
                     self.partial.quotas_undecided = tally.is_undecided(&counts);
                     self.partial.ledger = tally.ledger(&counts);
                     self.partial.quotas = tally.quotas;
+                    self.partial.quotes = counts.quotes;
                     self.partial.closed = in_force.is_closed;
                     self.partial.quarantined =
                         in_force.quarantined.keys().map(|it| in_force.label(*it)).collect();

@@ -246,6 +246,11 @@ impl Monitor {
             calls_overdue: venue.calls_overdue.clone(),
             disjoint_ranges: venue.disjoint_ranges.clone(),
             auctions_dropped: venue.auctions_dropped.clone(),
+            quotes: venue.quotes,
+            tripped_accounts: (venue.protections.iter())
+                .filter_map(|(account, it)| it.tripped.then_some(*account))
+                .collect(),
+            own_kill_switches: venue.own_kill_switches.clone(),
             sessions_connected: connected,
             sessions_disconnected: sessions.len() - connected,
             sessions_stopped: sessions.iter().filter(|session| session.stopped).count(),

@@ -27,6 +27,7 @@ pub(super) struct Counts {
     ledger: LedgerStatus,
     rows: usize,
     scoped: usize,
+    pub(super) quotes: u32,
     /// The date of the newest audit entry, and the bytes of that date's entries.
     audit: (TradingDay, usize),
     is_undecided: bool,
@@ -59,6 +60,7 @@ impl Counts {
             ledger: Ledger::status(machine.machine()),
             rows: reference_data.rows(),
             scoped: machine.machine().scoped_limits().len(),
+            quotes: machine.machine().protected_orders(),
             audit: reference_data.audit_bytes(),
             is_undecided: is_undecided && machine.has(Feature::Quotas),
         }

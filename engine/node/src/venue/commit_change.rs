@@ -261,6 +261,10 @@ fn full_table(step: VenueStep) -> &'static str {
             "The table of accounts, scoped limits or positions is full; `gavel status` says which. \
              Raise book.accounts_max or book.positions_max and restart."
         }
+        VenueStep::Protect => {
+            "The table of protected accounts is full. It has room for book.accounts_max accounts, \
+             and for at most 1,024. Remove the protection of an account that no longer quotes."
+        }
         VenueStep::Put => {
             "The table of accounts is full, or for a new asset that of balances. Raise \
              book.accounts_max or book.balances_max and restart. If the change gives an asset more \

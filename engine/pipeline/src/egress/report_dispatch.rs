@@ -220,7 +220,12 @@ impl<P: Port> Egress<P> {
                 | ReportKind::Settlement
                 | ReportKind::Balance,
             ) => self.windows.note_newer(report.session, report.number),
-            Some(ReportKind::InstrumentStatus | ReportKind::Limits) => {
+            Some(
+                ReportKind::InstrumentStatus
+                | ReportKind::Limits
+                | ReportKind::MassQuoteAck
+                | ReportKind::Protection,
+            ) => {
                 self.windows.note_of_version_6(report.session, report.number);
             }
             _ => {}

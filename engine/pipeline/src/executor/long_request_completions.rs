@@ -16,9 +16,11 @@ pub(crate) type Answered = (SessionSlot, SeqNo);
 /// True for a kind of request whose work may go on in later timer records.
 #[inline]
 pub(crate) fn may_take_steps(kind: u8) -> bool {
-    const KINDS: [u8; 4] = [
+    const KINDS: [u8; 6] = [
         CommandKind::MassAction.code(),
         CommandKind::FirmCancel.code(),
+        CommandKind::QuoteCancel.code(),
+        CommandKind::KillSwitch.code(),
         CommandKind::Kill.code(),
         CommandKind::SetPhase.code(),
     ];

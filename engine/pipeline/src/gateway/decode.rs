@@ -49,7 +49,11 @@ impl<P: Ingress> Gateway<P> {
         }
         let is_barred = match message {
             ClientMessage::Transfer(_) => self.is_rehearsal,
-            ClientMessage::Limits(_) => !conn.takes_firm_queries,
+            ClientMessage::Limits(_)
+            | ClientMessage::MassQuote(_)
+            | ClientMessage::QuoteCancel(_)
+            | ClientMessage::Protection(_)
+            | ClientMessage::KillSwitch(_) => !conn.takes_firm_queries,
             _ => false,
         };
         if (is_barred || !conn.takes_firm_orders)
@@ -58,6 +62,9 @@ impl<P: Ingress> Gateway<P> {
             return Some(refusal);
         }
         Some(match numbers {
+            _ if conn.takes_firm_queries && numbers != Numbers::Early => {
+                client::check_form_with_protection(message)
+            }
             Numbers::Standard | Numbers::WithNotices | Numbers::WithOrders => {
                 client::check_form(message)
             }

@@ -170,6 +170,10 @@ impl InputBudget {
         self.turn_end = self.budget.min(self.spent + weight);
     }
 
+    pub(super) fn end_turn(&mut self) {
+        self.turn_end = self.spent;
+    }
+
     #[inline]
     pub(super) fn is_turn_over(&self) -> bool {
         self.spent >= self.turn_end
@@ -198,14 +202,20 @@ pub(super) fn extra_weight(command: &Command) -> usize {
         Ok(Body::OpenOrders(asked)) if asked.order_id.0 == 0 => 2 * QUANTUM_MAX,
         // Even for one account, a page may read a thousand balances.
         Ok(Body::Balances(_)) => QUANTUM_MAX,
-        Ok(Body::MassAction(_) | Body::FirmCancel(_) | Body::Kill(_) | Body::SetPhase(_)) => {
-            MASS_WEIGHT
-        }
+        Ok(
+            Body::MassAction(_)
+            | Body::FirmCancel(_)
+            | Body::QuoteCancel(_)
+            | Body::KillSwitch(_)
+            | Body::Kill(_)
+            | Body::SetPhase(_),
+        ) => MASS_WEIGHT,
         Ok(
             Body::Negotiate(_)
             | Body::Establish(_)
             | Body::DefineSymbol(_)
             | Body::SetBands(_)
+            | Body::Protection(_)
             | Body::SetRisk(_),
         ) => SESSION_WEIGHT,
         _ => 0,

@@ -120,6 +120,10 @@ impl<O: Outbox> Outbox for Tap<'_, O> {
         self.out.push(report);
     }
 
+    fn unsent(&mut self, report: &Report) {
+        self.out.unsent(report);
+    }
+
     fn fill(&mut self, report: Report, account: Account) {
         let Ok(ReportBody::Trade(body)) = report.parse() else {
             unreachable!("a fill is the report of a trade")

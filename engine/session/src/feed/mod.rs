@@ -103,6 +103,10 @@ impl<O: Outbox> Outbox for Staging<'_, O> {
         self.out.fill(report, account);
     }
 
+    fn unsent(&mut self, report: &Report) {
+        self.out.unsent(report);
+    }
+
     #[inline(always)]
     fn event(&mut self, event: &Event) {
         self.events.push(*event);

@@ -261,6 +261,15 @@ impl Draft {
         self.step(VenueStep::Limit, limits.symbol.0.into(), limits.as_bytes())
     }
 
+    /// Replaces the venue's limits of an account's market-maker protection.
+    pub fn protect(
+        &mut self,
+        account: Account,
+        limits: &gavel_types::ProtectionLimits,
+    ) -> &mut Self {
+        self.step(VenueStep::Protect, account.0.into(), limits.as_bytes())
+    }
+
     pub fn position(&mut self, position: &SetPosition) -> &mut Self {
         self.step(VenueStep::Position, position.symbol.0.into(), position.as_bytes())
     }

@@ -106,6 +106,7 @@ fn counter_of(step: &VenueCommand) -> Option<usize> {
         | VenueStep::Position => Subject::Definition,
         VenueStep::Bands | VenueStep::AuctionRules => Subject::Bands,
         VenueStep::Control if limited()?.scope == KillScope::Account => Subject::AccountLimits,
+        VenueStep::Protect => Subject::AccountLimits,
         VenueStep::FirmControl if limited().is_some() => Subject::FirmLimits,
         _ => return None,
     };

@@ -297,6 +297,7 @@ pub(super) fn amendment_of(step: &VenueCommand, before: &[VenueCommand]) -> Opti
         VenueStep::Sift => Amendment::PreCancel(step.read()?, product_of(step, before)?),
         VenueStep::AuctionRules => Amendment::AuctionRules(SymbolId(step.id as u32), step.read()?),
         VenueStep::Limit => Amendment::Limit(step.read()?),
+        VenueStep::Protect => Amendment::Protect(Account(step.id.try_into().ok()?), step.read()?),
         VenueStep::Position => Amendment::Position(step.read()?),
         VenueStep::Split => Amendment::Split(step.read()?),
         VenueStep::Reprice => Amendment::Reprice(step.read()?),

@@ -20,7 +20,7 @@ impl<M: OrderMachine> Sessioned<M> {
             Body::NewOrder(it) if it.reserved != [0; 3] => (it.symbol, it.mark()),
             Body::Replace(it) if it.reserved != 0 => (it.symbol, it.mark()),
             Body::Reduce(it) if it.reserved != [0; 3] => (it.symbol, it.mark()),
-            Body::MassAction(it) => (it.symbol, it.mark()),
+            Body::MassAction(it) | Body::QuoteCancel(it) => (it.symbol, it.mark()),
             Body::OpenOrders(it) | Body::FirmCancel(it) => (it.symbol, it.mark),
             _ => return None,
         };
@@ -29,7 +29,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Leaves an unknown symbol to the inner machine, which has its own rejects for that.
     #[inline(never)]
-    fn compare_mark(
+    pub(crate) fn compare_mark(
         &self,
         command: &Command,
         symbol: SymbolId,

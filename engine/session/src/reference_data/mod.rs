@@ -23,7 +23,7 @@ mod client_notices;
 mod contract_expiry;
 pub(crate) mod halt_publication;
 mod instrument_fingerprint_check;
-mod permissions;
+pub(crate) mod permissions;
 mod phase_transitions;
 mod quotas;
 mod row_store;

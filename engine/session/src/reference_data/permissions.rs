@@ -188,6 +188,15 @@ impl<M: OrderMachine> Sessioned<M> {
         self.machine.firm_of(order.account) == firm
     }
 
+    /// The account for which a session acts if it names this one; `None` if it may not.
+    pub(crate) fn account_for(&self, session: &Session, named: Account) -> Option<Account> {
+        let is_own = |account| self.machine.firm_of(account) == session.firm;
+        if !self.reference_data.has_firms || is_own(named) || self.acts_for_all_firms(session) {
+            return Some(named);
+        }
+        Some(session.default_account).filter(|it| named == Account(0) && is_own(*it))
+    }
+
     /// Applies an order that names no account of the session's firm. It gets the firm's default
     /// account, or passes as an administrator's order, or is refused.
     #[inline(never)]
@@ -198,18 +207,14 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) -> StepResult {
         let Command { session: slot, client_seq, received, .. } = record.command;
-        let session = &self.sessions[slot.0 as usize];
-        let firm = session.firm;
-        let account = session.default_account;
-        if self.acts_for_all_firms(session) || planted!(self, ForeignAccountTaken) {
+        if planted!(self, ForeignAccountTaken) {
             return self.pass_on(record, out);
         }
-        if order.account == Account(0) && self.machine.firm_of(account) == firm {
-            let command = Command::new_order(slot, client_seq, &NewOrder { account, ..*order });
-            let command = Command { received, ..command };
-            return self.pass_on(&LogRecord { command, ..*record }, out);
-        }
-        self.refuse_account(record, out)
+        let Some(account) = self.account_for(&self.sessions[slot.0 as usize], order.account) else {
+            return self.refuse_account(record, out);
+        };
+        let command = Command::new_order(slot, client_seq, &NewOrder { account, ..*order });
+        self.pass_on(&LogRecord { command: Command { received, ..command }, ..*record }, out)
     }
 
     /// True if a replace names a foreign order: an order for an account outside its session's firm.

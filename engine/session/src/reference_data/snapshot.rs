@@ -58,6 +58,9 @@ impl<M: OrderMachine> Sessioned<M> {
         if self.has(Feature::TransferTexts) {
             self.transfer_texts.save(out);
         }
+        if self.has(Feature::Quotes) {
+            self.mass_quotes.save(out);
+        }
     }
 
     /// Derives what version 5 of the rules adds to the state of an older venue.
@@ -110,6 +113,9 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         if self.regime.rules.has(Feature::TransferTexts) {
             self.transfer_texts.restore(from)?;
+        }
+        if self.regime.rules.has(Feature::Quotes) {
+            self.mass_quotes.restore(from)?;
         }
         reference_data.count_firms();
         self.transitions.go_on(&self.reference_data, head.turned);

@@ -2,16 +2,18 @@
 //! FinishedSending, and the start of a leader.
 
 use super::report_numbering::Numbering;
+use super::timers::Pause;
 use crate::reference_data::slot_release::tell;
 use crate::{HANDOVER_GRACE_NS, NEVER, Session, Sessioned};
 use gavel_contract::{Amendment, OrderMachine, Outbox, StepResult};
 use gavel_types::limits::{AUCTION_DELAY_NS_MAX, GAP_MAX, STALL_NS_MIN};
 use gavel_types::{
-    AdminStart, CommandKind, ConnId, ConnectionClosed, DisconnectCause, DisconnectSession,
-    EstablishSession, EstablishmentAccepted, EstablishmentRefused, EstablishmentRejectCode,
-    Feature, FinishSending, FlowFinished, LogRecord, Nanos, NegotiateSession, NegotiationAccepted,
-    NegotiationRefused, NegotiationRejectCode, NotAppliedRange, Regime, Report, ReportNo,
-    RulesVersion, SeqNo, SessionSlot, SessionUuid, Stamp, planted,
+    AdminStart, CancelReason, CommandKind, ConnId, ConnectionClosed, DisconnectCause,
+    DisconnectSession, EstablishSession, EstablishmentAccepted, EstablishmentRefused,
+    EstablishmentRejectCode, Feature, FinishSending, FlowFinished, LogRecord, Nanos,
+    NegotiateSession, NegotiationAccepted, NegotiationRefused, NegotiationRejectCode,
+    NotAppliedRange, Regime, Report, ReportNo, RulesVersion, SeqNo, SessionSlot, SessionUuid,
+    Stamp, planted,
 };
 
 /// Bit of a cancel-on-disconnect type: the connection was lost.
@@ -50,6 +52,7 @@ impl<M: OrderMachine> Sessioned<M> {
         self.by_conn.clear();
         self.drop_staged();
         self.transfer_texts.clear();
+        self.mass_quotes.clear();
         self.idle_expiry_ns = start.idle_expiry_ms.saturating_mul(1_000_000);
         for slot in (0..self.sessions.len() as u32).map(SessionSlot) {
             if !self.sessions[slot.0 as usize].is_negotiated() {
@@ -74,6 +77,11 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         self.delay_auctions(stamp);
         self.delay_overdue_auctions(stamp, self.machine.due());
+        let why = CancelReason::CancelOnDisconnect;
+        if self.end_quotes(stamp, SessionSlot::NONE, why, out) == StepResult::Paused {
+            self.pause = Some(Pause::Cancelling(stamp));
+            return StepResult::Paused;
+        }
         // Sessions that have asked for no delay lose their orders before anything can trade.
         self.tick(stamp, out)
     }
@@ -434,7 +442,8 @@ impl<M: OrderMachine> Sessioned<M> {
             slot.unwrap_or(SessionSlot::NONE),
             &ConnectionClosed { conn: gone.conn, code: gone.code, reserved: [0; 7] },
         ));
-        StepResult::Done
+        let why = CancelReason::CancelOnDisconnect;
+        slot.map_or(StepResult::Done, |slot| self.end_quotes(stamp, slot, why, out))
     }
 
     /// Handles FIXP FinishedSending: reports missing messages as NotApplied, and ends the client's

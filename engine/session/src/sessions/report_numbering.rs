@@ -37,6 +37,12 @@ impl<O: Outbox> Outbox for Numbering<'_, O> {
         self.out.push(report);
     }
 
+    fn unsent(&mut self, report: &Report) {
+        let mut report = *report;
+        report.set_received(self.received);
+        self.out.unsent(&report);
+    }
+
     #[inline(always)]
     fn fill(&mut self, mut report: Report, account: Account) {
         let session = &mut self.sessions[report.session.0 as usize];

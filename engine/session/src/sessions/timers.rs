@@ -27,7 +27,9 @@ pub(crate) enum Pause {
     Ending(LogRecord),
     /// This record is waiting for free outbox slots.
     Waiting(LogRecord),
-    /// The inner machine is cancelling a session's orders during a timer record.
+    /// The inner machine is applying an entry of this record's mass quote.
+    Quoting(LogRecord),
+    /// The inner machine is cancelling orders during a timer record or a start.
     Cancelling(Stamp),
     /// A timer record is between two sessions whose timers are due, or before the inner machine's
     /// step.

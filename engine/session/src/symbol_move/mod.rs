@@ -226,7 +226,9 @@ fn symbol_of(body: &Body<'_>) -> Option<SymbolId> {
         Body::Reduce(it) => it.symbol,
         Body::MarketData(it) => it.symbol,
         Body::OrderStatus(it) => it.symbol,
-        Body::MassAction(it) if it.scope == MassActionScope::Security => it.symbol,
+        Body::MassAction(it) | Body::QuoteCancel(it) if it.scope == MassActionScope::Security => {
+            it.symbol
+        }
         Body::OpenOrders(it) | Body::FirmCancel(it) if it.has_symbol => it.symbol,
         Body::DefineSymbol(it) => it.symbol,
         Body::SetPhase(it) => it.symbol,

@@ -116,6 +116,10 @@ fn run(machine: &mut impl Machine, record: &LogRecord, feed: &mut Vec<FeedMessag
 
 /// A request for one order has one answer with its receive time. No unsolicited report has any.
 fn check_receive_times(command: &Command, reports: &[Report]) {
+    // Each side of a mass quote that asks for reports answers it too.
+    if matches!(command.parse(), Ok(Body::MassQuote(_))) {
+        return;
+    }
     let timed = reports.iter().filter(|it| it.received() != Nanos(0));
     let timed = Vec::from_iter(timed.map(|it| (it.session, it.received())));
     let is_for_order = matches!(

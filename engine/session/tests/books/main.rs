@@ -17,6 +17,7 @@ mod ledger_property;
 mod memos_and_fix_sessions;
 mod products;
 mod quotas;
+mod quotes;
 mod recovery;
 mod rollbacks;
 mod slot_reuse;

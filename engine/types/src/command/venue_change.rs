@@ -77,6 +77,8 @@ code! {
         AuctionRules = 41,
         /// As Align, and it ends a halt. A crossed book gets a timed call before Continuous.
         Resume = 42,
+        /// The venue's [`crate::ProtectionLimits`] of account `id`.
+        Protect = 43,
     }
 }
 

@@ -72,6 +72,10 @@ pub enum ReportBody<'a> {
     InstrumentStatus(&'a InstrumentStatus),
     /// LimitsReport, one part.
     Limits(&'a LimitsPart),
+    /// MassQuoteAck, one part.
+    MassQuoteAck(&'a MassQuoteAckPart),
+    /// ProtectionReport.
+    Protection(&'a ProtectionReport),
 }
 
 macro_rules! constructors {
@@ -168,4 +172,8 @@ constructors! {
     instrument_status(InstrumentStatus, InstrumentStatus),
     /// LimitsReport, one part.
     limits(Limits, LimitsPart),
+    /// MassQuoteAck, one part.
+    mass_quote_ack(MassQuoteAck, MassQuoteAckPart),
+    /// ProtectionReport.
+    protection(Protection, ProtectionReport),
 }

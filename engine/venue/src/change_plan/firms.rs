@@ -235,7 +235,8 @@ impl Planner<'_> {
 
     pub(super) fn accounts(&mut self, given: &[AccountLimits]) -> Result<(), Problem> {
         let mut seen = BTreeSet::new();
-        for (nth, AccountLimits { id, limits, frozen, .. }) in given.iter().enumerate() {
+        for (nth, AccountLimits { id, limits, frozen, protection, .. }) in given.iter().enumerate()
+        {
             let place = EntryLocation::new("account", nth, *id);
             let missing = || place.invalid("id", "is missing or 0", "Accounts begin at 1");
             let id = id.filter(|id| *id != 0).ok_or_else(missing)?;
@@ -244,6 +245,9 @@ impl Planner<'_> {
             }
             if let Some(is_frozen) = *frozen {
                 self.freeze(Account(id), is_frozen).map_err(|invalid| place.refuse(invalid))?;
+            }
+            if let Some(given) = protection {
+                self.protect(Account(id), given).map_err(|invalid| place.refuse(invalid))?;
             }
             let old = self.before.account_limits.get(&Account(id)).copied().unwrap_or_default();
             let new =

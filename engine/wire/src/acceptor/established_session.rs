@@ -31,6 +31,18 @@ impl Acceptor {
             ClientMessage::Limits(asked) => {
                 self.application(session, Command::limits(session.slot, session.next, asked))
             }
+            ClientMessage::MassQuote(asked) => {
+                self.application(session, Command::mass_quote(session.slot, session.next, asked))
+            }
+            ClientMessage::QuoteCancel(asked) => {
+                self.application(session, Command::quote_cancel(session.slot, session.next, asked))
+            }
+            ClientMessage::Protection(asked) => {
+                self.application(session, Command::protection(session.slot, session.next, asked))
+            }
+            ClientMessage::KillSwitch(asked) => {
+                self.application(session, Command::kill_switch(session.slot, session.next, asked))
+            }
             ClientMessage::Fills(asked) => Verdict::Fills(*asked),
             ClientMessage::Sequence { next_seq } => self.sequence(session, *next_seq),
             ClientMessage::UnsequencedHeartbeat => Verdict::Nothing,

@@ -32,6 +32,10 @@ pub fn decode(frame: &Frame<'_>) -> Result<ClientMessage, DecodeFault> {
         }
         wire::TransferRequest::ID | wire::BalanceRequest::ID => Ok(super::ledger::decode(frame)),
         wire::LimitsRequest::ID => Ok(super::firm_queries::decode_limits(frame)),
+        wire::MassQuote::ID
+        | wire::QuoteCancel::ID
+        | wire::ProtectionRequest::ID
+        | wire::KillSwitchRequest::ID => Ok(super::quotes::decode(frame)),
         wire::TradeCaptureReportRequest::ID => super::firm_queries::decode_fills(frame),
         APPLICATION_FIRST.. => Ok(ClientMessage::Application(application(frame))),
         wire::Negotiate::ID => negotiate(frame),
@@ -175,7 +179,7 @@ pub(crate) fn order_command<T>(
     })
 }
 
-fn size_refusal(fault: BlockFault) -> Refusal {
+pub(super) fn size_refusal(fault: BlockFault) -> Refusal {
     match fault {
         BlockFault::Short => missing(0),
         BlockFault::Long => (BusinessRejectReason::Other, 0),

@@ -19,6 +19,7 @@ mod firm_queries;
 mod ledger;
 mod memo;
 mod order_validation;
+mod quotes;
 mod security_list_request;
 
 pub use ack_rule::{
@@ -39,15 +40,20 @@ pub use firm_orders::{encode_firm_cancel, encode_open_orders};
 pub use firm_queries::{encode_fills, encode_limits};
 pub use ledger::{encode_balances, encode_transfer};
 pub use memo::{encode_memo, refuse_memo};
-pub use order_validation::check_form;
+pub use order_validation::{check_form, check_form_with_protection};
+pub use quotes::{
+    MASS_QUOTE_TEMPLATE, encode_kill_switch, encode_mass_quote, encode_protection,
+    encode_quote_cancel, quote_entries,
+};
 
 use crate::template::{self as wire, Template};
 use gavel_types::{
     BalanceQuery, BusinessReject, BusinessRejectReason, CancelOrder, Command, CommandKind,
-    DefineSymbol, FillsQuery, FlowType, Index, InstrumentNotice, Kill, LimitsQuery,
-    MarketDataQuery, MassAction, MassActionScope, Memo, Nanos, NewOrder, OrderSelection,
-    OrderStatusQuery, ReduceOrder, RejectedMessage, ReplaceOrder, ReportNo, SecurityMark, SeqNo,
-    SessionSlot, SessionUuid, SetBands, SetPhase, SetRisk, Term, TerminationCode, Transfer,
+    DefineSymbol, FillsQuery, FlowType, Index, InstrumentNotice, Kill, KillSwitch, LimitsQuery,
+    MarketDataQuery, MassAction, MassActionScope, MassQuote, Memo, Nanos, NewOrder, OrderSelection,
+    OrderStatusQuery, ProtectionRequest, ReduceOrder, RejectedMessage, ReplaceOrder, ReportNo,
+    SecurityMark, SeqNo, SessionSlot, SessionUuid, SetBands, SetPhase, SetRisk, Term,
+    TerminationCode, Transfer,
 };
 
 /// A message of a client.
@@ -87,10 +93,18 @@ pub enum ClientMessage {
     Limits(LimitsQuery),
     /// TradeCaptureReportRequest. It takes no number, and is not logged.
     Fills(FillsQuery),
+    /// MassQuote, which takes a number. [`quote_entries`] reads its entries.
+    MassQuote(MassQuote),
+    /// QuoteCancel, which takes a number.
+    QuoteCancel(MassAction),
+    /// ProtectionRequest, which takes a number.
+    Protection(ProtectionRequest),
+    /// KillSwitchRequest, which takes a number.
+    KillSwitch(KillSwitch),
 }
 
-/// The message that is logged instead of a request for a firm's orders, money or limits, if the
-/// rules in force or the client's version lack it. `None` for any other message.
+/// The message that is logged instead of a request for a firm's orders, money, limits or quotes, if
+/// the rules in force or the client's version lack it. `None` for any other message.
 #[must_use]
 pub fn refuse_newer(ref_template: u16, message: &ClientMessage) -> Option<ClientMessage> {
     let ref_id = match message {
@@ -98,6 +112,10 @@ pub fn refuse_newer(ref_template: u16, message: &ClientMessage) -> Option<Client
         ClientMessage::Transfer(it) => it.number,
         ClientMessage::Balances(it) => it.request_id,
         ClientMessage::Limits(it) => it.request_id,
+        ClientMessage::MassQuote(it) => it.quote_id,
+        ClientMessage::QuoteCancel(it) => it.cl_ord_id.0,
+        ClientMessage::Protection(it) => it.request_id,
+        ClientMessage::KillSwitch(it) => it.request_id,
         _ => return None,
     };
     let reason = BusinessRejectReason::UnsupportedMessageType;
@@ -268,7 +286,12 @@ pub const fn template_of(kind: CommandKind) -> Option<u16> {
         CommandKind::SetBands => wire::PriceBandsRequest::ID,
         CommandKind::SetRisk => wire::PartyRiskLimitsRequest::ID,
         CommandKind::Kill => wire::PartyActionRequest::ID,
+        CommandKind::MassQuote => wire::MassQuote::ID,
+        CommandKind::QuoteCancel => wire::QuoteCancel::ID,
+        CommandKind::Protection => wire::ProtectionRequest::ID,
+        CommandKind::KillSwitch => wire::KillSwitchRequest::ID,
         CommandKind::AdminStart
+        | CommandKind::QuoteEntries
         | CommandKind::Negotiate
         | CommandKind::Establish
         | CommandKind::Disconnect

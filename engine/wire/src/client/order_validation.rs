@@ -27,6 +27,17 @@ pub fn check_form(message: ClientMessage) -> ClientMessage {
     }))
 }
 
+/// As [`check_form`], for a sender whose orders may have [`exec_inst::PROTECTED`].
+#[must_use]
+pub fn check_form_with_protection(message: ClientMessage) -> ClientMessage {
+    let ClientMessage::Application(Application::NewOrder(order)) = message else { return message };
+    let plain = NewOrder { exec_inst: order.exec_inst & !exec_inst::PROTECTED, ..order };
+    match check_form(ClientMessage::Application(Application::NewOrder(plain))) {
+        refusal @ ClientMessage::Application(Application::Refused(_)) => refusal,
+        _ => message,
+    }
+}
+
 /// Refuses the field `tag` if it is present although this kind of order may not have it.
 fn only_if(may: bool, is_there: bool, tag: u32) -> Result<(), Refusal> {
     if is_there && !may { Err(incorrect(tag)) } else { Ok(()) }

@@ -138,7 +138,7 @@ fn negotiation_answer<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, Decode
 }
 
 /// Takes a group with entries of type `E` from the front of `bytes`.
-pub(super) fn group<'a, E: wire::Block>(
+pub(crate) fn group<'a, E: wire::Block>(
     frame: &Frame<'a>,
     bytes: &mut &'a [u8],
     entries_max: usize,
@@ -157,7 +157,7 @@ pub(super) fn group<'a, E: wire::Block>(
     Ok(Entries { bytes: taken, entry_bytes })
 }
 
-pub(super) fn nothing_left(frame: &Frame<'_>, bytes: &[u8]) -> Result<(), DecodeFault> {
+pub(crate) fn nothing_left(frame: &Frame<'_>, bytes: &[u8]) -> Result<(), DecodeFault> {
     if bytes.is_empty() || frame.is_newer() {
         Ok(())
     } else {
@@ -378,6 +378,9 @@ fn canceled<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
         }
         crate::numbers::CORPORATE_ACTION if is_newest => {
             (Some(CancelReason::Killed), ExecCanceled::SPLIT)
+        }
+        crate::numbers::PROTECTION if is_newest => {
+            (Some(CancelReason::Killed), ExecCanceled::PROTECTION)
         }
         number => (CancelReason::from_number(number, frame.numbers()), 0),
     };

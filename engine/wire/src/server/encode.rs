@@ -115,6 +115,8 @@ fn encode_any(parts: &[Report], common: Common, out: &mut [u8]) -> usize {
         | ReportBody::Transfer(_)
         | ReportBody::InstrumentStatus(_)
         | ReportBody::Limits(_)
+        | ReportBody::MassQuoteAck(_)
+        | ReportBody::Protection(_)
         | ReportBody::OpenOrder(_)
         | ReportBody::OpenOrdersEnd(_) => notice::encode(common, parts, out),
         ReportBody::NegotiationAccepted(_)
@@ -357,7 +359,7 @@ fn put_with_runs<T: Template>(block: &T, runs: &[TermRun], out: &mut [u8]) -> us
 }
 
 /// Writes a frame that has one group, and returns its length.
-pub(super) fn put_with_group<T: Template, Entry: wire::Block>(
+pub(crate) fn put_with_group<T: Template, Entry: wire::Block>(
     block: &T,
     entries: impl ExactSizeIterator<Item = Entry>,
     out: &mut [u8],

@@ -14,10 +14,13 @@ mod encode;
 mod firm_queries;
 mod ledger;
 mod notice;
+mod quotes;
 mod receive_time;
 mod schema_conversion;
 
 pub use decode::decode;
+pub(crate) use decode::{group, nothing_left};
+pub(crate) use encode::put_with_group;
 pub use encode::{
     challenge, encode_newest, encode_report, establishment_ack, establishment_reject,
     finished_receiving, intake_status, negotiation_reject, negotiation_response, new_leader,
@@ -316,13 +319,13 @@ pub struct MarketDataSnapshot<'a> {
 
 /// A group's raw entries in the frame. Two values are equal if their bytes are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Entries<'a> {
+pub(crate) struct Entries<'a> {
     bytes: &'a [u8],
     entry_bytes: usize,
 }
 
 impl<'a> Entries<'a> {
-    fn iter<T: wire::Block + Copy + 'a>(self) -> impl ExactSizeIterator<Item = T> + 'a {
+    pub(crate) fn iter<T: wire::Block + Copy + 'a>(self) -> impl ExactSizeIterator<Item = T> + 'a {
         self.bytes.chunks_exact(self.entry_bytes).map(|entry| {
             let (entry, _) = T::read_from_prefix(entry).expect("a decoded entry is whole");
             entry

@@ -1,6 +1,6 @@
 //! Notices: the reports of instruments, busts and memos, which need version 3 of the schema, and
-//! those of open orders, balances and transfers, which need version 4. An instrument's status and a
-//! firm's limits need version 6.
+//! those of open orders, balances and transfers, which need version 4. An instrument's status, a
+//! firm's limits and the notices of market makers need version 6.
 //!
 //! Inputs -> outputs: a report -> its frame; a frame -> a [`NoticeBody`], or its *stand-in*.
 //! Invariants: a client that cannot read a notice gets a stand-in with the same number: a
@@ -9,7 +9,7 @@
 
 use super::decode::{group, known, nothing_left, view, view_with_groups};
 use super::encode::put_with_group;
-use super::{firm_queries, ledger};
+use super::{firm_queries, ledger, quotes};
 use crate::client::DecodeFault;
 use crate::frame::{
     FIRM_ORDERS_VERSION, Frame, NOTICES_VERSION, PRODUCTS_VERSION, RECEIVE_TIME_VERSION,
@@ -20,9 +20,9 @@ use crate::template::{self as wire, Common, Template, TickRule};
 use gavel_types::{
     Account, Balance, BalancesEnd, BusinessReject, BusinessRejectReason, ClOrdId, Contract,
     ExecBust, ExecId, InstrumentNotice, InstrumentStatus, InstrumentsEnd, LimitsInForce, Listing,
-    Memo, Name, Nanos, OpenOrder, OpenOrdersEnd, OrderId, Price, Product, Qty, Report, ReportBody,
-    SeqNo, SessionUuid, Side, StpInstruction, SymbolId, TICK_ROWS_MAX, TickRow, TickTable,
-    TimeInForce, TradingPhase, TransferReport, TrdMatchId,
+    MassQuoteAck, Memo, Name, Nanos, OpenOrder, OpenOrdersEnd, OrderId, Price, Product,
+    ProtectionReport, Qty, Report, ReportBody, SeqNo, SessionUuid, Side, StpInstruction, SymbolId,
+    TICK_ROWS_MAX, TickRow, TickTable, TimeInForce, TradingPhase, TransferReport, TrdMatchId,
 };
 
 /// ExecType (FIX tag 150) of a bust.
@@ -54,6 +54,10 @@ pub enum NoticeBody {
     Status(InstrumentStatus),
     /// LimitsReport.
     Limits(LimitsInForce),
+    /// MassQuoteAck.
+    MassQuoteAck(MassQuoteAck),
+    /// ProtectionReport: an answer, or the news of a trip.
+    Protection(ProtectionReport),
 }
 
 /// True if the template is a notice's.
@@ -69,6 +73,7 @@ pub fn is_notice(template: u16) -> bool {
 
 pub(super) fn is_of_version_6(template: u16) -> bool {
     matches!(template, wire::InstrumentStatus::ID | wire::LimitsReport::ID)
+        || matches!(template, wire::MassQuoteAck::ID | wire::ProtectionReport::ID)
 }
 
 /// Decodes a notice's body. For its report number and stamps, call [`super::decode`].
@@ -104,6 +109,8 @@ pub fn decode_notice(frame: &Frame<'_>) -> Result<NoticeBody, DecodeFault> {
         }
         wire::InstrumentStatus::ID => firm_queries::decode_status(frame).map(NoticeBody::Status),
         wire::LimitsReport::ID => firm_queries::decode_limits(frame).map(NoticeBody::Limits),
+        wire::MassQuoteAck::ID => quotes::decode_ack(frame).map(NoticeBody::MassQuoteAck),
+        wire::ProtectionReport::ID => quotes::decode_protection(frame).map(NoticeBody::Protection),
         _ => ledger::decode(frame),
     }
 }
@@ -285,6 +292,11 @@ pub(super) fn encode(common: Common, parts: &[Report], out: &mut [u8]) -> usize 
             let limits = LimitsInForce::from_parts(parts).expect("a report is encoded whole");
             firm_queries::encode_limits(common, &limits, out)
         }
+        ReportBody::MassQuoteAck(_) => {
+            let ack = MassQuoteAck::from_parts(parts).expect("a report is encoded whole");
+            quotes::encode_ack(common, &ack, out)
+        }
+        ReportBody::Protection(it) => quotes::encode_protection(common, it, out),
         body => ledger::encode(common, body, out),
     }
 }

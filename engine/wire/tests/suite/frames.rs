@@ -7,7 +7,8 @@ use gavel_types::{
 };
 use gavel_wire::client::{self, Application, ClientMessage, DecodeFault};
 use gavel_wire::frame::{
-    Frame, FrameFault, MAX_CLIENT_FRAME_BYTES, PREAMBLE_BYTES, SCHEMA_VERSION, split, split_server,
+    Frame, FrameFault, MAX_CLIENT_FRAME_BYTES, PREAMBLE_BYTES, SCHEMA_VERSION,
+    SHORT_CLIENT_FRAME_BYTES, split, split_server,
 };
 use gavel_wire::layout::TEMPLATES;
 use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES};
@@ -89,7 +90,7 @@ fn each_side_has_its_own_longest_frame() {
     assert_eq!(split_server(&header(MAX_SERVER_FRAME_BYTES)), Ok(None));
     assert!(split_server(&header(MAX_SERVER_FRAME_BYTES + 1)).is_err());
     for (name, bytes) in samples::client_frames() {
-        assert!(2 * bytes.len() <= MAX_CLIENT_FRAME_BYTES, "{name} leaves room to grow");
+        assert!(2 * bytes.len() <= SHORT_CLIENT_FRAME_BYTES, "{name} leaves room to grow");
     }
 }
 
@@ -172,6 +173,9 @@ fn only_a_newer_client_may_send_extra_bytes() {
                     | ClientMessage::Transfer(_)
                     | ClientMessage::Balances(_)
                     | ClientMessage::Limits(_)
+                    | ClientMessage::QuoteCancel(_)
+                    | ClientMessage::Protection(_)
+                    | ClientMessage::KillSwitch(_)
                     | ClientMessage::OpenOrders(_)
                     | ClientMessage::FirmCancel(_),
                 ) => {
@@ -199,6 +203,9 @@ fn a_block_that_is_too_short_is_refused_whatever_the_version() {
                     | ClientMessage::Transfer(_)
                     | ClientMessage::Balances(_)
                     | ClientMessage::Limits(_)
+                    | ClientMessage::QuoteCancel(_)
+                    | ClientMessage::Protection(_)
+                    | ClientMessage::KillSwitch(_)
                     | ClientMessage::OpenOrders(_)
                     | ClientMessage::FirmCancel(_) => {
                         let missing = BusinessRejectReason::ConditionallyRequiredFieldMissing;
@@ -518,7 +525,10 @@ fn unknown_and_server_templates_from_a_client_are_refused() {
                 assert_eq!(outcome, Err(DecodeFault::Size { template }));
             }
             (0..100, outcome) => assert_eq!(outcome, Err(DecodeFault::Template { template })),
-            (100..=109 | 130..=134 | 140 | 141 | 150 | 151 | 161, outcome) => {
+            (
+                100..=109 | 130..=134 | 140 | 141 | 150 | 151 | 161 | 163 | 165 | 166 | 168,
+                outcome,
+            ) => {
                 assert_eq!(reason_of(outcome.unwrap()), BusinessRejectReason::Other);
             }
             (_, outcome) => {

@@ -36,6 +36,7 @@ fn frames_are_the_golden_bytes() {
         samples::client_frames().into_iter().chain(samples::server_frames()).collect();
     let request = |out: &mut [u8]| encode_ack_rule_request(AckRule::Quorum, out);
     frames.push(("025_AckRuleRequest", samples::framed(64, request)));
+    frames.push(("163_MassQuote", samples::quotes::mass_quote_frame(&samples::quotes::entries())));
     frames.extend(samples::notices::all().into_iter().map(|(name, _, frame)| (name, frame)));
     frames.extend(samples::ledger::funded().map(|(name, frame, _)| (name, frame)));
     let write = std::env::var("GAVEL_GOLDEN").is_ok_and(|value| value == "write");

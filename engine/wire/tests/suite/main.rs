@@ -6,6 +6,7 @@ mod acceptor;
 mod frames;
 mod fuzz;
 mod golden;
+mod mass_quotes;
 mod round_trip;
 mod samples;
 mod schema;

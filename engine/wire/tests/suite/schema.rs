@@ -233,6 +233,9 @@ fn every_enumeration_has_the_values_of_ours() {
         "MassActionResponse" = MassActionResponse,
         "TradingPhase" = TradingPhase,
         "AuctionCause" = AuctionCause,
+        "QuoteRejectReason" = QuoteRejectReason,
+        "ProtectionAction" = ProtectionAction,
+        "TripCause" = TripCause,
         "BandAction" = BandAction,
         "RiskScope" = RiskScope,
         "KillScope" = KillScope,
@@ -260,6 +263,7 @@ fn every_enumeration_has_the_values_of_ours() {
     ours.entry("ExecRestatementReason").or_default().push(("PartialDecline".to_owned(), 5));
     ours.entry("ExecRestatementReason").or_default().push(("InsufficientFunds".to_owned(), 112));
     ours.entry("ExecRestatementReason").or_default().push(("CorporateAction".to_owned(), 113));
+    ours.entry("ExecRestatementReason").or_default().push(("Protection".to_owned(), 114));
     ours.entry("ExecType").or_default().push(("Expired".to_owned(), b'C'));
     ours.entry("ExecType").or_default().push(("TradeCancel".to_owned(), b'H'));
     // Enumerations that gavel-types stores as plain bytes.

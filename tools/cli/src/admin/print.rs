@@ -204,6 +204,7 @@ struct PartyLimits {
     limits: Limits,
     #[serde(default)]
     scoped_limits: Vec<ScopedLimit>,
+    protection: Option<gavel_api::model::Protection>,
 }
 
 /// The node's list of limits, to which `gavel venue limits` has added those of the firms.
@@ -248,7 +249,24 @@ fn limit_tables(parties: &[PartyLimits]) -> Vec<String> {
         lines.push("\nScoped limits, in each instrument's own units:".into());
         lines.extend(table(&format!("MEMBER {}", keys.to_uppercase()), scoped.into_iter()));
     }
+    lines.extend(protection_table(parties));
     lines
+}
+
+fn protection_table(parties: &[PartyLimits]) -> Vec<String> {
+    let keys = "quote_volume_max quote_net_max quote_fills_max quote_window_ms";
+    let row = |party: &PartyLimits| {
+        let it = party.protection.as_ref()?;
+        let state = vec![it.trip.to_string(), it.tripped.to_string()];
+        Some([vec![party.name.clone()], cells(&it.in_force, keys), state].concat())
+    };
+    let rows = Vec::from_iter(parties.iter().filter_map(row));
+    if rows.is_empty() {
+        return Vec::new();
+    }
+    let title = "\nMarket-maker protection, with the firms' own limits:".to_owned();
+    let head = format!("MEMBER {} TRIP TRIPPED", keys.to_uppercase());
+    [vec![title], table(&head, rows.into_iter())].concat()
 }
 
 pub(super) fn kill_switches(answer: &Value) -> Lines {

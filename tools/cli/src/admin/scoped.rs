@@ -23,10 +23,14 @@ pub(crate) struct LimitScope {
 }
 
 impl LimitScope {
+    pub(super) fn is_given(&self) -> bool {
+        self.instrument.is_some() || self.currency.is_some()
+    }
+
     /// The body of a change of scoped limits; `None` if the flags ask for none.
     pub(super) fn change(&self, limits: &LimitArgs) -> Result<Option<Value>> {
         let given = limits.given()?;
-        let has_scope = self.instrument.is_some() || self.currency.is_some();
+        let has_scope = self.is_given();
         let is_percent =
             given.get("collar").and_then(Value::as_str).is_some_and(|it| it.contains('%'));
         if given.is_empty() || !has_scope && !is_percent {

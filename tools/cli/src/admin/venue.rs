@@ -3,6 +3,7 @@
 use super::args::{ChangeArgs, OrderEntryArgs, ReadArgs, ScopedArgs};
 use super::client::Node;
 use super::firm::{self, FirmVerb, KeyVerb};
+use super::flags::Flags;
 use super::instrument::{self, CalendarVerb, InstrumentVerb};
 use super::scoped::{self, LimitScope, PositionArgs};
 use super::symbol::{self, SymbolVerb};
@@ -12,8 +13,9 @@ use super::{Answer, call, post, print, read, send};
 use crate::limits::LimitArgs;
 use crate::outcome::Outcome;
 use crate::steer::{self, SteerArgs};
-use anyhow::Result;
+use anyhow::{Context, Result, ensure};
 use gavel_api::client::encode;
+use gavel_api::model::QuoteLimits;
 use serde_json::json;
 
 #[derive(Debug, clap::Subcommand)]
@@ -81,6 +83,8 @@ pub(crate) enum VenueVerb {
         #[command(flatten)]
         scope: LimitScope,
         #[command(flatten)]
+        protection: Flags<QuoteLimits>,
+        #[command(flatten)]
         change: ChangeArgs,
     },
     /// Set the position that risk limits count for an account or a firm.
@@ -147,7 +151,18 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
         V::Disconnect { session, change } => {
             post(change, &format!("session/{}/disconnect", encode(session)), json!({}))
         }
-        V::Limits { party, firm, limits, scope, stale, change } => {
+        V::Limits { party, limits, scope, protection, change, .. }
+            if protection.document() != QuoteLimits::default() =>
+        {
+            let account = party.as_ref().context("market-maker protection needs an account")?;
+            ensure!(
+                limits.given()?.is_empty() && !scope.is_given(),
+                "market-maker protection covers all instruments, and is set in a command of its own"
+            );
+            let request = format!("PATCH /admin/limits/{}/protection", encode(account));
+            send(change, &request, json!(protection.document()))
+        }
+        V::Limits { party, firm, limits, scope, stale, change, .. } => {
             match (firm, party, scope.change(limits)?) {
                 (None, None, _) => firm::all_limits(*stale, change),
                 (Some(name), _, None) => firm::limits(name, limits, *stale, change),

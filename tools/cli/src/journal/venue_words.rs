@@ -97,6 +97,7 @@ fn adjustment(step: &VenueCommand) -> Option<Value> {
                 "value_max": Decimal(it.value_max.into()).to_string(),
             })
         }
+        VenueStep::Protect => super::words::protection_limits(&step.read()?),
         VenueStep::Position => {
             let SetPosition { holder, net, .. } = step.read()?;
             json!({ "firm": holder.firm.0, "account": holder.account.0, "net": net })

@@ -173,13 +173,29 @@ fn ordered(body: &Body<'_>) -> (&'static str, Value) {
             "market_data",
             json!({ "md_req_id": b.md_req_id.0, "symbol": b.symbol.0, "depth": b.depth }),
         ),
-        Body::MassAction(b) => (
-            "mass_action",
+        Body::MassAction(b) => ("mass_action", mass_action(b)),
+        Body::QuoteCancel(b) => ("quote_cancel", mass_action(b)),
+        Body::QuoteEntries(b) => (
+            "quote_entries",
+            json!({ "position": b.position, "entries": b.entries.each_ref().map(quote_entry) }),
+        ),
+        Body::MassQuote(b) => (
+            "mass_quote",
             json!({
-                "cl_ord_id": b.cl_ord_id.0, "symbol": b.symbol.0, "account": b.account.0,
-                "action": name(&b.action), "scope": name(&b.scope), "side": b.side,
+                "quote_id": b.quote_id, "account": b.account.0, "count": b.count,
+                "options": b.options,
             }),
         ),
+        Body::Protection(b) => (
+            "protection",
+            json!({
+                "request_id": b.request_id, "account": b.account.0, "action": name(&b.action),
+                "trip": b.trip, "limits": protection_limits(&b.limits),
+            }),
+        ),
+        Body::KillSwitch(b) => {
+            ("kill_switch", json!({ "request_id": b.request_id, "on": b.is_on }))
+        }
         Body::OrderStatus(b) => (
             "status",
             json!({
@@ -204,6 +220,27 @@ fn ordered(body: &Body<'_>) -> (&'static str, Value) {
         Body::FirmCancel(b) => ("firm_cancel", selection(b)),
         other => steered(other),
     }
+}
+
+fn mass_action(b: &gavel_types::MassAction) -> Value {
+    json!({
+        "cl_ord_id": b.cl_ord_id.0, "symbol": b.symbol.0, "account": b.account.0,
+        "action": name(&b.action), "scope": name(&b.scope), "side": b.side,
+    })
+}
+
+fn quote_entry(entry: &gavel_types::QuoteEntry) -> Value {
+    let [bid, ask] = [entry.bid, entry.ask].map(|side| {
+        (!side.is_left_out()).then(|| json!({ "size": side.size.0, "price": price(side.price) }))
+    });
+    json!({ "symbol": entry.symbol.0, "bid": bid, "ask": ask })
+}
+
+pub(super) fn protection_limits(limits: &gavel_types::ProtectionLimits) -> Value {
+    json!({
+        "volume_max_millionths": limits.volume_max, "net_max_millionths": limits.net_max,
+        "fills_max": limits.fills_max, "window_ms": limits.window_ms,
+    })
 }
 
 fn transfer(b: &Transfer) -> Value {

@@ -19,7 +19,7 @@ use super::{Client, Link, is_made};
 use crate::event::{DisconnectReason, Event};
 use crate::initiator::{Finding, Inquiry};
 use crate::silence::{QUIET, Silence};
-use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split_server};
+use gavel_wire::frame::{SHORT_CLIENT_FRAME_BYTES, split_server};
 use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, ServerMessage};
 use mio::net::TcpStream;
 use mio::{Interest, Token};
@@ -275,7 +275,7 @@ impl Client {
     fn inquire(&mut self, nonce: &[u8; 32]) -> bool {
         let now = self.now();
         let Some(visit) = &mut self.elsewhere.visit else { return false };
-        let mut frame = [0; MAX_CLIENT_FRAME_BYTES];
+        let mut frame = [0; SHORT_CLIENT_FRAME_BYTES];
         let (inquiry, bytes) = self.session.inquire(now, nonce, &mut frame);
         visit.inquiry = Some(inquiry);
         visit.stream.write(&frame[..bytes]).is_ok_and(|written| written == bytes)

@@ -6,7 +6,7 @@
 use super::finish::Finish;
 use super::{Close, Initiator, Now};
 use crate::acknowledged::Acknowledged;
-use crate::answer::{answer_in, answer_of};
+use crate::answer::{answer_in, answer_of, is_of_quote};
 use crate::event::Event;
 use crate::inflow::{Refusal, Turn};
 use crate::notice::Notice;
@@ -114,10 +114,14 @@ impl Initiator {
             if let SequencedBody::NotApplied(burnt) = &report.body {
                 self.pending.release_until(SeqNo(burnt.from.0.saturating_add(burnt.count)));
             } else if let Some(answer) = answer {
-                let released = self.pending.release(answer);
-                let (seq, name) = released
-                    .map_err(|_| Close::Protocol("a report answers no message under way"))?;
-                self.history.push(Acknowledged { seq, name, report: self.inflow.last() });
+                match self.pending.release(answer) {
+                    Ok((seq, name)) => {
+                        self.history.push(Acknowledged { seq, name, report: self.inflow.last() });
+                    }
+                    Err(_) if self.pending.awaits_mass_quote_ack() && is_of_quote(&report.body) => {
+                    }
+                    Err(_) => return Err(Close::Protocol("a report answers no message under way")),
+                }
             }
         } else if let Some(answer) = answer {
             self.history.push_retransmitted(answer, self.inflow.last());

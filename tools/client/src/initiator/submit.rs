@@ -61,7 +61,7 @@ impl Initiator {
         Ok(self.pending.push_encoded(request, encode))
     }
 
-    fn check_room(&self, is_mass_cancel: bool) -> Result<(), SubmitError> {
+    pub(super) fn check_room(&self, is_mass_cancel: bool) -> Result<(), SubmitError> {
         match self.standing {
             Standing::Known => {}
             Standing::Unknown { .. } => return Err(SubmitError::NotEstablished),

@@ -7,7 +7,7 @@
 `gavel.messages` has every message and code of the protocol.
 """
 
-from gavel import feed, ledger, messages
+from gavel import feed, ledger, messages, quotes
 from gavel.address import Address
 from gavel.aio import AsyncClient
 from gavel.blocking import Client
@@ -95,6 +95,7 @@ __all__ = [
     "list_instruments",
     "list_statuses",
     "messages",
+    "quotes",
     "reduce",
     "replace",
     "status",

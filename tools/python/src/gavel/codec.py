@@ -141,9 +141,9 @@ def _unsigned(letter: str) -> Kind:
     return Kind(letter, None, lambda value: _within(as_integer(value), 0, highest, int))
 
 
-def _decimal(letter: str, lowest: int, highest: int) -> Kind:
-    read = functools.lru_cache(maxsize=4096)(to_decimal)
-    return Kind(letter, read, lambda value: _within(to_mantissa(value), lowest, highest, read))
+def _decimal(letter: str, lowest: int, highest: int, decimals: int = PRICE_DECIMALS) -> Kind:
+    read = functools.lru_cache(maxsize=4096)(functools.partial(to_decimal, decimals=decimals))
+    return Kind(letter, read, lambda it: _within(to_mantissa(it, decimals), lowest, highest, read))
 
 
 def _optional(kind: Kind, null: int) -> Kind:
@@ -221,6 +221,9 @@ U16 = Annotated[int, _unsigned("H")]
 U32 = Annotated[int, _unsigned("I")]
 U64 = Annotated[int, _unsigned("Q")]
 OptionalU64 = Annotated[int | None, _optional(_unsigned("Q"), 0)]
+OptionalU32 = Annotated[int | None, _optional(_unsigned("I"), 0)]
+OptionalSize = Annotated[int | None, _optional(_unsigned("Q"), 2**64 - 1)]
+Millionths = Annotated[Decimal, _decimal("Q", 0, 2**64 - 1, decimals=6)]
 Price = Annotated[Decimal, _PRICE]
 OptionalPrice = Annotated[Decimal | None, _optional(_PRICE, NULL_PRICE)]
 Amount = Annotated[Decimal, _AMOUNT]

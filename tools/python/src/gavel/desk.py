@@ -125,7 +125,7 @@ class Desk:
         # While too many events are unread, answers may be held back, and no room would come.
         has_room = len(session.pending) < session.options.in_flight_max or session.is_backlogged
         # A firm can pull its orders although they have filled the queue in an outage.
-        if isinstance(message, m.OrderMassActionRequest | m.FirmCancelRequest):
+        if isinstance(message, m.OrderMassActionRequest | m.FirmCancelRequest | m.QuoteCancel):
             has_room |= len(session.pending) < session.options.in_flight_max + SPARE_MASS_CANCELS
         has_room |= (precedes_cancel or is_cancel(message)) and self._connector.address is None
         if not (session.takes_requests and has_room):

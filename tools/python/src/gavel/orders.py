@@ -25,6 +25,7 @@ T = TypeVar("T")
 
 # The bits of ExecInst.
 POST_ONLY, POST_ONLY_SLIDE, ALL_OR_NONE, REQUEUE, AT_OPEN, AT_CLOSE = 1, 2, 4, 8, 16, 32
+PROTECTED = 64
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 # The counter of ids by process id, so that the child of a fork begins its own.
@@ -144,6 +145,7 @@ class Instrument:
         all_or_none: bool = False,
         at_open: bool = False,
         at_close: bool = False,
+        protected: bool = False,
         account: SupportsIndex = 0,
         self_trade: m.SMPInstruction = m.SMPInstruction.DEFAULT,
         smp_id: SupportsIndex | None = None,
@@ -156,7 +158,7 @@ class Instrument:
             ord_type = m.OrdType.STOP if price is None else m.OrdType.STOP_LIMIT
         usual = m.TimeInForce.DAY if expire_time is None else m.TimeInForce.GTD
         bits = {POST_ONLY: post_only, POST_ONLY_SLIDE: post_only_slide, ALL_OR_NONE: all_or_none}
-        bits |= {AT_OPEN: at_open, AT_CLOSE: at_close}
+        bits |= {AT_OPEN: at_open, AT_CLOSE: at_close, PROTECTED: protected}
         return m.NewOrderSingle(
             cl_ord_id=_id(cl_ord_id),
             security_id=self.id,
@@ -198,6 +200,25 @@ class Instrument:
             account=account,
             time_in_force=time_in_force,
             cl_ord_id=cl_ord_id,
+        )
+
+    def quote(
+        self,
+        bid: tuple[SupportsIndex, Number | None] | None = None,
+        ask: tuple[SupportsIndex, Number | None] | None = None,
+    ) -> m.QuoteEntry:
+        """An entry for `gavel.quotes.mass_quote`. A side is the size that shall rest, and a price.
+
+        The size 0 cancels a side's quote. A side that is None stays as it is.
+        """
+        (bid_size, bid_px), (ask_size, ask_px) = bid or (None, None), ask or (None, None)
+        return m.QuoteEntry(
+            bid_px=_optional("bid", as_decimal, bid_px),
+            bid_size=_optional("bid", as_integer, bid_size),
+            offer_px=_optional("ask", as_decimal, ask_px),
+            offer_size=_optional("ask", as_integer, ask_size),
+            security_id=self.id,
+            security_mark=self._mark(),
         )
 
     def book(self, depth: SupportsIndex = 10) -> m.MarketDataRequest:

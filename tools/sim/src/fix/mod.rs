@@ -28,7 +28,8 @@ pub(crate) use world::FAULTS;
 use crate::shared::outcome::{Outcome, Setup, violation_of};
 use gavel_fix::drop_copy::Stored;
 use gavel_fix::{
-    Instruments, LastTrade, Mutation, NodePrices, Now, PriceQuery, Recall, Report, Request,
+    Instruments, LastTrade, Mutation, NodePrices, Now, PriceQuery, QuoteRequest, Recall, Report,
+    Request,
 };
 use gavel_types::Nanos;
 

@@ -7,14 +7,14 @@ use crate::shared::mutation::Mutation;
 use gavel_book::Book;
 use gavel_contract::{
     Additions, Amendment, AuditedOrder, BadState, FeedSource, Indicative, Ledger, Machine,
-    MoveRefusal, MoveRow, OrderMachine, Outbox, SessionOrders, StateSink, StateSource, StepResult,
-    SymbolState, VenueMachine,
+    MoveRefusal, MoveRow, OrderMachine, Outbox, Quote, QuoteMachine, SessionOrders, StateSink,
+    StateSource, StepResult, SymbolState, VenueMachine,
 };
 use gavel_types::{
     Account, Body, CancelReason, ClOrdId, Command, Event, ExecId, FirmId, InstrumentStatus,
     LimitsInForce, LogRecord, Nanos, NewOrder, OpenOrder, OrderId, OrderSelection, Participant,
-    Price, Product, Qty, QuotaEntry, Regime, ReplaceOrder, Report, ReportBody, SessionSlot, Side,
-    Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
+    Price, Product, ProtectionReport, Qty, QuotaEntry, Regime, ReplaceOrder, Report, ReportBody,
+    SessionSlot, Side, Stamp, SteeringResult, SymbolId, TrdMatchId, VenueLimits,
 };
 use std::cell::Cell;
 
@@ -290,6 +290,32 @@ impl SessionOrders for SimBook {
 
     fn has_controls(&self, session: SessionSlot) -> bool {
         self.book.has_controls(session)
+    }
+}
+
+impl QuoteMachine for SimBook {
+    fn quote(
+        &mut self,
+        stamp: Stamp,
+        session: SessionSlot,
+        quote: &Quote,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        self.book.quote(stamp, session, quote, out)
+    }
+
+    fn cancel_quotes(
+        &mut self,
+        stamp: Stamp,
+        session: SessionSlot,
+        why: CancelReason,
+        out: &mut impl Outbox,
+    ) -> StepResult {
+        self.book.cancel_quotes(stamp, session, why, out)
+    }
+
+    fn protection(&self, account: Account) -> ProtectionReport {
+        self.book.protection(account)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::super::{ExtraRow, Head, Head2, OrderRow};
 use crate::book::Book;
+use crate::quotes::protected_orders::Protected;
 use crate::scheduler::backlog::Deferral;
 use crate::snapshot_section_codec::{CHUNK_ROWS, Section, check, take_rows};
 use crate::tables::auction_order_placement::Call;
@@ -9,7 +10,7 @@ use crate::tables::orders::{Extra, Order, Slot, flag};
 use crate::tables::session_orders::about;
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSource};
-use gavel_types::{Nanos, Price, Qty, SessionSlot, Side, StpInstruction, TimeInForce};
+use gavel_types::{ClOrdId, Nanos, Price, Qty, SessionSlot, Side, StpInstruction, TimeInForce};
 use zerocopy::TryFromBytes;
 
 /// The flags that are saved. RISK_TRACKED is derived from the accounts instead.
@@ -148,6 +149,7 @@ fn take_extras(
     from: &mut impl StateSource,
 ) -> Result<(), BadState> {
     let mut left = 0;
+    let mut protected = Vec::new();
     take_rows(from, Section::Extras, head2.extras, |rows: &[ExtraRow]| {
         for row in rows {
             let slot = Slot(row.slot);
@@ -167,10 +169,15 @@ fn take_extras(
             if extra.expire_time != Nanos(0) {
                 book.timers.insert(book.orders.order(slot).book, slot, &extra);
             }
+            protected.extend((extra.protected != Protected::No).then_some((extra.entry, slot)));
             left += 1;
         }
         Ok(())
     })?;
+    protected.sort_unstable();
+    let are_distinct = protected.windows(2).all(|pair| pair[0].0 < pair[1].0);
+    check(are_distinct, "an order's protection is invalid")?;
+    protected.into_iter().for_each(|(_, slot)| book.link_protected(slot));
     let slots = (0..head.used).map(Slot);
     let needs = slots.filter(|&slot| {
         let node = book.orders.node(slot);
@@ -195,7 +202,7 @@ fn extra_of(
     let hides = (row.hidden == Qty(0) || may_hide) && rules.is_legal_qty(row.hidden);
     let sum = row.hidden.0.checked_add(order.leaves.0);
     let is_within = sum.is_some_and(|open| open <= order.qty.0);
-    let call = u8::try_from(row.call).ok().and_then(|it| Call::try_read_from_bytes(&[it]).ok());
+    let call = Call::try_read_from_bytes(&[row.call]).ok();
     let is_late = book.is_continuous(order.book) && !book.orders.node(Slot(row.slot)).is_deferred();
     let call = call
         .filter(|it| book.is_sound_call(order, *it, row.stop_px) && !(is_late && it.is_active()));
@@ -224,7 +231,9 @@ fn extra_of(
         u32::from(row.charged) <= gavel_types::limits::FIRMS_MAX,
         "an order is charged to an unknown firm",
     )?;
+    let protected = protection_of(book, head2, row);
     Ok(Extra {
+        protected: protected.ok_or(BadState::new("an order's protection is invalid"))?,
         charged: gavel_types::FirmId(row.charged.into()),
         call,
         display: row.display,
@@ -233,6 +242,22 @@ fn extra_of(
         expire_time: row.expire_time,
         smp_id: row.smp_id,
         entry: row.entry,
+        ..Extra::NONE
+    })
+}
+
+/// Decodes whether an order is protected. A quote must be a plain Day order under its own name.
+fn protection_of(book: &Book, head2: &Head2, row: &ExtraRow) -> Option<Protected> {
+    let order = book.orders.order(Slot(row.slot));
+    let name = ClOrdId::of_quote(book.books[order.book.index()].rules.symbol, order.side);
+    let is_plain = order.flags & !(flag::EXTRA | flag::POST_ONLY) == 0;
+    let may_be_quote = order.cl_ord_id == name && is_plain && row.call == 0;
+    Protected::try_read_from_bytes(&[row.protected]).ok().filter(|kind| match kind {
+        Protected::No => true,
+        Protected::Order => row.entry <= head2.entries,
+        Protected::Quote | Protected::QuoteUntilAuction => {
+            row.entry <= head2.entries && may_be_quote && order.time_in_force == TimeInForce::Day
+        }
     })
 }
 

@@ -111,8 +111,9 @@ fn take_firms(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadSta
             let id = FirmId(row.party.party);
             let is_tracked = row.is_tracked == 1;
             let party = Party { since: row.since, ..row.party.party(book).ok_or(bad)? };
-            let firm =
-                Firm { party, is_tracked, stp: StpInstruction::from_code(row.stp).ok_or(bad)? };
+            let has_own_kill_switch = is_tracked && row.has_own_kill_switch == 1;
+            let stp = StpInstruction::from_code(row.stp).ok_or(bad)?;
+            let firm = Firm { party, is_tracked, has_own_kill_switch, stp };
             let is_sound = is_firm(id) && id.0 > last && FirmRow::of(id.0, &firm, book) == *row;
             let is_needed = if is_tracked { book.risk.is_armed } else { !party.is_somebody() };
             (is_sound && is_needed).then_some(()).ok_or(bad)?;

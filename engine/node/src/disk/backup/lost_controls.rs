@@ -188,7 +188,8 @@ fn is_control(step: &VenueCommand) -> bool {
         (VenueStep::Phase, _) => {
             step.read().is_some_and(|it: SetPhase| it.phase != TradingPhase::Continuous)
         }
-        (VenueStep::Limit, _) | (VenueStep::Put, Some(Table::Freeze | Table::Calendar)) => true,
+        (VenueStep::Limit | VenueStep::Protect, _)
+        | (VenueStep::Put, Some(Table::Freeze | Table::Calendar)) => true,
         (VenueStep::Remove, Some(Table::Fix | Table::Key)) => true,
         (VenueStep::Put, Some(Table::Key)) => step.read().is_some_and(|it: KeyEntry| it.is_revoked),
         (VenueStep::Put, Some(Table::Instrument)) => {

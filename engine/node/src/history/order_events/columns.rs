@@ -113,6 +113,7 @@ impl Columns {
             },
             Reason::Cancel(code) => line.raw(self.cancels.of(code)),
             Reason::InsufficientFunds => line.raw(b"InsufficientFunds,"),
+            Reason::Protection => line.raw(b"Protection,"),
             Reason::Reject(code) => line.raw(self.rejects.of(code)),
             Reason::CancelReject(code) => line.raw(self.cancel_rejects.of(code)),
             Reason::Business(code) => line.raw(self.business.of(code)),

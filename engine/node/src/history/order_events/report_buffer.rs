@@ -35,6 +35,27 @@ impl Outbox for Spool {
         }
         self.newest.push(report);
     }
+
+    fn unsent(&mut self, report: &Report) {
+        self.push(*report);
+    }
+}
+
+/// An outbox that keeps nothing, and shows every report to a function, also an unsent one.
+pub(super) struct EveryReport<F>(pub(super) F);
+
+impl<F: FnMut(&Report)> Outbox for EveryReport<F> {
+    fn free(&self) -> usize {
+        usize::MAX
+    }
+
+    fn push(&mut self, report: Report) {
+        self.0(&report);
+    }
+
+    fn unsent(&mut self, report: &Report) {
+        self.0(report);
+    }
 }
 
 impl Spool {

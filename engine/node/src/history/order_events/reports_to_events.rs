@@ -1,14 +1,14 @@
 //! Turns reports into events. A report does not repeat its order's account and terms, so they are
 //! kept for each live order.
 
-use super::report_buffer::Spool;
+use super::report_buffer::{EveryReport, Spool};
 use super::time_priority::{Priorities, Priority};
-use super::{BATCH_EVENTS, Batch, Detail, Event, LABELS_MAX, Reason, moves_orders};
+use super::{BATCH_EVENTS, Batch, Detail, Event, LABELS_MAX, Reason, entered_order, moves_orders};
 use crate::disk::offline::{History, Player, Replayed};
 use crate::history::{FixOrders, csv_name};
 use anyhow::{Result, anyhow};
 use gavel_book::{Book, OrderTerms};
-use gavel_contract::{FeedSource, ForEach, Machine, Plan, SymbolState, VenueMachine};
+use gavel_contract::{FeedSource, Machine, Plan, SymbolState, VenueMachine};
 use gavel_fix::{Identified, Refused};
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
@@ -71,11 +71,11 @@ impl Player for Tracker<'_> {
     fn pass(&mut self, record: &LogRecord, machine: &mut State) -> Result<()> {
         self.fix.before(record, machine);
         self.priorities.before(record, machine.machine());
-        let read = |report: Report| {
-            self.fix.read(&report);
-            self.priorities.read(record, &report);
+        let read = |report: &Report| {
+            self.identify(record, report);
+            self.priorities.read(record, report);
         };
-        machine.apply_whole(record, &mut ForEach(read));
+        machine.apply_whole(record, &mut EveryReport(read));
         self.priorities.after(record, machine.machine());
         Ok(())
     }
@@ -109,7 +109,7 @@ impl Player for Tracker<'_> {
         }
         let mut nth = 0;
         reports.drain(|report| {
-            let fix = self.fix.read(report);
+            let fix = self.identify(record, report);
             let priority = self.priorities.read(record, report);
             let step = match fix.as_ref().and_then(|it| it.refused.as_ref()) {
                 Some(refused) => Some(self.refusal(refused, machine)),
@@ -164,6 +164,14 @@ impl<'a> Tracker<'a> {
 
     pub(super) fn finish(mut self) -> Result<()> {
         self.send(true)
+    }
+
+    /// What a FIX session's memos add to a report. A mass quote's unsent reports have no number,
+    /// and are not among those that the memos describe.
+    fn identify(&mut self, record: &LogRecord, report: &Report) -> Option<Identified> {
+        let is_unsent =
+            report.number.0 == 0 && matches!(record.command.parse(), Ok(Body::MassQuote(_)));
+        if is_unsent { None } else { self.fix.read(report) }
     }
 
     fn read_book(&mut self, book: &Book) {
@@ -224,9 +232,10 @@ impl<'a> Tracker<'a> {
             }
             ReportBody::Canceled(body) => {
                 let code = cancel_code(body.order.detail, is_own);
-                let reason = match body.lacks_funds() {
-                    true => Reason::InsufficientFunds,
-                    false => Reason::Cancel(body.order.detail),
+                let reason = match body {
+                    _ if body.lacks_funds() => Reason::InsufficientFunds,
+                    _ if body.is_for_protection() => Reason::Protection,
+                    _ => Reason::Cancel(body.order.detail),
                 };
                 Step { reason, ..step(code, body.order) }
             }
@@ -272,8 +281,9 @@ impl<'a> Tracker<'a> {
         let session = &machine.sessions()[slot.0 as usize];
         let state = book.symbol_state(order.symbol);
         let has_ended = order.leaves_qty == Qty(0);
-        let known = match (code, record.command.parse()) {
-            (b"NEWO" | b"REMO", Ok(Body::NewOrder(new))) => {
+        let entered = matches!(code, b"NEWO" | b"REMO").then(|| entered_order(record, &order));
+        let known = match (code, record.command.parse(), &entered.flatten()) {
+            (.., Some(new)) => {
                 detail = Detail::Entry { min_qty: new.min_qty, stp: new.stp };
                 let account =
                     if new.account == Account(0) { session.default_account } else { new.account };
@@ -283,13 +293,13 @@ impl<'a> Tracker<'a> {
                 self.live.extend((!has_ended).then_some((order.order_id, known)));
                 Some(known)
             }
-            (b"REME", Ok(Body::Replace(asked))) => {
+            (b"REME", Ok(Body::Replace(asked)), _) => {
                 self.live.get_mut(&order.order_id).map(|known| {
                     known.0.replace(asked);
                     *known
                 })
             }
-            (b"CARJ" | b"RERJ", _) => None,
+            (b"CARJ" | b"RERJ", ..) => None,
             _ if has_ended => self.live.remove(&order.order_id),
             _ => self.live.get(&order.order_id).copied(),
         };
@@ -408,6 +418,7 @@ fn named(record: &LogRecord, reject: &CancelReject) -> Option<OrderState> {
         Body::Cancel(it) => blank(it.symbol, it.side),
         Body::Replace(it) => blank(it.symbol, it.side),
         Body::Reduce(it) => blank(it.symbol, it.side),
+        Body::MassQuote(_) => reject.cl_ord_id.quote().map(|(symbol, side)| blank(symbol, side))?,
         _ => return None,
     };
     Some(OrderState { order_id: reject.order_id, cl_ord_id: reject.orig_cl_ord_id, ..order })

@@ -4,10 +4,11 @@
 //! it, one snapshot back at a time.
 //! Source: engine/book/RULES.md, *Cancel, reduce, replace*.
 
+use super::report_buffer::EveryReport;
 use crate::disk::offline::{History, Moment, Player, Replayed, Span};
 use anyhow::Result;
 use gavel_book::{Book, QueuePosition};
-use gavel_contract::{ForEach, Machine};
+use gavel_contract::Machine;
 use gavel_session::Sessioned;
 use gavel_types::{
     Body, CancelReason, Index, LogRecord, Nanos, OrderId, OrderState, Price, Qty, Report,
@@ -75,7 +76,7 @@ impl Player for Priorities {
 
     fn play(&mut self, record: &LogRecord, machine: &mut Sessioned<Book>) -> Result<()> {
         self.before(record, machine.machine());
-        machine.apply_whole(record, &mut ForEach(|report| _ = self.read(record, &report)));
+        machine.apply_whole(record, &mut EveryReport(|it: &Report| _ = self.read(record, it)));
         self.after(record, machine.machine());
         Ok(())
     }
@@ -125,7 +126,7 @@ impl Priorities {
         let follows_resting = std::mem::take(&mut self.has_prevented);
         Some(match report.parse().ok()? {
             ReportBody::New(body) => {
-                let Ok(Body::NewOrder(new)) = record.command.parse() else { return None };
+                let new = super::entered_order(record, &body.order)?;
                 let awaits_trigger = new.stop_px != Price::NULL;
                 let place = QueuePosition { open: new.qty, displayed: new.qty, awaits_trigger };
                 self.live.insert(
@@ -135,7 +136,9 @@ impl Priorities {
                 (body.order, Effect::Requeues)
             }
             ReportBody::Triggered(body) => (body.order, Effect::Triggers),
-            ReportBody::Replaced(body) if self.requeues => (body.order, Effect::Requeues),
+            ReportBody::Replaced(body) if self.requeues || self.requeues_quote(&body.order) => {
+                (body.order, Effect::Requeues)
+            }
             ReportBody::Replaced(body) => (body.order, Effect::Stays),
             ReportBody::Trade(body) if self.aggressed == Some(body.trd_match_id) => {
                 (body.order, Effect::Met)
@@ -155,6 +158,12 @@ impl Priorities {
             }
             _ => return None,
         })
+    }
+
+    /// True if a mass quote has given a quote another price or a larger size.
+    fn requeues_quote(&self, order: &OrderState) -> bool {
+        let differs = |it: &Priority| it.price != order.price || it.place.open < order.leaves_qty;
+        order.cl_ord_id.quote().is_some() && self.live.get(&order.order_id).is_some_and(differs)
     }
 
     /// Takes the live orders from the book. Those that were not known get the time `arrival`.

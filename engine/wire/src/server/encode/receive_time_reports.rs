@@ -50,6 +50,7 @@ pub(super) fn canceled(
         exec_restatement_reason: match body.order.reserved {
             0 => reason.number(Numbers::Standard),
             ExecCanceled::SPLIT => crate::numbers::CORPORATE_ACTION,
+            ExecCanceled::PROTECTION => crate::numbers::PROTECTION,
             _ => crate::numbers::INSUFFICIENT_FUNDS,
         },
     };

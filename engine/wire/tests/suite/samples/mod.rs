@@ -3,6 +3,7 @@
 pub(crate) mod firm_queries;
 pub(crate) mod ledger;
 pub(crate) mod notices;
+pub(crate) mod quotes;
 
 use gavel_types::*;
 use gavel_wire::client::{self, ClientMessage, Credentials, Establish, LastReport, Negotiate};
@@ -511,6 +512,14 @@ pub(crate) fn client_frame(message: &ClientMessage, transact_time: Nanos) -> Opt
         ClientMessage::Balances(asked) => client::encode_balances(asked, out),
         ClientMessage::Limits(asked) => client::encode_limits(asked, out),
         ClientMessage::Fills(asked) => client::encode_fills(asked, out),
+        ClientMessage::MassQuote(asked) => client::encode_mass_quote(
+            asked,
+            &[quotes::entries()[0]; 100][..asked.count.into()],
+            out,
+        ),
+        ClientMessage::QuoteCancel(asked) => client::encode_quote_cancel(asked, out),
+        ClientMessage::Protection(asked) => client::encode_protection(asked, out),
+        ClientMessage::KillSwitch(asked) => client::encode_kill_switch(asked, out),
         ClientMessage::UnsequencedHeartbeat => client::encode_unsequenced_heartbeat(out),
         ClientMessage::RetransmitRequest(request) => {
             client::encode_retransmit_request(request, out)
@@ -558,6 +567,9 @@ pub(crate) fn client_messages() -> Vec<(&'static str, ClientMessage)> {
         ("150_TransferRequest", ClientMessage::Transfer(ledger::transfer())),
         ("151_BalanceRequest", ClientMessage::Balances(ledger::QUERY)),
         ("161_LimitsRequest", ClientMessage::Limits(firm_queries::LIMITS)),
+        ("165_QuoteCancel", ClientMessage::QuoteCancel(mass_action())),
+        ("166_ProtectionRequest", ClientMessage::Protection(quotes::protection())),
+        ("168_KillSwitchRequest", ClientMessage::KillSwitch(quotes::KILL_SWITCH)),
         ("026_TradeCaptureReportRequest", ClientMessage::Fills(firm_queries::FILLS)),
         ("109_SecurityMassStatusRequest", application(A::MarketData(firm_queries::statuses()))),
         ("130_SecurityDefinitionRequest", application(A::DefineSymbol(define_symbol()))),

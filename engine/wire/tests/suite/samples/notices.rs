@@ -135,5 +135,6 @@ pub(crate) fn all() -> Vec<(&'static str, NoticeBody, Vec<u8>)> {
         .into_iter()
         .chain(super::ledger::notices())
         .chain(super::firm_queries::notices())
+        .chain(super::quotes::notices())
         .collect()
 }

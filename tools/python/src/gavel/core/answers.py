@@ -15,6 +15,7 @@ InstrumentsRequest = m.SecurityListRequest | m.SecurityMassStatusRequest
 
 _ASKED_FOR = (m.ExecRestatementReason.REQUESTED, m.ExecRestatementReason.REPLACED_TO_FILLED)
 _CHANGES = (m.OrderCancelRequest, m.OrderCancelReplaceRequest, m.OrderReduceRequest)
+_SIDES = (m.ExecutionReportNew, m.ExecutionReportReplaced, m.ExecutionReportCanceled)
 _UNSOLICITED = (
     m.ExecutionReportTrade,
     m.ExecutionReportTriggered,
@@ -30,19 +31,29 @@ _UNSOLICITED = (
 
 def is_cancel(message: object) -> bool:
     """True for a request that can only take quantity out of the market."""
+    if isinstance(message, m.KillSwitchRequest):
+        return message.is_on
     return isinstance(
         message,
         m.OrderCancelRequest
         | m.OrderMassActionRequest
         | m.OrderReduceRequest
-        | m.FirmCancelRequest,
+        | m.FirmCancelRequest
+        | m.QuoteCancel,
     )
 
 
 def is_answer(report: m.Report) -> bool:
     if isinstance(report, m.ExecutionReportCanceled):
         return report.exec_restatement_reason in _ASKED_FOR
+    if isinstance(report, m.ProtectionReport):
+        return report.request_id is not None
     return not isinstance(report, _UNSOLICITED)
+
+
+def is_of_side(report: m.Report, request: Request | None) -> bool:
+    """True for the report of one side of a mass quote, which comes before the answer."""
+    return isinstance(report, _SIDES) and isinstance(request and request.message, m.MassQuote)
 
 
 def skips(report: m.Report, request: Request) -> bool:
@@ -73,10 +84,12 @@ def fits(report: m.Report, request: Request) -> bool:
             return isinstance(asked, m.BalanceRequest) and asked.request_id == name
         case m.TransferReport() if isinstance(asked, m.TransferRequest):
             return (asked.transfer_id, asked.number) == (report.transfer_id, report.number)
-        case m.OrderMassActionReport(cl_ord_id=name) if isinstance(asked, m.FirmCancelRequest):
-            return asked.request_id == name
         case m.OrderMassActionReport(cl_ord_id=name):
-            return isinstance(asked, m.OrderMassActionRequest) and asked.cl_ord_id == name
+            return _mass_action_id(asked) == name
+        case m.MassQuoteAck(quote_id=name):
+            return isinstance(asked, m.MassQuote) and asked.quote_id == name
+        case m.ProtectionReport():
+            return isinstance(asked, m.ProtectionRequest) and asked.request_id == report.request_id
         case m.MarketDataSnapshotFullRefresh(md_req_id=name):
             return isinstance(asked, m.MarketDataRequest) and asked.md_req_id == name
         case m.SecurityListEnd(security_req_id=name):
@@ -93,6 +106,15 @@ def fits(report: m.Report, request: Request) -> bool:
         case m.BusinessMessageReject(ref_seq_num=seq):
             return seq == request.seq
     return False
+
+
+def _mass_action_id(asked: object) -> int | None:
+    match asked:
+        case m.OrderMassActionRequest() | m.QuoteCancel():
+            return asked.cl_ord_id
+        case m.FirmCancelRequest() | m.KillSwitchRequest():
+            return asked.request_id
+    return None
 
 
 def _names_order(
@@ -126,8 +148,8 @@ def refusal(answer: m.Report) -> Code | None:
             # Without a reason, the one order that the request has named is not live.
             is_missed = reason is m.MassActionRejectReason.NONE
             return m.CxlRejReason.UNKNOWN_ORDER if is_missed else reason
-        case m.SteeringReport() if answer.steering_result is not m.SteeringResult.DONE:
-            return answer.steering_result
+        case m.SteeringReport(steering_result=result) | m.ProtectionReport(steering_result=result):
+            return None if result is m.SteeringResult.DONE else result
         case m.TransferReport() if answer.result is not m.TransferResult.DONE:
             return answer.result
     return None

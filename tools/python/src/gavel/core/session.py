@@ -18,7 +18,7 @@ from gavel import messages as m
 from gavel.address import Address
 from gavel.codec import Application, Message
 from gavel.config import Checkpoint, Mark, Options
-from gavel.core.answers import fits, is_answer, is_cancel, is_listed, skips
+from gavel.core.answers import fits, is_answer, is_cancel, is_listed, is_of_side, skips
 from gavel.core.catalog import Catalog
 from gavel.core.ending import Ending, Next, broken, silent
 from gavel.core.history import History, is_in_log
@@ -460,7 +460,8 @@ class Session:
         while report := self.inflow.take(now.mono):
             request = None
             oldest = self.pending[0] if self.pending else None
-            is_awaited = is_answer(report) or bool(oldest and skips(report, oldest))
+            is_awaited = is_answer(report) and not is_of_side(report, oldest)
+            is_awaited |= bool(oldest and skips(report, oldest))
             if report.msg_seq_num >= self._answers_from and is_awaited:
                 request = oldest
                 if not request or request.seq >= self._unsent or not fits(report, request):

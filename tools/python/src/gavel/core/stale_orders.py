@@ -118,6 +118,10 @@ def withdraw(
     unsent = [(request, orders) for request, orders in named if request.seq >= expected]
     for request, orders in reversed(unsent):
         match request.message:
+            case m.MassQuote():
+                # Quotes end with their connection.
+                request.is_withdrawn = True
+                continue
             case m.NewOrderSingle() as order:
                 is_cancelled = cancelled.takes_order(order, orders[0])
             case m.OrderCancelReplaceRequest(cl_ord_id=name) if name in cancelled.by_name_in_firm:

@@ -6,6 +6,42 @@ generate.py writes this file from the schema. Do not edit it.
 from gavel.codec import Code
 
 
+class QuoteRejectReason(Code):
+    NONE = 0
+    UNKNOWN_SYMBOL = 1
+    EXCHANGE_CLOSED = 2
+    ORDER_EXCEEDS_LIMIT = 3
+    DUPLICATE_ORDER = 6
+    INCORRECT_QUANTITY = 13
+    PRICE_EXCEEDS_BAND = 16
+    INVALID_PRICE_INCREMENT = 18
+    BOOK_FULL = 100
+    POST_ONLY = 103
+    KILLED = 110
+    RISK_RATE = 111
+    RISK_QTY = 112
+    RISK_NOTIONAL = 113
+    RISK_OPEN_ORDERS = 114
+    RISK_POSITION = 115
+    RISK_COLLAR = 116
+    RISK_DUPLICATE = 117
+    CROSSED = 120
+    PROTECTION_TRIPPED = 121
+
+
+class ProtectionAction(Code):
+    STATUS = 0
+    SET = 1
+    RESET = 2
+
+
+class TripCause(Code):
+    NONE = 0
+    VOLUME = 1
+    NET = 2
+    FILLS = 3
+
+
 class AuctionCause(Code):
     NONE = 0
     SCHEDULED = 1
@@ -187,6 +223,7 @@ class ExecRestatementReason(Code):
     BOOK_FULL = 111
     INSUFFICIENT_FUNDS = 112
     CORPORATE_ACTION = 113
+    PROTECTION = 114
 
 
 class CxlRejReason(Code):

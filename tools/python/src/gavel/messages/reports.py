@@ -17,6 +17,7 @@ from gavel.codec import (
     FeeRate,
     Flag,
     Message,
+    Millionths,
     Money,
     OptionalAmount,
     OptionalPrice,
@@ -44,6 +45,7 @@ from gavel.messages.codes import (
     MassActionType,
     OrdRejReason,
     OrdStatus,
+    QuoteRejectReason,
     SecurityStatus,
     Side,
     SideOrBoth,
@@ -54,6 +56,7 @@ from gavel.messages.codes import (
     TradingPhase,
     TransferKind,
     TransferResult,
+    TripCause,
 )
 
 
@@ -530,3 +533,46 @@ class LimitsReport(Report):
     taker_fee: FeeRate
     auction_fee: FeeRate
     limits: tuple[LimitsEntry, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RejectedEntry(Block):
+    """An entry of a repeating group."""
+
+    entry_position: U8  # from 0
+    bid_reject_reason: QuoteRejectReason
+    offer_reject_reason: QuoteRejectReason
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MassQuoteAck(Report):
+    """Follows all other reports that the MassQuote has caused at once."""
+
+    TEMPLATE = 164
+    quote_id: U64
+    receive_time: OptionalU64 = None
+    account: U32
+    trip_number: U32  # 0 unless the protection of the account is tripped now
+    tot_no_quote_entries: U8
+    rejected_entries: tuple[RejectedEntry, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ProtectionReport(Report):
+    """An account's market-maker protection, with the limits in force and the venue's."""
+
+    TEMPLATE = 167
+    request_id: OptionalU64 = None  # null in the report of a trip, which answers no request
+    account: U32
+    trip_number: U32  # of the latest trip; 0 if there was none
+    total_affected_orders: U32  # in the report of a trip, what it has cancelled
+    steering_result: SteeringResult
+    trip_cause: TripCause  # None unless the protection is tripped now
+    volume_max: Millionths  # of bought plus sold; 0 is no limit
+    net_max: Millionths  # of the difference of bought and sold; 0 is no limit
+    fills_max: U32  # 0 is no limit
+    window: U32  # for how long a fill counts
+    venue_volume_max: Millionths
+    venue_net_max: Millionths
+    venue_fills_max: U32
+    venue_window: U32

@@ -12,10 +12,15 @@ from gavel.codec import (
     U64,
     Amount,
     Application,
+    Block,
     Bytes88,
+    Flag,
+    Millionths,
     Money,
     OptionalAmount,
     OptionalPrice,
+    OptionalSize,
+    OptionalU32,
     OptionalU64,
     Price,
     Text12,
@@ -28,6 +33,7 @@ from gavel.messages.codes import (
     MassActionScope,
     MassActionType,
     OrdType,
+    ProtectionAction,
     RiskScope,
     SecurityListRequestType,
     Side,
@@ -46,9 +52,11 @@ from gavel.messages.reports import (
     ExecutionReportStatus,
     LimitsReport,
     MarketDataSnapshotFullRefresh,
+    MassQuoteAck,
     MemoReport,
     OpenOrdersEnd,
     OrderMassActionReport,
+    ProtectionReport,
     SecurityListEnd,
     SteeringReport,
     TransferReport,
@@ -66,7 +74,7 @@ class NewOrderSingle(Application):
     ord_type: OrdType
     time_in_force: TimeInForce
     # bit set: 1 post-only; 2 post-only with a sliding price; 4 all or none; 16 for the opening
-    # auction only; 32 for the closing auction only
+    # auction only; 32 for the closing auction only; 64 market-maker protection covers it
     exec_inst: U8
     price: OptionalPrice = None  # null in a Market or Stop order
     order_qty: U64
@@ -364,3 +372,72 @@ class LimitsRequest(Application):
     request_id: U64
     security_id: U32
     account: U32  # 0 for the firm's default account
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class QuoteEntry(Block):
+    """An entry of a repeating group."""
+
+    bid_px: OptionalPrice = None
+    bid_size: OptionalSize = None  # what shall rest; 0 cancels; null leaves the side as it is
+    offer_px: OptionalPrice = None
+    offer_size: OptionalSize = None
+    security_id: U32
+    security_mark: OptionalU32 = None  # null: unchecked
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MassQuote(Application):
+    """From the client; answered by MassQuoteAck."""
+
+    TEMPLATE = 163
+    TAGS = (117, 1, 20164)
+    _answer: ClassVar[MassQuoteAck]
+    quote_id: U64
+    account: U32  # 0 for the firm's default account
+    # bit set: 1 post-only; 2 ends when an auction begins; 4 a report for each side
+    quote_options: U8
+    quote_entries: tuple[QuoteEntry, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class QuoteCancel(Application):
+    """Cancels the session's quotes that match; answered by OrderMassActionReport."""
+
+    TEMPLATE = 165
+    TAGS = (11, 1374, 48, 1, 54, 20090)
+    _answer: ClassVar[OrderMassActionReport]
+    cl_ord_id: U64  # name of this request, not 0
+    mass_action_scope: MassActionScope
+    security_id: U32  # 0 if the scope is all quotes
+    account: U32  # 0: every account
+    side: SideOrBoth
+    security_mark: OptionalU64 = None  # the name part alone; null: unchecked
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ProtectionRequest(Application):
+    """From the client; answered by ProtectionReport."""
+
+    TEMPLATE = 166
+    TAGS = (20059, 1, 20170, 20165, 20171, 20172, 20173, 20174)
+    _answer: ClassVar[ProtectionReport]
+    request_id: U64
+    account: U32  # 0 for the firm's default account
+    protection_action: ProtectionAction
+    trip_number: U32  # the trip that Reset ends
+    volume_max: Millionths  # of bought plus sold; 0 is no limit
+    net_max: Millionths  # of the difference of bought and sold; 0 is no limit
+    fills_max: U32  # 0 is no limit
+    window: U32  # for how long a fill counts
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class KillSwitchRequest(Application):
+    """Turns the firm's own kill switch on or off; answered by OrderMassActionReport."""
+
+    TEMPLATE = 168
+    TAGS = (20059, 20180)
+    _answer: ClassVar[OrderMassActionReport]
+    request_id: U64
+    is_on: Flag

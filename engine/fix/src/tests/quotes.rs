@@ -1,0 +1,159 @@
+//! MassQuote, its acknowledgement, QuoteCancel and market-maker protection.
+
+use super::Rig;
+use super::products::VERSIONS;
+use crate::Version;
+use gavel_session::reference_data::Draft;
+use gavel_types::{Account, ProtectionLimits, Side};
+
+const BOTH: &str = "299=a|55=AMZN|132=10|133=10.02|134=80|135=80";
+
+impl Rig {
+    /// Sends a MassQuote of account 7 with one set. `head` has further fields, each after a `|`.
+    fn quote(&mut self, head: &str, entries: &[&str]) -> &mut Self {
+        let count = entries.len();
+        let entries = entries.join("|");
+        self.send(&format!("i{head}|1=7|117=q|296=1|302=s|311=U|304={count}|295={count}|{entries}"))
+    }
+
+    fn quotes(&self) -> u32 {
+        self.node.machine.machine().protected_orders()
+    }
+}
+
+#[test]
+fn a_mass_quote_has_one_answer_and_its_fills_have_the_id_of_their_entry() {
+    for version in VERSIONS {
+        let mut rig = Rig::logged_on(version);
+        let fraction = "299=b|55=BTC|132=20|134=0.005";
+        rig.quote("", &[BOTH, fraction]).expect("35=b|117=q|297=0|296=|58=");
+        rig.expect_nothing();
+        assert_eq!(rig.quotes(), 3);
+        rig.node.other(Side::Sell, 30, 1_000);
+        rig.expect("35=8|11=a|1=7|55=AMZN|54=1|32=30|31=10|151=50|40=2|59=0");
+
+        rig.quote("", &["299=c|55=AMZN|132=10.03|133=10.05|134=80|135=80"]).expect("297=0");
+        rig.node.other(Side::Buy, 5, 1_005);
+        rig.expect("35=8|11=c|54=2|32=5|31=10.05|151=75|41=");
+        rig.node.other(Side::Sell, 5, 1_000);
+        rig.expect("35=8|11=c|54=1|32=5|31=10.03|151=75");
+        rig.expect_nothing();
+    }
+}
+
+#[test]
+fn the_answer_names_each_refused_side_and_its_old_quote_is_gone() {
+    for version in VERSIONS {
+        let mut rig = Rig::logged_on(version);
+        rig.quote("", &[BOTH, "299=b|55=BTC|132=20|134=1"]).expect("297=0");
+        let unknown = "299=x|55=NONE|132=1|134=1";
+        let too_fine = "299=y|55=BTC|132=20|134=0.0001";
+        let off_tick = "299=z|55=AMZN|133=10.025|135=5";
+        let ack = rig.quote("", &[unknown, too_fine, off_tick]).expect("297=0|296=1|302=s|295=3");
+        let other = if version == Version::Fix42 { 3 } else { 99 };
+        let entries = format!("299=x|55=NONE|368=1|299=y|55=BTC|368={other}|299=z|55=AMZN|368=8");
+        assert!(ack.0.contains(&entries), "{ack:?}");
+        assert!(ack.get("58").unwrap().contains("z offer (The price"), "{ack:?}");
+        rig.expect_nothing();
+        assert_eq!(rig.quotes(), 1, "only the bid that was left out stays");
+    }
+}
+
+#[test]
+fn the_response_level_and_the_default_sizes_are_honoured() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.quote("|301=0|293=7", &["299=a|55=AMZN|132=10"]).expect_nothing();
+    rig.quote("|301=1", &["299=b|55=BTC|132=10|134=1"]).expect_nothing();
+    rig.quote("|301=1", &["299=c|55=BTC|132=11|133=11|134=1|135=1"]).expect("297=0|368=7");
+    rig.node.other(Side::Sell, 30, 1_000);
+    rig.expect("11=a|32=7|39=2");
+}
+
+#[test]
+fn a_message_that_is_refused_whole_ends_all_quotes() {
+    let many = vec![BOTH; 101];
+    let cases = [
+        ("|537=0", &[BOTH][..], "35=b|297=5|300=99"),
+        ("|97=Y", &[BOTH], "35=b|297=5|300=4"),
+        ("", &many, "35=b|297=5|300=3"),
+        ("", &["299=a|55=AMZN|132=10|134=1|62=NOW"], "35=b|297=5"),
+        ("", &["55=AMZN|299=a|132=10|134=1"], "35=3|373=15"),
+    ];
+    for (head, entries, answer) in cases {
+        let mut rig = Rig::logged_on(Version::Fix44);
+        rig.quote("", &[BOTH]).expect("297=0");
+        rig.quote(head, entries);
+        let (cancels, others): (Vec<_>, Vec<_>) =
+            rig.received.iter().partition(|it| it.get("150") == Some("4"));
+        assert_eq!((cancels.len(), others.len(), rig.quotes()), (2, 1, 0), "{answer}");
+        others[0].has(answer);
+    }
+}
+
+#[test]
+fn a_quote_cancel_ends_the_quotes_of_some_instruments_or_all_and_no_order() {
+    for version in VERSIONS {
+        let mut rig = Rig::logged_on(version);
+        rig.order("D|11=o|55=AMZN|54=1|38=1|40=2|44=9").expect("150=0");
+        rig.quote("", &[BOTH, "299=b|55=BTC|132=20|134=1"]).expect("297=0");
+        rig.send("Z|117=c1|298=1|295=2|55=NONE|55=BTC").expect("35=8|11=b|150=4");
+        rig.expect("35=b|117=c1|297=5|300=1");
+        rig.send("Z|117=c2|298=1|295=1|55=BTC").expect("35=b|117=c2|297=1");
+        rig.send("Z|117=c3|298=4|295=1|55=[N/A]").expect("11=a|150=4");
+        rig.expect("11=a|150=4");
+        rig.expect("35=b|117=c3|297=4");
+        assert_eq!((rig.quotes(), rig.session.status().live_orders), (0, 1));
+    }
+}
+
+#[test]
+fn a_trip_cancels_the_quotes_and_refuses_new_ones_until_its_own_reset() {
+    for version in VERSIONS {
+        let mut rig = Rig::logged_on(version);
+        let limits =
+            ProtectionLimits { volume_max: 20_000_000, window_ms: 1_000, ..<_>::default() };
+        rig.commit(Draft::default().protect(Account(7), &limits));
+        rig.quote("", &[BOTH]).expect("297=0");
+        rig.node.other(Side::Sell, 20, 1_000);
+        rig.node.apply(gavel_types::Command::tick());
+        rig.expect("11=a|32=20");
+        rig.expect("150=4|58=Market-maker protection has tripped");
+        rig.expect("150=4|58=Market-maker protection has tripped");
+        assert!(rig.expect("35=B").get("58").unwrap().ends_with("RESET-1"));
+        rig.quote("", &[BOTH]).expect("35=b|297=5|300=3");
+        rig.quote("|131=RESET-2", &[BOTH]).expect("297=5");
+        rig.quote("|131=RESET-1", &[BOTH]).expect("297=0");
+        assert_eq!(rig.quotes(), 2);
+    }
+}
+
+#[test]
+fn another_gateway_knows_the_quotes_and_the_numbers() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.quote("|301=0", &[BOTH]);
+    rig.quote("", &["299=c|55=AMZN|132=9|134=8"]).expect("34=2|297=0");
+    rig.kill_gateway();
+    rig.logon("").expect("35=A|34=3");
+    rig.node.other(Side::Sell, 1, 900);
+    rig.expect("11=c|32=1");
+}
+
+#[test]
+fn a_mass_quote_that_has_waited_for_a_new_primary_is_not_entered() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.requests_left = 0;
+    rig.quote("", &[BOTH]);
+    rig.session.on_link_lost(rig.now());
+    rig.link = None;
+    rig.requests_left = usize::MAX;
+    rig.expect("35=b|297=5|300=4");
+    assert_eq!(rig.quotes(), 0);
+}
+
+#[test]
+fn an_order_may_have_the_digits_of_a_quotes_number() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    let name = gavel_types::ClOrdId::of_quote(gavel_types::SymbolId(1), Side::Buy);
+    rig.order(&format!("D|11={name}|55=AMZN|54=1|38=1|40=2|44=9")).expect("150=0");
+    rig.quote("", &[BOTH]).expect("297=0|296=");
+}
