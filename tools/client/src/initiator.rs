@@ -261,8 +261,9 @@ impl Initiator {
     pub fn confirm_rollback(&mut self) {
         assert!(self.is_rolled_back(), "only a rollback is confirmed");
         self.inflow.go_back(self.surviving);
-        self.order_ids.clear();
-        crate::stale_orders::drop_order_ids(&mut self.pending);
+        if let Some(first_lost) = self.order_ids.roll_back(self.surviving.number) {
+            crate::stale_orders::drop_order_ids(&mut self.pending, first_lost);
+        }
         self.forget_term();
         self.hearsay.confirmed_in = Some(self.hearsay.serves);
         if self.finish != Finish::No {

@@ -1,39 +1,63 @@
 //! Remembers the OrderIDs of recent ClOrdIDs, so that two requests that name one order in different
-//! ways can be matched.
+//! ways can be matched, and those of the newest orders, to tell which ids a rollback has freed.
 //!
 //! Limits: [`SLOTS`]. A newer ClOrdID may displace an older one.
 
-use gavel_types::{ClOrdId, OrderId};
+use gavel_types::{ClOrdId, OrderId, ReportNo};
 use gavel_wire::server::SequencedBody;
+use std::collections::VecDeque;
 
 /// A prime, so that ClOrdIDs that rise in any small step use all slots.
 const SLOTS: usize = 4_093;
 
-pub(crate) struct OrderIds(Box<[(ClOrdId, OrderId)]>);
+pub(crate) struct OrderIds {
+    by_name: Box<[(ClOrdId, OrderId)]>,
+    /// The newest orders, oldest first, with the numbers of the reports that have accepted them.
+    entered: VecDeque<(ReportNo, OrderId)>,
+}
 
 impl OrderIds {
     pub(crate) fn new() -> Self {
-        Self(vec![(ClOrdId(0), OrderId(0)); SLOTS].into())
+        let by_name = vec![(ClOrdId(0), OrderId(0)); SLOTS].into();
+        Self { by_name, entered: VecDeque::with_capacity(SLOTS) }
     }
 
-    /// Forgets all ids, because a rollback lets other orders have them.
-    pub(crate) fn clear(&mut self) {
-        self.0.fill((ClOrdId(0), OrderId(0)));
+    /// Forgets what a rollback to the report `surviving` may have changed. Returns the OrderID of
+    /// the first order that it has lost. OrderIDs rise, so all higher ones are lost too.
+    pub(crate) fn roll_back(&mut self, surviving: ReportNo) -> Option<OrderId> {
+        self.by_name.fill((ClOrdId(0), OrderId(0)));
+        let kept = self.entered.partition_point(|(number, _)| *number <= surviving);
+        self.entered.drain(kept..).next().map(|(_, id)| id)
     }
 
     #[inline]
-    pub(crate) fn on_report(&mut self, body: &SequencedBody<'_>) {
+    pub(crate) fn on_report(&mut self, number: ReportNo, body: &SequencedBody<'_>) {
         let order = match body {
-            SequencedBody::New(it) => &it.order,
+            SequencedBody::New(it) => {
+                self.on_entered(number, it.order.order_id);
+                &it.order
+            }
             SequencedBody::Replaced(it) => &it.order,
             _ => return,
         };
-        self.0[slot(order.cl_ord_id)] = (order.cl_ord_id, order.order_id);
+        self.by_name[slot(order.cl_ord_id)] = (order.cl_ord_id, order.order_id);
+    }
+
+    /// Ignores a report that is delivered again.
+    #[inline]
+    fn on_entered(&mut self, number: ReportNo, id: OrderId) {
+        if self.entered.back().is_some_and(|(newest, _)| *newest >= number) {
+            return;
+        }
+        if self.entered.len() == SLOTS {
+            self.entered.pop_front();
+        }
+        self.entered.push_back((number, id));
     }
 
     /// The order that has or has had this ClOrdID, if it is remembered.
     pub(crate) fn find(&self, name: ClOrdId) -> Option<OrderId> {
-        let (known, id) = self.0[slot(name)];
+        let (known, id) = self.by_name[slot(name)];
         (known == name && id != OrderId(0)).then_some(id)
     }
 }
@@ -41,4 +65,20 @@ impl OrderIds {
 #[inline]
 fn slot(name: ClOrdId) -> usize {
     (name.0 % SLOTS as u64) as usize
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rollback_frees_the_order_ids_from_its_first_lost_order_on() {
+        let mut ids = OrderIds::new();
+        for (number, id) in [(1, 10), (4, 15), (1, 10), (5, 16)] {
+            ids.on_entered(ReportNo(number), OrderId(id));
+        }
+        assert_eq!(ids.roll_back(ReportNo(5)), None);
+        assert_eq!(ids.roll_back(ReportNo(3)), Some(OrderId(15)));
+        assert_eq!(ids.roll_back(ReportNo(3)), None);
+    }
 }

@@ -235,9 +235,9 @@ impl Withdrawal {
     }
 }
 
-/// Lets the queued requests that have a ClOrdID and an OrderID name their orders by the ClOrdID
-/// alone. After a rollback, a new order may get the OrderID of a lost one.
-pub(crate) fn drop_order_ids(pending: &mut Pending) {
+/// Lets the queued requests for orders that a rollback has lost name them by the ClOrdID alone. New
+/// orders may get the OrderIDs from `first_lost` on.
+pub(crate) fn drop_order_ids(pending: &mut Pending, first_lost: OrderId) {
     for place in 0..pending.len() {
         let Some((ClientMessage::Application(mut message), _)) = pending.message(place) else {
             continue;
@@ -248,7 +248,7 @@ pub(crate) fn drop_order_ids(pending: &mut Pending) {
             Application::Reduce(it) => (it.orig_cl_ord_id, &mut it.order_id),
             _ => continue,
         };
-        if name != ClOrdId(0) && *id != CancelOrder::PRESENT_ID_ONLY {
+        if name != ClOrdId(0) && (first_lost..CancelOrder::PRESENT_ID_ONLY).contains(id) {
             *id = OrderId(0);
             pending.rewrite(place, &message);
         }
@@ -279,7 +279,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn after_a_rollback_a_cancel_with_both_ids_keeps_only_the_cl_ord_id() {
+    fn after_a_rollback_only_the_cancel_of_a_lost_order_loses_its_order_id() {
         let cancel = |name, id| {
             Application::Cancel(CancelOrder {
                 cl_ord_id: ClOrdId(9),
@@ -290,11 +290,15 @@ mod tests {
                 reserved: [0; 3],
             })
         };
-        let mut pending = Pending::new(2);
+        let mut pending = Pending::new(3);
+        pending.push(&cancel(1, 6), Nanos(0));
         pending.push(&cancel(1, 7), Nanos(0));
         pending.push(&cancel(0, 7), Nanos(0));
-        drop_order_ids(&mut pending);
-        let queued = [0, 1].map(|place| pending.message(place).unwrap().0);
-        assert_eq!(queued, [cancel(1, 0), cancel(0, 7)].map(ClientMessage::Application));
+        drop_order_ids(&mut pending, OrderId(7));
+        let queued = [0, 1, 2].map(|place| pending.message(place).unwrap().0);
+        assert_eq!(
+            queued,
+            [cancel(1, 6), cancel(1, 0), cancel(0, 7)].map(ClientMessage::Application)
+        );
     }
 }

@@ -13,6 +13,7 @@ import gavel
 import venues
 from gavel import messages as m
 from gavel.codec import Application
+from gavel.config import Mark
 from gavel.core.stale_orders import drop_order_ids, withdraw
 
 BUY, SELL = gavel.Side.BUY, gavel.Side.SELL
@@ -190,12 +191,16 @@ def test_a_request_whose_answer_is_lost_links_a_later_replace_to_its_order() -> 
     assert [it.is_withdrawn for it in requests] == [False, True, False]
 
 
-def test_after_a_rollback_a_cancel_with_both_ids_keeps_only_the_cl_ord_id() -> None:
-    by_id = m.OrderCancelRequest(cl_ord_id=9, order_id=7, security_id=1, side=BUY)
-    by_both = dataclasses.replace(by_id, orig_cl_ord_id=1)
-    requests = [gavel.Request(it, 1, b"") for it in (by_id, by_both)]
-    drop_order_ids(requests)
-    assert [it.message for it in requests] == [by_id, dataclasses.replace(by_both, order_id=None)]
+def test_after_a_rollback_only_the_cancels_of_lost_orders_lose_their_order_ids(
+    tmp_path: Path,
+) -> None:
+    with venues.node(tmp_path) as address, gavel.Client(address) as client:
+        gvl1 = client.instrument("GVL1")
+        kept, lost = (client.request(gvl1.order(BUY, 1, 1)) for _ in range(2))
+    answered, *queued = (gavel.Request(gavel.cancel(it), 1, b"") for it in (lost, kept, lost))
+    drop_order_ids(gavel.RolledBack((answered,), (lost,), tuple(queued), Mark.of(kept), True))
+    ids = [getattr(it.message, "order_id", 0) for it in (answered, *queued)]
+    assert ids == [None, kept.order_id, None]
 
 
 def test_a_new_session_learns_prices_limits_and_the_fills_of_the_day(tmp_path: Path) -> None:

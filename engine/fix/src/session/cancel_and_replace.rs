@@ -100,10 +100,11 @@ impl<'a> Draft<'a> {
             return Ok(None);
         }
         let mut fates = self.fold.past.fates(name);
-        let newest = fates.find(|it| it.order.0 != 0 || it.origin.is_new_order());
+        let newest = fates.find(|it| it.order.0 != 0 || it.meant != state.order_id);
         if newest.is_some_and(|it| it.reject.is_some()) {
             self.particulars.order_id = OrderId(0);
-            let text = "Unknown order: the last order with that ClOrdID was rejected";
+            let text = "Unknown order: the last request with that ClOrdID was rejected. The order that \
+                        had it before is live";
             return Err(Refusal::of(OrderRejectReason::UnknownOrder, text));
         }
         let is_recent = self.particulars.sent_ms.abs_diff(origin.sent_ms) < RECENT_REPLACE_MS;

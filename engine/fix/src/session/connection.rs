@@ -319,6 +319,7 @@ impl Connected<'_> {
 
     /// Sends a Logout, unless one was sent, and waits for the firm's.
     pub(super) fn leave(&mut self, close: Close, text: &str) {
+        self.cancel_all_quotes();
         if self.peer.leaving.is_none() {
             if close != Close::Logout && self.peer.outflow.may_have_gap(&self.history.fold.store) {
                 // The ResendRequest that would show the gap may never be read.

@@ -269,6 +269,8 @@ impl Connected<'_> {
             .filter(|next| (self.peer.next_in..=NUMBER_MAX).contains(next))
         {
             Some(next) => {
+                // A message that is skipped may be the MassQuote that was to replace the quotes.
+                self.cancel_all_quotes();
                 self.peer.next_in = next;
                 self.note(Entry::Heard);
             }
@@ -316,7 +318,7 @@ impl Connected<'_> {
         self.peer.next_in += 1;
         if let Err(fault) = validate(self.config.version, message) {
             self.reject(message, fault);
-            if (message.kind(), self.config.service) == (msg_type::MASS_QUOTE, Service::Orders) {
+            if message.kind() == msg_type::MASS_QUOTE {
                 self.cancel_all_quotes();
             }
             return Step::Done;

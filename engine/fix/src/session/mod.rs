@@ -354,6 +354,9 @@ impl Session {
     /// next report that the node will make.
     pub fn on_established(&mut self, now: Now, next_number: ReportNo) {
         self.link.set_up(true);
+        if self.peer().is_some() {
+            self.link.renewed_at = now.utc;
+        }
         if !self.history.on_established(&self.config, next_number) {
             self.on_discontinuity(Close::HistoryLost);
         }

@@ -38,6 +38,10 @@ pub(super) struct Link {
     pub(super) has_query: bool,
     /// The reports show that the node tells this session of changed balances.
     pub(super) hears_balances: bool,
+    /// The session may have quotes.
+    pub(super) has_quoted: bool,
+    /// When the connection to the node was last replaced while the firm was connected (UTC).
+    pub(super) renewed_at: Nanos,
     bytes: Vec<u8>,
 }
 

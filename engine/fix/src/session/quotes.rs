@@ -7,7 +7,9 @@
 use super::connection::Connected;
 use super::order_entry::{Refusal, TEXT_BYTES_MAX, put_extra};
 use super::unsupported_fields::first_objection;
-use crate::codec::{Field, Message, PRICE_SCALE, Put, Tag, decimal, group, integer, tag};
+use crate::codec::{
+    Field, Message, PRICE_SCALE, Put, Tag, decimal, group, integer, tag, timestamp,
+};
 use crate::instruments::Instrument;
 use crate::session_state::log_records::{Asked, Entry, Item};
 use crate::session_state::{QuoteEntryFields, QuoteFields, QuoteRefusal};
@@ -15,7 +17,7 @@ use crate::{Instruments, QuoteRequest, Request};
 use gavel_types::limits::QUOTE_ENTRIES_MAX;
 use gavel_types::{
     Account, MassQuote, OrderRejectReason, Price, ProtectionRequest, Qty, QuoteEntry,
-    QuoteRejectReason, QuoteSide, SecurityMark, quote_option,
+    QuoteRejectReason, QuoteSide, SecurityMark, SymbolId, quote_option,
 };
 
 /// How a QuoteReqID (131) begins that resets a trip of the account's protection.
@@ -108,6 +110,7 @@ impl Connected<'_> {
                 let options = quote_option::REPORTS;
                 let count = entries.len() as u8;
                 let asked = MassQuote { quote_id: 1, account, count, options, reserved: [0; 2] };
+                self.link.has_quoted = true;
                 self.note(Entry::Request(kept.asked(message)));
                 self.submit(QuoteRequest::MassQuote(asked, entries.into()));
             }
@@ -130,8 +133,8 @@ impl Connected<'_> {
             CANCEL_ALL => symbols.push(None),
             CANCEL_INSTRUMENTS => {
                 let entries = entries_of(message);
-                let named = entries.iter().filter_map(|(_, entry)| known.named_by(entry));
-                symbols.extend(named.map(|it| Some(it.notice.symbol)));
+                let named = entries.iter().filter_map(|(_, entry)| self.meant_by(entry, known));
+                symbols.extend(named.map(Some));
                 if symbols.len() < entries.len().max(1) {
                     let text = "A Symbol (55) is unknown or missing. The quotes in the known \
                                 instruments are cancelled";
@@ -154,9 +157,27 @@ impl Connected<'_> {
         }
     }
 
-    /// Cancels the session's quotes. The firm gets only their ExecutionReports.
+    /// Cancels any quotes of the session. The firm gets only their ExecutionReports.
     pub(super) fn cancel_all_quotes(&mut self) {
-        self.submit(QuoteRequest::CANCEL_ALL);
+        if std::mem::take(&mut self.link.has_quoted) {
+            self.submit(QuoteRequest::CANCEL_ALL);
+        }
+    }
+
+    /// The instrument whose quotes an entry means, even if it does not name a present one rightly.
+    /// Its SecurityID may be wrong, or the instrument may have been renamed since it was quoted.
+    fn meant_by(&self, entry: &Message<'_>, known: &Instruments) -> Option<SymbolId> {
+        let name = entry.get(tag::SYMBOL);
+        let present = known.named_by(entry).or_else(|| known.by_name(name?));
+        present.map(|it| it.notice.symbol).or_else(|| self.history.fold.orders.quoted_as(name?))
+    }
+
+    /// True for a MassQuote that is sent again, or that has waited in the socket for a new primary.
+    fn is_stale_quote(&self, message: &Message<'_>) -> bool {
+        let sent = message.get(tag::SENDING_TIME).and_then(timestamp).unwrap_or_default();
+        message.is_yes(tag::POSS_DUP_FLAG)
+            || message.is_yes(tag::POSS_RESEND)
+            || sent.0.saturating_add_signed(-self.peer.ahead_ns) < self.link.renewed_at.0
     }
 
     fn submit(&mut self, request: QuoteRequest) {
@@ -198,8 +219,10 @@ impl Connected<'_> {
         known: &Instruments,
         kept: &mut Kept,
     ) -> Result<(Account, Vec<QuoteEntry>), Refused> {
-        if message.is_yes(tag::POSS_DUP_FLAG) || message.is_yes(tag::POSS_RESEND) {
-            return Err((QuoteRefusal::TooLate, "A MassQuote that is sent again is stale".into()));
+        if self.is_stale_quote(message) {
+            let text =
+                "The prices are stale: they are sent again, or have waited for a new primary";
+            return Err((QuoteRefusal::TooLate, text.into()));
         }
         let account = self.quoting_account(message, kept)?;
         let entries = entries_of(message);
@@ -221,7 +244,7 @@ impl Connected<'_> {
             }
         }
         let read = |(set_id, entry): &(&[u8], Message<'_>)| {
-            let (fields, for_node) = self.read_entry(message, entry, known.named_by(entry));
+            let (fields, for_node) = self.read_entry(message, entry, known);
             QuoteEntryFields { set_id, ..fields }.write(&mut kept.quotes);
             for_node
         };
@@ -233,8 +256,10 @@ impl Connected<'_> {
         &self,
         message: &Message<'_>,
         entry: &Message<'a>,
-        instrument: Option<&'a Instrument>,
+        known: &'a Instruments,
     ) -> (QuoteEntryFields<'a>, Option<QuoteEntry>) {
+        let instrument = known.named_by(entry);
+        let symbol = self.meant_by(entry, known);
         let scale = instrument.map_or(0, |it| it.notice.qty_scale);
         let [bid, offer] = [BID, OFFER].map(|tags| match side_of(message, entry, tags, scale) {
             Ok(QuoteSide::LEFT_OUT) => Ok(QuoteSide::LEFT_OUT),
@@ -250,19 +275,14 @@ impl Connected<'_> {
             set_id: b"",
             id: entry.get(tag::QUOTE_ENTRY_ID).unwrap_or_default(),
             name: instrument.map_or(sent_name, |it| it.name.as_bytes()),
-            symbol: instrument.map(|it| it.notice.symbol),
+            symbol,
             scale,
             has_sides: (bid != Ok(QuoteSide::LEFT_OUT), offer != Ok(QuoteSide::LEFT_OUT)),
             refusals: (refusal(bid), refusal(offer)),
         };
         let [bid, ask] = [bid, offer].map(|side| side.unwrap_or(QuoteSide::CANCEL));
-        let for_node = instrument.map(|Instrument { notice, .. }| QuoteEntry {
-            bid,
-            ask,
-            symbol: notice.symbol,
-            mark: SecurityMark::of(notice),
-        });
-        (fields, for_node)
+        let mark = instrument.map_or(SecurityMark::NONE, |it| SecurityMark::of(&it.notice));
+        (fields, symbol.map(|symbol| QuoteEntry { bid, ask, symbol, mark }))
     }
 
     /// True if an entry's Currency (15) contradicts its instrument's.

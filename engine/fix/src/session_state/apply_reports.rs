@@ -28,7 +28,9 @@ impl Fold {
     /// Remembers a request that has given no order its ClOrdID, so that a repeat is recognised.
     pub(super) fn note_fate(&mut self, config: &Config, asked: &Asked<'_>, reject: Option<u8>) {
         if !msg_type::is_status_request(asked.kind) {
-            let fate = Fate { origin: Origin::of(asked), order: OrderId(0), reject };
+            let named = self.orders.live_under(number_of(asked.orig_cl_ord_id));
+            let meant = named.map_or(asked.particulars.order_id, |it| it.state.order_id);
+            let fate = Fate { origin: Origin::of(asked), order: OrderId(0), meant, reject };
             self.past.note_fate(config, number_of(asked.cl_ord_id), fate);
         }
     }

@@ -6,7 +6,7 @@
 use super::execution_report::{Event, Execution};
 use super::log_records::{Asked, Item, Particulars, Terms, item_as, item_of};
 use super::used_cl_ord_ids::Fate;
-use crate::codec::{Put, integer, tag};
+use crate::codec::{Put, integer, parties, tag};
 use crate::{Config, Instruments, Report};
 use gavel_types::{
     ClOrdId, ExecBust, ExecId, ExecRestated, Nanos, OpenOrder, OrdStatus, OrdType, OrderId,
@@ -70,11 +70,6 @@ pub(crate) struct Origin {
 item_of!(Origin: side digest sent_ms stp);
 
 impl Origin {
-    /// True for a NewOrderSingle in a known instrument. No other request has these digests.
-    pub(crate) fn is_new_order(&self) -> bool {
-        self.stp != (0, 0)
-    }
-
     pub(super) fn of(asked: &Asked<'_>) -> Self {
         let Particulars { digest, sent_ms, stp, .. } = asked.particulars;
         Self { side: asked.side, digest, sent_ms, stp }
@@ -203,7 +198,8 @@ impl Order {
 
     /// The fate of the request that gave the order its ClOrdID.
     pub(crate) fn fate(&self) -> Fate {
-        Fate { origin: self.origin, order: self.state.order_id, reject: None }
+        let order = self.state.order_id;
+        Fate { origin: self.origin, order, meant: order, reject: None }
     }
 
     /// AvgPx (6), rounded to the nearest billionth.
@@ -221,6 +217,9 @@ impl Order {
         }
         if asked.terms.stop_px.0 != 0 {
             self.terms.stop_px = asked.terms.stop_px;
+        }
+        if asked.is_for_quotes() {
+            self.echo = asked.echo.into();
         }
         if !asked.extra.is_empty() {
             self.extra = asked.extra.into();
@@ -267,6 +266,12 @@ impl Orders {
     /// The live order whose current ClOrdID this is.
     pub(crate) fn live_under(&self, name: ClOrdId) -> Option<&Order> {
         self.by_id(*self.by_name.get(&name)?)
+    }
+
+    /// The instrument of a live quote that was sent with this Symbol (55).
+    pub(crate) fn quoted_as(&self, name: &[u8]) -> Option<SymbolId> {
+        let mut quotes = self.by_id.values().filter(|it| it.state.cl_ord_id.quote().is_some());
+        quotes.find(|it| parties::value(&it.echo, tag::SYMBOL) == name).map(|it| it.state.symbol)
     }
 
     /// False only if a live order has never had another OrderID.

@@ -10,6 +10,8 @@ use gavel_types::{
 };
 
 const FORGOTTEN_NAME: &[u8] = b"The order is live: name it by its OrderID or its present ClOrdID";
+const UNKNOWN_NAME: &[u8] = b"That ClOrdID is unknown or forgotten. The order may be live: name \
+    it by its OrderID";
 
 /// The answer to one request.
 pub(super) struct Answer<'a> {
@@ -126,10 +128,12 @@ impl Answer<'_> {
         let known = order.filter(|_| reject.ord_status == OrdStatus::Rejected).map(|it| it.state);
         let state =
             known.map_or((reject.order_id, reject.ord_status), |it| (it.order_id, it.ord_status));
-        let is_forgotten = reject.reason == CancelRejectReason::TooLateToCancel
-            && matches!(state.1, OrdStatus::New | OrdStatus::PartiallyFilled)
-            && known.is_some();
-        let text = if is_forgotten { FORGOTTEN_NAME } else { text };
+        let text = match state.1 {
+            _ if reject.reason != CancelRejectReason::TooLateToCancel => text,
+            OrdStatus::New | OrdStatus::PartiallyFilled if known.is_some() => FORGOTTEN_NAME,
+            OrdStatus::Rejected if self.asked.particulars.order_id.0 == 0 => UNKNOWN_NAME,
+            _ => text,
+        };
         self.refuse_change(state, reject.reason.code(), text)
     }
 

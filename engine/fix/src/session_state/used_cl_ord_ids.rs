@@ -20,10 +20,12 @@ pub(crate) struct Fate {
     pub(crate) origin: Origin,
     /// The order that it has entered, replaced or cancelled; else 0.
     pub(crate) order: OrderId,
+    /// The order that it was for, even if it was rejected; else 0.
+    pub(crate) meant: OrderId,
     /// OrdRejReason (103), if it was rejected.
     pub(crate) reject: Option<u8>,
 }
-item_of!(Fate: origin order reject);
+item_of!(Fate: origin order meant reject);
 
 #[derive(Debug, Default)]
 pub(crate) struct Past {
@@ -136,7 +138,7 @@ mod tests {
         let mut past = Past::default();
         for sent_ms in 1..100_000 {
             let origin = Origin { sent_ms, ..Origin::default() };
-            let fate = Fate { origin, order: OrderId(0), reject: None };
+            let fate = Fate { origin, order: OrderId(0), meant: OrderId(0), reject: None };
             past.note_fate(&config, ClOrdId(sent_ms), fate);
         }
         assert_eq!([0, 1].map(|it| past.fates(ClOrdId(past.forgotten_ms + it)).count()), [0, 1]);

@@ -119,3 +119,25 @@ fn a_rejected_request_of_the_same_order_leaves_it_its_former_cl_ord_id() {
     rig.buy("G|11=o|41=r|38=5|40=2|44=10").expect("35=9");
     rig.buy("F|11=c|41=o").expect(&format!("150=4|11=c|37={id}"));
 }
+
+#[test]
+fn a_rejected_replace_of_another_order_takes_a_former_cl_ord_id_away() {
+    let (mut rig, _) = quoting(Version::Fix44);
+    rig.buy("G|11=r|41=o|38=5|40=2|44=8").expect("150=5");
+    rig.buy("D|11=other|38=7|40=2|44=7").expect("150=0");
+    rig.buy("G|11=o|41=other|38=7|40=2|44=7.001").expect("35=9");
+    let reject = rig.buy("F|11=c|41=o").expect("35=9|102=1");
+    assert!(reject.get("58").unwrap().ends_with("is live"));
+}
+
+#[test]
+fn a_cancel_by_an_id_that_the_node_may_have_forgotten_is_not_told_that_its_order_has_ended() {
+    let (mut rig, _) = quoting(Version::Fix44);
+    for nth in 0..600 {
+        rig.buy(&format!("D|11=n{nth}|38=1|40=2|44=1|59=3"));
+    }
+    rig.received.clear();
+    rig.buy("G|11=r|41=o|38=5|40=2|44=8.001").expect("35=9");
+    let reject = rig.buy("F|11=c|41=r").expect("35=9|102=0");
+    assert!(reject.get("58").unwrap().contains("may be live"));
+}

@@ -157,3 +157,42 @@ fn an_order_may_have_the_digits_of_a_quotes_number() {
     rig.order(&format!("D|11={name}|55=AMZN|54=1|38=1|40=2|44=9")).expect("150=0");
     rig.quote("", &[BOTH]).expect("297=0|296=");
 }
+
+#[test]
+fn a_mass_quote_that_has_waited_in_the_socket_for_a_new_primary_is_not_entered() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    let fields = format!("i|117=q|296=1|302=s|304=1|295=1|{BOTH}");
+    let waiting = rig.message(rig.number, &fields);
+    rig.number += 1;
+    rig.pass(500);
+    rig.session.on_link_lost(rig.now());
+    rig.link = None;
+    rig.run();
+    rig.write(&waiting).expect("35=b|297=5|300=4");
+    rig.send(&fields).expect("297=0");
+}
+
+#[test]
+fn an_entry_that_misnames_its_instrument_still_ends_the_old_quotes() {
+    for (is_renamed, fields) in [(true, "55=AMZN"), (false, "55=AMZN|48=2|22=8")] {
+        let mut rig = Rig::logged_on(Version::Fix44);
+        rig.quote("", &[BOTH]).expect("297=0");
+        if is_renamed {
+            let amzn = gavel_types::SymbolId(1);
+            rig.node.rename(amzn, "NEW");
+            rig.node.instruments.insert(rig.node.notice(amzn, "NEW"));
+        }
+        rig.quote("", &[&format!("299=b|{fields}|132=9|133=11|134=1|135=1")]).expect("368=1");
+        assert_eq!(rig.quotes(), 0);
+    }
+}
+
+#[test]
+fn a_gap_fill_and_the_venues_logout_end_the_quotes() {
+    for (number, fields) in [(3, "4|123=Y|36=4"), (1, "0")] {
+        let mut rig = Rig::logged_on(Version::Fix44);
+        rig.quote("", &[BOTH]).expect("297=0");
+        rig.send_as(number, fields).expect("35=8|150=4");
+        assert_eq!(rig.quotes(), 0);
+    }
+}

@@ -182,7 +182,6 @@ class Session:
         self.rollback, self._finished_at, self._must_renumber = None, None, True
         self._confirmed_in = self._serving_term
         self.catalog.forget()
-        drop_order_ids(self.pending)
 
     def on_connected(self, now: Now, address: Address, inquiry: Inquiry | None = None) -> None:
         """Begins the handshake, or awaits the answer to `inquiry` if that was sent already."""
@@ -357,6 +356,7 @@ class Session:
             raise Ending(_EXPIRED, Next.STOP)
         if last.number and (is_unknown or reject.code is codes.ROLLED_BACK):
             self.rollback = self._history.roll_back(reject, tuple(self.pending))
+            drop_order_ids(self.rollback)
             self.events.append(self.rollback)
             raise Ending("the venue has lost reports that it had sent", Next.HALT)
         if not is_unknown or self._has_negotiated:

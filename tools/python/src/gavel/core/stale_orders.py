@@ -7,12 +7,12 @@ that follows it in the queue. A cancel is always sent, and names its order as th
 import dataclasses
 import itertools
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from gavel import messages as m
 from gavel.config import Options
-from gavel.events import Request
+from gavel.events import Request, RolledBack
 
 # As a cancel's OrderID: its OrigClOrdID must be an order's present ClOrdID, and not a former one.
 PRESENT_ID_ONLY = 2**64 - 1
@@ -138,16 +138,19 @@ def withdraw(
     _redirect([request for request, _ in unsent])
 
 
-def drop_order_ids(requests: Iterable[Request]) -> None:
-    """Lets the requests that have a ClOrdID and an OrderID name their orders by the ClOrdID alone.
+def drop_order_ids(rollback: RolledBack) -> None:
+    """Lets the requests for orders that a rollback has lost name them by the ClOrdID alone.
 
-    After a rollback, a new order may get the OrderID of a lost one.
+    OrderIDs rise, so new orders may get all ids from that of the first lost order on.
     """
-    for request in requests:
+    lost = [*rollback.reports, *(request.answer for request in rollback.requests)]
+    ids = (it.order_id for it in lost if isinstance(it, m.ExecutionReportNew))
+    first_lost = min(ids, default=PRESENT_ID_ONLY)
+    for request in (*rollback.requests, *rollback.unanswered):
         match request.message:
             case (
                 m.OrderCancelRequest() | m.OrderCancelReplaceRequest() | m.OrderReduceRequest()
-            ) as it if it.orig_cl_ord_id and it.order_id and it.order_id != PRESENT_ID_ONLY:
+            ) as it if it.orig_cl_ord_id and first_lost <= (it.order_id or 0) < PRESENT_ID_ONLY:
                 request.message = dataclasses.replace(it, order_id=None)
                 request.frame = m.SCHEMA.frame(request.message)
 
