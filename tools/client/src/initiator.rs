@@ -261,9 +261,9 @@ impl Initiator {
     pub fn confirm_rollback(&mut self) {
         assert!(self.is_rolled_back(), "only a rollback is confirmed");
         self.inflow.go_back(self.surviving);
-        if let Some(first_lost) = self.order_ids.roll_back(self.surviving.number) {
-            crate::stale_orders::drop_order_ids(&mut self.pending, first_lost);
-        }
+        let lost = self.order_ids.roll_back(self.surviving.number);
+        let may_be_lost = |id| lost.as_ref().is_none_or(|lost| lost.contains(&id));
+        crate::stale_orders::drop_order_ids(&mut self.pending, may_be_lost);
         self.forget_term();
         self.hearsay.confirmed_in = Some(self.hearsay.serves);
         if self.finish != Finish::No {

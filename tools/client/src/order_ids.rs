@@ -5,7 +5,7 @@
 
 use gavel_types::{ClOrdId, OrderId, ReportNo};
 use gavel_wire::server::SequencedBody;
-use std::collections::VecDeque;
+use std::collections::{HashSet, VecDeque};
 
 /// A prime, so that ClOrdIDs that rise in any small step use all slots.
 const SLOTS: usize = 4_093;
@@ -22,12 +22,14 @@ impl OrderIds {
         Self { by_name, entered: VecDeque::with_capacity(SLOTS) }
     }
 
-    /// Forgets what a rollback to the report `surviving` may have changed. Returns the OrderID of
-    /// the first order that it has lost. OrderIDs rise, so all higher ones are lost too.
-    pub(crate) fn roll_back(&mut self, surviving: ReportNo) -> Option<OrderId> {
+    /// Forgets what a rollback to the report `surviving` may have changed, and returns the OrderIDs
+    /// of the orders that it has lost. `None` if those are not all known.
+    pub(crate) fn roll_back(&mut self, surviving: ReportNo) -> Option<HashSet<OrderId>> {
         self.by_name.fill((ClOrdId(0), OrderId(0)));
         let kept = self.entered.partition_point(|(number, _)| *number <= surviving);
-        self.entered.drain(kept..).next().map(|(_, id)| id)
+        let knows_all = surviving != ReportNo(0) && self.entered.len() - kept < SLOTS;
+        let lost = self.entered.drain(kept..).map(|(_, id)| id).collect();
+        knows_all.then_some(lost)
     }
 
     #[inline]
@@ -72,13 +74,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rollback_frees_the_order_ids_from_its_first_lost_order_on() {
+    fn a_rollback_names_the_ids_of_its_lost_orders_if_all_are_known() {
         let mut ids = OrderIds::new();
-        for (number, id) in [(1, 10), (4, 15), (1, 10), (5, 16)] {
+        for (number, id) in [(1, 20), (4, 15), (1, 20), (5, 9)] {
             ids.on_entered(ReportNo(number), OrderId(id));
         }
-        assert_eq!(ids.roll_back(ReportNo(5)), None);
-        assert_eq!(ids.roll_back(ReportNo(3)), Some(OrderId(15)));
+        assert_eq!(ids.roll_back(ReportNo(3)), Some([OrderId(15), OrderId(9)].into()));
+        assert_eq!(ids.roll_back(ReportNo(3)), Some([].into()));
+        (4..=4 + SLOTS as u64).for_each(|it| ids.on_entered(ReportNo(it), OrderId(it)));
         assert_eq!(ids.roll_back(ReportNo(3)), None);
+        assert_eq!(ids.roll_back(ReportNo(0)), None);
     }
 }

@@ -235,9 +235,9 @@ impl Withdrawal {
     }
 }
 
-/// Lets the queued requests for orders that a rollback has lost name them by the ClOrdID alone. New
-/// orders may get the OrderIDs from `first_lost` on.
-pub(crate) fn drop_order_ids(pending: &mut Pending, first_lost: OrderId) {
+/// Lets the queued requests for orders that a rollback may have lost name them by the ClOrdID
+/// alone, because new orders may get their OrderIDs.
+pub(crate) fn drop_order_ids(pending: &mut Pending, may_be_lost: impl Fn(OrderId) -> bool) {
     for place in 0..pending.len() {
         let Some((ClientMessage::Application(mut message), _)) = pending.message(place) else {
             continue;
@@ -248,7 +248,7 @@ pub(crate) fn drop_order_ids(pending: &mut Pending, first_lost: OrderId) {
             Application::Reduce(it) => (it.orig_cl_ord_id, &mut it.order_id),
             _ => continue,
         };
-        if name != ClOrdId(0) && (first_lost..CancelOrder::PRESENT_ID_ONLY).contains(id) {
+        if name != ClOrdId(0) && *id != CancelOrder::PRESENT_ID_ONLY && may_be_lost(*id) {
             *id = OrderId(0);
             pending.rewrite(place, &message);
         }
@@ -294,7 +294,7 @@ mod tests {
         pending.push(&cancel(1, 6), Nanos(0));
         pending.push(&cancel(1, 7), Nanos(0));
         pending.push(&cancel(0, 7), Nanos(0));
-        drop_order_ids(&mut pending, OrderId(7));
+        drop_order_ids(&mut pending, |id| id == OrderId(7));
         let queued = [0, 1, 2].map(|place| pending.message(place).unwrap().0);
         assert_eq!(
             queued,

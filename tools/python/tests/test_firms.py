@@ -196,11 +196,14 @@ def test_after_a_rollback_only_the_cancels_of_lost_orders_lose_their_order_ids(
 ) -> None:
     with venues.node(tmp_path) as address, gavel.Client(address) as client:
         gvl1 = client.instrument("GVL1")
-        kept, lost = (client.request(gvl1.order(BUY, 1, 1)) for _ in range(2))
+        # OrderIDs are used again, so a lost order may have the lower one.
+        lost, kept = (client.request(gvl1.order(BUY, 1, 1)) for _ in range(2))
     answered, *queued = (gavel.Request(gavel.cancel(it), 1, b"") for it in (lost, kept, lost))
     drop_order_ids(gavel.RolledBack((answered,), (lost,), tuple(queued), Mark.of(kept), True))
     ids = [getattr(it.message, "order_id", 0) for it in (answered, *queued)]
     assert ids == [None, kept.order_id, None]
+    drop_order_ids(gavel.RolledBack((), (), tuple(queued), Mark(), False))
+    assert getattr(queued[0].message, "order_id", 0) is None
 
 
 def test_a_new_session_learns_prices_limits_and_the_fills_of_the_day(tmp_path: Path) -> None:

@@ -4,7 +4,7 @@ use super::order_entry::{Draft, Outcome, Refusal};
 use crate::FirmSelection;
 use crate::codec::{Put, SOH, Tag, tag};
 use crate::session_state::reason_codes::order_rejected;
-use crate::session_state::{Order, number_of};
+use crate::session_state::{ORDER_ID_MIN, Order, number_of};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MassAction, MassActionScope, MassActionType, OrdType, OrderId,
     OrderRejectReason, Price, ReplaceOrder, Side, SymbolId,
@@ -12,9 +12,6 @@ use gavel_types::{
 use gavel_wire::client::Application;
 use std::borrow::Cow;
 use std::fmt::Display;
-
-/// No order has a lower OrderID, so an engine that sends one has made it up.
-const ORDER_ID_MIN: u64 = 1 << 32;
 
 /// For this long after its order's last replace, a cancel by a former ClOrdID is sent with the
 /// OrderID. A later one may be for a lost order that has used the ClOrdID again.

@@ -19,6 +19,9 @@ use xxhash_rust::xxh3::xxh3_64;
 /// How long after the last move the orders that have left are remembered.
 const AWAY_NS_MAX: u64 = 30 * 86_400 * crate::SECOND_NS;
 
+/// No order has a lower OrderID, so an engine that sends one has made it up.
+pub(crate) const ORDER_ID_MIN: u64 = 1 << 32;
+
 /// The bit that marks the hash of a ClOrdID.
 const HASHED: u64 = 1 << 63;
 

@@ -28,7 +28,7 @@ pub(crate) use catch_up::{BLOCK_MAX, History};
 pub(crate) use checkpoint::orders_in;
 pub use execution_report::Execution;
 pub use live_orders::number_of;
-pub(crate) use live_orders::{Order, Orders, name_in};
+pub(crate) use live_orders::{ORDER_ID_MIN, Order, Orders, name_in};
 pub(crate) use message_queue::{Class, Stored};
 pub(crate) use quotes::{QuoteEntryFields, QuoteFields, QuoteRefusal};
 pub(crate) use resend_store::Store;

@@ -1,6 +1,6 @@
 //! Writes the answers that describe no change of an order: rejects, and reports of mass cancels.
 
-use super::live_orders::Order;
+use super::live_orders::{ORDER_ID_MIN, Order};
 use super::log_records::Asked;
 use super::reason_codes::{self, OTHER};
 use crate::codec::{Put, Version, msg_type, tag};
@@ -131,7 +131,7 @@ impl Answer<'_> {
         let text = match state.1 {
             _ if reject.reason != CancelRejectReason::TooLateToCancel => text,
             OrdStatus::New | OrdStatus::PartiallyFilled if known.is_some() => FORGOTTEN_NAME,
-            OrdStatus::Rejected if self.asked.particulars.order_id.0 == 0 => UNKNOWN_NAME,
+            OrdStatus::Rejected if self.asked.particulars.order_id.0 < ORDER_ID_MIN => UNKNOWN_NAME,
             _ => text,
         };
         self.refuse_change(state, reject.reason.code(), text)

@@ -138,6 +138,8 @@ fn a_cancel_by_an_id_that_the_node_may_have_forgotten_is_not_told_that_its_order
     }
     rig.received.clear();
     rig.buy("G|11=r|41=o|38=5|40=2|44=8.001").expect("35=9");
-    let reject = rig.buy("F|11=c|41=r").expect("35=9|102=0");
-    assert!(reject.get("58").unwrap().contains("may be live"));
+    for cancel in ["F|11=c|41=r", "F|11=d|41=r|37=17"] {
+        let reject = rig.buy(cancel).expect("35=9|102=0");
+        assert!(reject.get("58").unwrap().contains("may be live"));
+    }
 }

@@ -139,20 +139,20 @@ def withdraw(
 
 
 def drop_order_ids(rollback: RolledBack) -> None:
-    """Lets the requests for orders that a rollback has lost name them by the ClOrdID alone.
+    """Lets the requests for orders that a rollback may have lost name them by the ClOrdID alone.
 
-    OrderIDs rise, so new orders may get all ids from that of the first lost order on.
+    New orders may get their OrderIDs.
     """
-    lost = [*rollback.reports, *(request.answer for request in rollback.requests)]
-    ids = (it.order_id for it in lost if isinstance(it, m.ExecutionReportNew))
-    first_lost = min(ids, default=PRESENT_ID_ONLY)
+    reports = [*rollback.reports, *(request.answer for request in rollback.requests)]
+    lost = {it.order_id for it in reports if isinstance(it, m.ExecutionReportNew)}
     for request in (*rollback.requests, *rollback.unanswered):
         match request.message:
             case (
                 m.OrderCancelRequest() | m.OrderCancelReplaceRequest() | m.OrderReduceRequest()
-            ) as it if it.orig_cl_ord_id and first_lost <= (it.order_id or 0) < PRESENT_ID_ONLY:
-                request.message = dataclasses.replace(it, order_id=None)
-                request.frame = m.SCHEMA.frame(request.message)
+            ) as it if it.orig_cl_ord_id and it.order_id != PRESENT_ID_ONLY:
+                if it.order_id in lost or not rollback.is_complete:
+                    request.message = dataclasses.replace(it, order_id=None)
+                    request.frame = m.SCHEMA.frame(request.message)
 
 
 def _redirect(requests: Sequence[Request]) -> None:
