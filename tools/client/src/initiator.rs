@@ -262,8 +262,7 @@ impl Initiator {
         assert!(self.is_rolled_back(), "only a rollback is confirmed");
         self.inflow.go_back(self.surviving);
         let lost = self.order_ids.roll_back(self.surviving.number);
-        let may_be_lost = |id| lost.as_ref().is_none_or(|lost| lost.contains(&id));
-        crate::stale_orders::drop_order_ids(&mut self.pending, may_be_lost);
+        crate::stale_orders::drop_order_ids(&mut self.pending, lost.as_ref());
         self.forget_term();
         self.hearsay.confirmed_in = Some(self.hearsay.serves);
         if self.finish != Finish::No {

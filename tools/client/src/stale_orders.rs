@@ -235,9 +235,12 @@ impl Withdrawal {
     }
 }
 
-/// Lets the queued requests for orders that a rollback may have lost name them by the ClOrdID
-/// alone, because new orders may get their OrderIDs.
-pub(crate) fn drop_order_ids(pending: &mut Pending, may_be_lost: impl Fn(OrderId) -> bool) {
+/// An OrderID that no order has.
+const NO_ORDER: OrderId = OrderId(1);
+
+/// Keeps the queued requests for the orders that a rollback has `lost` from finding other orders,
+/// which may get their ids. If those are not known, each request keeps only its ClOrdID.
+pub(crate) fn drop_order_ids(pending: &mut Pending, lost: Option<&HashSet<OrderId>>) {
     for place in 0..pending.len() {
         let Some((ClientMessage::Application(mut message), _)) = pending.message(place) else {
             continue;
@@ -248,10 +251,16 @@ pub(crate) fn drop_order_ids(pending: &mut Pending, may_be_lost: impl Fn(OrderId
             Application::Reduce(it) => (it.orig_cl_ord_id, &mut it.order_id),
             _ => continue,
         };
-        if name != ClOrdId(0) && *id != CancelOrder::PRESENT_ID_ONLY && may_be_lost(*id) {
-            *id = OrderId(0);
-            pending.rewrite(place, &message);
-        }
+        *id = match lost {
+            Some(lost) if lost.contains(id) => NO_ORDER,
+            None if name != ClOrdId(0)
+                && ![CancelOrder::PRESENT_ID_ONLY, NO_ORDER].contains(id) =>
+            {
+                OrderId(0)
+            }
+            _ => continue,
+        };
+        pending.rewrite(place, &message);
     }
 }
 
@@ -294,11 +303,13 @@ mod tests {
         pending.push(&cancel(1, 6), Nanos(0));
         pending.push(&cancel(1, 7), Nanos(0));
         pending.push(&cancel(0, 7), Nanos(0));
-        drop_order_ids(&mut pending, |id| id == OrderId(7));
-        let queued = [0, 1, 2].map(|place| pending.message(place).unwrap().0);
-        assert_eq!(
-            queued,
-            [cancel(1, 6), cancel(1, 0), cancel(0, 7)].map(ClientMessage::Application)
-        );
+        let mut after = |lost: Option<&HashSet<OrderId>>| {
+            drop_order_ids(&mut pending, lost);
+            [0, 1, 2].map(|place| pending.message(place).unwrap().0)
+        };
+        let known = [cancel(1, 6), cancel(1, 1), cancel(0, 1)];
+        assert_eq!(after(Some(&[OrderId(7)].into())), known.map(ClientMessage::Application));
+        let unknown = [cancel(1, 0), cancel(1, 1), cancel(0, 1)];
+        assert_eq!(after(None), unknown.map(ClientMessage::Application));
     }
 }

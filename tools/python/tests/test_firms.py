@@ -14,7 +14,7 @@ import venues
 from gavel import messages as m
 from gavel.codec import Application
 from gavel.config import Mark
-from gavel.core.stale_orders import drop_order_ids, withdraw
+from gavel.core.stale_orders import NO_ORDER, drop_order_ids, withdraw
 
 BUY, SELL = gavel.Side.BUY, gavel.Side.SELL
 Script = Callable[[gavel.Instrument, m.NewOrderSingle], list[Application]]
@@ -201,7 +201,7 @@ def test_after_a_rollback_only_the_cancels_of_lost_orders_lose_their_order_ids(
     answered, *queued = (gavel.Request(gavel.cancel(it), 1, b"") for it in (lost, kept, lost))
     drop_order_ids(gavel.RolledBack((answered,), (lost,), tuple(queued), Mark.of(kept), True))
     ids = [getattr(it.message, "order_id", 0) for it in (answered, *queued)]
-    assert ids == [None, kept.order_id, None]
+    assert ids == [None, kept.order_id, NO_ORDER]
     drop_order_ids(gavel.RolledBack((), (), tuple(queued), Mark(), False))
     assert getattr(queued[0].message, "order_id", 0) is None
 

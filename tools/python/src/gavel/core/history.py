@@ -55,7 +55,8 @@ class History:
             surviving = self._before = Mark()
             is_complete = False
         self._missed = min(self._missed, surviving.number)
-        self._named[:0] = [(Mark.of(report), request) for report, request in lost if request]
+        # A withdrawn request was never entered, so it is not lost.
+        self._named[:0] = [(Mark.of(at), it) for at, it in lost if it and not it.is_withdrawn]
         self._has_named_all &= is_complete
         return RolledBack(
             requests=tuple(request for _, request in self._named),

@@ -16,6 +16,8 @@ from gavel.events import Request, RolledBack
 
 # As a cancel's OrderID: its OrigClOrdID must be an order's present ClOrdID, and not a former one.
 PRESENT_ID_ONLY = 2**64 - 1
+# An OrderID that no order has.
+NO_ORDER = 1
 
 # One order, however a request names it: by its OrderID, by the number of its queued request, or by
 # the first ClOrdID under which the queue has it.
@@ -23,6 +25,7 @@ _Order = tuple[Literal["id", "queued", "named"], int]
 # An instrument or None, and the name of a side.
 _Scope = tuple[int | None, str]
 _Entry = m.NewOrderSingle | m.OrderCancelReplaceRequest
+_Change = m.OrderCancelRequest | m.OrderCancelReplaceRequest | m.OrderReduceRequest
 
 
 def _orders_named(requests: Sequence[Request], order_ids: Mapping[int, int]) -> list[list[_Order]]:
@@ -139,20 +142,23 @@ def withdraw(
 
 
 def drop_order_ids(rollback: RolledBack) -> None:
-    """Lets the requests for orders that a rollback may have lost name them by the ClOrdID alone.
+    """Keeps the requests for lost orders from finding other orders, which may get their ids.
 
-    New orders may get their OrderIDs.
+    An unanswered request for a lost order then finds none. A lost request keeps only its ClOrdID,
+    since it may be submitted again behind its order. So do all if the lost orders are not known.
     """
     reports = [*rollback.reports, *(request.answer for request in rollback.requests)]
     lost = {it.order_id for it in reports if isinstance(it, m.ExecutionReportNew)}
-    for request in (*rollback.requests, *rollback.unanswered):
-        match request.message:
-            case (
-                m.OrderCancelRequest() | m.OrderCancelReplaceRequest() | m.OrderReduceRequest()
-            ) as it if it.orig_cl_ord_id and it.order_id != PRESENT_ID_ONLY:
-                if it.order_id in lost or not rollback.is_complete:
-                    request.message = dataclasses.replace(it, order_id=None)
-                    request.frame = m.SCHEMA.frame(request.message)
+    for requests, instead in ((rollback.requests, None), (rollback.unanswered, NO_ORDER)):
+        for request in requests:
+            if not isinstance(it := request.message, _Change):
+                continue
+            is_in_doubt = not rollback.is_complete and it.order_id != PRESENT_ID_ONLY
+            if it.order_id in lost and (instead or it.orig_cl_ord_id):
+                request.message = dataclasses.replace(it, order_id=instead)
+            elif is_in_doubt and it.orig_cl_ord_id and it.order_id != NO_ORDER:
+                request.message = dataclasses.replace(it, order_id=None)
+            request.frame = m.SCHEMA.frame(request.message)
 
 
 def _redirect(requests: Sequence[Request]) -> None:
