@@ -44,7 +44,7 @@ pub use cluster::Cluster;
 use cluster::Hearsay;
 pub(crate) use elsewhere::{Finding, Inquiry};
 use finish::Finish;
-use gavel_types::{Nanos, NegotiationRejectCode, SeqNo, TerminationCode};
+use gavel_types::{Nanos, NegotiationRejectCode, ReportNo, SeqNo, TerminationCode};
 use gavel_wire::acceptor::SILENCE_INTERVALS;
 use gavel_wire::client::{
     LastReport, RetransmitRequest, encode_retransmit_request, encode_sequence, encode_terminate,
@@ -136,6 +136,9 @@ pub struct Initiator {
     history: History,
     /// The last report that survives a rollback that is not confirmed yet.
     surviving: LastReport,
+    /// From a rollback until the session is established again: the last report that the log has. A
+    /// second restore may raise it.
+    valid_until: Option<ReportNo>,
     pending: Pending,
     inflow: Inflow,
     hearsay: Hearsay,
@@ -184,6 +187,7 @@ impl Initiator {
             receive_times: None,
             history: History::new(config.acknowledged_max, queued_max),
             surviving: LastReport::default(),
+            valid_until: None,
             standing: Standing::Unknown { next, negotiate: config.resume.is_none() },
             pending: Pending::new(queued_max),
             inflow: Inflow::new(last, config.retransmit_max, config.early_bytes),
@@ -261,8 +265,6 @@ impl Initiator {
     pub fn confirm_rollback(&mut self) {
         assert!(self.is_rolled_back(), "only a rollback is confirmed");
         self.inflow.go_back(self.surviving);
-        let lost = self.order_ids.roll_back(self.surviving.number);
-        crate::stale_orders::drop_order_ids(&mut self.pending, lost.as_ref());
         self.forget_term();
         self.hearsay.confirmed_in = Some(self.hearsay.serves);
         if self.finish != Finish::No {

@@ -14,7 +14,7 @@ import venues
 from gavel import messages as m
 from gavel.codec import Application
 from gavel.config import Mark
-from gavel.core.stale_orders import NO_ORDER, drop_order_ids, withdraw
+from gavel.core.stale_orders import NO_ORDER, drop_order_ids, prepare_for_repeat, withdraw
 
 BUY, SELL = gavel.Side.BUY, gavel.Side.SELL
 Script = Callable[[gavel.Instrument, m.NewOrderSingle], list[Application]]
@@ -198,12 +198,23 @@ def test_after_a_rollback_only_the_cancels_of_lost_orders_lose_their_order_ids(
         gvl1 = client.instrument("GVL1")
         # OrderIDs are used again, so a lost order may have the lower one.
         lost, kept = (client.request(gvl1.order(BUY, 1, 1)) for _ in range(2))
-    answered, *queued = (gavel.Request(gavel.cancel(it), 1, b"") for it in (lost, kept, lost))
-    drop_order_ids(gavel.RolledBack((answered,), (lost,), tuple(queued), Mark.of(kept), True))
-    ids = [getattr(it.message, "order_id", 0) for it in (answered, *queued)]
-    assert ids == [None, kept.order_id, NO_ORDER]
-    drop_order_ids(gavel.RolledBack((), (), tuple(queued), Mark(), False))
-    assert getattr(queued[0].message, "order_id", 0) is None
+    repeated, *queued = (gavel.Request(gavel.cancel(it), 1, b"") for it in (lost, kept, lost))
+    rollback = gavel.RolledBack((repeated,), (lost,), tuple(queued), Mark.of(kept), True)
+
+    def sent_after(rollback: gavel.RolledBack) -> list[int | None]:
+        drop_order_ids(rollback)
+        return [getattr(m.SCHEMA.take(bytearray(it.frame)), "order_id", 0) for it in queued]
+
+    assert sent_after(rollback) == [kept.order_id, NO_ORDER]
+    restored_again = dataclasses.replace(rollback, reports=())
+    assert sent_after(restored_again) == [kept.order_id, lost.order_id]
+    assert sent_after(dataclasses.replace(restored_again, is_complete=False)) == [None, None]
+
+    namesake = dataclasses.replace(kept, cl_ord_id=lost.cl_ord_id)
+    for survivor, order_id in [(kept, None), (namesake, NO_ORDER)]:
+        repeated.message = gavel.cancel(lost)
+        prepare_for_repeat(rollback, [survivor])
+        assert repeated.message.order_id == order_id
 
 
 def test_a_new_session_learns_prices_limits_and_the_fills_of_the_day(tmp_path: Path) -> None:

@@ -41,6 +41,9 @@ class History:
         if len(self._reports) > self._reports_max:
             self._before = Mark.of(self._reports.popleft()[0])
 
+    def reports(self) -> list[Report]:
+        return [report for report, _ in self._reports]
+
     def miss(self, newest: int) -> None:
         self._missed = newest
 

@@ -25,7 +25,7 @@ from gavel.core.history import History, is_in_log
 from gavel.core.inflow import Inflow
 from gavel.core.link import Now
 from gavel.core.past_fills import PastFills
-from gavel.core.stale_orders import drop_order_ids, withdraw
+from gavel.core.stale_orders import drop_order_ids, prepare_for_repeat, withdraw
 from gavel.events import Established, Event, HistoryLost, Request, RolledBack
 
 # A node that is silent for this many keepalive intervals is given up.
@@ -88,6 +88,8 @@ class Session:
         self.inflow = Inflow(start.last)
         # A rollback that the application has not confirmed yet.
         self.rollback: RolledBack | None = None
+        # The last rollback that was confirmed, until the session is established again.
+        self._confirmed: RolledBack | None = None
         # True from the first EstablishmentAck on: requests can be numbered.
         self.has_begun = False
         self.is_finishing = False
@@ -179,6 +181,7 @@ class Session:
         self._generation = self._known_generation()
         self.inflow = Inflow(self.rollback.surviving)
         self.inflow.term = 0
+        self._confirmed = self.rollback
         self.rollback, self._finished_at, self._must_renumber = None, None, True
         self._confirmed_in = self._serving_term
         self.catalog.forget()
@@ -356,7 +359,7 @@ class Session:
             raise Ending(_EXPIRED, Next.STOP)
         if last.number and (is_unknown or reject.code is codes.ROLLED_BACK):
             self.rollback = self._history.roll_back(reject, tuple(self.pending))
-            drop_order_ids(self.rollback)
+            prepare_for_repeat(self.rollback, self._history.reports())
             self.events.append(self.rollback)
             raise Ending("the venue has lost reports that it had sent", Next.HALT)
         if not is_unknown or self._has_negotiated:
@@ -394,6 +397,9 @@ class Session:
         self.inflow.on_established(ack.next_seq_no)
         self._history.on_established()
         self._confirmed_in = None
+        if self._confirmed:
+            drop_order_ids(self._confirmed)
+            self._confirmed = None
         if self._must_renumber or not self.has_begun:
             for seq, request in enumerate(self.pending, expected):
                 request.seq = seq

@@ -7,7 +7,7 @@ that follows it in the queue. A cancel is always sent, and names its order as th
 import dataclasses
 import itertools
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Literal
 
 from gavel import messages as m
@@ -18,6 +18,8 @@ from gavel.events import Request, RolledBack
 PRESENT_ID_ONLY = 2**64 - 1
 # An OrderID that no order has.
 NO_ORDER = 1
+# The fields in which a report has a ClOrdID.
+_NAMES = ("cl_ord_id", "orig_cl_ord_id")
 
 # One order, however a request names it: by its OrderID, by the number of its queued request, or by
 # the first ClOrdID under which the queue has it.
@@ -141,24 +143,45 @@ def withdraw(
     _redirect([request for request, _ in unsent])
 
 
-def drop_order_ids(rollback: RolledBack) -> None:
-    """Keeps the requests for lost orders from finding other orders, which may get their ids.
-
-    An unanswered request for a lost order then finds none. A lost request keeps only its ClOrdID,
-    since it may be submitted again behind its order. So do all if the lost orders are not known.
-    """
+def _lost_order_ids(rollback: RolledBack) -> set[int]:
     reports = [*rollback.reports, *(request.answer for request in rollback.requests)]
-    lost = {it.order_id for it in reports if isinstance(it, m.ExecutionReportNew)}
-    for requests, instead in ((rollback.requests, None), (rollback.unanswered, NO_ORDER)):
-        for request in requests:
-            if not isinstance(it := request.message, _Change):
-                continue
-            is_in_doubt = not rollback.is_complete and it.order_id != PRESENT_ID_ONLY
-            if it.order_id in lost and (instead or it.orig_cl_ord_id):
-                request.message = dataclasses.replace(it, order_id=instead)
-            elif is_in_doubt and it.orig_cl_ord_id and it.order_id != NO_ORDER:
-                request.message = dataclasses.replace(it, order_id=None)
-            request.frame = m.SCHEMA.frame(request.message)
+    return {it.order_id for it in reports if isinstance(it, m.ExecutionReportNew)}
+
+
+def drop_order_ids(rollback: RolledBack) -> None:
+    """Keeps the unanswered requests for lost orders from finding other orders by their ids.
+
+    Only their frames change, since another restore may bring the orders back. If the lost orders
+    are not known, each request keeps only its ClOrdID.
+    """
+    lost = _lost_order_ids(rollback)
+    for request in rollback.unanswered:
+        if not isinstance(sent := request.message, _Change):
+            continue
+        if sent.order_id in lost:
+            sent = dataclasses.replace(sent, order_id=NO_ORDER)
+        elif not rollback.is_complete and sent.orig_cl_ord_id and sent.order_id != PRESENT_ID_ONLY:
+            sent = request.message = dataclasses.replace(sent, order_id=None)
+        request.frame = m.SCHEMA.frame(sent)
+
+
+def prepare_for_repeat(rollback: RolledBack, surviving: Iterable[m.Report]) -> None:
+    """Lets the lost requests for lost orders be submitted again behind those orders.
+
+    They name them by the ClOrdID alone. If a surviving order has had that too, they find no order.
+    """
+    lost = _lost_order_ids(rollback)
+    reports = itertools.chain(surviving, rollback.reports)
+    of_survivors = (it for it in reports if (own := getattr(it, "order_id", 0)) and own not in lost)
+    taken = {getattr(it, name, None) for it in of_survivors for name in _NAMES}
+    for request in rollback.requests:
+        if not isinstance(it := request.message, _Change) or not it.orig_cl_ord_id:
+            continue
+        if it.order_id in lost:
+            order_id = NO_ORDER if it.orig_cl_ord_id in taken else None
+            request.message = dataclasses.replace(it, order_id=order_id)
+        elif not rollback.is_complete and it.order_id not in (NO_ORDER, PRESENT_ID_ONLY):
+            request.message = dataclasses.replace(it, order_id=None)
 
 
 def _redirect(requests: Sequence[Request]) -> None:
