@@ -13,7 +13,8 @@ use super::tmpfs_writer::Inline;
 use super::uring_writer::Uring;
 use super::write_buffers::{ALIGNMENT_BYTES, Buffers};
 use super::{
-    DurableMode, StoreOptions, Submission, direct_io_check, disable_copy_on_write, segment_file,
+    DiskQueue, DurableMode, StoreOptions, Submission, direct_io_check, disable_copy_on_write,
+    segment_file,
 };
 use crate::faults::{self, Step};
 use gavel_contract::{BufferId, StoreFault};
@@ -106,6 +107,10 @@ pub(super) fn choose_engine(
     }
     if options.submission == Submission::Polled {
         let polled = match options.mode {
+            // Without poll queues, Linux 7.3 may take the trial write and refuse a later one.
+            _ if !DiskQueue::below(directory).is_some_and(DiskQueue::can_be_polled) => {
+                Err(io::Error::other("it has no poll queues, or Linux is older than 6.19"))
+            }
             DurableMode::UringDsync if direct => {
                 try_out(directory, options.mode, options, direct, notes)
             }
