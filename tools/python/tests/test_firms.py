@@ -206,9 +206,9 @@ def test_after_a_rollback_only_the_cancels_of_lost_orders_lose_their_order_ids(
         return [getattr(m.SCHEMA.take(bytearray(it.frame)), "order_id", 0) for it in queued]
 
     assert sent_after(rollback) == [kept.order_id, NO_ORDER]
-    restored_again = dataclasses.replace(rollback, reports=())
-    assert sent_after(restored_again) == [kept.order_id, lost.order_id]
-    assert sent_after(dataclasses.replace(restored_again, is_complete=False)) == [None, None]
+    later = dataclasses.replace(rollback, reports=())
+    assert sent_after(later) == [kept.order_id, NO_ORDER]
+    assert sent_after(dataclasses.replace(later, is_complete=False)) == [None, NO_ORDER]
 
     namesake = dataclasses.replace(kept, cl_ord_id=lost.cl_ord_id)
     for survivor, order_id in [(kept, None), (namesake, NO_ORDER)]:

@@ -151,18 +151,19 @@ def _lost_order_ids(rollback: RolledBack) -> set[int]:
 def drop_order_ids(rollback: RolledBack) -> None:
     """Keeps the unanswered requests for lost orders from finding other orders by their ids.
 
-    Only their frames change, since another restore may bring the orders back. If the lost orders
-    are not known, each request keeps only its ClOrdID.
+    If the lost orders are not known, each request keeps only its ClOrdID. This must wait until the
+    session is established, because another restore may bring the orders back.
     """
     lost = _lost_order_ids(rollback)
     for request in rollback.unanswered:
-        if not isinstance(sent := request.message, _Change):
+        if not isinstance(it := request.message, _Change):
             continue
-        if sent.order_id in lost:
-            sent = dataclasses.replace(sent, order_id=NO_ORDER)
-        elif not rollback.is_complete and sent.orig_cl_ord_id and sent.order_id != PRESENT_ID_ONLY:
-            sent = request.message = dataclasses.replace(sent, order_id=None)
-        request.frame = m.SCHEMA.frame(sent)
+        is_in_doubt = not rollback.is_complete and it.order_id not in (NO_ORDER, PRESENT_ID_ONLY)
+        if it.order_id in lost:
+            request.message = dataclasses.replace(it, order_id=NO_ORDER)
+        elif is_in_doubt and it.orig_cl_ord_id:
+            request.message = dataclasses.replace(it, order_id=None)
+        request.frame = m.SCHEMA.frame(request.message)
 
 
 def prepare_for_repeat(rollback: RolledBack, surviving: Iterable[m.Report]) -> None:
