@@ -52,7 +52,7 @@ fn bytes_that_are_no_frame_end_the_connection() {
     let cases = [
         ("zero length", spoilt(whole.clone(), 0, &[0; 4])),
         ("shorter than its headers", spoilt(whole.clone(), 0, &13_u32.to_be_bytes())),
-        ("oversized", spoilt(whole.clone(), 0, &513_u32.to_be_bytes())),
+        ("oversized", spoilt(whole.clone(), 0, &4_097_u32.to_be_bytes())),
         ("as long as can be said", spoilt(whole.clone(), 0, &[0xFF; 4])),
         ("another encoding", spoilt(whole.clone(), 4, &[0x5B, 0xE0])),
         ("another schema", spoilt(whole.clone(), 10, &[1, 0])),
