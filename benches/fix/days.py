@@ -29,7 +29,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from run import HERE, PATIENCE, Fields, cluster, output, ready_nodes
+from run import HERE, PATIENCE, Fields, cluster, output, path, ready_nodes
 
 SESSIONS = ("FIRM", "COPY")
 ADMIN = ("--admin", "nodes/node-1,nodes/node-2,nodes/node-3")
@@ -194,9 +194,6 @@ class Run:
 
 
 def main() -> None:
-    def path(text: str) -> pathlib.Path:
-        return pathlib.Path(text).resolve()
-
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--engine", choices=["quickfix", "asyncfix"], default="quickfix")
     parser.add_argument("--days", type=int, default=50)

@@ -23,7 +23,7 @@ import tempfile
 import threading
 from xml.etree import ElementTree
 
-from run import HERE, PATIENCE, WINDOW, Fields, cluster, output, translate
+from run import HERE, PATIENCE, WINDOW, Fields, cluster, output, path, translate
 
 # Each session's BeginString and dictionary. FULL gets full refreshes, and the others increments.
 SESSIONS = {
@@ -53,7 +53,7 @@ def shorten(dictionary: pathlib.Path) -> None:
     """Copies a dictionary without the unused messages, which QuickFIX is very slow to load."""
     tree = ElementTree.parse(dictionary)
     for messages in tree.findall("messages"):
-        messages[:] = [it for it in messages if it.get("msgtype") in list("01234589ABdjyWXY")]
+        messages[:] = [it for it in messages if it.get("msgtype") in list("01234589ABbdijyWXYZ")]
     tree.write(dictionary.name)
 
 
@@ -150,9 +150,6 @@ def play_signed(screens: Screens) -> dict[str, int]:
 
 
 def main() -> None:
-    def path(text: str) -> pathlib.Path:
-        return pathlib.Path(text).resolve()
-
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", type=path, default=HERE.parents[1] / "target/release")
     parser.add_argument("--data", type=path, default=os.environ.get("GAVEL_DATA", ".") + "/data")

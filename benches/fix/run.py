@@ -46,6 +46,10 @@ Fields = dict[str, str]
 Fill = tuple[str, str, int, int]
 
 
+def path(text: str) -> pathlib.Path:
+    return pathlib.Path(text).resolve()
+
+
 def output(*words: object) -> str:
     return subprocess.run([str(word) for word in words], stdout=subprocess.PIPE, text=True).stdout
 
@@ -260,9 +264,6 @@ def crowd(args: argparse.Namespace) -> tuple[dict[str, object], bool]:
 
 
 def main() -> None:
-    def path(text: str) -> pathlib.Path:
-        return pathlib.Path(text).resolve()
-
     parser = argparse.ArgumentParser(description=__doc__)
     verbs = {"day": day, "speed": speed, "takeover": takeover, "crowd": crowd}
     parser.add_argument("what", choices=list(verbs))

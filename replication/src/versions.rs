@@ -189,6 +189,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if rules.has(Feature::HandoverGrace) && self.raft.leads_by_handover() {
             start.incarnation |= AdminStart::HANDOVER;
         }
+        if rules.has(Feature::FailoverIds) && !self.raft.leads_by_handover() {
+            start.incarnation |= AdminStart::FAILOVER;
+        }
         Command::admin_start(opening.session, opening.client_seq, &start)
     }
 

@@ -113,7 +113,9 @@ pub(crate) fn symbol(api: &Api, call: &Call) -> Result<Reply, Problem> {
 
 pub(crate) fn kill_switches(api: &Api, call: &Call) -> Result<Reply, Problem> {
     confirm_if_asked(api, call)?;
-    ok(&KillSwitches { kill_switches: api.node.venue()?.kill_switches() })
+    let venue = api.node.venue()?;
+    let own_kill_switches = venue.own_kill_switches.clone();
+    ok(&KillSwitches { kill_switches: venue.kill_switches(), own_kill_switches })
 }
 
 pub(crate) fn all_limits(api: &Api, call: &Call) -> Result<Reply, Problem> {

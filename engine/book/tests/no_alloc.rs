@@ -9,18 +9,21 @@ mod admin_commands;
 mod flow;
 #[path = "../examples/differential/ledger_flow.rs"]
 mod ledger_flow;
+#[path = "../examples/differential/quote_flow.rs"]
+mod quote_flow;
 #[path = "../examples/differential/random_orders.rs"]
 mod random_orders;
 
 use flow::Flow;
 use gavel_book::Book;
 use gavel_contract::{
-    Amendment, BookPlan, EVENTS_PER_REPORT, Ledger, Machine, OrderMachine, Outbox, StepResult,
-    VenueMachine,
+    Amendment, BookPlan, EVENTS_PER_REPORT, Ledger, Machine, OrderMachine, Outbox, QuoteMachine,
+    StepResult, VenueMachine,
 };
 use gavel_types::Random;
 use gavel_types::limits::BURST;
 use gavel_types::{CancelReason, Event, Index, LogRecord, Report, SessionSlot, Stamp, Term};
+use quote_flow::{Makers, QuoteCall, has_makers};
 
 /// The number of commands applied to each book.
 const COMMANDS: u64 = 50_000;
@@ -67,6 +70,7 @@ fn run<const EVENTS: bool>(seed: u64) -> u64 {
     let mut plan = BookPlan { step_reports, ..flow::plan(&mut random) };
     let mut funds = seed.is_multiple_of(3).then(|| ledger_flow::Funds::new(seed, &mut plan));
     let mut flow = Flow::new(seed, &plan);
+    let mut makers = has_makers(seed).then(|| Makers::new(seed, &mut plan));
     let mut book = Book::new(&plan);
     book.look_ahead_always();
     book.watch(EVENTS);
@@ -77,9 +81,22 @@ fn run<const EVENTS: bool>(seed: u64) -> u64 {
         let (command, time) = flow.next();
         let stamp = Stamp { index: Index(n), term: Term(1), time };
         let command = funds.as_mut().map_or(command, |it| it.adapt(command, &flow, &book));
+        let command =
+            makers.as_mut().map_or(command, |it| it.adapt(command, &mut flow, &book, true));
         let record = LogRecord { stamp, command };
         let ends = random.one_in(2_000).then(|| SessionSlot(random.below(4) as u32));
-        let change = funds.as_mut().map_or(Vec::new(), |it| it.change(&mut flow, &book));
+        let mut change = funds.as_mut().map_or(Vec::new(), |it| it.change(&mut flow, &book));
+        let protects = makers.iter_mut().flat_map(Makers::change);
+        change.extend(
+            protects.filter(|it| book.check_amendment(it, &mut Default::default()).is_ok()),
+        );
+        let (maker, quotes, mut cancel) =
+            match makers.as_mut().and_then(|it| it.call(&mut flow, &book)) {
+                Some(QuoteCall::MassQuote(session, quotes)) => (session, quotes, None),
+                Some(QuoteCall::Cancel(session, why)) => (session, Vec::new(), Some(why)),
+                None => (SessionSlot::NONE, Vec::new(), None),
+            };
+        let mut quotes = quotes.iter();
         let mut change = change.iter().flat_map(|it| [it, &Amendment::End]);
         let mut progress = StepResult::Done;
         let mut count = allocations(|| {
@@ -102,6 +119,10 @@ fn run<const EVENTS: bool>(seed: u64) -> u64 {
                 count += allocations(|| progress = book.resume(&mut out));
             } else if let Some(next) = change.next() {
                 count += allocations(|| progress = book.amend(stamp, next, &mut out));
+            } else if let Some(quote) = quotes.next() {
+                count += allocations(|| progress = book.quote(stamp, maker, quote, &mut out));
+            } else if let Some(why) = cancel.take() {
+                count += allocations(|| progress = book.cancel_quotes(stamp, maker, why, &mut out));
             } else {
                 break;
             }
@@ -121,7 +142,8 @@ fn run<const EVENTS: bool>(seed: u64) -> u64 {
 
 fn many(seeds: u64) {
     let mut reports = 0;
-    for seed in 1..=seeds / 2 {
+    // Market makers take part from seed 90 on.
+    for seed in 90..90 + seeds / 2 {
         reports += run::<false>(seed) + run::<true>(seed);
     }
     assert!(reports > seeds * COMMANDS / 2, "something happened");

@@ -199,6 +199,12 @@ pub trait Machine {
         let _ = began_us;
     }
 
+    /// Called at `now_us` (UTC) if the last leaders, of so many `terms`, may have sent reports of
+    /// records that the log lacks. The machine skips the ids that those may have given out.
+    fn skip_lost_ids(&mut self, now_us: u64, terms: u64) {
+        let _ = (now_us, terms);
+    }
+
     /// The time of the last record, and the last ExecID that was given out.
     fn reached(&self) -> (Nanos, ExecId) {
         (Nanos(0), ExecId(0))

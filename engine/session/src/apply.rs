@@ -454,8 +454,12 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         self.term_runs.push(TermRun { term: stamp.term, first_index: stamp.index });
         self.note_break(record);
-        if let Some(last) = last.filter(|term| term.is_of_other_history(stamp.term)) {
-            self.note_new_history(last, record);
+        match last {
+            Some(last) if last.is_of_other_history(stamp.term) => {
+                self.note_new_history(last, record);
+            }
+            Some(last) => self.note_failover(last, record),
+            None => {}
         }
     }
 

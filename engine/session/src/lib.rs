@@ -103,6 +103,8 @@ pub enum Mutation {
     CancelsAlthoughBack,
     /// A leader's start forgets the pending cancel-on-disconnect timers.
     TimersForgotten,
+    /// A leader's start leaves the quotes in the book.
+    QuotesOutliveLeader,
     /// A change is applied although another one came first.
     RevisionIgnored,
     /// A change is applied step by step, although one step is refused.

@@ -137,6 +137,7 @@ mod connection;
 mod instrument_status;
 mod ledger;
 mod limits_in_force;
+mod long_body;
 mod notice;
 mod open_order;
 mod quotes;

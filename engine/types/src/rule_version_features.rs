@@ -151,6 +151,8 @@ features! {
     SplitCancels since 6,
     /// Sessions send mass quotes, accounts have protection, and firms their own kill switch.
     Quotes since 6,
+    /// The ids of reports that a failover has lost are not given out again.
+    FailoverIds since 6,
 }
 
 impl RulesVersion {

@@ -100,6 +100,18 @@
 // Trades only in the day's closing auction, and is not displayed before that.
 #define GAVEL_EXEC_INST_AT_CLOSE 32
 
+// The account's market-maker protection counts, cancels and refuses the order like a quote.
+#define GAVEL_EXEC_INST_PROTECTED 64
+
+// A side that would trade on entry is refused.
+#define GAVEL_QUOTE_OPTION_POST_ONLY 1
+
+// The quotes end when an auction begins, and are refused during one.
+#define GAVEL_QUOTE_OPTION_UNTIL_AUCTION 2
+
+// Each side that enters, changes or ends gets its execution report, before the answer.
+#define GAVEL_QUOTE_OPTION_REPORTS 4
+
 // Accepted, nothing traded.
 #define GAVEL_ORD_STATUS_NEW 48
 
@@ -310,6 +322,68 @@
 // The symbol is not traded here.
 #define GAVEL_MASS_CANCEL_REJECT_UNKNOWN_SECURITY 1
 
+// The side was accepted, or left out.
+#define GAVEL_QUOTE_REJECT_NONE 0
+
+// This code and the others below 120 mean what the GAVEL_ORDER_REJECT_ of their names do.
+#define GAVEL_QUOTE_REJECT_UNKNOWN_SYMBOL 1
+
+#define GAVEL_QUOTE_REJECT_EXCHANGE_CLOSED 2
+
+#define GAVEL_QUOTE_REJECT_ORDER_EXCEEDS_LIMIT 3
+
+#define GAVEL_QUOTE_REJECT_DUPLICATE_ORDER 6
+
+#define GAVEL_QUOTE_REJECT_INCORRECT_QUANTITY 13
+
+#define GAVEL_QUOTE_REJECT_PRICE_EXCEEDS_BAND 16
+
+#define GAVEL_QUOTE_REJECT_INVALID_PRICE_INCREMENT 18
+
+#define GAVEL_QUOTE_REJECT_BOOK_FULL 100
+
+#define GAVEL_QUOTE_REJECT_POST_ONLY 103
+
+#define GAVEL_QUOTE_REJECT_KILLED 110
+
+#define GAVEL_QUOTE_REJECT_RISK_RATE 111
+
+#define GAVEL_QUOTE_REJECT_RISK_QTY 112
+
+#define GAVEL_QUOTE_REJECT_RISK_NOTIONAL 113
+
+#define GAVEL_QUOTE_REJECT_RISK_OPEN_ORDERS 114
+
+#define GAVEL_QUOTE_REJECT_RISK_POSITION 115
+
+#define GAVEL_QUOTE_REJECT_RISK_COLLAR 116
+
+#define GAVEL_QUOTE_REJECT_RISK_DUPLICATE 117
+
+// The session's bid would be at or above its ask.
+#define GAVEL_QUOTE_REJECT_CROSSED 120
+
+// The account's protection has tripped, and was not reset.
+#define GAVEL_QUOTE_REJECT_PROTECTION_TRIPPED 121
+
+// Only tells the state.
+#define GAVEL_PROTECTION_ACTION_STATUS 0
+
+// Replaces the firm's limits.
+#define GAVEL_PROTECTION_ACTION_SET 1
+
+// Ends a trip.
+#define GAVEL_PROTECTION_ACTION_RESET 2
+
+// The protection is not tripped.
+#define GAVEL_TRIP_CAUSE_NONE 0
+
+#define GAVEL_TRIP_CAUSE_VOLUME 1
+
+#define GAVEL_TRIP_CAUSE_NET 2
+
+#define GAVEL_TRIP_CAUSE_FILLS 3
+
 // Trading is halted; orders can only be cancelled or expire.
 #define GAVEL_PHASE_HALT 2
 
@@ -497,6 +571,12 @@
 // body.limits.
 #define GAVEL_EVENT_LIMITS 22
 
+// body.mass_quote_ack.
+#define GAVEL_EVENT_MASS_QUOTE_ACK 23
+
+// An answer, or the news of a trip: body.protection.
+#define GAVEL_EVENT_PROTECTION 24
+
 // body.past_fill.
 #define GAVEL_EVENT_PAST_FILL 64
 
@@ -596,6 +676,15 @@
 
 // Also ends the subscription.
 #define GAVEL_SUBSCRIPTION_END 2
+
+// The most entries of a mass quote.
+#define GAVEL_QUOTE_ENTRIES_MAX 100
+
+// As the size of a side: its quote stays as it is.
+#define GAVEL_QUOTE_LEFT_OUT 18446744073709551615ull
+
+// A quote's cl_ord_id is this, plus twice its symbol, plus 1 for an ask.
+#define GAVEL_QUOTE_CL_ORD_ID_FIRST 5860677712288415744
 
 // The version of this interface. It rises when a function, a field or a code is added.
 #define GAVEL_API_VERSION 1
@@ -997,6 +1086,55 @@ typedef struct gavel_renumbered {
     uint64_t count;
 } gavel_renumbered;
 
+// An entry of a mass quote with a refused side, which has no quote now.
+typedef struct gavel_rejected_entry {
+    // The entry's index in its mass quote.
+    uint8_t position;
+    // A GAVEL_QUOTE_REJECT_ code, as is ask_reason.
+    uint8_t bid_reason;
+    uint8_t ask_reason;
+} gavel_rejected_entry;
+
+// MassQuoteAck.
+typedef struct gavel_mass_quote_ack {
+    uint64_t quote_id;
+    uint64_t receive_time_ns;
+    const struct gavel_rejected_entry *rejected;
+    uint32_t rejected_count;
+    uint32_t account;
+    // The number of the account's trip, if its protection is tripped now; otherwise 0.
+    uint32_t trip;
+} gavel_mass_quote_ack;
+
+// How much of an account's quotes may trade within a window of time. 0 is no limit. This struct
+// never grows.
+typedef struct gavel_protection_limits {
+    // The limit on bought plus sold, in millionths of a whole unit.
+    uint64_t volume_max;
+    // The limit on the difference of bought and sold, in millionths of a whole unit.
+    uint64_t net_max;
+    uint32_t fills_max;
+    uint32_t window_ms;
+} gavel_protection_limits;
+
+// ProtectionReport: the state of an account's market-maker protection.
+typedef struct gavel_protection {
+    // 0 in the news of a trip.
+    uint64_t request_id;
+    // The limits in force: the tighter of the firm's and the venue's.
+    struct gavel_protection_limits limits;
+    struct gavel_protection_limits of_venue;
+    uint32_t account;
+    // The number of the latest trip; 0 if there was none.
+    uint32_t trip;
+    // In the news of a trip: the quotes and orders that it has cancelled.
+    uint32_t total_affected;
+    // A GAVEL_TRIP_CAUSE_ code, which is not 0 from a trip until its reset.
+    uint8_t cause;
+    // The request has changed nothing: its limits or its trip are wrong, or the venue has no room.
+    bool is_rejected;
+} gavel_protection;
+
 // The contents of an event. A later library may add members, and fields at the end of each.
 typedef union gavel_event_body {
     struct gavel_execution execution;
@@ -1017,6 +1155,8 @@ typedef union gavel_event_body {
     struct gavel_disconnected disconnected;
     struct gavel_rollback rollback;
     struct gavel_renumbered renumbered;
+    struct gavel_mass_quote_ack mass_quote_ack;
+    struct gavel_protection protection;
 } gavel_event_body;
 
 // Something that a session has heard.
@@ -1125,11 +1265,56 @@ typedef struct gavel_selection {
     uint8_t side;
     uint8_t has_symbol;
     uint8_t reserved[2];
-    // Not for gavel_client_mass_cancel.
+    // Only for the orders of the whole firm.
     uint64_t order_id;
-    // Not for gavel_client_mass_cancel.
+    // Only for the orders of the whole firm.
     uint64_t cl_ord_id;
 } gavel_selection;
+
+// The bid or the ask of an entry.
+typedef struct gavel_quote_side {
+    gavel_price price;
+    // The quantity that shall rest. 0 cancels the quote, and GAVEL_QUOTE_LEFT_OUT keeps it.
+    gavel_qty size;
+} gavel_quote_side;
+
+// The quotes in one instrument. This struct never grows.
+typedef struct gavel_quote_entry {
+    struct gavel_quote_side bid;
+    struct gavel_quote_side ask;
+    uint32_t symbol;
+    // A gavel_instrument's mark, or 0.
+    uint32_t mark;
+} gavel_quote_entry;
+
+// MassQuote. Begin with GAVEL_INIT(gavel_mass_quote).
+typedef struct gavel_mass_quote {
+    uint32_t size;
+    // Default: the firm's default account.
+    uint32_t account;
+    // The id of this request, which is not 0.
+    uint64_t quote_id;
+    const struct gavel_quote_entry *entries;
+    uint32_t entry_count;
+    // A set of GAVEL_QUOTE_OPTION_ bits.
+    uint32_t options;
+} gavel_mass_quote;
+
+// ProtectionRequest. Begin with GAVEL_INIT(gavel_protection_request).
+typedef struct gavel_protection_request {
+    uint32_t size;
+    // Default: the firm's default account.
+    uint32_t account;
+    // Not 0.
+    uint64_t request_id;
+    // For GAVEL_PROTECTION_ACTION_SET.
+    struct gavel_protection_limits limits;
+    // For GAVEL_PROTECTION_ACTION_RESET: the number of the trip that is to end.
+    uint32_t trip;
+    // A GAVEL_PROTECTION_ACTION_ code.
+    uint8_t action;
+    uint8_t reserved[3];
+} gavel_protection_request;
 
 // NewOrderSingle. Begin with GAVEL_INIT(gavel_order); a field that is 0 is not used.
 typedef struct gavel_order {
@@ -1416,6 +1601,30 @@ gavel_status gavel_client_ask_balances(struct gavel_client *client,
 // GAVEL_EVENT_PAST_FILL, and GAVEL_EVENT_FILLS_END follows them. Until then, another call
 // returns GAVEL_ERROR_FULL. The library fetches the pages, and may allocate for them.
 gavel_status gavel_client_ask_fills(struct gavel_client *client, uint64_t request_id);
+
+// Queues a mass quote, and copies its entries. The answer is GAVEL_EVENT_MASS_QUOTE_ACK or
+// GAVEL_EVENT_BUSINESS_REJECT. Quotes end with their connection. So this call fails between
+// connections, and a mass quote that the venue has missed is answered by GAVEL_EVENT_NOT_APPLIED.
+gavel_status gavel_client_mass_quote(struct gavel_client *client,
+                                     const struct gavel_mass_quote *quote,
+                                     uint64_t *seq);
+
+// Cancels quotes of this session, and no other orders. It is answered like a mass cancel.
+gavel_status gavel_client_cancel_quotes(struct gavel_client *client,
+                                        const struct gavel_selection *quotes,
+                                        uint64_t *seq);
+
+// Reads, sets or resets an account's protection. The answer is GAVEL_EVENT_PROTECTION.
+gavel_status gavel_client_ask_protection(struct gavel_client *client,
+                                         const struct gavel_protection_request *request,
+                                         uint64_t *seq);
+
+// Turns the firm's own kill switch on, which cancels all of its orders and quotes, or off. The
+// answer is GAVEL_EVENT_MASS_CANCEL.
+gavel_status gavel_client_turn_kill_switch(struct gavel_client *client,
+                                           uint64_t request_id,
+                                           bool is_on,
+                                           uint64_t *seq);
 
 // Queues an order, which gavel_client_flush sends. Like every request, it neither blocks nor
 // allocates, keeps no pointer, and writes the request's sequence number to seq unless that is

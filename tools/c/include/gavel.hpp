@@ -268,6 +268,10 @@ public:
     [[nodiscard]] constexpr Order at_close() const noexcept {
         return instruct(GAVEL_EXEC_INST_AT_CLOSE);
     }
+    // The account's market-maker protection treats the order like a quote.
+    [[nodiscard]] constexpr Order under_protection() const noexcept {
+        return instruct(GAVEL_EXEC_INST_PROTECTED);
+    }
 
 private:
     constexpr Order(std::uint8_t ord_type, std::uint64_t id, Symbol symbol, Side side,
@@ -346,6 +350,68 @@ struct Selection : detail::Request<gavel_selection> {
     }
 };
 
+// The quotes in one instrument. A side that is not given stays, and the size 0 cancels one.
+struct QuoteEntry {
+    constexpr explicit QuoteEntry(Symbol symbol) noexcept
+        : raw{{0, GAVEL_QUOTE_LEFT_OUT}, {0, GAVEL_QUOTE_LEFT_OUT}, symbol.id, symbol.mark} {}
+    [[nodiscard]] constexpr QuoteEntry bid(Qty size, Price price) const noexcept {
+        QuoteEntry entry = *this;
+        entry.raw.bid = {price.units(), size.units()};
+        return entry;
+    }
+    [[nodiscard]] constexpr QuoteEntry ask(Qty size, Price price) const noexcept {
+        QuoteEntry entry = *this;
+        entry.raw.ask = {price.units(), size.units()};
+        return entry;
+    }
+    gavel_quote_entry raw;
+};
+
+// It points to its entries, which must last until it is submitted.
+struct MassQuote : detail::Request<gavel_mass_quote> {
+    MassQuote(std::uint64_t id, const QuoteEntry *entries, std::size_t count) noexcept {
+        raw.quote_id = id;
+        raw.entries = reinterpret_cast<const gavel_quote_entry *>(entries);
+        raw.entry_count = count < UINT32_MAX ? static_cast<std::uint32_t>(count) : UINT32_MAX;
+    }
+    [[nodiscard]] MassQuote account(std::uint32_t value) const noexcept {
+        return with(*this, &gavel_mass_quote::account, value);
+    }
+    [[nodiscard]] MassQuote post_only() const noexcept {
+        return option(GAVEL_QUOTE_OPTION_POST_ONLY);
+    }
+    [[nodiscard]] MassQuote until_auction() const noexcept {
+        return option(GAVEL_QUOTE_OPTION_UNTIL_AUCTION);
+    }
+    [[nodiscard]] MassQuote with_reports() const noexcept {
+        return option(GAVEL_QUOTE_OPTION_REPORTS);
+    }
+
+private:
+    [[nodiscard]] MassQuote option(std::uint32_t bit) const noexcept {
+        return with(*this, &gavel_mass_quote::options, raw.options | bit);
+    }
+};
+
+// Asks for the state of an account's protection. The methods return a copy that also changes it.
+struct ProtectionRequest : detail::Request<gavel_protection_request> {
+    constexpr ProtectionRequest(std::uint64_t request_id, std::uint32_t account) noexcept {
+        raw.request_id = request_id;
+        raw.account = account;
+    }
+    [[nodiscard]] constexpr ProtectionRequest set(gavel_protection_limits limits) const noexcept {
+        return with(act(GAVEL_PROTECTION_ACTION_SET), &gavel_protection_request::limits, limits);
+    }
+    [[nodiscard]] constexpr ProtectionRequest reset(std::uint32_t trip) const noexcept {
+        return with(act(GAVEL_PROTECTION_ACTION_RESET), &gavel_protection_request::trip, trip);
+    }
+
+private:
+    [[nodiscard]] constexpr ProtectionRequest act(std::uint8_t action) const noexcept {
+        return with(*this, &gavel_protection_request::action, action);
+    }
+};
+
 // Points to a struct that the library owns, or to none. The arrow gives the struct's fields, and
 // the classes below add those with a type of their own.
 template <class Raw>
@@ -373,6 +439,10 @@ struct Execution : View<gavel_execution> {
     GAVEL_TYPED(Qty, last_qty)
     constexpr Symbol symbol() const noexcept { return Symbol(raw_->symbol); }
     constexpr Side side() const noexcept { return static_cast<Side>(raw_->side); }
+    constexpr bool is_quote() const noexcept {
+        return raw_->cl_ord_id == GAVEL_QUOTE_CL_ORD_ID_FIRST + 2 * std::uint64_t{raw_->symbol} +
+                                      (side() == Side::sell ? 1 : 0);
+    }
     constexpr OrderRef order() const noexcept {
         return OrderRef::by_order_id(raw_->order_id, symbol(), side());
     }
@@ -498,6 +568,12 @@ public:
     constexpr const gavel_limits *limits() const noexcept {
         return when(GAVEL_EVENT_LIMITS, &gavel_event_body::limits);
     }
+    constexpr const gavel_mass_quote_ack *mass_quote_ack() const noexcept {
+        return when(GAVEL_EVENT_MASS_QUOTE_ACK, &gavel_event_body::mass_quote_ack);
+    }
+    constexpr const gavel_protection *protection() const noexcept {
+        return when(GAVEL_EVENT_PROTECTION, &gavel_event_body::protection);
+    }
     constexpr const gavel_established *established() const noexcept {
         return when(GAVEL_EVENT_ESTABLISHED, &gavel_event_body::established);
     }
@@ -576,7 +652,21 @@ public:
                                           std::uint64_t *seq = nullptr) noexcept {
         return gavel_client_ask_status(get(), &request.raw, seq);
     }
+    [[nodiscard]] gavel_status try_submit(const MassQuote &quote,
+                                          std::uint64_t *seq = nullptr) noexcept {
+        return gavel_client_mass_quote(get(), &quote.raw, seq);
+    }
+    [[nodiscard]] gavel_status try_submit(const ProtectionRequest &request,
+                                          std::uint64_t *seq = nullptr) noexcept {
+        return gavel_client_ask_protection(get(), &request.raw, seq);
+    }
 
+    std::uint64_t cancel_quotes(const Selection &quotes) {
+        return queue(gavel_client_cancel_quotes, &quotes.raw);
+    }
+    std::uint64_t turn_kill_switch(std::uint64_t request_id, bool is_on) {
+        return queue(gavel_client_turn_kill_switch, request_id, is_on);
+    }
     std::uint64_t mass_cancel(const Selection &orders) {
         return queue(gavel_client_mass_cancel, &orders.raw);
     }

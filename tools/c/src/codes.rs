@@ -50,6 +50,15 @@ pub const GAVEL_EXEC_INST_REQUEUE: u8 = 8;
 pub const GAVEL_EXEC_INST_AT_OPEN: u8 = 16;
 /// Trades only in the day's closing auction, and is not displayed before that.
 pub const GAVEL_EXEC_INST_AT_CLOSE: u8 = 32;
+/// The account's market-maker protection counts, cancels and refuses the order like a quote.
+pub const GAVEL_EXEC_INST_PROTECTED: u8 = 64;
+
+/// A side that would trade on entry is refused.
+pub const GAVEL_QUOTE_OPTION_POST_ONLY: u8 = 1;
+/// The quotes end when an auction begins, and are refused during one.
+pub const GAVEL_QUOTE_OPTION_UNTIL_AUCTION: u8 = 2;
+/// Each side that enters, changes or ends gets its execution report, before the answer.
+pub const GAVEL_QUOTE_OPTION_REPORTS: u8 = 4;
 
 /// Accepted, nothing traded.
 pub const GAVEL_ORD_STATUS_NEW: u8 = b'0';
@@ -197,6 +206,44 @@ pub const GAVEL_MASS_CANCEL_REJECT_NONE: u8 = 0;
 /// The symbol is not traded here.
 pub const GAVEL_MASS_CANCEL_REJECT_UNKNOWN_SECURITY: u8 = 1;
 
+/// The side was accepted, or left out.
+pub const GAVEL_QUOTE_REJECT_NONE: u8 = 0;
+/// This code and the others below 120 mean what the GAVEL_ORDER_REJECT_ of their names do.
+pub const GAVEL_QUOTE_REJECT_UNKNOWN_SYMBOL: u8 = 1;
+pub const GAVEL_QUOTE_REJECT_EXCHANGE_CLOSED: u8 = 2;
+pub const GAVEL_QUOTE_REJECT_ORDER_EXCEEDS_LIMIT: u8 = 3;
+pub const GAVEL_QUOTE_REJECT_DUPLICATE_ORDER: u8 = 6;
+pub const GAVEL_QUOTE_REJECT_INCORRECT_QUANTITY: u8 = 13;
+pub const GAVEL_QUOTE_REJECT_PRICE_EXCEEDS_BAND: u8 = 16;
+pub const GAVEL_QUOTE_REJECT_INVALID_PRICE_INCREMENT: u8 = 18;
+pub const GAVEL_QUOTE_REJECT_BOOK_FULL: u8 = 100;
+pub const GAVEL_QUOTE_REJECT_POST_ONLY: u8 = 103;
+pub const GAVEL_QUOTE_REJECT_KILLED: u8 = 110;
+pub const GAVEL_QUOTE_REJECT_RISK_RATE: u8 = 111;
+pub const GAVEL_QUOTE_REJECT_RISK_QTY: u8 = 112;
+pub const GAVEL_QUOTE_REJECT_RISK_NOTIONAL: u8 = 113;
+pub const GAVEL_QUOTE_REJECT_RISK_OPEN_ORDERS: u8 = 114;
+pub const GAVEL_QUOTE_REJECT_RISK_POSITION: u8 = 115;
+pub const GAVEL_QUOTE_REJECT_RISK_COLLAR: u8 = 116;
+pub const GAVEL_QUOTE_REJECT_RISK_DUPLICATE: u8 = 117;
+/// The session's bid would be at or above its ask.
+pub const GAVEL_QUOTE_REJECT_CROSSED: u8 = 120;
+/// The account's protection has tripped, and was not reset.
+pub const GAVEL_QUOTE_REJECT_PROTECTION_TRIPPED: u8 = 121;
+
+/// Only tells the state.
+pub const GAVEL_PROTECTION_ACTION_STATUS: u8 = 0;
+/// Replaces the firm's limits.
+pub const GAVEL_PROTECTION_ACTION_SET: u8 = 1;
+/// Ends a trip.
+pub const GAVEL_PROTECTION_ACTION_RESET: u8 = 2;
+
+/// The protection is not tripped.
+pub const GAVEL_TRIP_CAUSE_NONE: u8 = 0;
+pub const GAVEL_TRIP_CAUSE_VOLUME: u8 = 1;
+pub const GAVEL_TRIP_CAUSE_NET: u8 = 2;
+pub const GAVEL_TRIP_CAUSE_FILLS: u8 = 3;
+
 /// Trading is halted; orders can only be cancelled or expire.
 pub const GAVEL_PHASE_HALT: u8 = 2;
 /// Continuous trading.
@@ -303,6 +350,9 @@ mod tests {
             CancelReason "CANCEL_REASON"
             BusinessRejectReason "BUSINESS_REJECT"
             MassActionRejectReason "MASS_CANCEL_REJECT"
+            QuoteRejectReason "QUOTE_REJECT"
+            ProtectionAction "PROTECTION_ACTION"
+            TripCause "TRIP_CAUSE"
             TradingPhase "PHASE"
             Listing "LISTING"
             AuctionCause "AUCTION_CAUSE"
@@ -323,5 +373,9 @@ mod tests {
         assert_eq!(super::GAVEL_EXEC_INST_REQUEUE, exec_inst::REQUEUE);
         assert_eq!(super::GAVEL_EXEC_INST_AT_OPEN, exec_inst::AT_OPEN);
         assert_eq!(super::GAVEL_EXEC_INST_AT_CLOSE, exec_inst::AT_CLOSE);
+        assert_eq!(super::GAVEL_EXEC_INST_PROTECTED, exec_inst::PROTECTED);
+        assert_eq!(super::GAVEL_QUOTE_OPTION_POST_ONLY, quote_option::POST_ONLY);
+        assert_eq!(super::GAVEL_QUOTE_OPTION_UNTIL_AUCTION, quote_option::UNTIL_AUCTION);
+        assert_eq!(super::GAVEL_QUOTE_OPTION_REPORTS, quote_option::REPORTS);
     }
 }

@@ -1,8 +1,12 @@
 //! The events of a client, as a C program reads them.
 
-use crate::codes::{GAVEL_CANCEL_REASON_CORPORATE_ACTION, GAVEL_CANCEL_REASON_INSUFFICIENT_FUNDS};
+use crate::codes::{
+    GAVEL_CANCEL_REASON_CORPORATE_ACTION, GAVEL_CANCEL_REASON_INSUFFICIENT_FUNDS,
+    GAVEL_CANCEL_REASON_PROTECTION,
+};
 use crate::decimal::{gavel_money, gavel_price, gavel_qty};
 use crate::pointers::print;
+use crate::quotes::{gavel_mass_quote_ack, gavel_protection};
 use crate::status::{gavel_status, guard, null};
 use gavel_types::{
     BusinessRejectReason, CancelReason, CancelRejectReason, MassActionRejectReason,
@@ -57,6 +61,10 @@ pub const GAVEL_EVENT_BALANCE: u32 = 20;
 pub const GAVEL_EVENT_BALANCES_END: u32 = 21;
 /// body.limits.
 pub const GAVEL_EVENT_LIMITS: u32 = 22;
+/// body.mass_quote_ack.
+pub const GAVEL_EVENT_MASS_QUOTE_ACK: u32 = 23;
+/// An answer, or the news of a trip: body.protection.
+pub const GAVEL_EVENT_PROTECTION: u32 = 24;
 /// body.past_fill.
 pub const GAVEL_EVENT_PAST_FILL: u32 = 64;
 /// body.list_end.
@@ -118,6 +126,8 @@ pub union gavel_event_body {
     pub disconnected: gavel_disconnected,
     pub rollback: gavel_rollback,
     pub renumbered: gavel_renumbered,
+    pub mass_quote_ack: gavel_mass_quote_ack,
+    pub protection: gavel_protection,
 }
 
 /// ExecutionReport: an order's state after the event. Fields of other kinds of event are 0.
@@ -532,6 +542,7 @@ pub unsafe extern "C" fn gavel_event_reason(
             GAVEL_EVENT_CANCELED => match unsafe { event.body.execution.reason } {
                 GAVEL_CANCEL_REASON_INSUFFICIENT_FUNDS => show(&format_args!("InsufficientFunds")),
                 GAVEL_CANCEL_REASON_CORPORATE_ACTION => show(&format_args!("CorporateAction")),
+                GAVEL_CANCEL_REASON_PROTECTION => show(&format_args!("Protection")),
                 _ => name!(execution, CancelReason),
             },
             GAVEL_EVENT_CANCEL_REJECT => name!(cancel_reject, CancelRejectReason),

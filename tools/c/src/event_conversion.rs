@@ -4,7 +4,9 @@
 
 use crate::event::*;
 use crate::pointers::Text;
+use crate::quotes::{self, gavel_rejected_entry};
 use gavel_client::{Depth, Event, Notice, NoticeBody, Report, SequencedBody, Update};
+use gavel_types::limits::QUOTE_ENTRIES_MAX;
 use gavel_types::{
     Asset, ExecCanceled, ExecId, Fees, InstrumentNotice, MassActionResponse, OpenOrder, OrderState,
     PartyLimits, PastFill, Product, SecurityMark, Settlement, TICK_ROWS_MAX,
@@ -21,6 +23,7 @@ pub(crate) struct Current {
     levels: Vec<gavel_level>,
     tick_rows: Vec<gavel_tick_row>,
     lost: Vec<gavel_lost_request>,
+    rejected_entries: Vec<gavel_rejected_entry>,
     /// The program has taken the event of a rollback, and has not confirmed it yet.
     pub(crate) has_rollback: bool,
 }
@@ -41,6 +44,7 @@ impl Current {
             levels: Vec::with_capacity(LEVELS_MAX),
             tick_rows: Vec::with_capacity(TICK_ROWS_MAX),
             lost: Vec::new(),
+            rejected_entries: Vec::with_capacity(QUOTE_ENTRIES_MAX),
             has_rollback: false,
         }
     }
@@ -260,6 +264,14 @@ impl Current {
                     fees: fees(it.fees),
                 };
                 GAVEL_EVENT_LIMITS
+            }
+            NoticeBody::MassQuoteAck(it) => {
+                body.mass_quote_ack = quotes::mass_quote_ack(it, &mut self.rejected_entries);
+                GAVEL_EVENT_MASS_QUOTE_ACK
+            }
+            NoticeBody::Protection(it) => {
+                body.protection = quotes::protection(it);
+                GAVEL_EVENT_PROTECTION
             }
             _ => GAVEL_EVENT_OTHER,
         }

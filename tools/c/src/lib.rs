@@ -24,5 +24,6 @@ pub mod feed;
 pub mod feed_event;
 mod pointers;
 pub mod queries;
+pub mod quotes;
 pub mod requests;
 pub mod status;

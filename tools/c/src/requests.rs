@@ -139,9 +139,9 @@ pub struct gavel_selection {
     pub side: u8,
     pub has_symbol: u8,
     pub reserved: [u8; 2],
-    /// Not for gavel_client_mass_cancel.
+    /// Only for the orders of the whole firm.
     pub order_id: u64,
-    /// Not for gavel_client_mass_cancel.
+    /// Only for the orders of the whole firm.
     pub cl_ord_id: u64,
 }
 
@@ -287,13 +287,13 @@ fn time_in_force(code: u8) -> Outcome<TimeInForce> {
 }
 
 #[inline(always)]
-fn mark(value: u32) -> Outcome<SecurityMark> {
+pub(crate) fn mark(value: u32) -> Outcome<SecurityMark> {
     SecurityMark::from_value(value.into()).ok_or_else(|| invalid("mark", value))
 }
 
 /// Reserved bytes must be zero, so that a later version can give them a meaning.
 #[inline(always)]
-fn zero<const N: usize>(reserved: [u8; N]) -> Outcome {
+pub(crate) fn zero<const N: usize>(reserved: [u8; N]) -> Outcome {
     if reserved == [0; N] { Ok(()) } else { Err(invalid("reserved", "anything but 0")) }
 }
 
@@ -433,10 +433,14 @@ impl gavel_selection {
     }
 
     fn mass_cancel(&self) -> Outcome<Application> {
+        self.own_orders().map(Application::from)
+    }
+
+    pub(crate) fn own_orders(&self) -> Outcome<MassCancel> {
         if self.order_id != 0 || self.cl_ord_id != 0 {
             return Err(invalid("order_id and cl_ord_id", "set in a mass cancel"));
         }
-        self.scope().map(Application::from)
+        self.scope()
     }
 
     pub(crate) fn firm_orders(&self) -> Outcome<FirmOrders> {

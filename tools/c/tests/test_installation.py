@@ -25,6 +25,10 @@ FIXED = {
     "tick_row",
     "lost_request",
     "checkpoint",
+    "quote_entry",
+    "quote_side",
+    "protection_limits",
+    "rejected_entry",
 }
 # The manual promises that the library loads with this glibc.
 GLIBC_MAX = (2, 34)

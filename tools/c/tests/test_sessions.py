@@ -61,7 +61,9 @@ def session(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return builds.build(PROGRAMS / "session.cpp", folder, *builds.SANITIZERS)
 
 
-@pytest.mark.parametrize("scenario", ["changes", "kinds", "resume", "finish", "threads", "hosts"])
+@pytest.mark.parametrize(
+    "scenario", ["changes", "kinds", "resume", "finish", "threads", "hosts", "quotes"]
+)
 def test_requests_get_their_events(tmp_path: Path, session: Path, scenario: str) -> None:
     with venues.node(tmp_path) as address:
         run(session, scenario, address)

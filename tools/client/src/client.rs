@@ -151,8 +151,9 @@ impl Client {
     }
 
     /// By default, the client withdraws an order or a replace that has not reached the venue when a
-    /// connection is back, if a later message cancels it. A NotApplied then names its number. With
-    /// this call the client sends it all the same, as a program that replays a script wants.
+    /// connection is back, if a later message cancels it, or lowers a new order's quantity or
+    /// limit. A NotApplied then names its number. With this call
+    /// the client sends it all the same, as a program that replays a script wants.
     pub fn send_cancelled_orders(&mut self) {
         self.session.send_cancelled_orders();
     }

@@ -44,7 +44,7 @@ pub use cluster::Cluster;
 use cluster::Hearsay;
 pub(crate) use elsewhere::{Finding, Inquiry};
 use finish::Finish;
-use gavel_types::{Nanos, NegotiationRejectCode, ReportNo, SeqNo, TerminationCode};
+use gavel_types::{Nanos, NegotiationRejectCode, SeqNo, TerminationCode};
 use gavel_wire::acceptor::SILENCE_INTERVALS;
 use gavel_wire::client::{
     LastReport, RetransmitRequest, encode_retransmit_request, encode_sequence, encode_terminate,
@@ -136,9 +136,6 @@ pub struct Initiator {
     history: History,
     /// The last report that survives a rollback that is not confirmed yet.
     surviving: LastReport,
-    /// From a rollback until the session is established again: the last report that the log has. A
-    /// second restore may raise it.
-    valid_until: Option<ReportNo>,
     pending: Pending,
     inflow: Inflow,
     hearsay: Hearsay,
@@ -187,7 +184,6 @@ impl Initiator {
             receive_times: None,
             history: History::new(config.acknowledged_max, queued_max),
             surviving: LastReport::default(),
-            valid_until: None,
             standing: Standing::Unknown { next, negotiate: config.resume.is_none() },
             pending: Pending::new(queued_max),
             inflow: Inflow::new(last, config.retransmit_max, config.early_bytes),

@@ -11,8 +11,8 @@
 use crate::order_ids::OrderIds;
 use crate::pending::Pending;
 use gavel_types::{
-    Account, CancelOrder, ClOrdId, MassAction, MassActionScope, Nanos, NewOrder, OrdType, OrderId,
-    Price, ReplaceOrder, Side, SymbolId, TimeInForce,
+    Account, CancelOrder, ClOrdId, MassAction, MassActionScope, Nanos, NewOrder, OrderId, Price,
+    Qty, ReplaceOrder, Side, SymbolId,
 };
 use gavel_wire::client::{Application, ClientMessage};
 use std::collections::{HashMap, HashSet};
@@ -65,6 +65,9 @@ impl Names<'_> {
                 let id = if is_by_name { OrderId(0) } else { it.order_id };
                 (self.find(id, it.orig_cl_ord_id), None)
             }
+            ClientMessage::Application(Application::Reduce(it)) => {
+                (self.find(it.order_id, it.orig_cl_ord_id), None)
+            }
             ClientMessage::FirmCancel(it) => (self.find(it.order_id, it.cl_ord_id), None),
             _ => ([None; 2], None),
         };
@@ -81,7 +84,7 @@ impl Names<'_> {
 /// An instrument or all, and a side's code or 0 for both.
 type Scope = (Option<SymbolId>, u8);
 
-/// What the messages after some place in the queue cancel.
+/// What the messages after some place in the queue cancel, wholly or in part.
 #[derive(Default)]
 struct Cancelled {
     /// The accounts that cancels name, 0 for all, by their order and scope. A mass cancel has no
@@ -91,6 +94,9 @@ struct Cancelled {
     by_id_alone: HashSet<Scope>,
     /// The ClOrdIDs that a firm's cancels name.
     by_name_in_firm: HashSet<ClOrdId>,
+    /// The price and quantity that the last replace gives to an order.
+    replaced: HashMap<Order, (Price, Qty)>,
+    reduced: HashSet<Order>,
 }
 
 impl Cancelled {
@@ -107,6 +113,9 @@ impl Cancelled {
                 (scope_of(&it.mass_action()), it.account)
             }
             ClientMessage::KillSwitch(it) if it.is_on => ((None, 0), Account(0)),
+            ClientMessage::Application(Application::Reduce(_)) => {
+                return self.reduced.extend(orders.into_iter().flatten());
+            }
             _ => return,
         };
         for order in orders.into_iter().filter(|it| it.is_some() || orders == [None; 2]) {
@@ -126,8 +135,11 @@ impl Cancelled {
 
     fn takes_order(&self, place: usize, order: &NewOrder) -> bool {
         let terms = (order.symbol, order.side);
-        self.has(Some(Order::Queued(place)), terms, order.account)
-            || self.has(None, terms, order.account) && !is_immediate(order)
+        let queued = Order::Queued(place);
+        let is_lowered = self.reduced.contains(&queued)
+            || self.replaced.get(&queued).is_some_and(|(price, qty)| order.exceeds(*price, *qty));
+        self.has(Some(queued), terms, order.account)
+            || (is_lowered || self.has(None, terms, order.account)) && !order.is_immediate()
     }
 
     /// True if the order that this replace changes is cancelled, or may be.
@@ -142,13 +154,6 @@ impl Cancelled {
 
 fn scope_of(asked: &MassAction) -> Scope {
     ((asked.scope == MassActionScope::Security).then_some(asked.symbol), asked.side)
-}
-
-/// True if the order ends before any later request is handled, so that no mass cancel means it.
-fn is_immediate(order: &NewOrder) -> bool {
-    order.stop_px == Price::NULL
-        && (order.ord_type == OrdType::Market
-            || matches!(order.time_in_force, TimeInForce::Ioc | TimeInForce::Fok))
 }
 
 impl Withdrawal {
@@ -219,6 +224,9 @@ impl Withdrawal {
                     continue;
                 }
                 ClientMessage::Application(Application::Replace(it)) => {
+                    for order in orders.into_iter().flatten() {
+                        cancelled.replaced.entry(order).or_insert((it.price, it.qty));
+                    }
                     cancelled.takes_replace(&it, orders)
                 }
                 other => {
@@ -232,35 +240,6 @@ impl Withdrawal {
             }
         }
         places
-    }
-}
-
-/// An OrderID that no order has.
-const NO_ORDER: OrderId = OrderId(1);
-
-/// Keeps the queued requests for the orders that a rollback has `lost` from finding other orders,
-/// which may get their ids. If those are not known, each request keeps only its ClOrdID.
-pub(crate) fn drop_order_ids(pending: &mut Pending, lost: Option<&HashSet<OrderId>>) {
-    for place in 0..pending.len() {
-        let Some((ClientMessage::Application(mut message), _)) = pending.message(place) else {
-            continue;
-        };
-        let (name, id) = match &mut message {
-            Application::Cancel(it) => (it.orig_cl_ord_id, &mut it.order_id),
-            Application::Replace(it) => (it.orig_cl_ord_id, &mut it.order_id),
-            Application::Reduce(it) => (it.orig_cl_ord_id, &mut it.order_id),
-            _ => continue,
-        };
-        *id = match lost {
-            Some(lost) if lost.contains(id) => NO_ORDER,
-            None if name != ClOrdId(0)
-                && ![CancelOrder::PRESENT_ID_ONLY, NO_ORDER].contains(id) =>
-            {
-                OrderId(0)
-            }
-            _ => continue,
-        };
-        pending.rewrite(place, &message);
     }
 }
 
@@ -281,35 +260,4 @@ fn redirect(message: &mut Application, renamed: &HashMap<ClOrdId, (ClOrdId, Orde
         *id = known.1;
     }
     true
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn after_a_rollback_only_the_cancel_of_a_lost_order_loses_its_order_id() {
-        let cancel = |name, id| {
-            Application::Cancel(CancelOrder {
-                cl_ord_id: ClOrdId(9),
-                orig_cl_ord_id: ClOrdId(name),
-                order_id: OrderId(id),
-                symbol: SymbolId(1),
-                side: Side::Buy,
-                reserved: [0; 3],
-            })
-        };
-        let mut pending = Pending::new(3);
-        pending.push(&cancel(1, 6), Nanos(0));
-        pending.push(&cancel(1, 7), Nanos(0));
-        pending.push(&cancel(0, 7), Nanos(0));
-        let mut after = |lost: Option<&HashSet<OrderId>>| {
-            drop_order_ids(&mut pending, lost);
-            [0, 1, 2].map(|place| pending.message(place).unwrap().0)
-        };
-        let known = [cancel(1, 6), cancel(1, 1), cancel(0, 1)];
-        assert_eq!(after(Some(&[OrderId(7)].into())), known.map(ClientMessage::Application));
-        let unknown = [cancel(1, 0), cancel(1, 1), cancel(0, 1)];
-        assert_eq!(after(None), unknown.map(ClientMessage::Application));
-    }
 }

@@ -14,7 +14,7 @@ import venues
 from gavel import messages as m
 from gavel.codec import Application
 from gavel.config import Mark
-from gavel.core.stale_orders import NO_ORDER, drop_order_ids, prepare_for_repeat, withdraw
+from gavel.core.stale_orders import prepare_for_repeat, withdraw
 
 BUY, SELL = gavel.Side.BUY, gavel.Side.SELL
 Script = Callable[[gavel.Instrument, m.NewOrderSingle], list[Application]]
@@ -191,27 +191,31 @@ def test_a_request_whose_answer_is_lost_links_a_later_replace_to_its_order() -> 
     assert [it.is_withdrawn for it in requests] == [False, True, False]
 
 
-def test_after_a_rollback_only_the_cancels_of_lost_orders_lose_their_order_ids(
-    tmp_path: Path,
-) -> None:
+def test_an_order_is_withdrawn_if_a_later_request_takes_some_of_it_back(tmp_path: Path) -> None:
+    with venues.node(tmp_path) as address, gavel.Client(address) as client:
+        order = client.instrument("GVL1").order(BUY, 5, 2)
+    changes: list[tuple[Application, bool]] = [
+        (gavel.reduce(order, 1), True),
+        (gavel.replace(order, qty=4), True),
+        (gavel.replace(order, price=1), True),
+        (gavel.quotes.kill_switch(on=True), True),
+        (gavel.replace(order, qty=6, price=3), False),
+        (gavel.quotes.kill_switch(on=False), False),
+    ]
+    for change, is_withdrawn in changes:
+        requests = [gavel.Request(order, 1, b""), gavel.Request(change, 2, b"")]
+        withdraw(requests, 1, {}, gavel.Options(), requests[0].submitted)
+        assert [it.is_withdrawn for it in requests] == [is_withdrawn, False], change
+
+
+def test_a_lost_cancel_of_a_lost_order_can_be_submitted_again_behind_it(tmp_path: Path) -> None:
     with venues.node(tmp_path) as address, gavel.Client(address) as client:
         gvl1 = client.instrument("GVL1")
-        # OrderIDs are used again, so a lost order may have the lower one.
         lost, kept = (client.request(gvl1.order(BUY, 1, 1)) for _ in range(2))
-    repeated, *queued = (gavel.Request(gavel.cancel(it), 1, b"") for it in (lost, kept, lost))
-    rollback = gavel.RolledBack((repeated,), (lost,), tuple(queued), Mark.of(kept), True)
-
-    def sent_after(rollback: gavel.RolledBack) -> list[int | None]:
-        drop_order_ids(rollback)
-        return [getattr(m.SCHEMA.take(bytearray(it.frame)), "order_id", 0) for it in queued]
-
-    assert sent_after(rollback) == [kept.order_id, NO_ORDER]
-    later = dataclasses.replace(rollback, reports=())
-    assert sent_after(later) == [kept.order_id, NO_ORDER]
-    assert sent_after(dataclasses.replace(later, is_complete=False)) == [None, NO_ORDER]
-
+    repeated = gavel.Request(gavel.cancel(lost), 1, b"")
+    rollback = gavel.RolledBack((repeated,), (lost,), (), Mark.of(kept), True)
     namesake = dataclasses.replace(kept, cl_ord_id=lost.cl_ord_id)
-    for survivor, order_id in [(kept, None), (namesake, NO_ORDER)]:
+    for survivor, order_id in [(kept, None), (namesake, lost.order_id)]:
         repeated.message = gavel.cancel(lost)
         prepare_for_repeat(rollback, [survivor])
         assert repeated.message.order_id == order_id

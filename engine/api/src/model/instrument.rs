@@ -192,7 +192,8 @@ documents! {
     pub enum Listing {
         /// The instrument trades by its calendar.
         Listed,
-        /// The instrument is halted until it is listed again. Its resting orders stay.
+        /// The instrument is halted until it is listed again. Its quotes end, and other orders
+        /// stay.
         Suspended,
         /// The instrument is closed, and has no orders.
         Delisted,

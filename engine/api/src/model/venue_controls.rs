@@ -141,6 +141,9 @@ documents! {
     /// The active kill switches.
     pub struct KillSwitches {
         pub kill_switches: Vec<Scope>,
+        /// The firms that have turned their own kill switch on. Only they can turn it off.
+        #[serde(default)]
+        pub own_kill_switches: Vec<String>,
     }
 
     /// The accounts and sessions that have limits.

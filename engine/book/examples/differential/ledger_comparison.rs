@@ -64,7 +64,7 @@ impl Pair {
         self.compare_ledgers(asked, coverage);
     }
 
-    /// At times begins a history, a leader's term with higher limits, or a watch; or ends a watch.
+    /// At times begins a history, skips ids, raises a limit, or begins or ends a watch.
     pub(crate) fn disturb(&mut self, stamp: Stamp, random: &mut Random, coverage: &mut Coverage) {
         match random.below(1_500) {
             0..3 => {
@@ -75,6 +75,12 @@ impl Pair {
             3 => self.limits.balances_max = self.plan.balances_max,
             4 => self.limits.transfer_ids_max = self.plan.transfer_ids_max,
             5..12 => self.is_watched ^= true,
+            12..15 => {
+                let terms = 1 + random.below(3);
+                self.fast.skip_lost_ids(stamp.time.0 / 1_000, terms);
+                self.naive.skip_lost_ids(stamp.time.0 / 1_000, terms);
+                return coverage.note("Failover");
+            }
             _ => return,
         }
         self.govern();

@@ -32,7 +32,7 @@ use crate::tables::book_and_ladder_ids::BookIndex;
 use crate::tables::cl_ord_ids::ClOrdIds;
 use crate::tables::ended_orders::Ended;
 use crate::tables::expiry_timers::Timers;
-use crate::tables::id_gap_after_restore;
+use crate::tables::id_gap;
 use crate::tables::levels::Levels;
 use crate::tables::orders::Orders;
 use crate::tables::price_radix_tree::Pages;
@@ -205,6 +205,14 @@ impl Book {
     #[inline(always)]
     pub(crate) fn has(&self, feature: Feature) -> bool {
         self.regime.rules.has(feature)
+    }
+
+    /// Raises the counters to their values for this time, and lets OrderIDs skip generations.
+    fn skip_ids(&mut self, now_us: u64, generations: u64) {
+        let Counters { exec, trd_match, mass } = &mut self.counters;
+        [*exec, *trd_match, *mass] = id_gap::counters([*exec, *trd_match, *mass], now_us);
+        let most = (id_gap::SKIPPED_MAX - self.orders.skipped()) / 4;
+        self.orders.skip_ids(generations.min(most.into()) as u32);
     }
 
     /// Counts orders or levels that were read without a report.
@@ -470,15 +478,12 @@ impl Machine for Book {
     }
 
     fn begin_history(&mut self, began_us: u64) {
-        let Counters { exec, trd_match, mass } = &mut self.counters;
-        [*exec, *trd_match, *mass] =
-            id_gap_after_restore::counters([*exec, *trd_match, *mass], began_us);
-        self.orders.skip_ids(id_gap_after_restore::generations(
-            self.orders.skipped(),
-            self.now,
-            began_us,
-        ));
+        self.skip_ids(began_us, id_gap::generations_after_restore(self.now, began_us));
         self.funds.is_unreconciled = true;
+    }
+
+    fn skip_lost_ids(&mut self, now_us: u64, terms: u64) {
+        self.skip_ids(now_us, id_gap::generations_after_failover(terms));
     }
 
     fn memory_bytes(&self) -> usize {

@@ -2,8 +2,8 @@
 //! cancel.
 //!
 //! Inputs -> outputs: [`Quote`] -> the reports of those requests.
-//! Invariants: a refused side has no quote afterwards. A new bid never meets the ask that the same
-//! entry replaces.
+//! Invariants: a refused side has no quote afterwards. A side that can trade comes last, so neither
+//! it nor the stops that it triggers meet the quote that the same entry replaces.
 //! Not here: the mass quote's one answer (the session layer).
 //! Source: RULES.md, *Quotes*, which numbers the cases of a side.
 
@@ -103,9 +103,14 @@ impl Book {
             asked if asked.is_left_out() => live_price(side),
             asked => (asked.size != Qty(0)).then_some(asked.price),
         });
-        let reaches = |ask: Option<Price>| bid.zip(ask).is_some_and(|(bid, ask)| bid >= ask);
-        let ask_is_first = !entry.bid.is_left_out() && reaches(live_price(Side::Sell));
-        quoting.is_crossed = reaches(ask);
+        let cross = |bid: Option<Price>, ask: Option<Price>| {
+            bid.zip(ask).is_some_and(|(bid, ask)| bid >= ask)
+        };
+        let book = self.book_of(entry.symbol);
+        let best_ask = book.and_then(|it| self.best_against(&self.books[it.index()], Side::Buy));
+        let bid_can_trade = cross(bid, best_ask) || cross(bid, live_price(Side::Sell));
+        let ask_is_first = bid_can_trade && !cross(live_price(Side::Buy), ask);
+        quoting.is_crossed = cross(bid, ask);
         if ask_is_first { Side::Sell } else { Side::Buy }
     }
 

@@ -32,7 +32,8 @@ pub(super) struct Protection {
     /// The number of the latest trip.
     pub(super) trip: u32,
     pub(super) cause: TripCause,
-    pub(super) window: FillWindow,
+    /// The fills that count for each of [`Self::both_limits`].
+    pub(super) windows: [FillWindow; 2],
 }
 
 /// The lower of two limits, where 0 is none.
@@ -75,6 +76,12 @@ impl Protection {
         }
     }
 
+    /// The limits in force, and the venue's alone. The firm can neither lengthen nor restart the
+    /// window of the second, so it cannot loosen what the venue has set.
+    fn both_limits(&self) -> [ProtectionLimits; 2] {
+        [self.limits(), self.of_venue]
+    }
+
     pub(super) fn is_needed(&self) -> bool {
         self.limits().window_ms != 0 || self.cause != TripCause::None
     }
@@ -90,14 +97,17 @@ impl Protection {
         if self.cause != TripCause::None {
             return false;
         }
-        let limits = self.limits();
-        let sum = self.window.count(fill, u64::from(limits.window_ms) * 1_000_000);
-        self.cause = reached(&limits, &sum);
+        for (limits, window) in self.both_limits().iter().zip(&mut self.windows) {
+            if limits.window_ms != 0 && self.cause == TripCause::None {
+                let sum = window.count(fill, u64::from(limits.window_ms) * 1_000_000);
+                self.cause = reached(limits, &sum);
+            }
+        }
         if self.cause == TripCause::None {
             return false;
         }
         self.trip = self.trip.checked_add(1).unwrap_or(1);
-        self.window.clear();
+        self.windows.iter_mut().for_each(FillWindow::clear);
         true
     }
 }
@@ -108,7 +118,7 @@ pub(crate) struct Protections {
     /// Ascending by account.
     pub(super) list: Vec<Protection>,
     /// The empty windows that further accounts get.
-    pub(super) spare: Vec<FillWindow>,
+    pub(super) spare: Vec<[FillWindow; 2]>,
 }
 
 fn room(limits: &VenueLimits) -> usize {
@@ -117,7 +127,7 @@ fn room(limits: &VenueLimits) -> usize {
 
 impl Protections {
     pub(crate) fn new(limits: &VenueLimits) -> Self {
-        let spare = (0..room(limits)).map(|_| FillWindow::new()).collect();
+        let spare = (0..room(limits)).map(|_| [FillWindow::new(), FillWindow::new()]).collect();
         Self { list: Vec::with_capacity(room(limits)), spare }
     }
 
@@ -151,23 +161,26 @@ impl Protections {
         let at = match self.place(account) {
             Ok(at) => at,
             Err(at) => {
-                let Some(window) = self.spare.pop() else { return };
+                let Some(windows) = self.spare.pop() else { return };
                 let none = ProtectionLimits::default();
                 let cause = TripCause::None;
                 let new =
-                    Protection { account, of_venue: none, of_firm: none, trip: 0, cause, window };
+                    Protection { account, of_venue: none, of_firm: none, trip: 0, cause, windows };
                 self.list.insert(at, new);
                 at
             }
         };
         let protection = &mut self.list[at];
-        let window_ms = protection.limits().window_ms;
+        let former = protection.both_limits();
         change(protection);
-        if protection.limits().window_ms != window_ms {
-            protection.window.clear();
+        let pairs = former.into_iter().zip(protection.both_limits());
+        for ((former, limits), window) in pairs.zip(&mut protection.windows) {
+            if limits.window_ms != former.window_ms {
+                window.clear();
+            }
         }
         if !protection.is_needed() {
-            self.spare.push(self.list.remove(at).window);
+            self.spare.push(self.list.remove(at).windows);
         }
     }
 
@@ -184,7 +197,7 @@ impl Protections {
 
     pub(crate) fn memory_bytes(&self) -> usize {
         let window_bytes = size_of::<FillWindow>() + fill_window::ROWS_MAX * size_of::<Fills>();
-        self.list.capacity() * (size_of::<Protection>() + window_bytes)
+        self.list.capacity() * (size_of::<Protection>() + 2 * window_bytes)
     }
 }
 
@@ -319,5 +332,45 @@ impl Book {
 
     pub(crate) fn set_venues_protection(&mut self, account: Account, limits: ProtectionLimits) {
         self.protections.change(account, |it| it.of_venue = limits);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_fixtures::plan;
+    use alloc::vec::Vec;
+    use gavel_contract::{Machine, QuoteMachine};
+    use gavel_types::*;
+
+    #[test]
+    fn a_trip_finds_room_in_a_full_list_of_mass_cancels_and_its_reset_waits() {
+        let account = Account(7);
+        let mut book = Book::new(&plan(8));
+        let mut index = 0;
+        let mut apply = |book: &mut Book, command| {
+            index += 1;
+            let stamp = Stamp { index: Index(index), term: Term(1), time: Nanos(1) };
+            book.apply_whole(&LogRecord { stamp, command }, &mut Vec::<Report>::new());
+        };
+        let limits = ProtectionLimits { fills_max: 1, window_ms: 1, ..Default::default() };
+        book.set_venues_protection(account, limits);
+        let ask = NewOrder::limit(ClOrdId(1), SymbolId(1), Side::Sell, Qty(2), Price(100));
+        let ask = NewOrder { account, exec_inst: exec_inst::PROTECTED, ..ask };
+        apply(&mut book, Command::new_order(SessionSlot(0), SeqNo(1), &ask));
+        let idle = MassCancel::of_session(SessionSlot(1), CancelReason::CancelOnDisconnect);
+        (0..MASS_CANCELS_MAX).for_each(|_| book.queue_mass_cancel(idle));
+        let room = book.scheduler.mass_cancels().capacity();
+
+        let ask = book.cl_ord_ids.find(&book.orders, SessionSlot(0), ClOrdId(1)).unwrap();
+        book.count_protected_fills([ask, ask], Qty(1));
+        assert!(book.protection(account).is_tripped());
+        assert_eq!(book.scheduler.mass_cancels().len(), MASS_CANCELS_MAX + 1);
+        assert_eq!(book.scheduler.mass_cancels().capacity(), room);
+        assert_eq!(book.reset_protection(account, 1), Err(No::NoRoom));
+        while book.due() == Nanos(0) {
+            apply(&mut book, Command::tick());
+        }
+        assert_eq!((book.protected_orders(), book.reset_protection(account, 1)), (0, Ok(())));
     }
 }

@@ -3,10 +3,10 @@
 //! ```text
 //! the number of accounts, in four bytes
 //! SectionHead protections  a ProtectionRow for each account, ascending
-//! SectionHead fills        the counted fills of those accounts; of each, the oldest first
+//! SectionHead fills        the counted fills of those accounts; of each window, the oldest first
 //! ```
 
-use super::fill_window::{Fills, ROWS_MAX};
+use super::fill_window::{FillWindow, Fills, ROWS_MAX};
 use super::protection::{Protection, Protections};
 use crate::snapshot_section_codec::{Section, put_rows, take_rows};
 use alloc::vec::Vec;
@@ -21,10 +21,10 @@ struct ProtectionRow {
     of_firm: ProtectionLimits,
     account: Account,
     trip: u32,
-    /// The number of its rows of fills.
-    fills: u32,
+    /// The number of rows of fills in each of its windows.
+    fills: [u32; 2],
     cause: TripCause,
-    reserved: [u8; 3],
+    reserved: [u8; 7],
 }
 
 impl Protections {
@@ -33,11 +33,11 @@ impl Protections {
         out.put(count.as_bytes());
         let rows = self.list.iter().map(|it| {
             let Protection { account, of_venue, of_firm, trip, cause, .. } = *it;
-            let fills = it.window.rows().len() as u32;
-            ProtectionRow { of_venue, of_firm, account, trip, fills, cause, reserved: [0; 3] }
+            let fills = it.windows.each_ref().map(|window| window.rows().len() as u32);
+            ProtectionRow { of_venue, of_firm, account, trip, fills, cause, reserved: [0; 7] }
         });
         put_rows(out, Section::Protections, count, rows);
-        let fills = self.list.iter().flat_map(|it| it.window.rows()).copied();
+        let fills = self.list.iter().flat_map(|it| &it.windows).flat_map(FillWindow::rows).copied();
         put_rows(out, Section::Fills, fills.clone().count() as u32, fills);
     }
 
@@ -45,7 +45,8 @@ impl Protections {
     pub(crate) fn show(&self, out: &mut impl StateSink) {
         for (report, protection) in self.reports().zip(&self.list) {
             out.put(report.as_bytes());
-            protection.window.rows().iter().for_each(|row| out.put(row.as_bytes()));
+            let rows = protection.windows.iter().flat_map(FillWindow::rows);
+            rows.for_each(|row| out.put(row.as_bytes()));
         }
     }
 
@@ -58,21 +59,23 @@ impl Protections {
         let bad = BadState::new("an account's market-maker protection is invalid");
         let mut count = 0_u32;
         from.take(count.as_mut_bytes())?;
-        // The index in the list of each row of fills.
+        // The index in the list, and the window, of each row of fills.
         let mut owners = Vec::new();
         let take = |rows: &[[u8; size_of::<ProtectionRow>()]]| {
             rows.iter().try_for_each(|row| {
                 let row = ProtectionRow::try_read_from_bytes(row).map_err(|_| bad)?;
                 self.append(&row).ok_or(bad)?;
-                owners.extend((0..row.fills).map(|_| self.list.len() - 1));
+                for (nth, fills) in row.fills.into_iter().enumerate() {
+                    owners.extend((0..fills).map(|_| (self.list.len() - 1, nth)));
+                }
                 Ok(())
             })
         };
         take_rows(from, Section::Protections, count, take)?;
         let mut owners = owners.into_iter();
         take_rows(from, Section::Fills, owners.len() as u32, |rows: &[Fills]| {
-            rows.iter().zip(owners.by_ref()).try_for_each(|(row, at)| {
-                let window = &mut self.list[at].window;
+            rows.iter().zip(owners.by_ref()).try_for_each(|(row, (at, nth))| {
+                let window = &mut self.list[at].windows[nth];
                 let is_next = window.rows().back().is_none_or(|last| last.time < row.time);
                 (is_next && row.time <= now).then(|| window.push(*row)).ok_or(bad)
             })
@@ -82,15 +85,15 @@ impl Protections {
 
     fn append(&mut self, row: &ProtectionRow) -> Option<()> {
         let ProtectionRow { of_venue, of_firm, account, trip, fills, cause, reserved } = *row;
-        let window = self.spare.pop()?;
-        let protection = Protection { account, of_venue, of_firm, trip, cause, window };
+        let windows = self.spare.pop()?;
+        let protection = Protection { account, of_venue, of_firm, trip, cause, windows };
         let is_sound = self.list.last().map_or(Account(0), |it| it.account) < account
             && of_venue.are_valid()
             && of_firm.are_valid()
             && protection.is_needed()
-            && (cause == TripCause::None || trip > 0 && fills == 0)
-            && fills as usize <= ROWS_MAX
-            && reserved == [0; 3];
+            && (cause == TripCause::None || trip > 0 && fills == [0; 2])
+            && fills.iter().all(|it| *it as usize <= ROWS_MAX)
+            && reserved == [0; 7];
         is_sound.then(|| self.list.push(protection))
     }
 }

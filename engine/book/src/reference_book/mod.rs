@@ -22,7 +22,7 @@ mod field_combinations;
 mod fillable_quantity;
 mod firm_queries;
 mod holds;
-mod id_gap_after_restore;
+mod id_gap;
 mod invariants;
 mod ledger;
 mod level_quotas_and_slot_reuse;
@@ -91,7 +91,7 @@ pub struct ReferenceBook {
     free_slots: Vec<u32>,
     /// Next generation of each slot.
     generations: Vec<u32>,
-    /// The generations that every slot has skipped when new histories began.
+    /// The generations that every slot has skipped after restores and failovers.
     skipped: u32,
     /// The generations that a slot skips when its order ends.
     owed: BTreeMap<u32, u32>,
@@ -409,7 +409,13 @@ impl Machine for ReferenceBook {
     fn begin_history(&mut self, began_us: u64) {
         self.funds.is_unreconciled = true;
         self.skip_counters(began_us);
-        self.skip_generations(began_us);
+        let lost_us = began_us.saturating_sub(self.now.0 / 1_000);
+        self.skip_generations((1 << 24) + 128 * lost_us.isqrt());
+    }
+
+    fn skip_lost_ids(&mut self, now_us: u64, terms: u64) {
+        self.skip_counters(now_us);
+        self.skip_generations(terms.saturating_mul(262_144));
     }
 
     fn memory_bytes(&self) -> usize {

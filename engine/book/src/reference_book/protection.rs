@@ -31,7 +31,15 @@ pub(super) struct Protection {
     /// The number of the latest trip; 0 if there was none.
     trip: u32,
     cause: TripCause,
-    /// The counted fills, oldest first.
+    /// The fills that count for the limits in force.
+    fills: CountedFills,
+    /// The fills that count for the venue's limits alone.
+    venue_fills: CountedFills,
+}
+
+/// The fills of one window, oldest first.
+#[derive(Clone, Debug, Default)]
+struct CountedFills {
     groups: Vec<FillGroup>,
 }
 
@@ -51,7 +59,8 @@ impl Protection {
             of_venue: ProtectionLimits::default(),
             trip: 0,
             cause: TripCause::None,
-            groups: Vec::new(),
+            fills: CountedFills::default(),
+            venue_fills: CountedFills::default(),
         }
     }
 
@@ -65,11 +74,16 @@ impl Protection {
             window_ms: of_firm.window_ms.max(of_venue.window_ms),
         }
     }
+}
 
+impl CountedFills {
     /// Forgets the fills that are too old, and adds one.
-    fn count(&mut self, mut fill: FillGroup) {
+    fn count(&mut self, mut fill: FillGroup, window_ms: u32) {
+        if window_ms == 0 {
+            return;
+        }
         let now = fill.newest;
-        let window_ns = u64::from(self.limits().window_ms) * 1_000_000;
+        let window_ns = u64::from(window_ms) * 1_000_000;
         self.groups.retain(|it| now.since(it.newest) < window_ns);
         let is_crowded = self.groups.len() as u64 >= EXACT_GROUPS_MAX;
         let part_ns = if is_crowded { window_ns.div_ceil(EXACT_GROUPS_MAX) } else { 1 };
@@ -82,8 +96,7 @@ impl Protection {
     }
 
     /// The first limit that the counted fills have reached.
-    fn reached(&self) -> TripCause {
-        let limits = self.limits();
+    fn reached(&self, limits: ProtectionLimits) -> Option<TripCause> {
         let bought: u128 = self.groups.iter().map(|it| it.bought).sum();
         let sold: u128 = self.groups.iter().map(|it| it.sold).sum();
         let fills: u64 = self.groups.iter().map(|it| it.count).sum();
@@ -94,7 +107,7 @@ impl Protection {
             (TripCause::Fills, fills.into(), limits.fills_max.into()),
         ];
         let row = table.into_iter().find(|(_, counted, most)| *most != 0 && counted >= most);
-        row.map_or(TripCause::None, |(cause, ..)| cause)
+        row.map(|(cause, ..)| cause)
     }
 }
 
@@ -127,18 +140,23 @@ impl ReferenceBook {
         let Some(protection) = self.protections.get_mut(&order.account).filter(|_| counts) else {
             return;
         };
-        protection.count(FillGroup {
+        let fill = FillGroup {
             bought: if order.side == Side::Buy { units } else { 0 },
             sold: if order.side == Side::Sell { units } else { 0 },
             count: 1,
             newest: self.now,
-        });
-        protection.cause = protection.reached();
-        if protection.cause == TripCause::None {
+        };
+        let limits = protection.limits();
+        let Protection { of_venue, fills, venue_fills, .. } = protection;
+        fills.count(fill, limits.window_ms);
+        venue_fills.count(fill, of_venue.window_ms);
+        let Some(cause) = fills.reached(limits).or(venue_fills.reached(*of_venue)) else {
             return;
-        }
+        };
+        fills.groups.clear();
+        venue_fills.groups.clear();
+        protection.cause = cause;
         protection.trip += 1;
-        protection.groups.clear();
         let serial = self.next_serial();
         self.work.cancels.push(MassCancel {
             account: Some(order.account),
@@ -251,15 +269,19 @@ impl ReferenceBook {
         self.plan.accounts_max.min(PROTECTIONS_MAX) as usize
     }
 
-    /// "A change of the window in force forgets the counted fills. An account keeps its protection
+    /// "A change of a window forgets the fills that it has counted. An account keeps its protection
     /// while it has a window or is tripped."
     fn change_protection(&mut self, account: Account, change: impl FnOnce(&mut Protection)) {
         let mut protection = self.protections.remove(&account).unwrap_or_else(Protection::none);
         let former_ms = protection.limits().window_ms;
+        let venues_former_ms = protection.of_venue.window_ms;
         change(&mut protection);
         let window_ms = protection.limits().window_ms;
         if window_ms != former_ms {
-            protection.groups.clear();
+            protection.fills.groups.clear();
+        }
+        if protection.of_venue.window_ms != venues_former_ms {
+            protection.venue_fills.groups.clear();
         }
         if window_ms != 0 || protection.cause != TripCause::None {
             self.protections.insert(account, protection);
@@ -269,7 +291,7 @@ impl ReferenceBook {
     pub(super) fn show_protections(&self, out: &mut impl StateSink) {
         for (&account, protection) in &self.protections {
             out.put(self.protection_of(account).as_bytes());
-            for group in &protection.groups {
+            for group in protection.fills.groups.iter().chain(&protection.venue_fills.groups) {
                 out.put(&group.bought.to_le_bytes());
                 out.put(&group.sold.to_le_bytes());
                 out.put(&group.count.to_le_bytes());

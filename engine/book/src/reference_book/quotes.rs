@@ -34,9 +34,12 @@ impl ReferenceBook {
         };
         let prices = coming_price(Side::Buy).zip(coming_price(Side::Sell));
         let is_crossed = prices.is_some_and(|(bid, ask)| bid >= ask);
-        let meets_own_ask = entry.bid.size > Qty(0)
-            && live_price(Side::Sell).is_some_and(|it| entry.bid.price >= it);
-        let first = if meets_own_ask { Side::Sell } else { Side::Buy };
+        let asks = [known.and_then(|it| self.best(it, Side::Sell)), live_price(Side::Sell)];
+        let reaches_an_ask =
+            coming_price(Side::Buy).is_some_and(|bid| asks.iter().flatten().any(|it| bid >= *it));
+        let own_prices = live_price(Side::Buy).zip(coming_price(Side::Sell));
+        let meets_own_bid = own_prices.is_some_and(|(bid, ask)| bid >= ask);
+        let first = if reaches_an_ask && !meets_own_bid { Side::Sell } else { Side::Buy };
         for side in [first, first.opposite()] {
             if !entry.side(side).is_left_out() {
                 self.quote_side(&order_of(session, quote, side, self), quote, is_crossed);

@@ -70,7 +70,7 @@ impl Book {
             return;
         }
         self.count_position(order.account, order.book, Slot::NIL);
-        let Some(stop_px) = new_stop_px else { return };
+        let Some(stop_px) = new_stop_px.filter(|_| !self.may_repeat(order)) else { return };
         let fields = self.fields(order, stop_px);
         let firm = self.risk.firms.of(order.account);
         for sender in
@@ -251,6 +251,12 @@ impl Book {
         (slot != Slot::NIL).then(|| self.orders.order(slot).price)
     }
 
+    /// True for an order with a quote's ClOrdID. The refill of a filled quote is no duplicate.
+    #[inline(always)]
+    fn may_repeat(&self, order: &Order) -> bool {
+        order.cl_ord_id.quote().is_some() && self.has(Feature::Quotes)
+    }
+
     #[inline(always)]
     fn fields(&self, order: &Order, stop_px: Price) -> Hashed {
         let symbol = self.books[order.book.index()].rules.symbol;
@@ -271,6 +277,7 @@ impl Book {
             fields: self.fields(order, stop_px),
             memory: match (is_new, self.has(Feature::ExposureLimits), then) {
                 (false, ..) => Memory::None,
+                _ if self.may_repeat(order) => Memory::Exempt,
                 (true, false, _) => Memory::Last,
                 (true, true, Then::CheckMore) => Memory::Read,
                 (true, true, Then::Accept) => Memory::Recent,

@@ -20,7 +20,7 @@ use crate::scheduler::mass_cancel::{Cursor, MassCancel};
 use crate::scheduler::work_budget::MASS_CANCELS_LISTED_MAX;
 use crate::snapshot_section_codec::{Section, check, put_rows, take_rows};
 use crate::tables::book_and_ladder_ids::BookIndex;
-use crate::tables::id_gap_after_restore::SKIPPED_MAX;
+use crate::tables::id_gap::SKIPPED_MAX;
 use crate::tables::orders::{Slot, flag};
 use alloc::vec::Vec;
 use gavel_contract::{BadState, StateSink, StateSource};

@@ -8,7 +8,7 @@ pub(crate) mod cl_ord_ids;
 pub(crate) mod ended_orders;
 pub(crate) mod expiry_timers;
 pub(crate) mod hash_table;
-pub(crate) mod id_gap_after_restore;
+pub(crate) mod id_gap;
 pub(crate) mod ladder;
 pub(crate) mod levels;
 pub(crate) mod linear_probing;

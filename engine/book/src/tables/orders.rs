@@ -8,7 +8,7 @@
 //! Not here: queues (levels.rs), ClOrdIDs (cl_ord_ids.rs), the orders of a session
 //! (session_orders.rs).
 
-mod generation_skip_after_restore;
+mod generation_skip;
 mod restore;
 
 use crate::quotes::protected_orders::Protected;
@@ -242,9 +242,11 @@ pub(crate) struct Orders {
     /// The current `orders_max`. Slots from this index on are allocated but not used.
     limit: u32,
     live: u32,
+    /// The number of slots ever taken. A slot beyond these skips its generations when it is taken.
+    used: u32,
     /// The number of retired slots.
     retired: u32,
-    /// The generations that every slot has skipped when new histories began.
+    /// The generations that every slot has skipped after restores and failovers.
     skipped: u32,
     /// By slot: the generations that it has yet to skip, because its order was live at a skip.
     owed: Vec<u32>,
@@ -275,6 +277,7 @@ impl Orders {
             nodes,
             extras,
             live: 0,
+            used: 0,
             retired: 0,
             skipped: 0,
             owed: vec![0; orders_max as usize],
@@ -323,6 +326,11 @@ impl Orders {
             before.next = slot;
         }
         let node = nodes.get_mut(slot.index()).expect("room is decided before anything changes");
+        if slot.0 >= self.used {
+            core::hint::cold_path();
+            self.used = slot.0 + 1;
+            node.generation += self.skipped;
+        }
         self.free = node.next;
         self.live += 1;
         node.order = *order;
@@ -474,8 +482,7 @@ impl Orders {
     /// The number of slots ever used. They form a prefix of the slab, because unused slots are
     /// taken in ascending order and only when no other is free.
     pub(crate) fn used(&self) -> u32 {
-        self.nodes.partition_point(|node| node.is_live() || node.generation > self.skipped + 1)
-            as u32
+        self.used
     }
 
     /// The number of allocated slots.
@@ -562,12 +569,13 @@ pub(crate) mod tests {
     #[test]
     fn a_leap_spares_live_handles_and_retires_slots_near_their_end() {
         let mut orders = Orders::new(3);
-        let live = orders.take(&VACANT);
-        orders.age(Slot(1), GENERATION_END - 5);
+        let [live, old] = [(); 2].map(|()| orders.take(&VACANT));
+        orders.release(old);
+        orders.age(old, GENERATION_END - 5);
         orders.skip_ids(10);
         assert_eq!((orders.used(), orders.retired()), (2, 1));
         assert_eq!(orders.release(live), handle(1, live));
-        let next: Vec<_> = orders.free_slots().map(|slot| orders.id(slot)).collect();
+        let next = [(); 2].map(|()| orders.take(&VACANT)).map(|slot| orders.id(slot));
         assert_eq!(next, [handle(12, live), handle(11, Slot(2))]);
     }
 

@@ -25,7 +25,7 @@ pub(crate) use value::{BadDecimal, decimal, integer, timestamp};
 pub(crate) use write::{Put, put_frame, time_text};
 
 /// The longest message that a firm may send.
-pub const MESSAGE_BYTES_MAX: usize = 8_192;
+pub const MESSAGE_BYTES_MAX: usize = 16_384;
 
 /// The number of a field. It is signed, because a Reject names a negative tag as the firm sent it.
 pub(crate) type Tag = i32;

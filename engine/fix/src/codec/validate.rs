@@ -51,7 +51,7 @@ impl Reason {
             Self::Repeated => "Tag appears more than once",
             Self::Order => "Tag specified out of required order",
             Self::GroupOrder => "Repeating group fields out of order",
-            Self::TooLong => "A message is longer than 8192 bytes",
+            Self::TooLong => "A message is longer than 16384 bytes",
             Self::Unsupported => "The venue does not support this tag in this message",
             Self::GroupCount => "Incorrect NumInGroup count for repeating group",
         }

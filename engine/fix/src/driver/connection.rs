@@ -123,7 +123,7 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
             self.expel(now, "The session's certificate is not valid any more");
         }
         self.feed(now);
-        let has_news = self.link.poll(now);
+        let has_news = self.link.poll(now, &self.input[..self.input_bytes]);
         let now = self.confirm_credentials().unwrap_or(now);
         if has_news {
             self.feed(now);

@@ -135,8 +135,9 @@ impl<B: BinarySession> Link<B> {
         Ok(())
     }
 
-    /// Gives the session what the node has sent. Returns true if there was anything.
-    pub(super) fn poll(&mut self, now: Now) -> bool {
+    /// Gives the session what the node has sent. Returns true if there was anything. `unread` is
+    /// what the firm has sent and the session has not taken yet.
+    pub(super) fn poll(&mut self, now: Now, unread: &[u8]) -> bool {
         let Self { binary, session, heard, .. } = self;
         let mut is_lost = false;
         let mut is_new = false;
@@ -174,6 +175,7 @@ impl<B: BinarySession> Link<B> {
                 Heard::Lost(until) => session.on_history_lost(now, until),
             }
         }
+        session.withdraw_stale_orders(now, unread, &instruments);
         drop(instruments);
         if is_rolled_back {
             session.on_rolled_back(now);
@@ -207,7 +209,7 @@ impl<B: BinarySession> Link<B> {
     /// Polls the node and submits requests while no firm is connected. Returns true while the
     /// session still needs the node, for its last requests or for a [visit](Session::visit).
     pub fn drain(&mut self, now: Now) -> bool {
-        self.poll(now);
+        self.poll(now, &[]);
         self.session.on_timer(now);
         self.submit();
         self.fault.is_none() && self.session.wants_link()

@@ -18,7 +18,7 @@ use std::collections::{HashMap, HashSet, VecDeque};
 const LOOKBACK_MIN: u64 = 2_048;
 /// The most reports to go back at once. A FIX session has a checkpoint within that many.
 const LOOKBACK_MAX: u64 = 1 << 20;
-/// The most memos that precede one order: enough for the fields of the longest FIX message.
+/// The most memos that precede one order: enough for the longest fields that it may have.
 const MEMOS_MAX: u64 = 128;
 /// The most reports that precede a quote within its mass quote: memos, other sides and their fills.
 const MASS_QUOTE_REPORTS_MAX: u64 = 2_048;
@@ -154,6 +154,10 @@ impl Source {
             }
             Report::Canceled(it) if it.order.cl_ord_id.quote().is_some() => {
                 return is_binary && it.order.cum_qty.0 == 0;
+            }
+            // A quote may be replaced all day. Each mass quote gives all its FIX fields anew.
+            Report::Replaced(it) if it.order.cum_qty.0 == 0 && report.quoted().is_some() => {
+                MASS_QUOTE_REPORTS_MAX
             }
             Report::New(_) if report.quoted().is_some() => MASS_QUOTE_REPORTS_MAX,
             Report::New(_) | Report::Rejected(_) => MEMOS_MAX,

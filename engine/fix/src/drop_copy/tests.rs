@@ -4,7 +4,10 @@
 use super::reader_io::Exchange;
 use super::session_report_source::Source;
 use super::*;
-use gavel_types::{ExecBust, ExecNew, ExecRestated, Index, OrderId, OrderState, Qty};
+use gavel_types::{
+    ClOrdId, ExecBust, ExecId, ExecNew, ExecReplaced, ExecRestated, ExecTrade, Index, OrderId,
+    OrderState, Qty, Side, SymbolId,
+};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
@@ -44,7 +47,10 @@ impl Port for &mut Node {
         _: SessionUuid,
         from: ReportsFrom,
     ) -> Result<Vec<Stored>, Refusal> {
-        let first = if let ReportsFrom::Number(first) = from { first } else { 1 };
+        let first = match from {
+            ReportsFrom::Number(first) => first,
+            ReportsFrom::After(index) => index + 1,
+        };
         Ok(self.reports[first as usize - 1..].to_vec())
     }
 
@@ -123,4 +129,29 @@ fn the_order_of_a_bust_is_recalled_if_it_has_come_back_under_another_id() {
         finish(exchange.flush()).unwrap();
         assert_eq!(node.sent.iter().any(|it| matches!(it, Item::Order(..))), is_recalled);
     }
+}
+
+#[test]
+fn the_fill_of_a_quote_that_was_replaced_all_day_needs_only_its_last_reports() {
+    const REPLACES: u64 = 100_000;
+    let cl_ord_id = ClOrdId::of_quote(SymbolId(1), Side::Buy);
+    let order = OrderState { cl_ord_id, leaves_qty: Qty(5), cum_qty: Qty(0), ..any() };
+    let report = |number| match ExecId(number) {
+        exec_id if number == 1 => Report::New(ExecNew { order, exec_id }),
+        exec_id if number <= REPLACES => Report::Replaced(ExecReplaced { order, exec_id, ..any() }),
+        exec_id => Report::Trade(ExecTrade { order, exec_id, ..any() }, None),
+    };
+    let stored = |number| Stored {
+        number,
+        stamp: Stamp { index: Index(number), ..any() },
+        report: report(number),
+    };
+    let mut node = Node { reports: (1..=REPLACES + 1).map(stored).collect(), ..Node::default() };
+    let mut exchange = Exchange::new(&mut node, task(None));
+    let mut source = Source::after(SessionUuid::of_fix(2), REPLACES);
+    source.wake(Some(REPLACES + 2));
+    let fill = Position { index: REPLACES + 1, key: REPLACES + 1 };
+    assert!(finish(source.take(fill, &mut exchange)).unwrap().is_some());
+    finish(exchange.flush()).unwrap();
+    assert!(node.sent.len() < 25_000, "{} reports were read", node.sent.len());
 }

@@ -154,6 +154,7 @@ fn follow(live: &mut Live, report: &Report, asked: Option<&Asked<'_>>) -> Option
     let identity = match report {
         Report::Rejected(_) => return naming.map(|it| entered(it).into()),
         Report::New(_) => entered(naming?).into(),
+        Report::Replaced(_) if report.quoted().is_some() => entered(naming?).into(),
         Report::Replaced(it) => {
             let before = take(it.orig_cl_ord_id).unwrap_or_default();
             before.replaced(naming?).into()

@@ -22,9 +22,25 @@ impl<'a> Draft<'a> {
     pub(super) fn target(&self, tag: Tag) -> Result<(ClOrdId, OrderId), Refusal> {
         match (self.message.get(tag), self.order_id()) {
             (None | Some(b"NONE"), Some(id)) => Ok((ClOrdId(0), id)),
-            (Some(name), _) => Ok((number_of(name), OrderId(0))),
+            (Some(name), _) => Ok(match self.quote_named(name) {
+                Some(id) => (ClOrdId(0), id),
+                None => (number_of(name), OrderId(0)),
+            }),
             (None, None) => Err(Refusal::of(OrderRejectReason::UnknownOrder, "Unknown order")),
         }
+    }
+
+    /// The live quote in the request's instrument and side, if `name` is its QuoteEntryID, and is
+    /// the ClOrdID of no order.
+    fn quote_named(&self, name: &[u8]) -> Option<OrderId> {
+        let number = number_of(name);
+        let orders = &self.fold.orders;
+        if orders.live_under(number).is_some() || self.link.may_use(number) {
+            return None;
+        }
+        let symbol = self.instruments.named_by(self.message)?.notice.symbol;
+        let quote = orders.live_under(ClOrdId::of_quote(symbol, self.side().ok()?))?;
+        (*quote.name == *name).then_some(quote.state.order_id)
     }
 
     /// OrderID (37), if it is a number that an order can have.
@@ -58,6 +74,10 @@ impl<'a> Draft<'a> {
     /// OrigClOrdID that the order lacks or may be losing. `None` if the request must wait, because
     /// an unconfirmed one may be giving its OrigClOrdID to another order.
     fn target_of_change(&mut self) -> Result<Option<(ClOrdId, OrderId)>, Refusal> {
+        if self.link.has_quoted && self.link.has_mass_quote() {
+            // The request may name a quote that is being entered or replaced.
+            return Ok(None);
+        }
         let target @ (name, _) = self.target(tag::ORIG_CL_ORD_ID)?;
         let live = self.order_id().and_then(|id| self.fold.orders.by_id(id));
         let Some(order) = live.filter(|_| name.0 != 0) else {
@@ -290,7 +310,7 @@ impl<'a> Draft<'a> {
 
     /// True if the order was entered for this account, whether by its name or by its number.
     pub(super) fn is_for(&self, order: &Order, account: &[u8]) -> bool {
-        fields(&order.echo).filter_map(|field| field.strip_prefix(b"1=")).any(|own| {
+        order.account().is_some_and(|own| {
             own == account
                 || self.account_of(own).is_ok_and(|it| self.account_of(account).ok() == Some(it))
         })

@@ -17,7 +17,7 @@ use crate::session_state::log_records::{Closure, Entry, Outgoing, Record};
 use crate::session_state::{Fold, History, put_news};
 use crate::{Config, Logon, Now, Numbers, SECOND_NS, Service};
 use gavel_types::Nanos;
-use std::collections::{BTreeMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 
 /// After a Logout, the connection is closed once nothing has been sent for this long.
 const LOGOUT_IDLE_NS: u64 = 2 * SECOND_NS;
@@ -80,6 +80,10 @@ pub(super) struct Peer {
     /// The requests for limits that the node has not answered, oldest first.
     pub(super) limits_askers: VecDeque<LimitsAsker>,
     pub(super) trade_request: Option<TradeRequest>,
+    /// The MsgSeqNums of the unread orders and replaces that are withdrawn.
+    pub(super) withdrawn: BTreeSet<u64>,
+    /// A MassQuote with this MsgSeqNum or a lower one has waited through an outage or a gap.
+    pub(super) last_delayed: u64,
     /// The ClOrdIDs that [`Service::Echo`](crate::Service::Echo) has sent back.
     pub(super) echoed: HashSet<u64>,
     ended: Option<Close>,
@@ -160,6 +164,8 @@ impl Peer {
             firm_orders: FirmOrders::default(),
             limits_askers: VecDeque::new(),
             trade_request: None,
+            withdrawn: BTreeSet::new(),
+            last_delayed: 0,
             echoed: HashSet::new(),
             ended: None,
         }

@@ -247,6 +247,8 @@ impl Connected<'_> {
             Ok(Logon { objection: Some(text), .. }) => self.leave(Close::Protocol, text),
             Ok(logon) => {
                 self.peer.heartbeat_ns = logon.heartbeat_s * crate::SECOND_NS;
+                self.peer.withdrawn.clear();
+                self.peer.last_delayed = 0;
                 self.greet(&Logon { expects: logon.expects.map(|_| 1), ..logon });
             }
             Err(bad) => self.leave(Close::Protocol, &bad.to_string()),
@@ -295,6 +297,7 @@ impl Connected<'_> {
     /// sends a ResendRequest.
     pub(super) fn hold(&mut self, number: u64, bytes: &[u8], asks: bool) {
         let next_in = self.peer.next_in;
+        self.peer.last_delayed = self.peer.last_delayed.max(number);
         let gap = &mut self.peer.gap;
         let is_new = gap.until < next_in;
         let cost = bytes.len() + EARLY_OVERHEAD_BYTES;
@@ -306,6 +309,8 @@ impl Connected<'_> {
         if is_new {
             gap.progress = (self.now.mono, next_in);
             gap.requests = 0;
+            // The firm cannot change its quotes until the gap is filled.
+            self.cancel_all_quotes();
             if asks {
                 self.ask_for_resend();
             }

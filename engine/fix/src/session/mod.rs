@@ -31,6 +31,7 @@ mod rejected_request_logging;
 mod risk_limits;
 mod rollback_detection;
 mod rollback_lockout;
+mod stale_orders;
 mod status_for_monitoring;
 mod trade_capture;
 mod transmit;
@@ -354,6 +355,7 @@ impl Session {
     /// next report that the node will make.
     pub fn on_established(&mut self, now: Now, next_number: ReportNo) {
         self.link.set_up(true);
+        self.link.is_review_due = self.peer().is_some() || !self.link.is_idle();
         if self.peer().is_some() {
             self.link.renewed_at = now.utc;
         }
@@ -470,6 +472,26 @@ impl Session {
         {
             self.link.push_checkpoint(&bytes);
             self.is_checkpointing = true;
+        }
+    }
+
+    /// Once an outage is over, withdraws the waiting orders that the firm has taken back. Call it
+    /// after new reports and before [`Self::next_request`], with the firm's unread bytes.
+    pub fn withdraw_stale_orders(&mut self, now: Now, unread: &[u8], instruments: &Instruments) {
+        if !self.is_current() || !std::mem::take(&mut self.link.is_review_due) {
+            return;
+        }
+        self.turn(now).into_iter().for_each(|mut turn| turn.mark_delayed(unread));
+        let coming = self.turn(now).map(|it| it.preview(unread, instruments)).unwrap_or_default();
+        let mut waiting = self.link.waiting();
+        let queued = waiting.len();
+        waiting.extend(coming.iter().map(|(_, request)| request));
+        let chosen = stale_orders::choose(&self.config, &self.history.fold, &waiting);
+        self.link.withdraw(&chosen[..queued]);
+        if let Connection::Open(peer) = &mut self.connection {
+            let withdrawn =
+                coming.iter().zip(&chosen[queued..]).filter(|(_, is_chosen)| **is_chosen);
+            peer.withdrawn.extend(withdrawn.map(|((number, _), _)| number));
         }
     }
 

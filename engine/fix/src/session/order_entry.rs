@@ -7,6 +7,7 @@
 use super::connection::{Buffers, Connected, Step};
 use super::duplicate_requests::{digest, particulars};
 use super::pending_requests::Link;
+use super::stale_orders::substitute;
 use crate::codec::{
     BadDecimal, Message, PRICE_SCALE, Put, Reason, Tag, Version, decimal, msg_type, tag, timestamp,
 };
@@ -102,18 +103,8 @@ impl Connected<'_> {
         [&mut *route, &mut *echo, &mut *extra].into_iter().for_each(Vec::clear);
         message.put_return_route(route);
         put_extra(self.config.version, message, extra);
-        let mut draft = Draft {
-            message,
-            config: self.config,
-            fold: &self.history.fold,
-            instruments: known,
-            link: self.link,
-            echo,
-            qty: Qty(0),
-            scale: 0,
-            terms: Terms::default(),
-            particulars: particulars(message),
-        };
+        let mut draft =
+            Draft::new(message, self.config, &self.history.fold, known, self.link, echo);
         let outcome = self.decide(&mut draft, route.len() + extra.len());
         let Draft { qty, scale, terms, particulars, .. } = draft;
         let [cl_ord_id, orig_cl_ord_id] =
@@ -177,7 +168,10 @@ impl Connected<'_> {
             Ok(Outcome::Wait) => return Step::Wait,
             Ok(Outcome::Submit(application)) => {
                 self.note(Entry::Request(asked));
-                self.link.push_application(application);
+                let number = self.peer.next_in - 1;
+                let is_withdrawn = self.peer.withdrawn.remove(&number);
+                let request = if is_withdrawn { substitute(application) } else { application };
+                self.link.push_application(request);
             }
             Ok(Outcome::Status(order)) => {
                 let extra =
@@ -230,8 +224,30 @@ pub(super) fn put_extra(version: Version, message: &Message<'_>, out: &mut Vec<u
     fields.for_each(|field| out.extend_from_slice(message.raw(field)));
 }
 
-impl Draft<'_> {
-    fn read(&mut self) -> Result<Outcome, Refusal> {
+impl<'a> Draft<'a> {
+    pub(super) fn new(
+        message: &'a Message<'a>,
+        config: &'a Config,
+        fold: &'a Fold,
+        instruments: &'a Instruments,
+        link: &'a Link,
+        echo: &'a mut Vec<u8>,
+    ) -> Self {
+        Self {
+            message,
+            config,
+            fold,
+            instruments,
+            link,
+            echo,
+            qty: Qty(0),
+            scale: 0,
+            terms: Terms::default(),
+            particulars: particulars(message),
+        }
+    }
+
+    pub(super) fn read(&mut self) -> Result<Outcome, Refusal> {
         match self.message.kind() {
             msg_type::NEW_ORDER_SINGLE => self.new_order(),
             msg_type::ORDER_CANCEL_REQUEST => self.cancel(),

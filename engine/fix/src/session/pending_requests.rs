@@ -4,6 +4,7 @@
 //! failover, the missed reports show which requests were logged; the rest are submitted again. A
 //! reported memo that differs from the oldest unconfirmed request was written by another gateway.
 
+use super::stale_orders::{effect_of, substitute};
 use crate::session_state::log_records::{self, Item, Record};
 use crate::{QuoteRequest, Report, Request};
 use gavel_types::{BalanceQuery, ClOrdId, Nanos, OrderState};
@@ -42,6 +43,8 @@ pub(super) struct Link {
     pub(super) has_quoted: bool,
     /// When the connection to the node was last replaced while the firm was connected (UTC).
     pub(super) renewed_at: Nanos,
+    /// Requests may have waited through an outage, and were not checked for stale orders yet.
+    pub(super) is_review_due: bool,
     bytes: Vec<u8>,
 }
 
@@ -100,6 +103,10 @@ impl Link {
         self.names.contains(&name.0)
     }
 
+    pub(super) fn has_mass_quote(&self) -> bool {
+        self.queue.iter().any(|it| matches!(it, Request::Quotes(QuoteRequest::MassQuote(..))))
+    }
+
     /// The ClOrdIDs that unconfirmed replaces would give to this order.
     pub(super) fn new_names(&self, order: &OrderState) -> Vec<ClOrdId> {
         let mut names = Vec::new();
@@ -113,6 +120,25 @@ impl Link {
             }
         }
         names
+    }
+
+    /// The unconfirmed requests that enter, change or cancel orders.
+    pub(super) fn waiting(&self) -> Vec<Application> {
+        self.queue.iter().filter_map(effect_of).collect()
+    }
+
+    /// Withdraws requests, of which none is submitted. `chosen` has an entry for each of
+    /// [`Self::waiting`].
+    pub(super) fn withdraw(&mut self, chosen: &[bool]) {
+        let waiting = self.queue.iter_mut().filter(|it| effect_of(it).is_some());
+        for (request, is_chosen) in waiting.zip(chosen) {
+            if let Request::Application(it) = request
+                && *is_chosen
+            {
+                *it = substitute(*it);
+            }
+        }
+        self.names = self.waiting().iter().filter_map(name_of).collect();
     }
 
     pub(super) fn next_request(&mut self) -> Option<Request> {

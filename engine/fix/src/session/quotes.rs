@@ -8,7 +8,7 @@ use super::connection::Connected;
 use super::order_entry::{Refusal, TEXT_BYTES_MAX, put_extra};
 use super::unsupported_fields::first_objection;
 use crate::codec::{
-    Field, Message, PRICE_SCALE, Put, Tag, decimal, group, integer, tag, timestamp,
+    Field, Message, PRICE_SCALE, Put, Split, Tag, decimal, group, integer, split, tag, timestamp,
 };
 use crate::instruments::Instrument;
 use crate::session_state::log_records::{Asked, Entry, Item};
@@ -16,9 +16,10 @@ use crate::session_state::{QuoteEntryFields, QuoteFields, QuoteRefusal};
 use crate::{Instruments, QuoteRequest, Request};
 use gavel_types::limits::QUOTE_ENTRIES_MAX;
 use gavel_types::{
-    Account, MassQuote, OrderRejectReason, Price, ProtectionRequest, Qty, QuoteEntry,
-    QuoteRejectReason, QuoteSide, SecurityMark, SymbolId, quote_option,
+    Account, ClOrdId, MassQuote, OrderRejectReason, Price, ProtectionRequest, Qty, QuoteEntry,
+    QuoteRejectReason, QuoteSide, SecurityMark, Side, SymbolId, quote_option,
 };
+use std::collections::HashSet;
 
 /// How a QuoteReqID (131) begins that resets a trip of the account's protection.
 const RESET_PREFIX: &[u8] = b"RESET-";
@@ -93,6 +94,18 @@ fn side_of(
     let price = price.and_then(|it| i64::try_from(decimal(it, PRICE_SCALE).ok()?).ok());
     let price = price.filter(|it| (i64::MIN + 1..Price::NULL.0).contains(it));
     Ok(QuoteSide::new(Qty(size), Price(price.ok_or(QuoteRejectReason::InvalidPriceIncrement)?)))
+}
+
+/// Leaves out each side that a later entry gives again. Its fills would have that entry's id.
+fn keep_last_sides(entries: &mut [QuoteEntry]) {
+    let mut given = HashSet::new();
+    for entry in entries.iter_mut().rev() {
+        for (side, quote) in [(Side::Buy, &mut entry.bid), (Side::Sell, &mut entry.ask)] {
+            if !quote.is_left_out() && !given.insert(ClOrdId::of_quote(entry.symbol, side)) {
+                *quote = QuoteSide::LEFT_OUT;
+            }
+        }
+    }
 }
 
 impl Connected<'_> {
@@ -172,11 +185,26 @@ impl Connected<'_> {
         present.map(|it| it.notice.symbol).or_else(|| self.history.fold.orders.quoted_as(name?))
     }
 
-    /// True for a MassQuote that is sent again, or that has waited in the socket for a new primary.
+    /// Marks the messages that have waited unread through an outage, with one that has only begun
+    /// to arrive.
+    pub(super) fn mark_delayed(&mut self, mut unread: &[u8]) {
+        let mut count = 0;
+        while let Split::Whole(length) | Split::Garbled(length) = split(unread) {
+            unread = &unread[length..];
+            count += 1;
+        }
+        count += u64::from(!unread.is_empty());
+        let last = (self.peer.next_in + count).saturating_sub(1);
+        self.peer.last_delayed = self.peer.last_delayed.max(last);
+    }
+
+    /// True for a MassQuote that is sent again, or that has waited for a new primary or behind a
+    /// gap. Only its SendingTime tells of one that has waited in the socket, behind a full buffer.
     fn is_stale_quote(&self, message: &Message<'_>) -> bool {
         let sent = message.get(tag::SENDING_TIME).and_then(timestamp).unwrap_or_default();
         message.is_yes(tag::POSS_DUP_FLAG)
             || message.is_yes(tag::POSS_RESEND)
+            || message.integer(tag::MSG_SEQ_NUM).is_some_and(|it| it <= self.peer.last_delayed)
             || sent.0.saturating_add_signed(-self.peer.ahead_ns) < self.link.renewed_at.0
     }
 
@@ -220,8 +248,8 @@ impl Connected<'_> {
         kept: &mut Kept,
     ) -> Result<(Account, Vec<QuoteEntry>), Refused> {
         if self.is_stale_quote(message) {
-            let text =
-                "The prices are stale: they are sent again, or have waited for a new primary";
+            let text = "The prices are stale: they are sent again, or have waited for a new \
+                        primary or behind a sequence gap";
             return Err((QuoteRefusal::TooLate, text.into()));
         }
         let account = self.quoting_account(message, kept)?;
@@ -248,7 +276,9 @@ impl Connected<'_> {
             QuoteEntryFields { set_id, ..fields }.write(&mut kept.quotes);
             for_node
         };
-        Ok((account, entries.iter().filter_map(read).collect()))
+        let mut for_node: Vec<_> = entries.iter().filter_map(read).collect();
+        keep_last_sides(&mut for_node);
+        Ok((account, for_node))
     }
 
     /// What the record keeps of an entry, and the entry for the node if its instrument is known.

@@ -10,6 +10,9 @@ use crate::{Config, Instruments, Report};
 use gavel_types::{ClOrdId, MassActionResponse, OrderId, Stamp, planted};
 use std::borrow::Cow;
 
+const WITHDRAWN: &[u8] =
+    b"Stale order: it waited through an outage, and a later request cancelled or lowered it";
+
 impl Fold {
     /// The live or ended order with this OrderID.
     pub(crate) fn order(&self, id: OrderId) -> Option<Cow<'_, Order>> {
@@ -53,7 +56,10 @@ impl Fold {
         if let Some(asked) = asked.filter(|it| it.is_for_quotes() && report.is_answer()) {
             return self.answer_quotes(config, stamp, asked, report);
         }
+        // The gateway has sent a cancel in place of a new order that it has withdrawn.
+        let is_withdrawn = asked.is_some_and(|it| it.kind == msg_type::NEW_ORDER_SINGLE);
         let reject = match report {
+            Report::CancelReject(_) if is_withdrawn => Some(reason_codes::STALE),
             Report::Rejected(exec) => Some(exec.order.detail),
             Report::BusinessReject(reject) => Some(reason_codes::business_rejected(reject).0),
             Report::CancelReject(_) => Some(reason_codes::OTHER),
@@ -84,6 +90,9 @@ impl Fold {
         }
         let Some(asked) = asked else { return };
         self.answer(config, stamp, asked, |answer, order| match report {
+            Report::CancelReject(_) if is_withdrawn => {
+                answer.refuse(reason_codes::STALE, WITHDRAWN, order)
+            }
             Report::CancelReject(reject) => answer.cancel_reject(reject, order),
             Report::MassAction(report) => answer.mass_action(report),
             Report::BusinessReject(reject) => {

@@ -103,6 +103,11 @@ impl Item<'_> for i128 {
 }
 
 impl Order {
+    /// The Account (1) with which the order was entered.
+    pub(crate) fn account(&self) -> Option<&[u8]> {
+        self.echo.split(|byte| *byte == crate::codec::SOH).find_map(|it| it.strip_prefix(b"1="))
+    }
+
     /// Builds an order from its request. Without the request, it has only what the node's report
     /// says.
     fn new(state: OrderState, asked: Option<&Asked<'_>>, instruments: &Instruments) -> Self {
@@ -392,6 +397,7 @@ impl Orders {
             // The order is new, or it was entered before the history that this gateway has.
             let (asked, cl_ord_id) = match report {
                 Report::New(_) => (asked, state.cl_ord_id),
+                Report::Replaced(_) if report.quoted().is_some() => (asked, state.cl_ord_id),
                 Report::Replaced(exec) => (None, exec.orig_cl_ord_id),
                 _ => (None, state.cl_ord_id),
             };

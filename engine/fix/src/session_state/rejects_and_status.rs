@@ -46,9 +46,10 @@ impl Answer<'_> {
         }
     }
 
-    /// An id for a message that the gateway made: `R` and the index of its log record.
+    /// An id for a message that the gateway made: `R`, and the index and time of its log record. A
+    /// restore uses a record's index again, but not its time.
     fn own_id(&self) -> Vec<u8> {
-        format!("R{}", self.stamp.index).into_bytes()
+        format!("R{}-{}", self.stamp.index, self.stamp.time.0).into_bytes()
     }
 
     /// `live` is the live order with the request's ClOrdID. The reject then shows its state.
@@ -88,8 +89,7 @@ impl Answer<'_> {
 
     /// Confirms the cancel of another session's order. That session gets the order's own report.
     pub(super) fn canceled_for_firm(self, order: &OrderState) -> &'static [u8] {
-        // A restore uses a record's index again, but not its time.
-        let exec_id = format!("R{}-{}", self.stamp.index, self.stamp.time.0).into_bytes();
+        let exec_id = self.own_id();
         let Self { version, stamp, asked, out } = self;
         put_order_id(asked.particulars.order_id, out)
             .text(tag::CL_ORD_ID, asked.cl_ord_id)

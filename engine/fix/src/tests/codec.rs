@@ -83,7 +83,9 @@ fn a_message_longer_than_the_buffer_is_reported() {
 
 #[test]
 fn a_long_message_uses_up_its_number_and_nothing_inside_it_is_read() {
-    for (version, length) in Version::ALL.into_iter().zip([8_040, 9_000, 200_000]) {
+    for (version, length) in
+        Version::ALL.into_iter().zip([MESSAGE_BYTES_MAX - 152, 17_000, 200_000])
+    {
         let mut rig = Rig::logged_on(version);
         let inner = String::from_utf8(rig.message(4, "1|112=INNER")).unwrap();
         let long = rig.message(3, &format!("D|58={}{inner}", "x".repeat(length)));

@@ -19,6 +19,7 @@ mod quickfix_acceptance;
 mod quotes;
 mod recovery;
 mod rollbacks;
+mod stale_orders;
 mod test_node;
 mod warm_takeover;
 
@@ -286,6 +287,7 @@ impl Rig {
                 self.delivered += 1;
             }
         }
+        session.withdraw_stale_orders(now, &self.unread, &node.instruments);
         self.unread.drain(..session.on_bytes(now, &self.unread, &node.instruments));
         let mut out = Vec::new();
         session.transmit(now, &mut out, if self.is_reading { usize::MAX } else { 0 });

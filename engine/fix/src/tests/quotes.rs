@@ -173,6 +173,32 @@ fn a_mass_quote_that_has_waited_in_the_socket_for_a_new_primary_is_not_entered()
 }
 
 #[test]
+fn a_mass_quote_that_is_unread_after_an_outage_is_stale_whatever_its_sending_time() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    let fields = format!("i|117=q|296=1|302=s|304=1|295=1|{BOTH}");
+    let waiting = rig.message(rig.number, &fields);
+    rig.number += 1;
+    rig.session.on_link_lost(rig.now());
+    rig.link = None;
+    rig.write(&waiting).expect("35=b|297=5|300=4");
+    rig.send(&fields).expect("297=0");
+}
+
+#[test]
+fn a_gap_ends_the_quotes_and_a_mass_quote_behind_it_is_not_entered() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.quote("", &[BOTH]).expect("297=0");
+    let missing = rig.number;
+    rig.number += 1;
+    rig.quote("", &[BOTH]);
+    assert_eq!(rig.quotes(), 0);
+    rig.received.clear();
+    let gap_fill = rig.message(missing, &format!("4|123=Y|36={}", missing + 1));
+    rig.write(&gap_fill).expect("35=b|297=5|300=4");
+    rig.quote("", &[BOTH]).expect("297=0");
+}
+
+#[test]
 fn an_entry_that_misnames_its_instrument_still_ends_the_old_quotes() {
     for (is_renamed, fields) in [(true, "55=AMZN"), (false, "55=AMZN|48=2|22=8")] {
         let mut rig = Rig::logged_on(Version::Fix44);
@@ -195,4 +221,39 @@ fn a_gap_fill_and_the_venues_logout_end_the_quotes() {
         rig.send_as(number, fields).expect("35=8|150=4");
         assert_eq!(rig.quotes(), 0);
     }
+}
+
+#[test]
+fn a_hundred_entries_may_have_uuids_as_ids() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    let entry = |nth| format!("299={nth:036}|55=AMZN|132=1000.25|133=1000.75|134=10000|135=10000");
+    let entries = Vec::from_iter((1..=100).map(entry));
+    rig.quote("", &Vec::from_iter(entries.iter().map(String::as_str))).expect("297=0|296=");
+    rig.node.other(Side::Sell, 1, 1_000);
+    rig.expect(&format!("11={:036}|32=1", 100));
+}
+
+#[test]
+fn of_two_entries_for_one_side_only_the_later_is_entered() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.node.other(Side::Sell, 5, 1_001);
+    let entries = ["299=a|55=AMZN|132=10.01|133=11|134=5|135=5", "299=b|55=AMZN|132=10|134=5"];
+    rig.quote("", &entries).expect("35=b|297=0");
+    rig.node.other(Side::Sell, 1, 1_000);
+    rig.expect("11=b|54=1|31=10");
+    rig.expect_nothing();
+    assert_eq!(rig.quotes(), 2);
+}
+
+#[test]
+fn a_status_request_and_a_cancel_find_a_quote_by_the_id_of_its_entry() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.quote("", &[BOTH]).expect("297=0");
+    rig.send("H|11=a|55=AMZN|54=2").expect("35=8|150=I|11=a|39=0|44=10.02");
+    rig.requests_left = 0;
+    rig.quote("", &["299=b|55=AMZN|132=9|134=80"]).order("F|11=c|41=b|55=AMZN|54=1");
+    rig.requests_left = usize::MAX;
+    rig.expect("35=b|297=0");
+    rig.expect("35=8|150=4|11=c|41=b|54=1|44=9");
+    assert_eq!(rig.quotes(), 1);
 }

@@ -10,8 +10,8 @@ use gavel_types::{Command, Nanos, QuoteEntries, SeqNo};
 use gavel_wire::client::{MASS_QUOTE_TEMPLATE, quote_entries};
 use gavel_wire::frame::Frame;
 
-/// Each side of an entry weighs as much as an order.
-const WEIGHT_PER_ENTRY: usize = 2;
+/// Each side of an entry weighs as much as two orders, because it may end one and enter another.
+const WEIGHT_PER_ENTRY: usize = 4;
 
 // The records of a mass quote fit the room with which every turn begins.
 const _: () = assert!(QUOTE_ENTRIES_MAX.div_ceil(2) + 1 < GATEWAY_ROOM_MIN);

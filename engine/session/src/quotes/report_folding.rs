@@ -1,7 +1,8 @@
 //! An outbox that makes a mass quote's one answer of the reports that answer each of its sides.
 //!
 //! Invariants: within an entry, every report of a kind that answers a request is of one of its two
-//! sides. Fills and unsolicited cancels always pass.
+//! sides. Fills and unsolicited cancels always pass. So does every report of a quote that has a
+//! fill, so that a reader of the reports, such as a drop copy, sees that quote end.
 
 use gavel_contract::Outbox;
 use gavel_types::{
@@ -33,7 +34,7 @@ impl<O: Outbox> Outbox for Folding<'_, O> {
     }
 
     fn push(&mut self, report: Report) {
-        let is_change = match report.parse() {
+        let is_folded = match report.parse() {
             Ok(ReportBody::Rejected(it)) => {
                 let reason = OrderRejectReason::from_code(it.order.detail);
                 let reason = QuoteRejectReason::of_order(reason.expect("a reject has a reason"));
@@ -46,11 +47,14 @@ impl<O: Outbox> Outbox for Folding<'_, O> {
                     &report,
                 );
             }
-            Ok(ReportBody::New(_) | ReportBody::Replaced(_)) => true,
-            Ok(ReportBody::Canceled(it)) => it.order.detail == CancelReason::Requested.code(),
+            Ok(ReportBody::New(_)) => true,
+            Ok(ReportBody::Replaced(it)) => it.order.cum_qty.0 == 0,
+            Ok(ReportBody::Canceled(it)) => {
+                it.order.cum_qty.0 == 0 && it.order.detail == CancelReason::Requested.code()
+            }
             _ => false,
         };
-        if is_change && !self.sends_changes {
+        if is_folded && !self.sends_changes {
             self.out.unsent(&report);
         } else {
             self.out.push(report);

@@ -8,7 +8,8 @@
 //! Invariants: each rollback is in the audit trail, and begins a new session of the feed. Clients
 //! cause at most one for each start of a leader, and no firm causes one alone.
 //! Limits: [`ROLLBACKS_MAX`].
-//! Not here: uncommitted records that a failover drops. They never reach the feed or an export.
+//! Not here: uncommitted records that a failover drops. They never reach the feed or an export, and
+//! only make ids skip.
 
 mod blocked_requests;
 mod bounded_list;
@@ -246,6 +247,18 @@ impl<M: OrderMachine> Sessioned<M> {
         }
     }
 
+    /// Skips ids if `first` begins a term after a failover, and the term `last` may have reported
+    /// uncommitted records. Call it before that record fires any timer.
+    pub(crate) fn note_failover(&mut self, last: Term, first: &LogRecord) {
+        if let Ok(Body::AdminStart(start)) = first.command.parse()
+            && start.incarnation & AdminStart::FAILOVER != 0
+            && self.rollbacks.quorum_since == NO_TERM
+            && !self.by_uuid.is_empty()
+        {
+            self.machine.skip_lost_ids(first.stamp.time.0 / 1_000, first.stamp.term.0 - last.0);
+        }
+    }
+
     /// How often this copy of the machine has told a client of a rollback.
     #[must_use]
     pub fn clients_rolled_back(&self) -> u64 {
@@ -351,6 +364,10 @@ impl<M: OrderMachine> Sessioned<M> {
         if M::HAS_VENUE && self.rollbacks.witness == NO_WITNESS {
             self.rollbacks.witness = witness;
             self.reference_data.add_note(stamp, ONE_WITNESS);
+            if self.has(Feature::FailoverIds) {
+                // If the firm is right, its requests for lost orders must find no new ones.
+                self.machine.skip_lost_ids(stamp.time.0 / 1_000, 1);
+            }
         }
         self.rollbacks.witness != witness
     }

@@ -78,7 +78,9 @@ impl<M: OrderMachine> Sessioned<M> {
         self.delay_auctions(stamp);
         self.delay_overdue_auctions(stamp, self.machine.due());
         let why = CancelReason::CancelOnDisconnect;
-        if self.end_quotes(stamp, SessionSlot::NONE, why, out) == StepResult::Paused {
+        if !planted!(self, QuotesOutliveLeader)
+            && self.end_quotes(stamp, SessionSlot::NONE, why, out) == StepResult::Paused
+        {
             self.pause = Some(Pause::Cancelling(stamp));
             return StepResult::Paused;
         }

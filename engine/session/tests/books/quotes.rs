@@ -190,3 +190,24 @@ fn a_firms_own_kill_switch_stops_only_that_firm_and_never_releases_the_venues() 
     venue.must(|draft| draft.firm_control(FirmId(1), OperatorAction::Release, none));
     assert_eq!(venue.try_order(1, order(4, Buy, 5, 0)), ["1: new"]);
 }
+
+#[test]
+fn a_quote_that_has_a_fill_gets_the_report_of_its_end() {
+    let mut venue = with_firms();
+    venue.mass_quote(1, &[entry(SYMBOL, 10, 12)]);
+    venue.try_order(2, order(1, Buy, 12, 0));
+    venue.mass_quote(1, &[entry(SYMBOL, 11, 13)]);
+    assert_eq!(venue.heard(), ["1: canceled Requested"]);
+    venue.mass_quote(1, &[entry(SYMBOL, 10, 12)]);
+    assert_eq!(venue.heard(), [""; 0]);
+}
+
+#[test]
+fn a_mass_quote_that_was_under_way_does_not_undo_its_firms_kill_switch() {
+    let mut venue = with_firms();
+    venue.connect(3, 1, 0);
+    venue.mass_quote(1, &[entry(SYMBOL, 10, 12)]);
+    venue.turn_kill_switch(3, true);
+    let ack = venue.mass_quote(1, &[entry(SYMBOL, 11, 13)]);
+    assert_eq!((Vec::from_iter(ack.refusals()), venue.quotes()), (vec![(0, [Why::Killed; 2])], 0));
+}

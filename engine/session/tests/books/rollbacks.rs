@@ -1,8 +1,8 @@
 //! What a new history and an old image leave in the state.
 
-use crate::differential_harness::{Cluster, SYMBOL, limit, plan, zeroed};
+use crate::differential_harness::{Cluster, SYMBOL, cancel_all, limit, plan, zeroed};
 use crate::venue_fixture::{SECOND, admit_firms};
-use gavel_contract::CopyRule;
+use gavel_contract::{CopyRule, Machine};
 use gavel_session::Rollback;
 use gavel_session::reference_data::AuditCause;
 use gavel_types::*;
@@ -238,4 +238,46 @@ fn the_void_period_runs_from_the_last_record_that_stands_to_the_start_after_it()
         let void = venue.fast.void_periods().next().unwrap();
         assert_eq!((seconds(void.from), seconds(void.until), void.last_exec_id.0), (0, 60, 1));
     }
+}
+
+/// The OrderID of the only live order.
+fn live_id(venue: &Cluster) -> OrderId {
+    let mut id = None;
+    venue.fast.machine().audit(0..1, |order| id = Some(order.id));
+    id.unwrap()
+}
+
+/// The OrderID and the ExecID of an order that replaces the backup's one after a new leader's
+/// start, which has these flags and comes so many terms after one under this rule.
+fn ids_after_start(rule: CopyRule, flags: u64, terms: u64) -> (OrderId, ExecId) {
+    let mut venue = backup(RulesVersion::CURRENT);
+    let regime = venue.fast.regime().stored();
+    let elect = |venue: &mut Cluster, flags, terms| {
+        venue.term.0 += terms;
+        venue.now.0 += terms * SECOND;
+        let incarnation = AdminStart::UNDER_QUORUM | flags;
+        let start = AdminStart { incarnation, regime, ..zeroed() };
+        venue.apply(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
+        venue.restart();
+    };
+    elect(&mut venue, AdminStart::HANDOVER, 1);
+    venue.apply(Command::set_ack(&rule.into()));
+    let kept = live_id(&venue);
+    elect(&mut venue, flags, terms);
+    assert_eq!(live_id(&venue), kept);
+    venue.send(1, cancel_all(MassActionScope::AllOrders));
+    venue.enter(1, limit(2, Side::Buy, 5));
+    (live_id(&venue), venue.fast.machine().reached().1)
+}
+
+#[test]
+fn ids_skip_only_after_a_failover_that_may_have_lost_reports() {
+    let unskipped = (OrderId(2 << 32), ExecId(3));
+    assert_eq!(ids_after_start(CopyRule::QUORUM, AdminStart::FAILOVER, 1), unskipped);
+    assert_eq!(ids_after_start(CopyRule::LOCAL, AdminStart::HANDOVER, 1), unskipped);
+    // The second leader may lack the first one's start, and must not repeat its ids either.
+    let [first, second] =
+        [1, 2].map(|terms| ids_after_start(CopyRule::LOCAL, AdminStart::FAILOVER, terms));
+    assert_eq!([first.0, second.0], [1, 2].map(|terms| OrderId((2 + (terms << 18)) << 32)));
+    assert!(first.1.0 > 1 << 40 && second.1.0 > first.1.0 + 1_000_000, "{first:?} {second:?}");
 }

@@ -183,6 +183,25 @@ impl Memo {
 }
 
 impl NewOrder {
+    /// True if the order ends before any later request is handled.
+    #[must_use]
+    pub fn is_immediate(&self) -> bool {
+        self.stop_px == Price::NULL
+            && (self.ord_type == OrdType::Market
+                || matches!(self.time_in_force, TimeInForce::Ioc | TimeInForce::Fok))
+    }
+
+    /// True if the order could trade more than `qty`, or at a price that `limit` does not allow.
+    #[must_use]
+    pub fn exceeds(&self, limit: Price, qty: Qty) -> bool {
+        let has_limits = self.price != Price::NULL && limit != Price::NULL;
+        let is_beyond = match self.side {
+            Side::Buy => self.price > limit,
+            Side::Sell => self.price < limit,
+        };
+        self.qty > qty || has_limits && is_beyond
+    }
+
     /// A Day limit order without an account, and with no other option.
     #[must_use]
     pub const fn limit(

@@ -10,8 +10,7 @@ use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
 body! {
     /// A leader begins its term on this node.
     AdminStart {
-        /// The node's process incarnation, and the bits [`AdminStart::UNDER_QUORUM`],
-        /// [`AdminStart::CLOSED`] and [`AdminStart::HANDOVER`].
+        /// The node's process incarnation, and the bits of [`AdminStart::FLAGS`].
         incarnation: u64,
         /// The digest of the configuration that affects reports: instruments and limits. A node
         /// with another digest must not replay this log; 0 = not recorded.
@@ -34,6 +33,10 @@ impl AdminStart {
     pub const CLOSED: u64 = 1 << 62;
     /// Set from version 6 of the rules on if the last leader has handed the lead to this one.
     pub const HANDOVER: u64 = 1 << 61;
+    /// Set from version 6 of the rules on if a cluster has elected this leader without a handover.
+    pub const FAILOVER: u64 = 1 << 60;
+    /// The bits of `incarnation` that are not part of its number.
+    pub const FLAGS: u64 = Self::UNDER_QUORUM | Self::CLOSED | Self::HANDOVER | Self::FAILOVER;
 }
 
 body! {

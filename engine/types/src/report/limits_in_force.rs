@@ -1,5 +1,6 @@
 //! The notice that answers LimitsRequest.
 
+use super::long_body::long_body;
 use crate::limits::REPORT_BODY_BYTES;
 use crate::{Account, Fees, Price, Qty, Report, SessionSlot, Stamp, SymbolId};
 use zerocopy::{Immutable, IntoBytes, KnownLayout, TryFromBytes};
@@ -56,24 +57,6 @@ body! {
 impl LimitsInForce {
     /// The number of parts of the report.
     pub const PARTS: usize = 4;
-
-    /// The parts of the report to the session `to`.
-    pub fn parts(&self, stamp: Stamp, to: SessionSlot) -> impl Iterator<Item = Report> {
-        self.as_bytes().as_chunks().0.iter().zip(0..).map(move |(&bytes, part)| Report {
-            part,
-            parts: Self::PARTS as u8,
-            ..Report::limits(stamp, to, &LimitsPart { bytes })
-        })
-    }
-
-    /// Reads the limits from the parts of their report.
-    #[must_use]
-    pub fn from_parts(parts: &[Report]) -> Option<Self> {
-        let parts: &[Report; Self::PARTS] = parts.try_into().ok()?;
-        let bytes: [[u8; PART_BYTES]; _] =
-            parts.each_ref().map(|part| core::array::from_fn(|at| part.body[at]));
-        Self::try_read_from_bytes(bytes.as_flattened()).ok()
-    }
 }
 
-const _: () = assert!(PART_BYTES * LimitsInForce::PARTS == size_of::<LimitsInForce>());
+long_body!(LimitsInForce in LimitsPart by limits);

@@ -1,5 +1,6 @@
 //! The notices that answer OpenOrdersRequest.
 
+use super::long_body::long_body;
 use crate::limits::REPORT_BODY_BYTES;
 use crate::{
     Account, ClOrdId, Nanos, OrderId, Price, Qty, Report, SessionSlot, SessionUuid, Side, Stamp,
@@ -64,22 +65,6 @@ body! {
 impl OpenOrder {
     /// The number of parts of an order's report.
     pub const PARTS: usize = 2;
-
-    /// The parts of the order's report to the session `to`.
-    pub fn parts(&self, stamp: Stamp, to: SessionSlot) -> impl Iterator<Item = Report> {
-        self.as_bytes().as_chunks().0.iter().zip(0..).map(move |(&bytes, part)| Report {
-            part,
-            parts: Self::PARTS as u8,
-            ..Report::open_order(stamp, to, &OpenOrderPart { bytes })
-        })
-    }
-
-    /// Reads an order from the parts of its report.
-    #[must_use]
-    pub fn from_parts(parts: &[Report]) -> Option<Self> {
-        let [first, second] = parts else { return None };
-        let bytes: [[u8; PART_BYTES]; _] =
-            [*first.body.first_chunk()?, *second.body.first_chunk()?];
-        Self::try_read_from_bytes(bytes.as_flattened()).ok()
-    }
 }
+
+long_body!(OpenOrder in OpenOrderPart by open_order);

@@ -1,5 +1,6 @@
 //! The notices that market makers get: the answer to a mass quote, and the state of a protection.
 
+use super::long_body::long_body;
 use crate::limits::{QUOTE_ENTRIES_MAX, REPORT_BODY_BYTES};
 use crate::order_codes::code;
 use crate::{
@@ -118,27 +119,9 @@ impl MassQuoteAck {
         let reasons = self.reasons.iter().copied().enumerate();
         reasons.filter(|(_, both)| *both != [QuoteRejectReason::None; 2])
     }
-
-    /// The parts of the report to the session `to`.
-    pub fn parts(&self, stamp: Stamp, to: SessionSlot) -> impl Iterator<Item = Report> {
-        self.as_bytes().as_chunks().0.iter().zip(0..).map(move |(&bytes, part)| Report {
-            part,
-            parts: Self::PARTS as u8,
-            ..Report::mass_quote_ack(stamp, to, &MassQuoteAckPart { bytes })
-        })
-    }
-
-    /// Reads the answer from the parts of its report.
-    #[must_use]
-    pub fn from_parts(parts: &[Report]) -> Option<Self> {
-        let parts: &[Report; Self::PARTS] = parts.try_into().ok()?;
-        let bytes: [[u8; PART_BYTES]; _] =
-            parts.each_ref().map(|part| core::array::from_fn(|at| part.body[at]));
-        Self::try_read_from_bytes(bytes.as_flattened()).ok()
-    }
 }
 
-const _: () = assert!(PART_BYTES * MassQuoteAck::PARTS == size_of::<MassQuoteAck>());
+long_body!(MassQuoteAck in MassQuoteAckPart by mass_quote_ack);
 
 code! {
     /// The limit that has tripped a protection. If several were reached, it is the first of them.

@@ -323,7 +323,12 @@ impl Planner<'_> {
                 true => (" Its auction is frozen.", "stay"),
             };
         let fate = if cancels && orders > 0 { "are cancelled" } else { fate };
-        format!("{auction}{RESTING} ({orders}) {fate}.")
+        let ends_quotes = phase == Some(TradingPhase::Halt)
+            && orders > 0
+            && !cancels
+            && self.before.rules.has(Feature::Quotes);
+        let quotes = if ends_quotes { " Any quotes among them end." } else { "" };
+        format!("{auction}{RESTING} ({orders}) {fate}.{quotes}")
     }
 
     /// Says what changes in an instrument, apart from its orders.

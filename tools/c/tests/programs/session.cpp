@@ -390,6 +390,62 @@ void hosts(const Arguments &args) {
     CHECK(client.try_submit(vague) == GAVEL_ERROR_ARGUMENT);
 }
 
+void quotes(const Arguments &args) {
+    constexpr std::uint32_t MAKER = 7;
+    Client client = connect(Config(args[0]));
+    client.submit(ProtectionRequest(1, MAKER).set({20'000'000, 0, 0, 60'000}));
+    const auto *state = expect(client, GAVEL_EVENT_PROTECTION).protection();
+    CHECK(!state->is_rejected && state->request_id == 1 && state->limits.window_ms == 60'000);
+
+    const QuoteEntry both = QuoteEntry(GVL1).bid(qty(50), px("99")).ask(qty(50), px("101"));
+    std::vector<QuoteEntry> entries(GAVEL_QUOTE_ENTRIES_MAX + 1, both);
+    CHECK(client.try_submit(MassQuote(2, entries.data(), entries.size())) == GAVEL_ERROR_ARGUMENT);
+    CHECK(client.try_submit(MassQuote(2, nullptr, 1)) == GAVEL_ERROR_ARGUMENT);
+    entries[99] = QuoteEntry(Symbol(999)).ask(qty(1), px("1"));
+    client.submit(MassQuote(2, entries.data(), GAVEL_QUOTE_ENTRIES_MAX).account(MAKER));
+    const auto *ack = expect(client, GAVEL_EVENT_MASS_QUOTE_ACK).mass_quote_ack();
+    CHECK(ack->quote_id == 2 && ack->account == MAKER && ack->receive_time_ns != 0);
+    CHECK(ack->rejected_count == 1 && ack->rejected->position == 99);
+    CHECK(ack->rejected->bid_reason == GAVEL_QUOTE_REJECT_NONE);
+    CHECK(ack->rejected->ask_reason == GAVEL_QUOTE_REJECT_UNKNOWN_SYMBOL);
+
+    Client taker = connect(Config(args[0]));
+    const auto buy = [&](std::uint64_t id, gavel_qty units) {
+        taker.submit(Order::limit(id, GVL1, BUY, qty(units), px("101")));
+        taker.flush();
+        const Execution fill = expect(client, GAVEL_EVENT_TRADE).fill();
+        CHECK(fill.is_quote() && fill.last_qty() == qty(units));
+    };
+    const MassQuote again = MassQuote(3, &both, 1).account(MAKER);
+    buy(1, 5);
+    client.submit(again);
+    CHECK(expect(client, GAVEL_EVENT_CANCELED).execution().cum_qty() == qty(5));
+    CHECK(expect(client, GAVEL_EVENT_MASS_QUOTE_ACK).mass_quote_ack()->rejected_count == 0);
+    buy(2, 15);
+    CHECK(expect(client, GAVEL_EVENT_CANCELED).reason() == "Protection");
+    state = skip_to(client, GAVEL_EVENT_PROTECTION).protection();
+    CHECK(state->request_id == 0 && state->trip == 1 && state->total_affected == 2);
+    CHECK(state->cause == GAVEL_TRIP_CAUSE_VOLUME);
+    client.submit(Order::limit(4, GVL1, BUY, qty(1), px("99")).account(MAKER).under_protection());
+    expect(client, GAVEL_EVENT_REJECTED);
+    client.submit(again);
+    ack = expect(client, GAVEL_EVENT_MASS_QUOTE_ACK).mass_quote_ack();
+    CHECK(ack->trip == 1 && ack->rejected->bid_reason == GAVEL_QUOTE_REJECT_PROTECTION_TRIPPED);
+    client.submit(ProtectionRequest(5, MAKER).reset(2));
+    CHECK(expect(client, GAVEL_EVENT_PROTECTION).protection()->is_rejected);
+    client.submit(ProtectionRequest(6, MAKER).reset(1));
+    CHECK(expect(client, GAVEL_EVENT_PROTECTION).protection()->cause == GAVEL_TRIP_CAUSE_NONE);
+
+    client.submit(again.post_only().until_auction().with_reports());
+    CHECK(expect(client, GAVEL_EVENT_NEW).execution().is_quote());
+    client.cancel_quotes(Selection(7).symbol(GVL1));
+    CHECK(skip_to(client, GAVEL_EVENT_MASS_CANCEL).mass_cancel()->total_affected == 2);
+    // A session without a firm has no kill switch.
+    client.turn_kill_switch(8, true);
+    expect(client, GAVEL_EVENT_BUSINESS_REJECT);
+}
+
+static_assert(sizeof(QuoteEntry) == sizeof(gavel_quote_entry));
 static_assert(sizeof(Price) == sizeof(gavel_price) && sizeof(Order) == sizeof(gavel_order));
 static_assert(sizeof(Client) == sizeof(void *) && sizeof(Event) == sizeof(void *));
 static_assert(!std::is_convertible_v<int, Price> && !std::is_convertible_v<Qty, Price>);
@@ -404,7 +460,8 @@ int main(int argc, char **argv) {
     const std::map<std::string, void (*)(const Arguments &)> scenarios = {
         {"changes", changes}, {"kinds", kinds},       {"money", money},     {"resume", resume},
         {"finish", finish},   {"rollback", rollback}, {"threads", threads}, {"memory", memory},
-        {"feed", feed},       {"outage", outage},     {"hosts", hosts},     {"split", split}};
+        {"feed", feed},       {"outage", outage},     {"hosts", hosts},     {"split", split},
+        {"quotes", quotes}};
     CHECK(argc >= 3);
     scenarios.at(argv[1])(Arguments(argv + 2, argv + argc));
 }

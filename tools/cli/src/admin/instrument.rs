@@ -65,7 +65,8 @@ pub(crate) enum InstrumentVerb {
         #[arg(long)]
         cancel_orders: bool,
     },
-    /// Halt an instrument until it is resumed. Its resting orders stay, and can be cancelled.
+    /// Halt an instrument until it is resumed. Its quotes end; other orders stay, and can be
+    /// cancelled.
     Suspend(Named),
     /// Let a suspended or delisted instrument trade by its calendar again.
     Resume {

@@ -270,8 +270,8 @@ fn protection_table(parties: &[PartyLimits]) -> Vec<String> {
 }
 
 pub(super) fn kill_switches(answer: &Value) -> Lines {
-    let active = parse::<KillSwitches>(answer)?.kill_switches;
-    if active.is_empty() {
+    let KillSwitches { kill_switches: active, own_kill_switches } = parse(answer)?;
+    if active.is_empty() && own_kill_switches.is_empty() {
         return Ok(vec!["No kill switch is active.".into()]);
     }
     // Scripts search these lines for "member" and "symbol", and must not miss a switch.
@@ -280,7 +280,10 @@ pub(super) fn kill_switches(answer: &Value) -> Lines {
         Scope::Symbol { target } => format!("Active for symbol {target}"),
         other => format!("Active for {other}"),
     };
-    Ok(active.iter().map(|scope| printable(&line(scope))).collect())
+    let own = own_kill_switches
+        .iter()
+        .map(|firm| format!("Firm {firm} has turned its own on, and only it can turn that off"));
+    Ok(active.iter().map(line).chain(own).map(|line| printable(&line)).collect())
 }
 
 pub(super) fn audit(answer: &Value) -> Lines {

@@ -78,7 +78,7 @@ fn said(body: &Body<'_>) -> (&'static str, Value) {
         Body::AdminStart(b) => (
             "start",
             json!({
-                "incarnation": b.incarnation & !(AdminStart::UNDER_QUORUM | AdminStart::CLOSED),
+                "incarnation": b.incarnation & !AdminStart::FLAGS,
                 "configuration": format!("{:016x}", b.configuration),
                 "idle_expiry_ms": b.idle_expiry_ms,
                 "rules": b.regime.rules.0,

@@ -190,7 +190,7 @@ impl Initiator {
         // An earlier rollback has named the answers after `last`.
         let lost = &lost[..lost.partition_point(|answer| answer.report.number <= last.number)];
         self.surviving = surviving;
-        self.valid_until = Some(surviving.number);
+        self.order_ids.clear();
         sink(Event::RolledBack { last, surviving, lost, is_complete });
         Close::RolledBack
     }
@@ -253,8 +253,6 @@ impl Initiator {
         if term.is_of_other_history(self.hearsay.serves) {
             self.standing = Standing::RolledBack;
             let Rollback { surviving, lost, is_complete } = self.history.revise(ack, last);
-            let kept = lost.first().map_or(u64::MAX, |it| it.report.number.0 - 1);
-            self.valid_until = Some(ReportNo(if is_complete { kept } else { 0 }));
             sink(Event::RolledBack { last, surviving, lost, is_complete });
             return Err(Close::RolledBack);
         }
@@ -306,10 +304,6 @@ impl Initiator {
         let is_confirmed = matches!(self.standing, Standing::Confirmed);
         let applied =
             self.pending.below(if is_confirmed { applied_until } else { expected }).count();
-        if let Some(number) = self.valid_until.take() {
-            let lost = self.order_ids.roll_back(number);
-            crate::stale_orders::drop_order_ids(&mut self.pending, lost.as_ref());
-        }
         self.withdrawal.apply(&mut self.pending, applied, &self.order_ids, now.utc);
         match self.standing {
             Standing::Unknown { .. } => {

@@ -5,7 +5,8 @@ use crate::engine::Engine;
 use crate::scripted::{bytes, established};
 use gavel_client::{Application, DisconnectReason, FirmOrders, MassCancel, SubmitError};
 use gavel_types::{
-    Account, CancelOrder, ClOrdId, NewOrder, OrderId, Price, ReplaceOrder, Side, TerminationCode,
+    Account, CancelOrder, ClOrdId, NewOrder, OrderId, Price, Qty, ReduceOrder, ReplaceOrder, Side,
+    TerminationCode,
 };
 use gavel_wire::server;
 use std::time::Duration;
@@ -241,4 +242,31 @@ fn a_replace_whose_answer_was_lost_still_links_the_next_one_to_its_order() {
     engine.connect();
     client.connect();
     assert_eq!(settle(&mut client, &mut engine)[2..], ["not applied 3+1", "canceled 20"]);
+}
+
+#[test]
+fn an_order_is_withdrawn_if_a_later_request_lowers_its_quantity_or_price() {
+    let Application::NewOrder(new) = order(2) else { unreachable!() };
+    let Application::Replace(same) = replace(7, 2) else { unreachable!() };
+    let same = ReplaceOrder { price: new.price, qty: new.qty, side: new.side, ..same };
+    let reduce = ReduceOrder {
+        cl_ord_id: ClOrdId(7),
+        orig_cl_ord_id: new.cl_ord_id,
+        order_id: OrderId(0),
+        by: Qty(1),
+        symbol: new.symbol,
+        side: new.side,
+        reserved: [0; 3],
+    };
+    let bid = |step| ReplaceOrder { price: Price(new.price.0 + step), ..same };
+    let of = |qty| ReplaceOrder { qty: Qty(qty), ..same };
+    for (change, first) in [
+        (Application::Reduce(reduce), "not applied 2+1"),
+        (Application::Replace(bid(-1)), "not applied 2+1"),
+        (Application::Replace(of(new.qty.0 - 1)), "not applied 2+1"),
+        (Application::Replace(bid(1)), "new 2"),
+        (Application::Replace(of(new.qty.0 + 1)), "new 2"),
+    ] {
+        assert_eq!(after_outage(|_| {}, &[order(2), change])[0], first, "{change:?}");
+    }
 }

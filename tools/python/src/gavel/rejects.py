@@ -4,7 +4,6 @@ import dataclasses
 
 from gavel.codec import Application, Code, as_decimal
 from gavel.core.catalog import Catalog, tick_at
-from gavel.core.stale_orders import NO_ORDER
 from gavel.messages import (
     FirmCancelRequest,
     NewOrderSingle,
@@ -70,7 +69,7 @@ def explain(message: Application, answer: Report, reason: Code, catalog: Catalog
     it = catalog.find(getattr(message, "security_id", 0))
     if tag in _MARKED_TAGS:
         cure = outdated(message, catalog)
-    elif reason.name == "TOO_LATE_TO_CANCEL" and (getattr(answer, "order_id", 0) or 0) <= NO_ORDER:
+    elif reason.name == "TOO_LATE_TO_CANCEL" and not getattr(answer, "order_id", 0):
         cure = "The venue has forgotten that ClOrdID. The order may be live: see open_orders()"
     elif reason.name == "UNKNOWN_ORDER" and isinstance(message, FirmCancelRequest):
         cure = "The order is not live: gavel.status(order) says how it has ended"

@@ -54,6 +54,7 @@ const LIVELY: Habits = Habits {
     is_forgotten: false,
     reads_notices: false,
     knows_memory: false,
+    quotes: false,
 };
 
 /// Every fault but the last, `FileCallFails`, which only a profile that may lose reports can have.
@@ -160,6 +161,7 @@ pub const PROFILES: &[Profile] = &[
             is_forgotten: true,
             reads_notices: false,
             knows_memory: false,
+            quotes: false,
         },
         ..STORM
     },

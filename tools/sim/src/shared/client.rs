@@ -12,6 +12,7 @@ use crate::shared::check::{
 use crate::shared::flow::Flow;
 use crate::shared::habits::Habits;
 use crate::shared::machine::SimBook;
+use crate::shared::market_maker::MarketMaker;
 use crate::shared::mutation::Mutation;
 use crate::shared::net::{Net, Socket};
 use crate::shared::timeline::Happened;
@@ -63,6 +64,7 @@ pub struct SimClient {
     /// What the SDK has delivered during the current read.
     arrived: Vec<Arrival>,
     flow: Flow,
+    maker: MarketMaker,
     dial_at: Nanos,
     act_at: Nanos,
     stalled_until: Nanos,
@@ -126,6 +128,7 @@ impl SimClient {
             delivery: Delivery::new(limits.history_may_be_lost),
             arrived: Vec::new(),
             flow: Flow::default(),
+            maker: MarketMaker::default(),
             dial_at: Nanos(0),
             act_at: Nanos(0),
             stalled_until: Nanos(0),
@@ -242,7 +245,8 @@ impl SimClient {
                     verdict = self.on_event(&event, turn.checkers);
                 }
             });
-            let notices = core::iter::from_fn(|| session.take_notice()).map(|it| it.number.0);
+            let notices = core::iter::from_fn(|| session.take_notice());
+            let notices = notices.inspect(|it| self.maker.on_notice(it)).map(|it| it.number.0);
             verdict = verdict.and(self.delivery.on_read(self.arrived.drain(..), notices));
             let Ok(read) = outcome else { break outcome };
             input.drain(..read);
@@ -344,7 +348,13 @@ impl SimClient {
                 _ => self.flow.message(turn.random),
             };
             let sent = altered(&message, self.mutation, turn.random);
-            let Ok(seq) = self.limits.habits.submit(session, &sent, turn.now.utc) else { break };
+            let queued = match sent {
+                Application::MarketData(query) if self.limits.habits.quotes && query.depth > 0 => {
+                    self.maker.submit(session, query.md_req_id.0, turn.random)
+                }
+                _ => self.limits.habits.submit(session, &sent, turn.now.utc),
+            };
+            let Ok(seq) = queued else { break };
             let asked = Asked::of(&message);
             let mut checkers = turn.checkers.borrow_mut();
             let client = self.client;

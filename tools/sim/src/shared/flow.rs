@@ -186,7 +186,7 @@ impl Flow {
     }
 }
 
-fn symbol(random: &mut Random) -> SymbolId {
+pub(super) fn symbol(random: &mut Random) -> SymbolId {
     // One in a hundred asks for an instrument that does not exist.
     if random.one_in(100) {
         SymbolId(SYMBOLS + 1)
@@ -199,7 +199,7 @@ fn side(random: &mut Random) -> Side {
     if random.one_in(2) { Side::Buy } else { Side::Sell }
 }
 
-fn price(random: &mut Random) -> Price {
+pub(super) fn price(random: &mut Random) -> Price {
     // One price in 60 is off the tick grid.
     let off = i64::from(random.one_in(60));
     Price(10_000 + 10 * random.below(16) as i64 + off)

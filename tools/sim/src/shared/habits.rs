@@ -24,6 +24,8 @@ pub struct Habits {
     pub reads_notices: bool,
     /// True if clients choose their rule, by [`takes_memory`] and [`asks_for_quorum`].
     pub knows_memory: bool,
+    /// True if clients send mass quotes in place of their queries for market data.
+    pub quotes: bool,
 }
 
 /// True of half of the clients. The others count on a disk.
@@ -48,7 +50,7 @@ impl Habits {
         if self.reads_notices {
             initiator.read_notices();
         }
-        if self.reads_notices && client.is_multiple_of(3) {
+        if self.quotes || self.reads_notices && client.is_multiple_of(3) {
             initiator.receive_times();
         }
         if self.knows_memory && takes_memory(client) {

@@ -196,6 +196,10 @@ impl Machine for SimBook {
         self.book.begin_history(began_us);
     }
 
+    fn skip_lost_ids(&mut self, now_us: u64, terms: u64) {
+        self.book.skip_lost_ids(now_us, terms);
+    }
+
     fn memory_bytes(&self) -> usize {
         self.book.memory_bytes()
     }

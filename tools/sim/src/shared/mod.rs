@@ -9,6 +9,7 @@ pub mod fault_schedule;
 pub mod flow;
 pub mod habits;
 pub mod machine;
+pub mod market_maker;
 pub mod mutation;
 pub mod net;
 pub mod outcome;

@@ -157,6 +157,11 @@ pub const BUGS: &[Bug] = &[
     feed_bug("feed-omits-empty-cross", gavel_session::Mutation::FeedOmitsEmptyCross),
     feed_bug("feed-forgets-crosses", gavel_session::Mutation::FeedForgetsCrosses),
     feed_bug("feed-misses-midnight", gavel_session::Mutation::FeedMissesMidnight),
+    host_bug(
+        "quotes-outlive-leader",
+        "venue-quotes",
+        Planted::Session(gavel_session::Mutation::QuotesOutliveLeader),
+    ),
     host_bug("cluster-lying-disk", "venue-disks", Planted::LyingDisk),
     host_bug("vote-not-synced", "venue-disks", Planted::VoteNotSynced),
     host_bug("vote-forgotten", "venue-disks", Planted::VoteForgotten),

@@ -72,6 +72,8 @@ pub(super) enum Class {
     Ledger,
     /// No fault: elections, heartbeats and leases have a node's default timings.
     Shipped,
+    /// No fault: clients send mass quotes, and set and reset their protection.
+    Quotes,
 }
 
 /// A scheduled event. The numbers are indexes into the list of members.

@@ -255,6 +255,26 @@ pub const PROFILES: &[Profile] = &[
         bypasses: true,
         ..QUORUM
     },
+    Profile {
+        name: "venue-quotes",
+        about: "as venue-feed, with mass quotes and market-maker protection",
+        faults: &[
+            Class::Single,
+            Class::Correlated,
+            Class::ClientLoss,
+            Class::Operators,
+            Class::Feed,
+            Class::Quotes,
+        ],
+        ..QUORUM
+    },
+    Profile {
+        name: "venue-quotes-local",
+        about: "the same with the rule local",
+        rule: CopyRule::LOCAL,
+        faults: &[Class::Single, Class::Correlated, Class::Operators, Class::Feed, Class::Quotes],
+        ..QUORUM
+    },
 ];
 
 impl Profile {

@@ -133,6 +133,7 @@ pub(crate) fn cluster_plan(profile: &Profile, retain_bytes: u64) -> ClusterPlan 
 
 fn client_limits(mut habits: Habits, profile: &Profile) -> ClientLimits {
     habits.reads_notices = profile.has(Class::Operators);
+    habits.quotes = profile.has(Class::Quotes);
     habits.knows_memory = profile.rule == CopyRule::MEMORY;
     if profile.may_roll_back() {
         // Clients never finish their sessions here, because they would then not learn of a

@@ -70,5 +70,7 @@ profiles! {
     memory_crashes: ["met memory", "RolledBack"],
     memory_members: ["met memory", "met quorum"],
     bypass: ["met quorum", "appends take both lanes", "a loss is probed"],
-    bypass_local: ["met local", "appends take both lanes", "a loss is probed"]
+    bypass_local: ["met local", "appends take both lanes", "a loss is probed"],
+    quotes: ["a mass quote is answered", "a protection trips", "NotApplied"],
+    quotes_local: ["a mass quote is answered", "met local"]
 }

@@ -110,6 +110,7 @@ pub(super) const ROUTINE: &[Run] = &[
     run("race-xdp-queues", gavel!("lab drill race --transport xdp --queues 4 --races 4000"))
         .needs(&[ROOT]),
     run("fix-days", "benches/fix/days.py --bin {RELEASE} --days 3").needs(&[QUICKFIX_DATA]),
+    run("fix-quotes", "benches/fix/quotes.py --bin {RELEASE}").needs(&[QUICKFIX_DATA]),
 ];
 
 /// What `--long` runs: everything that [`ROUTINE`] leaves out or runs only briefly.

@@ -33,6 +33,7 @@ impl Orders {
 
     /// Appends the never-used slots to the free list, after `freed_last`.
     pub(crate) fn restore_unused(&mut self, freed_last: Slot, used: u32) {
+        self.used = used;
         let unused = if used as usize == self.nodes.len() { Slot::NIL } else { Slot(used) };
         if freed_last == Slot::NIL {
             self.free = unused;

@@ -185,6 +185,24 @@ fn a_firm_can_only_tighten_the_venues_limits<M: Subject>() {
     assert!(harness.trips(0, 1));
 }
 
+fn a_firm_that_changes_its_window_does_not_restart_the_venues_count<M: Subject>() {
+    let mut harness = Harness::<M>::quoting(volume(0));
+    harness.set(Amendment::Protect(Account(MAKER), volume(20)));
+    assert!(!harness.trips(0, 19));
+    harness.protect(ProtectionLimits { window_ms: 1_001, ..volume(20) });
+    assert!(harness.trips(1, 1));
+}
+
+fn a_longer_window_of_the_firm_does_not_loosen_the_venues_net_limit<M: Subject>() {
+    let mut harness = Harness::<M>::quoting(ProtectionLimits { window_ms: 60_000, ..volume(999) });
+    let net = ProtectionLimits { net_max: 20 * UNIT, ..volume(0) };
+    harness.set(Amendment::Protect(Account(MAKER), net));
+    harness.quote(A, quote_of(at(50, 99), LEFT_OUT));
+    harness.enter(B, sell(2, 19, 99));
+    assert!(harness.trips(5_000 * MS, 20));
+    assert_eq!(harness.cause(), TripCause::Net);
+}
+
 fn a_firms_own_kill_switch_is_independent_of_the_venues<M: Subject>() {
     // A snapshot does not say whose the sessions are.
     let mut harness = Harness { is_restored: false, ..Harness::<M>::new() };
@@ -232,6 +250,8 @@ examples!(
     a_protected_aggressor_that_trips_does_not_stay,
     a_second_chance_does_not_trade_with_a_tripped_account,
     a_firm_can_only_tighten_the_venues_limits,
+    a_firm_that_changes_its_window_does_not_restart_the_venues_count,
+    a_longer_window_of_the_firm_does_not_loosen_the_venues_net_limit,
     a_firms_own_kill_switch_is_independent_of_the_venues,
     older_rules_know_no_protected_order,
 );

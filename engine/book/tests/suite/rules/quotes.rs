@@ -113,6 +113,17 @@ fn a_refill_loses_the_place_in_the_queue<M: Subject>() {
     assert_eq!(named(harness.live()), ["B1 buy 5+0@100", "Abid buy 80+0@100"]);
 }
 
+fn the_refill_of_a_filled_quote_is_no_duplicate<M: Subject>() {
+    let mut harness = Harness::<M>::new();
+    harness.risk(SetRisk { duplicate_ms: 1_000, ..limits_of(RiskScope::Account, MAKER) });
+    for name in 1..=2 {
+        assert_eq!(harness.quote(A, quote_of(at(5, 100), LEFT_OUT)), ["A new bid 5@100"]);
+        harness.enter(B, sell(name, 5, 100));
+    }
+    assert_eq!(harness.enter(A, of_account(buy(1, 5, 100), MAKER)), ["A new 1 5@100"]);
+    assert_eq!(harness.enter(A, of_account(buy(2, 5, 100), MAKER)), ["A rejected 2 RiskDuplicate"]);
+}
+
 fn a_new_bid_never_meets_the_makers_old_ask<M: Subject>() {
     let mut harness = Harness::<M>::new();
     harness.define(DefineSymbol { stp: StpInstruction::CancelBoth, ..definition() });
@@ -131,16 +142,30 @@ fn a_new_bid_never_meets_the_makers_old_ask<M: Subject>() {
     );
 }
 
+fn a_stop_that_one_side_triggers_never_meets_the_old_quote_of_the_other<M: Subject>() {
+    let cases = [
+        (sell(1, 1, 101), stop(buy(1, 5, 0), 101), quote_of(at(1, 101), QuoteSide::CANCEL)),
+        (buy(1, 1, 99), stop(sell(1, 5, 0), 99), quote_of(QuoteSide::CANCEL, at(1, 99))),
+    ];
+    for (resting, stop, update) in cases {
+        let mut harness = Harness::<M>::new();
+        harness.quote(A, quote_of(at(5, 97), at(5, 103)));
+        harness.rest(&[(B, resting), (C, stop)]);
+        let lines = harness.quote(A, update);
+        assert_eq!(lines.last().unwrap(), "C canceled 1 NoLiquidity", "{lines:?}");
+    }
+}
+
 fn a_crossed_entry_is_refused_and_takes_its_quotes_away<M: Subject>() {
     let mut harness = Harness::<M>::new();
     harness.quote(A, quote_of(at(5, 100), at(5, 102)));
     assert_eq!(
         harness.quote(A, quote_of(at(5, 102), at(5, 100))),
         [
-            "A rejected ask UnsupportedOrderCharacteristic",
-            "A canceled ask Requested",
             "A rejected bid UnsupportedOrderCharacteristic",
             "A canceled bid Requested",
+            "A rejected ask UnsupportedOrderCharacteristic",
+            "A canceled ask Requested",
         ]
     );
     // A side that is left out counts with its live quote, and stays.
@@ -225,15 +250,15 @@ fn a_quote_that_is_updated_in_an_uncross_ends_after_it<M: Subject>() {
     assert_eq!(harness.live(), [""; 0]);
 }
 
-fn the_second_side_waits_behind_the_work_that_the_first_has_left<M: Subject>() {
+fn a_side_that_trades_goes_on_after_its_entry_if_the_budget_is_used_up<M: Subject>() {
     // An entry may make two reports.
     let mut harness = Harness::<M>::of(BookPlan { step_reports: 64, ..plan() });
     harness.rest(&[(B, sell(1, 1, 100)), (B, sell(2, 1, 100))]);
     harness.quote(A, quote_of(at(2, 100), at(5, 102)));
     let live = harness.machine.live();
     let deferred: Vec<Side> = live.iter().filter(|it| it.is_deferred).map(|it| it.side).collect();
-    assert_eq!(deferred, [Side::Buy, Side::Sell]);
-    assert_eq!(harness.finish_work(), ["A trade bid 1@100 left 0 Y", "B trade 2 1@100 left 0 N"]);
+    assert_eq!(deferred, [Side::Buy]);
+    assert_eq!(harness.finish_work().last().unwrap(), "B trade 2 1@100 left 0 N");
     assert_eq!(named(harness.live()), ["Aask sell 5+0@102"]);
 }
 
@@ -256,7 +281,9 @@ examples!(
     only_its_options_decide_whether_an_updated_quote_may_trade,
     a_smaller_size_keeps_the_place_in_the_queue_and_a_larger_one_loses_it,
     a_refill_loses_the_place_in_the_queue,
+    the_refill_of_a_filled_quote_is_no_duplicate,
     a_new_bid_never_meets_the_makers_old_ask,
+    a_stop_that_one_side_triggers_never_meets_the_old_quote_of_the_other,
     a_crossed_entry_is_refused_and_takes_its_quotes_away,
     a_refused_update_does_not_leave_the_old_price,
     the_price_zero_is_a_price_and_only_the_size_zero_cancels,
@@ -264,6 +291,6 @@ examples!(
     a_quote_can_be_cancelled_but_not_replaced_as_an_order,
     a_halt_ends_all_quotes_and_an_auction_those_with_the_option,
     a_quote_that_is_updated_in_an_uncross_ends_after_it,
-    the_second_side_waits_behind_the_work_that_the_first_has_left,
+    a_side_that_trades_goes_on_after_its_entry_if_the_budget_is_used_up,
     a_quote_cancel_and_a_disconnect_leave_other_orders_alone,
 );

@@ -25,7 +25,7 @@ from gavel.core.history import History, is_in_log
 from gavel.core.inflow import Inflow
 from gavel.core.link import Now
 from gavel.core.past_fills import PastFills
-from gavel.core.stale_orders import drop_order_ids, prepare_for_repeat, withdraw
+from gavel.core.stale_orders import prepare_for_repeat, withdraw
 from gavel.events import Established, Event, HistoryLost, Request, RolledBack
 
 # A node that is silent for this many keepalive intervals is given up.
@@ -88,8 +88,6 @@ class Session:
         self.inflow = Inflow(start.last)
         # A rollback that the application has not confirmed yet.
         self.rollback: RolledBack | None = None
-        # The last rollback that was confirmed, until the session is established again.
-        self._confirmed: RolledBack | None = None
         # True from the first EstablishmentAck on: requests can be numbered.
         self.has_begun = False
         self.is_finishing = False
@@ -181,7 +179,6 @@ class Session:
         self._generation = self._known_generation()
         self.inflow = Inflow(self.rollback.surviving)
         self.inflow.term = 0
-        self._confirmed = self.rollback
         self.rollback, self._finished_at, self._must_renumber = None, None, True
         self._confirmed_in = self._serving_term
         self.catalog.forget()
@@ -397,9 +394,6 @@ class Session:
         self.inflow.on_established(ack.next_seq_no)
         self._history.on_established()
         self._confirmed_in = None
-        if self._confirmed:
-            drop_order_ids(self._confirmed)
-            self._confirmed = None
         if self._must_renumber or not self.has_begun:
             for seq, request in enumerate(self.pending, expected):
                 request.seq = seq

@@ -16,8 +16,6 @@ from gavel.events import Request, RolledBack
 
 # As a cancel's OrderID: its OrigClOrdID must be an order's present ClOrdID, and not a former one.
 PRESENT_ID_ONLY = 2**64 - 1
-# An OrderID that no order has.
-NO_ORDER = 1
 # The fields in which a report has a ClOrdID.
 _NAMES = ("cl_ord_id", "orig_cl_ord_id")
 
@@ -48,8 +46,8 @@ def _orders_named(requests: Sequence[Request], order_ids: Mapping[int, int]) -> 
         match request.message:
             case m.NewOrderSingle():
                 orders = [("queued", request.seq)]
-            case m.OrderCancelReplaceRequest() | m.OrderCancelRequest() | m.FirmCancelRequest():
-                orders = find(request.message.order_id, request.message.orig_cl_ord_id)
+            case it if isinstance(it, _Change | m.FirmCancelRequest):
+                orders = find(it.order_id, it.orig_cl_ord_id)
         if isinstance(request.message, _Entry) and orders:
             given[request.message.cl_ord_id] = orders[0]
         result.append(orders)
@@ -57,7 +55,7 @@ def _orders_named(requests: Sequence[Request], order_ids: Mapping[int, int]) -> 
 
 
 class _Cancelled:
-    """What the requests after some place in the queue cancel."""
+    """What the requests after some place in the queue cancel, wholly or in part."""
 
     def __init__(self) -> None:
         # The accounts that cancels name, 0 for all. A mass cancel has no order.
@@ -66,6 +64,9 @@ class _Cancelled:
         self._by_id_alone: set[_Scope] = set()
         # The ClOrdIDs that a firm's cancels name.
         self.by_name_in_firm: set[int | None] = set()
+        # The last replace of each order.
+        self.replaces: dict[_Order, m.OrderCancelReplaceRequest] = {}
+        self._reduced: set[_Order] = set()
 
     def note(self, request: Request, orders: list[_Order]) -> None:
         match request.message:
@@ -80,6 +81,11 @@ class _Cancelled:
                 account = mass.account
                 if isinstance(mass, m.FirmCancelRequest) and not mass.order_id:
                     self.by_name_in_firm.add(mass.orig_cl_ord_id)
+            case m.KillSwitchRequest() as switch if switch.is_on:
+                scope, account = (None, "BOTH"), 0
+            case m.OrderReduceRequest():
+                self._reduced.update(orders)
+                return
             case _:
                 return
         meant: Sequence[_Order | None] = orders
@@ -93,8 +99,10 @@ class _Cancelled:
         return any(not account or 0 in accounts or account in accounts for accounts in named)
 
     def takes_order(self, entry: m.NewOrderSingle, order: _Order) -> bool:
+        replace = self.replaces.get(order)
+        is_lowered = order in self._reduced or (replace is not None and _exceeds(entry, replace))
         return self._has(order, entry, entry.account) or (
-            self._has(None, entry, entry.account) and not _is_immediate(entry)
+            (is_lowered or self._has(None, entry, entry.account)) and not _is_immediate(entry)
         )
 
     def takes_replace(self, replace: m.OrderCancelReplaceRequest, orders: list[_Order]) -> bool:
@@ -108,6 +116,15 @@ def _is_immediate(order: m.NewOrderSingle) -> bool:
     """True if the order ends before any later request is handled, so no mass cancel means it."""
     is_at_once = order.time_in_force in (m.TimeInForce.IOC, m.TimeInForce.FOK)
     return order.stop_px is None and (order.price is None or is_at_once)
+
+
+def _exceeds(order: m.NewOrderSingle, replace: m.OrderCancelReplaceRequest) -> bool:
+    """True if the order could trade more than the replace allows, or at a worse price."""
+    if order.order_qty > replace.order_qty:
+        return True
+    if order.price is None or replace.price is None:
+        return False
+    return order.price > replace.price if order.side is m.Side.BUY else order.price < replace.price
 
 
 def withdraw(
@@ -133,6 +150,8 @@ def withdraw(
                 # A firm's cancel cannot be redirected: other sessions may use the earlier ClOrdID.
                 continue
             case m.OrderCancelReplaceRequest() as replace:
+                for changed in orders:
+                    cancelled.replaces.setdefault(changed, replace)
                 is_cancelled = cancelled.takes_replace(replace, orders)
             case _:
                 cancelled.note(request, orders)
@@ -143,35 +162,14 @@ def withdraw(
     _redirect([request for request, _ in unsent])
 
 
-def _lost_order_ids(rollback: RolledBack) -> set[int]:
-    reports = [*rollback.reports, *(request.answer for request in rollback.requests)]
-    return {it.order_id for it in reports if isinstance(it, m.ExecutionReportNew)}
-
-
-def drop_order_ids(rollback: RolledBack) -> None:
-    """Keeps the unanswered requests for lost orders from finding other orders by their ids.
-
-    If the lost orders are not known, each request keeps only its ClOrdID. This must wait until the
-    session is established, because another restore may bring the orders back.
-    """
-    lost = _lost_order_ids(rollback)
-    for request in rollback.unanswered:
-        if not isinstance(it := request.message, _Change):
-            continue
-        is_in_doubt = not rollback.is_complete and it.order_id not in (NO_ORDER, PRESENT_ID_ONLY)
-        if it.order_id in lost:
-            request.message = dataclasses.replace(it, order_id=NO_ORDER)
-        elif is_in_doubt and it.orig_cl_ord_id:
-            request.message = dataclasses.replace(it, order_id=None)
-        request.frame = m.SCHEMA.frame(request.message)
-
-
 def prepare_for_repeat(rollback: RolledBack, surviving: Iterable[m.Report]) -> None:
     """Lets the lost requests for lost orders be submitted again behind those orders.
 
-    They name them by the ClOrdID alone. If a surviving order has had that too, they find no order.
+    They name them by the ClOrdID alone. If a surviving order has had that too, they keep the lost
+    OrderID, which finds no order.
     """
-    lost = _lost_order_ids(rollback)
+    answers = [*rollback.reports, *(request.answer for request in rollback.requests)]
+    lost = {it.order_id for it in answers if isinstance(it, m.ExecutionReportNew)}
     reports = itertools.chain(surviving, rollback.reports)
     of_survivors = (it for it in reports if (own := getattr(it, "order_id", 0)) and own not in lost)
     taken = {getattr(it, name, None) for it in of_survivors for name in _NAMES}
@@ -179,9 +177,10 @@ def prepare_for_repeat(rollback: RolledBack, surviving: Iterable[m.Report]) -> N
         if not isinstance(it := request.message, _Change) or not it.orig_cl_ord_id:
             continue
         if it.order_id in lost:
-            order_id = NO_ORDER if it.orig_cl_ord_id in taken else None
-            request.message = dataclasses.replace(it, order_id=order_id)
-        elif not rollback.is_complete and it.order_id not in (NO_ORDER, PRESENT_ID_ONLY):
+            by_name = it.orig_cl_ord_id not in taken
+        else:
+            by_name = not rollback.is_complete and it.order_id != PRESENT_ID_ONLY
+        if by_name:
             request.message = dataclasses.replace(it, order_id=None)
 
 

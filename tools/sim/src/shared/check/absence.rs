@@ -16,9 +16,10 @@
 //! Source: SAFETY 21; the cancel-on-disconnect types are those of the B3 exchange.
 
 use super::{Verdict, Violation};
+use gavel_session::HANDOVER_GRACE_NS;
 use gavel_types::{
-    Body, CancelReason, ConnId, DisconnectCause, EstablishSession, ExecTrade, LogRecord, Nanos,
-    Report, ReportBody, SessionSlot, TrdMatchId,
+    AdminStart, Body, CancelReason, ConnId, DisconnectCause, EstablishSession, ExecTrade,
+    LogRecord, Nanos, Report, ReportBody, SessionSlot, TrdMatchId,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,6 +53,8 @@ pub struct Absence {
     sessions_max: Option<usize>,
     /// Live orders: OrderID -> session.
     live: BTreeMap<u64, u32>,
+    /// The OrderIDs of the quotes among them.
+    quotes: BTreeSet<u64>,
     idle_expiry_ns: u64,
     /// The time of the record that is being applied.
     time: Nanos,
@@ -80,24 +83,29 @@ impl Absence {
         match record.command.parse() {
             Ok(Body::AdminStart(start)) => {
                 self.idle_expiry_ns = start.idle_expiry_ms.saturating_mul(1_000_000);
+                let is_handover = start.incarnation & AdminStart::HANDOVER != 0;
                 for known in self.sessions.values_mut() {
-                    let was_connected = known.conn.take().is_some();
-                    if (was_connected && known.cod_type & 1 != 0) || known.due.is_some() {
-                        known.due = Some(Nanos(now.0.saturating_add(known.window_ns)));
+                    let is_lost = known.conn.take().is_some() && known.cod_type & 1 != 0;
+                    let grace_ns = if is_lost && is_handover { HANDOVER_GRACE_NS } else { 0 };
+                    if is_lost || known.due.is_some() {
+                        let window_ns = known.window_ns.max(grace_ns);
+                        known.due = Some(Nanos(now.0.saturating_add(window_ns)));
                     }
                     known.away_since = now;
                 }
+                self.condemn_quotes(|_| true);
             }
             Ok(Body::Establish(ask)) => self.asked = Some(*ask),
             Ok(Body::Disconnect(gone)) => {
                 let bit = if gone.cause == DisconnectCause::Terminated { 2 } else { 1 };
-                let mut sessions = self.sessions.values_mut();
-                if let Some(known) = sessions.find(|known| known.conn == Some(gone.conn)) {
+                let mut sessions = self.sessions.iter_mut();
+                if let Some((&slot, known)) = sessions.find(|it| it.1.conn == Some(gone.conn)) {
                     known.conn = None;
                     known.away_since = now;
                     if known.cod_type & bit != 0 {
                         known.due = Some(Nanos(now.0.saturating_add(known.window_ns)));
                     }
+                    self.condemn_quotes(|owner| owner == slot);
                 }
             }
             Ok(Body::Finish(_)) => {
@@ -116,6 +124,14 @@ impl Absence {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// Quotes end with their connection, whatever their session has asked for.
+    fn condemn_quotes(&mut self, is_gone: impl Fn(u32) -> bool) {
+        self.quotes.retain(|quote| self.live.contains_key(quote));
+        for quote in self.quotes.iter().filter(|quote| is_gone(self.live[quote])) {
+            self.condemned.entry(*quote).or_insert((self.ticks, self.time));
         }
     }
 
@@ -138,6 +154,7 @@ impl Absence {
             }
             Ok(ReportBody::New(exec)) if exec.order.leaves_qty.0 > 0 => {
                 self.live.insert(exec.order.order_id.0, slot.0);
+                self.quotes.extend(exec.order.cl_ord_id.quote().map(|_| exec.order.order_id.0));
             }
             Ok(ReportBody::Trade(exec)) => self.on_trade(exec),
             Ok(ReportBody::Canceled(exec)) => {

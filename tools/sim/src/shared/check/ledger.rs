@@ -108,14 +108,14 @@ impl Ledger {
             sights.see("sent again");
         }
         let mut bare = [0; MAX_SERVER_FRAME_BYTES];
-        let bare = &mut bare[..frame.len()];
-        bare.copy_from_slice(frame);
-        reenvelope(bare, &ENVELOPE, false);
+        bare[..frame.len()].copy_from_slice(frame);
+        reenvelope(&mut bare[..frame.len()], &ENVELOPE, false);
         let number = report.number.0;
         let index = report.stamp.index;
         let has_field = split.version >= RECEIVE_TIME_VERSION;
         let received = has_field.then(|| server::decode_receive_time(&split).unwrap_or_default());
-        let bytes = if has_field { server::retell(bare, Numbers::WithOrders) } else { bare.len() };
+        let bytes =
+            if has_field { server::retell(&mut bare, Numbers::WithOrders) } else { frame.len() };
         let hash = xxh3_64(&bare[..bytes]);
         timeline.note(Happened::Received { client, number, hash });
         let says = match server::decode_notice(&split) {
@@ -124,6 +124,17 @@ impl Ledger {
             }
             Ok(NoticeBody::OpenOrdersEnd(end)) => {
                 Says::Answered(Asked { kind: AskedFor::MarketData, name: end.request_id })
+            }
+            Ok(NoticeBody::MassQuoteAck(ack)) => {
+                sights.see("a mass quote is answered");
+                Says::Answered(Asked { kind: AskedFor::MarketData, name: ack.quote_id })
+            }
+            Ok(NoticeBody::Protection(trip)) if trip.request_id == 0 => {
+                sights.see("a protection trips");
+                Says::Nothing
+            }
+            Ok(NoticeBody::Protection(state)) => {
+                Says::Answered(Asked { kind: AskedFor::MarketData, name: state.request_id })
             }
             Ok(_) => Says::Nothing,
             Err(_) => answer_of(&report.body),

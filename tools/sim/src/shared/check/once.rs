@@ -28,7 +28,7 @@ pub enum AskedFor {
     Cancel,
     /// OrderCancelReplaceRequest.
     Replace,
-    /// MarketDataRequest.
+    /// MarketDataRequest, or a request that is sent in its place and answered by a notice.
     MarketData,
     /// OrderMassActionRequest.
     MassAction,
@@ -122,7 +122,12 @@ pub fn answer_of(body: &SequencedBody<'_>) -> Says {
             return Says::Nothing;
         }
     };
-    Says::Answered(Asked { kind, name })
+    // A mass quote has one answer, whatever reports its sides get.
+    if ClOrdId(name).quote().is_some() {
+        Says::Nothing
+    } else {
+        Says::Answered(Asked { kind, name })
+    }
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -49,16 +49,26 @@ struct ExpectedReports {
     verdict: Option<Violation>,
 }
 
+impl ExpectedReports {
+    fn check(&mut self, report: &Report) {
+        if let Err(violation) = self.conserve.on_report(report) {
+            self.verdict.get_or_insert(violation);
+        }
+        self.absence.on_report(report);
+    }
+}
+
 impl Outbox for ExpectedReports {
     fn free(&self) -> usize {
         usize::MAX
     }
 
+    fn unsent(&mut self, report: &Report) {
+        self.check(report);
+    }
+
     fn push(&mut self, report: Report) {
-        if let Err(violation) = self.conserve.on_report(&report) {
-            self.verdict.get_or_insert(violation);
-        }
-        self.absence.on_report(&report);
+        self.check(&report);
         if let Ok(ReportBody::NegotiationAccepted(accepted)) = report.parse() {
             self.slots.insert(accepted.slot.0, accepted.uuid);
             self.hashes.insert(accepted.uuid, Vec::new());

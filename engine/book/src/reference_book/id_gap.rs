@@ -1,4 +1,4 @@
-//! The ids that the naive book skips when a new history begins, as after a restore from a backup.
+//! The ids that the naive book skips after a restore or a failover.
 //!
 //! The numbers are stated here a second time on purpose: stored logs replay only with these.
 
@@ -20,11 +20,10 @@ impl ReferenceBook {
         self.mass_reports = self.mass_reports.max(16 * age_us);
     }
 
-    /// Skips OrderIDs: in a free slot at once, and in any other when its order ends. The skip grows
-    /// with the root of the lost time, and takes at most a quarter of what is left for skips.
-    pub(super) fn skip_generations(&mut self, began_us: u64) {
-        let lost_us = began_us.saturating_sub(self.now.0 / 1_000);
-        let wanted = u32::try_from((1 << 24) + 128 * lost_us.isqrt()).unwrap_or(u32::MAX);
+    /// Skips OrderIDs: in a free slot at once, and in any other when its order ends. The skip takes
+    /// at most a quarter of what is left for skips.
+    pub(super) fn skip_generations(&mut self, wanted: u64) {
+        let wanted = u32::try_from(wanted).unwrap_or(u32::MAX);
         let left = (3 << 30) - self.skipped;
         let skipped = wanted.min(left / 4);
         self.skipped += skipped;

@@ -1,0 +1,207 @@
+//! Withdraws the waiting orders that the firm has taken back during an outage of the primary.
+//!
+//! Such an order would trade at its stale price, just before the cancel that follows it. Its memos
+//! may be in the log already, so a [`substitute`] takes its place and gets its answer.
+//!
+//! Inputs -> outputs: the requests that the log lacks, and the firm's unread messages -> the orders
+//! and replaces among them that are withdrawn.
+//! Invariants: every request keeps its turn and gets one answer. A cancel is never withdrawn.
+//! Limits: only the messages in the connection's input buffer are seen.
+
+use super::connection::Connected;
+use super::order_entry::{Draft, Outcome};
+use super::pending_requests::Link;
+use crate::codec::{Message, Split, msg_type, split, tag, validate};
+use crate::session_state::{Fold, Order};
+use crate::{Config, Instruments, Request};
+use gavel_types::{
+    Account, CancelOrder, ClOrdId, MassAction, MassActionScope, NewOrder, OrderId, Side, SymbolId,
+};
+use gavel_wire::client::Application;
+use std::collections::HashMap;
+
+/// An OrderID that no order has.
+const NO_ORDER: OrderId = OrderId(1);
+
+/// The request that is sent in place of a withdrawn one. A replace becomes the cancel of its order,
+/// which later requests may name by the replace's ClOrdID. A new order becomes a cancel that fails,
+/// which the firm gets as the order's reject.
+pub(super) fn substitute(request: Application) -> Application {
+    let (cl_ord_id, (orig_cl_ord_id, order_id), symbol, side) = match request {
+        Application::NewOrder(it) => (it.cl_ord_id, (ClOrdId(0), NO_ORDER), it.symbol, it.side),
+        Application::Replace(it) => {
+            (it.cl_ord_id, (it.orig_cl_ord_id, it.order_id), it.symbol, it.side)
+        }
+        other => return other,
+    };
+    let reserved = [0; 3];
+    Application::Cancel(CancelOrder { cl_ord_id, orig_cl_ord_id, order_id, symbol, side, reserved })
+}
+
+/// A request in the form in which it enters, changes or cancels orders.
+pub(super) fn effect_of(request: &Request) -> Option<Application> {
+    match request {
+        Request::Application(it) => Some(*it),
+        Request::FirmCancel(it) if it.order_id.is_none() => {
+            Some(Application::MassAction(it.logged(0).mass_action()))
+        }
+        _ => None,
+    }
+}
+
+/// An order that waiting requests enter or change.
+struct Touched {
+    symbol: SymbolId,
+    side: Side,
+    /// `None` if it is not known, or is the session's default.
+    account: Option<Account>,
+    /// The request that enters the order, with its position, if that is waiting too.
+    entry: Option<(usize, NewOrder)>,
+    /// The positions of its replaces.
+    replaces: Vec<usize>,
+}
+
+impl Touched {
+    fn positions(&self) -> impl Iterator<Item = usize> {
+        self.entry.iter().map(|(at, _)| *at).chain(self.replaces.iter().copied())
+    }
+
+    /// A new order is withdrawn in doubt. A live one is cancelled only if the firm surely means it.
+    fn is_in(&self, scope: &MassAction) -> bool {
+        let may_be_in_account = self.account.map_or(self.entry.is_some(), |it| it == scope.account);
+        (scope.scope != MassActionScope::Security || scope.symbol == self.symbol)
+            && [0, self.side.code()].contains(&scope.side)
+            && (scope.account == Account(0) || may_be_in_account)
+            && !self.entry.is_some_and(|(_, order)| order.is_immediate())
+    }
+}
+
+/// Follows the waiting requests in their order.
+struct Review<'a> {
+    config: &'a Config,
+    fold: &'a Fold,
+    orders: Vec<Touched>,
+    by_name: HashMap<ClOrdId, usize>,
+    by_id: HashMap<OrderId, usize>,
+    is_withdrawn: Vec<bool>,
+}
+
+impl Review<'_> {
+    /// The index in `orders` of the order that a request names, if it has these terms.
+    fn find(&mut self, target: (ClOrdId, OrderId), terms: (SymbolId, Side)) -> Option<usize> {
+        let waiting = self.by_name.get(&target.0).copied().filter(|_| target.1 == OrderId(0));
+        let at = waiting.or_else(|| {
+            let order = self.fold.order_named(target).filter(|it| it.is_live())?;
+            Some(self.touch(&order))
+        })?;
+        ((self.orders[at].symbol, self.orders[at].side) == terms).then_some(at)
+    }
+
+    fn touch(&mut self, order: &Order) -> usize {
+        *self.by_id.entry(order.state.order_id).or_insert_with(|| {
+            self.orders.push(Touched {
+                symbol: order.state.symbol,
+                side: order.state.side,
+                account: order.account().and_then(|text| self.config.account_of(text)),
+                entry: None,
+                replaces: Vec::new(),
+            });
+            self.orders.len() - 1
+        })
+    }
+
+    fn follow(&mut self, position: usize, request: &Application) -> Option<()> {
+        match *request {
+            // The node rejects an order whose ClOrdID is in use, so that id keeps its meaning.
+            Application::NewOrder(it) if self.fold.orders.live_under(it.cl_ord_id).is_none() => {
+                self.by_name.insert(it.cl_ord_id, self.orders.len());
+                self.orders.push(Touched {
+                    symbol: it.symbol,
+                    side: it.side,
+                    account: Some(it.account).filter(|it| *it != Account(0)),
+                    entry: Some((position, it)),
+                    replaces: Vec::new(),
+                });
+            }
+            Application::Replace(it) => {
+                let at = self.find((it.orig_cl_ord_id, it.order_id), (it.symbol, it.side))?;
+                self.by_name.insert(it.cl_ord_id, at);
+                self.orders[at].replaces.push(position);
+                let (entered, order) = self.orders[at].entry?;
+                self.is_withdrawn[entered] |=
+                    order.exceeds(it.price, it.qty) && !order.is_immediate();
+            }
+            Application::Cancel(it) => {
+                let at = self.find((it.orig_cl_ord_id, it.order_id), (it.symbol, it.side))?;
+                self.orders[at].positions().for_each(|it| self.is_withdrawn[it] = true);
+            }
+            Application::MassAction(scope) => {
+                let cancelled = self.orders.iter().filter(|it| it.is_in(&scope));
+                cancelled.flat_map(Touched::positions).for_each(|it| self.is_withdrawn[it] = true);
+            }
+            _ => {}
+        }
+        Some(())
+    }
+}
+
+/// Says of each of these requests whether it is withdrawn.
+pub(super) fn choose(config: &Config, fold: &Fold, waiting: &[Application]) -> Vec<bool> {
+    let mut review = Review {
+        config,
+        fold,
+        orders: Vec::new(),
+        by_name: HashMap::new(),
+        by_id: HashMap::new(),
+        is_withdrawn: vec![false; waiting.len()],
+    };
+    for (position, request) in waiting.iter().enumerate() {
+        review.follow(position, request);
+    }
+    review.is_withdrawn
+}
+
+impl Connected<'_> {
+    /// The requests that the firm's unread messages will make, with their MsgSeqNums.
+    pub(super) fn preview(
+        &self,
+        mut unread: &[u8],
+        known: &Instruments,
+    ) -> Vec<(u64, Application)> {
+        let mut requests = Vec::new();
+        let mut fields = Vec::new();
+        let mut number = self.peer.next_in;
+        while let Split::Whole(length) = split(unread)
+            && let Some(message) = Message::read(&unread[..length], &mut fields)
+            && message.integer(tag::MSG_SEQ_NUM) == Some(number)
+        {
+            requests.extend(self.effect_of_message(&message, known).map(|it| (number, it)));
+            unread = &unread[length..];
+            number += 1;
+        }
+        requests
+    }
+
+    fn effect_of_message(&self, message: &Message<'_>, known: &Instruments) -> Option<Application> {
+        let changes_orders = matches!(
+            message.kind(),
+            msg_type::NEW_ORDER_SINGLE
+                | msg_type::ORDER_CANCEL_REQUEST
+                | msg_type::ORDER_CANCEL_REPLACE_REQUEST
+                | msg_type::ORDER_MASS_CANCEL_REQUEST
+                | msg_type::ORDER_MASS_ACTION_REQUEST
+        );
+        if !changes_orders || validate(self.config.version, message).is_err() {
+            return None;
+        }
+        // With no earlier request to wait for, every message can be read at once.
+        let idle = Link::default();
+        let echo = &mut Vec::new();
+        let mut draft = Draft::new(message, self.config, &self.history.fold, known, &idle, echo);
+        match draft.read().ok()? {
+            Outcome::Submit(request) => Some(request),
+            Outcome::MassCancelForFirm(orders) => effect_of(&Request::FirmCancel(orders)),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! What becomes of the requests that wait in the gateway through an outage of the primary.
+
+use super::Rig;
+use crate::Version;
+use gavel_types::Side;
+
+const BID: &str = "55=AMZN|54=1|38=5|40=2";
+
+/// The firm has the bid `live` at 9, and another client offers at 10. The firm sends `requests`
+/// while the node takes only `logged` more of the gateway's messages. Then a new primary serves.
+fn after_outage(logged: usize, requests: &[String]) -> Rig {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.order(&format!("D|11=live|1=7|{BID}|44=9")).expect("150=0");
+    rig.node.other(Side::Sell, 100, 1_000);
+    rig.requests_left = logged;
+    for request in requests {
+        rig.order(request);
+    }
+    rig.session.on_link_lost(rig.now());
+    rig.link = None;
+    rig.node.start();
+    rig.requests_left = usize::MAX;
+    rig
+}
+
+fn order(name: &str, price: u32) -> String {
+    format!("D|11={name}|{BID}|44={price}")
+}
+
+fn replace(name: &str, of: &str, price: u32) -> String {
+    format!("G|11={name}|41={of}|{BID}|44={price}")
+}
+
+fn cancel(of: &str) -> String {
+    format!("F|11=cancel|41={of}|55=AMZN|54=1")
+}
+
+#[test]
+fn an_order_that_is_cancelled_in_an_outage_is_rejected_even_if_its_memo_is_logged() {
+    for logged in [0, 1] {
+        let mut rig = after_outage(logged, &[order("a", 10), order("b", 8), cancel("a")]);
+        rig.expect("35=8|11=a|150=8|39=8|103=8");
+        rig.expect("35=8|11=b|150=0");
+        rig.expect("35=9|11=cancel|41=a|39=8");
+        rig.expect_nothing();
+    }
+}
+
+#[test]
+fn a_replace_of_an_order_that_is_cancelled_in_an_outage_ends_the_order() {
+    for named in ["live", "a", "b"] {
+        let requests = [replace("a", "live", 10), replace("b", "a", 11), cancel(named)];
+        let mut rig = after_outage(0, &requests);
+        rig.expect("35=8|11=a|41=live|150=4|39=4|14=0|44=9");
+        rig.expect("35=9|11=b|434=2");
+        rig.expect("35=9|11=cancel|434=1");
+        rig.expect_nothing();
+    }
+}
+
+#[test]
+fn a_cancel_behind_a_message_that_waits_withdraws_queued_and_unread_orders() {
+    let mass_cancel = "q|11=all|530=7".to_owned();
+    let requests = [order("a", 10), replace("b", "a", 11), order("c", 10), mass_cancel];
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.is_checked = false;
+    rig.node.other(Side::Sell, 100, 1_000);
+    rig.requests_left = 0;
+    requests[..3].iter().for_each(|it| _ = rig.order(it));
+    rig.send(&format!("{}|60=NOW", requests[3])).order(&order("later", 8));
+    assert!(!rig.unread.is_empty());
+    rig.session.on_link_lost(rig.now());
+    rig.link = None;
+    rig.requests_left = usize::MAX;
+    rig.expect("35=8|11=a|150=8|103=8");
+    rig.expect("35=9|11=b");
+    rig.expect("35=8|11=c|150=8|103=8");
+    rig.expect("35=r|11=all|533=0");
+    rig.expect("35=8|11=later|150=0");
+}
+
+#[test]
+fn an_order_is_rejected_if_a_replace_lowers_it_and_entered_if_that_raises_it() {
+    let mut rig = after_outage(0, &[order("a", 10), replace("b", "a", 8)]);
+    rig.expect("35=8|11=a|150=8|103=8");
+    rig.expect("35=9|11=b|39=8");
+    let mut rig = after_outage(0, &[order("a", 7), replace("b", "a", 8)]);
+    rig.expect("35=8|11=a|150=0");
+    rig.expect("35=8|11=b|150=5|44=8");
+}
+
+#[test]
+fn requests_that_no_later_one_takes_back_are_carried_out() {
+    let mut rig = after_outage(0, &[replace("a", "live", 8), order("b", 7), cancel("other")]);
+    rig.expect("35=8|11=a|150=5");
+    rig.expect("35=8|11=b|150=0");
+    rig.expect("35=9|11=cancel");
+}
