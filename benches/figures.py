@@ -115,6 +115,14 @@ def rates() -> Rows:
         yield [f"{name}, one pipelined session", rate, *times]
 
 
+def quotes() -> Rows:
+    for name, together in {"one refresh at a time": 1, "ten at a time": 10}.items():
+        found = json.loads(run(f"{BIN}/quotes --together {together}"))
+        for key, what in {"bytes": "bytes", "cpu_us": "CPU time, us"}.items():
+            figures = with_ratios([found["replaces"][key]], [found["mass_quotes"][key]])
+            yield [f"{name}: {what}", *figures]
+
+
 def latency() -> Rows:
     cases = {
         "at 1,000 a second": "--rate 1000",
@@ -276,14 +284,15 @@ def write(part: Callable[[], Rows]) -> None:
 
 def main() -> None:
     of_nodes = [sessions, bypass, rates, latency, rules, replication, failover, stalls, races]
-    others = [restart, feed, budget, transports, fix, directory, books, ledger, consensus]
+    others = [quotes, restart, feed, budget, transports, fix, directory, books, ledger, consensus]
     tables = {it.__name__: it for it in [*of_nodes, *others]}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", nargs="+", choices=["picture", *tables], help="these parts")
     parts = parser.parse_args().only or ["picture", *tables]
     programs = ["gavel", "gavel-load"]
     programs += ["book", "book-workload"] if "ledger" in parts else []
-    programs += ["sustained", "stalls", "restart", "transports"] if parts != ["ledger"] else []
+    benches = ["sustained", "stalls", "restart", "transports", "quotes"]
+    programs += benches if parts != ["ledger"] else []
     packages = "-p gavel-cli -p gavel-load -p gavel-benches"
     build(f"--profile dist {packages} --bin " + " --bin ".join(programs))
     for name in parts:

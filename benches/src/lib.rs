@@ -7,6 +7,7 @@
 #![forbid(unsafe_code)]
 
 pub mod background;
+pub mod cluster;
 pub mod echo;
 pub mod network;
 pub mod node;

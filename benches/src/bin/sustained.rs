@@ -5,23 +5,20 @@
 //! Not here: latency (gavel-load).
 #![forbid(unsafe_code)]
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result};
 use clap::Parser;
-use gavel_api::model::Status;
+use gavel_benches::cluster::{self, lag, statuses};
 use gavel_benches::figures::median;
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use gavel_command::pause::pause;
-use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
-use gavel_lab::node::own_binary;
+use gavel_lab::cluster::PrivateCluster;
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 const IN_FLIGHT: usize = 4_096;
-const LOOK_EVERY: Duration = Duration::from_millis(10);
-const CATCH_UP_MAX: Duration = Duration::from_secs(120);
 const SEND_EVERY: Duration = Duration::from_micros(200);
 /// A soak's rate, as a share of the highest.
 const SOAK_SHARE: f64 = 0.9;
@@ -61,13 +58,7 @@ fn main() -> ExitCode {
 
 fn measure(args: &Args) -> Result<()> {
     let folder = node::folder(args.data.as_deref(), "sustained-")?;
-    let place = folder.path().canonicalize()?;
-    let config = place.join("gavel.toml");
-    std::fs::write(&config, args.set.join("\n") + "\n[admin]\nlisten = \"127.0.0.1:0\"\n")?;
-    let dir = Some(place.join("nodes"));
-    let config = Some(config);
-    let setup = ClusterSetup { nodes: args.nodes, ack: args.ack.clone(), dir, config };
-    let mut cluster = PrivateCluster::start_venue(&own_binary()?, &setup, None, "")?;
+    let mut cluster = cluster::start(folder.path(), args.nodes, &args.ack, &args.set.join("\n"))?;
     let mut flow = Flow::open_any(&cluster.addrs(), 1, IN_FLIGHT)?;
     flow.sleep_from_now_on();
     flow.trade_from_now_on();
@@ -86,16 +77,12 @@ fn measure(args: &Args) -> Result<()> {
 fn round(cluster: &PrivateCluster, flow: &mut Flow, messages: u64) -> Result<[f64; 3]> {
     let primary = flow.address().and_then(|it| cluster.process(it)).context("a node leads")?;
     let spent = || -> Result<[u64; 2]> {
-        let all = cluster.nodes().map(|(_, _, process)| node::cpu_ns(process, |_, _| true));
-        Ok([all.sum::<Result<_>>()?, node::cpu_ns(primary, |_, name| name == "gavel-hot")?])
+        Ok([cluster::cpu_ns(cluster)?, node::cpu_ns(primary, |_, name| name == "gavel-hot")?])
     };
     let before = spent()?;
     let began = Instant::now();
-    let answered_after = flow.pipelined(messages)?;
-    while lag(&statuses(cluster)?) > 0 {
-        ensure!(began.elapsed() < answered_after + CATCH_UP_MAX, "a shadow does not catch up");
-        pause(LOOK_EVERY);
-    }
+    flow.pipelined(messages)?;
+    cluster::await_shadows(cluster)?;
     let per_s = messages as f64 / began.elapsed().as_secs_f64();
     let after = spent()?;
     let each = |at: usize| after[at].saturating_sub(before[at]) as f64 / messages as f64;
@@ -124,23 +111,6 @@ fn soak(cluster: &PrivateCluster, flow: &mut Flow, rate: f64, time: Duration) ->
         println!("{line}");
     }
     Ok(())
-}
-
-fn statuses(cluster: &PrivateCluster) -> Result<Vec<Status>> {
-    let status = |address| {
-        cluster.with_admin(address, |admin| {
-            let answer = admin.send("GET /admin/status", &[], "").map_err(|it| anyhow!(it))?;
-            Ok(serde_json::from_value(answer.json().map_err(|it| anyhow!("{it:?}"))?)?)
-        })
-    };
-    cluster.addrs().into_iter().map(status).collect()
-}
-
-/// How many records the slowest shadow is behind the highest commit index.
-fn lag(nodes: &[Status]) -> u64 {
-    let commit = |node: &Status| node.replication.commit_index;
-    let highest = nodes.iter().map(commit).max().unwrap_or(0);
-    nodes.iter().map(|it| highest - commit(it) + it.storage.shadow_lag_entries).max().unwrap_or(0)
 }
 
 /// The size of a file, or of all files below a folder. What is removed meanwhile counts as empty.

@@ -78,7 +78,9 @@ impl Runner {
         let settings = state_digest::settings(setup.config.as_deref())?;
         let cluster = PrivateCluster::start_venue(&own_binary()?, &setup, hosts, &keys)?;
         let accepts_memory = setup.ack == "memory";
-        let access = Access { addrs: cluster.addrs(), accepts_memory, ..Access::default() };
+        let may_skip_ids = setup.ack != "quorum";
+        let access =
+            Access { addrs: cluster.addrs(), accepts_memory, may_skip_ids, ..Access::default() };
         let mut fleet = Fleet::new(&settings.plan, &access, sessions, seed)?;
         fleet.may_roll_back = setup.nodes > 1 && setup.ack == "local";
         fleet.establish()?;

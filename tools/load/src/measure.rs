@@ -7,6 +7,7 @@ use crate::results::{self, Histograms, Percentiles, Results, Stage, Summary};
 use crate::schedule::Schedule;
 use crate::{Verdict, hlog, report, stalls, validity};
 use anyhow::{Context, Result, ensure};
+use gavel_lab::load::Mix;
 use std::fs;
 use std::path::PathBuf;
 
@@ -40,6 +41,10 @@ pub(crate) fn run(args: &RunArgs) -> Result<Verdict> {
     ensure!(
         faults.kill_at.is_none() || can_fail_over,
         "--kill-at needs --nodes 3 or more, and a rule that loses nothing: held or quorum"
+    );
+    ensure!(
+        faults.kill_at.is_none() || scenario.mix != Mix::MassQuoting,
+        "--kill-at needs another --mix, because quotes end with the primary"
     );
     scenario.network.enter()?;
     let mut schedule = match &args.recorded {

@@ -19,7 +19,7 @@ use crate::venue::Venue;
 use anyhow::{Context, Result, ensure};
 use gavel_client::feed::FeedConfig;
 use gavel_contract::Plan;
-use gavel_lab::load::{Access, Fleet, Sessions, Shape, Transcript};
+use gavel_lab::load::{Access, Fleet, Mix, Sessions, Shape, Transcript};
 use gavel_types::Account;
 use rustix::process::Pid;
 use std::net::SocketAddr;
@@ -94,7 +94,9 @@ impl Run<'_> {
         let plan = &venue.settings.plan;
         let listeners = self.listeners(|| Ok(venue.feed()))?;
         let accounts = (1..=self.scenario.funded.unwrap_or(0) as u32).map(Account).collect();
-        let access = Access { addrs: venue.nodes.addrs(), accounts, ..Access::default() };
+        let may_skip_ids = self.scenario.nodes > 1 && self.scenario.ack != "quorum";
+        let access =
+            Access { addrs: venue.nodes.addrs(), accounts, may_skip_ids, ..Access::default() };
         let mut fleet = self.fleet(plan, &access)?;
         let process = |addr| venue.process(addr);
         let counters = |addr| venue.counters(addr).ok();
@@ -240,10 +242,16 @@ impl Run<'_> {
         }
         plan.book.conventions = transcript.conventions();
         let (name, faults) = self.replay(transcript, &plan);
-        // No report tells whether the venue has `requeue_on_decrease`, so try the other value too.
-        plan.book.conventions.requeue_on_decrease = true;
+        // No report tells whether the venue has these conventions, so try the other value too.
+        let convention = if self.scenario.mix == Mix::MassQuoting {
+            plan.book.conventions.refuse_replace_that_trades = true;
+            "refuse_replace_that_trades"
+        } else {
+            plan.book.conventions.requeue_on_decrease = true;
+            "requeue_on_decrease"
+        };
         if !faults.is_empty() && self.replay(transcript, &plan).1.is_empty() {
-            return (format!("{name} with requeue_on_decrease"), Vec::new());
+            return (format!("{name} with {convention}"), Vec::new());
         }
         (name, faults)
     }

@@ -7,7 +7,9 @@ use anyhow::{Result, bail, ensure};
 use gavel_command::session::new_uuid;
 use gavel_types::{FlowType, Nanos, SeqNo, SessionUuid};
 use gavel_wire::client::{self, Application, Credentials, Establish, LastReport, Negotiate};
-use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split_server};
+use gavel_wire::frame::{
+    MAX_CLIENT_FRAME_BYTES, QUOTES_VERSION, WRITTEN_VERSION, set_version, split_server,
+};
 use gavel_wire::server::{SequencedBody, ServerMessage, decode, is_notice};
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
@@ -70,6 +72,11 @@ pub(crate) fn frames(messages: impl IntoIterator<Item = Application>) -> Vec<u8>
 impl Line {
     /// Establishes a new session. With `cancels`, its orders end with the connection.
     pub(crate) fn open(node: SocketAddr, cancels: bool) -> Result<Self> {
+        Self::open_in(WRITTEN_VERSION, node, cancels)
+    }
+
+    /// As [`Self::open`], in this version of the schema.
+    fn open_in(version: u16, node: SocketAddr, cancels: bool) -> Result<Self> {
         let socket = TcpStream::connect(node)?;
         socket.set_nodelay(true)?;
         socket.set_read_timeout(Some(PATIENCE))?;
@@ -93,7 +100,9 @@ impl Line {
         let buffer = vec![0; BUFFER_BYTES];
         let mut line = Self { socket, uuid, heard, buffer, held: 0 };
         line.socket.write_all(&frame(|out| client::encode_negotiate(&negotiate, out)))?;
-        line.socket.write_all(&frame(|out| client::encode_establish(&establish, out)))?;
+        let mut establish = frame(|out| client::encode_establish(&establish, out));
+        set_version(&mut establish, version);
+        line.socket.write_all(&establish)?;
         while line.heard.handshakes < 2 {
             line.read()?;
         }
@@ -154,7 +163,14 @@ pub(crate) struct Desk {
 
 impl Desk {
     pub(crate) fn open(node: SocketAddr, cancels: bool) -> Result<Self> {
-        let mut line = Line::open(node, cancels)?;
+        Self::on(Line::open(node, cancels)?)
+    }
+
+    pub(crate) fn open_for_quotes(node: SocketAddr) -> Result<Self> {
+        Self::on(Line::open_in(QUOTES_VERSION, node, false)?)
+    }
+
+    fn on(mut line: Line) -> Result<Self> {
         line.socket.set_read_timeout(None)?;
         let desk =
             Self { socket: line.socket.try_clone()?, uuid: line.uuid, shared: Arc::default() };

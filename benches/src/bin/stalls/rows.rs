@@ -7,6 +7,7 @@ mod books;
 mod floods;
 mod ledger;
 mod products;
+mod quotes;
 mod requests;
 
 use crate::venue::Venue;
@@ -45,6 +46,8 @@ pub(crate) const ROWS: &[Row] = &[
     ),
     row("logons", "sessions log on and go, 32 at a time", floods::logons),
     row("memos", "a flood of memos", floods::memos),
+    row("mass-quotes", "a flood of mass quotes with 100 entries", quotes::mass_quotes),
+    row("trip", "one fill trips a protection, which cancels 20,000 quotes", quotes::trip),
     row(
         "first-orders",
         "60 accounts with a position limit enter their first order",

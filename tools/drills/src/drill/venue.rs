@@ -128,6 +128,8 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
         "seed": args.seed,
         "orders": truth.orders(),
         "trades": truth.trades(),
+        "mass_quotes": truth.mass_quotes,
+        "trips": truth.trips,
         "orders_moved": truth.moved.returned,
         "funded_trades": truth.money.trades,
         "orders_by_amount": truth.money.by_amount,

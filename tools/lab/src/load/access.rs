@@ -18,6 +18,8 @@ pub struct Access {
     /// predicted, its nodes may name addresses beyond `addrs`, and it outlives the sessions, so
     /// they ask for cancel-on-disconnect.
     pub is_deployed: bool,
+    /// True for a cluster under another rule than `quorum`, whose ids skip ahead after a failover.
+    pub may_skip_ids: bool,
     /// How long a deployed venue keeps the orders of a disconnected session.
     pub cod_window_ms: u64,
     /// True if the sessions take reports under the rule `memory`.
@@ -27,6 +29,11 @@ pub struct Access {
 }
 
 impl Access {
+    /// True if a replay of the sessions' messages gives the ids that the venue has given.
+    pub(super) fn has_known_ids(&self) -> bool {
+        !self.is_deployed && !self.may_skip_ids
+    }
+
     /// Begins to connect a session. `adjust` sets the client's limits.
     pub fn connect(
         &self,

@@ -9,13 +9,17 @@
 //! Limits: memory grows with the messages of a run.
 //! Not here: combining several sessions (model.rs).
 
+use super::market::Market;
+use super::message::Message;
 use super::report_digest::ReportDigest;
-use gavel_client::{Acknowledged, Application, Sequenced, SequencedBody};
+use gavel_client::{
+    Acknowledged, Application, Depth, Notice, NoticeBody, Sequenced, SequencedBody,
+};
 use gavel_contract::Conventions;
 use gavel_types::{
     CancelReason, CancelReject, CancelRejectReason, ClOrdId, ExecCanceled, ExecId, ExecRejected,
-    ExecTrade, Index, OrderId, OrderRejectReason, OrderState, Price, Qty, ReportNo, SeqNo, Side,
-    SymbolId,
+    ExecTrade, Index, OrderId, OrderRejectReason, OrderState, Price, Qty, QuoteRejectReason,
+    ReportNo, SeqNo, Side, SymbolId,
 };
 use std::collections::{HashMap, VecDeque};
 use std::time::Instant;
@@ -32,14 +36,15 @@ pub(crate) struct Live {
     /// The total quantity (FIX tag 38).
     pub(crate) qty: Qty,
     pub(crate) leaves: Qty,
-    order_id: OrderId,
+    /// `None` for a quote.
+    order_id: Option<OrderId>,
 }
 
 /// A message that is not answered yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sent {
     pub(crate) seq: SeqNo,
-    pub(crate) message: Application,
+    pub(crate) message: Message,
     /// The scheduled send time.
     pub(crate) intended: Instant,
     /// The time at which the session took the message.
@@ -51,7 +56,7 @@ pub(crate) struct Sent {
 pub(crate) struct Answered {
     pub(crate) index: Index,
     pub(crate) seq: SeqNo,
-    pub(crate) message: Application,
+    pub(crate) message: Message,
     /// The number of the report that answered the message.
     pub(crate) number: u64,
 }
@@ -168,7 +173,7 @@ impl Ledger {
     pub(crate) fn roll_back(&mut self, surviving: ReportNo, named: &[Acknowledged]) {
         let kept = self.answered.partition_point(|one| one.number <= surviving.0);
         let is_named = |one: &Answered| {
-            let name = name_of(&one.message);
+            let name = one.message.name();
             named.iter().any(|named| (named.name, named.report.number.0) == (name, one.number))
         };
         let unnamed = self.answered.drain(kept..).filter(|one| !is_named(one)).count();
@@ -209,8 +214,50 @@ impl Ledger {
         self.digest.add(report.number, report.body);
         let name = self.apply(&report.body)?;
         let sent = self.answer(report.stamp.index, name)?;
-        if !echoes(&report.body, &sent.message) {
+        if let Message::Application(message) = &sent.message
+            && !echoes(&report.body, message)
+        {
             self.fault(format!("the answer to {name} shows another order than was sent"));
+        }
+        Some(sent)
+    }
+
+    /// As [`Self::on_report`], for a snapshot that comes as an update of its own.
+    pub(crate) fn on_depth(&mut self, depth: &Depth) -> Option<Sent> {
+        self.is_next(depth.number).then_some(())?;
+        self.digest.add_depth(depth);
+        let [bids, asks] = [&depth.bids, &depth.asks]
+            .map(|side| side.iter().map(|level| (level.price, level.qty)).collect());
+        self.book = Some(Book { symbol: depth.symbol, bids, asks });
+        self.answer(depth.stamp.index, depth.md_req_id.0)
+    }
+
+    /// As [`Self::on_report`], for a notice. The answer to a mass quote makes its quotes live.
+    pub(crate) fn on_notice(&mut self, notice: &Notice, market: &Market) -> Option<Sent> {
+        self.is_next(notice.number).then_some(())?;
+        let NoticeBody::MassQuoteAck(ack) = &notice.body else {
+            self.refuse(format!("the venue has sent {:?}", notice.body));
+            return None;
+        };
+        self.digest.add_ack(notice.number, ack);
+        let sent = self.answer(notice.stamp.index, ack.quote_id)?;
+        let Message::MassQuote(refresh) = sent.message else { return Some(sent) };
+        for (entry, reasons) in refresh.entries(market).zip(ack.reasons) {
+            for (side, reason) in [Side::Buy, Side::Sell].into_iter().zip(reasons) {
+                let symbol = entry.symbol;
+                let quote = entry.side(side);
+                let (price, qty) = (quote.price, quote.size);
+                let live = Live { symbol, side, price, qty, leaves: qty, order_id: None };
+                let name = ClOrdId::of_quote(symbol, side).0;
+                if reason == QuoteRejectReason::None {
+                    self.live.insert(name, live);
+                    continue;
+                }
+                self.live.remove(&name);
+                if reason != QuoteRejectReason::PostOnly {
+                    self.refuse(format!("a quote in symbol {symbol} was refused: {reason:?}"));
+                }
+            }
         }
         Some(sent)
     }
@@ -218,6 +265,14 @@ impl Ledger {
     /// Applies a report to the live orders. Returns the id of the message that it answers, if any.
     fn apply(&mut self, body: &SequencedBody<'_>) -> Option<u64> {
         match body {
+            // The answer to the mass quote follows, and stands for these.
+            SequencedBody::Replaced(exec) if exec.order.cl_ord_id.quote().is_some() => None,
+            SequencedBody::Canceled(exec)
+                if exec.request_cl_ord_id.quote().is_some()
+                    && exec.order.detail == CancelReason::Requested.code() =>
+            {
+                None
+            }
             SequencedBody::New(exec) => {
                 self.open(&exec.order);
                 self.check_ids(exec.order.cl_ord_id, exec.order.order_id, exec.exec_id);
@@ -292,7 +347,8 @@ impl Ledger {
         if std::mem::replace(&mut self.last_exec_id, exec_id.0) >= exec_id.0 {
             self.fault(format!("ExecID {exec_id} is not above the one before it"));
         }
-        if self.live.get(&name.0).is_some_and(|live| live.order_id != order_id) {
+        if self.live.get(&name.0).is_some_and(|live| live.order_id.is_some_and(|id| id != order_id))
+        {
             self.fault(format!("order {name} changed its OrderID to {order_id}"));
         }
     }
@@ -348,7 +404,7 @@ impl Ledger {
 
     fn answer(&mut self, index: Index, name: u64) -> Option<Sent> {
         match self.waiting.pop_front() {
-            Some(sent) if name_of(&sent.message) == name => {
+            Some(sent) if sent.message.name() == name => {
                 self.counts.answered += 1;
                 let Sent { seq, message, .. } = sent;
                 let number = self.next_number - 1;
@@ -368,7 +424,7 @@ impl Ledger {
 
     fn open(&mut self, order: &OrderState) {
         let &OrderState { order_id, cl_ord_id, symbol, side, price, qty, leaves_qty, .. } = order;
-        let live = Live { symbol, side, price, qty, leaves: leaves_qty, order_id };
+        let live = Live { symbol, side, price, qty, leaves: leaves_qty, order_id: Some(order_id) };
         if self.change(cl_ord_id.0, Some(live)).is_some() {
             self.counts.duplicates += 1;
             self.fault(format!("order {cl_ord_id} was accepted twice"));
@@ -418,17 +474,6 @@ fn echoes(body: &SequencedBody<'_>, message: &Application) -> bool {
             shown(&exec.order) == (sent.symbol, sent.side, sent.price, sent.qty)
         }
         _ => true,
-    }
-}
-
-fn name_of(message: &Application) -> u64 {
-    match message {
-        Application::NewOrder(order) => order.cl_ord_id.0,
-        Application::Cancel(request) => request.cl_ord_id.0,
-        Application::Replace(request) => request.cl_ord_id.0,
-        Application::MarketData(query) => query.md_req_id.0,
-        Application::MassAction(request) => request.cl_ord_id.0,
-        other => unreachable!("the generated flow has no {other:?}"),
     }
 }
 
@@ -494,7 +539,7 @@ mod tests {
             };
             let now = Instant::now();
             let seq = SeqNo(name);
-            let message = limit.into();
+            let message = Application::from(limit).into();
             ledger.on_submitted(Sent { seq, message, intended: now, submitted: now });
         }
         ledger

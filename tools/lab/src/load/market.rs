@@ -64,6 +64,11 @@ impl Instrument {
         Price(steps.clamp(self.low, self.high) * self.step)
     }
 
+    /// The initial mid price, in price steps.
+    pub(crate) fn centre(&self) -> i64 {
+        self.low.midpoint(self.high)
+    }
+
     pub(crate) fn steps(&self, price: Price) -> i64 {
         price.0 / self.step
     }
@@ -78,6 +83,10 @@ impl Market {
             Some(*sum)
         });
         Self { weights: weights.collect(), instruments }
+    }
+
+    pub(crate) fn instruments(&self) -> &[Instrument] {
+        &self.instruments
     }
 
     pub(crate) fn symbols(&self) -> impl Iterator<Item = SymbolId> {

@@ -6,13 +6,16 @@
 //! Not here: starting and killing nodes (node.rs, cluster.rs).
 
 mod access;
+mod desk;
 mod due_sessions;
 mod ledger;
 mod live;
 mod market;
+mod message;
 mod model;
 mod open_loop;
 mod recorded;
+mod refresh;
 mod report_digest;
 mod trader;
 
@@ -25,16 +28,17 @@ pub use recorded::recorded_times;
 pub use trader::Mix;
 
 use anyhow::{Context, Result, ensure};
+use desk::Desk;
 use due_sessions::DueSessions;
-use gavel_client::{Application, Client, Event, Settlements};
 use gavel_command::outcome::{Broken, judge};
 use gavel_command::pause::pause;
 use gavel_command::session;
 use gavel_contract::Plan;
 use gavel_types::limits::MD_DEPTH_MAX;
-use gavel_types::{Nanos, Price, Qty, Random, SessionUuid, Side, SymbolId};
+use gavel_types::{Nanos, Price, Qty, Random, Side, SymbolId};
 use ledger::{Book, Ledger, Sent};
 use market::Market;
+use message::Message;
 use report_digest::ReportDigest;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -52,16 +56,6 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// Longest wait on a venue that ran before the test. It is shorter, as no start-up is awaited.
 const DEPLOYED_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// One trading session.
-struct Desk {
-    uuid: SessionUuid,
-    client: Client,
-    settlements: Option<Settlements>,
-    trader: Trader,
-    ledger: Ledger,
-    is_unflushed: bool,
-}
-
 /// A set of sessions that trade with each other.
 pub struct Fleet {
     desks: Vec<Desk>,
@@ -76,6 +70,7 @@ pub struct Fleet {
     /// The index of the session that submitted last.
     turn: usize,
     is_deployed: bool,
+    has_known_ids: bool,
     has_rolled_back: bool,
     pub resent: u64,
     /// True if the acknowledgement rule allows rollbacks. Otherwise a rollback ends the run.
@@ -119,12 +114,17 @@ impl Fleet {
         for _ in 0..sessions {
             let uuid = session::new_uuid();
             let mut client = access.connect(uuid, |config| config.in_flight_max = in_flight_max)?;
+            let quotes = mix == Mix::MassQuoting;
+            if quotes {
+                client.prepare_updates();
+            }
             desks.push(Desk {
+                quotes,
                 uuid,
                 settlements: (!access.accounts.is_empty()).then(|| client.settlements()),
                 client,
                 trader: Trader::new(seeds.word(), mix, access.accounts.clone()),
-                ledger: Ledger::new(ReportDigest::new(!access.is_deployed)),
+                ledger: Ledger::new(ReportDigest::new(access.has_known_ids())),
                 is_unflushed: false,
             });
         }
@@ -137,6 +137,7 @@ impl Fleet {
             market,
             turn: 0,
             is_deployed: access.is_deployed,
+            has_known_ids: access.has_known_ids(),
             has_rolled_back: false,
             resent: 0,
             may_roll_back: false,
@@ -171,9 +172,16 @@ impl Fleet {
     }
 
     /// Submits a message in the session at this index. The next flush or poll sends it.
-    fn submit_at(&mut self, at: usize, message: Application, intended: Instant) -> Result<()> {
+    fn submit_at(
+        &mut self,
+        at: usize,
+        message: impl Into<Message>,
+        intended: Instant,
+    ) -> Result<()> {
         let desk = &mut self.desks[at];
-        let seq = desk.client.submit(&message).context("a message was not taken")?;
+        let message = message.into();
+        let seq =
+            message.submit(&mut desk.client, &self.market).context("a message was not taken")?;
         desk.ledger.on_submitted(Sent { seq, message, intended, submitted: Instant::now() });
         self.waiting += 1;
         if !std::mem::replace(&mut desk.is_unflushed, true) {
@@ -292,12 +300,18 @@ impl Fleet {
     /// Closes the connections, and returns what the sessions have sent and received.
     pub fn close(self) -> Transcript {
         let counts = self.counts();
-        let Self { is_deployed, has_rolled_back, .. } = self;
+        let Self { has_known_ids, has_rolled_back, .. } = self;
         let sessions = self.desks.into_iter().map(|Desk { uuid, client, ledger, .. }| {
             client.close();
             (uuid, ledger)
         });
-        Transcript { sessions: sessions.collect(), is_deployed, counts, has_rolled_back }
+        Transcript {
+            sessions: sessions.collect(),
+            market: self.market,
+            has_known_ids,
+            counts,
+            has_rolled_back,
+        }
     }
 }
 
@@ -307,35 +321,21 @@ impl Sessions for Fleet {
         self.flush();
         self.due_sessions.take(&mut self.polled, |at| self.desks[at].ledger.waiting() > 0);
         for &at in &self.polled {
-            let Desk { client, ledger, settlements, .. } = &mut self.desks[at];
-            let resent = &mut self.resent;
-            let mut is_rolled_back = false;
-            let polled = client.poll(&mut |event| match event {
-                Event::Report(report) => {
-                    let settlement = settlements.as_ref().and_then(|it| it.of(&report));
-                    ledger.counts.settled += u64::from(settlement.is_some());
-                    if let Some(sent) = ledger.on_report(&report) {
-                        self.waiting -= 1;
-                        let due = sent.intended;
-                        let submitted = sent.submitted;
-                        let answer = Answer { due, submitted, answered: Instant::now() };
-                        self.stamped.iter_mut().for_each(|it| it.push((report.stamp.time, answer)));
-                        answered(answer);
-                    }
-                }
-                Event::HistoryLost { from, until } => ledger.on_lost(from, until),
-                Event::Established(how) => *resent += how.resent,
-                Event::RolledBack { surviving, lost, .. } => {
-                    ledger.roll_back(surviving.number, lost);
-                    is_rolled_back = true;
-                }
-                _ => {}
+            let desk = &mut self.desks[at];
+            let polled = desk.poll(&self.market, |(sent, time)| {
+                self.waiting -= 1;
+                let Sent { intended: due, submitted, .. } = sent;
+                let answer = Answer { due, submitted, answered: Instant::now() };
+                self.stamped.iter_mut().for_each(|it| it.push((time, answer)));
+                answered(answer);
             });
-            self.due_sessions.on_polled(at, client)?;
-            events += polled.map_err(judge)?;
-            if is_rolled_back {
+            self.due_sessions.on_polled(at, &desk.client)?;
+            let polled = polled.map_err(judge)?;
+            events += polled.events;
+            self.resent += polled.resent;
+            if polled.is_rolled_back {
                 ensure!(self.may_roll_back, Broken::RolledBack);
-                client.confirm_rollback();
+                desk.client.confirm_rollback();
                 self.has_rolled_back = true;
             }
         }
@@ -349,7 +349,7 @@ impl Sessions for Fleet {
         for _ in 0..self.desks.len() {
             self.turn = (self.turn + 1) % self.desks.len();
             let desk = &mut self.desks[self.turn];
-            if desk.client.room() == 0 {
+            if !desk.has_room() {
                 continue;
             }
             let message = desk.trader.next(&mut self.market, &desk.ledger);

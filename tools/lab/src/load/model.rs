@@ -9,6 +9,7 @@
 //! Not here: whether the machine itself is right (its own tests, and `gavel lab replay`).
 
 use super::ledger::{Answered, Counts, Ledger};
+use super::market::Market;
 use super::report_digest::ReportDigest;
 use gavel_book::reference_book::ReferenceBook;
 use gavel_contract::{Conventions, Machine, OrderMachine, Plan};
@@ -18,13 +19,17 @@ use gavel_types::{
     SessionSlot, SessionUuid, Stamp, Term,
 };
 use gavel_wire::frame::split_server;
-use gavel_wire::server::{Envelope, MAX_SERVER_FRAME_BYTES, ServerMessage, decode, encode_report};
+use gavel_wire::server::{
+    Envelope, MAX_SERVER_FRAME_BYTES, NoticeBody, ServerMessage, decode, decode_notice,
+    encode_report,
+};
 use sha2::{Digest, Sha256};
 
 /// What the sessions of a run sent and received.
 pub struct Transcript {
     pub(super) sessions: Vec<(SessionUuid, Ledger)>,
-    pub(super) is_deployed: bool,
+    pub(super) market: Market,
+    pub(super) has_known_ids: bool,
     pub counts: Counts,
     /// True if the venue took reports back. The run cannot be replayed then.
     pub has_rolled_back: bool,
@@ -79,7 +84,7 @@ impl Transcript {
             }
         }
         let balances = self.sessions.iter().map(|(_, ledger)| ledger.match_balance);
-        if self.is_deployed && balances.fold(0, u64::wrapping_add) != 0 {
+        if !self.has_known_ids && balances.fold(0, u64::wrapping_add) != 0 {
             faults.push("a trade was not reported to both sides under one TrdMatchID".into());
         }
         let counts = self.counts;
@@ -124,10 +129,11 @@ fn run<M: OrderMachine>(plan: &Plan, book: M, transcript: &Transcript) -> Uninte
         all.extend(ledger.answered.iter().map(|one| (slot as u32, one)));
     }
     all.sort_by_key(|(_, one)| one.index);
-    let mut hashes = vec![ReportDigest::new(!transcript.is_deployed); sessions.len()];
+    let mut hashes = vec![ReportDigest::new(transcript.has_known_ids); sessions.len()];
     for (slot, one) in all {
-        let command = one.message.command(SessionSlot(slot), one.seq);
-        digest_all(&apply(&mut machine, command), &mut hashes);
+        one.message.log((SessionSlot(slot), one.seq), &transcript.market, |command| {
+            digest_all(&apply(&mut machine, command), &mut hashes);
+        });
         // A large mass cancel ends in steps, for each of which a node writes a Tick.
         while machine.due() == Nanos(0) {
             digest_all(&apply(&mut machine, Command::tick()), &mut hashes);
@@ -150,6 +156,10 @@ fn digest_all(reports: &[Report], hashes: &mut [ReportDigest]) {
         let Some(ServerMessage::Sequenced(report)) = message else {
             unreachable!("what was encoded here is a report");
         };
-        hashes[parts[0].session.0 as usize].add(report.number, report.body);
+        let digest = &mut hashes[parts[0].session.0 as usize];
+        match whole.map(|frame| decode_notice(&frame)) {
+            Some(Ok(NoticeBody::MassQuoteAck(ack))) => digest.add_ack(report.number, &ack),
+            _ => digest.add(report.number, report.body),
+        }
     }
 }

@@ -2,8 +2,10 @@
 //!
 //! Invariants: the envelope and the log position are left out, because they differ between runs.
 
-use gavel_client::SequencedBody;
-use gavel_types::{ExecId, OrderId, OrderState, ReportNo, TrdMatchId};
+use gavel_client::{Depth, SequencedBody};
+use gavel_types::{
+    ExecId, MassQuoteAck, MdLevel, MdReqId, OrderId, OrderState, ReportNo, TrdMatchId,
+};
 use sha2::{Digest, Sha256};
 use zerocopy::IntoBytes;
 
@@ -40,19 +42,34 @@ impl ReportDigest {
             SequencedBody::Restated(body) => hash.update(body.as_bytes()),
             SequencedBody::Steering(body) => hash.update(body.as_bytes()),
             SequencedBody::MarketData(body) => {
-                hash.update(body.md_req_id.as_bytes());
-                for side in [body.bids, body.asks] {
-                    hash.update((side.iter().len() as u64).to_le_bytes());
-                    for level in side.iter() {
-                        hash.update(level.as_bytes());
-                    }
-                }
+                hash_book(hash, body.md_req_id, [body.bids.iter(), body.asks.iter()]);
             }
         }
     }
 
+    /// Adds what [`Self::add`] adds for the same snapshot.
+    pub(crate) fn add_depth(&mut self, depth: &Depth) {
+        self.hash.update(depth.number.0.to_le_bytes());
+        let sides = [&depth.bids, &depth.asks].map(|side| side.iter().copied());
+        hash_book(&mut self.hash, depth.md_req_id, sides);
+    }
+
+    pub(crate) fn add_ack(&mut self, number: ReportNo, ack: &MassQuoteAck) {
+        self.hash.update(number.0.to_le_bytes());
+        self.hash.update(ack.quote_id.to_le_bytes());
+        self.hash.update(ack.reasons.as_bytes());
+    }
+
     pub(crate) fn value(&self) -> [u8; 32] {
         self.hash.clone().finalize().into()
+    }
+}
+
+fn hash_book(hash: &mut Sha256, id: MdReqId, sides: [impl ExactSizeIterator<Item = MdLevel>; 2]) {
+    hash.update(id.as_bytes());
+    for side in sides {
+        hash.update((side.len() as u64).to_le_bytes());
+        side.for_each(|level| hash.update(level.as_bytes()));
     }
 }
 

@@ -8,9 +8,12 @@
 
 use super::ledger::{Ledger, Live};
 use super::market::Market;
+use super::message::Message;
+use super::refresh::{Refresh, WIDTH};
 use crate::requests;
 use gavel_client::{Application, MassCancel, Order};
 use gavel_types::Random;
+use gavel_types::limits::QUOTE_ENTRIES_MAX;
 use gavel_types::{
     Account, ClOrdId, OrderId, Price, Qty, ReplaceOrder, Side, StpInstruction, SymbolId,
     TimeInForce,
@@ -32,15 +35,21 @@ pub enum Mix {
     Quoting,
     /// 5 cancels, 5 replaces, 45 immediate orders, 1 query, 44 resting orders.
     Taking,
+    /// 80 mass quotes of up to 100 instruments, which are taken in turn, and 20 immediate orders.
+    MassQuoting,
 }
 
+/// The percentage of mass quotes in [`Mix::MassQuoting`].
+const MASS_QUOTES: u64 = 80;
+
 impl Mix {
-    /// The cumulative percentages of cancels, replaces and immediate orders.
-    fn ends(self) -> [u64; 3] {
+    /// The cumulative percentages of cancels, replaces and immediate orders, in a mix that has all.
+    fn ends(self) -> Option<[u64; 3]> {
         match self {
-            Self::Balanced => [25, 38, 52],
-            Self::Quoting => [20, 75, 77],
-            Self::Taking => [5, 10, 55],
+            Self::Balanced => Some([25, 38, 52]),
+            Self::Quoting => Some([20, 75, 77]),
+            Self::Taking => Some([5, 10, 55]),
+            Self::MassQuoting => None,
         }
     }
 }
@@ -53,11 +62,20 @@ pub(crate) struct Trader {
     last_name: u64,
     /// ClOrdIDs of orders that may still be live. Ended ones are removed when they are drawn.
     names: Vec<u64>,
+    /// The index of the instrument with which the next mass quote begins.
+    unquoted: usize,
 }
 
 impl Trader {
     pub(crate) fn new(seed: u64, mix: Mix, accounts: Arc<[Account]>) -> Self {
-        Self { random: Random::new(seed), mix, accounts, last_name: 0, names: Vec::new() }
+        Self {
+            random: Random::new(seed),
+            mix,
+            accounts,
+            last_name: 0,
+            names: Vec::new(),
+            unquoted: 0,
+        }
     }
 
     fn name(&mut self) -> u64 {
@@ -66,10 +84,38 @@ impl Trader {
     }
 
     /// The session's next message.
-    pub(crate) fn next(&mut self, market: &mut Market, ledger: &Ledger) -> Application {
-        let crowded = ledger.live.len() > LIVE_MAX;
+    pub(crate) fn next(&mut self, market: &mut Market, ledger: &Ledger) -> Message {
         let dice = self.random.modulo(100);
-        let [cancels, replaces, takes] = self.mix.ends();
+        match self.mix.ends() {
+            Some(ends) => self.order_request(market, ledger, dice, ends).into(),
+            None if dice < MASS_QUOTES => Message::MassQuote(self.refresh(market)),
+            None => self.add(market, TimeInForce::Ioc).into(),
+        }
+    }
+
+    fn refresh(&mut self, market: &Market) -> Refresh {
+        let first = if self.unquoted < market.instruments().len() { self.unquoted } else { 0 };
+        self.unquoted = first + QUOTE_ENTRIES_MAX;
+        let account = self.account();
+        Refresh { quote_id: self.name(), account, first: first as u32, seed: self.random.word() }
+    }
+
+    /// One of the run's accounts, or else none.
+    fn account(&mut self) -> Account {
+        match self.accounts.len() as u64 {
+            0 => Account(0),
+            count => self.accounts[self.random.modulo(count) as usize],
+        }
+    }
+
+    fn order_request(
+        &mut self,
+        market: &mut Market,
+        ledger: &Ledger,
+        dice: u64,
+        [cancels, replaces, takes]: [u64; 3],
+    ) -> Application {
+        let crowded = ledger.live.len() > LIVE_MAX;
         let target = if crowded || dice < replaces { self.pick_live(ledger) } else { None };
         match target {
             Some((name, live)) if dice >= cancels && !crowded => self.replace(market, name, &live),
@@ -105,20 +151,22 @@ impl Trader {
         let side = if self.random.modulo(100) < 50 { Side::Buy } else { Side::Sell };
         let away = self.random.modulo(DEPTH) as i64;
         // Immediate orders reach across the mid price, the others stay on their side of it.
-        let away = if time_in_force == TimeInForce::Ioc { -away / 3 } else { 1 + away };
+        let (mid, away) = match time_in_force {
+            _ if self.mix == Mix::MassQuoting => (instrument.centre(), -(WIDTH as i64)),
+            TimeInForce::Ioc => (instrument.mid, -away / 3),
+            _ => (instrument.mid, 1 + away),
+        };
         let price = instrument.price(match side {
-            Side::Buy => instrument.mid - away,
-            Side::Sell => instrument.mid + away,
+            Side::Buy => mid - away,
+            Side::Sell => mid + away,
         });
         let name = self.name();
         if time_in_force != TimeInForce::Ioc {
             self.names.push(name);
         }
         let qty = Qty((1 + self.random.modulo(instrument.lots_max)) * instrument.lot);
-        let mut order = Order::limit(ClOrdId(name), instrument.symbol, side, qty, price);
-        if let count @ 1.. = self.accounts.len() as u64 {
-            order = order.account(self.accounts[self.random.modulo(count) as usize]);
-        }
+        let order = Order::limit(ClOrdId(name), instrument.symbol, side, qty, price);
+        let order = order.account(self.account());
         // A session's orders trade with each other, whatever the symbol's default is.
         order.time_in_force(time_in_force).self_trade(StpInstruction::Allow).into()
     }

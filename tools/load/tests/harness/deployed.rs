@@ -150,6 +150,7 @@ fn ticks_lots_phases_and_conventions_are_found_from_the_order_port() {
     let venue = Venue::start(1, UNUSUAL);
     venue.ask("POST /admin/symbols/9/phase", r#"{"phase": "opening_auction"}"#);
     venue.run("--mix quoting").assert_correct(&[3, 8]);
+    venue.run("--mix mass-quoting").assert_correct(&[3, 8]);
     venue.run("--symbol 9").assert_refused("not in continuous trading");
 }
 

@@ -88,6 +88,15 @@ fn every_fill_of_a_funded_node_or_cluster_is_settled() {
 }
 
 #[test]
+fn mass_quotes_and_their_fills_are_checked_against_the_reference_book() {
+    for flags in ["--symbols 130", "--symbols 3 --funded 5 --nodes 3"] {
+        let run = Run::of(&format!("run --rate 50 --seconds 1 --mix mass-quoting {flags}"));
+        assert!(run.line["correct"] == true && run.matches_the_reference(), "{}", run.line);
+        assert_eq!((&run.line["sent"], &run.line["lost"]), (&50.into(), &0.into()));
+    }
+}
+
+#[test]
 fn a_planted_stall_is_in_the_percentiles_and_is_named_as_the_nodes() {
     let run = Run::of("run --nodes 1 --rate 1000 --seconds 2 --stall-ms 200 --symbols 20");
     assert_eq!(run.status, i32::from(run.line["valid"] == false), "{}", run.line);

@@ -20,7 +20,12 @@ const FLOOD: Duration = Duration::from_millis(400);
 const PIECE: usize = 10_000;
 
 /// Sends the batch `piece` repeatedly for [`FLOOD`]. Each batch raises `counter` by `answers`.
-fn flood(desk: &Desk, piece: &[u8], counter: fn(&Heard) -> u64, answers: usize) -> Result<()> {
+pub(super) fn flood(
+    desk: &Desk,
+    piece: &[u8],
+    counter: fn(&Heard) -> u64,
+    answers: usize,
+) -> Result<()> {
     let began = Instant::now();
     let mut target = counter(&desk.heard());
     while began.elapsed() < FLOOD {

@@ -2,8 +2,7 @@
 
 use gavel_contract::Outbox;
 use gavel_types::{
-    Account, Body, CancelReason, FeedMessage, LogRecord, Nanos, Product, Report, ReportBody,
-    Settlement,
+    Account, Body, CancelReason, FeedMessage, LogRecord, Nanos, Report, ReportBody, Settlement,
 };
 
 /// All that one record makes. A fill comes with its order's account.
@@ -14,18 +13,15 @@ pub(super) struct Made {
 }
 
 impl Made {
-    /// The product in the further parts of an instrument's notice.
-    pub(super) fn product(&self, notice: &Report) -> Product {
+    /// All parts of a report.
+    pub(super) fn parts(&self, of: &Report) -> Vec<Report> {
         let all = self.reports.iter().map(|(report, _)| *report);
-        let parts = all.filter(|it| (it.session, it.number) == (notice.session, notice.number));
-        Product::from_parts(&Vec::from_iter(parts))
+        all.filter(|it| (it.session, it.number) == (of.session, of.number)).collect()
     }
 
     /// The second part of a funded fill or bust.
     pub(super) fn settlement(&self, of: &Report) -> Option<Settlement> {
-        let all = self.reports.iter().map(|(report, _)| report);
-        let mut parts = all.filter(|it| (it.session, it.number) == (of.session, of.number));
-        match parts.nth(1)?.parse() {
+        match self.parts(of).get(1)?.parse() {
             Ok(ReportBody::Settlement(it)) => Some(*it),
             _ => None,
         }
@@ -35,14 +31,14 @@ impl Made {
 /// The receive time that a report of this record must carry: the log's, if it is the answer.
 pub(super) fn receive_time(record: &LogRecord, body: ReportBody<'_>) -> Option<Nanos> {
     let is_answer = match (record.command.parse().ok()?, body) {
-        (Body::Cancel(_) | Body::Reduce(_), ReportBody::Canceled(it)) => {
+        (Body::Cancel(_) | Body::Reduce(_) | Body::MassQuote(_), ReportBody::Canceled(it)) => {
             it.order.detail == CancelReason::Requested.code()
         }
         (Body::Replace(_), ReportBody::Canceled(it)) => {
             it.order.detail == CancelReason::ReplacedToFilled.code()
         }
         (Body::NewOrder(_), ReportBody::New(_) | ReportBody::Rejected(_))
-        | (Body::Replace(_) | Body::Reduce(_), ReportBody::Replaced(_))
+        | (Body::Replace(_) | Body::Reduce(_) | Body::MassQuote(_), ReportBody::Replaced(_))
         | (_, ReportBody::CancelReject(_) | ReportBody::BusinessReject(_)) => true,
         _ => false,
     };

@@ -5,6 +5,7 @@ mod binary;
 mod cpp;
 mod fix;
 mod fix_prices;
+mod market_maker;
 mod process;
 mod python;
 mod requests;

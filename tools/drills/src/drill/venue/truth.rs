@@ -23,9 +23,9 @@ use gavel_node::history::Amount;
 use gavel_node::offline::{Moment, Span, StoredArchive};
 use gavel_session::{FeedCheck, Sessioned};
 use gavel_types::{
-    Account, Body, CancelReason, ClOrdId, ExecTrade, FeedChannel, FirmId, Index, LogRecord, Nanos,
-    OpenOrder, OrderId, OrderState, Qty, Report, ReportBody, SessionSlot, Settlement, Side,
-    SymbolId, TrdMatchId,
+    Account, Body, CancelReason, ClOrdId, ExecTrade, FeedChannel, FirmId, Index, LogRecord,
+    MassQuoteAck, Nanos, OpenOrder, OrderId, OrderState, Product, Qty, Report, ReportBody,
+    SessionSlot, Settlement, Side, SymbolId, TrdMatchId,
 };
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
@@ -69,6 +69,9 @@ pub(super) struct Truth {
     pub(super) prints: HashMap<SymbolId, Vec<String>>,
     /// The record of the last order that was accepted.
     pub(super) last_order: Index,
+    /// The mass quotes that were applied, and the trips of protections.
+    pub(super) mass_quotes: usize,
+    pub(super) trips: usize,
     intents: Intents,
     /// Describes the first order that was accepted with another quantity than its firm meant.
     pub(super) unmeant: Option<String>,
@@ -96,6 +99,8 @@ impl Truth {
             ids,
             moved,
             last_order,
+            mass_quotes: 0,
+            trips: 0,
             intents,
             unmeant: None,
             money: Accounts::default(),
@@ -249,6 +254,8 @@ impl Truth {
                         Some(first) => self.trade([first, fill], record.stamp.time),
                     }
                 }
+                ReportBody::MassQuoteAck(_) if report.part == 0 => self.mass_quotes += 1,
+                ReportBody::Protection(it) if it.request_id == 0 => self.trips += 1,
                 ReportBody::OpenOrder(_) => {
                     parts.push(*report);
                     if let Some(order) = OpenOrder::from_parts(&parts) {
@@ -426,16 +433,22 @@ impl Truth {
             return;
         }
         let is_list = matches!(body, ReportBody::OpenOrder(_) | ReportBody::OpenOrdersEnd(_));
-        if !is_fix
-            && !is_list
-            && !matches!(body, ReportBody::Product(_) | ReportBody::Settlement(_))
-        {
+        if !is_fix && !is_list && report.part == 0 {
             let subject = format!("report {}", report.number);
             let stamp = report.stamp;
-            let mut content = format!("{stamp:?} {body:?}{}", settlement_words(settled));
+            let mut content = match body {
+                ReportBody::MassQuoteAck(_) => {
+                    let ack = MassQuoteAck::from_parts(&made.parts(report));
+                    format!(
+                        "{stamp:?} MassQuoteAck({:?})",
+                        ack.expect("an answer has all its parts")
+                    )
+                }
+                _ => format!("{stamp:?} {body:?}{}", settlement_words(settled)),
+            };
             content += &received_words(receive_time(record, body));
             if matches!(body, ReportBody::Instrument(_)) {
-                content += &product_words(&made.product(report));
+                content += &product_words(&Product::from_parts(&made.parts(report)));
             }
             self.owe(self.party(report.session), Statement { subject, content });
         }

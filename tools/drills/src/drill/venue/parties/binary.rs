@@ -1,5 +1,6 @@
 //! A firm or the custodian, through the Rust SDK. The SDK checks that each request has one answer.
 
+use super::market_maker::MarketMaker;
 use super::requests::{Requests, instrument, intent};
 use super::{ROLLBACK_NEWS, Session};
 use crate::drill::venue::custody::Custody;
@@ -19,11 +20,14 @@ const ADOPTS_ONE_IN: u64 = 10;
 const PAYS_ONE_IN: u64 = 4;
 /// A firm asks for its balances once in this many actions. The first firm also subscribes.
 const ASKS_ONE_IN: u64 = 100;
+/// A firm acts as a market maker once in this many actions.
+const QUOTES_ONE_IN: u64 = 6;
 
 pub(super) struct Firm {
     name: String,
     client: Client,
     requests: Requests,
+    maker: MarketMaker,
     intents: Intents,
     /// The custodian's books; `None` for a firm.
     custody: Option<Arc<Mutex<Custody>>>,
@@ -48,6 +52,7 @@ impl Firm {
             name,
             client,
             requests,
+            maker: MarketMaker::default(),
             intents: site.intents.clone(),
             custody: (firm == CUSTODIAN).then(|| site.custody.clone()),
             ranged: Account(account_of(firm) + 50),
@@ -102,6 +107,8 @@ impl Session for Firm {
             }
         } else if random.one_in(ASKS_ONE_IN) {
             self.client.ask_balances(self.balances, 0)?;
+        } else if random.one_in(QUOTES_ONE_IN) {
+            self.maker.act(&mut self.client, &mut self.requests, &self.adopted)?;
         } else {
             let mut request = self.requests.next();
             if let Application::NewOrder(it) = &mut request
@@ -150,6 +157,7 @@ impl Session for Firm {
             if let (NoticeBody::Transfer(report), Some(custody)) = (&it.body, &self.custody) {
                 lock(custody).hear(report);
             }
+            self.maker.hear(&it.body);
             if let NoticeBody::Instrument(definition) = it.body {
                 self.newest.insert(definition.symbol, definition);
                 content += &product_words(&it.product);

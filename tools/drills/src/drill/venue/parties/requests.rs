@@ -81,14 +81,18 @@ impl Requests {
     }
 
     /// A price near 100 or 0. One in three is on the other side of that, and so is likely to trade.
-    fn price(&mut self, symbol: SymbolId, side: Side) -> Price {
+    pub(super) fn price(&mut self, symbol: SymbolId, side: Side) -> Price {
         let middle = if SIGNED.contains(&symbol) { 0 } else { 10_000 };
         let away = self.random.below(15) as i64 - 5;
         Price(CENT * if side == Side::Buy { middle - away } else { middle + away })
     }
 
+    pub(super) fn symbol(&mut self) -> SymbolId {
+        SymbolId(1 + self.random.index(INSTRUMENTS.len()) as u32)
+    }
+
     fn order(&mut self, id: ClOrdId) -> NewOrder {
-        let symbol = SymbolId(1 + self.random.index(INSTRUMENTS.len()) as u32);
+        let symbol = self.symbol();
         let side = self.random.pick(&[Side::Buy, Side::Sell]);
         let price = self.price(symbol, side);
         let stop_px = self.price(symbol, side.opposite());
