@@ -1,8 +1,8 @@
 //! The settings of an instrument, one row each. [`crate::venue_setting_macros`] explains what a row
 //! gives.
 //!
-//! To add a setting, add its row to the table below, and its rule to gavel-venue: product.rs for a
-//! term of the contract, price_ranges.rs for a band.
+//! To add a setting, add its row to the table below, and its rule to gavel-venue: product_terms.rs
+//! for a term of the contract, bands_and_volatility_ranges.rs for a band.
 
 use super::number_date_or_time::Scalar;
 use crate::venue_setting_macros::{Kind, Section, column, flag};

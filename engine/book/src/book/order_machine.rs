@@ -139,8 +139,7 @@ impl QuoteMachine for Book {
     ) -> StepResult {
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         self.begin_call(stamp.index);
-        let step = self.begin_quote(session, quote);
-        self.dispatch(Request::Resume(stamp, step), out)
+        self.dispatch(Request::Quote(stamp, session, quote), out)
     }
 
     fn cancel_quotes(

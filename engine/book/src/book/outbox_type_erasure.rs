@@ -3,14 +3,16 @@
 
 use super::{Book, Step};
 use crate::reports::Emit;
-use gavel_contract::{Amendment, DynOutbox, Outbox, StepResult};
-use gavel_types::{LogRecord, Stamp};
+use gavel_contract::{Amendment, DynOutbox, Outbox, Quote, StepResult};
+use gavel_types::{LogRecord, SessionSlot, Stamp};
 
 /// What a caller asks of the book.
 #[derive(Clone, Copy)]
 pub(super) enum Request<'a> {
     Apply(&'a LogRecord),
     Amend(Stamp, &'a Amendment),
+    /// Applies one entry of a mass quote.
+    Quote(Stamp, SessionSlot, &'a Quote),
     /// Runs the scheduled tasks of a new record, for which the outbox has room for a burst.
     Begin(Stamp, Step),
     /// Runs the scheduled tasks, however little room the outbox has.
@@ -41,6 +43,12 @@ impl Book {
                 let mut emit = Emit::begin(out, &stamp);
                 emit.rules = self.regime.rules;
                 let step = self.apply_amendment(amendment, &mut emit);
+                self.run(step, &mut emit)
+            }
+            Request::Quote(stamp, session, quote) => {
+                let mut emit = Emit::resume(out, &stamp);
+                emit.rules = self.regime.rules;
+                let step = self.begin_quote(session, quote, &mut emit);
                 self.run(step, &mut emit)
             }
             Request::Begin(stamp, step) => self.run(step, &mut Emit::begin(out, &stamp)),

@@ -3,14 +3,15 @@
 //!
 //! Inputs -> outputs: as new_order.rs, sweep.rs, cancel.rs and replace.rs.
 //! Invariants: every result equals that of the general path in those files. **If you change a rule
-//! there, change it here**: sweep.rs has the table. Whatever is not plain goes to the general
-//! path before anything changed, or between two trades.
-//! Not here: every other order; trades (cross.rs).
+//! there, change it here**: docs/internals/matching-core.md has the table. Whatever is not plain
+//! goes to the general path before anything changed, or between two trades.
+//! Not here: every other order; trades (cross.rs); quotes (quotes.rs).
 //!
 //! An incoming order gets its slot, and so its OrderID, at once. It enters the table of ClOrdIDs
 //! and its session's list only if it rests; most do not.
 
 mod cross;
+mod quotes;
 
 use crate::book::{Book, Step};
 use crate::instrument::symbol_book::SymbolBook;
@@ -397,7 +398,27 @@ impl Book {
         ticks: u64,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        let Order { cl_ord_id, qty, leaves: before, book: place, side, flags, .. } =
+        let Order { book: place, side, .. } = *self.orders.order(slot);
+        let leaves = self.take_out_replaced::<RISK>(slot, asked, emit);
+        if !self.books[place.index()].rests_unchecked(side, ticks) {
+            self.orders.link(slot, LevelId::NIL, Slot::NIL);
+            return emit.lend(|emit| {
+                self.cross::<FUNDS>(&mut Incoming { slot, ticks, vacancy: None }, emit)
+            });
+        }
+        self.rest_fast(slot, (place, side, ticks), leaves, emit)
+    }
+
+    /// Gives an order its new terms, reports that, and takes it out of its queue. Returns its new
+    /// open quantity.
+    #[inline(always)]
+    fn take_out_replaced<const RISK: bool>(
+        &mut self,
+        slot: Slot,
+        asked: &ReplaceOrder,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Qty {
+        let Order { cl_ord_id, qty, leaves: before, book: place, flags, .. } =
             *self.orders.order(slot);
         self.publish_order(slot, EventKind::Replace, before, emit);
         let leaves = Qty(asked.qty.0 - (qty.0 - before.0));
@@ -417,12 +438,6 @@ impl Book {
         if RISK && flags & flag::RISK_TRACKED != 0 {
             self.opened(slot, before, leaves);
         }
-        if !self.books[place.index()].rests_unchecked(side, ticks) {
-            self.orders.link(slot, LevelId::NIL, Slot::NIL);
-            return emit.lend(|emit| {
-                self.cross::<FUNDS>(&mut Incoming { slot, ticks, vacancy: None }, emit)
-            });
-        }
-        self.rest_fast(slot, (place, side, ticks), leaves, emit)
+        leaves
     }
 }

@@ -8,22 +8,8 @@
 //! Not here: validation (new_order.rs, replace.rs), all-or-none aggressors (all_or_none.rs),
 //! computing the fillable quantity in advance (fill_or_kill.rs).
 //!
-//! **Changing a rule**: change it in RULES.md, in the naive book (reference/), on the general path,
-//! and for plain orders on the fast path (fast_path.rs) as well. Tests are in tests/suite;
-//! examples/differential runs both paths against the naive book. docs/internals/matching-core.md
-//! also lists the rules that have no fast path.
-//!
-//! ```text
-//! rule       RULES.md       reference/  general path       fast path               test in suite/
-//! accept     A new order    entry       enter              enter_fast              rules/entry
-//! trade      The aggressor  matching    sweep, trade       cross, match_first      rules/matching
-//! rest, end  The aggressor  matching    settle             settle_fast             rules/matching
-//! be queued  A new order    matching    add_to_level       rest_fast               examples
-//! be taken   The aggressor  cancel      remove_from_level  remove_from_level_fast  examples
-//! cancel     Cancel, ...    cancel      cancel             cancel_fast             examples
-//! replace    Cancel, ...    replace     replace            replace_fast            rules/replace
-//! risk       Risk           risk        check_new, ...     check_new, ...          rules/risk
-//! ```
+//! **Changing a rule**: change it in RULES.md, in the naive book, on the general path, and for
+//! plain orders on the fast path as well. docs/internals/matching-core.md has each rule's places.
 
 use crate::book::{Book, Step, Task};
 use crate::ledger::Roles;

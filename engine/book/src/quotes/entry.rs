@@ -56,15 +56,47 @@ impl Quoting {
 
 impl Book {
     /// Begins an entry, after some of the work that earlier records have left in its symbol.
-    pub(crate) fn begin_quote(&mut self, session: SessionSlot, quote: &Quote) -> Step {
+    pub(crate) fn begin_quote(
+        &mut self,
+        session: SessionSlot,
+        quote: &Quote,
+        emit: &mut Emit<'_, impl Outbox>,
+    ) -> Step {
         let quoting =
             Quoting { session, quote: *quote, side: None, is_last: false, is_crossed: false };
         let Some(book) = self.book_of(quote.entry.symbol) else {
             return self.continue_with(Task::Quote(quoting));
         };
         self.turn_to(book);
+        if self.has_fast_path_for_quotes(book) {
+            return self.quote_fast(quoting, emit);
+        }
         self.grant(self.budgets.aid_step);
         self.first_then(Task::Work(book), Task::Quote(quoting))
+    }
+
+    /// Handles the sides of an entry on the fast path, until one needs the general path.
+    fn quote_fast(&mut self, mut quoting: Quoting, emit: &mut Emit<'_, impl Outbox>) -> Step {
+        self.failpoint("quote");
+        let live = self.live_quotes(&quoting);
+        let first = self.plan_quote(&mut quoting, live);
+        let is_refused = quoting.is_crossed || self.protections.is_tripped(quoting.quote.account);
+        for side in [first, first.opposite()] {
+            if quoting.quote.entry.side(side).is_left_out() {
+                continue;
+            }
+            let slot = live[usize::from(side == Side::Sell)];
+            let moved =
+                slot.filter(|it| !is_refused && self.is_alike(*it, &quoting)).and_then(|it| {
+                    self.move_quote_fast(it, &self.replace_of(it, &quoting.order(side)), emit)
+                });
+            if moved.is_none() {
+                let rest = Quoting { side: Some(side), is_last: side != first, ..quoting };
+                return self.continue_with(Task::Quote(rest));
+            }
+            self.note_effort(LOOKS_PER_REPORT);
+        }
+        Step::Done
     }
 
     /// Handles the next side of an entry.
@@ -77,7 +109,10 @@ impl Book {
             return self.pause(Task::Quote(quoting));
         }
         self.failpoint("quote");
-        let side = quoting.side.unwrap_or_else(|| self.plan_quote(&mut quoting));
+        let side = quoting.side.unwrap_or_else(|| {
+            let live = self.live_quotes(&quoting);
+            self.plan_quote(&mut quoting, live)
+        });
         if !quoting.is_last {
             let other = Quoting { side: Some(side.opposite()), is_last: true, ..quoting };
             self.afterwards(Task::Quote(other));
@@ -91,14 +126,12 @@ impl Book {
     }
 
     /// Sets an entry's budget, finds out whether it is crossed, and returns its first side.
-    fn plan_quote(&mut self, quoting: &mut Quoting) -> Side {
+    fn plan_quote(&mut self, quoting: &mut Quoting, live: [Option<Slot>; 2]) -> Side {
         let entry = quoting.quote.entry;
         let is_busy = self.book_of(entry.symbol).is_some_and(|book| self.is_busy(book));
         self.grant(if is_busy { 0 } else { self.budgets.aid_step });
-        let live_price = |side| {
-            let live = self.live_quote(quoting.session, entry.symbol, side);
-            live.map(|slot| self.orders.order(slot).price)
-        };
+        let live_price =
+            |side| live[usize::from(side == Side::Sell)].map(|slot| self.orders.order(slot).price);
         let [bid, ask] = [Side::Buy, Side::Sell].map(|side| match entry.side(side) {
             asked if asked.is_left_out() => live_price(side),
             asked => (asked.size != Qty(0)).then_some(asked.price),
@@ -112,6 +145,12 @@ impl Book {
         let ask_is_first = bid_can_trade && !cross(live_price(Side::Buy), ask);
         quoting.is_crossed = cross(bid, ask);
         if ask_is_first { Side::Sell } else { Side::Buy }
+    }
+
+    /// The session's bid and ask in an entry's symbol.
+    fn live_quotes(&self, quoting: &Quoting) -> [Option<Slot>; 2] {
+        let symbol = quoting.quote.entry.symbol;
+        [Side::Buy, Side::Sell].map(|side| self.live_quote(quoting.session, symbol, side))
     }
 
     fn live_quote(&self, session: SessionSlot, symbol: SymbolId, side: Side) -> Option<Slot> {
@@ -176,13 +215,41 @@ impl Book {
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Option<Step> {
         let old = *self.orders.order(slot);
-        let is_alike = old.account == asked.account
-            && old.is(flag::POST_ONLY) == quoting.is_post_only()
-            && self.protected_as(slot) == quoting.kind();
-        if !is_alike || self.check_fate(slot, self.is_busy(old.book)).is_err() {
+        if !self.is_alike(slot, quoting) || self.check_fate(slot, self.is_busy(old.book)).is_err() {
             return None;
         }
-        let replace = ReplaceOrder {
+        let replace = self.replace_of(slot, asked);
+        let changed = if asked.price == old.price && asked.qty <= old.leaves {
+            self.reduce_quote(slot, &replace, emit)
+        } else if self.replaces_quotes() && old.leaves == old.qty {
+            self.replace_order(slot, &replace, emit)
+        } else {
+            // A replace names the total quantity, which would grow with every fill.
+            return None;
+        };
+        if changed.is_none() && planted!(self.funds, RefusedUpdateKeepsQuote) {
+            return Some(self.finish_symbol(old.book));
+        }
+        Some(changed.unwrap_or_else(|| self.end_quote(slot, emit)))
+    }
+
+    /// True if a live quote has an entry's account and options.
+    fn is_alike(&self, slot: Slot, quoting: &Quoting) -> bool {
+        let old = self.orders.order(slot);
+        old.account == quoting.quote.account
+            && old.is(flag::POST_ONLY) == quoting.is_post_only()
+            && self.protected_as(slot) == quoting.kind()
+    }
+
+    /// False under the conventions that decide whether a replace may trade. Only a quote's options
+    /// may decide that.
+    pub(crate) fn replaces_quotes(&self) -> bool {
+        !self.conventions.post_only_on_entry_only && !self.conventions.refuse_replace_that_trades
+    }
+
+    /// The replace that gives a live quote the price and the size of `asked`.
+    fn replace_of(&self, slot: Slot, asked: &NewOrder) -> ReplaceOrder {
+        ReplaceOrder {
             cl_ord_id: asked.cl_ord_id,
             orig_cl_ord_id: asked.cl_ord_id,
             order_id: self.orders.id(slot),
@@ -194,22 +261,7 @@ impl Book {
             exec_inst: 0,
             reserved: 0,
             stop_px: Price(0),
-        };
-        // These conventions decide whether a replace may trade. A quote's options decide that.
-        let may_replace = !self.conventions.post_only_on_entry_only
-            && !self.conventions.refuse_replace_that_trades;
-        let changed = if asked.price == old.price && asked.qty <= old.leaves {
-            self.reduce_quote(slot, &replace, emit)
-        } else if may_replace && old.leaves == old.qty {
-            self.replace_order(slot, &replace, emit)
-        } else {
-            // A replace names the total quantity, which would grow with every fill.
-            return None;
-        };
-        if changed.is_none() && planted!(self.funds, RefusedUpdateKeepsQuote) {
-            return Some(self.finish_symbol(old.book));
         }
-        Some(changed.unwrap_or_else(|| self.end_quote(slot, emit)))
     }
 
     /// Leaves `asked.qty` of a quote open, in its place. `None` if that is refused.

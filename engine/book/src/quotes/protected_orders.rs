@@ -1,6 +1,6 @@
 //! The live orders that market-maker protection covers: quotes, and orders that have opted in.
 //!
-//! Invariants: each of them has [`flag::EXTRA`], so the fast path leaves it to the general one. It
+//! Invariants: each of them has [`flag::EXTRA`], so it is no plain order for the fast path. It
 //! is in the list of its symbol and kind, where the newest comes first.
 //! Not here: counting their fills (protection.rs).
 //! Source: RULES.md, *Quotes*.

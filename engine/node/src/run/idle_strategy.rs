@@ -6,7 +6,7 @@
 //! under a flood, where one wake-up serves many orders, and the shadow needs the CPU.
 //!
 //! Limits: [`SLEEP`], [`NAP`].
-//! Not here: what wakes a tile (gavel-io, doorbell.rs).
+//! Not here: what wakes a tile (gavel-io, thread_wakeup.rs).
 
 use gavel_config::Idle;
 use gavel_io::thread_wakeup::Sleeper;

@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-/// Held while a configuration is parsed: the memory budget (parse_budget.rs) covers one parse at a
+/// Held while a configuration is parsed: the memory budget covers one parse at a
 /// time.
 static PARSING: Mutex<()> = Mutex::new(());
 
