@@ -735,7 +735,7 @@ typedef struct gavel_config {
     uint32_t in_flight_max;
     // The most answers that are remembered for a rollback. Default: 65,536.
     uint32_t acknowledged_max;
-    // After an outage, queued orders and replaces that are older than this are withdrawn.
+    // After an outage, older queued orders are withdrawn, and older replaces become cancels.
     uint64_t order_age_max_ms;
 } gavel_config;
 

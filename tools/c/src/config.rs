@@ -61,7 +61,7 @@ pub struct gavel_config {
     pub in_flight_max: u32,
     /// The most answers that are remembered for a rollback. Default: 65,536.
     pub acknowledged_max: u32,
-    /// After an outage, queued orders and replaces that are older than this are withdrawn.
+    /// After an outage, older queued orders are withdrawn, and older replaces become cancels.
     pub order_age_max_ms: u64,
 }
 

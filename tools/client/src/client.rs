@@ -159,7 +159,7 @@ impl Client {
     }
 
     /// Also withdraws each order or replace that has not reached the venue when a connection is
-    /// back, and was submitted longer ago than this.
+    /// back, and was submitted longer ago than this. A cancel takes the place of such a replace.
     pub fn limit_order_age(&mut self, age_max: Duration) {
         self.session.limit_order_age(age_max);
     }

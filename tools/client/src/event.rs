@@ -186,7 +186,7 @@ impl DisconnectReason {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
     /// Too many messages wait for their answer: poll, and try again.
-    #[error("in_flight_max messages wait for their answer")]
+    #[error("in_flight_max messages wait for their answer, or 64 mass quotes to be sent")]
     Full,
     /// The session was never established in this process, so the next number is not known yet. A
     /// mass quote gets this between connections too.

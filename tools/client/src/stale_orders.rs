@@ -8,11 +8,12 @@
 //! Invariants: a cancel is always sent, and names its order as the engine knows it.
 //! Not here: skipping a withdrawn message's number (initiator.rs).
 
+use crate::acknowledged::Acknowledged;
 use crate::order_ids::OrderIds;
 use crate::pending::Pending;
 use gavel_types::{
-    Account, CancelOrder, ClOrdId, MassAction, MassActionScope, Nanos, NewOrder, OrderId, Price,
-    Qty, ReplaceOrder, Side, SymbolId,
+    Account, CancelOrder, ClOrdId, MassAction, MassActionScope, Nanos, NewOrder, OrderId,
+    ReplaceOrder, Side, SymbolId,
 };
 use gavel_wire::client::{Application, ClientMessage};
 use std::collections::{HashMap, HashSet};
@@ -25,6 +26,15 @@ pub(crate) struct Withdrawal {
     pub(crate) if_cancelled: bool,
     /// Those that have waited for longer than this.
     pub(crate) age_max: Option<Duration>,
+}
+
+/// What becomes of a queued order or replace that is not sent as it is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Fate {
+    Withdrawn,
+    /// A cancel takes the place of a replace, because neither its terms nor the order's old ones
+    /// are surely wanted.
+    CancelsOrder,
 }
 
 /// One order, however a message names it.
@@ -94,8 +104,8 @@ struct Cancelled {
     by_id_alone: HashSet<Scope>,
     /// The ClOrdIDs that a firm's cancels name.
     by_name_in_firm: HashSet<ClOrdId>,
-    /// The price and quantity that the last replace gives to an order.
-    replaced: HashMap<Order, (Price, Qty)>,
+    /// The least aggressive terms that the replaces of an order have.
+    replaced: HashMap<Order, ReplaceOrder>,
     reduced: HashSet<Order>,
 }
 
@@ -126,29 +136,56 @@ impl Cancelled {
     /// True if a cancel of this order, or without one a mass cancel, may reach these terms. The
     /// client does not know which account the venue gives an order that names none, so that order
     /// may be in any.
-    fn has(&self, order: Option<Order>, (symbol, side): (SymbolId, Side), of: Account) -> bool {
-        let scopes = [None, Some(symbol)].into_iter().flat_map(|it| [(it, 0), (it, side.code())]);
-        scopes.filter_map(|scope| self.accounts.get(&(order, scope))).any(|accounts| {
+    fn has(&self, order: Option<Order>, terms: (SymbolId, Side), of: Account) -> bool {
+        self.accounts_of(order, terms).any(|accounts| {
             of == Account(0) || accounts.contains(&Account(0)) || accounts.contains(&of)
         })
+    }
+
+    /// The accounts that the cancels of this order name, for each scope that has these terms.
+    fn accounts_of(
+        &self,
+        order: Option<Order>,
+        (symbol, side): (SymbolId, Side),
+    ) -> impl Iterator<Item = &HashSet<Account>> {
+        let scopes =
+            [None, Some(symbol)].into_iter().flat_map(move |it| [(it, 0), (it, side.code())]);
+        scopes.filter_map(move |scope| self.accounts.get(&(order, scope)))
     }
 
     fn takes_order(&self, place: usize, order: &NewOrder) -> bool {
         let terms = (order.symbol, order.side);
         let queued = Order::Queued(place);
         let is_lowered = self.reduced.contains(&queued)
-            || self.replaced.get(&queued).is_some_and(|(price, qty)| order.exceeds(*price, *qty));
+            || self.replaced.get(&queued).is_some_and(|it| order.exceeds(it));
         self.has(Some(queued), terms, order.account)
             || (is_lowered || self.has(None, terms, order.account)) && !order.is_immediate()
     }
 
-    /// True if the order that this replace changes is cancelled, or may be.
-    fn takes_replace(&self, replace: &ReplaceOrder, orders: [Option<Order>; 2]) -> bool {
+    /// What becomes of a replace, if later messages take it back.
+    fn fate_of_replace(&self, replace: &ReplaceOrder, orders: [Option<Order>; 2]) -> Option<Fate> {
         let terms = (replace.symbol, replace.side);
+        let named = || orders.into_iter().flatten();
+        let is_cancelled = named().any(|it| self.has(Some(it), terms, Account(0)))
+            || self.accounts_of(None, terms).any(|accounts| accounts.contains(&Account(0)));
         let may_have_the_id = matches!(orders, [None, Some(Order::Named(_))])
             && self.by_id_alone.contains(&(Some(replace.symbol), replace.side.code()));
-        may_have_the_id
-            || orders.into_iter().chain([None]).any(|order| self.has(order, terms, Account(0)))
+        let may_be_cancelled = may_have_the_id || self.has(None, terms, Account(0));
+        let is_lowered = named().any(|it| {
+            self.reduced.contains(&it)
+                || self.replaced.get(&it).is_some_and(|it| replace.exceeds(it))
+        });
+        match is_cancelled {
+            true => Some(Fate::Withdrawn),
+            false => (may_be_cancelled || is_lowered).then_some(Fate::CancelsOrder),
+        }
+    }
+
+    fn note_replace(&mut self, replace: &ReplaceOrder, orders: [Option<Order>; 2]) {
+        for order in orders.into_iter().flatten() {
+            let terms = self.replaced.entry(order).or_insert(*replace);
+            *terms = terms.tightened_by(replace);
+        }
     }
 }
 
@@ -166,19 +203,25 @@ impl Withdrawal {
         order_ids: &OrderIds,
         now: Nanos,
     ) {
-        let mut places = self.choose(pending, order_ids, now);
-        places.retain(|place| *place >= applied);
+        let mut fates = self.choose(pending, order_ids, now);
+        fates.retain(|place, _| *place >= applied);
         // The ClOrdIDs that withdrawn messages were to give out, each with the ids by which a later
         // request must name that order.
         let mut renamed = HashMap::new();
-        for place in (applied..pending.len()).filter(|_| !places.is_empty()) {
+        for place in (applied..pending.len()).filter(|_| !fates.is_empty()) {
             let Some((ClientMessage::Application(mut message), _)) = pending.message(place) else {
                 continue;
             };
-            if redirect(&mut message, &renamed) {
-                pending.rewrite(place, &message);
+            let fate = fates.get(&place);
+            let mut sent = match message {
+                Application::Replace(it) if fate == Some(&Fate::CancelsOrder) => cancel_for(&it),
+                other => other,
+            };
+            if redirect(&mut sent, &renamed) || fate == Some(&Fate::CancelsOrder) {
+                pending.rewrite(place, &sent);
             }
-            let is_withdrawn = places.contains(&place);
+            redirect(&mut message, &renamed);
+            let is_withdrawn = fate.is_some();
             match message {
                 Application::Replace(it) if is_withdrawn => {
                     let is_of_withdrawn = it.order_id == OrderId(0)
@@ -197,25 +240,25 @@ impl Withdrawal {
                 }
                 _ => {}
             }
-            if is_withdrawn {
+            if fate == Some(&Fate::Withdrawn) {
                 pending.withdraw(place);
             }
         }
     }
 
-    /// The places of the messages to withdraw.
-    fn choose(self, pending: &Pending, order_ids: &OrderIds, now: Nanos) -> HashSet<usize> {
+    /// The messages that are not sent as they are, by their places.
+    fn choose(self, pending: &Pending, order_ids: &OrderIds, now: Nanos) -> HashMap<usize, Fate> {
         let mut names = Names { given: HashMap::new(), order_ids };
         let messages = (0..pending.len()).filter_map(|place| {
             let (message, queued) = pending.message(place)?;
             Some((place, message, queued, names.follow(place, &message)))
         });
         let mut cancelled = Cancelled::default();
-        let mut places = HashSet::new();
+        let mut fates = HashMap::new();
         for (place, message, queued, orders) in Vec::from_iter(messages).into_iter().rev() {
-            let is_cancelled = match message {
+            let fate = match message {
                 ClientMessage::Application(Application::NewOrder(it)) => {
-                    cancelled.takes_order(place, &it)
+                    cancelled.takes_order(place, &it).then_some(Fate::Withdrawn)
                 }
                 // A firm's cancel cannot be redirected: other sessions may use the earlier ClOrdID.
                 ClientMessage::Application(Application::Replace(it))
@@ -224,10 +267,9 @@ impl Withdrawal {
                     continue;
                 }
                 ClientMessage::Application(Application::Replace(it)) => {
-                    for order in orders.into_iter().flatten() {
-                        cancelled.replaced.entry(order).or_insert((it.price, it.qty));
-                    }
-                    cancelled.takes_replace(&it, orders)
+                    let fate = cancelled.fate_of_replace(&it, orders);
+                    cancelled.note_replace(&it, orders);
+                    fate
                 }
                 other => {
                     cancelled.note(&other, orders);
@@ -235,11 +277,49 @@ impl Withdrawal {
                 }
             };
             let age = Duration::from_nanos(now.since(queued));
-            if self.if_cancelled && is_cancelled || self.age_max.is_some_and(|most| age > most) {
-                places.insert(place);
-            }
+            let is_old = self.age_max.is_some_and(|most| age > most);
+            let if_old = match message {
+                ClientMessage::Application(Application::Replace(_)) => Fate::CancelsOrder,
+                _ => Fate::Withdrawn,
+            };
+            let fate = fate.filter(|_| self.if_cancelled).or(is_old.then_some(if_old));
+            fates.extend(fate.map(|it| (place, it)));
         }
-        places
+        fates
+    }
+}
+
+fn cancel_for(replace: &ReplaceOrder) -> Application {
+    let ReplaceOrder { cl_ord_id, orig_cl_ord_id, order_id, symbol, side, .. } = *replace;
+    let reserved = [0; 3];
+    Application::Cancel(CancelOrder { cl_ord_id, orig_cl_ord_id, order_id, symbol, side, reserved })
+}
+
+/// Gives each queued cancel its order's OrderID, if a rollback has lost the replace that gave the
+/// order the ClOrdID which the cancel names.
+pub(crate) fn redirect_after_rollback(
+    pending: &mut Pending,
+    lost: &[Acknowledged],
+    order_ids: &OrderIds,
+) {
+    let mut lost_names: HashSet<_> = lost.iter().map(|it| ClOrdId(it.name)).collect();
+    for place in 0..pending.len() {
+        let Some((ClientMessage::Application(message), _)) = pending.message(place) else {
+            continue;
+        };
+        match message {
+            Application::Replace(ReplaceOrder { cl_ord_id, .. })
+            | Application::NewOrder(NewOrder { cl_ord_id, .. }) => {
+                lost_names.remove(&cl_ord_id);
+            }
+            Application::Cancel(it) if it.order_id == OrderId(0) => {
+                let name = Some(it.orig_cl_ord_id).filter(|it| lost_names.contains(it));
+                if let Some(order_id) = name.and_then(|it| order_ids.find_replaced(it)) {
+                    pending.rewrite(place, &Application::Cancel(CancelOrder { order_id, ..it }));
+                }
+            }
+            _ => {}
+        }
     }
 }
 

@@ -14,7 +14,7 @@ import venues
 from gavel import messages as m
 from gavel.codec import Application
 from gavel.config import Mark
-from gavel.core.stale_orders import prepare_for_repeat, withdraw
+from gavel.core.stale_orders import prepare_for_repeat, redirect_after_rollback, withdraw
 
 BUY, SELL = gavel.Side.BUY, gavel.Side.SELL
 Script = Callable[[gavel.Instrument, m.NewOrderSingle], list[Application]]
@@ -43,6 +43,15 @@ def cancelled_replaces(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Appli
     first = gavel.replace(bid, price=2)
     second = gavel.replace(first, price=3)
     return [first, second, gavel.cancel(second)]
+
+
+def replace_taken_back(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
+    first = gavel.replace(bid, price=3)
+    return [first, gavel.replace(first, price=2)]
+
+
+def raised_bid(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Application]:
+    return [gavel.replace(bid, price=2)]
 
 
 def mass_cancel(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Application]:
@@ -107,7 +116,9 @@ def reduce_behind_replace(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Ap
         (cancelled_order, {"order_age_max_s": 1e-6}, ["NotApplied"] * 2 + ["OrderCancelReject"]),
         (cancelled_replaces, {}, ["NotApplied", "NotApplied", "Canceled"]),
         (mass_cancel, {}, ["NotApplied", "New", "OrderMassActionReport", "New"]),
-        (hedge_and_pull, {}, ["NotApplied", "New", "NotApplied", "OrderMassActionReport"]),
+        (hedge_and_pull, {}, ["NotApplied", "New", "Canceled", "OrderMassActionReport"]),
+        (replace_taken_back, {}, ["Canceled", "OrderCancelReject"]),
+        (raised_bid, {"order_age_max_s": 1e-6}, ["Canceled"]),
         (cancel_by_order_id, {}, ["NotApplied", "Canceled"]),
         (firm_cancel_of_replace, {}, ["Replaced", "OrderMassActionReport"]),
         (firm_cancel_by_order_id, {}, ["NotApplied", "OrderMassActionReport"]),
@@ -120,7 +131,7 @@ def reduce_behind_replace(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Ap
         (cancel_in_full_queue, {"in_flight_max": 1}, ["NotApplied", "OrderCancelReject"]),
         (cancel_of_first_id, {}, ["NotApplied", "NotApplied", "Canceled"]),
         (reused_id, {}, ["Replaced", "NotApplied", "OrderCancelReject"]),
-        (reduce_behind_replace, {"order_age_max_s": 1e-6}, ["NotApplied", "Canceled"]),
+        (reduce_behind_replace, {}, ["Canceled", "OrderCancelReject"]),
     ],
 )
 def test_what_is_cancelled_in_an_outage_is_withdrawn(
@@ -219,6 +230,19 @@ def test_a_lost_cancel_of_a_lost_order_can_be_submitted_again_behind_it(tmp_path
         repeated.message = gavel.cancel(lost)
         prepare_for_repeat(rollback, [survivor])
         assert repeated.message.order_id == order_id
+
+
+def test_a_queued_cancel_finds_the_order_whose_replace_a_rollback_has_lost(tmp_path: Path) -> None:
+    with venues.node(tmp_path) as address, gavel.Client(address) as client:
+        order = client.instrument("GVL1").order(BUY, 1, 2)
+        new = client.request(order)
+        replace = gavel.replace(order, price=1)
+        lost = client.request(replace)
+    queued = gavel.Request(gavel.cancel(replace), 3, b"")
+    redirect_after_rollback(gavel.RolledBack((), (lost,), (queued,), Mark.of(new), True))
+    assert isinstance(queued.message, m.OrderCancelRequest)
+    assert queued.message.order_id == new.order_id
+    assert queued.frame == m.SCHEMA.frame(queued.message)
 
 
 def test_a_new_session_learns_prices_limits_and_the_fills_of_the_day(tmp_path: Path) -> None:

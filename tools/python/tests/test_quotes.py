@@ -6,6 +6,8 @@ import os
 import signal
 import subprocess
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
@@ -118,3 +120,34 @@ def test_the_example_market_maker_quotes_again_after_a_trip(tmp_path: Path) -> N
                 venues.eventually(lambda: levels(taker, gvl1) == 2, "new quotes")
             finally:
                 maker.terminate()
+
+
+@pytest.mark.parametrize("kind", ["mass quote", "cancelled order", "old order"])
+def test_a_call_that_has_waited_for_room_through_an_outage_sends_nothing_stale(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, kind: str
+) -> None:
+    age_max_s = 0.001 if kind == "old order" else 1_000
+    with venues.node(tmp_path) as address:
+        maker = gavel.Client(address, gavel.Options(in_flight_max=1, order_age_max_s=age_max_s))
+        gvl1 = maker.instrument("GVL1")
+    venues.eventually(lambda: maker.address is None, "the client notices the outage")
+    maker.submit(gvl1.book())
+    is_quote = kind == "mass quote"
+    message = quotes.mass_quote([gvl1.quote(bid=(1, 1))]) if is_quote else gvl1.order(BUY, 1, 1)
+    has_begun = threading.Event()
+    poll = maker._poll_submit
+
+    def noting_poll(*args: Any) -> Any:
+        has_begun.set()
+        return poll(*args)
+
+    monkeypatch.setattr(maker, "_poll_submit", noting_poll)
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(maker.submit, message)
+        assert has_begun.wait(venues.PATIENCE_S)
+        if kind == "cancelled order":
+            maker.submit(gavel.cancel_all())
+        with venues.node(tmp_path, listen=address), maker:
+            stale = waiting.result(venues.PATIENCE_S)
+            assert levels(maker, gvl1) == 0
+    assert isinstance(stale.answer, m.NotApplied)

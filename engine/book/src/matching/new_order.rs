@@ -77,13 +77,15 @@ impl Book {
             }
             None => (asked, None),
         };
-        match self.admit(session, asked) {
+        let is_quote = matches!(protected, Protected::Quote | Protected::QuoteUntilAuction);
+        match self.admit(session, asked, is_quote) {
             Ok((vacancy, mut order)) => {
                 if protected != Protected::No {
                     order.flags |= flag::EXTRA;
                 }
                 let is_behind = self.is_busy(order.book);
-                self.note_accepted(&Order { price: asked.price, ..order }, Some(asked.stop_px));
+                let new_stop_px = (!is_quote).then_some(asked.stop_px);
+                self.note_accepted(&Order { price: asked.price, ..order }, new_stop_px);
                 self.books[order.book.index()].focus(asked.price);
                 let slot = self.insert_live(vacancy, &order);
                 if order.is(flag::EXTRA) {
@@ -149,6 +151,7 @@ impl Book {
         &mut self,
         session: SessionSlot,
         asked: &NewOrder,
+        is_quote: bool,
     ) -> Result<(Vacancy, Order), Refusal> {
         use OrderRejectReason as No;
         let refusal = |reason| Refusal { reason, price: asked.price, halts: None };
@@ -158,13 +161,14 @@ impl Book {
                 return Err(refusal(No::Killed));
             }
             let halts = self.halts_by_band(order.book)
-                && (!self.has(Feature::StrictBands) || self.admit_terms(&mut order, asked).is_ok());
+                && (!self.has(Feature::StrictBands)
+                    || self.admit_terms(&mut order, asked, is_quote).is_ok());
             return Err(Refusal {
                 halts: halts.then_some(order.book),
                 ..refusal(No::PriceExceedsBand)
             });
         }
-        match self.admit_terms(&mut order, asked) {
+        match self.admit_terms(&mut order, asked, is_quote) {
             Ok(()) => Ok((vacancy, order)),
             Err(reason) => Err(Refusal { price: order.price, ..refusal(reason) }),
         }
@@ -218,13 +222,17 @@ impl Book {
         &mut self,
         order: &mut Order,
         asked: &NewOrder,
+        is_quote: bool,
     ) -> Result<(), OrderRejectReason> {
         use OrderRejectReason as No;
         if asked.time_in_force == TimeInForce::Gtd && asked.expire_time <= self.now {
             return Err(No::TooLateToEnter);
         }
         if self.risk.is_armed {
-            order.flags |= self.check_new(order, asked, Then::CheckMore)?;
+            order.flags |= match is_quote {
+                true => self.check_new_quote(order),
+                false => self.check_new(order, asked, Then::CheckMore),
+            }?;
         }
         self.check_post_only(order)?;
         let queue = self.call_for(order.book, asked).queue(order.side, asked.stop_px);

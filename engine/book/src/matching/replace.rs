@@ -249,11 +249,6 @@ impl Book {
             && same_stop
     }
 
-    /// True if a replace may re-enter the order. Its risk and its hold are then those of `new`.
-    pub(super) fn accepts_move(&mut self, slot: Slot, new: &Order, asked: &ReplaceOrder) -> bool {
-        matches!(self.may_move(slot, new, asked), Ok(Effect::Moves))
-    }
-
     /// Runs the additional checks for a replace that re-enters the order.
     fn may_move(
         &mut self,

@@ -92,8 +92,8 @@ impl Protection {
         ProtectionReport { limits, of_venue, trip, cause, ..ProtectionReport::unprotected(account) }
     }
 
-    /// Counts a fill. True if that trips the protection.
-    fn count(&mut self, fill: Fills) -> bool {
+    /// Counts a fill. True if that trips the protection, with a number above `last_dropped_trip`.
+    fn count(&mut self, fill: Fills, last_dropped_trip: u32) -> bool {
         if self.cause != TripCause::None {
             return false;
         }
@@ -106,7 +106,8 @@ impl Protection {
         if self.cause == TripCause::None {
             return false;
         }
-        self.trip = self.trip.checked_add(1).unwrap_or(1);
+        let last = if self.trip == 0 { last_dropped_trip } else { self.trip };
+        self.trip = last.checked_add(1).unwrap_or(1);
         self.windows.iter_mut().for_each(FillWindow::clear);
         true
     }
@@ -119,6 +120,9 @@ pub(crate) struct Protections {
     pub(super) list: Vec<Protection>,
     /// The empty windows that further accounts get.
     pub(super) spare: Vec<[FillWindow; 2]>,
+    /// The highest trip number of the accounts that have lost their protection. A first trip gets
+    /// a higher one, so that the reset of an earlier trip cannot end it.
+    pub(super) last_dropped_trip: u32,
 }
 
 fn room(limits: &VenueLimits) -> usize {
@@ -128,11 +132,16 @@ fn room(limits: &VenueLimits) -> usize {
 impl Protections {
     pub(crate) fn new(limits: &VenueLimits) -> Self {
         let spare = (0..room(limits)).map(|_| [FillWindow::new(), FillWindow::new()]).collect();
-        Self { list: Vec::with_capacity(room(limits)), spare }
+        Self { list: Vec::with_capacity(room(limits)), spare, last_dropped_trip: 0 }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
         self.list.is_empty()
+    }
+
+    /// False if a snapshot needs no section for protection.
+    pub(crate) fn has_state(&self) -> bool {
+        !self.is_empty() || self.last_dropped_trip != 0
     }
 
     fn place(&self, account: Account) -> Result<usize, usize> {
@@ -180,6 +189,7 @@ impl Protections {
             }
         }
         if !protection.is_needed() {
+            self.last_dropped_trip = self.last_dropped_trip.max(protection.trip);
             self.spare.push(self.list.remove(at).windows);
         }
     }
@@ -225,7 +235,9 @@ impl Book {
                 continue;
             };
             let qty_scale = self.books[order.book.index()].rules.qty_scale;
-            if self.protections.list[at].count(Fills::one(order.side, qty, qty_scale, self.now)) {
+            let fill = Fills::one(order.side, qty, qty_scale, self.now);
+            let Protections { list, last_dropped_trip, .. } = &mut self.protections;
+            if list[at].count(fill, *last_dropped_trip) {
                 self.queue_mass_cancel(MassCancel::of_trip(order.account, order.session));
             }
         }

@@ -1,7 +1,7 @@
 //! The sections of a snapshot that hold market-maker protection.
 //!
 //! ```text
-//! the number of accounts, in four bytes
+//! the number of accounts, and the last dropped trip, in four bytes each
 //! SectionHead protections  a ProtectionRow for each account, ascending
 //! SectionHead fills        the counted fills of those accounts; of each window, the oldest first
 //! ```
@@ -30,7 +30,7 @@ struct ProtectionRow {
 impl Protections {
     pub(crate) fn save(&self, out: &mut impl StateSink) {
         let count = self.list.len() as u32;
-        out.put(count.as_bytes());
+        out.put([count, self.last_dropped_trip].as_bytes());
         let rows = self.list.iter().map(|it| {
             let Protection { account, of_venue, of_firm, trip, cause, .. } = *it;
             let fills = it.windows.each_ref().map(|window| window.rows().len() as u32);
@@ -48,6 +48,9 @@ impl Protections {
             let rows = protection.windows.iter().flat_map(FillWindow::rows);
             rows.for_each(|row| out.put(row.as_bytes()));
         }
+        if self.last_dropped_trip != 0 {
+            out.put(self.last_dropped_trip.as_bytes());
+        }
     }
 
     /// Reads the sections of a state that was saved at `now`.
@@ -59,6 +62,7 @@ impl Protections {
         let bad = BadState::new("an account's market-maker protection is invalid");
         let mut count = 0_u32;
         from.take(count.as_mut_bytes())?;
+        from.take(self.last_dropped_trip.as_mut_bytes())?;
         // The index in the list, and the window, of each row of fills.
         let mut owners = Vec::new();
         let take = |rows: &[[u8; size_of::<ProtectionRow>()]]| {
@@ -80,7 +84,7 @@ impl Protections {
                 (is_next && row.time <= now).then(|| window.push(*row)).ok_or(bad)
             })
         })?;
-        if self.is_empty() { Err(bad) } else { Ok(()) }
+        if self.has_state() { Ok(()) } else { Err(bad) }
     }
 
     fn append(&mut self, row: &ProtectionRow) -> Option<()> {

@@ -103,6 +103,8 @@ pub struct ReferenceBook {
     firms: BTreeMap<FirmId, Party>,
     /// The market-maker protection of the accounts that have a window or are tripped.
     protections: BTreeMap<Account, protection::Protection>,
+    /// The highest trip number of the accounts that have lost their protection.
+    last_dropped_trip: u32,
     /// The firm of each account that has one.
     owners: BTreeMap<Account, FirmId>,
     ranges: BTreeMap<FirmId, AccountRange>,
@@ -170,6 +172,7 @@ impl ReferenceBook {
             accounts: BTreeMap::new(),
             firms: BTreeMap::new(),
             protections: BTreeMap::new(),
+            last_dropped_trip: 0,
             owners: BTreeMap::new(),
             ranges: BTreeMap::new(),
             funds: ledger::Funds::default(),

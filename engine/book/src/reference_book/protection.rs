@@ -156,6 +156,9 @@ impl ReferenceBook {
         fills.groups.clear();
         venue_fills.groups.clear();
         protection.cause = cause;
+        if protection.trip == 0 {
+            protection.trip = self.last_dropped_trip;
+        }
         protection.trip += 1;
         let serial = self.next_serial();
         self.work.cancels.push(MassCancel {
@@ -285,6 +288,8 @@ impl ReferenceBook {
         }
         if window_ms != 0 || protection.cause != TripCause::None {
             self.protections.insert(account, protection);
+        } else {
+            self.last_dropped_trip = self.last_dropped_trip.max(protection.trip);
         }
     }
 
@@ -297,6 +302,9 @@ impl ReferenceBook {
                 out.put(&group.count.to_le_bytes());
                 out.put(&group.newest.0.to_le_bytes());
             }
+        }
+        if self.last_dropped_trip != 0 {
+            out.put(&self.last_dropped_trip.to_le_bytes());
         }
     }
 

@@ -162,7 +162,7 @@ impl ReferenceBook {
         }
         self.begin_position(order.account, order.symbol, self.matches);
         for (sender, party) in self.senders(order) {
-            if is_new && party.limits.duplicate_ms != 0 && !self.is_named_as_quote(order) {
+            if is_new && party.limits.duplicate_ms != 0 && !order.is_quote() {
                 self.recent.push_back((Some(sender), likeness_of(order), self.now));
                 let party = match sender {
                     Sender::Session(id) => self.sessions.get_mut(&id),
@@ -302,13 +302,8 @@ impl ReferenceBook {
         let is_duplicate = |(sender, party): (Sender, Option<&Party>)| {
             party.is_some_and(|party| self.is_duplicate(sender, party, &likeness_of(order)))
         };
-        let is_checked = is_new && !self.is_named_as_quote(order);
+        let is_checked = is_new && !order.is_quote();
         ensure(!(is_checked && senders.into_iter().any(is_duplicate)), No::RiskDuplicate)
-    }
-
-    /// "The duplicate check neither compares nor remembers an order with a quote's ClOrdID."
-    fn is_named_as_quote(&self, order: &Order) -> bool {
-        self.has(Feature::Quotes) && order.cl_ord_id.quote().is_some()
     }
 
     fn is_duplicate(&self, sender: Sender, party: &Party, likeness: &Likeness) -> bool {

@@ -51,6 +51,16 @@ impl Book {
         Ok(if self.check_order(order, request)? { flag::RISK_TRACKED } else { 0 })
     }
 
+    /// As [`Self::check_new`], for a quote. The refill of a filled quote is no duplicate, so that
+    /// check is given a stop price which no order has.
+    pub(crate) fn check_new_quote(&mut self, order: &Order) -> Result<u8, OrderRejectReason> {
+        let then = Then::CheckMore;
+        let request = Request { stop_px: Price::NULL, replaced: Qty(0), is_new: true, then };
+        let wish =
+            Wish { fields: self.fields(order, Price(i64::MIN)), ..self.wish(order, request) };
+        Ok(if self.check_all_parties(order, &wish)? { flag::RISK_TRACKED } else { 0 })
+    }
+
     /// Runs the risk checks on a replace that would turn the order into `new`.
     pub(crate) fn check_replace(
         &mut self,
@@ -64,13 +74,13 @@ impl Book {
     }
 
     /// Notes a request that has passed the risk checks and all that follow them. `new_stop_px` is
-    /// the StopPx of a new order, and `None` for a replace.
+    /// the StopPx of a new order, and `None` for a replace or a quote.
     pub(crate) fn note_accepted(&mut self, order: &Order, new_stop_px: Option<Price>) {
         if !self.risk.is_armed || !self.has(Feature::ExposureLimits) {
             return;
         }
         self.count_position(order.account, order.book, Slot::NIL);
-        let Some(stop_px) = new_stop_px.filter(|_| !self.may_repeat(order)) else { return };
+        let Some(stop_px) = new_stop_px else { return };
         let fields = self.fields(order, stop_px);
         let firm = self.risk.firms.of(order.account);
         for sender in
@@ -109,6 +119,16 @@ impl Book {
         (is_new, then): (bool, Then),
     ) -> Result<bool, OrderRejectReason> {
         let wish = self.wish(order, Request { stop_px, replaced, is_new, then: Then::CheckMore });
+        let is_tracked = self.check_all_parties(order, &wish)?;
+        if then == Then::Accept {
+            self.note_accepted(order, is_new.then_some(stop_px));
+        }
+        Ok(is_tracked)
+    }
+
+    /// Checks the limits of session, account and firm. True if the account or the firm is tracked.
+    #[inline(always)]
+    fn check_all_parties(&mut self, order: &Order, wish: &Wish) -> Result<bool, OrderRejectReason> {
         let parties @ [account, firm] = self.risk.parties_of(order.account);
         if !self.has(Feature::ExposureLimits) {
             self.count_position(order.account, order.book, Slot::NIL);
@@ -119,15 +139,12 @@ impl Book {
         self.finish_recount_for(parties, order.book);
         let mut new = 0;
         let [of_account, of_firm] = parties.map(|of| self.held(of?, order, &mut new));
-        self.check_scoped(&wish, firm, of_firm)?;
-        self.check_scoped(&wish, account, of_account)?;
+        self.check_scoped(wish, firm, of_firm)?;
+        self.check_scoped(wish, account, of_account)?;
         match firm {
-            Some(firm) => self.risk.check_with_firm(&wish, (account, of_account), (firm, of_firm)),
-            None => self.risk.check(&wish, account, of_account),
+            Some(firm) => self.risk.check_with_firm(wish, (account, of_account), (firm, of_firm)),
+            None => self.risk.check(wish, account, of_account),
         }?;
-        if then == Then::Accept {
-            self.note_accepted(order, is_new.then_some(stop_px));
-        }
         Ok(parties != [None; 2])
     }
 
@@ -251,12 +268,6 @@ impl Book {
         (slot != Slot::NIL).then(|| self.orders.order(slot).price)
     }
 
-    /// True for an order with a quote's ClOrdID. The refill of a filled quote is no duplicate.
-    #[inline(always)]
-    fn may_repeat(&self, order: &Order) -> bool {
-        order.cl_ord_id.quote().is_some() && self.has(Feature::Quotes)
-    }
-
     #[inline(always)]
     fn fields(&self, order: &Order, stop_px: Price) -> Hashed {
         let symbol = self.books[order.book.index()].rules.symbol;
@@ -277,7 +288,6 @@ impl Book {
             fields: self.fields(order, stop_px),
             memory: match (is_new, self.has(Feature::ExposureLimits), then) {
                 (false, ..) => Memory::None,
-                _ if self.may_repeat(order) => Memory::Exempt,
                 (true, false, _) => Memory::Last,
                 (true, true, Then::CheckMore) => Memory::Read,
                 (true, true, Then::Accept) => Memory::Recent,

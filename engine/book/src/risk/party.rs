@@ -117,7 +117,7 @@ impl Party {
         }
         match wish.memory {
             _ if self.limits.duplicate_ms == 0 => {}
-            Memory::None | Memory::Exempt | Memory::Read => {}
+            Memory::None | Memory::Read => {}
             memory => {
                 self.last = (wish.fields.fields, wish.now);
                 if memory == Memory::Recent {
@@ -139,7 +139,7 @@ impl Party {
         let (last, at) = &self.last;
         // No search is needed if even the party's newest order is too old to have a duplicate.
         wish.now.since(*at) < within
-            && !matches!(wish.memory, Memory::None | Memory::Exempt)
+            && wish.memory != Memory::None
             && (*last == wish.fields.fields
                 || recent.has((sender, self.limited_after), &wish.fields, wish.now, within))
     }
@@ -150,8 +150,6 @@ impl Party {
 pub(crate) enum Memory {
     /// The check does nothing, because the request is a replace.
     None,
-    /// The check does nothing, because the new order is a quote.
-    Exempt,
     /// The check compares the order with each party's last order, and stores it as the last.
     Last,
     /// The check compares with the last order and with those in [`Recent`], and stores nothing.

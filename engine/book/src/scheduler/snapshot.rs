@@ -74,7 +74,7 @@ impl WorkHead {
         let skipped = book.orders.skipped();
         let scoped = book.risk.scoped.len() as u32;
         let has_ledger = u8::from(book.has_ledger());
-        let has_protections = u8::from(!book.protections.is_empty());
+        let has_protections = u8::from(book.protections.has_state());
         let has_recovery_halts = u8::from(book.recovery.is_any());
         let has_market_state = u8::from(book.has_market_state());
         let has_sections = skipped | scoped != 0

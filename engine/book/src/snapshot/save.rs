@@ -106,7 +106,7 @@ pub(crate) fn save(book: &Book, out: &mut impl StateSink) {
     if book.has_market_state() {
         book.save_market_state(out);
     }
-    if !book.protections.is_empty() {
+    if book.protections.has_state() {
         book.protections.save(out);
     }
 }

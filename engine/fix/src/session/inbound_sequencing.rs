@@ -81,6 +81,8 @@ impl Connected<'_> {
 
     /// Counts and skips a garbled message. A resend is requested when the next one shows the gap.
     fn on_garbled(&mut self) {
+        // It may be the MassQuote that was to replace the quotes.
+        self.cancel_all_quotes();
         self.counts.garbled += 1;
         self.peer.garbled = self.peer.garbled.saturating_add(1);
         if self.peer.garbled > GARBLED_MAX {
@@ -240,6 +242,7 @@ impl Connected<'_> {
 
     /// Handles a Logon with ResetSeqNumFlag on an open connection: both directions restart at 1.
     fn on_reset_logon(&mut self, message: &Message<'_>) -> Step {
+        self.cancel_all_quotes();
         if !self.link.is_idle() {
             return Step::Wait;
         }

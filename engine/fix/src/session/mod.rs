@@ -53,7 +53,8 @@ use rollback_detection::Evidence;
 /// the firm tries another gateway.
 const PRIMARY_WAIT_NS: u64 = 5 * SECOND_NS;
 
-/// How long a session tries to get its last requests into the log after a disconnect.
+/// How long a session tries to get its last requests into the log after a disconnect. It is short,
+/// because a late attempt would act on what the firm has done at another gateway meanwhile.
 const DRAIN_NS: u64 = 2 * SECOND_NS;
 
 #[derive(Debug)]
@@ -486,7 +487,11 @@ impl Session {
         let mut waiting = self.link.waiting();
         let queued = waiting.len();
         waiting.extend(coming.iter().map(|(_, request)| request));
-        let chosen = stale_orders::choose(&self.config, &self.history.fold, &waiting);
+        let is_cancelled_on_disconnect = self.peer().is_none() && self.config.cancels_after_loss;
+        let chosen = match is_cancelled_on_disconnect {
+            true => vec![true; waiting.len()],
+            false => stale_orders::choose(&self.config, &self.history.fold, &waiting),
+        };
         self.link.withdraw(&chosen[..queued]);
         if let Connection::Open(peer) = &mut self.connection {
             let withdrawn =

@@ -15,7 +15,8 @@ use crate::codec::{Message, Split, msg_type, split, tag, validate};
 use crate::session_state::{Fold, Order};
 use crate::{Config, Instruments, Request};
 use gavel_types::{
-    Account, CancelOrder, ClOrdId, MassAction, MassActionScope, NewOrder, OrderId, Side, SymbolId,
+    Account, CancelOrder, ClOrdId, MassAction, MassActionScope, NewOrder, OrderId, ReplaceOrder,
+    Side, SymbolId,
 };
 use gavel_wire::client::Application;
 use std::collections::HashMap;
@@ -57,13 +58,13 @@ struct Touched {
     account: Option<Account>,
     /// The request that enters the order, with its position, if that is waiting too.
     entry: Option<(usize, NewOrder)>,
-    /// The positions of its replaces.
-    replaces: Vec<usize>,
+    /// Its replaces, with their positions.
+    replaces: Vec<(usize, ReplaceOrder)>,
 }
 
 impl Touched {
     fn positions(&self) -> impl Iterator<Item = usize> {
-        self.entry.iter().map(|(at, _)| *at).chain(self.replaces.iter().copied())
+        self.entry.iter().map(|(at, _)| *at).chain(self.replaces.iter().map(|(at, _)| *at))
     }
 
     /// A new order is withdrawn in doubt. A live one is cancelled only if the firm surely means it.
@@ -126,10 +127,12 @@ impl Review<'_> {
             Application::Replace(it) => {
                 let at = self.find((it.orig_cl_ord_id, it.order_id), (it.symbol, it.side))?;
                 self.by_name.insert(it.cl_ord_id, at);
-                self.orders[at].replaces.push(position);
+                for (earlier, replace) in &self.orders[at].replaces {
+                    self.is_withdrawn[*earlier] |= replace.exceeds(&it);
+                }
+                self.orders[at].replaces.push((position, it));
                 let (entered, order) = self.orders[at].entry?;
-                self.is_withdrawn[entered] |=
-                    order.exceeds(it.price, it.qty) && !order.is_immediate();
+                self.is_withdrawn[entered] |= order.exceeds(&it) && !order.is_immediate();
             }
             Application::Cancel(it) => {
                 let at = self.find((it.orig_cl_ord_id, it.order_id), (it.symbol, it.side))?;

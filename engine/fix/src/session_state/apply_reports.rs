@@ -11,7 +11,7 @@ use gavel_types::{ClOrdId, MassActionResponse, OrderId, Stamp, planted};
 use std::borrow::Cow;
 
 const WITHDRAWN: &[u8] =
-    b"Stale order: it waited through an outage, and a later request cancelled or lowered it";
+    b"Stale order: it waited through an outage, and was taken back or its connection had ended";
 
 impl Fold {
     /// The live or ended order with this OrderID.

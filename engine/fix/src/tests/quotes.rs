@@ -224,6 +224,19 @@ fn a_gap_fill_and_the_venues_logout_end_the_quotes() {
 }
 
 #[test]
+fn a_garbled_message_and_a_reset_by_logon_end_the_quotes() {
+    for is_garbled in [true, false] {
+        let mut rig = Rig::logged_on(Version::Fix44);
+        rig.quote("", &[BOTH]).expect("297=0");
+        let mut bytes = rig.message(1, "A|98=0|108=30|141=Y");
+        let last_digit = bytes.len() - 2;
+        bytes[last_digit] ^= u8::from(is_garbled);
+        rig.write(&bytes);
+        assert_eq!(rig.quotes(), 0);
+    }
+}
+
+#[test]
 fn a_hundred_entries_may_have_uuids_as_ids() {
     let mut rig = Rig::logged_on(Version::Fix44);
     let entry = |nth| format!("299={nth:036}|55=AMZN|132=1000.25|133=1000.75|134=10000|135=10000");

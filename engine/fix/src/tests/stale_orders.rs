@@ -96,3 +96,36 @@ fn requests_that_no_later_one_takes_back_are_carried_out() {
     rig.expect("35=8|11=b|150=0");
     rig.expect("35=9|11=cancel");
 }
+
+#[test]
+fn a_replace_that_a_later_one_takes_back_ends_the_order() {
+    let mut rig = after_outage(0, &[replace("a", "live", 10), replace("b", "a", 9)]);
+    rig.expect("35=8|11=a|41=live|150=4|14=0");
+    rig.expect("35=9|11=b|434=2");
+    rig.expect_nothing();
+}
+
+/// The firm sends `requests` to a node that takes none, and is gone before a new primary
+/// serves. Returns the number of its live orders after that.
+fn live_after_leaving(cancels_after_loss: bool, requests: &[String]) -> u64 {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.session.configure(crate::Config { cancels_after_loss, ..rig.config.clone() });
+    rig.order(&format!("D|11=live|1=7|{BID}|44=9")).expect("150=0");
+    rig.requests_left = 0;
+    for request in requests {
+        rig.order(request);
+    }
+    rig.cut();
+    rig.session.on_link_lost(rig.now());
+    rig.link = None;
+    rig.node.start();
+    rig.requests_left = usize::MAX;
+    rig.run();
+    rig.session.status().live_orders
+}
+
+#[test]
+fn an_order_is_not_entered_after_a_disconnect_that_is_to_cancel_it() {
+    assert_eq!(live_after_leaving(false, &[order("a", 8)]), 2);
+    assert_eq!(live_after_leaving(true, &[order("a", 8)]), 1);
+}

@@ -191,15 +191,10 @@ impl NewOrder {
                 || matches!(self.time_in_force, TimeInForce::Ioc | TimeInForce::Fok))
     }
 
-    /// True if the order could trade more than `qty`, or at a price that `limit` does not allow.
+    /// True if the order could trade more, at a worse price or sooner than a later replace allows.
     #[must_use]
-    pub fn exceeds(&self, limit: Price, qty: Qty) -> bool {
-        let has_limits = self.price != Price::NULL && limit != Price::NULL;
-        let is_beyond = match self.side {
-            Side::Buy => self.price > limit,
-            Side::Sell => self.price < limit,
-        };
-        self.qty > qty || has_limits && is_beyond
+    pub fn exceeds(&self, later: &ReplaceOrder) -> bool {
+        later.lowers(self.qty, self.price, self.stop_px)
     }
 
     /// A Day limit order without an account, and with no other option.
@@ -230,5 +225,39 @@ impl NewOrder {
             reserved: [0; 3],
             budget: 0,
         }
+    }
+}
+
+impl ReplaceOrder {
+    /// As [`NewOrder::exceeds`].
+    #[must_use]
+    pub fn exceeds(&self, later: &Self) -> bool {
+        later.lowers(self.qty, self.price, self.stop_px.optional().unwrap_or(Price::NULL))
+    }
+
+    /// This replace with the lower quantity, and the less aggressive prices, of the two.
+    #[must_use]
+    pub fn tightened_by(self, other: &Self) -> Self {
+        let stop_px = self.stop_px.optional();
+        let takes_price =
+            self.price == Price::NULL || other.lowers(Qty(0), self.price, Price::NULL);
+        let takes_stop_px = stop_px.is_none_or(|it| other.lowers(Qty(0), Price::NULL, it));
+        Self {
+            qty: self.qty.min(other.qty),
+            price: if takes_price { other.price } else { self.price },
+            stop_px: if takes_stop_px { other.stop_px } else { self.stop_px },
+            ..self
+        }
+    }
+
+    /// True if an order with these terms could make a trade that the replaced one could not.
+    fn lowers(&self, qty: Qty, price: Price, stop_px: Price) -> bool {
+        let is_beyond = |a: Price, b: Price| match self.side {
+            _ if a == Price::NULL || b == Price::NULL => false,
+            Side::Buy => a > b,
+            Side::Sell => a < b,
+        };
+        let own_stop_px = self.stop_px.optional().unwrap_or(Price::NULL);
+        qty > self.qty || is_beyond(price, self.price) || is_beyond(own_stop_px, stop_px)
     }
 }

@@ -190,6 +190,7 @@ impl Initiator {
         // An earlier rollback has named the answers after `last`.
         let lost = &lost[..lost.partition_point(|answer| answer.report.number <= last.number)];
         self.surviving = surviving;
+        crate::stale_orders::redirect_after_rollback(&mut self.pending, lost, &self.order_ids);
         self.order_ids.clear();
         sink(Event::RolledBack { last, surviving, lost, is_complete });
         Close::RolledBack

@@ -107,8 +107,8 @@ pub(crate) fn sequenced(number: u64, sender_term: u64, mut report: Report) -> Ve
     bytes(|out| server::encode_report(&[report], &envelope, out))
 }
 
-pub(crate) fn new_from(number: u64, id: u64, sender_term: u64) -> Vec<u8> {
-    let order = OrderState {
+pub(crate) fn state_of(id: u64) -> OrderState {
+    OrderState {
         order_id: OrderId(id),
         cl_ord_id: ClOrdId(id),
         price: Price(5),
@@ -120,7 +120,11 @@ pub(crate) fn new_from(number: u64, id: u64, sender_term: u64) -> Vec<u8> {
         ord_status: OrdStatus::New,
         detail: 0,
         reserved: 0,
-    };
+    }
+}
+
+pub(crate) fn new_from(number: u64, id: u64, sender_term: u64) -> Vec<u8> {
+    let order = state_of(id);
     let report = Report::exec_new(stamp(number), SLOT, &ExecNew { order, exec_id: ExecId(number) });
     sequenced(number, sender_term, report)
 }

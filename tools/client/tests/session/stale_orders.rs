@@ -2,12 +2,15 @@
 
 use crate::client_side::{ClientSide, SeenEvent, UUID, cancel, config, order};
 use crate::engine::Engine;
-use crate::scripted::{bytes, established};
+use crate::scripted::{
+    SLOT, ack, bytes, established, new, reestablish, refused_at, sequenced, stamp, state_of,
+};
 use gavel_client::{Application, DisconnectReason, FirmOrders, MassCancel, SubmitError};
 use gavel_types::{
-    Account, CancelOrder, ClOrdId, NewOrder, OrderId, Price, Qty, ReduceOrder, ReplaceOrder, Side,
-    TerminationCode,
+    Account, CancelOrder, ClOrdId, EstablishmentRejectCode, ExecId, ExecReplaced, NewOrder,
+    OrderId, OrderState, Price, Qty, ReduceOrder, ReplaceOrder, Report, Side, TerminationCode,
 };
+use gavel_wire::client::ClientMessage;
 use gavel_wire::server;
 use std::time::Duration;
 
@@ -113,7 +116,7 @@ fn a_mass_cancel_leaves_an_immediate_order_and_may_mean_the_default_account() {
     let of_account = MassCancel { account: Account(101), ..MassCancel::all(ClOrdId(20)) };
     let reports = after_outage(|_| {}, &[order(2), order(4), replace(7, 1), of_account.into()]);
     assert_eq!(reports[..2], ["not applied 2+1", "new 4"]);
-    assert!(reports.contains(&"not applied 4+1".into()), "{reports:?}");
+    assert!(reports.contains(&"canceled 7".into()), "{reports:?}");
 }
 
 #[test]
@@ -152,14 +155,14 @@ fn a_cancel_by_any_cl_ord_id_of_a_chain_withdraws_all_its_replaces() {
 }
 
 #[test]
-fn a_request_behind_a_replace_that_was_too_old_still_finds_its_order() {
+fn a_replace_that_is_too_old_ends_its_order_whose_terms_are_older_still() {
     let waits = |client: &mut ClientSide| {
         client.initiator.limit_order_age(Duration::from_secs(1));
         client.now.utc.0 += 2_000_000_000;
         client.submit(&replace(10, 7));
     };
     let reports = after_outage(waits, &[replace(7, 1)]);
-    assert!(reports[0] == "not applied 2+1" && reports[1].starts_with("Replaced"), "{reports:?}");
+    assert_eq!(reports, ["canceled 7", "cancel reject 10"]);
 }
 
 #[test]
@@ -269,4 +272,66 @@ fn an_order_is_withdrawn_if_a_later_request_lowers_its_quantity_or_price() {
     ] {
         assert_eq!(after_outage(|_| {}, &[order(2), change])[0], first, "{change:?}");
     }
+}
+
+#[test]
+fn a_replace_that_a_later_request_takes_back_is_never_applied() {
+    let Application::Replace(high) = replace(7, 1) else { unreachable!() };
+    let Application::Replace(next) = replace(10, 7) else { unreachable!() };
+    let worse = if high.side == Side::Buy { -1 } else { 1 };
+    for later in [
+        ReplaceOrder { price: Price(high.price.0 + worse), ..next },
+        ReplaceOrder { qty: Qty(high.qty.0 - 1), ..next },
+    ] {
+        let reports = after_outage(|_| {}, &[high, later].map(Application::Replace));
+        assert_eq!(reports, ["canceled 7", "cancel reject 10"]);
+        let again =
+            ReplaceOrder { cl_ord_id: ClOrdId(13), orig_cl_ord_id: later.cl_ord_id, ..high };
+        let reports = after_outage(|_| {}, &[high, later, again].map(Application::Replace));
+        assert_eq!(reports[0], "canceled 7");
+    }
+    let ReplaceOrder { cl_ord_id, orig_cl_ord_id, order_id, symbol, side, .. } = next;
+    let reserved = [0; 3];
+    let reduce =
+        ReduceOrder { cl_ord_id, orig_cl_ord_id, order_id, by: Qty(1), symbol, side, reserved };
+    let reports = after_outage(|_| {}, &[replace(7, 1), Application::Reduce(reduce)]);
+    assert_eq!(reports, ["canceled 7", "cancel reject 10"]);
+}
+
+#[test]
+fn a_stop_order_is_withdrawn_if_a_replace_moves_its_trigger_away() {
+    let Application::NewOrder(new) = order(2) else { unreachable!() };
+    let stop = NewOrder { ord_type: gavel_types::OrdType::StopLimit, stop_px: new.price, ..new };
+    let Application::Replace(moved) = replace(7, 2) else { unreachable!() };
+    let stop_px = Price(new.price.0 + 1);
+    let moved = ReplaceOrder { price: new.price, qty: new.qty, side: new.side, stop_px, ..moved };
+    let reports = after_outage(|_| {}, &[Application::NewOrder(stop), Application::Replace(moved)]);
+    assert_eq!(reports[0], "not applied 2+1");
+}
+
+#[test]
+fn a_queued_cancel_finds_the_order_whose_replace_a_rollback_has_lost() {
+    let mut client = established();
+    client.submit(&order(1));
+    client.submit(&replace(7, 1));
+    client.sent();
+    client.receive(&new(1, 1)).unwrap();
+    let order = OrderState { cl_ord_id: ClOrdId(7), ..state_of(1) };
+    let replaced = ExecReplaced { order, exec_id: ExecId(2), orig_cl_ord_id: ClOrdId(1) };
+    client.receive(&sequenced(2, 1, Report::exec_replaced(stamp(2), SLOT, &replaced))).unwrap();
+    client.submit(&cancel(20, 7));
+    reestablish(&mut client);
+    client
+        .receive(&refused_at(EstablishmentRejectCode::RolledBack, 2, 101, &[(1, 1)]))
+        .unwrap_err();
+    client.disconnect(DisconnectReason::RolledBack);
+    client.initiator.confirm_rollback();
+    client.connect();
+    client.sent();
+    client.receive(&ack(2, 2)).unwrap();
+    let sent = client.sent();
+    let Some(ClientMessage::Application(Application::Cancel(cancel))) = sent.last() else {
+        panic!("{sent:?}")
+    };
+    assert_eq!(cancel.order_id, OrderId(1));
 }

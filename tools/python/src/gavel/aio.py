@@ -87,6 +87,7 @@ class AsyncClient(Desk):
     async def submit(self, message: Any, timeout: float | None = None) -> Request:
         """Sends a message without waiting for its answer. Waits while too many are in flight."""
         loop = asyncio.get_running_loop()
+        call = self._session.begin_submit()
         began, turn = loop.time(), loop.create_future()
         turns = self._turns.setdefault(loop, deque())
         try:
@@ -101,7 +102,7 @@ class AsyncClient(Desk):
                     raise WaitTimeoutError(NO_ROOM)
             left = None if timeout is None else timeout - (loop.time() - began)
             request = await self._driver.until(
-                lambda: self._poll_submit(message, precedes_cancel=bool(self._cancels)), left
+                lambda: self._poll_submit(message, call, precedes_cancel=bool(self._cancels)), left
             )
             self._cancels.discard(turn)
             _pass_on(turns, turn)

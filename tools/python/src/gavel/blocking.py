@@ -65,7 +65,9 @@ class Client(Desk):
     def submit(self, message: Application, timeout: float | None = None) -> Request: ...
     def submit(self, message: Any, timeout: float | None = None) -> Request:
         """Sends a message without waiting for its answer. Waits while too many are in flight."""
-        return in_time(self._driver.wait(lambda: self._poll_submit(message), timeout), NO_ROOM)
+        call = self._session.begin_submit()
+        request = self._driver.wait(lambda: self._poll_submit(message, call), timeout)
+        return in_time(request, NO_ROOM)
 
     def answer(self, request: Request[Done], timeout: float | None = None) -> Done:
         """Waits for the answer to a request. Raises `RejectedError` if that is a reject."""

@@ -16,6 +16,7 @@ from gavel.core.answers import is_cancel, refusal
 from gavel.core.connector import Connector
 from gavel.core.link import CLOSED
 from gavel.core.past_fills import PastFills
+from gavel.core.session import SubmitCall
 from gavel.driver import Driver
 from gavel.errors import (
     AnswerLostError,
@@ -112,7 +113,9 @@ class Desk:
             self._check()
         return self._connector.address
 
-    def _poll_submit(self, message: object, precedes_cancel: bool = False) -> Request | None:
+    def _poll_submit(
+        self, message: object, call: SubmitCall, precedes_cancel: bool = False
+    ) -> Request | None:
         """`precedes_cancel` is true for a request behind which a cancel waits."""
         if not isinstance(message, Application):
             raise TypeError(f"{message!r} is not a request: make one with Instrument.order")
@@ -134,7 +137,7 @@ class Desk:
         self._driver.kick()
         if session.catalog.needs_list(message, session.pending):
             session.submit(list_instruments(subscribe=True))
-        request = session.submit(message)
+        request = session.submit(message, call)
         self._driver.kick()
         return request
 

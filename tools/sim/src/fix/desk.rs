@@ -25,6 +25,9 @@ pub(super) const ROLLED_BACK: &str = "The venue was rolled back";
 /// The beginning of the text that refuses a request of the day before.
 pub(super) const STALE: &str = "First sent before";
 
+/// The beginning of the text that refuses an order which has waited through an outage.
+const WITHDRAWN: &str = "Stale order";
+
 /// The ClOrdID prefix of large orders that are never cancelled or replaced, so that their fills
 /// span several checkpoints.
 const STAYS: &str = "S";
@@ -55,6 +58,8 @@ pub(super) struct Desk {
     /// The unanswered orders, cancels and replaces, by ClOrdID.
     open: BTreeMap<String, String>,
     answered: HashSet<String>,
+    /// The requests that were unanswered when a connection ended. Only these may be withdrawn.
+    interrupted: HashSet<String>,
     /// The orders that were unanswered at a reset. They are sent again with PossResend.
     doubtful: Vec<String>,
     /// ClOrdID and Side of the live orders, by OrderID.
@@ -73,6 +78,10 @@ pub(super) struct Desk {
 impl Desk {
     pub(super) fn new(loses_history: bool) -> Self {
         Self { loses_history, ..Self::default() }
+    }
+
+    pub(super) fn on_logon(&mut self) {
+        self.interrupted.extend(self.open.keys().cloned());
     }
 
     pub(super) fn answers(&self) -> u64 {
@@ -167,6 +176,10 @@ impl Desk {
             }
             _ if text.starts_with(STALE) || text.ends_with("rejected before") => {
                 _ = self.open.remove(name)
+            }
+            "8" if text.starts_with(WITHDRAWN) && self.interrupted.contains(name) => {
+                turn.sights().see("an order is withdrawn after its connection has ended");
+                self.open.remove(name);
             }
             "8" if message.get(17).starts_with('R') => {
                 return wrong("once", "a gateway refuses a valid order");

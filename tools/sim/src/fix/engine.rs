@@ -434,6 +434,7 @@ impl Engine {
     }
 
     fn on_logon(&mut self, logon: &Message, turn: &mut Turn<'_>) {
+        self.desk.on_logon();
         let time = turn.now.utc;
         self.state = State::LoggedOn;
         self.wants_reset = false;

@@ -24,6 +24,9 @@ const HEADER: &str = "tools/c/include/gavel.h";
 const FILES: &[(&str, &str)] = &[
     (HEADER, "include/gavel.h"),
     ("tools/c/include/gavel.hpp", "include/gavel.hpp"),
+    ("tools/c/include/gavel/events.hpp", "include/gavel/events.hpp"),
+    ("tools/c/include/gavel/requests.hpp", "include/gavel/requests.hpp"),
+    ("tools/c/include/gavel/values.hpp", "include/gavel/values.hpp"),
     ("tools/c/package/gavel.pc", "lib/pkgconfig/gavel.pc"),
     ("tools/c/package/gavel-static.pc", "lib/pkgconfig/gavel-static.pc"),
     ("tools/c/package/gavel-config.cmake", "lib/cmake/gavel/gavel-config.cmake"),

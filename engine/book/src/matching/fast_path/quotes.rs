@@ -6,7 +6,7 @@
 use crate::book::{Book, Step};
 use crate::reports::Emit;
 use crate::tables::book_and_ladder_ids::BookIndex;
-use crate::tables::orders::{Order, Slot};
+use crate::tables::orders::Slot;
 use gavel_contract::Outbox;
 use gavel_types::limits::BURST;
 use gavel_types::{Qty, ReplaceOrder};
@@ -43,9 +43,9 @@ impl Book {
         if book.other(old.side).reaches(ticks) || is_out_of_range {
             return None;
         }
-        if self.risk.is_armed || self.is_funded(old.book) {
-            let new = Order { price: asked.price, qty: asked.qty, leaves: asked.qty, ..old };
-            self.accepts_move(slot, &new, asked).then_some(())?;
+        let is_funded = self.is_funded(old.book);
+        if self.risk.is_armed || is_funded {
+            self.admit_move(slot, asked, asked.qty, is_funded)?;
         }
         self.discharge(slot);
         let leaves = self.take_out_replaced::<true>(slot, asked, emit);

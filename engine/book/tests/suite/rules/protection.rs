@@ -185,6 +185,19 @@ fn a_firm_can_only_tighten_the_venues_limits<M: Subject>() {
     assert!(harness.trips(0, 1));
 }
 
+fn a_reset_from_before_the_limits_were_removed_ends_no_later_trip<M: Subject>() {
+    let mut harness = Harness::<M>::quoting(volume(1));
+    assert!(harness.trips(0, 1));
+    harness.finish_work();
+    harness.reset(1);
+    harness.protect(ProtectionLimits::default());
+    harness.protect(volume(1));
+    harness.quote(A, quote_of(LEFT_OUT, at(500, 100)));
+    assert!(harness.trips(1, 1));
+    harness.reset(1);
+    assert_eq!(harness.cause(), TripCause::Volume);
+}
+
 fn a_firm_that_changes_its_window_does_not_restart_the_venues_count<M: Subject>() {
     let mut harness = Harness::<M>::quoting(volume(0));
     harness.set(Amendment::Protect(Account(MAKER), volume(20)));
@@ -250,6 +263,7 @@ examples!(
     a_protected_aggressor_that_trips_does_not_stay,
     a_second_chance_does_not_trade_with_a_tripped_account,
     a_firm_can_only_tighten_the_venues_limits,
+    a_reset_from_before_the_limits_were_removed_ends_no_later_trip,
     a_firm_that_changes_its_window_does_not_restart_the_venues_count,
     a_longer_window_of_the_firm_does_not_loosen_the_venues_net_limit,
     a_firms_own_kill_switch_is_independent_of_the_venues,

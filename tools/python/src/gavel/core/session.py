@@ -9,6 +9,7 @@ node lacks, even if an earlier leader had it. A method raises `Ending` to end th
 
 import itertools
 import math
+import time
 import uuid
 from collections import deque
 from enum import Enum, auto
@@ -25,7 +26,7 @@ from gavel.core.history import History, is_in_log
 from gavel.core.inflow import Inflow
 from gavel.core.link import Now
 from gavel.core.past_fills import PastFills
-from gavel.core.stale_orders import prepare_for_repeat, withdraw
+from gavel.core.stale_orders import prepare_for_repeat, redirect_after_rollback, withdraw
 from gavel.events import Established, Event, HistoryLost, Request, RolledBack
 
 # A node that is silent for this many keepalive intervals is given up.
@@ -33,6 +34,9 @@ SILENCE_INTERVALS = 2
 TERMS_PER_GENERATION = 2**32
 # Terms that are this far apart belong to different histories.
 TERMS_PER_HISTORY = 2**16
+# The newest mass cancels, which may have overtaken a call that waits for room.
+MASS_CANCELS_KEPT = 1_024
+_MassCancel = m.OrderMassActionRequest | m.FirmCancelRequest | m.KillSwitchRequest
 REPLACED = (
     "the node has a history that a newer one has replaced. If the venue has gone back to it, "
     "reconcile, and start the client again without a checkpoint"
@@ -53,6 +57,14 @@ _ADVICE = {
         " If it has not, the venue has blocked this session: ask its operator"
     ),
 }
+
+
+class SubmitCall(NamedTuple):
+    """When a call of `submit` began, and how far its session had come by then."""
+
+    began: float
+    reconnections: int
+    next_seq: int
 
 
 class State(Enum):
@@ -107,6 +119,9 @@ class Session:
         self._serving_term = 0
         # The term of the node that accepted Establish last.
         self._established_in = 0
+        # How often the session was established after the first time.
+        self._reconnections = 0
+        self._mass_cancels: deque[Request] = deque(maxlen=MASS_CANCELS_KEPT)
         # A term of the history in which the pending requests got their numbers.
         self._numbered_in = 0
         # A term of the history that a confirmed rollback described; None once established again.
@@ -163,15 +178,31 @@ class Session:
             return "the node sent no Challenge. If the venue has no keys, use no key"
         return "the node did not answer"
 
-    def submit(self, message: Application) -> Request:
+    def begin_submit(self) -> SubmitCall:
+        """Notes the state at the start of a call that may have to wait for room."""
+        return SubmitCall(time.monotonic(), self._reconnections, self.next_seq)
+
+    def submit(self, message: Application, call: SubmitCall | None = None) -> Request:
         assert self.has_begun, "requests are numbered once the node has said where to begin"
         message = self.catalog.complete(message, self.pending)
         request = Request(message, 0, m.SCHEMA.frame(message))
+        if call:
+            request.submitted = call.began
+            self._withdraw_if_stale(request, call)
         # No interrupt can come between these lines, because only the last one makes a call.
         request.seq = self.next_seq
         self.next_seq += 1
         self.pending.append(request)
+        if isinstance(message, _MassCancel):
+            self._mass_cancels.append(request)
         return request
+
+    def _withdraw_if_stale(self, request: Request, call: SubmitCall) -> None:
+        """Treats a request whose call has waited through an outage like one that was queued."""
+        if call.reconnections != self._reconnections:
+            overtaking = [it for it in self._mass_cancels if it.seq >= call.next_seq]
+            now = time.monotonic()
+            withdraw([request, *overtaking], 0, self.catalog.order_ids, self.options, now)
 
     def confirm_rollback(self) -> None:
         assert self.rollback, "only a rollback is confirmed"
@@ -356,6 +387,7 @@ class Session:
             raise Ending(_EXPIRED, Next.STOP)
         if last.number and (is_unknown or reject.code is codes.ROLLED_BACK):
             self.rollback = self._history.roll_back(reject, tuple(self.pending))
+            redirect_after_rollback(self.rollback)
             prepare_for_repeat(self.rollback, self._history.reports())
             self.events.append(self.rollback)
             raise Ending("the venue has lost reports that it had sent", Next.HALT)
@@ -404,6 +436,7 @@ class Session:
         resent = max(self._unsent - expected, 0)
         self._answers_from = min(self._answers_from, ack.next_seq_no)
         self._unsent, self._acked = expected, (ack.next_seq_no, expected)
+        self._reconnections += self._established_in != 0
         self.has_begun, self._must_negotiate, self._must_renumber = True, False, False
         self.state, self._keepalive_s = State.ESTABLISHED, ack.keepalive_interval / 1_000
         withdraw(list(self.pending), expected, self.catalog.order_ids, self.options, now.mono)

@@ -8,6 +8,7 @@ import dataclasses
 import itertools
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from decimal import Decimal
 from typing import Literal
 
 from gavel import messages as m
@@ -24,6 +25,9 @@ _NAMES = ("cl_ord_id", "orig_cl_ord_id")
 _Order = tuple[Literal["id", "queued", "named"], int]
 # An instrument or None, and the name of a side.
 _Scope = tuple[int | None, str]
+# A cancel takes the place of a replace if neither its terms nor the order's old ones are surely
+# wanted.
+_Fate = Literal["sent", "withdrawn", "cancels order"]
 _Entry = m.NewOrderSingle | m.OrderCancelReplaceRequest
 _Change = m.OrderCancelRequest | m.OrderCancelReplaceRequest | m.OrderReduceRequest
 
@@ -64,8 +68,8 @@ class _Cancelled:
         self._by_id_alone: set[_Scope] = set()
         # The ClOrdIDs that a firm's cancels name.
         self.by_name_in_firm: set[int | None] = set()
-        # The last replace of each order.
-        self.replaces: dict[_Order, m.OrderCancelReplaceRequest] = {}
+        # The least aggressive terms that the replaces of each order have.
+        self._replaces: dict[_Order, m.OrderCancelReplaceRequest] = {}
         self._reduced: set[_Order] = set()
 
     def note(self, request: Request, orders: list[_Order]) -> None:
@@ -92,24 +96,51 @@ class _Cancelled:
         for order in meant or [None]:
             self._accounts[order, scope].add(account)
 
+    def note_replace(self, replace: m.OrderCancelReplaceRequest, orders: list[_Order]) -> None:
+        for order in orders:
+            self._replaces[order] = _tightest(self._replaces.get(order, replace), replace)
+
+    def _accounts_of(self, order: _Order | None, entry: _Entry) -> set[int]:
+        """The accounts that the cancels of this order name, or without one the mass cancels."""
+        scopes = itertools.product((None, entry.security_id), ("BOTH", entry.side.name))
+        return {account for it in scopes for account in self._accounts.get((order, it), ())}
+
     def _has(self, order: _Order | None, entry: _Entry, account: int) -> bool:
         """An order that names no account may be in any: the client does not know the default."""
-        scopes = itertools.product((None, entry.security_id), ("BOTH", entry.side.name))
-        named = (self._accounts[order, it] for it in scopes if (order, it) in self._accounts)
-        return any(not account or 0 in accounts or account in accounts for accounts in named)
+        accounts = self._accounts_of(order, entry)
+        return bool(accounts & {0, account} if account else accounts)
 
     def takes_order(self, entry: m.NewOrderSingle, order: _Order) -> bool:
-        replace = self.replaces.get(order)
+        replace = self._replaces.get(order)
         is_lowered = order in self._reduced or (replace is not None and _exceeds(entry, replace))
         return self._has(order, entry, entry.account) or (
             (is_lowered or self._has(None, entry, entry.account)) and not _is_immediate(entry)
         )
 
-    def takes_replace(self, replace: m.OrderCancelReplaceRequest, orders: list[_Order]) -> bool:
-        """True if the order that this replace changes is cancelled, or may be."""
+    def fate_of_replace(self, replace: m.OrderCancelReplaceRequest, orders: list[_Order]) -> _Fate:
+        of_mass_cancels = self._accounts_of(None, replace)
+        if 0 in of_mass_cancels or any(self._accounts_of(it, replace) for it in orders):
+            return "withdrawn"
         lacks_id = [kind for kind, _ in orders] == ["named"]
         may_have_the_id = lacks_id and (replace.security_id, replace.side.name) in self._by_id_alone
-        return may_have_the_id or any(self._has(order, replace, 0) for order in [*orders, None])
+        later = (self._replaces[it] for it in orders if it in self._replaces)
+        is_lowered = self._reduced.intersection(orders) or any(
+            _exceeds(replace, it) for it in later
+        )
+        return "cancels order" if may_have_the_id or of_mass_cancels or is_lowered else "sent"
+
+
+def _tightest(
+    a: m.OrderCancelReplaceRequest, b: m.OrderCancelReplaceRequest
+) -> m.OrderCancelReplaceRequest:
+    """A replace with the lower quantity, and the less aggressive prices, of the two."""
+    of_limits, of_stops = (min, max) if a.side is m.Side.BUY else (max, min)
+    return dataclasses.replace(
+        a,
+        order_qty=min(a.order_qty, b.order_qty),
+        price=of_limits((it.price for it in (a, b) if it.price is not None), default=None),
+        stop_px=of_stops((it.stop_px for it in (a, b) if it.stop_px is not None), default=None),
+    )
 
 
 def _is_immediate(order: m.NewOrderSingle) -> bool:
@@ -118,13 +149,17 @@ def _is_immediate(order: m.NewOrderSingle) -> bool:
     return order.stop_px is None and (order.price is None or is_at_once)
 
 
-def _exceeds(order: m.NewOrderSingle, replace: m.OrderCancelReplaceRequest) -> bool:
-    """True if the order could trade more than the replace allows, or at a worse price."""
-    if order.order_qty > replace.order_qty:
-        return True
-    if order.price is None or replace.price is None:
-        return False
-    return order.price > replace.price if order.side is m.Side.BUY else order.price < replace.price
+def _exceeds(entry: _Entry, later: m.OrderCancelReplaceRequest) -> bool:
+    """True if the entry could trade more, at a worse price or sooner than a replace allows."""
+
+    def is_beyond(a: Decimal | None, b: Decimal | None) -> bool:
+        return a is not None and b is not None and (a > b if entry.side is m.Side.BUY else a < b)
+
+    return (
+        entry.order_qty > later.order_qty
+        or is_beyond(entry.price, later.price)
+        or is_beyond(later.stop_px, entry.stop_px)
+    )
 
 
 def withdraw(
@@ -138,6 +173,8 @@ def withdraw(
     cancelled = _Cancelled()
     named = zip(requests, _orders_named(requests, order_ids), strict=True)
     unsent = [(request, orders) for request, orders in named if request.seq >= expected]
+    fate: _Fate
+    turned: set[int] = set()
     for request, orders in reversed(unsent):
         match request.message:
             case m.MassQuote():
@@ -145,21 +182,45 @@ def withdraw(
                 request.is_withdrawn = True
                 continue
             case m.NewOrderSingle() as order:
-                is_cancelled = cancelled.takes_order(order, orders[0])
+                fate = "withdrawn" if cancelled.takes_order(order, orders[0]) else "sent"
             case m.OrderCancelReplaceRequest(cl_ord_id=name) if name in cancelled.by_name_in_firm:
                 # A firm's cancel cannot be redirected: other sessions may use the earlier ClOrdID.
                 continue
             case m.OrderCancelReplaceRequest() as replace:
-                for changed in orders:
-                    cancelled.replaces.setdefault(changed, replace)
-                is_cancelled = cancelled.takes_replace(replace, orders)
+                fate = cancelled.fate_of_replace(replace, orders)
+                cancelled.note_replace(replace, orders)
             case _:
                 cancelled.note(request, orders)
                 continue
-        is_old = now - request.submitted > options.order_age_max_s
-        if is_old or (is_cancelled and not options.send_cancelled_orders):
+        if options.send_cancelled_orders:
+            fate = "sent"
+        if fate == "sent" and now - request.submitted > options.order_age_max_s:
+            is_new = isinstance(request.message, m.NewOrderSingle)
+            fate = "withdrawn" if is_new else "cancels order"
+        if fate == "withdrawn":
             request.is_withdrawn = True
-    _redirect([request for request, _ in unsent])
+        elif fate == "cancels order" and not request.is_withdrawn:
+            turned.add(request.seq)
+    _redirect([request for request, _ in unsent], turned)
+
+
+def redirect_after_rollback(rollback: RolledBack) -> None:
+    """Gives each queued cancel its OrderID, if it names the ClOrdID of a lost replace."""
+    order_ids: dict[int | None, int] = {}
+    for answer in [*rollback.reports, *(request.answer for request in rollback.requests)]:
+        if isinstance(answer, m.ExecutionReportReplaced):
+            order_ids[answer.cl_ord_id] = answer.order_id
+    for request in rollback.unanswered:
+        match request.message:
+            case m.NewOrderSingle(cl_ord_id=name) | m.OrderCancelReplaceRequest(cl_ord_id=name):
+                order_ids.pop(name, None)
+            case m.OrderCancelRequest(order_id=None) as it if it.orig_cl_ord_id in order_ids:
+                _rewrite(request, dataclasses.replace(it, order_id=order_ids[it.orig_cl_ord_id]))
+
+
+def _rewrite(request: Request, message: _Change) -> None:
+    request.message = message
+    request.frame = m.SCHEMA.frame(message)
 
 
 def prepare_for_repeat(rollback: RolledBack, surviving: Iterable[m.Report]) -> None:
@@ -184,12 +245,21 @@ def prepare_for_repeat(rollback: RolledBack, surviving: Iterable[m.Report]) -> N
             request.message = dataclasses.replace(it, order_id=None)
 
 
-def _redirect(requests: Sequence[Request]) -> None:
-    """Lets the requests that name a withdrawn one name its order as the venue knows it."""
+def _redirect(requests: Sequence[Request], turned: set[int]) -> None:
+    """Lets the requests that name a withdrawn one name its order as the venue knows it.
+
+    The replaces whose numbers are in `turned` become cancels.
+    """
     # The ClOrdIDs that withdrawn requests were to give out, with the ids to use in their place.
     renamed: dict[int | None, tuple[int | None, int | None]] = {}
     for request in requests:
         ids: tuple[int | None, int | None] = (None, None)
+        asked = request.message
+        if isinstance(asked, m.OrderCancelReplaceRequest) and request.seq in turned:
+            fields = dataclasses.fields(m.OrderCancelRequest)
+            _rewrite(
+                request, m.OrderCancelRequest(**{f.name: getattr(asked, f.name) for f in fields})
+            )
         match request.message:
             case (
                 m.OrderCancelRequest() | m.OrderCancelReplaceRequest() | m.OrderReduceRequest()
@@ -200,13 +270,12 @@ def _redirect(requests: Sequence[Request]) -> None:
                     # Only a cancel could find an order by a former ClOrdID.
                     if order_id == PRESENT_ID_ONLY and not isinstance(it, m.OrderCancelRequest):
                         order_id = None
-                    request.message = dataclasses.replace(
-                        it, orig_cl_ord_id=name, order_id=order_id
+                    _rewrite(
+                        request, dataclasses.replace(it, orig_cl_ord_id=name, order_id=order_id)
                     )
-                    request.frame = m.SCHEMA.frame(request.message)
             case m.NewOrderSingle() as order:
                 ids = (order.cl_ord_id, PRESENT_ID_ONLY)
-        if isinstance(request.message, _Entry):
-            renamed.pop(request.message.cl_ord_id, None)
-            if request.is_withdrawn:
-                renamed[request.message.cl_ord_id] = ids
+        if isinstance(asked, _Entry):
+            renamed.pop(asked.cl_ord_id, None)
+            if request.is_withdrawn or request.seq in turned:
+                renamed[asked.cl_ord_id] = ids
