@@ -182,7 +182,8 @@ pub extern "C" fn gavel_feed_is_current(
     is_current: Option<&mut MaybeUninit<bool>>,
 ) -> gavel_status {
     with(feed, |gavel_feed { subscriber, failure, .. }| {
-        let obstacle = subscriber.obstacle();
+        let behind = subscriber.is_behind().then_some("missing messages are being fetched");
+        let obstacle = subscriber.obstacle().or(behind);
         let is_joined = subscriber.position().is_some() && failure.is_none();
         let out = required(is_current, "is_current")?.write(is_joined && obstacle.is_none());
         if !*out {

@@ -180,7 +180,7 @@ impl Initiator {
             settlements: None,
             past_fills: past_fills::PastFills::default(),
             withdrawal: Withdrawal { if_cancelled: true, age_max: None },
-            order_ids: OrderIds::new(),
+            order_ids: OrderIds::new(config.acknowledged_max),
             receive_times: None,
             history: History::new(config.acknowledged_max, queued_max),
             surviving: LastReport::default(),

@@ -102,11 +102,15 @@ struct Cancelled {
     accounts: HashMap<(Option<Order>, Scope), HashSet<Account>>,
     /// The scopes of the cancels that have only an OrderID.
     by_id_alone: HashSet<Scope>,
+    /// The scopes of the cancels that have only a ClOrdID, whose OrderID is not known.
+    by_unknown_name: HashSet<Scope>,
     /// The ClOrdIDs that a firm's cancels name.
     by_name_in_firm: HashSet<ClOrdId>,
     /// The least aggressive terms that the replaces of an order have.
     replaced: HashMap<Order, ReplaceOrder>,
     reduced: HashSet<Order>,
+    /// The firm's kill switch is turned on, which the venue may refuse.
+    has_kill_switch: bool,
 }
 
 impl Cancelled {
@@ -115,6 +119,7 @@ impl Cancelled {
             ClientMessage::Application(Application::Cancel(it)) => {
                 let scope = (Some(it.symbol), it.side.code());
                 self.by_id_alone.extend((it.orig_cl_ord_id == ClOrdId(0)).then_some(scope));
+                self.by_unknown_name.extend(lacks_id(orders).then_some(scope));
                 (scope, Account(0))
             }
             ClientMessage::Application(Application::MassAction(it)) => (scope_of(it), it.account),
@@ -122,7 +127,7 @@ impl Cancelled {
                 self.by_name_in_firm.extend((it.order_id == OrderId(0)).then_some(it.cl_ord_id));
                 (scope_of(&it.mass_action()), it.account)
             }
-            ClientMessage::KillSwitch(it) if it.is_on => ((None, 0), Account(0)),
+            ClientMessage::KillSwitch(it) => return self.has_kill_switch |= it.is_on,
             ClientMessage::Application(Application::Reduce(_)) => {
                 return self.reduced.extend(orders.into_iter().flatten());
             }
@@ -158,19 +163,26 @@ impl Cancelled {
         let queued = Order::Queued(place);
         let is_lowered = self.reduced.contains(&queued)
             || self.replaced.get(&queued).is_some_and(|it| order.exceeds(it));
+        let is_in_scope = self.has_kill_switch || self.has(None, terms, order.account);
         self.has(Some(queued), terms, order.account)
-            || (is_lowered || self.has(None, terms, order.account)) && !order.is_immediate()
+            || (is_lowered || is_in_scope) && !order.is_immediate()
     }
 
     /// What becomes of a replace, if later messages take it back.
     fn fate_of_replace(&self, replace: &ReplaceOrder, orders: [Option<Order>; 2]) -> Option<Fate> {
+        // A firm's cancel cannot be redirected: other sessions may use the earlier ClOrdID.
+        if self.by_name_in_firm.contains(&replace.cl_ord_id) {
+            return Some(Fate::CancelsOrder);
+        }
         let terms = (replace.symbol, replace.side);
         let named = || orders.into_iter().flatten();
         let is_cancelled = named().any(|it| self.has(Some(it), terms, Account(0)))
             || self.accounts_of(None, terms).any(|accounts| accounts.contains(&Account(0)));
-        let may_have_the_id = matches!(orders, [None, Some(Order::Named(_))])
-            && self.by_id_alone.contains(&(Some(replace.symbol), replace.side.code()));
-        let may_be_cancelled = may_have_the_id || self.has(None, terms, Account(0));
+        let scope = (Some(replace.symbol), replace.side.code());
+        let may_have_the_id = lacks_id(orders) && self.by_id_alone.contains(&scope)
+            || replace.orig_cl_ord_id == ClOrdId(0) && self.by_unknown_name.contains(&scope);
+        let may_be_cancelled =
+            may_have_the_id || self.has_kill_switch || self.has(None, terms, Account(0));
         let is_lowered = named().any(|it| {
             self.reduced.contains(&it)
                 || self.replaced.get(&it).is_some_and(|it| replace.exceeds(it))
@@ -187,6 +199,11 @@ impl Cancelled {
             *terms = terms.tightened_by(replace);
         }
     }
+}
+
+/// True for a request that names its order only by a ClOrdID whose OrderID is not known.
+fn lacks_id(orders: [Option<Order>; 2]) -> bool {
+    matches!(orders, [None, Some(Order::Named(_))])
 }
 
 fn scope_of(asked: &MassAction) -> Scope {
@@ -260,12 +277,6 @@ impl Withdrawal {
                 ClientMessage::Application(Application::NewOrder(it)) => {
                     cancelled.takes_order(place, &it).then_some(Fate::Withdrawn)
                 }
-                // A firm's cancel cannot be redirected: other sessions may use the earlier ClOrdID.
-                ClientMessage::Application(Application::Replace(it))
-                    if cancelled.by_name_in_firm.contains(&it.cl_ord_id) =>
-                {
-                    continue;
-                }
                 ClientMessage::Application(Application::Replace(it)) => {
                     let fate = cancelled.fate_of_replace(&it, orders);
                     cancelled.note_replace(&it, orders);
@@ -295,30 +306,34 @@ fn cancel_for(replace: &ReplaceOrder) -> Application {
     Application::Cancel(CancelOrder { cl_ord_id, orig_cl_ord_id, order_id, symbol, side, reserved })
 }
 
-/// Gives each queued cancel its order's OrderID, if a rollback has lost the replace that gave the
-/// order the ClOrdID which the cancel names.
+/// Keeps the queued requests on their orders, if they name a ClOrdID that a rollback has lost.
+/// That of a lost replace is joined by the OrderID. Any other must not count as a former ClOrdID.
 pub(crate) fn redirect_after_rollback(
     pending: &mut Pending,
     lost: &[Acknowledged],
     order_ids: &OrderIds,
 ) {
-    let mut lost_names: HashSet<_> = lost.iter().map(|it| ClOrdId(it.name)).collect();
+    let mut renamed = HashMap::new();
+    for answer in lost {
+        let name = ClOrdId(answer.name);
+        let replaced = order_ids.replaced_in(answer.report.number);
+        // Other requests may have the same id. Only a new order takes the ClOrdID away.
+        match replaced.filter(|id| order_ids.find(name).is_none_or(|holder| holder == *id)) {
+            Some(id) => _ = renamed.insert(name, (name, id)),
+            None => _ = renamed.entry(name).or_insert((name, CancelOrder::PRESENT_ID_ONLY)),
+        }
+    }
     for place in 0..pending.len() {
-        let Some((ClientMessage::Application(message), _)) = pending.message(place) else {
+        let Some((ClientMessage::Application(mut message), _)) = pending.message(place) else {
             continue;
         };
-        match message {
-            Application::Replace(ReplaceOrder { cl_ord_id, .. })
-            | Application::NewOrder(NewOrder { cl_ord_id, .. }) => {
-                lost_names.remove(&cl_ord_id);
-            }
-            Application::Cancel(it) if it.order_id == OrderId(0) => {
-                let name = Some(it.orig_cl_ord_id).filter(|it| lost_names.contains(it));
-                if let Some(order_id) = name.and_then(|it| order_ids.find_replaced(it)) {
-                    pending.rewrite(place, &Application::Cancel(CancelOrder { order_id, ..it }));
-                }
-            }
-            _ => {}
+        if redirect(&mut message, &renamed) {
+            pending.rewrite(place, &message);
+        }
+        if let Application::Replace(ReplaceOrder { cl_ord_id, .. })
+        | Application::NewOrder(NewOrder { cl_ord_id, .. }) = message
+        {
+            renamed.remove(&cl_ord_id);
         }
     }
 }

@@ -120,7 +120,7 @@ def reduce_behind_replace(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Ap
         (replace_taken_back, {}, ["Canceled", "OrderCancelReject"]),
         (raised_bid, {"order_age_max_s": 1e-6}, ["Canceled"]),
         (cancel_by_order_id, {}, ["NotApplied", "Canceled"]),
-        (firm_cancel_of_replace, {}, ["Replaced", "OrderMassActionReport"]),
+        (firm_cancel_of_replace, {}, ["Canceled", "OrderMassActionReport"]),
         (firm_cancel_by_order_id, {}, ["NotApplied", "OrderMassActionReport"]),
         (firm_cancel_of_old_id, {}, ["NotApplied", "OrderMassActionReport"]),
         (
@@ -219,6 +219,15 @@ def test_an_order_is_withdrawn_if_a_later_request_takes_some_of_it_back(tmp_path
         assert [it.is_withdrawn for it in requests] == [is_withdrawn, False], change
 
 
+def test_a_cancel_by_a_forgotten_id_may_mean_the_order_of_a_replace(tmp_path: Path) -> None:
+    with venues.node(tmp_path) as address, gavel.Client(address) as client:
+        order = client.instrument("GVL1").order(BUY, 5, 2)
+    by_id = dataclasses.replace(gavel.replace(order, price=3), orig_cl_ord_id=None, order_id=9)
+    requests = [gavel.Request(by_id, 1, b""), gavel.Request(gavel.cancel(order), 2, b"")]
+    withdraw(requests, 1, {}, gavel.Options(), requests[0].submitted)
+    assert isinstance(requests[0].message, m.OrderCancelRequest)
+
+
 def test_a_lost_cancel_of_a_lost_order_can_be_submitted_again_behind_it(tmp_path: Path) -> None:
     with venues.node(tmp_path) as address, gavel.Client(address) as client:
         gvl1 = client.instrument("GVL1")
@@ -238,8 +247,13 @@ def test_a_queued_cancel_finds_the_order_whose_replace_a_rollback_has_lost(tmp_p
         new = client.request(order)
         replace = gavel.replace(order, price=1)
         lost = client.request(replace)
-    queued = gavel.Request(gavel.cancel(replace), 3, b"")
-    redirect_after_rollback(gavel.RolledBack((), (lost,), (queued,), Mark.of(new), True))
+    second = gavel.replace(replace, qty=2)
+    requests = (
+        gavel.Request(second, 3, b""),
+        queued := gavel.Request(gavel.cancel(second), 4, b""),
+    )
+    redirect_after_rollback(gavel.RolledBack((), (lost,), requests, Mark.of(new), True))
+    withdraw(requests, 3, {}, gavel.Options(), queued.submitted)
     assert isinstance(queued.message, m.OrderCancelRequest)
     assert queued.message.order_id == new.order_id
     assert queued.frame == m.SCHEMA.frame(queued.message)

@@ -7,9 +7,9 @@
 use super::stale_orders::{effect_of, substitute};
 use crate::session_state::log_records::{self, Item, Record};
 use crate::{QuoteRequest, Report, Request};
-use gavel_types::{BalanceQuery, ClOrdId, Nanos, OrderState};
+use gavel_types::{BalanceQuery, CancelOrder, ClOrdId, Nanos, OrderId, OrderState};
 use gavel_wire::client::Application;
-use std::collections::VecDeque;
+use std::collections::{HashSet, VecDeque};
 
 /// With this many unconfirmed requests, a session takes no further message of the firm.
 const UNCONFIRMED_MAX: usize = 2_048;
@@ -131,11 +131,24 @@ impl Link {
     /// [`Self::waiting`].
     pub(super) fn withdraw(&mut self, chosen: &[bool]) {
         let waiting = self.queue.iter_mut().filter(|it| effect_of(it).is_some());
+        // The ClOrdIDs of withdrawn orders, by which no cancel may find an order that once had one.
+        let mut never_given = HashSet::new();
         for (request, is_chosen) in waiting.zip(chosen) {
-            if let Request::Application(it) = request
-                && *is_chosen
+            let Request::Application(request) = request else { continue };
+            if let Some(name) = name_of(request) {
+                never_given.remove(&name);
+            }
+            if *is_chosen {
+                if let Application::NewOrder(it) = request {
+                    never_given.insert(it.cl_ord_id.0);
+                }
+                *request = substitute(*request);
+            }
+            if let Application::Cancel(it) = request
+                && it.order_id == OrderId(0)
+                && never_given.contains(&it.orig_cl_ord_id.0)
             {
-                *it = substitute(*it);
+                it.order_id = CancelOrder::PRESENT_ID_ONLY;
             }
         }
         self.names = self.waiting().iter().filter_map(name_of).collect();

@@ -12,7 +12,7 @@ use super::connection::Connected;
 use super::order_entry::{Draft, Outcome};
 use super::pending_requests::Link;
 use crate::codec::{Message, Split, msg_type, split, tag, validate};
-use crate::session_state::{Fold, Order};
+use crate::session_state::{Fold, Order, number_of};
 use crate::{Config, Instruments, Request};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MassAction, MassActionScope, NewOrder, OrderId, ReplaceOrder,
@@ -23,6 +23,9 @@ use std::collections::HashMap;
 
 /// An OrderID that no order has.
 const NO_ORDER: OrderId = OrderId(1);
+
+/// Stands for the instrument of a request that names none.
+const ANY_SYMBOL: SymbolId = SymbolId(u32::MAX);
 
 /// The request that is sent in place of a withdrawn one. A replace becomes the cancel of its order,
 /// which later requests may name by the replace's ClOrdID. A new order becomes a cancel that fails,
@@ -52,6 +55,8 @@ pub(super) fn effect_of(request: &Request) -> Option<Application> {
 
 /// An order that waiting requests enter or change.
 struct Touched {
+    /// The ClOrdID that it has after the requests so far.
+    name: ClOrdId,
     symbol: SymbolId,
     side: Side,
     /// `None` if it is not known, or is the session's default.
@@ -67,9 +72,9 @@ impl Touched {
         self.entry.iter().map(|(at, _)| *at).chain(self.replaces.iter().map(|(at, _)| *at))
     }
 
-    /// A new order is withdrawn in doubt. A live one is cancelled only if the firm surely means it.
+    /// True if the mass cancel may mean the order. The gateway does not know the default account.
     fn is_in(&self, scope: &MassAction) -> bool {
-        let may_be_in_account = self.account.map_or(self.entry.is_some(), |it| it == scope.account);
+        let may_be_in_account = self.account.is_none_or(|it| it == scope.account);
         (scope.scope != MassActionScope::Security || scope.symbol == self.symbol)
             && [0, self.side.code()].contains(&scope.side)
             && (scope.account == Account(0) || may_be_in_account)
@@ -82,25 +87,44 @@ struct Review<'a> {
     config: &'a Config,
     fold: &'a Fold,
     orders: Vec<Touched>,
-    by_name: HashMap<ClOrdId, usize>,
+    /// The orders that a ClOrdID may mean. If several ask for one, any of them may get it.
+    by_name: HashMap<ClOrdId, Vec<usize>>,
     by_id: HashMap<OrderId, usize>,
     is_withdrawn: Vec<bool>,
 }
 
 impl Review<'_> {
-    /// The index in `orders` of the order that a request names, if it has these terms.
-    fn find(&mut self, target: (ClOrdId, OrderId), terms: (SymbolId, Side)) -> Option<usize> {
-        let waiting = self.by_name.get(&target.0).copied().filter(|_| target.1 == OrderId(0));
-        let at = waiting.or_else(|| {
-            let order = self.fold.order_named(target).filter(|it| it.is_live())?;
-            Some(self.touch(&order))
-        })?;
-        ((self.orders[at].symbol, self.orders[at].side) == terms).then_some(at)
+    /// The indices in `orders` of the orders that a request may mean.
+    fn find(&mut self, target: (ClOrdId, OrderId), (symbol, side): (SymbolId, Side)) -> Vec<usize> {
+        let mut found = self.named(target);
+        found.retain(|at| {
+            let order = &self.orders[*at];
+            [order.symbol, ANY_SYMBOL].contains(&symbol) && order.side == side
+        });
+        found
+    }
+
+    fn named(&mut self, target: (ClOrdId, OrderId)) -> Vec<usize> {
+        let waiting = self.by_name.get(&target.0).filter(|_| target.1 == OrderId(0)).cloned();
+        waiting.unwrap_or_else(|| {
+            let live = self.fold.order_named(target).filter(|it| it.is_live());
+            Vec::from_iter(live.map(|it| self.touch(&it)))
+        })
+    }
+
+    /// Gives a ClOrdID to these orders. It also goes on meaning those that still have it.
+    fn give(&mut self, name: ClOrdId, orders: &[usize]) {
+        let mut holders = self.named((name, OrderId(0)));
+        holders.retain(|at| self.orders[*at].name == name && !orders.contains(at));
+        orders.iter().for_each(|at| self.orders[*at].name = name);
+        holders.extend(orders);
+        self.by_name.insert(name, holders);
     }
 
     fn touch(&mut self, order: &Order) -> usize {
         *self.by_id.entry(order.state.order_id).or_insert_with(|| {
             self.orders.push(Touched {
+                name: order.state.cl_ord_id,
                 symbol: order.state.symbol,
                 side: order.state.side,
                 account: order.account().and_then(|text| self.config.account_of(text)),
@@ -111,32 +135,37 @@ impl Review<'_> {
         })
     }
 
-    fn follow(&mut self, position: usize, request: &Application) -> Option<()> {
+    fn follow(&mut self, position: usize, request: &Application) {
         match *request {
-            // The node rejects an order whose ClOrdID is in use, so that id keeps its meaning.
-            Application::NewOrder(it) if self.fold.orders.live_under(it.cl_ord_id).is_none() => {
-                self.by_name.insert(it.cl_ord_id, self.orders.len());
+            Application::NewOrder(it) => {
                 self.orders.push(Touched {
+                    name: it.cl_ord_id,
                     symbol: it.symbol,
                     side: it.side,
                     account: Some(it.account).filter(|it| *it != Account(0)),
                     entry: Some((position, it)),
                     replaces: Vec::new(),
                 });
+                self.give(it.cl_ord_id, &[self.orders.len() - 1]);
             }
             Application::Replace(it) => {
-                let at = self.find((it.orig_cl_ord_id, it.order_id), (it.symbol, it.side))?;
-                self.by_name.insert(it.cl_ord_id, at);
-                for (earlier, replace) in &self.orders[at].replaces {
-                    self.is_withdrawn[*earlier] |= replace.exceeds(&it);
+                let meant = self.find((it.orig_cl_ord_id, it.order_id), (it.symbol, it.side));
+                self.give(it.cl_ord_id, &meant);
+                for at in meant {
+                    let Touched { entry, replaces, .. } = &mut self.orders[at];
+                    for (earlier, replace) in replaces.iter() {
+                        self.is_withdrawn[*earlier] |= replace.exceeds(&it);
+                    }
+                    replaces.push((position, it));
+                    if let Some((entered, order)) = entry {
+                        self.is_withdrawn[*entered] |= order.exceeds(&it) && !order.is_immediate();
+                    }
                 }
-                self.orders[at].replaces.push((position, it));
-                let (entered, order) = self.orders[at].entry?;
-                self.is_withdrawn[entered] |= order.exceeds(&it) && !order.is_immediate();
             }
             Application::Cancel(it) => {
-                let at = self.find((it.orig_cl_ord_id, it.order_id), (it.symbol, it.side))?;
-                self.orders[at].positions().for_each(|it| self.is_withdrawn[it] = true);
+                for at in self.find((it.orig_cl_ord_id, it.order_id), (it.symbol, it.side)) {
+                    self.orders[at].positions().for_each(|it| self.is_withdrawn[it] = true);
+                }
             }
             Application::MassAction(scope) => {
                 let cancelled = self.orders.iter().filter(|it| it.is_in(&scope));
@@ -144,7 +173,6 @@ impl Review<'_> {
             }
             _ => {}
         }
-        Some(())
     }
 }
 
@@ -176,11 +204,13 @@ impl Connected<'_> {
         let mut number = self.peer.next_in;
         while let Split::Whole(length) = split(unread)
             && let Some(message) = Message::read(&unread[..length], &mut fields)
-            && message.integer(tag::MSG_SEQ_NUM) == Some(number)
+            && let Some(own) = message.integer(tag::MSG_SEQ_NUM).filter(|it| *it <= number)
         {
-            requests.extend(self.effect_of_message(&message, known).map(|it| (number, it)));
             unread = &unread[length..];
-            number += 1;
+            if own == number {
+                requests.extend(self.effect_of_message(&message, known).map(|it| (number, it)));
+                number += 1;
+            }
         }
         requests
     }
@@ -201,10 +231,25 @@ impl Connected<'_> {
         let idle = Link::default();
         let echo = &mut Vec::new();
         let mut draft = Draft::new(message, self.config, &self.history.fold, known, &idle, echo);
-        match draft.read().ok()? {
+        let Ok(outcome) = draft.read() else { return change_without_symbol(message) };
+        match outcome {
             Outcome::Submit(request) => Some(request),
             Outcome::MassCancelForFirm(orders) => effect_of(&Request::FirmCancel(orders)),
             _ => None,
         }
     }
+}
+
+/// A cancel or a replace without an instrument cannot be read before its order is entered. Either
+/// counts as a cancel of that order.
+fn change_without_symbol(message: &Message<'_>) -> Option<Application> {
+    message.get(tag::SYMBOL).or(message.get(tag::SECURITY_ID)).is_none().then_some(())?;
+    Some(Application::Cancel(CancelOrder {
+        cl_ord_id: ClOrdId(0),
+        orig_cl_ord_id: number_of(message.get(tag::ORIG_CL_ORD_ID)?),
+        order_id: OrderId(0),
+        symbol: ANY_SYMBOL,
+        side: if message.code(tag::SIDE)? == b'1' { Side::Buy } else { Side::Sell },
+        reserved: [0; 3],
+    }))
 }

@@ -129,3 +129,52 @@ fn an_order_is_not_entered_after_a_disconnect_that_is_to_cancel_it() {
     assert_eq!(live_after_leaving(false, &[order("a", 8)]), 2);
     assert_eq!(live_after_leaving(true, &[order("a", 8)]), 1);
 }
+
+/// As [`after_outage`], for a bid without an account, which was replaced from `old` to `live`.
+fn after_rename_and_outage(requests: &[String]) -> Rig {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.order(&order("old", 8)).expect("150=0");
+    rig.order(&replace("live", "old", 9)).expect("150=5");
+    rig.node.other(Side::Sell, 100, 1_000);
+    rig.requests_left = 0;
+    for request in requests {
+        rig.send(&format!("{request}|60=NOW"));
+    }
+    rig.session.on_link_lost(rig.now());
+    rig.link = None;
+    rig.node.start();
+    rig.requests_left = usize::MAX;
+    rig
+}
+
+#[test]
+fn a_mass_cancel_of_one_account_may_mean_an_order_of_the_default_account() {
+    let mut rig = after_rename_and_outage(&[replace("a", "live", 10), "q|11=all|530=7|1=7".into()]);
+    rig.expect("35=8|11=a|150=4|14=0");
+}
+
+#[test]
+fn the_cancel_of_a_withdrawn_order_spares_the_order_that_once_had_its_cl_ord_id() {
+    let mut rig = after_rename_and_outage(&[order("old", 10), cancel("old")]);
+    rig.expect("35=8|11=old|150=8|103=8");
+    rig.expect("35=9|11=cancel|102=1");
+    assert_eq!(rig.session.status().live_orders, 1);
+}
+
+#[test]
+fn a_cancel_withdraws_its_order_however_the_firm_has_used_the_cl_ord_id() {
+    let second_cancel = "F|11=again|41=live|55=AMZN|54=1".to_owned();
+    let repeat = format!("D|97=Y|11=a|{BID}|44=10");
+    let cases = [
+        (vec![cancel("live"), order("live", 10), second_cancel], 0),
+        (vec![replace("p", "live", 8), order("live", 10), cancel("live")], 1),
+        (vec![order("a", 10), repeat, cancel("a")], 1),
+        (vec![order("a", 10), "F|11=cancel|41=a|54=1".into()], 1),
+    ];
+    for (requests, live_orders) in cases {
+        let mut rig = after_outage(0, &requests);
+        rig.run();
+        assert!(rig.received.iter().all(|it| it.get("150") != Some("F")), "{requests:?}");
+        assert_eq!(rig.session.status().live_orders, live_orders, "{requests:?}");
+    }
+}

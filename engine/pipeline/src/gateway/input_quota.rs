@@ -69,7 +69,7 @@ pub(super) struct InputBudget {
     spent: usize,
     /// The value of `spent` that ends the current turn.
     turn_end: usize,
-    /// The connection that last sent a command, and the time until which it must quota the quantum
+    /// The connection that last sent a command, and the time until which it must share the quantum
     /// because another was active.
     speaker: (ConnId, Nanos),
 }
@@ -160,9 +160,14 @@ impl InputBudget {
         self.spent
     }
 
+    /// True while more than one connection is active.
+    pub(super) fn is_shared(&self, now: Nanos) -> bool {
+        now < self.speaker.1
+    }
+
     /// The most weight for one turn of a backlogged connection.
     pub(super) fn backlog_turn(&self, now: Nanos) -> usize {
-        if now < self.speaker.1 { self.quantum.div_ceil(2) } else { self.quantum }
+        if self.is_shared(now) { self.quantum.div_ceil(2) } else { self.quantum }
     }
 
     /// Begins a turn that ends with this weight, or with the cycle's budget.

@@ -10,8 +10,8 @@ use gavel_types::{Command, Nanos, QuoteEntries, SeqNo};
 use gavel_wire::client::{MASS_QUOTE_TEMPLATE, quote_entries};
 use gavel_wire::frame::Frame;
 
-/// Each side of an entry weighs as much as two orders, because it may end one and enter another.
-const WEIGHT_PER_ENTRY: usize = 4;
+/// Each side of an entry weighs as much as an order.
+pub(super) const WEIGHT_PER_ENTRY: usize = 2;
 
 // The records of a mass quote fit the room with which every turn begins.
 const _: () = assert!(QUOTE_ENTRIES_MAX.div_ceil(2) + 1 < GATEWAY_ROOM_MIN);
@@ -25,7 +25,7 @@ impl<P: Ingress> Gateway<P> {
     /// Submits a mass quote to the log, or a rejection if the throttle refuses it.
     pub(super) fn admit_mass_quote(
         &mut self,
-        conn: &Conn,
+        conn: &mut Conn,
         now: Nanos,
         command: Command,
         frame: &Frame<'_>,
@@ -39,5 +39,6 @@ impl<P: Ingress> Gateway<P> {
             self.submit(Command::quote_entries(command.session, SeqNo(0), &part));
         }
         self.submit(command);
+        conn.backlog.skips_turn = self.budget.is_shared(now);
     }
 }

@@ -4,6 +4,7 @@
 //! connection whose backlog never exceeds [`BACKLOG_QUOTA`] never loses its place.
 //! Not here: serving the queue (arrival_order.rs); what a message weighs (input_quota.rs).
 
+use super::mass_quotes::WEIGHT_PER_ENTRY;
 use alloc::collections::{BinaryHeap, VecDeque};
 use core::cmp::Reverse;
 use gavel_types::Nanos;
@@ -13,6 +14,9 @@ use gavel_wire::frame;
 /// How many waiting messages of a connection keep their place. A query loses its place as soon as
 /// the messages before it weigh as much as this many orders.
 pub const BACKLOG_QUOTA: usize = 64;
+
+/// A mass quote keeps its place while the messages before it weigh less than this many entries.
+const QUOTA_OF_ENTRIES: usize = 400;
 
 /// When the bytes of one read arrived.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,6 +80,9 @@ pub(super) struct Backlog {
     at: Nanos,
     pub(super) messages: usize,
     pub(super) weight: usize,
+    /// The last turn has taken a mass quote. An unbroken run of such long duty cycles would be a
+    /// surge, for which the journal holds the other connections' records back.
+    pub(super) skips_turn: bool,
 }
 
 impl Backlog {
@@ -87,24 +94,32 @@ impl Backlog {
         }
         match BACKLOG_QUOTA.saturating_sub(self.weight) {
             // A costly query must not cost the cancel behind it its place.
-            0 => usize::from(self.messages < BACKLOG_QUOTA && is_order_flow(input)),
+            0 => usize::from(self.messages < BACKLOG_QUOTA && keeps_place(input, self.weight)),
             weight => weight,
         }
     }
 }
 
-/// True if the first frame enters, changes or cancels orders, or is a heartbeat or a memo.
+/// True if the first frame keeps its place behind messages of this weight. That is so if it enters,
+/// changes or cancels orders or quotes, or is a heartbeat or a memo.
 #[cold]
-fn is_order_flow(input: &[u8]) -> bool {
+fn keeps_place(input: &[u8], weight: usize) -> bool {
     use Application::{Cancel, MassAction, NewOrder, Reduce, Replace};
     let Ok(Some(frame)) = frame::split(input) else { return false };
-    matches!(
-        client::decode(&frame),
-        Ok(ClientMessage::Application(
-            NewOrder(_) | Cancel(_) | Replace(_) | Reduce(_) | MassAction(_)
-        ) | ClientMessage::FirmCancel(_)
+    match client::decode(&frame) {
+        Ok(ClientMessage::MassQuote(_)) => weight < QUOTA_OF_ENTRIES * WEIGHT_PER_ENTRY,
+        Ok(
+            ClientMessage::Application(
+                NewOrder(_) | Cancel(_) | Replace(_) | Reduce(_) | MassAction(_),
+            )
+            | ClientMessage::FirmCancel(_)
+            | ClientMessage::QuoteCancel(_)
+            | ClientMessage::KillSwitch(_)
+            | ClientMessage::Protection(_)
             | ClientMessage::Memo(_)
             | ClientMessage::Sequence { .. }
-            | ClientMessage::UnsequencedHeartbeat)
-    )
+            | ClientMessage::UnsequencedHeartbeat,
+        ) => true,
+        _ => false,
+    }
 }

@@ -129,6 +129,12 @@ impl Arbiter {
         self.next
     }
 
+    /// True if messages exist that are not delivered yet.
+    #[must_use]
+    pub fn is_behind(&self) -> bool {
+        self.next < self.high
+    }
+
     /// True if no message is known to be missing, and the last packet had room for another.
     #[must_use]
     pub fn is_at_rest(&self) -> bool {
@@ -344,8 +350,10 @@ mod tests {
         hear(&mut arbiter, &packet(SESSION, 4..6), Source::Line, 3);
         assert_eq!(asked(&mut arbiter, 11), []);
         assert_eq!(asked(&mut arbiter, 12), [(1, 1, 3)]);
+        assert!(arbiter.is_behind());
         let answer = hear(&mut arbiter, &packet(SESSION, 1..4), Source::Server(1), 13);
         assert_eq!(answer, (Heard::Taken, vec![1, 2, 3, 4, 5]));
+        assert!(!arbiter.is_behind());
         let late = hear(&mut arbiter, &packet(SESSION, 2..5), Source::Line, 14);
         assert_eq!((late, asked(&mut arbiter, 999)), ((Heard::Duplicate, vec![]), vec![]));
     }

@@ -187,6 +187,12 @@ impl Subscriber {
         self.arbiter.as_ref().map(|arbiter| (arbiter.session(), arbiter.next()))
     }
 
+    /// See [`Arbiter::is_behind`]. The books are then those of an earlier moment.
+    #[must_use]
+    pub fn is_behind(&self) -> bool {
+        self.arbiter.as_ref().is_some_and(Arbiter::is_behind)
+    }
+
     /// See [`Arbiter::is_at_rest`]. Otherwise the books may lack the rest of an order's effects.
     #[must_use]
     pub fn is_at_rest(&self) -> bool {

@@ -143,7 +143,7 @@ impl Initiator {
                 }
             }
             None => {
-                self.order_ids.on_report(&report.body);
+                self.order_ids.on_report(report.number, &report.body);
                 if let (Some(kept), SequencedBody::Trade(_)) = (&self.settlements, &report.body) {
                     kept.keep(report.number, frame);
                 }

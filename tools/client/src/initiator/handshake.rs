@@ -191,7 +191,7 @@ impl Initiator {
         let lost = &lost[..lost.partition_point(|answer| answer.report.number <= last.number)];
         self.surviving = surviving;
         crate::stale_orders::redirect_after_rollback(&mut self.pending, lost, &self.order_ids);
-        self.order_ids.clear();
+        self.order_ids.roll_back_to(surviving.number);
         sink(Event::RolledBack { last, surviving, lost, is_complete });
         Close::RolledBack
     }

@@ -7,8 +7,9 @@ use crate::scripted::{
 };
 use gavel_client::{Application, DisconnectReason, FirmOrders, MassCancel, SubmitError};
 use gavel_types::{
-    Account, CancelOrder, ClOrdId, EstablishmentRejectCode, ExecId, ExecReplaced, NewOrder,
-    OrderId, OrderState, Price, Qty, ReduceOrder, ReplaceOrder, Report, Side, TerminationCode,
+    Account, CancelOrder, ClOrdId, EstablishmentRejectCode, ExecCanceled, ExecId, ExecReplaced,
+    NewOrder, OrderId, OrderState, Price, Qty, ReduceOrder, ReplaceOrder, Report, Side,
+    TerminationCode,
 };
 use gavel_wire::client::ClientMessage;
 use gavel_wire::server;
@@ -166,12 +167,11 @@ fn a_replace_that_is_too_old_ends_its_order_whose_terms_are_older_still() {
 }
 
 #[test]
-fn a_replace_that_a_firms_cancel_names_is_sent() {
+fn a_replace_that_a_firms_cancel_names_ends_its_order() {
     let cancels = |client: &mut ClientSide| {
         client.initiator.cancel_firm_orders(FirmOrders::all(20).cl_ord_id(ClOrdId(7))).unwrap();
     };
-    let reports = after_outage(cancels, &[replace(7, 1)]);
-    assert!(reports[0].starts_with("Replaced"), "{reports:?}");
+    assert_eq!(after_outage(cancels, &[replace(7, 1)])[0], "canceled 7");
 }
 
 #[test]
@@ -311,15 +311,26 @@ fn a_stop_order_is_withdrawn_if_a_replace_moves_its_trigger_away() {
 
 #[test]
 fn a_queued_cancel_finds_the_order_whose_replace_a_rollback_has_lost() {
+    assert_eq!(cancel_after_rollback(&[cancel(20, 7)]), OrderId(1));
+    assert_eq!(cancel_after_rollback(&[replace(10, 7), cancel(20, 10)]), OrderId(1));
+}
+
+/// The OrderID in the last of the `queued` messages, after a rollback has lost the replace 7, and
+/// another request with that id.
+fn cancel_after_rollback(queued: &[Application]) -> OrderId {
     let mut client = established();
     client.submit(&order(1));
     client.submit(&replace(7, 1));
+    client.submit(&cancel(7, 99));
     client.sent();
     client.receive(&new(1, 1)).unwrap();
     let order = OrderState { cl_ord_id: ClOrdId(7), ..state_of(1) };
     let replaced = ExecReplaced { order, exec_id: ExecId(2), orig_cl_ord_id: ClOrdId(1) };
     client.receive(&sequenced(2, 1, Report::exec_replaced(stamp(2), SLOT, &replaced))).unwrap();
-    client.submit(&cancel(20, 7));
+    let other =
+        ExecCanceled { order: state_of(99), exec_id: ExecId(3), request_cl_ord_id: ClOrdId(7) };
+    client.receive(&sequenced(3, 1, Report::exec_canceled(stamp(3), SLOT, &other))).unwrap();
+    queued.iter().for_each(|message| _ = client.submit(message));
     reestablish(&mut client);
     client
         .receive(&refused_at(EstablishmentRejectCode::RolledBack, 2, 101, &[(1, 1)]))
@@ -333,5 +344,14 @@ fn a_queued_cancel_finds_the_order_whose_replace_a_rollback_has_lost() {
     let Some(ClientMessage::Application(Application::Cancel(cancel))) = sent.last() else {
         panic!("{sent:?}")
     };
-    assert_eq!(cancel.order_id, OrderId(1));
+    cancel.order_id
+}
+
+#[test]
+fn a_cancel_by_a_forgotten_cl_ord_id_may_mean_the_order_of_a_replace_by_order_id() {
+    let Application::Replace(named) = replace(7, 0) else { unreachable!() };
+    let by_id = Application::Replace(ReplaceOrder { order_id: OrderId(1 << 32), ..named });
+    // This ClOrdID displaces the ClOrdID 1 from the client's table.
+    let reports = after_history(&[order(4_094)], |_| {}, &[by_id, cancel(20, 1)]);
+    assert_eq!(reports[0], "canceled 7");
 }

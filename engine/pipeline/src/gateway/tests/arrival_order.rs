@@ -1,7 +1,10 @@
 //! The log has the order of arrival, whatever a firm does to gain a place.
 
 use super::*;
-use gavel_types::{InstrumentQuery, NewOrder, Price, Qty, Random, Side};
+use gavel_types::{
+    Account, InstrumentQuery, MassAction, MassActionScope, MassActionType, MassQuote, NewOrder,
+    Price, Qty, QuoteEntry, QuoteSide, Random, Side,
+};
 
 fn frame(encode: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
     let mut bytes = [0; MAX_CLIENT_FRAME_BYTES];
@@ -159,6 +162,50 @@ fn a_costly_query_costs_the_next_query_its_place_but_no_order() {
         bench.net.deliver(other, &order());
         assert_eq!(logged(&mut bench).iter().position(|it| *it == 1), Some(ahead));
     }
+}
+
+/// A market maker, which has the session 0, and another firm.
+fn maker_and_taker() -> (Bench, [ConnId; 2]) {
+    let (mut bench, conns) = firms();
+    let maker = bench.gateway.conns[0].as_mut().unwrap();
+    maker.takes_firm_orders = true;
+    maker.takes_firm_queries = true;
+    (bench, conns)
+}
+
+fn longest_mass_quote() -> Vec<u8> {
+    let entry = QuoteEntry::new(SymbolId(1), QuoteSide::CANCEL, QuoteSide::CANCEL);
+    let asked = MassQuote { quote_id: 1, ..MassQuote::default() };
+    frame(|out| client::encode_mass_quote(&asked, &[entry; 100], out))
+}
+
+#[test]
+fn a_refresh_and_a_cancel_of_quotes_keep_their_places_behind_mass_quotes() {
+    let all = MassAction {
+        cl_ord_id: ClOrdId(1),
+        symbol: SymbolId(0),
+        account: Account(0),
+        action: MassActionType::CancelOrders,
+        scope: MassActionScope::AllOrders,
+        side: 0,
+        reserved: [0; 5],
+    };
+    let (mut bench, [maker, taker]) = maker_and_taker();
+    bench.net.deliver(maker, &longest_mass_quote().repeat(4));
+    bench.net.deliver(maker, &frame(|out| client::encode_quote_cancel(&all, out)));
+    bench.net.deliver(taker, &order());
+    let records_of_quotes = 4 * 51;
+    assert_eq!(logged(&mut bench).iter().position(|it| *it == 1), Some(records_of_quotes + 1));
+}
+
+#[test]
+fn a_flood_of_mass_quotes_leaves_every_other_cycle_short() {
+    let (mut bench, [maker, taker]) = maker_and_taker();
+    bench.net.deliver(taker, &order());
+    bench.net.deliver(maker, &longest_mass_quote().repeat(40));
+    let taken = Vec::from_iter((0..20).map(|_| bench.round(2).len()));
+    assert!(taken[6..].windows(2).all(|pair| pair.contains(&0)), "{taken:?}");
+    assert!(taken[6..].contains(&51), "{taken:?}");
 }
 
 #[test]

@@ -66,11 +66,15 @@ class _Cancelled:
         self._accounts: defaultdict[tuple[_Order | None, _Scope], set[int]] = defaultdict(set)
         # The scopes of the cancels that have only an OrderID.
         self._by_id_alone: set[_Scope] = set()
+        # The scopes of the cancels that have only a ClOrdID, whose OrderID is not known.
+        self._by_unknown_name: set[_Scope] = set()
         # The ClOrdIDs that a firm's cancels name.
-        self.by_name_in_firm: set[int | None] = set()
+        self._by_name_in_firm: set[int | None] = set()
         # The least aggressive terms that the replaces of each order have.
         self._replaces: dict[_Order, m.OrderCancelReplaceRequest] = {}
         self._reduced: set[_Order] = set()
+        # The firm's kill switch is turned on, which the venue may refuse.
+        self._has_kill_switch = False
 
     def note(self, request: Request, orders: list[_Order]) -> None:
         match request.message:
@@ -79,14 +83,17 @@ class _Cancelled:
                 account = 0
                 if not cancel.orig_cl_ord_id:
                     self._by_id_alone.add(scope)
+                if _lacks_id(orders):
+                    self._by_unknown_name.add(scope)
             case m.OrderMassActionRequest() | m.FirmCancelRequest() as mass:
                 is_of_one = mass.mass_action_scope is m.MassActionScope.SECURITY
                 scope = (mass.security_id if is_of_one else None, mass.side.name)
                 account = mass.account
                 if isinstance(mass, m.FirmCancelRequest) and not mass.order_id:
-                    self.by_name_in_firm.add(mass.orig_cl_ord_id)
-            case m.KillSwitchRequest() as switch if switch.is_on:
-                scope, account = (None, "BOTH"), 0
+                    self._by_name_in_firm.add(mass.orig_cl_ord_id)
+            case m.KillSwitchRequest() as switch:
+                self._has_kill_switch |= switch.is_on
+                return
             case m.OrderReduceRequest():
                 self._reduced.update(orders)
                 return
@@ -113,21 +120,32 @@ class _Cancelled:
     def takes_order(self, entry: m.NewOrderSingle, order: _Order) -> bool:
         replace = self._replaces.get(order)
         is_lowered = order in self._reduced or (replace is not None and _exceeds(entry, replace))
+        is_in_scope = self._has_kill_switch or self._has(None, entry, entry.account)
         return self._has(order, entry, entry.account) or (
-            (is_lowered or self._has(None, entry, entry.account)) and not _is_immediate(entry)
+            (is_lowered or is_in_scope) and not _is_immediate(entry)
         )
 
     def fate_of_replace(self, replace: m.OrderCancelReplaceRequest, orders: list[_Order]) -> _Fate:
+        # A firm's cancel cannot be redirected: other sessions may use the earlier ClOrdID.
+        if replace.cl_ord_id in self._by_name_in_firm:
+            return "cancels order"
         of_mass_cancels = self._accounts_of(None, replace)
         if 0 in of_mass_cancels or any(self._accounts_of(it, replace) for it in orders):
             return "withdrawn"
-        lacks_id = [kind for kind, _ in orders] == ["named"]
-        may_have_the_id = lacks_id and (replace.security_id, replace.side.name) in self._by_id_alone
+        scope = (replace.security_id, replace.side.name)
+        may_have_the_id = (_lacks_id(orders) and scope in self._by_id_alone) or (
+            not replace.orig_cl_ord_id and scope in self._by_unknown_name
+        )
         later = (self._replaces[it] for it in orders if it in self._replaces)
         is_lowered = self._reduced.intersection(orders) or any(
             _exceeds(replace, it) for it in later
         )
-        return "cancels order" if may_have_the_id or of_mass_cancels or is_lowered else "sent"
+        may_be_cancelled = may_have_the_id or of_mass_cancels or self._has_kill_switch
+        return "cancels order" if may_be_cancelled or is_lowered else "sent"
+
+
+def _lacks_id(orders: list[_Order]) -> bool:
+    return [kind for kind, _ in orders] == ["named"]
 
 
 def _tightest(
@@ -183,9 +201,6 @@ def withdraw(
                 continue
             case m.NewOrderSingle() as order:
                 fate = "withdrawn" if cancelled.takes_order(order, orders[0]) else "sent"
-            case m.OrderCancelReplaceRequest(cl_ord_id=name) if name in cancelled.by_name_in_firm:
-                # A firm's cancel cannot be redirected: other sessions may use the earlier ClOrdID.
-                continue
             case m.OrderCancelReplaceRequest() as replace:
                 fate = cancelled.fate_of_replace(replace, orders)
                 cancelled.note_replace(replace, orders)
@@ -205,17 +220,25 @@ def withdraw(
 
 
 def redirect_after_rollback(rollback: RolledBack) -> None:
-    """Gives each queued cancel its OrderID, if it names the ClOrdID of a lost replace."""
+    """Keeps the queued requests on their orders, if they name a ClOrdID that is taken back.
+
+    That of a lost replace is joined by the OrderID. That of a lost order must not count as a former
+    ClOrdID.
+    """
     order_ids: dict[int | None, int] = {}
     for answer in [*rollback.reports, *(request.answer for request in rollback.requests)]:
         if isinstance(answer, m.ExecutionReportReplaced):
             order_ids[answer.cl_ord_id] = answer.order_id
+        elif isinstance(answer, m.ExecutionReportNew):
+            order_ids[answer.cl_ord_id] = PRESENT_ID_ONLY
     for request in rollback.unanswered:
-        match request.message:
-            case m.NewOrderSingle(cl_ord_id=name) | m.OrderCancelReplaceRequest(cl_ord_id=name):
-                order_ids.pop(name, None)
-            case m.OrderCancelRequest(order_id=None) as it if it.orig_cl_ord_id in order_ids:
-                _rewrite(request, dataclasses.replace(it, order_id=order_ids[it.orig_cl_ord_id]))
+        it = request.message
+        if isinstance(it, _Change) and not it.order_id and it.orig_cl_ord_id in order_ids:
+            order_id = order_ids[it.orig_cl_ord_id]
+            if order_id != PRESENT_ID_ONLY or isinstance(it, m.OrderCancelRequest):
+                _rewrite(request, dataclasses.replace(it, order_id=order_id))
+        if isinstance(it, _Entry):
+            order_ids.pop(it.cl_ord_id, None)
 
 
 def _rewrite(request: Request, message: _Change) -> None:
