@@ -98,6 +98,8 @@ pub(super) struct Gap {
     pub(super) bytes: usize,
     /// The highest MsgSeqNum seen. The gap is open until the expected number has passed it.
     pub(super) until: u64,
+    /// The resent messages before this MsgSeqNum were checked for stale orders.
+    pub(super) reviewed_before: u64,
     /// When the gap was last asked for or last shrank (monotone), and the number expected then.
     pub(super) progress: (Nanos, u64),
     pub(super) requests: u32,

@@ -66,6 +66,7 @@ impl Connected<'_> {
                 },
             };
             match message {
+                Some(message) if self.review_resend(&message, rest, known) == Step::Wait => break,
                 Some(message) if self.receive(&message, known) == Step::Wait => break,
                 Some(_) => self.counts.received += 1,
                 None => self.on_garbled(),
@@ -92,6 +93,7 @@ impl Connected<'_> {
 
     /// Processes the messages that had arrived out of sequence, and whose turn has now come.
     fn take_early(&mut self, fields: &mut Vec<Field>, known: &Instruments) -> Step {
+        self.review_held(known);
         while let Some(first) = self.peer.gap.early.first_entry()
             && *first.key() <= self.peer.next_in
             && self.peer.leaving.is_none()
@@ -312,6 +314,7 @@ impl Connected<'_> {
         if is_new {
             gap.progress = (self.now.mono, next_in);
             gap.requests = 0;
+            gap.reviewed_before = 0;
             // The firm cannot change its quotes until the gap is filled.
             self.cancel_all_quotes();
             if asks {

@@ -483,11 +483,14 @@ impl Session {
             return;
         }
         self.turn(now).into_iter().for_each(|mut turn| turn.mark_delayed(unread));
-        let coming = self.turn(now).map(|it| it.preview(unread, instruments)).unwrap_or_default();
+        let coming = self.turn(now).map(|it| it.preview(unread, instruments).0).unwrap_or_default();
         let mut waiting = self.link.waiting();
         let queued = waiting.len();
         waiting.extend(coming.iter().map(|(_, request)| request));
-        let is_cancelled_on_disconnect = self.peer().is_none() && self.config.cancels_after_loss;
+        let is_cancelled_on_disconnect = match self.peer() {
+            None => self.config.cancels_after_loss || self.config.cancels_after_logout,
+            Some(_) => self.config.cancels_after_logout && self.has_logged_out(),
+        };
         let chosen = match is_cancelled_on_disconnect {
             true => vec![true; waiting.len()],
             false => stale_orders::choose(&self.config, &self.history.fold, &waiting),

@@ -8,18 +8,23 @@
 //! Invariants: every request keeps its turn and gets one answer. A cancel is never withdrawn.
 //! Limits: only the messages in the connection's input buffer are seen.
 
-use super::connection::Connected;
+use super::connection::{Connected, Peer, Step};
 use super::order_entry::{Draft, Outcome};
 use super::pending_requests::Link;
 use crate::codec::{Message, Split, msg_type, split, tag, validate};
 use crate::session_state::{Fold, Order, number_of};
-use crate::{Config, Instruments, Request};
+use crate::{Config, Instruments, Request, Service};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MassAction, MassActionScope, NewOrder, OrderId, ReplaceOrder,
     Side, SymbolId,
 };
 use gavel_wire::client::Application;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
+
+/// A resent order waits for the rest of its resend for this long after the ResendRequest, and until
+/// this many bytes have come.
+const RESEND_WAIT_NS: u64 = 100_000_000;
+const RESEND_WAIT_BYTES_MAX: usize = 60 << 10;
 
 /// An OrderID that no order has.
 const NO_ORDER: OrderId = OrderId(1);
@@ -193,26 +198,89 @@ pub(super) fn choose(config: &Config, fold: &Fold, waiting: &[Application]) -> V
 }
 
 impl Connected<'_> {
-    /// The requests that the firm's unread messages will make, with their MsgSeqNums.
+    /// The requests that the firm's unread messages will make, with their MsgSeqNums, and the
+    /// first MsgSeqNum that those messages lack.
     pub(super) fn preview(
         &self,
         mut unread: &[u8],
         known: &Instruments,
-    ) -> Vec<(u64, Application)> {
+    ) -> (Vec<(u64, Application)>, u64) {
         let mut requests = Vec::new();
         let mut fields = Vec::new();
         let mut number = self.peer.next_in;
         while let Split::Whole(length) = split(unread)
             && let Some(message) = Message::read(&unread[..length], &mut fields)
-            && let Some(own) = message.integer(tag::MSG_SEQ_NUM).filter(|it| *it <= number)
+            && let Some(own) = message.integer(tag::MSG_SEQ_NUM)
         {
             unread = &unread[length..];
+            if own >= number {
+                requests.extend(self.effect_of_message(&message, known).map(|it| (own, it)));
+            }
             if own == number {
-                requests.extend(self.effect_of_message(&message, known).map(|it| (number, it)));
-                number += 1;
+                let next = number.saturating_add(1);
+                number = message.integer(tag::NEW_SEQ_NO).unwrap_or(0).max(next);
             }
         }
-        requests
+        requests.sort_by_key(|(own, _)| *own);
+        (requests, number)
+    }
+
+    /// Before a resent order or replace, withdraws those that the firm has taken back later in the
+    /// resend, or behind it. `unread` begins with `message`, which may have to wait for the rest.
+    pub(super) fn review_resend(
+        &mut self,
+        message: &Message<'_>,
+        unread: &[u8],
+        known: &Instruments,
+    ) -> Step {
+        let Peer { next_in, gap, .. } = &*self.peer;
+        let may_trade = matches!(
+            message.kind(),
+            msg_type::NEW_ORDER_SINGLE | msg_type::ORDER_CANCEL_REPLACE_REQUEST
+        );
+        let is_due = may_trade
+            && (gap.reviewed_before..gap.until).contains(next_in)
+            && message.is_yes(tag::POSS_DUP_FLAG)
+            && message.integer(tag::MSG_SEQ_NUM) == Some(*next_in)
+            && self.config.service == Service::Orders;
+        if !is_due {
+            return Step::Done;
+        }
+        let (coming, end) = self.preview(unread, known);
+        let is_whole = gap.early.keys().next().is_none_or(|first| *first <= end);
+        let may_wait = unread.len() < RESEND_WAIT_BYTES_MAX
+            && self.now.mono.since(gap.progress.0) < RESEND_WAIT_NS;
+        if !is_whole && may_wait {
+            return Step::Wait;
+        }
+        self.withdraw_among(coming, known);
+        self.peer.gap.reviewed_before = end;
+        Step::Done
+    }
+
+    /// Does the same for the messages that were held behind a gap, once their turn has come.
+    pub(super) fn review_held(&mut self, known: &Instruments) {
+        let Peer { next_in, gap, .. } = &*self.peer;
+        if gap.early.contains_key(next_in) && *next_in >= gap.reviewed_before {
+            let held = (*next_in..).take_while(|it| gap.early.contains_key(it)).count();
+            self.peer.gap.reviewed_before = next_in + held as u64;
+            self.withdraw_among(Vec::new(), known);
+        }
+    }
+
+    /// Marks the stale ones among these requests and those of the held messages.
+    fn withdraw_among(&mut self, unread: Vec<(u64, Application)>, known: &Instruments) {
+        let mut coming = BTreeMap::from_iter(unread);
+        let mut fields = Vec::new();
+        for (number, bytes) in self.peer.gap.early.range(self.peer.next_in..) {
+            let held = Message::read(bytes, &mut fields);
+            let effect = held.and_then(|it| self.effect_of_message(&it, known));
+            coming.extend(effect.map(|it| (*number, it)));
+        }
+        let requests = Vec::from_iter(coming.values().copied());
+        let chosen = choose(self.config, &self.history.fold, &requests);
+        let withdrawn = coming.into_keys().zip(chosen).filter(|(_, is_chosen)| *is_chosen);
+        self.peer.withdrawn.extend(withdrawn.map(|(number, _)| number));
     }
 
     fn effect_of_message(&self, message: &Message<'_>, known: &Instruments) -> Option<Application> {

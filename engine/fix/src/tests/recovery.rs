@@ -56,8 +56,9 @@ fn both_sides_have_a_gap_at_logon_and_each_asks_once() {
     rig.expect("35=2|34=5|7=3|16=0");
     rig.send("2|7=3|16=0").expect("34=3|43=Y|150=F");
     rig.expect("35=4|34=4|36=6");
-    rig.send_as(3, "D|43=Y|122=NOW|11=B|55=AMZN|54=1|38=1|40=2|44=9|60=NOW").expect("34=6|11=B");
-    rig.send_as(4, "4|43=Y|122=NOW|123=Y|36=7").send("1|112=A").expect("35=0|34=7");
+    rig.send_as(3, "D|43=Y|122=NOW|11=B|55=AMZN|54=1|38=1|40=2|44=9|60=NOW");
+    rig.send_as(4, "4|43=Y|122=NOW|123=Y|36=7").expect("34=6|11=B");
+    rig.send("1|112=A").expect("35=0|34=7");
     rig.expect_nothing();
 }
 
@@ -386,10 +387,13 @@ fn an_engine_that_has_missed_a_reset_does_not_double_its_last_orders() {
         }
         rig.logon("").send_as(1, "4|43=Y|123=Y|36=2").received.clear();
         let again = "D|43=Y|122=20260621-12:00:00";
-        rig.send_as(2, &format!("{again}|{ORDER}")).expect("150=I|11=A|39=2");
+        // The resend stays incomplete, so its orders wait for a moment.
+        rig.send_as(2, &format!("{again}|{ORDER}")).pass(300);
+        rig.expect("150=I|11=A|39=2");
         if is_scheduled {
             let unknown = ORDER.replace("11=A", "11=B");
-            rig.send_as(3, &format!("{again}|{unknown}")).expect("150=8|103=8");
+            rig.send_as(3, &format!("{again}|{unknown}")).pass(300);
+            rig.expect("150=8|103=8");
         }
         assert_eq!(rig.entered(), 1);
     }

@@ -178,3 +178,36 @@ fn a_cancel_withdraws_its_order_however_the_firm_has_used_the_cl_ord_id() {
         assert_eq!(rig.session.status().live_orders, live_orders, "{requests:?}");
     }
 }
+
+#[test]
+fn an_order_that_is_resent_with_its_cancel_is_rejected() {
+    let mut rig = after_outage(0, &[]);
+    let missing = rig.number;
+    rig.number += 2;
+    rig.send("0").expect("35=2");
+    let resent = |fields: &str| fields.replacen('|', "|43=Y|122=NOW|", 1) + "|60=NOW";
+    rig.send_as(missing, &resent(&order("a", 10))).expect_nothing();
+    rig.send("0");
+    rig.send_as(missing + 1, &resent(&cancel("a"))).expect("35=8|11=a|150=8|103=8");
+}
+
+#[test]
+fn an_order_is_not_entered_before_a_logout_that_is_to_cancel_it() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.session.configure(crate::Config { cancels_after_logout: true, ..rig.config.clone() });
+    rig.requests_left = 0;
+    rig.order(&order("a", 8)).send("5");
+    rig.session.on_link_lost(rig.now());
+    rig.link = None;
+    rig.requests_left = usize::MAX;
+    rig.expect("35=8|11=a|150=8|103=8");
+}
+
+#[test]
+fn an_order_that_is_held_behind_a_gap_with_its_cancel_is_rejected() {
+    let mut rig = after_outage(0, &[]);
+    let missing = rig.number;
+    rig.number += 1;
+    rig.order(&order("a", 10)).order(&cancel("a")).expect("35=2");
+    rig.send_as(missing, &format!("4|123=Y|36={}", missing + 1)).expect("35=8|11=a|150=8|103=8");
+}
