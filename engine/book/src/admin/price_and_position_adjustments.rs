@@ -83,8 +83,13 @@ impl Book {
     }
 
     pub(crate) fn reprice(&mut self, asked: &Reprice) {
-        let Reprice { busted, instead, symbol, of, .. } = *asked;
-        let Some(place) = self.book_of(symbol) else { return };
+        let Some(place) = self.book_of(asked.symbol) else { return };
+        self.correct_price(place, asked);
+        self.schedule_out_of_range(place);
+    }
+
+    fn correct_price(&mut self, place: BookIndex, asked: &Reprice) {
+        let Reprice { busted, instead, of, .. } = *asked;
         let book = &mut self.books[place.index()];
         let instead =
             Some(instead).filter(|it| *it != Price::NULL && book.rules.takes_reference(*it));
@@ -117,6 +122,5 @@ impl Book {
         if is_of_close {
             self.books[place.index()].keep_reference_as_close();
         }
-        self.schedule_out_of_range(place);
     }
 }

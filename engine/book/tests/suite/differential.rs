@@ -175,6 +175,11 @@ fn a_trade_that_funds_cut_short_leaves_the_resting_order_first_in_its_queue() {
 }
 
 #[test]
+fn the_books_agree_when_an_unusable_reference_price_follows_a_split() {
+    driver::run(1_103_926, 4_000, None, &mut coverage::Coverage::default());
+}
+
+#[test]
 fn each_bug_that_is_planted_is_found() {
     let fails = |bug, seed| {
         let run = || driver::run(seed, 2_000, bug, &mut coverage::Coverage::default());
