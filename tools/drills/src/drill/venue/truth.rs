@@ -240,7 +240,7 @@ impl Truth {
         for (report, account) in made.reports.iter().filter(|(it, _)| it.is_sequenced()) {
             let body = report.parse().expect("the machine makes only reports that can be read");
             self.ids.note(record.stamp, body);
-            self.follow_order(report, body);
+            self.follow_order(record, report, body);
             self.money.note_report(body);
             match body {
                 ReportBody::New(it) => {
@@ -302,7 +302,7 @@ impl Truth {
     }
 
     /// Notes the state of a report's order, and its scale if the OrderID is new.
-    fn follow_order(&mut self, report: &Report, body: ReportBody<'_>) {
+    fn follow_order(&mut self, record: &LogRecord, report: &Report, body: ReportBody<'_>) {
         let order = match body {
             ReportBody::New(it) => it.order,
             ReportBody::Trade(it) => it.order,
@@ -315,7 +315,9 @@ impl Truth {
         if let Entry::Vacant(scale) = self.scales.entry(order.order_id) {
             let state = self.machine.machine().symbol_state(order.symbol);
             scale.insert(state.map_or(0, |it| it.definition.qty_scale));
-            if matches!(body, ReportBody::Restated(_)) {
+            // A quote enters without a report, so its first one may be a restatement too.
+            let is_move = matches!(record.command.parse(), Ok(Body::Move(_)));
+            if is_move && matches!(body, ReportBody::Restated(_)) {
                 self.moved.note_arrival(report.session, order);
             }
         }
