@@ -57,7 +57,7 @@ mod work_limits;
 pub use admin::admin_api_commands::{
     Controls, CountedPosition, Receipt, SymbolSettings, SymbolSummary,
 };
-pub use admin::symbol_move::{Export, moves_guards, moving_account};
+pub use admin::symbol_move::{Export, moves_guards, moves_protected_orders, moving_account};
 pub use book::Book;
 pub use digest::LiveOrder;
 pub use instrument::halt_and_auction_causes::{Cause, InterruptionStart, Interruptions};

@@ -14,7 +14,7 @@ mod import;
 pub(crate) mod rows;
 
 pub use export::Export;
-pub use rows::{moves_guards, moving_account};
+pub use rows::{moves_guards, moves_protected_orders, moving_account};
 
 use crate::book::{Book, Step, Task};
 use crate::instrument::move_state::MoveState;
@@ -161,7 +161,7 @@ impl Book {
         if step == MoveStep::Open {
             emit.restated(self.counters.exec(), self.view(slot));
             self.publish_order(slot, EventKind::Add, order.leaves, emit);
-            if self.is_under_switch(&order) {
+            if self.is_under_switch(&order) || self.is_tripped(slot) {
                 self.cancel_resting(slot, CancelReason::Killed, order.cl_ord_id, emit);
             }
         }

@@ -314,7 +314,7 @@ impl Book {
             Task::Redefinition(continue_redefinition) => {
                 self.continue_redefinition(continue_redefinition, emit)
             }
-            Task::Freeze(book) => self.freeze_unprotected(book, emit),
+            Task::Freeze(book) => self.end_quotes_and_freeze(book, emit),
             Task::Quote(quoting) => self.continue_quote(quoting, emit),
             Task::Handover(handover) => self.hand_over(handover, emit),
             Task::Work(book) => self.work_on(book, emit),

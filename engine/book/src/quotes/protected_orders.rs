@@ -29,8 +29,10 @@ pub(crate) enum Protected {
 }
 
 impl Protected {
-    /// The kinds that have lists, in the order in which they are cancelled.
+    /// The kinds that have lists.
     const LISTED: [Self; 3] = [Self::QuoteUntilAuction, Self::Quote, Self::Order];
+    /// The kinds of quotes, in the order in which they are cancelled.
+    const QUOTES: [Self; 2] = [Self::QuoteUntilAuction, Self::Quote];
 
     fn list(self) -> usize {
         self as usize - 1
@@ -140,7 +142,7 @@ impl Book {
         }
         let kinds: &[Protected] = match self.books[book.index()].phase {
             TradingPhase::Halt if planted!(self.funds, HaltKeepsQuotes) => &[],
-            TradingPhase::Halt => &[Protected::QuoteUntilAuction, Protected::Quote],
+            TradingPhase::Halt => &Protected::QUOTES,
             phase if phase.is_collecting() => &[Protected::QuoteUntilAuction],
             _ => &[],
         };
@@ -162,14 +164,13 @@ impl Book {
         }
     }
 
-    /// Cancels a symbol's protected orders and then freezes it. Their protection cannot follow them
-    /// to another cluster.
-    pub(crate) fn freeze_unprotected(
+    /// Cancels a symbol's quotes and then freezes it. Nobody can update them during a move.
+    pub(crate) fn end_quotes_and_freeze(
         &mut self,
         book: BookIndex,
         emit: &mut Emit<'_, impl Outbox>,
     ) -> Step {
-        while let Some(slot) = self.protected.first(book, &Protected::LISTED) {
+        while let Some(slot) = self.protected.first(book, &Protected::QUOTES) {
             if !emit.has_room(1) {
                 return self.pause(Task::Freeze(book));
             }

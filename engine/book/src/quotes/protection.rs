@@ -152,6 +152,10 @@ impl Protections {
         self.place(account).ok().map(|at| &self.list[at])
     }
 
+    pub(crate) fn has_limits(&self, account: Account) -> bool {
+        self.find(account).is_some_and(|it| it.limits().window_ms != 0)
+    }
+
     pub(crate) fn is_tripped(&self, account: Account) -> bool {
         self.find(account).is_some_and(|it| it.cause != TripCause::None)
     }

@@ -172,18 +172,18 @@ impl ReferenceBook {
         self.first_to_end(symbol, is_stale).filter(|_| self.put_off(symbol).is_none())
     }
 
-    /// "Before a symbol is frozen for a move, its protected orders are Canceled (Killed)."
-    pub(super) fn end_protected(&mut self, symbol: SymbolId) {
-        while let Some(at) = self.first_to_end(symbol, |o| o.is_protected) {
+    /// "Before a symbol is frozen for a move, its quotes are Canceled (Killed)."
+    pub(super) fn end_quotes_in(&mut self, symbol: SymbolId) {
+        while let Some(at) = self.first_to_end(symbol, Order::is_quote) {
             self.end_at(at, CancelReason::Killed);
         }
     }
 
-    /// Quotes that end at an auction come first, then other quotes, then other orders. Of each
-    /// kind the newest comes first.
+    /// Quotes that end at an auction come first, then the others. Of each kind the newest comes
+    /// first.
     fn first_to_end(&self, symbol: SymbolId, ends: impl Fn(&Order) -> bool) -> Option<usize> {
         let ending = self.live.iter().enumerate().filter(|(_, o)| o.symbol == symbol && ends(o));
-        let rank = |o: &Order| (!o.ends_at_auction(), !o.is_quote(), Reverse(o.entered));
+        let rank = |o: &Order| (!o.ends_at_auction(), Reverse(o.entered));
         ending.min_by_key(|(_, o)| rank(o)).map(|(at, _)| at)
     }
 

@@ -12,7 +12,7 @@ use super::volatility_auction::Guards;
 use super::{ReferenceBook, ensure};
 use crate::Holder;
 use crate::admin::symbol_move::rows::{
-    DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, SessionRow,
+    DefinitionRow, HistoryRow, MarketRow, OrderProtection, OrderRow, PositionRow, SessionRow,
 };
 use crate::instrument::move_state::MoveState;
 use crate::tables::auction_order_placement::Call;
@@ -79,7 +79,7 @@ impl ReferenceBook {
             MoveStep::Freeze => {
                 self.work.stop = None;
                 self.work_on(id);
-                self.end_protected(id);
+                self.end_quotes_in(id);
                 self.symbol_mut(id).move_state = MoveState::Frozen;
             }
             MoveStep::Release if symbol.move_state != MoveState::Frozen || is_outdated(self) => {
@@ -95,7 +95,8 @@ impl ReferenceBook {
                 }
                 for order in self.orders_of(id).iter().filter(|_| row.step == MoveStep::Open) {
                     self.restated(order);
-                    if self.is_under_switch(order) {
+                    let is_tripped = order.is_protected && self.is_tripped(order.account);
+                    if self.is_under_switch(order) || is_tripped {
                         self.live.retain(|o| o.id != order.id);
                         self.canceled(order, CancelReason::Killed, order.cl_ord_id);
                     }
@@ -243,7 +244,7 @@ impl ReferenceBook {
                 _ if matches!(row.call, Call::Closing | Call::Dormant) => exec_inst::AT_CLOSE,
                 _ => 0,
             },
-            is_protected: false,
+            is_protected: row.is_protected(),
             quote_options: None,
             call: row.call,
             stp: row.stp,
@@ -258,6 +259,13 @@ impl ReferenceBook {
             self.parties_of(&order).map(|it| it.is_some_and(|it| it.limits != Default::default()));
         ensure(limited[0] || !row.has_limits[0], No::SessionLimits)?;
         ensure(limited[1] || !row.has_limits[1], No::AccountLimits(row.account.0))?;
+        if order.is_protected {
+            ensure(self.has(Feature::Quotes), No::Damaged)?;
+            ensure(!self.is_tripped(row.account), No::Killed)?;
+            let lacks_limits = row.protection == OrderProtection::WithLimits
+                && self.protection_of(row.account).limits.window_ms == 0;
+            ensure(!lacks_limits, No::AccountLimits(row.account.0))?;
+        }
         let namesake = self.named(head.owner, OrderId(0), row.cl_ord_id);
         ensure(namesake.is_none_or(|at| self.live[at].symbol != head.symbol), No::Damaged)?;
         ensure(namesake.is_none(), No::DuplicateOrder)?;

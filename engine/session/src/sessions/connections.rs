@@ -449,7 +449,7 @@ impl<M: OrderMachine> Sessioned<M> {
     }
 
     /// Handles FIXP FinishedSending: reports missing messages as NotApplied, and ends the client's
-    /// flow.
+    /// flow. Its quotes end too, because it can no longer update them.
     pub(crate) fn finish_sending(
         &mut self,
         stamp: Stamp,
@@ -468,7 +468,7 @@ impl<M: OrderMachine> Sessioned<M> {
             self.sessions[slot.0 as usize].is_finished = true;
         }
         self.say_finished(stamp, slot, uuid, out);
-        StepResult::Done
+        self.end_quotes(stamp, slot, CancelReason::CancelOnDisconnect, out)
     }
 
     fn say_finished(

@@ -1,7 +1,8 @@
 //! Mass quotes as a session sends them: their records, their one answer, and who may send them.
 
-use crate::differential_harness::{Cluster, OTHER, SYMBOL, zeroed};
+use crate::differential_harness::{Cluster, OTHER, SYMBOL, limit, plan, zeroed};
 use crate::venue_fixture::{order, with_firms};
+use gavel_contract::MoveRefusal;
 use gavel_types::QuoteRejectReason as Why;
 use gavel_types::Side::{Buy, Sell};
 use gavel_types::*;
@@ -210,4 +211,84 @@ fn a_mass_quote_that_was_under_way_does_not_undo_its_firms_kill_switch() {
     venue.turn_kill_switch(3, true);
     let ack = venue.mass_quote(1, &[entry(SYMBOL, 11, 13)]);
     assert_eq!((Vec::from_iter(ack.refusals()), venue.quotes()), (vec![(0, [Why::Killed; 2])], 0));
+}
+
+#[test]
+fn quotes_end_when_their_session_has_finished_sending() {
+    let mut venue = with_firms();
+    venue.enter(1, order(1, Buy, 5, 0));
+    venue.mass_quote(1, &[entry(SYMBOL, 10, 12)]);
+    let (slot, next) = venue.turn_of(1);
+    let conn = venue.fast.sessions()[slot.0 as usize].conn.unwrap();
+    let finish = FinishSending { conn, last_seq: SeqNo(next.0 - 1) };
+    venue.apply(Command::finish(slot, SeqNo(0), &finish));
+    assert_eq!((venue.quotes(), venue.book().len()), (0, 1));
+}
+
+/// A cluster in which account 7 trips at its first fill, if it `has_limits`.
+fn protecting(symbols: &[SymbolId], has_limits: bool) -> Cluster {
+    let mut cluster = Cluster::new(plan(symbols));
+    cluster.connect(1, 0, 0);
+    if has_limits {
+        let limits = ProtectionLimits { fills_max: 1, window_ms: 1_000, ..zeroed() };
+        cluster.protection(1, ProtectionRequest::set(1, Account(7), limits));
+    }
+    cluster
+}
+
+fn protected_bid(name: u64, symbol: SymbolId) -> NewOrder {
+    let exec_inst = exec_inst::PROTECTED;
+    NewOrder { symbol, account: Account(7), exec_inst, ..limit(name, Buy, 5) }
+}
+
+/// A frozen source that had two quotes and two protected orders, and the steps of its copy.
+fn frozen_source() -> (Cluster, Vec<MoveCommand>) {
+    let mut source = protecting(&[SYMBOL], true);
+    source.enter(1, protected_bid(1, SYMBOL));
+    source.enter(1, protected_bid(2, SYMBOL));
+    source.mass_quote(1, &[entry(SYMBOL, 10, 12)]);
+    assert_eq!(source.quotes(), 4);
+    source.step(MoveStep::Freeze, 1).unwrap();
+    let steps = source.export(|_| {}).unwrap();
+    assert!(gavel_book::moves_protected_orders(&steps));
+    (source, steps)
+}
+
+fn trip(cluster: &mut Cluster, symbol: SymbolId) {
+    cluster.enter(2, NewOrder { symbol, ..limit(1, Sell, 5) });
+    cluster.apply(Command::tick());
+}
+
+#[test]
+fn a_refused_move_ends_the_quotes_and_keeps_the_protected_orders() {
+    let (mut source, steps) = frozen_source();
+    assert_eq!(protecting(&[OTHER], false).steps(&steps), Err(MoveRefusal::AccountLimits(7)));
+    let mut tripped = protecting(&[OTHER], true);
+    tripped.enter(1, protected_bid(3, OTHER));
+    trip(&mut tripped, OTHER);
+    assert_eq!(tripped.steps(&steps), Err(MoveRefusal::Killed));
+    source.step(MoveStep::Thaw, 1).unwrap();
+    assert_eq!(source.quotes(), 2);
+}
+
+#[test]
+fn a_protected_order_moves_and_ends_with_a_trip_before_or_after_its_symbol_opens() {
+    for trips_first in [false, true] {
+        let (mut source, steps) = frozen_source();
+        let mut target = protecting(&[OTHER], true);
+        target.enter(1, protected_bid(3, OTHER));
+        target.steps(&steps).unwrap();
+        target.restart();
+        source.step(MoveStep::Release, 1).unwrap();
+        assert_eq!((source.quotes(), target.quotes()), (0, 3));
+        if trips_first {
+            trip(&mut target, OTHER);
+        }
+        target.step(MoveStep::Open, 1).unwrap();
+        if !trips_first {
+            assert_eq!(target.quotes(), 3);
+            trip(&mut target, SYMBOL);
+        }
+        assert_eq!((target.quotes(), target.book()), (0, vec![]));
+    }
 }

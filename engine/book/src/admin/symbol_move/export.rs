@@ -7,11 +7,13 @@
 
 use super::require;
 use super::rows::{
-    DefinitionRow, HistoryRow, INSTRUCTIONS, MarketRow, OrderRow, PositionRow, SessionRow,
+    DefinitionRow, HistoryRow, INSTRUCTIONS, MarketRow, OrderProtection, OrderRow, PositionRow,
+    SessionRow,
 };
 use crate::book::Book;
 use crate::instrument::move_state::MoveState;
 use crate::instrument::symbol_book::{Bands, SymbolBook};
+use crate::quotes::protected_orders::Protected;
 use crate::risk::AccountIndex;
 use crate::tables::book_and_ladder_ids::{BIDS, BookIndex};
 use crate::tables::ended_orders::{ENDED_MAX, EndedOrder, Sought};
@@ -183,6 +185,11 @@ impl Book {
         let order = self.orders.order(slot);
         let Order { cl_ord_id, price, qty, leaves, account, side, time_in_force, stp, .. } = *order;
         let Extra { stop_px, display, hidden, expire_time, smp_id, .. } = *self.orders.extra(slot);
+        let protection = match self.protected_as(slot) {
+            Protected::No => OrderProtection::No,
+            _ if self.protections.has_limits(account) => OrderProtection::WithLimits,
+            _ => OrderProtection::WithoutLimits,
+        };
         OrderRow {
             cl_ord_id,
             price,
@@ -196,7 +203,7 @@ impl Book {
             instruction: order.flags & INSTRUCTIONS,
             has_limits: self.has_limits(order),
             call: self.call_of(slot),
-            reserved: 0,
+            protection,
             stop_px: if order.is(flag::WAITS) { stop_px } else { Price::NULL },
             display,
             hidden,

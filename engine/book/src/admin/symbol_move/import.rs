@@ -4,10 +4,13 @@
 //! Invariants: rows are untrusted; after each, the book passes invariants.rs and can be restored.
 
 use super::require;
-use super::rows::{DefinitionRow, HistoryRow, MarketRow, OrderRow, PositionRow, SessionRow, read};
+use super::rows::{
+    DefinitionRow, HistoryRow, MarketRow, OrderProtection, OrderRow, PositionRow, SessionRow, read,
+};
 use crate::book::Book;
 use crate::instrument::definition::Rules;
 use crate::instrument::symbol_book::Bands;
+use crate::quotes::protected_orders::Protected;
 use crate::tables::book_and_ladder_ids::{BookIndex, resting, waiting};
 use crate::tables::orders::{Extra, Order, Slot, flag};
 use crate::tables::session_orders::about;
@@ -133,6 +136,7 @@ impl Book {
         let [of_session, of_account] = self.has_limits(&order);
         require(of_session || !row.has_limits[0], No::SessionLimits)?;
         require(of_account || !row.has_limits[1], No::AccountLimits(account.0))?;
+        let protected = self.admit_protection(row)?;
         // Refuse an order that is already staged, as after rows were resent for a lost reply.
         require(self.staged(book, session, cl_ord_id).is_err(), No::Damaged)?;
         let vacancy = self.cl_ord_ids.vacancy(&self.orders, session, cl_ord_id);
@@ -153,7 +157,16 @@ impl Book {
         if order.is(flag::EXTRA) {
             self.insert_extra(
                 slot,
-                &Extra { display, hidden, stop_px, expire_time, smp_id, call, ..Extra::NONE },
+                &Extra {
+                    display,
+                    hidden,
+                    stop_px,
+                    expire_time,
+                    smp_id,
+                    call,
+                    protected,
+                    ..Extra::NONE
+                },
             );
         }
         self.index_live(slot, &order);
@@ -162,6 +175,19 @@ impl Book {
         // Use up an ExecID: a snapshot is valid only with one for each live order.
         self.counters.exec += 1;
         Ok(())
+    }
+
+    /// Checks that an order which has opted in to protection keeps it in this cluster.
+    fn admit_protection(&self, row: &OrderRow) -> Result<Protected, No> {
+        if !row.is_protected() {
+            return Ok(Protected::No);
+        }
+        require(self.has(Feature::Quotes), No::Damaged)?;
+        require(!self.protections.is_tripped(row.account), No::Killed)?;
+        let needs_limits = row.protection == OrderProtection::WithLimits;
+        let has_limits = self.protections.has_limits(row.account);
+        require(has_limits || !needs_limits, No::AccountLimits(row.account.0))?;
+        Ok(Protected::Order)
     }
 
     /// True if the order would already have traded or triggered, so no valid book can hold it.

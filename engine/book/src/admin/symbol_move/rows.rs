@@ -73,7 +73,7 @@ rows! {
         /// Whether the order's session and account, in that order, have risk limits at the source.
         has_limits: [bool; 2],
         call: Call,
-        reserved: u8,
+        protection: OrderProtection,
         /// Null except in an untriggered stop. The fields after it are zero in a plain order.
         stop_px: Price,
         display: Qty,
@@ -86,6 +86,16 @@ rows! {
         /// The order's present ClOrdID, if it is live.
         live_as: ClOrdId,
     }
+}
+
+/// Whether a moving order has opted in to its account's market-maker protection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, TryFromBytes, IntoBytes, Immutable)]
+#[repr(u8)]
+pub(crate) enum OrderProtection {
+    No = 0,
+    /// It has, but the account has no such limits at the source.
+    WithoutLimits = 1,
+    WithLimits = 2,
 }
 
 pub(crate) const INSTRUCTIONS: u8 = flag::POST_ONLY | flag::SLIDES | flag::ALL_OR_NONE;
@@ -120,6 +130,13 @@ pub fn moves_guards(commands: &[MoveCommand]) -> bool {
         })
 }
 
+/// True if these steps of a move bring a protected order. Older rules would drop its protection.
+#[must_use]
+pub fn moves_protected_orders(commands: &[MoveCommand]) -> bool {
+    const AT: usize = core::mem::offset_of!(OrderRow, protection);
+    commands.iter().any(|it| it.step == MoveStep::Order && it.payload[AT] != 0)
+}
+
 impl MarketRow {
     /// The row's guards; none unless the rules `know` them.
     pub(crate) fn guards(&self, know: bool) -> Result<Guards, MoveRefusal> {
@@ -152,14 +169,17 @@ impl DefinitionRow {
 }
 
 impl OrderRow {
+    pub(crate) fn is_protected(&self) -> bool {
+        self.protection != OrderProtection::No
+    }
+
     pub(super) fn flags(&self) -> u8 {
         let bit = |holds: bool, flag: u8| if holds { flag } else { 0 };
         let rare = bit(self.stop_px != Price::NULL, flag::WAITS)
             | bit(self.display != Qty(0), flag::ICEBERG)
             | bit(self.smp_id != 0, flag::SMP_ID);
-        rare | self.instruction
-            | self.call.flags(self.price)
-            | bit(rare != 0 || self.expire_time != Nanos(0), flag::EXTRA)
+        let has_extra = rare != 0 || self.expire_time != Nanos(0) || self.is_protected();
+        rare | self.instruction | self.call.flags(self.price) | bit(has_extra, flag::EXTRA)
     }
 
     /// True if the order's prices and quantities are legal in the symbol.

@@ -200,8 +200,9 @@ fn refusal(why: MoveRefusal, command: &MoveCommand, symbol: &str) -> Problem {
     use MoveRefusal as No;
     let session = command.session;
     let unlimited = "has risk limits at the source and none at the target. Set them there.";
-    let uncounted = "has risk limits or a counted position at the source, and none at the target. \
-        Set its limits there, or else any position with `gavel venue set-position`.";
+    let uncounted = "has risk limits, limits on its quotes or a counted position at the source, \
+        and none at the target. Set its limits there, or else any position with \
+        `gavel venue set-position`.";
     let (code, detail) = match why {
         No::Unsupported => return old_rules(),
         No::OutOfTurn => ("changed", "The freeze has ended.".into()),
@@ -210,7 +211,7 @@ fn refusal(why: MoveRefusal, command: &MoveCommand, symbol: &str) -> Problem {
         No::UnknownSymbol => ("unknown_symbol", format!("Instrument {symbol} is not traded here.")),
         No::OrdersLive => ("orders_live", format!("Instrument {symbol} has live orders here too.")),
         No::Killed => {
-            ("killed", "A kill switch covers the instrument or one of its orders.".into())
+            ("killed", "A kill switch or a trip covers the instrument or one of its orders.".into())
         }
         No::NoRoom(limit) => ("no_room", format!("There is no room within {limit}.")),
         No::SessionTaken => {

@@ -12,7 +12,7 @@ use crate::venue::configured_reference_data::context;
 use gavel_admin::Caller;
 use gavel_api::model::{Calendar, Consistency, Instrument, Note, SymbolCopy, SymbolMove};
 use gavel_api::{Problem, lock};
-use gavel_book::{Holder, SymbolSettings, moves_guards};
+use gavel_book::{Holder, SymbolSettings, moves_guards, moves_protected_orders};
 use gavel_contract::Clock;
 use gavel_types::{Feature, FirmId, MoveCommand, SymbolId};
 use gavel_venue::{FIRM_SETTING, Owners, Seed, is_signed, product_terms, snake_case};
@@ -30,10 +30,13 @@ const PRODUCT: &str = "the instrument's ticks and contract";
 /// The setting of a move that older rules would damage. An older build refuses it as unknown.
 const RULES: &str = "version 5 of the matching rules";
 
+/// The same for a move that brings protected orders.
+const QUOTE_RULES: &str = "version 6 of the matching rules";
+
 const NOT_SET: &str = "not set";
 
 impl Service {
-    /// The settings that only version 5 of the rules knows: the product and the scoped limits.
+    /// The settings that older rules do not know: the product, the scoped limits and protection.
     pub(super) fn terms_of_move(
         &self,
         symbol: SymbolId,
@@ -48,6 +51,9 @@ impl Service {
             || own.is_some_and(|it| is_signed(&it.definition))
         {
             terms.insert(RULES.into(), "needed".into());
+        }
+        if moves_protected_orders(commands) {
+            terms.insert(QUOTE_RULES.into(), "needed".into());
         }
         Ok(terms)
     }
@@ -134,14 +140,17 @@ impl Service {
         symbol: SymbolId,
         copy: &SymbolCopy,
     ) -> Result<(), Problem> {
-        if copy.settings.contains_key(RULES) && !self.reference_handle.has(Feature::Products) {
-            let detail =
-                format!("The instrument needs {RULES}. Run `gavel cluster upgrade` at the target.");
-            return Err(Problem::conflict("old_rules", detail));
+        for (rules, feature) in [(RULES, Feature::Products), (QUOTE_RULES, Feature::Quotes)] {
+            if copy.settings.contains_key(rules) && !self.reference_handle.has(feature) {
+                let detail = format!(
+                    "The instrument needs {rules}. Run `gavel cluster upgrade` at the target."
+                );
+                return Err(Problem::conflict("old_rules", detail));
+            }
         }
         self.compare_product(symbol, copy)?;
         let mut limits = self.reference_handle.in_force().scoped_terms(symbol, None);
-        let is_left = |name: &str| ![ENTRY, PRODUCT, RULES].contains(&name);
+        let is_left = |name: &str| ![ENTRY, PRODUCT, RULES, QUOTE_RULES].contains(&name);
         for (name, there) in copy.settings.iter().filter(|(name, _)| is_left(name)) {
             let here = limits.remove(name).unwrap_or_else(|| self.setting(symbol, name));
             if here != *there {
