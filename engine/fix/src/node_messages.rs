@@ -34,13 +34,13 @@ pub enum Request {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum QuoteRequest {
     MassQuote(MassQuote, Arc<[QuoteEntry]>),
-    /// Cancels the session's quotes in one instrument or all, for one account or with 0 for all.
-    Cancel(Option<SymbolId>, Account),
+    /// Cancels the session's quotes in one instrument or all.
+    Cancel(Option<SymbolId>),
     Protection(ProtectionRequest),
 }
 
 impl QuoteRequest {
-    pub(crate) const CANCEL_ALL: Self = Self::Cancel(None, Account(0));
+    pub(crate) const CANCEL_ALL: Self = Self::Cancel(None);
 }
 
 /// The live orders of all of a firm's sessions that fit each given field.

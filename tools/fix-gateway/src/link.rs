@@ -288,9 +288,9 @@ impl BinarySession for Binary<'_> {
                 Request::Quotes(QuoteRequest::MassQuote(asked, entries)) => {
                     self.client.mass_quote(asked, &entries)
                 }
-                Request::Quotes(QuoteRequest::Cancel(symbol, account)) => {
+                Request::Quotes(QuoteRequest::Cancel(symbol)) => {
                     let all = MassCancel::all(ClOrdId(1));
-                    self.client.cancel_quotes(MassCancel { symbol, account, ..all })
+                    self.client.cancel_quotes(MassCancel { symbol, ..all })
                 }
                 Request::Quotes(QuoteRequest::Protection(it)) => self.client.ask_protection(it),
             };

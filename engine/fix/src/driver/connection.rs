@@ -190,8 +190,12 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
         // Cancel on disconnect and the next Logon wait for the last messages, so none is held.
         let is_ending = self.closed_at.is_some() || self.is_broken || session.is_leaving();
         let allowed = if is_ending { input } else { self.rate.allowed(now.mono, input) };
-        if allowed.len() < input.len() {
+        let is_held_back = allowed.len() < input.len();
+        if is_held_back {
             session.on_held_back(now);
+        }
+        if is_ending || allowed.is_empty() {
+            session.mark_delayed(now, input);
         }
         if allowed.is_empty() || self.is_expelled {
             return;
@@ -202,6 +206,9 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
         self.host.log(Direction::In, &allowed[..used]);
         self.input.copy_within(used..self.input_bytes, 0);
         self.input_bytes -= used;
+        if is_held_back {
+            self.link.session.mark_delayed(now, &self.input[..self.input_bytes]);
+        }
         if self.closed_at.is_some() && self.link.session.is_busy() {
             self.closed_at = Some(now.mono);
         }

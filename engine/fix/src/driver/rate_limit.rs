@@ -1,6 +1,6 @@
 //! The limit on the messages a second that are read from one session.
 //!
-//! Invariants: a message over the limit is delayed and never refused, so no sequence number is
+//! Invariants: a message over the limit is delayed and never dropped, so no sequence number is
 //! spent on it. A session that has been quiet may send one second's messages at once.
 
 use crate::SECOND_NS;

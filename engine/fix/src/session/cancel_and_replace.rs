@@ -30,17 +30,32 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// The live quote in the request's instrument and side, if `name` is its QuoteEntryID, and is
-    /// the ClOrdID of no order.
+    /// The live quote in the request's instrument and side, if `name` is its QuoteEntryID. An order
+    /// with that ClOrdID comes first, unless the request has the quote's OrderID.
     fn quote_named(&self, name: &[u8]) -> Option<OrderId> {
-        let number = number_of(name);
-        let orders = &self.fold.orders;
-        if orders.live_under(number).is_some() || self.link.may_use(number) {
-            return None;
-        }
         let symbol = self.instruments.named_by(self.message)?.notice.symbol;
-        let quote = orders.live_under(ClOrdId::of_quote(symbol, self.side().ok()?))?;
-        (*quote.name == *name).then_some(quote.state.order_id)
+        let quote = self.fold.orders.live_under(ClOrdId::of_quote(symbol, self.side().ok()?))?;
+        let id = quote.state.order_id;
+        let is_meant = self.order_id() == Some(id) || !self.is_name_of_order(number_of(name));
+        (*quote.name == *name && is_meant).then_some(id)
+    }
+
+    /// True if an order has this ClOrdID, has had it, or is about to get it.
+    fn is_name_of_order(&self, name: ClOrdId) -> bool {
+        self.fold.orders.live_under(name).is_some()
+            || self.link.may_use(name)
+            || self.fold.past.fates(name).any(|it| it.order.0 != 0)
+    }
+
+    /// False if a cancel or replace is known to mean an order that is no quote.
+    fn may_mean_quote(&self) -> bool {
+        match self.order_id().and_then(|id| self.fold.orders.by_id(id)) {
+            Some(order) => order.state.cl_ord_id.quote().is_some(),
+            None => {
+                let name = self.message.get(tag::ORIG_CL_ORD_ID);
+                name.is_none_or(|it| !self.is_name_of_order(number_of(it)))
+            }
+        }
     }
 
     /// OrderID (37), if it is a number that an order can have.
@@ -74,7 +89,7 @@ impl<'a> Draft<'a> {
     /// OrigClOrdID that the order lacks or may be losing. `None` if the request must wait, because
     /// an unconfirmed one may be giving its OrigClOrdID to another order.
     fn target_of_change(&mut self) -> Result<Option<(ClOrdId, OrderId)>, Refusal> {
-        if self.link.has_quoted && self.link.has_mass_quote() {
+        if self.link.has_quoted && self.may_mean_quote() && self.link.has_mass_quote() {
             // The request may name a quote that is being entered or replaced.
             return Ok(None);
         }

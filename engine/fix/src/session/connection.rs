@@ -82,7 +82,7 @@ pub(super) struct Peer {
     pub(super) trade_request: Option<TradeRequest>,
     /// The MsgSeqNums of the unread orders and replaces that are withdrawn.
     pub(super) withdrawn: BTreeSet<u64>,
-    /// A MassQuote with this MsgSeqNum or a lower one has waited through an outage or a gap.
+    /// A MassQuote with this MsgSeqNum or a lower one has waited for too long to be entered.
     pub(super) last_delayed: u64,
     /// The ClOrdIDs that [`Service::Echo`](crate::Service::Echo) has sent back.
     pub(super) echoed: HashSet<u64>,

@@ -329,7 +329,7 @@ impl Connected<'_> {
         self.peer.next_in += 1;
         if let Err(fault) = validate(self.config.version, message) {
             self.reject(message, fault);
-            if message.kind() == msg_type::MASS_QUOTE {
+            if matches!(message.kind(), msg_type::MASS_QUOTE | msg_type::QUOTE_CANCEL) {
                 self.cancel_all_quotes();
             }
             return Step::Done;

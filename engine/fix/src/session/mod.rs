@@ -320,6 +320,11 @@ impl Session {
         self.turn(now).into_iter().for_each(|turn| turn.peer.heard = now.mono);
     }
 
+    /// Has the MassQuotes among the firm's unread messages refused as stale.
+    pub(crate) fn mark_delayed(&mut self, now: Now, unread: &[u8]) {
+        self.turn(now).into_iter().for_each(|mut turn| turn.mark_delayed(unread));
+    }
+
     /// Tells the session that the firm's connection has ended.
     pub fn disconnect(&mut self, now: Now) {
         if let Connection::Open(_) = std::mem::replace(&mut self.connection, Connection::None) {
@@ -482,7 +487,7 @@ impl Session {
         if !self.is_current() || !std::mem::take(&mut self.link.is_review_due) {
             return;
         }
-        self.turn(now).into_iter().for_each(|mut turn| turn.mark_delayed(unread));
+        self.mark_delayed(now, unread);
         let coming = self.turn(now).map(|it| it.preview(unread, instruments).0).unwrap_or_default();
         let mut waiting = self.link.waiting();
         let queued = waiting.len();

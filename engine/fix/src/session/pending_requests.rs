@@ -14,6 +14,9 @@ use std::collections::{HashSet, VecDeque};
 /// With this many unconfirmed requests, a session takes no further message of the firm.
 const UNCONFIRMED_MAX: usize = 2_048;
 
+/// The most memos of mass quotes that do not count towards [`UNCONFIRMED_MAX`].
+const QUOTE_MEMOS_MAX: usize = 16_384;
+
 /// The gateway whose request a report answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Author {
@@ -30,6 +33,8 @@ pub(super) struct Link {
     queue: VecDeque<Request>,
     /// How many requests of the queue were submitted on the current connection to the node.
     submitted: usize,
+    /// The further room in the queue for the memos of mass quotes. It shrinks as the queue empties.
+    quote_memos: usize,
     pub(super) is_up: bool,
     /// When the lists of orders or instruments sent so far stop counting against their rate limit.
     pub(super) listed_until: Nanos,
@@ -55,7 +60,7 @@ impl Link {
     }
 
     pub(super) fn has_room(&self) -> bool {
-        self.queue.len() < UNCONFIRMED_MAX
+        self.queue.len() < UNCONFIRMED_MAX + self.quote_memos
     }
 
     pub(super) fn unconfirmed(&self) -> u64 {
@@ -87,6 +92,15 @@ impl Link {
         if let Some(Request::Memo(last)) = self.queue.back_mut() {
             last[0] |= record.entry.flag();
         }
+    }
+
+    /// Queues the record of a mass quote, which takes dozens of memos. It counts as one, or a few
+    /// mass quotes would hide the cancels that follow them in an outage.
+    pub(super) fn push_quote_record(&mut self, record: &Record<'_>) {
+        let with_one_memo = self.queue.len() + 1;
+        self.push_record(record);
+        let further = self.queue.len() - with_one_memo;
+        self.quote_memos = (self.quote_memos + further).min(QUOTE_MEMOS_MAX);
     }
 
     pub(super) fn push_checkpoint(&mut self, bytes: &[u8]) {
@@ -179,6 +193,7 @@ impl Link {
         }
         self.queue.pop_front();
         self.submitted = self.submitted.saturating_sub(1);
+        self.quote_memos = self.quote_memos.min(self.queue.len());
         Author::This
     }
 
@@ -197,6 +212,7 @@ impl Link {
     pub(super) fn clear(&mut self) {
         self.queue.clear();
         self.names.clear();
+        self.quote_memos = 0;
         self.submitted = 0;
         self.has_query = false;
     }

@@ -124,7 +124,7 @@ impl Connected<'_> {
                 let count = entries.len() as u8;
                 let asked = MassQuote { quote_id: 1, account, count, options, reserved: [0; 2] };
                 self.link.has_quoted = true;
-                self.note(Entry::Request(kept.asked(message)));
+                self.link.push_quote_record(&self.peer.record(Entry::Request(kept.asked(message))));
                 self.submit(QuoteRequest::MassQuote(asked, entries.into()));
             }
             Err(refused) => {
@@ -134,12 +134,13 @@ impl Connected<'_> {
         }
     }
 
+    /// Account (1) is ignored: a firm that is told of its cancel must have no quote left.
     pub(super) fn on_quote_cancel(&mut self, message: &Message<'_>, known: &Instruments) {
-        let mut kept = self.keep(message);
-        let account = match self.quoting_account(message, &mut kept) {
-            Ok(account) => account,
-            Err(refused) => return self.refuse_quotes(message, &kept, &refused),
-        };
+        let kept = self.keep(message);
+        if let Err(refused) = Self::check_kept(message, &kept) {
+            self.cancel_all_quotes();
+            return self.refuse_quotes(message, &kept, &refused);
+        }
         let mut refused = None;
         let mut symbols = Vec::new();
         match message.integer(tag::QUOTE_CANCEL_TYPE).unwrap_or(0) as u8 {
@@ -163,7 +164,7 @@ impl Connected<'_> {
             if nth + 1 == symbols.len() && refused.is_none() {
                 self.note(Entry::Request(kept.asked(message)));
             }
-            self.submit(QuoteRequest::Cancel(*symbol, account));
+            self.submit(QuoteRequest::Cancel(*symbol));
         }
         if let Some(refused) = refused {
             self.refuse_quotes(message, &kept, &refused);
@@ -185,8 +186,7 @@ impl Connected<'_> {
         present.map(|it| it.notice.symbol).or_else(|| self.history.fold.orders.quoted_as(name?))
     }
 
-    /// Marks the messages that have waited unread through an outage, with one that has only begun
-    /// to arrive.
+    /// Marks unread messages as delayed, with one that has only begun to arrive.
     pub(super) fn mark_delayed(&mut self, mut unread: &[u8]) {
         let mut count = 0;
         while let Split::Whole(length) | Split::Garbled(length) = split(unread) {
@@ -198,12 +198,13 @@ impl Connected<'_> {
         self.peer.last_delayed = self.peer.last_delayed.max(last);
     }
 
-    /// True for a MassQuote that is sent again, or that has waited for a new primary or behind a
-    /// gap. Only its SendingTime tells of one that has waited in the socket, behind a full buffer.
+    /// True for a MassQuote that is sent again, is marked as delayed, or has crossed a Logout. Only
+    /// its SendingTime tells of one that has waited for a new primary in the socket.
     fn is_stale_quote(&self, message: &Message<'_>) -> bool {
         let sent = message.get(tag::SENDING_TIME).and_then(timestamp).unwrap_or_default();
         message.is_yes(tag::POSS_DUP_FLAG)
             || message.is_yes(tag::POSS_RESEND)
+            || self.peer.leaving.is_some()
             || message.integer(tag::MSG_SEQ_NUM).is_some_and(|it| it <= self.peer.last_delayed)
             || sent.0.saturating_add_signed(-self.peer.ahead_ns) < self.link.renewed_at.0
     }
@@ -230,10 +231,14 @@ impl Connected<'_> {
         kept
     }
 
+    fn check_kept(message: &Message<'_>, kept: &Kept) -> Result<(), Refused> {
+        Self::check_size(message, kept.route.len() + kept.extra.len())
+            .map_err(|Refusal(_, text)| (QuoteRefusal::Other, text))
+    }
+
     /// Reads Account (1), and adds it to the fields that a quote's reports repeat.
     fn quoting_account(&self, message: &Message<'_>, kept: &mut Kept) -> Result<Account, Refused> {
-        Self::check_size(message, kept.route.len() + kept.extra.len())
-            .map_err(|Refusal(_, text)| (QuoteRefusal::Other, text))?;
+        Self::check_kept(message, kept)?;
         let Some(text) = message.get(tag::ACCOUNT) else { return Ok(Account(0)) };
         kept.echo.text(tag::ACCOUNT, text);
         let unknown = || (QuoteRefusal::NotAuthorized, "Unknown account".into());
@@ -248,8 +253,8 @@ impl Connected<'_> {
         kept: &mut Kept,
     ) -> Result<(Account, Vec<QuoteEntry>), Refused> {
         if self.is_stale_quote(message) {
-            let text = "The prices are stale: they are sent again, or have waited for a new \
-                        primary or behind a sequence gap";
+            let text = "The prices are stale: they are sent again, have crossed a Logout, or have \
+                        waited for a new primary, for the rate limit or behind a sequence gap";
             return Err((QuoteRefusal::TooLate, text.into()));
         }
         let account = self.quoting_account(message, kept)?;

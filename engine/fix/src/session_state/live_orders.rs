@@ -228,8 +228,9 @@ impl Order {
         }
         if asked.is_for_quotes() {
             self.echo = asked.echo.into();
+            self.route = asked.route.into();
         }
-        if !asked.extra.is_empty() {
+        if asked.is_for_quotes() || !asked.extra.is_empty() {
             self.extra = asked.extra.into();
         }
     }

@@ -16,6 +16,13 @@ impl Rig {
         self.send(&format!("i{head}|1=7|117=q|296=1|302=s|311=U|304={count}|295={count}|{entries}"))
     }
 
+    /// Loses the primary, with the requests that it has not taken, and reaches the next.
+    fn fail_over(&mut self) {
+        self.session.on_link_lost(self.now());
+        self.link = None;
+        self.requests_left = usize::MAX;
+    }
+
     fn quotes(&self) -> u32 {
         self.node.machine.machine().protected_orders()
     }
@@ -143,9 +150,7 @@ fn a_mass_quote_that_has_waited_for_a_new_primary_is_not_entered() {
     let mut rig = Rig::logged_on(Version::Fix44);
     rig.requests_left = 0;
     rig.quote("", &[BOTH]);
-    rig.session.on_link_lost(rig.now());
-    rig.link = None;
-    rig.requests_left = usize::MAX;
+    rig.fail_over();
     rig.expect("35=b|297=5|300=4");
     assert_eq!(rig.quotes(), 0);
 }
@@ -269,4 +274,73 @@ fn a_status_request_and_a_cancel_find_a_quote_by_the_id_of_its_entry() {
     rig.expect("35=b|297=0");
     rig.expect("35=8|150=4|11=c|41=b|54=1|44=9");
     assert_eq!(rig.quotes(), 1);
+}
+
+#[test]
+fn long_mass_quotes_do_not_hide_the_cancel_of_an_order_in_an_outage() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.is_checked = false;
+    rig.requests_left = 0;
+    rig.order("D|11=o|55=AMZN|54=1|38=1|40=2|44=9");
+    for _ in 0..150 {
+        rig.quote("", &[BOTH; 100]);
+    }
+    rig.order("F|11=c|41=o|55=AMZN|54=1");
+    assert!(rig.unread.is_empty(), "the gateway has read the cancel");
+    rig.fail_over();
+    rig.expect("35=8|11=o|150=8");
+}
+
+#[test]
+fn the_cancel_of_an_order_does_not_wait_for_the_answer_to_a_mass_quote() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.order("D|11=o|55=AMZN|54=1|38=1|40=2|44=9").expect("150=0");
+    rig.requests_left = 0;
+    rig.quote("", &[BOTH]).order("F|11=c|41=o|55=AMZN|54=1");
+    assert!(rig.unread.is_empty());
+    rig.requests_left = usize::MAX;
+    rig.expect("35=b|297=0");
+    rig.expect("35=8|150=4|11=c|41=o");
+}
+
+#[test]
+fn a_mass_quote_that_crosses_the_logout_of_a_scheduled_reset_is_not_entered() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.pass(1_000);
+    rig.session.set_reset_time(rig.now().utc);
+    rig.pass(200);
+    rig.expect("35=5");
+    rig.quote("", &[BOTH]);
+    assert_eq!(rig.quotes(), 0);
+}
+
+#[test]
+fn a_quote_cancel_ends_the_quotes_whatever_its_account_and_even_if_it_is_rejected() {
+    for (fields, answer) in [("1=8", "35=b|297=4"), ("1=x y", "35=b|297=4"), ("336=1", "35=3")] {
+        let mut rig = Rig::logged_on(Version::Fix44);
+        rig.quote("", &[BOTH]).expect("297=0");
+        rig.send(&format!("Z|117=c|{fields}|298=4"));
+        assert_eq!(rig.quotes(), 0);
+        rig.received.iter().find(|it| it.get("150").is_none()).unwrap().has(answer);
+    }
+}
+
+#[test]
+fn a_late_cancel_of_an_order_does_not_end_a_quote_that_has_its_id() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.order("D|11=a|55=AMZN|54=1|38=1|40=2|44=9").expect("150=0");
+    rig.node.other(Side::Sell, 1, 900);
+    rig.expect("11=a|39=2");
+    rig.quote("", &[BOTH]).expect("297=0");
+    rig.order("F|11=c|41=a|55=AMZN|54=1").expect("35=9|39=2");
+    assert_eq!(rig.quotes(), 2);
+}
+
+#[test]
+fn a_fill_has_the_route_and_the_parties_of_the_last_mass_quote() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.quote("|115=ONE|453=1|448=bob|447=D|452=12", &[BOTH]).expect("297=0");
+    rig.quote("|115=TWO", &[BOTH]).expect("297=0");
+    rig.node.other(Side::Sell, 1, 1_000);
+    rig.expect("32=1|128=TWO|448=");
 }

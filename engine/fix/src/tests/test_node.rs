@@ -211,11 +211,11 @@ impl Node {
         self.apply(match request {
             Request::Quotes(QuoteRequest::MassQuote(it, _)) => Command::mass_quote(slot, seq, it),
             Request::Quotes(QuoteRequest::Protection(it)) => Command::protection(slot, seq, it),
-            Request::Quotes(QuoteRequest::Cancel(symbol, account)) => {
+            Request::Quotes(QuoteRequest::Cancel(symbol)) => {
                 let which = MassAction {
                     cl_ord_id: ClOrdId(1),
                     symbol: symbol.unwrap_or_default(),
-                    account: *account,
+                    account: Account(0),
                     action: MassActionType::CancelOrders,
                     scope: symbol.map_or(MassActionScope::AllOrders, |_| MassActionScope::Security),
                     side: 0,
