@@ -296,3 +296,26 @@ fn a_gateway_with_a_key_says_that_the_venue_has_none() {
     let error = PrivateGateways::start(Path::new(GAVEL), &cluster, Some(&path)).unwrap_err();
     assert!(error.to_string().contains("The venue has no keys"), "{error}");
 }
+
+#[test]
+fn a_mass_quote_that_has_waited_for_the_rate_limit_is_refused_and_ends_the_quotes() {
+    let venue = Venue::new();
+    let cluster = one_node(&venue);
+    fs::write(venue.path("password"), "open sesame").unwrap();
+    run(&venue, "fix add M --password-file password");
+    let path = venue.path("fix.toml");
+    fs::write(&path, "messages_per_s = 2").unwrap();
+    let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, Some(&path)).unwrap();
+    let mut maker = Firm::new("M");
+    maker.log_on(gateways.0[0].fix, PASSWORD);
+    let quote = "117=q|296=1|302=s|304=1|295=1|299=a|55=ACME|132=10|134=1|";
+    maker.send("i", quote);
+    maker.next().has("35=b|297=0");
+    (0..6).for_each(|_| maker.send("0", ""));
+    maker.send("i", quote);
+    let mut answers = [maker.next(), maker.next()];
+    answers.sort_by_key(|it| it.get(35).to_owned());
+    let [cancel, refusal] = answers;
+    cancel.has("35=8|150=4|11=a");
+    refusal.has("35=b|297=5|300=4");
+}
