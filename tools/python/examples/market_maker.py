@@ -26,7 +26,10 @@ def main() -> None:
 
     with gavel.Client(args.addresses) as client:
         instrument = client.instrument(args.instrument)
-        client.request(quotes.protect(args.account, volume_max=2 * SIZE, window_ms=1_000))
+        try:
+            client.request(quotes.protect(args.account, volume_max=2 * SIZE, window_ms=1_000))
+        except gavel.RejectedError as error:
+            parser.exit(1, f"{error}: name an account, and keep within the venue's limits\n")
 
         def quote_around(price: Decimal) -> None:
             bid, ask = instrument.price_below(price), instrument.price_above(price)

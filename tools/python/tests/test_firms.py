@@ -88,6 +88,10 @@ def pull_from_full_queue(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Ap
     return [gvl1.order(BUY, 1, 2), gvl1.order(BUY, 1, 3), gavel.cancel_all()]
 
 
+def kill_in_full_queue(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Application]:
+    return [gvl1.order(BUY, 1, 2), gavel.quotes.kill_switch(on=True)]
+
+
 def cancel_in_full_queue(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Application]:
     order = gvl1.order(BUY, 1, 2)
     return [order, gavel.cancel(order)]
@@ -128,6 +132,8 @@ def reduce_behind_replace(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Ap
             {"in_flight_max": 2},
             ["NotApplied", "NotApplied", "OrderMassActionReport"],
         ),
+        # The kill switch reaches the node, which refuses it because this session has no firm.
+        (kill_in_full_queue, {"in_flight_max": 1}, ["NotApplied", "BusinessMessageReject"]),
         (cancel_in_full_queue, {"in_flight_max": 1}, ["NotApplied", "OrderCancelReject"]),
         (cancel_of_first_id, {}, ["NotApplied", "NotApplied", "Canceled"]),
         (reused_id, {}, ["Replaced", "NotApplied", "OrderCancelReject"]),

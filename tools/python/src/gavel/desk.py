@@ -34,6 +34,7 @@ T = TypeVar("T")
 
 # The mass cancels that are queued beyond `in_flight_max`.
 SPARE_MASS_CANCELS = 16
+MASS_CANCELS = (m.OrderMassActionRequest, m.FirmCancelRequest, m.QuoteCancel, m.KillSwitchRequest)
 
 # A new cluster logs its instruments' names a moment after it begins to serve. While no instrument
 # has a name, the list is asked for again: this often at most, with this pause in seconds.
@@ -128,7 +129,7 @@ class Desk:
         # While too many events are unread, answers may be held back, and no room would come.
         has_room = len(session.pending) < session.options.in_flight_max or session.is_backlogged
         # A firm can pull its orders although they have filled the queue in an outage.
-        if isinstance(message, m.OrderMassActionRequest | m.FirmCancelRequest | m.QuoteCancel):
+        if isinstance(message, MASS_CANCELS):
             has_room |= len(session.pending) < session.options.in_flight_max + SPARE_MASS_CANCELS
         has_room |= (precedes_cancel or is_cancel(message)) and self._connector.address is None
         if not (session.takes_requests and has_room):
