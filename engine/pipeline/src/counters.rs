@@ -60,6 +60,10 @@ pub struct ReportCounts {
     pub business_rejects: u64,
     /// Fills: two for each trade.
     pub fills: u64,
+    /// Mass quotes that were applied.
+    pub mass_quotes: u64,
+    /// The sides that those had refused.
+    pub quote_rejects: u64,
 }
 
 impl Default for ReportCounts {
@@ -73,6 +77,8 @@ impl Default for ReportCounts {
             replace_rejects: 0,
             business_rejects: 0,
             fills: 0,
+            mass_quotes: 0,
+            quote_rejects: 0,
         }
     }
 }
@@ -104,6 +110,11 @@ impl ReportCounts {
                 _ => &mut self.replace_rejects,
             },
             Ok(ReportBody::BusinessReject(_)) => &mut self.business_rejects,
+            Ok(ReportBody::MassQuoteAck(part)) => {
+                self.quote_rejects += part.refused_sides(report.part.into()) as u64;
+                self.mass_quotes += u64::from(report.part == 0);
+                return;
+            }
             _ => return,
         };
         *counter += 1;

@@ -94,6 +94,30 @@ def test_the_venues_protection_trips_and_is_reset_and_quotes_end_with_the_primar
             assert levels(taker, gvl1) == 0
 
 
+def test_an_operator_sees_refused_quotes_and_a_firms_own_kill_switch(tmp_path: Path) -> None:
+    with venues.node(tmp_path) as address:
+        data, key = tmp_path / "data", tmp_path / "alpha.key"
+
+        def venue(*words: object) -> str:
+            return venues.run("gavel", "venue", *words, "--admin", data)
+
+        (tmp_path / "alpha.pub").write_text(venues.run("gaveld", "--make-key", key))
+        venue("firm", "add", "alpha", "--accounts", 7)
+        venue("key", "add", "a", "--firm", "alpha", "--public-key", tmp_path / "alpha.pub")
+        with gavel.Client(address, gavel.Options(key=gavel.Key.read(key))) as maker:
+            entry = maker.instrument("GVL1").quote(bid=(1, 1), ask=(1, 2))
+            maker.request(quotes.mass_quote([entry]))
+            maker.request(quotes.kill_switch(on=True))
+            maker.request(quotes.mass_quote([entry] * 100))
+        assert "own kill switch is still on" in venue("kill-switch", "off", "--firm", "alpha")
+
+        admin = (data / "admin.url").read_text().strip().removeprefix("http://")
+        counts = {"gavel_mass_quotes_total 2", "gavel_quote_rejects_total 200"}
+        venues.eventually(
+            lambda: counts <= set((venues.page(admin, "/metrics") or "").splitlines()), "the counts"
+        )
+
+
 def test_a_mass_quote_that_has_waited_through_an_outage_is_not_sent(tmp_path: Path) -> None:
     with venues.node(tmp_path) as address:
         maker = gavel.Client(address)

@@ -71,6 +71,10 @@ fn orders(page: &mut Text, Status { totals, venue, rates, .. }: &Status) {
         page.labelled(&[("reason", reason)], count);
     }
     page.counter("gavel_trades_total", "Trades reported as the primary.").value(totals.trades);
+    page.counter("gavel_mass_quotes_total", "Mass quotes applied as the primary.")
+        .value(totals.mass_quotes);
+    page.counter("gavel_quote_rejects_total", "Refused sides of those mass quotes.")
+        .value(totals.quote_rejects);
     page.gauge("gavel_accepting_orders", "0 while the venue is stopped or killed.")
         .flag(!venue.stopped && !venue.kill_switches.contains(&Scope::Venue {}));
     page.gauge("gavel_kill_switch_active", "Active kill switches.");

@@ -14,6 +14,12 @@ documents! {
         pub reject_reasons: BTreeMap<String, u64>,
         /// Trades.
         pub trades: u64,
+        /// Mass quotes that were applied.
+        #[serde(default)]
+        pub mass_quotes: u64,
+        /// Refused sides of those mass quotes.
+        #[serde(default)]
+        pub quote_rejects: u64,
         /// Bytes read from clients.
         pub received_bytes: u64,
         /// Times that a connection lost its place for its backlog.

@@ -290,6 +290,8 @@ impl Monitor {
             ]),
             reject_reasons: reasons.chain(others).collect(),
             trades: reports.fills / 2,
+            mass_quotes: reports.mass_quotes,
+            quote_rejects: reports.quote_rejects,
             backlogs: gateway.last.counts.0.backlogs,
             late_arrivals: gateway.last.counts.0.late_arrivals,
             card_timestamps: gateway.last.counts.3.card_timestamps,

@@ -103,6 +103,16 @@ body! {
     }
 }
 
+impl MassQuoteAckPart {
+    /// The number of refused sides that this piece names, if it is the one at `position`.
+    #[must_use]
+    pub fn refused_sides(&self, position: usize) -> usize {
+        let reasons_at = core::mem::offset_of!(MassQuoteAck, reasons);
+        let reasons = &self.bytes[reasons_at.saturating_sub(position * PART_BYTES)..];
+        reasons.iter().filter(|it| **it != QuoteRejectReason::None.code()).count()
+    }
+}
+
 impl MassQuoteAck {
     /// The number of parts of the report.
     pub const PARTS: usize = 3;

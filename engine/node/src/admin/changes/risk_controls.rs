@@ -32,6 +32,8 @@ struct Resolved {
     /// The target's description, for messages.
     label: String,
     is_killed: bool,
+    /// True for a firm that has turned its own kill switch on.
+    has_own_kill_switch: bool,
     /// Whether order entry is stopped; `None` for a target whose order entry cannot be stopped.
     is_stopped: Option<bool>,
     /// The number of the target's live orders; `None` for an account, whose orders are not counted.
@@ -206,6 +208,8 @@ impl Service {
     fn resolve(&self, venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {
         let mut label = scope.to_string();
         let is_firm = matches!(scope, Scope::Firm { .. });
+        let has_own_kill_switch =
+            matches!(scope, Scope::Firm { target } if venue.own_kill_switches.contains(target));
         let mut session = None;
         let all = venue.symbols.iter().map(|symbol| symbol.orders).sum();
         let (scope, target, is_killed, is_stopped, orders) = match scope {
@@ -254,6 +258,7 @@ impl Service {
             }
         };
         Ok(Resolved {
+            has_own_kill_switch,
             scope,
             target,
             is_firm,
@@ -289,8 +294,11 @@ fn describe(action: OperatorAction, found: &Resolved) -> Result<(bool, String), 
             (!found.is_killed, format!("The kill switch is active for {scope}."))
         }
         OperatorAction::Release => {
-            let rest =
-                if is_stopped == Ok(true) { ", but order entry is still stopped" } else { "" };
+            let rest = match (found.has_own_kill_switch, is_stopped) {
+                (true, _) => ", but the firm's own kill switch is still on",
+                (false, Ok(true)) => ", but order entry is still stopped",
+                (false, _) => "",
+            };
             (found.is_killed, format!("The kill switch is released for {scope}{rest}."))
         }
         OperatorAction::MassCancel => (false, format!("Mass cancel for {scope}.")),
