@@ -33,11 +33,16 @@ impl<'a> Draft<'a> {
     /// The live quote in the request's instrument and side, if `name` is its QuoteEntryID. An order
     /// with that ClOrdID comes first, unless the request has the quote's OrderID.
     fn quote_named(&self, name: &[u8]) -> Option<OrderId> {
-        let symbol = self.instruments.named_by(self.message)?.notice.symbol;
-        let quote = self.fold.orders.live_under(ClOrdId::of_quote(symbol, self.side().ok()?))?;
+        let side = self.side().ok()?;
+        let present = self.instruments.named_by(self.message).map(|it| it.notice.symbol);
+        // A quote keeps its Symbol, even if its instrument is renamed.
+        let quoted = self.message.get(tag::SYMBOL).and_then(|it| self.link.quoted_as.get(it));
+        let quote = (present.iter().chain(quoted))
+            .filter_map(|symbol| self.fold.orders.live_under(ClOrdId::of_quote(*symbol, side)))
+            .find(|it| *it.name == *name)?;
         let id = quote.state.order_id;
         let is_meant = self.order_id() == Some(id) || !self.is_name_of_order(number_of(name));
-        (*quote.name == *name && is_meant).then_some(id)
+        is_meant.then_some(id)
     }
 
     /// True if an order has this ClOrdID, has had it, or is about to get it.

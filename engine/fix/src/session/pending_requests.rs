@@ -7,9 +7,9 @@
 use super::stale_orders::{effect_of, substitute};
 use crate::session_state::log_records::{self, Item, Record};
 use crate::{QuoteRequest, Report, Request};
-use gavel_types::{BalanceQuery, CancelOrder, ClOrdId, Nanos, OrderId, OrderState};
+use gavel_types::{BalanceQuery, CancelOrder, ClOrdId, Nanos, OrderId, OrderState, SymbolId};
 use gavel_wire::client::Application;
-use std::collections::{HashSet, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 
 /// With this many unconfirmed requests, a session takes no further message of the firm.
 const UNCONFIRMED_MAX: usize = 2_048;
@@ -46,6 +46,8 @@ pub(super) struct Link {
     pub(super) hears_balances: bool,
     /// The session may have quotes.
     pub(super) has_quoted: bool,
+    /// The instrument that each Symbol (55) stood for when the firm last quoted it.
+    pub(super) quoted_as: HashMap<Box<[u8]>, SymbolId>,
     /// When the connection to the node was last replaced while the firm was connected (UTC).
     pub(super) renewed_at: Nanos,
     /// Requests may have waited through an outage, and were not checked for stale orders yet.

@@ -111,8 +111,10 @@ fn keep_last_sides(entries: &mut [QuoteEntry]) {
 impl Connected<'_> {
     pub(super) fn on_mass_quote(&mut self, message: &Message<'_>, known: &Instruments) {
         let mut kept = self.keep(message);
-        match self.read_mass_quote(message, known, &mut kept) {
+        let sent = entries_of(message);
+        match self.read_mass_quote(message, &sent, known, &mut kept) {
             Ok((account, entries)) => {
+                self.follow_names(&sent, known);
                 let reset =
                     message.get(tag::QUOTE_REQ_ID).and_then(|it| it.strip_prefix(RESET_PREFIX));
                 if let Some(trip) = reset.and_then(|it| u32::try_from(integer(it)?).ok()) {
@@ -147,6 +149,7 @@ impl Connected<'_> {
             CANCEL_ALL => symbols.push(None),
             CANCEL_INSTRUMENTS => {
                 let entries = entries_of(message);
+                self.follow_names(&entries, known);
                 let named = entries.iter().filter_map(|(_, entry)| self.meant_by(entry, known));
                 symbols.extend(named.map(Some));
                 if symbols.len() < entries.len().max(1) {
@@ -183,7 +186,21 @@ impl Connected<'_> {
     fn meant_by(&self, entry: &Message<'_>, known: &Instruments) -> Option<SymbolId> {
         let name = entry.get(tag::SYMBOL);
         let present = known.named_by(entry).or_else(|| known.by_name(name?));
-        present.map(|it| it.notice.symbol).or_else(|| self.history.fold.orders.quoted_as(name?))
+        present.map(|it| it.notice.symbol).or_else(|| self.link.quoted_as.get(name?).copied())
+    }
+
+    /// Notes the instruments that a message's names stand for. If a name has passed to another
+    /// instrument, the quotes that were sent under it are cancelled: their reports still have it.
+    fn follow_names(&mut self, entries: &[(&[u8], Message<'_>)], known: &Instruments) {
+        for instrument in entries.iter().filter_map(|(_, entry)| known.named_by(entry)) {
+            let name = instrument.name.as_bytes();
+            let symbol = instrument.notice.symbol;
+            if self.link.quoted_as.get(name) != Some(&symbol)
+                && let Some(former) = self.link.quoted_as.insert(name.into(), symbol)
+            {
+                self.submit(QuoteRequest::Cancel(Some(former)));
+            }
+        }
     }
 
     /// Marks unread messages as delayed, with one that has only begun to arrive.
@@ -249,6 +266,7 @@ impl Connected<'_> {
     fn read_mass_quote(
         &self,
         message: &Message<'_>,
+        entries: &[(&[u8], Message<'_>)],
         known: &Instruments,
         kept: &mut Kept,
     ) -> Result<(Account, Vec<QuoteEntry>), Refused> {
@@ -258,7 +276,6 @@ impl Connected<'_> {
             return Err((QuoteRefusal::TooLate, text.into()));
         }
         let account = self.quoting_account(message, kept)?;
-        let entries = entries_of(message);
         let is_long = |it: &Message<'_>| it.value(&it.fields[0]).len() > TEXT_BYTES_MAX;
         if entries.len() > QUOTE_ENTRIES_MAX || entries.iter().any(|(_, entry)| is_long(entry)) {
             let text = format!(

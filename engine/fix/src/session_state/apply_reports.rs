@@ -51,7 +51,7 @@ impl Fold {
         }
         let asked = request.map(|(_, asked)| asked);
         if let Report::Protection(it) = report {
-            return self.tell_of_trip(stamp, it);
+            return self.tell_of_trip(config, stamp, it);
         }
         if let Some(asked) = asked.filter(|it| it.is_for_quotes() && report.is_answer()) {
             return self.answer_quotes(config, stamp, asked, report);

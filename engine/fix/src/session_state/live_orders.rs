@@ -6,7 +6,7 @@
 use super::execution_report::{Event, Execution};
 use super::log_records::{Asked, Item, Particulars, Terms, item_as, item_of};
 use super::used_cl_ord_ids::Fate;
-use crate::codec::{Put, integer, parties, tag};
+use crate::codec::{Put, integer, tag};
 use crate::{Config, Instruments, Report};
 use gavel_types::{
     ClOrdId, ExecBust, ExecId, ExecRestated, Nanos, OpenOrder, OrdStatus, OrdType, OrderId,
@@ -275,12 +275,6 @@ impl Orders {
     /// The live order whose current ClOrdID this is.
     pub(crate) fn live_under(&self, name: ClOrdId) -> Option<&Order> {
         self.by_id(*self.by_name.get(&name)?)
-    }
-
-    /// The instrument of a live quote that was sent with this Symbol (55).
-    pub(crate) fn quoted_as(&self, name: &[u8]) -> Option<SymbolId> {
-        let mut quotes = self.by_id.values().filter(|it| it.state.cl_ord_id.quote().is_some());
-        quotes.find(|it| parties::value(&it.echo, tag::SYMBOL) == name).map(|it| it.state.symbol)
     }
 
     /// False only if a live order has never had another OrderID.

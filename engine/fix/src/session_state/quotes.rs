@@ -268,10 +268,17 @@ impl Fold {
     }
 
     /// Sends a News message for the report of a trip, which answers no request.
-    pub(super) fn tell_of_trip(&mut self, stamp: Stamp, report: &ProtectionReport) {
+    pub(super) fn tell_of_trip(
+        &mut self,
+        config: &Config,
+        stamp: Stamp,
+        report: &ProtectionReport,
+    ) {
         if report.request_id == 0 {
             self.body.clear();
-            let body = put_news(&trip_text(report.trip), &mut self.body);
+            let account = config.name_of(report.account);
+            let text = format!("Account {account}: {}", trip_text(report.trip));
+            let body = put_news(&text, &mut self.body);
             let news = Outgoing { kind: msg_type::NEWS, route: b"", body };
             self.store.push(stamp.time, Class::Report, news);
         }

@@ -16,6 +16,13 @@ impl Rig {
         self.send(&format!("i{head}|1=7|117=q|296=1|302=s|311=U|304={count}|295={count}|{entries}"))
     }
 
+    /// Names an instrument at the node and at the gateway.
+    fn rename(&mut self, symbol: u32, name: &str) {
+        let symbol = gavel_types::SymbolId(symbol);
+        self.node.rename(symbol, name);
+        self.node.instruments.insert(self.node.notice(symbol, name));
+    }
+
     /// Loses the primary, with the requests that it has not taken, and reaches the next.
     fn fail_over(&mut self) {
         self.session.on_link_lost(self.now());
@@ -126,7 +133,8 @@ fn a_trip_cancels_the_quotes_and_refuses_new_ones_until_its_own_reset() {
         rig.expect("11=a|32=20");
         rig.expect("150=4|58=Market-maker protection has tripped");
         rig.expect("150=4|58=Market-maker protection has tripped");
-        assert!(rig.expect("35=B").get("58").unwrap().ends_with("RESET-1"));
+        let news = rig.expect("35=B").get("58").unwrap().to_owned();
+        assert!(news.starts_with("Account 7: ") && news.ends_with("RESET-1"), "{news}");
         rig.quote("", &[BOTH]).expect("35=b|297=5|300=3");
         rig.quote("|131=RESET-2", &[BOTH]).expect("297=5");
         rig.quote("|131=RESET-1", &[BOTH]).expect("297=0");
@@ -209,9 +217,7 @@ fn an_entry_that_misnames_its_instrument_still_ends_the_old_quotes() {
         let mut rig = Rig::logged_on(Version::Fix44);
         rig.quote("", &[BOTH]).expect("297=0");
         if is_renamed {
-            let amzn = gavel_types::SymbolId(1);
-            rig.node.rename(amzn, "NEW");
-            rig.node.instruments.insert(rig.node.notice(amzn, "NEW"));
+            rig.rename(1, "NEW");
         }
         rig.quote("", &[&format!("299=b|{fields}|132=9|133=11|134=1|135=1")]).expect("368=1");
         assert_eq!(rig.quotes(), 0);
@@ -343,4 +349,31 @@ fn a_fill_has_the_route_and_the_parties_of_the_last_mass_quote() {
     rig.quote("|115=TWO", &[BOTH]).expect("297=0");
     rig.node.other(Side::Sell, 1, 1_000);
     rig.expect("32=1|128=TWO|448=");
+}
+
+#[test]
+fn quotes_end_by_their_symbol_after_it_has_passed_to_another_instrument() {
+    for is_cancel in [true, false] {
+        let mut rig = Rig::logged_on(Version::Fix44);
+        rig.quote("", &[BOTH]).expect("297=0");
+        rig.rename(1, "OLD");
+        rig.rename(2, "AMZN");
+        match is_cancel {
+            true => rig.send("Z|117=c|298=1|295=1|55=AMZN"),
+            false => rig.quote("", &["299=b|55=AMZN|134=0|135=0"]),
+        };
+        rig.expect("35=8|150=4|11=a|55=AMZN");
+        rig.expect("35=8|150=4|11=a|55=AMZN");
+        rig.expect(if is_cancel { "35=b|297=1" } else { "35=b|297=0" });
+        assert_eq!(rig.quotes(), 0);
+    }
+}
+
+#[test]
+fn a_cancel_finds_a_quote_by_its_symbol_after_a_rename() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.quote("", &[BOTH]).expect("297=0");
+    rig.rename(1, "NEW");
+    rig.order("F|11=c|41=a|55=AMZN|54=1").expect("35=8|150=4|11=c|41=a");
+    assert_eq!(rig.quotes(), 1);
 }
