@@ -4,7 +4,7 @@
 //! cancel that follows it in the queue.
 //!
 //! Inputs -> outputs: the unanswered messages -> the same, less some orders and replaces that the
-//! engine lacks.
+//! engine lacks, and less any release of the firm's kill switch that it lacks.
 //! Invariants: a cancel is always sent, and names its order as the engine knows it.
 //! Not here: skipping a withdrawn message's number (initiator.rs).
 
@@ -28,7 +28,7 @@ pub(crate) struct Withdrawal {
     pub(crate) age_max: Option<Duration>,
 }
 
-/// What becomes of a queued order or replace that is not sent as it is.
+/// What becomes of a queued message that is not sent as it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
     Withdrawn,
@@ -226,10 +226,13 @@ impl Withdrawal {
         // request must name that order.
         let mut renamed = HashMap::new();
         for place in (applied..pending.len()).filter(|_| !fates.is_empty()) {
+            let fate = fates.get(&place);
             let Some((ClientMessage::Application(mut message), _)) = pending.message(place) else {
+                if fate.is_some() {
+                    pending.withdraw(place);
+                }
                 continue;
             };
-            let fate = fates.get(&place);
             let mut sent = match message {
                 Application::Replace(it) if fate == Some(&Fate::CancelsOrder) => cancel_for(&it),
                 other => other,
@@ -281,6 +284,11 @@ impl Withdrawal {
                     let fate = cancelled.fate_of_replace(&it, orders);
                     cancelled.note_replace(&it, orders);
                     fate
+                }
+                // Another of the firm's sessions may have turned the switch on in the meantime.
+                ClientMessage::KillSwitch(it) if !it.is_on => {
+                    fates.insert(place, Fate::Withdrawn);
+                    continue;
                 }
                 other => {
                     cancelled.note(&other, orders);

@@ -46,7 +46,7 @@ impl Client {
     }
 
     /// Queues a request that turns the firm's own kill switch on or off. It is answered as a mass
-    /// cancel is.
+    /// cancel is. A request to turn it off is withdrawn if it has waited through an outage.
     ///
     /// # Errors
     /// [`SubmitError`]: the request was not queued.

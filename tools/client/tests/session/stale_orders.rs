@@ -8,7 +8,7 @@ use crate::scripted::{
 use gavel_client::{Application, DisconnectReason, FirmOrders, MassCancel, SubmitError};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, EstablishmentRejectCode, ExecCanceled, ExecId, ExecReplaced,
-    NewOrder, OrderId, OrderState, Price, Qty, ReduceOrder, ReplaceOrder, Report, Side,
+    KillSwitch, NewOrder, OrderId, OrderState, Price, Qty, ReduceOrder, ReplaceOrder, Report, Side,
     TerminationCode,
 };
 use gavel_wire::client::ClientMessage;
@@ -354,4 +354,14 @@ fn a_cancel_by_a_forgotten_cl_ord_id_may_mean_the_order_of_a_replace_by_order_id
     // This ClOrdID displaces the ClOrdID 1 from the client's table.
     let reports = after_history(&[order(4_094)], |_| {}, &[by_id, cancel(20, 1)]);
     assert_eq!(reports[0], "canceled 7");
+}
+
+#[test]
+fn a_release_of_the_kill_switch_that_has_waited_through_an_outage_is_withdrawn() {
+    let releases = |client: &mut ClientSide| {
+        client.initiator.send_cancelled_orders();
+        client.initiator.turn_kill_switch(KillSwitch::new(20, false)).unwrap();
+        client.submit(&order(5));
+    };
+    assert_eq!(after_outage(releases, &[]), ["not applied 2+1", "new 5"]);
 }
