@@ -92,6 +92,10 @@ def kill_in_full_queue(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Appl
     return [gvl1.order(BUY, 1, 2), gavel.quotes.kill_switch(on=True)]
 
 
+def release_of_kill_switch(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Application]:
+    return [gavel.quotes.kill_switch(on=False), gvl1.order(BUY, 1, 2)]
+
+
 def cancel_in_full_queue(gvl1: gavel.Instrument, _: m.NewOrderSingle) -> list[Application]:
     order = gvl1.order(BUY, 1, 2)
     return [order, gavel.cancel(order)]
@@ -134,6 +138,7 @@ def reduce_behind_replace(_: gavel.Instrument, bid: m.NewOrderSingle) -> list[Ap
         ),
         # The kill switch reaches the node, which refuses it because this session has no firm.
         (kill_in_full_queue, {"in_flight_max": 1}, ["NotApplied", "BusinessMessageReject"]),
+        (release_of_kill_switch, {}, ["NotApplied", "New"]),
         (cancel_in_full_queue, {"in_flight_max": 1}, ["NotApplied", "OrderCancelReject"]),
         (cancel_of_first_id, {}, ["NotApplied", "NotApplied", "Canceled"]),
         (reused_id, {}, ["Replaced", "NotApplied", "OrderCancelReject"]),
@@ -217,7 +222,6 @@ def test_an_order_is_withdrawn_if_a_later_request_takes_some_of_it_back(tmp_path
         (gavel.replace(order, price=1), True),
         (gavel.quotes.kill_switch(on=True), True),
         (gavel.replace(order, qty=6, price=3), False),
-        (gavel.quotes.kill_switch(on=False), False),
     ]
     for change, is_withdrawn in changes:
         requests = [gavel.Request(order, 1, b""), gavel.Request(change, 2, b"")]

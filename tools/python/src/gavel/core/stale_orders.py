@@ -199,6 +199,10 @@ def withdraw(
                 # Quotes end with their connection.
                 request.is_withdrawn = True
                 continue
+            case m.KillSwitchRequest(is_on=False):
+                # Another of the firm's sessions may have turned the switch on in the meantime.
+                request.is_withdrawn = True
+                continue
             case m.NewOrderSingle() as order:
                 fate = "withdrawn" if cancelled.takes_order(order, orders[0]) else "sent"
             case m.OrderCancelReplaceRequest() as replace:
