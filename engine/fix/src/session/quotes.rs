@@ -8,7 +8,8 @@ use super::connection::Connected;
 use super::order_entry::{Refusal, TEXT_BYTES_MAX, put_extra};
 use super::unsupported_fields::first_objection;
 use crate::codec::{
-    Field, Message, PRICE_SCALE, Put, Split, Tag, decimal, group, integer, split, tag, timestamp,
+    Field, Message, PRICE_SCALE, Put, Split, Tag, decimal, group, integer, parties, split, tag,
+    timestamp,
 };
 use crate::instruments::Instrument;
 use crate::session_state::log_records::{Asked, Entry, Item};
@@ -108,6 +109,11 @@ fn keep_last_sides(entries: &mut [QuoteEntry]) {
     }
 }
 
+/// The instrument that an entry names now. Its Symbol outweighs a wrong SecurityID.
+fn present_instrument<'a>(entry: &Message<'_>, known: &'a Instruments) -> Option<&'a Instrument> {
+    known.named_by(entry).or_else(|| known.by_name(entry.get(tag::SYMBOL)?))
+}
+
 impl Connected<'_> {
     pub(super) fn on_mass_quote(&mut self, message: &Message<'_>, known: &Instruments) {
         let mut kept = self.keep(message);
@@ -157,6 +163,14 @@ impl Connected<'_> {
                                 instruments are cancelled";
                     refused = Some((QuoteRefusal::UnknownSymbol, text.into()));
                 }
+                let is_ambiguous = |it: &Message<'_>| {
+                    known.named_by(it).is_none() && present_instrument(it, known).is_some()
+                };
+                if entries.iter().any(|(_, entry)| is_ambiguous(entry)) {
+                    let text = "A SecurityID (48) is not that of its Symbol (55). The quotes with \
+                                these Symbols are cancelled";
+                    refused = Some((QuoteRefusal::UnknownSymbol, text.into()));
+                }
             }
             _ => {
                 refused = Some((QuoteRefusal::Other, "QuoteCancelType (298) must be 1 or 4".into()))
@@ -184,23 +198,30 @@ impl Connected<'_> {
     /// The instrument whose quotes an entry means, even if it does not name a present one rightly.
     /// Its SecurityID may be wrong, or the instrument may have been renamed since it was quoted.
     fn meant_by(&self, entry: &Message<'_>, known: &Instruments) -> Option<SymbolId> {
-        let name = entry.get(tag::SYMBOL);
-        let present = known.named_by(entry).or_else(|| known.by_name(name?));
-        present.map(|it| it.notice.symbol).or_else(|| self.link.quoted_as.get(name?).copied())
+        let quoted = || self.link.quoted_as.get(entry.get(tag::SYMBOL)?).copied();
+        present_instrument(entry, known).map(|it| it.notice.symbol).or_else(quoted)
     }
 
     /// Notes the instruments that a message's names stand for. If a name has passed to another
     /// instrument, the quotes that were sent under it are cancelled: their reports still have it.
     fn follow_names(&mut self, entries: &[(&[u8], Message<'_>)], known: &Instruments) {
-        for instrument in entries.iter().filter_map(|(_, entry)| known.named_by(entry)) {
+        for instrument in entries.iter().filter_map(|(_, entry)| present_instrument(entry, known)) {
             let name = instrument.name.as_bytes();
             let symbol = instrument.notice.symbol;
             if self.link.quoted_as.get(name) != Some(&symbol)
                 && let Some(former) = self.link.quoted_as.insert(name.into(), symbol)
+                && self.may_quote_as(former, name)
             {
                 self.submit(QuoteRequest::Cancel(Some(former)));
             }
         }
+    }
+
+    /// False if the session surely has no quote in this instrument that was sent under this name.
+    fn may_quote_as(&self, symbol: SymbolId, name: &[u8]) -> bool {
+        let live = |side| self.history.fold.orders.live_under(ClOrdId::of_quote(symbol, side));
+        let mut quotes = [Side::Buy, Side::Sell].into_iter().filter_map(live);
+        self.link.has_mass_quote() || quotes.any(|it| parties::value(&it.echo, tag::SYMBOL) == name)
     }
 
     /// Marks unread messages as delayed, with one that has only begun to arrive.

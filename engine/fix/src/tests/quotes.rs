@@ -353,20 +353,36 @@ fn a_fill_has_the_route_and_the_parties_of_the_last_mass_quote() {
 
 #[test]
 fn quotes_end_by_their_symbol_after_it_has_passed_to_another_instrument() {
-    for is_cancel in [true, false] {
+    for (is_cancel, id, answer) in [
+        (true, "", "297=1"),
+        (true, "|48=1|22=8", "297=5|300=1"),
+        (false, "", "297=0"),
+        (false, "|48=1|22=8", "368=1"),
+    ] {
         let mut rig = Rig::logged_on(Version::Fix44);
         rig.quote("", &[BOTH]).expect("297=0");
         rig.rename(1, "OLD");
         rig.rename(2, "AMZN");
         match is_cancel {
-            true => rig.send("Z|117=c|298=1|295=1|55=AMZN"),
-            false => rig.quote("", &["299=b|55=AMZN|134=0|135=0"]),
+            true => rig.send(&format!("Z|117=c|298=1|295=1|55=AMZN{id}")),
+            false => rig.quote("", &[&format!("299=b|55=AMZN{id}|134=0|135=0")]),
         };
         rig.expect("35=8|150=4|11=a|55=AMZN");
         rig.expect("35=8|150=4|11=a|55=AMZN");
-        rig.expect(if is_cancel { "35=b|297=1" } else { "35=b|297=0" });
+        rig.expect("35=b").has(answer);
         assert_eq!(rig.quotes(), 0);
     }
+}
+
+#[test]
+fn quotes_under_a_new_name_stay_when_the_old_name_is_used_again() {
+    let mut rig = Rig::logged_on(Version::Fix44);
+    rig.quote("", &[BOTH]).expect("297=0");
+    rig.rename(1, "NEW");
+    rig.rename(2, "AMZN");
+    rig.quote("", &[&BOTH.replace("AMZN", "NEW")]).expect("297=0");
+    rig.send("Z|117=c|298=1|295=1|55=AMZN").expect("35=b|297=1");
+    assert_eq!(rig.quotes(), 2);
 }
 
 #[test]
