@@ -112,6 +112,7 @@ impl ReferenceBook {
             one.cum += qty;
             one.displayed -= qty;
         }
+        order.traded_at = Some(price);
         self.matches += 1;
         let [taken, made] = self.settle([order, &mut resting], (qty, price), false);
         self.traded(order, (qty, price), b'Y', taken);
@@ -160,13 +161,8 @@ impl ReferenceBook {
     fn rest_of_market(&self, order: &Order) -> Option<Order> {
         let is_meant = self.plan.conventions.market_rest_rests
             && order.ord_type == OrdType::Market
-            && matches!(order.time_in_force, TimeInForce::Day | TimeInForce::Gtc)
-            && order.cum > 0;
-        if !is_meant {
-            return None;
-        }
-        // The order has just traded, so the symbol's last trade is its own.
-        let price = self.symbol(order.symbol).last.expect("it traded");
+            && matches!(order.time_in_force, TimeInForce::Day | TimeInForce::Gtc);
+        let price = order.traded_at.filter(|_| is_meant)?;
         let ord_type = OrdType::Limit;
         let price_of = Some(price);
         let limit = Order { ord_type, price: price_of, min_qty: 0, ..order.clone() };

@@ -31,6 +31,8 @@ pub(super) struct Order {
     pub(super) stop_px: Option<Price>,
     pub(super) qty: u64,
     pub(super) cum: u64,
+    /// The price of its last trade as the aggressor.
+    pub(super) traded_at: Option<Price>,
     pub(super) displayed: u64,
     pub(super) hidden: u64,
     /// The MinQty; 0 if the order has none.
@@ -88,6 +90,7 @@ impl Order {
             stop_px: some_price(asked.stop_px),
             qty: asked.qty.0,
             cum: 0,
+            traded_at: None,
             displayed: asked.qty.0,
             hidden: 0,
             min_qty: asked.min_qty.0,

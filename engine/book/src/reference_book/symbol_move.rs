@@ -230,6 +230,7 @@ impl ReferenceBook {
             stop_px,
             qty: row.qty.0,
             cum: row.qty.0 - row.leaves.0 - row.hidden.0,
+            traded_at: None,
             displayed: row.leaves.0,
             hidden: row.hidden.0,
             min_qty: 0,

@@ -180,6 +180,11 @@ fn the_books_agree_when_an_unusable_reference_price_follows_a_split() {
 }
 
 #[test]
+fn an_interrupted_market_order_rests_at_its_own_last_price() {
+    driver::run(2_200_338, 4_000, None, &mut coverage::Coverage::default());
+}
+
+#[test]
 fn each_bug_that_is_planted_is_found() {
     let fails = |bug, seed| {
         let run = || driver::run(seed, 2_000, bug, &mut coverage::Coverage::default());
