@@ -320,7 +320,7 @@ impl Session {
         self.turn(now).into_iter().for_each(|turn| turn.peer.heard = now.mono);
     }
 
-    /// Has the MassQuotes among the firm's unread messages refused as stale.
+    /// Marks the firm's unread messages as delayed, so that a MassQuote among them is refused.
     pub(crate) fn mark_delayed(&mut self, now: Now, unread: &[u8]) {
         self.turn(now).into_iter().for_each(|mut turn| turn.mark_delayed(unread));
     }

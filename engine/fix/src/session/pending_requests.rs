@@ -46,7 +46,7 @@ pub(super) struct Link {
     pub(super) hears_balances: bool,
     /// The session may have quotes.
     pub(super) has_quoted: bool,
-    /// The instrument that each Symbol (55) stood for when the firm last quoted it.
+    /// The instrument that each Symbol (55) stood for in the firm's last message on quotes.
     pub(super) quoted_as: HashMap<Box<[u8]>, SymbolId>,
     /// When the connection to the node was last replaced while the firm was connected (UTC).
     pub(super) renewed_at: Nanos,

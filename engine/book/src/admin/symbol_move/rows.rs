@@ -93,7 +93,7 @@ rows! {
 #[repr(u8)]
 pub(crate) enum OrderProtection {
     No = 0,
-    /// It has, but the account has no such limits at the source.
+    /// The order has opted in, but its account has no limits on quotes at the source.
     WithoutLimits = 1,
     WithLimits = 2,
 }
