@@ -172,7 +172,7 @@ impl<'a> Draft<'a> {
         Ok(Some(order))
     }
 
-    fn names_symbol(&self) -> bool {
+    pub(super) fn names_symbol(&self) -> bool {
         self.message.get(tag::SYMBOL).or(self.message.get(tag::SECURITY_ID)).is_some()
     }
 

@@ -12,7 +12,7 @@ use super::connection::{Connected, Peer, Step};
 use super::order_entry::{Draft, Outcome};
 use super::pending_requests::Link;
 use crate::codec::{Message, Split, msg_type, split, tag, validate};
-use crate::session_state::{Fold, Order, number_of};
+use crate::session_state::{Fold, ORDER_ID_MIN, Order, number_of};
 use crate::{Config, Instruments, Request, Service};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MassAction, MassActionScope, NewOrder, OrderId, ReplaceOrder,
@@ -299,25 +299,35 @@ impl Connected<'_> {
         let idle = Link::default();
         let echo = &mut Vec::new();
         let mut draft = Draft::new(message, self.config, &self.history.fold, known, &idle, echo);
-        let Ok(outcome) = draft.read() else { return change_without_symbol(message) };
+        // An unread order may take over a ClOrdID, so the order that has had it must not stand in.
+        let is_cancel_by_name = message.kind() == msg_type::ORDER_CANCEL_REQUEST
+            && draft.order_id().is_none_or(|id| id.0 < ORDER_ID_MIN);
+        let outcome = draft.read();
+        // Without an instrument, a cancel or a replace cannot be read before its order is entered.
+        if is_cancel_by_name || outcome.is_err() && !draft.names_symbol() {
+            let symbol = match outcome {
+                _ if !draft.names_symbol() => ANY_SYMBOL,
+                Ok(Outcome::Submit(Application::Cancel(it))) => it.symbol,
+                _ => known.named_by(message)?.notice.symbol,
+            };
+            return cancel_by_name(&draft, symbol);
+        }
         match outcome {
-            Outcome::Submit(request) => Some(request),
-            Outcome::MassCancelForFirm(orders) => effect_of(&Request::FirmCancel(orders)),
+            Ok(Outcome::Submit(request)) => Some(request),
+            Ok(Outcome::MassCancelForFirm(orders)) => effect_of(&Request::FirmCancel(orders)),
             _ => None,
         }
     }
 }
 
-/// A cancel or a replace without an instrument cannot be read before its order is entered. Either
-/// counts as a cancel of that order.
-fn change_without_symbol(message: &Message<'_>) -> Option<Application> {
-    message.get(tag::SYMBOL).or(message.get(tag::SECURITY_ID)).is_none().then_some(())?;
+/// The cancel of the order that the request's OrigClOrdID will mean when its turn comes.
+fn cancel_by_name(draft: &Draft<'_>, symbol: SymbolId) -> Option<Application> {
     Some(Application::Cancel(CancelOrder {
         cl_ord_id: ClOrdId(0),
-        orig_cl_ord_id: number_of(message.get(tag::ORIG_CL_ORD_ID)?),
+        orig_cl_ord_id: number_of(draft.message.get(tag::ORIG_CL_ORD_ID)?),
         order_id: OrderId(0),
-        symbol: ANY_SYMBOL,
-        side: if message.code(tag::SIDE)? == b'1' { Side::Buy } else { Side::Sell },
+        symbol,
+        side: draft.side().ok()?,
         reserved: [0; 3],
     }))
 }

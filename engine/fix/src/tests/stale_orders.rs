@@ -211,3 +211,23 @@ fn an_order_that_is_held_behind_a_gap_with_its_cancel_is_rejected() {
     rig.order(&order("a", 10)).order(&cancel("a")).expect("35=2");
     rig.send_as(missing, &format!("4|123=Y|36={}", missing + 1)).expect("35=8|11=a|150=8|103=8");
 }
+
+#[test]
+fn a_held_order_is_withdrawn_by_its_cancel_even_if_a_live_order_once_had_its_cl_ord_id() {
+    let cancels = [cancel("old"), cancel("old") + "|37=7", "F|11=cancel|41=old|54=1".into()];
+    for was_rejected in [false, true] {
+        for cancel in &cancels {
+            let mut rig = after_rename_and_outage(&[]);
+            if was_rejected {
+                rig.order("D|11=old|55=NONE|54=1|38=5|40=2|44=9").expect("150=8");
+            }
+            let missing = rig.number;
+            rig.number += 1;
+            rig.order(&order("old", 10)).order(cancel).expect("35=2");
+            rig.send_as(missing, &format!("4|123=Y|36={}", missing + 1));
+            rig.expect("35=8|11=old|150=8|103=8");
+            rig.expect("35=9|11=cancel");
+            assert_eq!(rig.session.status().live_orders, 1, "{cancel}");
+        }
+    }
+}
