@@ -45,3 +45,10 @@ pub(crate) const PARTY_RISK_LIMITS_REPORT: &[u8] = b"CM";
 pub(crate) fn is_status_request(kind: &[u8]) -> bool {
     matches!(kind, ORDER_STATUS_REQUEST | ORDER_MASS_STATUS_REQUEST)
 }
+
+pub(crate) fn is_cancel(kind: &[u8]) -> bool {
+    matches!(
+        kind,
+        ORDER_CANCEL_REQUEST | ORDER_MASS_CANCEL_REQUEST | ORDER_MASS_ACTION_REQUEST | QUOTE_CANCEL
+    )
+}

@@ -1,11 +1,17 @@
 //! The limit on the messages a second that are read from one session.
 //!
 //! Invariants: a message over the limit is delayed and never dropped, so no sequence number is
-//! spent on it. A session that has been quiet may send one second's messages at once.
+//! spent on it. A session that has been quiet may send one second's messages at once. A cancel is
+//! read ahead of the rate, with the messages before it, and later messages wait for that.
+//! Limits: [`CANCEL_ADVANCE_NS`].
 
 use crate::SECOND_NS;
-use crate::codec::{Split, split};
+use crate::codec::{Message, Split, msg_type, split};
 use gavel_types::Nanos;
+use std::ops::Range;
+
+/// How much earlier than the rate allows a cancel may be read.
+const CANCEL_ADVANCE_NS: u64 = 10 * SECOND_NS;
 
 pub(super) struct Rate {
     /// The time between two messages at the allowed rate; 0 if there is no limit.
@@ -15,8 +21,8 @@ pub(super) struct Rate {
     pub(super) paid_at: Nanos,
 }
 
-/// The offset after each whole message in `bytes`.
-fn ends(bytes: &[u8]) -> impl Iterator<Item = usize> {
+/// The place of each whole message in `bytes`.
+fn messages(bytes: &[u8]) -> impl Iterator<Item = Range<usize>> {
     let mut end = 0;
     std::iter::from_fn(move || {
         loop {
@@ -26,7 +32,7 @@ fn ends(bytes: &[u8]) -> impl Iterator<Item = usize> {
                 Split::Garbled(length) => end += length,
                 Split::Whole(length) => {
                     end += length;
-                    return Some(end);
+                    return Some(end - length..end);
                 }
             }
         }
@@ -41,18 +47,37 @@ impl Rate {
 
     /// The part of the input that may be read now.
     pub(super) fn allowed<'a>(&self, now: Nanos, input: &'a [u8]) -> &'a [u8] {
-        let credit_ns = SECOND_NS.saturating_sub(self.paid_at.0.saturating_sub(now.0));
-        match credit_ns.checked_div(self.interval_ns) {
-            None => input,
-            Some(0) => &[],
-            Some(count) => &input[..ends(input).nth(count as usize - 1).unwrap_or(input.len())],
+        if self.interval_ns == 0 {
+            return input;
         }
+        let mut messages = messages(input);
+        let mut end = 0;
+        let due = self.count_within(now, SECOND_NS);
+        for _ in 0..due {
+            let Some(message) = messages.next() else { return input };
+            end = message.end;
+        }
+        let early = self.count_within(now, SECOND_NS + CANCEL_ADVANCE_NS) - due;
+        let mut fields = Vec::new();
+        for place in messages.take(early) {
+            let message = Message::read(&input[place.clone()], &mut fields);
+            if message.is_some_and(|it| msg_type::is_cancel(it.kind())) {
+                end = place.end;
+            }
+        }
+        &input[..end]
+    }
+
+    /// How many more messages can be read before the session is `lead_ns` ahead of its rate.
+    fn count_within(&self, now: Nanos, lead_ns: u64) -> usize {
+        let credit_ns = lead_ns.saturating_sub(self.paid_at.0.saturating_sub(now.0));
+        (credit_ns / self.interval_ns) as usize
     }
 
     /// Counts the messages in `read` against the limit.
     pub(super) fn charge(&mut self, now: Nanos, read: &[u8]) {
         if self.interval_ns > 0 && !read.is_empty() {
-            let cost_ns = ends(read).count() as u64 * self.interval_ns;
+            let cost_ns = messages(read).count() as u64 * self.interval_ns;
             self.paid_at = Nanos(self.paid_at.max(now).0 + cost_ns);
         }
     }
@@ -75,5 +100,28 @@ mod tests {
         };
         assert_eq!([0, 50, 100, 450, 9_000].map(&mut read), [10, 0, 1, 3, 10]);
         assert_eq!(Rate::new(0, Nanos(0)).allowed(Nanos(0), &input), input);
+    }
+
+    #[test]
+    fn a_cancel_is_read_up_to_ten_seconds_early_and_later_messages_wait_for_that() {
+        let heartbeat = b"8=FIX.4.4\x019=5\x0135=0\x0110=163\x01";
+        let cancel = b"8=FIX.4.4\x019=5\x0135=F\x0110=185\x01";
+        let start_ns = 60 * SECOND_NS;
+        let read = |rate: &mut Rate, ms: u64, input: &[u8]| {
+            let now = Nanos(start_ns + ms * 1_000_000);
+            let allowed = rate.allowed(now, input);
+            rate.charge(now, allowed);
+            allowed.len() / heartbeat.len()
+        };
+        let behind = |count| [&heartbeat.repeat(count)[..], cancel, heartbeat].concat();
+        let mut rate = Rate::new(10, Nanos(0));
+        assert_eq!(read(&mut rate, 0, &behind(39)), 40);
+        assert_eq!(read(&mut rate, 3_000, heartbeat), 0);
+        assert_eq!(read(&mut rate, 3_100, heartbeat), 1);
+        assert_eq!(read(&mut Rate::new(10, Nanos(0)), 0, &behind(109)), 110);
+        assert_eq!(read(&mut Rate::new(10, Nanos(0)), 0, &behind(110)), 10);
+        let mut rate = Rate::new(10, Nanos(0));
+        let flood = cancel.repeat(1_000);
+        assert_eq!([0, 0, 1_000].map(|ms| read(&mut rate, ms, &flood)), [110, 0, 10]);
     }
 }

@@ -118,17 +118,10 @@ impl Leaving {
     /// True if a message of this type that has crossed the venue's Logout is still carried out. No
     /// Logon asks for it after a scheduled reset, and a cancel must not wait for a Logon.
     pub(super) fn takes(self, kind: &[u8]) -> bool {
-        let is_cancel = matches!(
-            kind,
-            msg_type::ORDER_CANCEL_REQUEST
-                | msg_type::ORDER_MASS_CANCEL_REQUEST
-                | msg_type::ORDER_MASS_ACTION_REQUEST
-                | msg_type::QUOTE_CANCEL
-        );
         match self.close {
             _ if !self.awaits_reply || kind == msg_type::LOGON => false,
             Close::Schedule => true,
-            Close::LoggedOut => is_cancel || kind == msg_type::HEARTBEAT,
+            Close::LoggedOut => msg_type::is_cancel(kind) || kind == msg_type::HEARTBEAT,
             _ => false,
         }
     }
