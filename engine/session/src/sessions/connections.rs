@@ -31,13 +31,13 @@ impl<M: OrderMachine> Sessioned<M> {
         out: &mut impl Outbox,
     ) -> StepResult {
         let had_revisions = self.has(Feature::Revisions);
-        let had_unread_fills = self.has(Feature::UnreadFills);
         let had_account_owners = self.has(Feature::AccountOwners);
-        self.note_who_is_away(stamp, start);
-        if !had_unread_fills {
-            // A member that has started from a snapshot does not know the earlier fills.
+        if !self.has(Feature::UnreadFills) {
+            // A member that has started from a snapshot does not know the earlier fills, so all
+            // members forget them before the new rules read them.
             self.sessions.iter_mut().for_each(|session| session.unread_fill = ReportNo(0));
         }
+        self.note_who_is_away(stamp, start);
         if self.has(Feature::AccountOwners) && !had_account_owners {
             (0..self.sessions.len()).for_each(|at| self.review_listener(at));
         }

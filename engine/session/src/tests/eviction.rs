@@ -157,3 +157,22 @@ fn a_state_restored_from_the_first_rules_evicts_like_the_original() {
     }
     assert_eq!(twin.machine.node_digest(), bench.machine.node_digest());
 }
+
+/// The first rules save no unread fills, so a member that has restarted does not know of them.
+#[test]
+fn an_unread_fill_from_before_an_upgrade_does_not_make_a_restarted_member_differ() {
+    let mut bench = Bench::new(3);
+    bench.apply(start(0));
+    bench.negotiate(1);
+    bench.establish(1, 1, 1, (0, 0));
+    bench.apply(finish(0, 1, 0));
+    bench.disconnect(1);
+    bench.machine.sessions[0].unread_fill = ReportNo(1);
+    let machine = snapshot::restored(&snapshot::saved(&bench), 3).unwrap();
+    let out = Out { reports: VecDeque::new(), room: 1_000 };
+    let mut twin = Bench { machine, out, now: bench.now };
+    for bench in [&mut bench, &mut twin] {
+        bench.apply(start_under(Regime { rules: RulesVersion::CURRENT, ..Regime::default() }));
+    }
+    assert_eq!(twin.machine.node_digest(), bench.machine.node_digest());
+}
