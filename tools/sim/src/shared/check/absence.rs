@@ -108,9 +108,12 @@ impl Absence {
                     self.condemn_quotes(|owner| owner == slot);
                 }
             }
-            Ok(Body::Finish(_)) => {
-                if let Some(known) = self.sessions.get_mut(&record.command.session.0) {
+            Ok(Body::Finish(finish)) => {
+                let slot = record.command.session.0;
+                if let Some(known) = self.sessions.get_mut(&slot) {
                     known.is_finished |= known.conn.is_some();
+                    let is_own = known.conn == Some(finish.conn);
+                    self.condemn_quotes(|owner| is_own && owner == slot);
                 }
             }
             Ok(Body::Tick) => {
@@ -127,7 +130,7 @@ impl Absence {
         }
     }
 
-    /// Quotes end with their connection, whatever their session has asked for.
+    /// Quotes end with their connection or with FinishedSending, whatever their session asked for.
     fn condemn_quotes(&mut self, is_gone: impl Fn(u32) -> bool) {
         self.quotes.retain(|quote| self.live.contains_key(quote));
         for quote in self.quotes.iter().filter(|quote| is_gone(self.live[quote])) {
