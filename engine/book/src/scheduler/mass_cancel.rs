@@ -13,7 +13,7 @@ use crate::quotes::protected_orders::Protected;
 use crate::reports::{Emit, Steered};
 use crate::scheduler::work_budget::{ACTIONS_PER_PAUSE, MASS_CANCELS_MAX};
 use crate::tables::book_and_ladder_ids::BookIndex;
-use crate::tables::orders::Slot;
+use crate::tables::orders::{Node, Order, Slot};
 use crate::work_limits::LOOKS_PER_REPORT;
 use gavel_contract::Outbox;
 use gavel_types::limits::firm_accounts_max;
@@ -351,14 +351,21 @@ impl Book {
     /// True if the order is in a mass cancel's scope, and was live when that began.
     fn condemns(&self, mass: &MassCancel, slot: Slot) -> bool {
         let node = self.orders.node(slot);
-        let order = &node.order;
-        let after = if node.is_deferred() {
+        self.last_exempting_serial(slot, node) < mass.serial
+            && self.is_in_scope(mass, slot, &node.order)
+    }
+
+    /// The mass cancels up to this serial number do not concern the order.
+    fn last_exempting_serial(&self, slot: Slot, node: &Node) -> u64 {
+        if node.is_deferred() {
             self.deferral(slot).after()
         } else {
-            self.backlog(order.book).cleaned
-        };
-        after < mass.serial
-            && mass.covers(order.book)
+            self.backlog(node.order.book).cleaned
+        }
+    }
+
+    fn is_in_scope(&self, mass: &MassCancel, slot: Slot, order: &Order) -> bool {
+        mass.covers(order.book)
             && self.takes_in(mass, order.session)
             && match mass.kinds {
                 Kinds::All => true,
@@ -402,7 +409,10 @@ impl Book {
     /// True if any mass cancel is still to cancel the order.
     pub(crate) fn is_condemned(&self, slot: Slot) -> bool {
         self.note_effort((self.scheduler.cancels.len() / PASSED_PER_LOOK) as u64);
-        self.scheduler.cancels.iter().any(|mass| self.condemns(mass, slot))
+        let node = self.orders.node(slot);
+        let exempting = self.last_exempting_serial(slot, node);
+        let mut later = self.scheduler.cancels.iter().filter(|mass| exempting < mass.serial);
+        later.any(|mass| self.is_in_scope(mass, slot, &node.order))
     }
 
     /// Cancels an order if the mass cancel at this place of the list condemns it. Returns whether.
@@ -497,5 +507,30 @@ impl Book {
                 mass.cursor.kept = before(mass.book);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_fixtures::plan;
+    use alloc::vec::Vec;
+    use gavel_contract::Machine;
+    use gavel_types::*;
+
+    #[test]
+    fn an_order_is_read_once_however_many_mass_cancels_are_under_way() {
+        let mut book = Book::new(&plan(8));
+        let stamp = Stamp { index: Index(1), term: Term(1), time: Nanos(1) };
+        let ask = NewOrder::limit(ClOrdId(1), SymbolId(1), Side::Sell, Qty(2), Price(100));
+        let command = Command::new_order(SessionSlot(0), SeqNo(1), &ask);
+        book.apply_whole(&LogRecord { stamp, command }, &mut Vec::<Report>::new());
+        let ask = book.cl_ord_ids.find(&book.orders, SessionSlot(0), ClOrdId(1)).unwrap();
+        let of_another = MassCancel::of_session(SessionSlot(1), CancelReason::CancelOnDisconnect);
+        (0..MASS_CANCELS_MAX).for_each(|_| book.queue_mass_cancel(of_another));
+
+        let before = book.reads();
+        assert!(!book.is_condemned(ask));
+        assert_eq!(book.reads() - before, 1);
     }
 }
