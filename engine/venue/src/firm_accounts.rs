@@ -36,6 +36,11 @@ impl VenueState {
 }
 
 impl FirmInForce {
+    /// True if the venue's kill switch for the firm, or the firm's own, is on.
+    pub(crate) fn is_killed(&self) -> bool {
+        self.controls.is_killed || self.has_own_kill_switch
+    }
+
     pub(crate) fn owns(&self, account: Account) -> bool {
         self.range.is_some_and(|it| it.contains(account))
             || self.accounts.binary_search(&account).is_ok()

@@ -99,6 +99,7 @@ pub(crate) struct FirmInForce {
     pub(crate) range: Option<AccountRange>,
     pub(crate) fees: Option<Fees>,
     pub(crate) controls: Controls,
+    pub(crate) has_own_kill_switch: bool,
     pub(crate) quotas: QuotaEntry,
     /// The number of the firm's live orders, if they are counted.
     pub(crate) orders: Option<u32>,
@@ -220,6 +221,7 @@ impl VenueState {
         venue.take_entries(reference_data);
         for (id, firm) in &mut venue.firms {
             (firm.controls, firm.orders) = book.firm_controls(*id);
+            firm.has_own_kill_switch = book.has_own_kill_switch(*id);
         }
         for (id, session) in &mut venue.fix {
             let Some(slot) = machine.slot(&SessionUuid::of_fix(*id)) else { continue };
@@ -512,6 +514,7 @@ fn firm(
         has_left: stored.has_left,
         accounts,
         controls,
+        has_own_kill_switch: older.is_some_and(|it| it.has_own_kill_switch),
         quotas: reference_data.quotas(id),
         range: reference_data.range(id),
         fees: reference_data.fees(id),

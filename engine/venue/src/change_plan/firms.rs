@@ -55,7 +55,7 @@ impl Planner<'_> {
             let name = new.name.clone();
             let has_left = new.has_left;
             let gained = new.without(old);
-            let joins_switch = new.controls.is_killed && !gained.is_empty();
+            let joins_switch = new.is_killed() && !gained.is_empty();
             let granted = Consent { place, cancel_orders: Some(true), uncross: None };
             if has_left || joins_switch {
                 let accounts = if has_left { lost.clone() } else { new.spans() };
@@ -198,7 +198,7 @@ impl Planner<'_> {
         self.put_range_and_rates(id, &new)?;
         let gained = new.without(old);
         let lost = old.map(|it| it.without(Some(&new))).unwrap_or_default();
-        let is_stopping = !gained.is_empty() && new.controls.is_killed;
+        let is_stopping = !gained.is_empty() && new.is_killed();
         if is_stopping {
             self.plan.draft.firm_control(id, OperatorAction::MassCancel, RiskLimits::default());
         }
@@ -304,6 +304,7 @@ fn overlay(
         range: None,
         fees: None,
         controls: Controls::default(),
+        has_own_kill_switch: false,
         quotas: QuotaEntry::default(),
         orders: Some(0),
     });

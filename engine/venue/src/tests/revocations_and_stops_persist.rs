@@ -6,7 +6,7 @@ use gavel_api::model::{Instrument, Listing, Scalar, VenueFile};
 use gavel_types::*;
 
 fn negotiate(venue: &mut Venue, key_id: u64, role: KeyRole) {
-    let uuid = SessionUuid([7; 16]);
+    let uuid = SessionUuid([7 + venue.machine.sessions().len() as u8; 16]);
     let conn = ConnId(1);
     let reserved = [0; 7];
     let ask = NegotiateSession { uuid, conn, timestamp: NOON, key_id, role, reserved };
@@ -89,6 +89,25 @@ fn an_account_that_joins_a_killed_firm_loses_its_orders() {
     let mut kill = Plan::default();
     kill.draft.firm_control(FirmId(1), OperatorAction::Kill, RiskLimits::default());
     venue.commit(&kill);
+    assert_eq!(venue.machine.machine().all_live_orders(), 1);
+    let changes = venue.apply("[[firm]]\nname = 'a'\nadd_accounts = [2]").unwrap();
+    assert!(changes[0].ends_with("Its resting orders are cancelled."), "{changes:?}");
+    assert_eq!(venue.machine.machine().all_live_orders(), 0);
+}
+
+#[test]
+fn an_account_that_joins_a_firm_under_its_own_kill_switch_loses_its_orders() {
+    use gavel_contract::SessionOrders;
+    let keys = format!("{}role = 'trade'\n", key(1, "alone"));
+    let mut venue = Venue::founded(WITH_KEYS, &keys);
+    venue.apply("[[firm]]\nname = 'a'\naccounts = [1]").unwrap();
+    venue.apply(&format!("{}role = 'trade'\nfirm = 'a'", key(2, "of-a"))).unwrap();
+    negotiate(&mut venue, 1, KeyRole::Trade);
+    negotiate(&mut venue, 2, KeyRole::Trade);
+    let order = NewOrder::limit(ClOrdId(1), SymbolId(1), Side::Buy, Qty(1), Price(1_000_000_000));
+    let order = NewOrder { account: Account(2), ..order };
+    venue.log(Command::new_order(SessionSlot(0), SeqNo(1), &order));
+    venue.log(Command::kill_switch(SessionSlot(1), SeqNo(1), &KillSwitch::new(1, true)));
     assert_eq!(venue.machine.machine().all_live_orders(), 1);
     let changes = venue.apply("[[firm]]\nname = 'a'\nadd_accounts = [2]").unwrap();
     assert!(changes[0].ends_with("Its resting orders are cancelled."), "{changes:?}");
