@@ -119,6 +119,10 @@ impl LostControls {
             Ok(Body::Kill(it)) if it.action != KillAction::Reinstate => {
                 Some(format!("{:?} for {:?} {}.", it.action, it.scope, it.target))
             }
+            Ok(Body::KillSwitch(it)) if it.is_on => {
+                let slot = record.command.session.0;
+                Some(format!("A firm's own kill switch, from the session in slot {slot}."))
+            }
             Ok(Body::SetRisk(it)) => Some(format!("Limits for {:?} {}.", it.scope, it.target)),
             Ok(Body::SetPhase(it)) if it.phase != TradingPhase::Continuous => {
                 Some(format!("{:?} for instrument {}.", it.phase, it.symbol))
@@ -199,5 +203,23 @@ fn is_control(step: &VenueCommand) -> bool {
             step.read().is_some_and(|it: FixEntry| it.is_disabled)
         }
         _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_types::{Command, KillSwitch, Nanos, SeqNo, SessionSlot, Stamp, Term};
+
+    #[test]
+    fn a_firms_own_kill_switch_is_named_and_its_release_is_not() {
+        let mut lost = LostControls::default();
+        for (index, is_on) in [(7, true), (8, false)] {
+            let stamp = Stamp { index: Index(index), term: Term(1), time: Nanos(1) };
+            let command =
+                Command::kill_switch(SessionSlot(3), SeqNo(1), &KillSwitch::new(1, is_on));
+            lost.read(&LogRecord { stamp, command }, &mut Change::unseen());
+        }
+        assert_eq!(lost.first, ["record 7: A firm's own kill switch, from the session in slot 3."]);
     }
 }
