@@ -154,7 +154,7 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
 
     /// True if the limit on the rate holds back some of the firm's messages.
     pub fn is_over_rate(&self, now: Now) -> bool {
-        self.rate.allowed(now.mono, &self.input[..self.input_bytes]).len() < self.input_bytes
+        self.rate.allowed(now.mono, &self.input[..self.input_bytes]) < self.input_bytes
     }
 
     /// Tells the session that the firm is gone. The caller then [drains](Link::drain) the link.
@@ -183,32 +183,39 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
         false
     }
 
-    /// Gives the firm's messages to the session, and sends the requests that they cause.
+    /// Gives the firm's messages to the session, as far as the limit on the rate allows.
     fn feed(&mut self, now: Now) {
         let input = &self.input[..self.input_bytes];
         let session = &mut self.link.session;
         // Cancel on disconnect and the next Logon wait for the last messages, so none is held.
-        let is_ending = self.closed_at.is_some() || self.is_broken || session.is_leaving();
-        let allowed = if is_ending { input } else { self.rate.allowed(now.mono, input) };
-        let is_held_back = allowed.len() < input.len();
-        if is_held_back {
-            session.on_held_back(now);
-        }
-        if is_ending || allowed.is_empty() {
+        if self.closed_at.is_some() || self.is_broken || session.is_leaving() {
             session.mark_delayed(now, input);
+            return self.take(now, self.input_bytes);
         }
-        if allowed.is_empty() || self.is_expelled {
+        let allowed = self.rate.allowed(now.mono, input);
+        let is_held_back = allowed < input.len();
+        self.take(now, allowed);
+        if is_held_back {
+            let held = &self.input[..self.input_bytes];
+            self.link.session.on_held_back(now);
+            self.link.session.mark_delayed(now, held);
+            self.take(now, self.rate.allowed_early(now.mono, held));
+        }
+    }
+
+    /// Offers the session this many bytes of the input, and sends the requests that they cause.
+    fn take(&mut self, now: Now, bytes: usize) {
+        if bytes == 0 || self.is_expelled {
             return;
         }
-        let used = self.link.session.on_bytes(now, allowed, &self.link.binary.instruments());
+        let input = &self.input[..self.input_bytes];
+        let Link { session, binary, .. } = &mut self.link;
+        let used = session.on_bytes_before(now, input, bytes, &binary.instruments());
         self.link.submit();
-        self.rate.charge(now.mono, &allowed[..used]);
-        self.host.log(Direction::In, &allowed[..used]);
+        self.rate.charge(now.mono, &input[..used]);
+        self.host.log(Direction::In, &input[..used]);
         self.input.copy_within(used..self.input_bytes, 0);
         self.input_bytes -= used;
-        if is_held_back {
-            self.link.session.mark_delayed(now, &self.input[..self.input_bytes]);
-        }
         if self.closed_at.is_some() && self.link.session.is_busy() {
             self.closed_at = Some(now.mono);
         }

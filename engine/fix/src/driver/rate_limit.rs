@@ -45,33 +45,36 @@ impl Rate {
         Self { interval_ns: SECOND_NS.checked_div(per_s.into()).unwrap_or(0), paid_at }
     }
 
-    /// The part of the input that may be read now.
-    pub(super) fn allowed<'a>(&self, now: Nanos, input: &'a [u8]) -> &'a [u8] {
+    /// How many bytes of the input the rate allows now.
+    pub(super) fn allowed(&self, now: Nanos, input: &[u8]) -> usize {
         if self.interval_ns == 0 {
-            return input;
+            return input.len();
         }
-        let mut messages = messages(input);
-        let mut end = 0;
-        let due = self.count_within(now, SECOND_NS);
-        for _ in 0..due {
-            let Some(message) = messages.next() else { return input };
-            end = message.end;
+        match self.count_within(now, SECOND_NS) {
+            0 => 0,
+            count => messages(input).nth(count - 1).map_or(input.len(), |last| last.end),
         }
-        let early = self.count_within(now, SECOND_NS + CANCEL_ADVANCE_NS) - due;
+    }
+
+    /// How many bytes of the held-back input may be read early, because they end with a cancel. A
+    /// MassQuote counts as one: it is refused for its delay, which cancels the session's quotes.
+    pub(super) fn allowed_early(&self, now: Nanos, input: &[u8]) -> usize {
+        let count = self.count_within(now, SECOND_NS + CANCEL_ADVANCE_NS);
         let mut fields = Vec::new();
-        for place in messages.take(early) {
-            let message = Message::read(&input[place.clone()], &mut fields);
-            if message.is_some_and(|it| msg_type::is_cancel(it.kind())) {
+        let mut end = 0;
+        for place in messages(input).take(count) {
+            let kind = Message::read(&input[place.clone()], &mut fields).map(|it| it.kind());
+            if kind.is_some_and(|it| msg_type::is_cancel(it) || it == msg_type::MASS_QUOTE) {
                 end = place.end;
             }
         }
-        &input[..end]
+        end
     }
 
     /// How many more messages can be read before the session is `lead_ns` ahead of its rate.
     fn count_within(&self, now: Nanos, lead_ns: u64) -> usize {
         let credit_ns = lead_ns.saturating_sub(self.paid_at.0.saturating_sub(now.0));
-        (credit_ns / self.interval_ns) as usize
+        credit_ns.checked_div(self.interval_ns).unwrap_or(0) as usize
     }
 
     /// Counts the messages in `read` against the limit.
@@ -95,11 +98,11 @@ mod tests {
         let mut read = |ms: u64| {
             let now = Nanos(60 * SECOND_NS + ms * 1_000_000);
             let allowed = rate.allowed(now, &input);
-            rate.charge(now, allowed);
-            allowed.len() / message.len()
+            rate.charge(now, &input[..allowed]);
+            allowed / message.len()
         };
         assert_eq!([0, 50, 100, 450, 9_000].map(&mut read), [10, 0, 1, 3, 10]);
-        assert_eq!(Rate::new(0, Nanos(0)).allowed(Nanos(0), &input), input);
+        assert_eq!(Rate::new(0, Nanos(0)).allowed(Nanos(0), &input), input.len());
     }
 
     #[test]
@@ -109,9 +112,9 @@ mod tests {
         let start_ns = 60 * SECOND_NS;
         let read = |rate: &mut Rate, ms: u64, input: &[u8]| {
             let now = Nanos(start_ns + ms * 1_000_000);
-            let allowed = rate.allowed(now, input);
-            rate.charge(now, allowed);
-            allowed.len() / heartbeat.len()
+            let allowed = rate.allowed(now, input).max(rate.allowed_early(now, input));
+            rate.charge(now, &input[..allowed]);
+            allowed / heartbeat.len()
         };
         let behind = |count| [&heartbeat.repeat(count)[..], cancel, heartbeat].concat();
         let mut rate = Rate::new(10, Nanos(0));

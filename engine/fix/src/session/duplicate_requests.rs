@@ -88,7 +88,7 @@ impl Connected<'_> {
         if !is_again && !may_be_older || msg_type::is_status_request(message.kind()) {
             return None;
         }
-        if is_again && !self.link.is_idle() {
+        if is_again && !draft.link.is_idle() {
             return Some(Ok(Outcome::Wait));
         }
         // The ids of a cancel that a backup session repeats for another session may be its own too.

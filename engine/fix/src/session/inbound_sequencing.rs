@@ -30,10 +30,12 @@ const GARBLED_MAX: u32 = 100;
 const ECHOED_MAX: usize = 65_536;
 
 impl Connected<'_> {
-    /// Reads messages while the log has room for them; returns the number of bytes consumed.
+    /// Reads the messages before offset `end` while the log has room for them. Returns the number
+    /// of bytes consumed.
     pub(super) fn read(
         &mut self,
         bytes: &[u8],
+        end: usize,
         fields: &mut Vec<Field>,
         known: &Instruments,
     ) -> usize {
@@ -42,15 +44,16 @@ impl Connected<'_> {
         while self.peer.closed().is_none() {
             if !self.link.has_room() || self.take_early(fields, known) == Step::Wait {
                 // The gateway holds the firm's messages back, so the firm must not count as silent.
-                if read < bytes.len() {
+                if read < end {
                     self.peer.heard = self.now.mono;
                 }
                 break;
             }
-            let skipped = self.peer.skipping.min(bytes.len() - read);
+            let skipped = self.peer.skipping.min(end - read);
             read += skipped;
             self.peer.skipping -= skipped;
-            let rest = &bytes[read..];
+            let unread = &bytes[read..];
+            let rest = &bytes[read..end];
             let header = &mut Vec::new();
             let (length, message) = match split(rest) {
                 Split::More => break,
@@ -66,7 +69,7 @@ impl Connected<'_> {
                 },
             };
             match message {
-                Some(message) if self.review_resend(&message, rest, known) == Step::Wait => break,
+                Some(message) if self.review_resend(&message, unread, known) == Step::Wait => break,
                 Some(message) if self.receive(&message, known) == Step::Wait => break,
                 Some(_) => self.counts.received += 1,
                 None => self.on_garbled(),

@@ -244,8 +244,20 @@ impl Session {
     /// Reads the firm's messages; returns how many bytes were consumed. Offer the rest again, with
     /// more bytes or after reports have come.
     pub fn on_bytes(&mut self, now: Now, bytes: &[u8], instruments: &Instruments) -> usize {
+        self.on_bytes_before(now, bytes, bytes.len(), instruments)
+    }
+
+    /// As [`Self::on_bytes`], but consumes nothing from offset `end` on. The later bytes only show
+    /// which resent orders the firm has taken back.
+    pub(crate) fn on_bytes_before(
+        &mut self,
+        now: Now,
+        bytes: &[u8],
+        end: usize,
+        instruments: &Instruments,
+    ) -> usize {
         let mut fields = std::mem::take(&mut self.fields);
-        let read = self.turn(now).map_or(0, |mut turn| turn.read(bytes, &mut fields, instruments));
+        let read = self.turn(now).map_or(0, |mut it| it.read(bytes, end, &mut fields, instruments));
         self.fields = fields;
         read
     }
@@ -488,7 +500,8 @@ impl Session {
             return;
         }
         self.mark_delayed(now, unread);
-        let coming = self.turn(now).map(|it| it.preview(unread, instruments).0).unwrap_or_default();
+        let coming = self.turn(now).map(|it| it.preview(it.numbered(unread).0, instruments));
+        let coming = coming.unwrap_or_default();
         let mut waiting = self.link.waiting();
         let queued = waiting.len();
         waiting.extend(coming.iter().map(|(_, request)| request));

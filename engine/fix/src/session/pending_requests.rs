@@ -56,6 +56,12 @@ pub(super) struct Link {
 }
 
 impl Link {
+    /// A link for reading a message ahead of its turn. It has no request to wait for, but says that
+    /// one [may use](Self::may_use) this ClOrdID.
+    pub(super) fn idle_with_name(name: Option<ClOrdId>) -> Self {
+        Self { names: name.iter().map(|it| it.0).collect(), ..Self::default() }
+    }
+
     /// True if the log has confirmed every request.
     pub(super) fn is_idle(&self) -> bool {
         self.queue.is_empty()
@@ -221,7 +227,7 @@ impl Link {
 }
 
 /// The ClOrdID that a request gives to a live order.
-fn name_of(request: &Application) -> Option<u64> {
+pub(super) fn name_of(request: &Application) -> Option<u64> {
     match request {
         Application::NewOrder(order) => Some(order.cl_ord_id.0),
         Application::Replace(replace) => Some(replace.cl_ord_id.0),

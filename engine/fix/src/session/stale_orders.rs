@@ -10,7 +10,7 @@
 
 use super::connection::{Connected, Peer, Step};
 use super::order_entry::{Draft, Outcome};
-use super::pending_requests::Link;
+use super::pending_requests::{Link, name_of};
 use crate::codec::{Message, Split, msg_type, split, tag, validate};
 use crate::session_state::{Fold, ORDER_ID_MIN, Order, number_of};
 use crate::{Config, Instruments, Request, Service};
@@ -19,7 +19,7 @@ use gavel_types::{
     Side, SymbolId,
 };
 use gavel_wire::client::Application;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// A resent order waits for the rest of its resend for this long after the ResendRequest, and until
 /// this many bytes have come.
@@ -31,6 +31,9 @@ const NO_ORDER: OrderId = OrderId(1);
 
 /// Stands for the instrument of a request that names none.
 const ANY_SYMBOL: SymbolId = SymbolId(u32::MAX);
+
+/// Messages of the firm, by MsgSeqNum.
+type Messages<'a> = BTreeMap<u64, &'a [u8]>;
 
 /// The request that is sent in place of a withdrawn one. A replace becomes the cancel of its order,
 /// which later requests may name by the replace's ClOrdID. A new order becomes a cancel that fails,
@@ -198,31 +201,45 @@ pub(super) fn choose(config: &Config, fold: &Fold, waiting: &[Application]) -> V
 }
 
 impl Connected<'_> {
-    /// The requests that the firm's unread messages will make, with their MsgSeqNums, and the
-    /// first MsgSeqNum that those messages lack.
-    pub(super) fn preview(
-        &self,
-        mut unread: &[u8],
-        known: &Instruments,
-    ) -> (Vec<(u64, Application)>, u64) {
-        let mut requests = Vec::new();
+    /// The firm's unread messages by MsgSeqNum, and the first MsgSeqNum that they lack.
+    pub(super) fn numbered<'a>(&self, mut unread: &'a [u8]) -> (Messages<'a>, u64) {
+        let mut messages = Messages::new();
         let mut fields = Vec::new();
         let mut number = self.peer.next_in;
         while let Split::Whole(length) = split(unread)
             && let Some(message) = Message::read(&unread[..length], &mut fields)
             && let Some(own) = message.integer(tag::MSG_SEQ_NUM)
         {
-            unread = &unread[length..];
             if own >= number {
-                requests.extend(self.effect_of_message(&message, known).map(|it| (own, it)));
+                messages.entry(own).or_insert(&unread[..length]);
             }
             if own == number {
                 let next = number.saturating_add(1);
                 number = message.integer(tag::NEW_SEQ_NO).unwrap_or(0).max(next);
             }
+            unread = &unread[length..];
         }
-        requests.sort_by_key(|(own, _)| *own);
-        (requests, number)
+        (messages, number)
+    }
+
+    /// The requests that these messages will make, with their MsgSeqNums.
+    pub(super) fn preview(
+        &self,
+        messages: Messages<'_>,
+        known: &Instruments,
+    ) -> Vec<(u64, Application)> {
+        let mut requests = Vec::new();
+        let mut fields = Vec::new();
+        let mut given = HashSet::from_iter(self.link.waiting().iter().filter_map(name_of));
+        for (number, bytes) in messages {
+            let message = Message::read(bytes, &mut fields);
+            if let Some(request) = message.and_then(|it| self.effect_of_message(&it, &given, known))
+            {
+                given.extend(name_of(&request));
+                requests.push((number, request));
+            }
+        }
+        requests
     }
 
     /// Before a resent order or replace, withdraws those that the firm has taken back later in the
@@ -246,7 +263,7 @@ impl Connected<'_> {
         if !is_due {
             return Step::Done;
         }
-        let (coming, end) = self.preview(unread, known);
+        let (coming, end) = self.numbered(unread);
         let is_whole = gap.early.keys().next().is_none_or(|first| *first <= end);
         let may_wait = unread.len() < RESEND_WAIT_BYTES_MAX
             && self.now.mono.since(gap.progress.0) < RESEND_WAIT_NS;
@@ -264,26 +281,30 @@ impl Connected<'_> {
         if gap.early.contains_key(next_in) && *next_in >= gap.reviewed_before {
             let held = (*next_in..).take_while(|it| gap.early.contains_key(it)).count();
             self.peer.gap.reviewed_before = next_in + held as u64;
-            self.withdraw_among(Vec::new(), known);
+            self.withdraw_among(Messages::new(), known);
         }
     }
 
-    /// Marks the stale ones among these requests and those of the held messages.
-    fn withdraw_among(&mut self, unread: Vec<(u64, Application)>, known: &Instruments) {
-        let mut coming = BTreeMap::from_iter(unread);
-        let mut fields = Vec::new();
-        for (number, bytes) in self.peer.gap.early.range(self.peer.next_in..) {
-            let held = Message::read(bytes, &mut fields);
-            let effect = held.and_then(|it| self.effect_of_message(&it, known));
-            coming.extend(effect.map(|it| (*number, it)));
-        }
-        let requests = Vec::from_iter(coming.values().copied());
+    /// Marks the stale requests among these messages and the held ones.
+    fn withdraw_among(&mut self, unread: Messages<'_>, known: &Instruments) {
+        let held = self.peer.gap.early.range(self.peer.next_in..);
+        let mut messages = Messages::from_iter(held.map(|(number, bytes)| (*number, &**bytes)));
+        messages.extend(unread);
+        let (numbers, requests): (Vec<_>, Vec<_>) =
+            self.preview(messages, known).into_iter().unzip();
         let chosen = choose(self.config, &self.history.fold, &requests);
-        let withdrawn = coming.into_keys().zip(chosen).filter(|(_, is_chosen)| *is_chosen);
+        let withdrawn = numbers.into_iter().zip(chosen).filter(|(_, is_chosen)| *is_chosen);
         self.peer.withdrawn.extend(withdrawn.map(|(number, _)| number));
     }
 
-    fn effect_of_message(&self, message: &Message<'_>, known: &Instruments) -> Option<Application> {
+    /// The request that a message will make. `given` has the ClOrdIDs that earlier waiting requests
+    /// give to orders: these no longer mean the orders that once had them.
+    fn effect_of_message(
+        &self,
+        message: &Message<'_>,
+        given: &HashSet<u64>,
+        known: &Instruments,
+    ) -> Option<Application> {
         let changes_orders = matches!(
             message.kind(),
             msg_type::NEW_ORDER_SINGLE
@@ -295,38 +316,33 @@ impl Connected<'_> {
         if !changes_orders || validate(self.config.version, message).is_err() {
             return None;
         }
-        // With no earlier request to wait for, every message can be read at once.
-        let idle = Link::default();
+        let has_order_id = message.integer(tag::ORDER_ID).is_some_and(|id| id >= ORDER_ID_MIN);
+        let named = message.get(tag::ORIG_CL_ORD_ID).map(number_of);
+        let link = Link::idle_with_name(named.filter(|it| !has_order_id && given.contains(&it.0)));
         let echo = &mut Vec::new();
-        let mut draft = Draft::new(message, self.config, &self.history.fold, known, &idle, echo);
-        // An unread order may take over a ClOrdID, so the order that has had it must not stand in.
-        let is_cancel_by_name = message.kind() == msg_type::ORDER_CANCEL_REQUEST
-            && draft.order_id().is_none_or(|id| id.0 < ORDER_ID_MIN);
+        let mut draft = Draft::new(message, self.config, &self.history.fold, known, &link, echo);
         let outcome = draft.read();
-        // Without an instrument, a cancel or a replace cannot be read before its order is entered.
-        if is_cancel_by_name || outcome.is_err() && !draft.names_symbol() {
-            let symbol = match outcome {
-                _ if !draft.names_symbol() => ANY_SYMBOL,
-                Ok(Outcome::Submit(Application::Cancel(it))) => it.symbol,
-                _ => known.named_by(message)?.notice.symbol,
-            };
-            return cancel_by_name(&draft, symbol);
+        if self.repeated(&draft).is_some() {
+            return None;
         }
         match outcome {
             Ok(Outcome::Submit(request)) => Some(request),
             Ok(Outcome::MassCancelForFirm(orders)) => effect_of(&Request::FirmCancel(orders)),
-            _ => None,
+            Ok(_) => None,
+            Err(_) => change_without_symbol(&draft),
         }
     }
 }
 
-/// The cancel of the order that the request's OrigClOrdID will mean when its turn comes.
-fn cancel_by_name(draft: &Draft<'_>, symbol: SymbolId) -> Option<Application> {
+/// A cancel or a replace without an instrument cannot be read before its order is entered. Either
+/// counts as a cancel of that order.
+fn change_without_symbol(draft: &Draft<'_>) -> Option<Application> {
+    (!draft.names_symbol()).then_some(())?;
     Some(Application::Cancel(CancelOrder {
         cl_ord_id: ClOrdId(0),
         orig_cl_ord_id: number_of(draft.message.get(tag::ORIG_CL_ORD_ID)?),
         order_id: OrderId(0),
-        symbol,
+        symbol: ANY_SYMBOL,
         side: draft.side().ok()?,
         reserved: [0; 3],
     }))

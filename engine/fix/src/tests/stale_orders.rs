@@ -221,13 +221,51 @@ fn a_held_order_is_withdrawn_by_its_cancel_even_if_a_live_order_once_had_its_cl_
             if was_rejected {
                 rig.order("D|11=old|55=NONE|54=1|38=5|40=2|44=9").expect("150=8");
             }
-            let missing = rig.number;
-            rig.number += 1;
-            rig.order(&order("old", 10)).order(cancel).expect("35=2");
-            rig.send_as(missing, &format!("4|123=Y|36={}", missing + 1));
+            behind_gap(&mut rig, &[order("old", 10), cancel.clone()]);
             rig.expect("35=8|11=old|150=8|103=8");
             rig.expect("35=9|11=cancel");
             assert_eq!(rig.session.status().live_orders, 1, "{cancel}");
         }
     }
+}
+
+/// Sends `requests` behind a gap, and then fills the gap.
+fn behind_gap(rig: &mut Rig, requests: &[String]) {
+    let missing = rig.number;
+    rig.number += 1;
+    requests.iter().for_each(|it| _ = rig.order(it));
+    rig.expect("35=2");
+    rig.send_as(missing, &format!("4|123=Y|36={}", missing + 1));
+}
+
+#[test]
+fn a_held_order_is_withdrawn_by_a_lower_replace_that_an_older_order_could_not_take() {
+    let mut rig = after_outage(0, &[]);
+    rig.order(&replace("new", "live", 8)).expect("150=5");
+    behind_gap(&mut rig, &[order("live", 10) + "|1=9", replace("low", "live", 6) + "|1=9"]);
+    rig.expect("35=8|11=live|150=8|103=8");
+}
+
+#[test]
+fn the_repeat_of_an_earlier_cancel_withdraws_no_later_order_with_that_cl_ord_id() {
+    let mut rig = after_outage(0, &[]);
+    rig.order(&cancel("live")).expect("150=4");
+    behind_gap(&mut rig, &[order("live", 8), cancel("live").replacen('|', "|97=Y|", 1)]);
+    rig.expect("35=8|11=live|150=0");
+}
+
+#[test]
+fn a_resent_order_is_withdrawn_by_a_replace_that_the_rate_limit_still_holds_back() {
+    let mut rig = after_outage(0, &[]);
+    let missing = rig.number;
+    rig.number += 2;
+    rig.send("0").expect("35=2");
+    let resent = |number, fields: String| {
+        rig.message(number, &(fields.replacen('|', "|43=Y|122=NOW|", 1) + "|21=1|60=NOW"))
+    };
+    let first = resent(missing, order("a", 10));
+    let both = [first.clone(), resent(missing + 1, replace("b", "a", 6))].concat();
+    let read = rig.session.on_bytes_before(rig.now(), &both, first.len(), &rig.node.instruments);
+    assert_eq!(read, first.len());
+    rig.expect("35=8|11=a|150=8|103=8");
 }
