@@ -4,7 +4,7 @@ use super::order_entry::{Draft, Outcome, Refusal};
 use crate::FirmSelection;
 use crate::codec::{Put, SOH, Tag, tag};
 use crate::session_state::reason_codes::order_rejected;
-use crate::session_state::{ORDER_ID_MIN, Order, number_of};
+use crate::session_state::{Fold, ORDER_ID_MIN, Order, number_of};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, MassAction, MassActionScope, MassActionType, OrdType, OrderId,
     OrderRejectReason, Price, ReplaceOrder, Side, SymbolId,
@@ -101,6 +101,9 @@ impl<'a> Draft<'a> {
         let target @ (name, _) = self.target(tag::ORIG_CL_ORD_ID)?;
         let live = self.order_id().and_then(|id| self.fold.orders.by_id(id));
         let Some(order) = live.filter(|_| name.0 != 0) else {
+            if self.is_only_former_name(name) {
+                return Ok(self.link.is_idle().then(|| self.by_id_if_ended(target)));
+            }
             let is_known = || self.order_id().is_some_and(|id| self.fold.order(id).is_some());
             return Ok(Some(target).filter(|_| !(self.link.may_use(name) && is_known())));
         };
@@ -114,6 +117,22 @@ impl<'a> Draft<'a> {
             return Ok(by_id.filter(|_| is_own));
         }
         Ok(if self.names_another(name, order) { Some(target) } else { by_id })
+    }
+
+    /// True if a live order has had this ClOrdID, and none has it or is about to get it.
+    fn is_only_former_name(&self, name: ClOrdId) -> bool {
+        let Fold { orders, past, .. } = self.fold;
+        name.0 != 0
+            && orders.live_under(name).is_none()
+            && !self.link.may_use(name)
+            && past.fates(name).any(|it| orders.by_id(it.order).is_some())
+    }
+
+    /// Names an order that has ended by its OrderID. If a cancel or a withdrawn replace has given it
+    /// its last ClOrdID, the node would find by that an older order that once had the same.
+    fn by_id_if_ended(&self, target: (ClOrdId, OrderId)) -> (ClOrdId, OrderId) {
+        let ended = self.fold.order_named(target).filter(|it| !it.is_live());
+        ended.map_or(target, |it| (ClOrdId(0), it.state.order_id))
     }
 
     /// Lets a cancel name a live order by its OrderID, if a replace is just giving up the

@@ -153,7 +153,8 @@ impl Link {
     /// [`Self::waiting`].
     pub(super) fn withdraw(&mut self, chosen: &[bool]) {
         let waiting = self.queue.iter_mut().filter(|it| effect_of(it).is_some());
-        // The ClOrdIDs of withdrawn orders, by which no cancel may find an order that once had one.
+        // The ClOrdIDs of withdrawn orders and replaces. No cancel may find by one of them an
+        // order that once had it.
         let mut never_given = HashSet::new();
         for (request, is_chosen) in waiting.zip(chosen) {
             let Request::Application(request) = request else { continue };
@@ -161,9 +162,7 @@ impl Link {
                 never_given.remove(&name);
             }
             if *is_chosen {
-                if let Application::NewOrder(it) = request {
-                    never_given.insert(it.cl_ord_id.0);
-                }
+                never_given.extend(name_of(request));
                 *request = substitute(*request);
             }
             if let Application::Cancel(it) = request

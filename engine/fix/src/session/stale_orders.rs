@@ -318,30 +318,42 @@ impl Connected<'_> {
         }
         let has_order_id = message.integer(tag::ORDER_ID).is_some_and(|id| id >= ORDER_ID_MIN);
         let named = message.get(tag::ORIG_CL_ORD_ID).map(number_of);
-        let link = Link::idle_with_name(named.filter(|it| !has_order_id && given.contains(&it.0)));
+        let new_name = named.filter(|it| given.contains(&it.0));
+        let link = Link::idle_with_name(new_name.filter(|_| !has_order_id));
+        let fold = &self.history.fold;
         let echo = &mut Vec::new();
-        let mut draft = Draft::new(message, self.config, &self.history.fold, known, &link, echo);
-        let outcome = draft.read();
-        if self.repeated(&draft).is_some() {
+        if self.repeated(&Draft::new(message, self.config, fold, known, &link, echo)).is_some() {
             return None;
         }
-        match outcome {
+        let mut fields = message.fields.to_vec();
+        if has_order_id && new_name.is_some() {
+            // The order does not have that ClOrdID yet, so only the OrderID can find it.
+            fields.retain(|it| it.tag != tag::ORIG_CL_ORD_ID);
+        }
+        let message = &Message::of(message.bytes, &fields);
+        let mut draft = Draft::new(message, self.config, fold, known, &link, echo);
+        match draft.read() {
             Ok(Outcome::Submit(request)) => Some(request),
             Ok(Outcome::MassCancelForFirm(orders)) => effect_of(&Request::FirmCancel(orders)),
             Ok(_) => None,
-            Err(_) => change_without_symbol(&draft),
+            Err(_) => unreadable_change(&draft),
         }
     }
 }
 
-/// A cancel or a replace without an instrument cannot be read before its order is entered. Either
-/// counts as a cancel of that order.
-fn change_without_symbol(draft: &Draft<'_>) -> Option<Application> {
-    (!draft.names_symbol()).then_some(())?;
+/// A cancel that would be refused now may be valid in its turn. A replace without an instrument
+/// cannot be read before its order is entered. Either counts as a cancel of the order that it names.
+fn unreadable_change(draft: &Draft<'_>) -> Option<Application> {
+    let counts = match draft.message.kind() {
+        msg_type::ORDER_CANCEL_REQUEST => true,
+        msg_type::ORDER_CANCEL_REPLACE_REQUEST => !draft.names_symbol(),
+        _ => false,
+    };
+    let (orig_cl_ord_id, order_id) = draft.target(tag::ORIG_CL_ORD_ID).ok().filter(|_| counts)?;
     Some(Application::Cancel(CancelOrder {
         cl_ord_id: ClOrdId(0),
-        orig_cl_ord_id: number_of(draft.message.get(tag::ORIG_CL_ORD_ID)?),
-        order_id: OrderId(0),
+        orig_cl_ord_id,
+        order_id,
         symbol: ANY_SYMBOL,
         side: draft.side().ok()?,
         reserved: [0; 3],

@@ -269,3 +269,46 @@ fn a_resent_order_is_withdrawn_by_a_replace_that_the_rate_limit_still_holds_back
     assert_eq!(read, first.len());
     rig.expect("35=8|11=a|150=8|103=8");
 }
+
+#[test]
+fn the_cancel_of_a_withdrawn_replace_spares_the_order_that_once_had_its_cl_ord_id() {
+    let lowered = [replace("old", "b", 7), replace("y", "old", 6), cancel("y")];
+    for requests in [&[replace("old", "b", 7), cancel("old")][..], &lowered] {
+        for is_outage in [false, true] {
+            let mut rig = after_rename_and_outage(&[]);
+            rig.order(&order("b", 5)).expect("150=0");
+            if is_outage {
+                rig.requests_left = 0;
+                requests.iter().for_each(|it| _ = rig.order(it));
+                rig.session.on_link_lost(rig.now());
+                rig.link = None;
+                rig.requests_left = usize::MAX;
+            } else {
+                behind_gap(&mut rig, requests);
+            }
+            rig.expect("35=8|11=old|41=b|150=4");
+            rig.expect("35=9");
+            assert_eq!(rig.session.status().live_orders, 1, "{is_outage} {requests:?}");
+        }
+    }
+}
+
+#[test]
+fn a_held_cancel_withdraws_its_order_although_its_own_cl_ord_id_is_not_free_yet() {
+    let mut rig = after_outage(0, &[]);
+    behind_gap(&mut rig, &[cancel("live"), order("a", 10), "F|11=live|41=a|55=AMZN|54=1".into()]);
+    rig.expect("35=8|41=live|150=4");
+    rig.expect("35=8|11=a|150=8|103=8");
+}
+
+#[test]
+fn a_held_replace_is_withdrawn_by_its_order_id_although_an_ended_order_had_its_cl_ord_id() {
+    for taking_back in [cancel("live"), replace("low", "live", 6)] {
+        let mut rig = after_outage(0, &[]);
+        rig.order(&cancel("live")).expect("150=4");
+        let accepted = rig.order(&order("b", 5)).expect("150=0");
+        let id = format!("|37={}", accepted.get("37").unwrap());
+        behind_gap(&mut rig, &[replace("live", "b", 10) + &id, taking_back + &id]);
+        rig.expect("35=8|11=live|41=b|150=4|14=0");
+    }
+}
