@@ -154,7 +154,9 @@ def day(args: argparse.Namespace) -> tuple[dict[str, object], bool]:
     script = output("zstd", "-dc", args.data / "lobster/AMZN_5.script.csv.zst")
     requests, ids, expected = translate(script)
     admin = ["--admin", "nodes/node-1,nodes/node-2,nodes/node-3"]
-    with cluster(gavel, 3) as nodes:
+    # The recorded fills need every order, also one whose cancel waits with it for a new primary.
+    pathlib.Path("fix.toml").write_text("open = true\nsend_cancelled_orders = true\n")
+    with cluster(gavel, 3, "--fix-config", "fix.toml") as nodes:
         pathlib.Path("secret").write_text("password")
         output(gavel, "fix", "add", "COPY", "--drop-copy=fills", "--password-file=secret", *admin)
         nodes.sort(key=lambda node: not leads(gavel, node))

@@ -31,6 +31,8 @@ pub struct Config {
     pub takes_any_account: bool,
     /// The tags of fields that could change an order's meaning, but only describe at this venue.
     pub ignored_tags: Vec<i32>,
+    /// Whether an order that has waited is entered even if a later request takes it back.
+    pub sends_cancelled_orders: bool,
     /// Whether every Logon resets the sequence numbers of both directions to 1.
     pub resets_on_logon: bool,
     /// When an operator added the session, or last set its schedule of resets (UTC); 0 if unknown.
@@ -77,6 +79,7 @@ impl Config {
             accounts: BTreeMap::new(),
             takes_any_account: false,
             ignored_tags: Vec::new(),
+            sends_cancelled_orders: false,
             resets_on_logon: false,
             defined_at: Nanos(0),
             cancels_after_loss: false,

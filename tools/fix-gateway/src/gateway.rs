@@ -110,6 +110,7 @@ impl Gateway {
     pub(crate) fn session_config(&self, own: Config) -> Config {
         Config {
             ignored_tags: self.settings.keys.ignored_tags.clone(),
+            sends_cancelled_orders: self.settings.keys.send_cancelled_orders,
             scratch: self.scratch.clone().unwrap_or(own.scratch),
             ..own
         }

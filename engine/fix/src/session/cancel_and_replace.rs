@@ -98,6 +98,10 @@ impl<'a> Draft<'a> {
             // The request may name a quote that is being entered or replaced.
             return Ok(None);
         }
+        if self.link.has_withdrawn() {
+            // The request may name the withdrawn order, by a ClOrdID that another order has had.
+            return Ok(None);
+        }
         let target @ (name, _) = self.target(tag::ORIG_CL_ORD_ID)?;
         let live = self.order_id().and_then(|id| self.fold.orders.by_id(id));
         let Some(order) = live.filter(|_| name.0 != 0) else {

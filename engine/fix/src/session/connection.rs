@@ -106,6 +106,13 @@ pub(super) struct Gap {
     pub(super) is_request_sent: bool,
 }
 
+impl Gap {
+    /// The first MsgSeqNum from `number` on that no held message has.
+    pub(super) fn first_missing_from(&self, number: u64) -> u64 {
+        number + (number..).take_while(|it| self.early.contains_key(it)).count() as u64
+    }
+}
+
 /// A logout that is under way.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Leaving {

@@ -7,7 +7,6 @@
 use super::connection::{Buffers, Connected, Step};
 use super::duplicate_requests::{digest, particulars};
 use super::pending_requests::Link;
-use super::stale_orders::substitute;
 use crate::codec::{
     BadDecimal, Message, PRICE_SCALE, Put, Reason, Tag, Version, decimal, msg_type, tag, timestamp,
 };
@@ -169,9 +168,11 @@ impl Connected<'_> {
             Ok(Outcome::Submit(application)) => {
                 self.note(Entry::Request(asked));
                 let number = self.peer.next_in - 1;
-                let is_withdrawn = self.peer.withdrawn.remove(&number);
-                let request = if is_withdrawn { substitute(application) } else { application };
-                self.link.push_application(request);
+                if self.peer.withdrawn.remove(&number) {
+                    self.link.push_withdrawn(application);
+                } else {
+                    self.link.push_application(application);
+                }
             }
             Ok(Outcome::Status(order)) => {
                 let extra =

@@ -35,6 +35,8 @@ pub(super) struct Link {
     submitted: usize,
     /// The further room in the queue for the memos of mass quotes. It shrinks as the queue empties.
     quote_memos: usize,
+    /// How many requests must be confirmed until no withdrawn one is left in the queue.
+    until_withdrawn: usize,
     pub(super) is_up: bool,
     /// When the lists of orders or instruments sent so far stop counting against their rate limit.
     pub(super) listed_until: Nanos,
@@ -120,6 +122,17 @@ impl Link {
         self.queue.push_back(Request::Application(message));
     }
 
+    /// Queues the substitute of an order or a replace that is withdrawn.
+    pub(super) fn push_withdrawn(&mut self, message: Application) {
+        self.push_application(substitute(message));
+        self.until_withdrawn = self.queue.len();
+    }
+
+    /// True if a withdrawn request may be unconfirmed. [`Self::may_use`] does not know its ClOrdID.
+    pub(super) fn has_withdrawn(&self) -> bool {
+        self.until_withdrawn > 0
+    }
+
     /// True if an unconfirmed request may give this ClOrdID to a live order.
     pub(super) fn may_use(&self, name: ClOrdId) -> bool {
         self.names.contains(&name.0)
@@ -173,6 +186,9 @@ impl Link {
             }
         }
         self.names = self.waiting().iter().filter_map(name_of).collect();
+        if chosen.contains(&true) {
+            self.until_withdrawn = self.queue.len();
+        }
     }
 
     pub(super) fn next_request(&mut self) -> Option<Request> {
@@ -200,6 +216,7 @@ impl Link {
         }
         self.queue.pop_front();
         self.submitted = self.submitted.saturating_sub(1);
+        self.until_withdrawn = self.until_withdrawn.saturating_sub(1);
         self.quote_memos = self.quote_memos.min(self.queue.len());
         Author::This
     }
@@ -220,6 +237,7 @@ impl Link {
         self.queue.clear();
         self.names.clear();
         self.quote_memos = 0;
+        self.until_withdrawn = 0;
         self.submitted = 0;
         self.has_query = false;
     }

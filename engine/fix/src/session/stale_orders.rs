@@ -186,6 +186,9 @@ impl Review<'_> {
 
 /// Says of each of these requests whether it is withdrawn.
 pub(super) fn choose(config: &Config, fold: &Fold, waiting: &[Application]) -> Vec<bool> {
+    if config.sends_cancelled_orders {
+        return vec![false; waiting.len()];
+    }
     let mut review = Review {
         config,
         fold,
@@ -271,7 +274,7 @@ impl Connected<'_> {
             return Step::Wait;
         }
         self.withdraw_among(coming, known);
-        self.peer.gap.reviewed_before = end;
+        self.peer.gap.reviewed_before = self.peer.gap.first_missing_from(end);
         Step::Done
     }
 
@@ -279,8 +282,7 @@ impl Connected<'_> {
     pub(super) fn review_held(&mut self, known: &Instruments) {
         let Peer { next_in, gap, .. } = &*self.peer;
         if gap.early.contains_key(next_in) && *next_in >= gap.reviewed_before {
-            let held = (*next_in..).take_while(|it| gap.early.contains_key(it)).count();
-            self.peer.gap.reviewed_before = next_in + held as u64;
+            self.peer.gap.reviewed_before = gap.first_missing_from(*next_in);
             self.withdraw_among(Messages::new(), known);
         }
     }

@@ -312,3 +312,33 @@ fn a_held_replace_is_withdrawn_by_its_order_id_although_an_ended_order_had_its_c
         rig.expect("35=8|11=live|41=b|150=4|14=0");
     }
 }
+
+#[test]
+fn the_cancel_of_a_withdrawn_order_spares_the_order_that_is_just_giving_up_its_cl_ord_id() {
+    let mut rig = after_outage(0, &[]);
+    behind_gap(&mut rig, &[replace("b", "live", 8), order("live", 10), cancel("live")]);
+    rig.expect("35=8|11=b|150=5");
+    rig.expect("35=8|11=live|150=8|103=8");
+    rig.expect("35=9|11=cancel");
+}
+
+#[test]
+fn a_held_replace_of_a_withdrawn_resent_order_is_not_taken_for_one_of_an_older_order() {
+    let mut rig = after_rename_and_outage(&[]);
+    rig.run();
+    let missing = rig.number;
+    rig.number += 1;
+    rig.order(&replace("b", "live", 8)).order(&replace("c", "old", 6)).expect("35=2");
+    let resent = order("old", 7).replacen('|', "|43=Y|122=NOW|", 1) + "|21=1|60=NOW";
+    rig.send_as(missing, &resent).expect("35=8|11=old|150=8|103=8");
+    rig.expect("35=8|11=b|150=5|44=8");
+}
+
+#[test]
+fn a_gateway_can_be_told_to_enter_orders_that_are_taken_back() {
+    let mut rig = after_outage(0, &[]);
+    rig.session.configure(crate::Config { sends_cancelled_orders: true, ..rig.config.clone() });
+    behind_gap(&mut rig, &[order("a", 8), cancel("a")]);
+    rig.expect("35=8|11=a|150=0");
+    rig.expect("35=8|11=cancel|150=4");
+}
