@@ -132,8 +132,8 @@ impl<'a> Draft<'a> {
             && past.fates(name).any(|it| orders.by_id(it.order).is_some())
     }
 
-    /// Names an order that has ended by its OrderID. If a cancel or a withdrawn replace has given it
-    /// its last ClOrdID, the node would find by that an older order that once had the same.
+    /// Names an order that has ended by its OrderID. If a cancel or a withdrawn replace has given
+    /// it its last ClOrdID, the node would find by that an older order that once had the same.
     fn by_id_if_ended(&self, target: (ClOrdId, OrderId)) -> (ClOrdId, OrderId) {
         let ended = self.fold.order_named(target).filter(|it| !it.is_live());
         ended.map_or(target, |it| (ClOrdId(0), it.state.order_id))

@@ -168,7 +168,7 @@ impl Connected<'_> {
             Ok(Outcome::Submit(application)) => {
                 self.note(Entry::Request(asked));
                 let number = self.peer.next_in - 1;
-                if self.peer.withdrawn.remove(&number) {
+                if self.peer.withdrawn.remove(&number) && !self.is_futile_replace(&application) {
                     self.link.push_withdrawn(application);
                 } else {
                     self.link.push_application(application);

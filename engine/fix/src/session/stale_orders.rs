@@ -287,6 +287,17 @@ impl Connected<'_> {
         }
     }
 
+    /// True for a replace by a ClOrdID that no order has. It needs no substitute, because the node
+    /// rejects it. A cancel in its place would find an order that once had the ClOrdID.
+    pub(super) fn is_futile_replace(&self, request: &Application) -> bool {
+        let Application::Replace(ReplaceOrder { orig_cl_ord_id, order_id, .. }) = *request else {
+            return false;
+        };
+        order_id == OrderId(0)
+            && self.history.fold.orders.live_under(orig_cl_ord_id).is_none()
+            && !self.link.may_use(orig_cl_ord_id)
+    }
+
     /// Marks the stale requests among these messages and the held ones.
     fn withdraw_among(&mut self, unread: Messages<'_>, known: &Instruments) {
         let held = self.peer.gap.early.range(self.peer.next_in..);
@@ -344,7 +355,7 @@ impl Connected<'_> {
 }
 
 /// A cancel that would be refused now may be valid in its turn. A replace without an instrument
-/// cannot be read before its order is entered. Either counts as a cancel of the order that it names.
+/// cannot be read before its order is entered. Either counts as a cancel of its order.
 fn unreadable_change(draft: &Draft<'_>) -> Option<Application> {
     let counts = match draft.message.kind() {
         msg_type::ORDER_CANCEL_REQUEST => true,

@@ -342,3 +342,13 @@ fn a_gateway_can_be_told_to_enter_orders_that_are_taken_back() {
     rig.expect("35=8|11=a|150=0");
     rig.expect("35=8|11=cancel|150=4");
 }
+
+#[test]
+fn the_replace_of_a_withdrawn_order_spares_the_order_that_once_had_its_cl_ord_id() {
+    let mut rig = after_rename_and_outage(&[]);
+    behind_gap(&mut rig, &[order("old", 7), replace("a", "old", 8), cancel("a")]);
+    rig.expect("35=8|11=old|150=8|103=8");
+    rig.expect("35=9|11=a|434=2");
+    rig.expect("35=9|11=cancel");
+    assert_eq!(rig.session.status().live_orders, 1);
+}
