@@ -17,6 +17,9 @@ use std::fmt::Display;
 /// OrderID. A later one may be for a lost order that has used the ClOrdID again.
 const RECENT_REPLACE_MS: u64 = 60_000;
 
+/// How many of the latest uses of a ClOrdID are searched for an order that is still live.
+const USES_SEARCHED_MAX: usize = 16;
+
 impl<'a> Draft<'a> {
     /// The order that a request names: by the ClOrdID in field `tag`, or else by OrderID (37).
     pub(super) fn target(&self, tag: Tag) -> Result<(ClOrdId, OrderId), Refusal> {
@@ -129,7 +132,7 @@ impl<'a> Draft<'a> {
         name.0 != 0
             && orders.live_under(name).is_none()
             && !self.link.may_use(name)
-            && past.fates(name).any(|it| orders.by_id(it.order).is_some())
+            && past.fates(name).take(USES_SEARCHED_MAX).any(|it| orders.by_id(it.order).is_some())
     }
 
     /// Names an order that has ended by its OrderID. If a cancel or a withdrawn replace has given

@@ -109,7 +109,7 @@ pub(super) struct Gap {
 impl Gap {
     /// The first MsgSeqNum from `number` on that no held message has.
     pub(super) fn first_missing_from(&self, number: u64) -> u64 {
-        number + (number..).take_while(|it| self.early.contains_key(it)).count() as u64
+        number + (number..=u64::MAX).take_while(|it| self.early.contains_key(it)).count() as u64
     }
 }
 
