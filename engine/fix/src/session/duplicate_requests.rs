@@ -77,6 +77,15 @@ fn is_too_old(Draft { message, fold, .. }: &Draft<'_>) -> bool {
         && first_sent(message).since(made) > CLOCK_ERROR_MAX_NS
 }
 
+/// True for the cancel of a live order that was sent no later than the cancel.
+fn cancels_older_order(Draft { message, fold, particulars, .. }: &Draft<'_>) -> bool {
+    let named = |name| fold.order_named((number_of(name), OrderId(0)));
+    let by_id = || fold.order(OrderId(message.integer(tag::ORDER_ID)?));
+    let order = message.get(tag::ORIG_CL_ORD_ID).and_then(named).or_else(by_id);
+    message.kind() == msg_type::ORDER_CANCEL_REQUEST
+        && order.is_some_and(|it| it.is_live() && it.origin.sent_ms <= particulars.sent_ms)
+}
+
 impl Connected<'_> {
     /// The answer to a request that is a repeat, or that is too old to be carried out.
     pub(super) fn repeated(&self, draft: &Draft<'_>) -> Option<Result<Outcome, Refusal>> {
@@ -96,6 +105,10 @@ impl Connected<'_> {
         let named = number_of(message.get(tag::ORIG_CL_ORD_ID).unwrap_or(b"NONE"));
         let is_cancel = message.kind() == msg_type::ORDER_CANCEL_REQUEST;
         if is_cancel && draft.foreign_order_id(named).is_some() {
+            return None;
+        }
+        // An equal cancel that has been carried out was for an earlier order with that ClOrdID.
+        if !is_again && cancels_older_order(draft) {
             return None;
         }
         let name = draft.cl_ord_id();
@@ -132,17 +145,13 @@ impl Connected<'_> {
     }
 
     /// True for a resent request from before a reset, except a cancel of an even older order.
-    fn is_stale(&self, Draft { message, fold, particulars, .. }: &Draft<'_>) -> bool {
+    fn is_stale(&self, draft: &Draft<'_>) -> bool {
+        let Draft { message, fold, particulars, .. } = draft;
         let time = Nanos(first_sent(message).0.saturating_add_signed(-self.peer.ahead_ns));
         // After a reset of any kind, a forgotten request may come again under a free number.
         let is_yesterdays = time < self.peer.reset_time
             || !fold.past.is_whole() && particulars.sent_ms <= fold.sent_before_reset_ms;
-        let named = |name| fold.order_named((number_of(name), OrderId(0)));
-        let by_id = || fold.order(OrderId(message.integer(tag::ORDER_ID)?));
-        let order = message.get(tag::ORIG_CL_ORD_ID).and_then(named).or_else(by_id);
-        let cancels = message.kind() == msg_type::ORDER_CANCEL_REQUEST
-            && order.is_some_and(|it| it.is_live() && it.origin.sent_ms <= particulars.sent_ms);
-        !cancels
+        !cancels_older_order(draft)
             && message.is_yes(tag::POSS_DUP_FLAG)
             && (is_yesterdays || self.peer.began.since(time) > CLOCK_ERROR_MAX_NS)
     }

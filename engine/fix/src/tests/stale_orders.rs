@@ -352,3 +352,15 @@ fn the_replace_of_a_withdrawn_order_spares_the_order_that_once_had_its_cl_ord_id
     rig.expect("35=9|11=cancel");
     assert_eq!(rig.session.status().live_orders, 1);
 }
+
+#[test]
+fn a_resent_cancel_ends_its_order_although_an_equal_one_has_just_ended_an_earlier_order() {
+    let mut rig = after_outage(0, &[]);
+    rig.order(&cancel("live")).expect("150=4");
+    rig.order(&order("live", 8)).expect("150=0");
+    let missing = rig.number;
+    rig.number += 1;
+    rig.send("0").expect("35=2");
+    let resent = cancel("live").replacen('|', "|43=Y|122=NOW|", 1) + "|60=NOW";
+    rig.send_as(missing, &resent).expect("35=8|11=cancel|150=4|44=8");
+}
