@@ -10,7 +10,7 @@
 
 use super::host_trait::{Direction, Dismissal, Host};
 use super::primary_link::{BinarySession, Link};
-use super::rate_limit::Rate;
+use super::rate_limit::{Rate, has_mass_quote};
 use crate::codec::without_market_data;
 use crate::session::CLOSED_TEXT;
 use crate::{Close, Logon, Now};
@@ -199,6 +199,10 @@ impl<B: BinarySession, H: Host> Connection<B, H> {
             let held = &self.input[..self.input_bytes];
             self.link.session.on_held_back(now);
             self.link.session.mark_delayed(now, held);
+            if has_mass_quote(held) {
+                // It will be refused, and the prices that it was to replace must not trade.
+                self.link.session.cancel_all_quotes(now);
+            }
             self.take(now, self.rate.allowed_early(now.mono, held));
         }
     }

@@ -6,7 +6,7 @@
 //! Limits: [`CANCEL_ADVANCE_NS`].
 
 use crate::SECOND_NS;
-use crate::codec::{Message, Split, msg_type, split};
+use crate::codec::{SOH, Split, msg_type, split};
 use gavel_types::Nanos;
 use std::ops::Range;
 
@@ -39,6 +39,16 @@ fn messages(bytes: &[u8]) -> impl Iterator<Item = Range<usize>> {
     })
 }
 
+/// The MsgType of a whole message, which is its third field.
+fn kind_of(message: &[u8]) -> &[u8] {
+    let third = message.split(|byte| *byte == SOH).nth(2);
+    third.and_then(|it| it.strip_prefix(b"35=")).unwrap_or_default()
+}
+
+pub(super) fn has_mass_quote(input: &[u8]) -> bool {
+    messages(input).any(|place| kind_of(&input[place]) == msg_type::MASS_QUOTE)
+}
+
 impl Rate {
     /// `paid_at` is that of the session's last connection, so that a new one gains nothing.
     pub(super) fn new(per_s: u32, paid_at: Nanos) -> Self {
@@ -56,19 +66,12 @@ impl Rate {
         }
     }
 
-    /// How many bytes of the held-back input may be read early, because they end with a cancel. A
-    /// MassQuote counts as one: it is refused for its delay, which cancels the session's quotes.
+    /// How many bytes of the held-back input may be read early, because they end with a cancel.
     pub(super) fn allowed_early(&self, now: Nanos, input: &[u8]) -> usize {
         let count = self.count_within(now, SECOND_NS + CANCEL_ADVANCE_NS);
-        let mut fields = Vec::new();
-        let mut end = 0;
-        for place in messages(input).take(count) {
-            let kind = Message::read(&input[place.clone()], &mut fields).map(|it| it.kind());
-            if kind.is_some_and(|it| msg_type::is_cancel(it) || it == msg_type::MASS_QUOTE) {
-                end = place.end;
-            }
-        }
-        end
+        let within_advance = messages(input).take(count);
+        let cancels = within_advance.filter(|it| msg_type::is_cancel(kind_of(&input[it.clone()])));
+        cancels.last().map_or(0, |last| last.end)
     }
 
     /// How many more messages can be read before the session is `lead_ns` ahead of its rate.

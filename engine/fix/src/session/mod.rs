@@ -337,6 +337,10 @@ impl Session {
         self.turn(now).into_iter().for_each(|mut turn| turn.mark_delayed(unread));
     }
 
+    pub(crate) fn cancel_all_quotes(&mut self, now: Now) {
+        self.turn(now).into_iter().for_each(|mut turn| turn.cancel_all_quotes());
+    }
+
     /// Tells the session that the firm's connection has ended.
     pub fn disconnect(&mut self, now: Now) {
         if let Connection::Open(_) = std::mem::replace(&mut self.connection, Connection::None) {

@@ -318,4 +318,14 @@ fn a_mass_quote_that_has_waited_for_the_rate_limit_is_refused_and_ends_the_quote
     let [cancel, refusal] = answers;
     cancel.has("35=8|150=4|11=a");
     refusal.has("35=b|297=5|300=4");
+
+    // The quotes end at once, although this MassQuote waits for five minutes.
+    run(&venue, "fix add N --password-file password");
+    let mut maker = Firm::new("N");
+    maker.log_on(gateways.0[0].fix, PASSWORD);
+    maker.send("i", quote);
+    maker.next().has("35=b|297=0");
+    (0..600).for_each(|_| maker.send("0", ""));
+    maker.send("i", quote);
+    maker.next().has("35=8|150=4|11=a");
 }
