@@ -206,10 +206,8 @@ fn an_order_is_not_entered_before_a_logout_that_is_to_cancel_it() {
 #[test]
 fn an_order_that_is_held_behind_a_gap_with_its_cancel_is_rejected() {
     let mut rig = after_outage(0, &[]);
-    let missing = rig.number;
-    rig.number += 1;
-    rig.order(&order("a", 10)).order(&cancel("a")).expect("35=2");
-    rig.send_as(missing, &format!("4|123=Y|36={}", missing + 1)).expect("35=8|11=a|150=8|103=8");
+    behind_gap(&mut rig, &[order("a", 10), cancel("a")]);
+    rig.expect("35=8|11=a|150=8|103=8");
 }
 
 #[test]
