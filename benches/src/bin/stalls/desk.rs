@@ -8,7 +8,7 @@ use gavel_command::session::new_uuid;
 use gavel_types::{FlowType, Nanos, SeqNo, SessionUuid};
 use gavel_wire::client::{self, Application, Credentials, Establish, LastReport, Negotiate};
 use gavel_wire::frame::{
-    MAX_CLIENT_FRAME_BYTES, QUOTES_VERSION, WRITTEN_VERSION, set_version, split_server,
+    MAX_CLIENT_FRAME_BYTES, NOTICES_VERSION, QUOTES_VERSION, set_version, split_server,
 };
 use gavel_wire::server::{SequencedBody, ServerMessage, decode, is_notice};
 use std::io::{Read, Write};
@@ -72,7 +72,7 @@ pub(crate) fn frames(messages: impl IntoIterator<Item = Application>) -> Vec<u8>
 impl Line {
     /// Establishes a new session. With `cancels`, its orders end with the connection.
     pub(crate) fn open(node: SocketAddr, cancels: bool) -> Result<Self> {
-        Self::open_in(WRITTEN_VERSION, node, cancels)
+        Self::open_in(NOTICES_VERSION, node, cancels)
     }
 
     /// As [`Self::open`], in this version of the schema.

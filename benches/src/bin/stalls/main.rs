@@ -56,6 +56,9 @@ struct Args {
     /// Prints one JSON object in place of the table.
     #[arg(long)]
     json: bool,
+    /// Exits with status 0 whatever the verdicts are, if every row could be run.
+    #[arg(long)]
+    ignore_verdicts: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -126,7 +129,7 @@ fn run() -> Result<bool> {
         ),
         false => println!("\n{}", if passes { "every row passes" } else { "some rows FAIL" }),
     }
-    Ok(passes)
+    Ok(passes || args.ignore_verdicts)
 }
 
 fn verdict(nodes: u8, tenth: Figure, full: Figure) -> &'static str {

@@ -154,6 +154,12 @@ pub(super) const LONG: &[Run] = &[
     run("planted-bugs", "cargo xtask sim --mutate all --seeds 300"),
     run("no-alloc", "env GAVEL_LONG=1 cargo test --release -p gavel-book --test no_alloc"),
     run("twin-books", "cargo run --release -p gavel-book --example differential"),
+    // The verdicts depend on the host's speed, so this step only checks that every row runs.
+    run(
+        "stalls-rows",
+        "cargo run --release --locked -p gavel-benches --bin stalls -- \
+         --orders 100000 --books skewed --tries 1 --ignore-verdicts",
+    ),
     run("fuzz-long", "cargo xtask fuzz"),
     // This step builds the programs that the next one runs.
     run("python-long", "cargo xtask python --failovers 100 --interrupts 2000"),
