@@ -236,7 +236,7 @@ def consensus() -> Rows:
 
 
 def restart() -> Rows:
-    found = ask("restart --rounds 3")
+    found = ask("restart --rounds 5 --more-gib 4")
     yield ["from a snapshot at 9 million", figure(found["restart_s_median"])]
     yield ["without a snapshot", figure(found["whole_replay_s_median"])]
     yield ["for each further GiB of memory", figure(found["extra_s_per_gib"])]
