@@ -5,7 +5,7 @@
 //! Limits: licences of what this platform builds; bans and sources of everything locked.
 
 use super::{Finding, Tree, licence};
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use cargo_metadata::Metadata;
 use cargo_metadata::semver::{Version, VersionReq};
 
@@ -61,7 +61,9 @@ fn bans(deny: &toml::Table) -> Result<Vec<Ban>> {
 fn ban(entry: &toml::Value) -> Result<Ban> {
     let spec = entry.get("crate").and_then(toml::Value::as_str);
     let spec = spec.with_context(|| format!("deny.toml: {entry} does not name a crate"))?;
-    let (name, versions) = spec.split_once('@').unwrap_or((spec, "*"));
+    // After an `@`, cargo-deny takes only an exact version.
+    ensure!(!spec.contains('@'), "deny.toml: write {spec} with a colon, as in slab:<0.4.11");
+    let (name, versions) = spec.split_once(':').unwrap_or((spec, "*"));
     let versions = VersionReq::parse(versions)
         .with_context(|| format!("deny.toml: {spec} has versions that cannot be read"))?;
     let reason = entry.get("reason").and_then(toml::Value::as_str).unwrap_or("banned");
@@ -109,7 +111,7 @@ mod tests {
     use super::*;
 
     const POLICY: &str = "[bans]\ndeny = [\n  { crate = \"atty\", reason = \"unsound\" },\n  \
-                          { crate = \"slab@<0.4.11\", reason = \"out of bounds\" },\n]\n";
+                          { crate = \"slab:<0.4.11\", reason = \"out of bounds\" },\n]\n";
 
     fn findings(lock: &str) -> Vec<Finding> {
         let deny = toml::from_str(POLICY).expect("a policy");
@@ -156,5 +158,11 @@ mod tests {
             let deny = toml::from_str(broken).expect("toml");
             assert!(bans(&deny).is_err(), "{broken}");
         }
+    }
+
+    #[test]
+    fn a_range_after_an_at_sign_is_refused_as_cargo_deny_refuses_it() {
+        let deny = toml::from_str(&POLICY.replace(":<", "@<")).expect("a policy");
+        assert!(bans(&deny).is_err_and(|error| error.to_string().contains("with a colon")));
     }
 }
