@@ -293,8 +293,11 @@ impl ReferenceBook {
             let named = self.live.iter().find(|o| o.id == mass.ids.0 && place(o) > cursor);
             return named.filter(|o| symbol.is_none_or(|it| it == o.symbol)).cloned();
         }
+        // `takes_in` may read every order, so it is asked once for each session.
+        let mut sessions: BTreeSet<SessionSlot> = self.live.iter().map(|o| o.session).collect();
+        sessions.retain(|session| self.takes_in(mass, *session));
         let ahead =
-            || self.live.iter().filter(|o| self.takes_in(mass, o.session) && place(o) > cursor);
+            || self.live.iter().filter(|o| sessions.contains(&o.session) && place(o) > cursor);
         let next = ahead()
             .filter(|o| symbol.is_none_or(|it| it == o.symbol))
             .min_by_key(|o| place(o))
