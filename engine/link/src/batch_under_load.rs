@@ -7,11 +7,10 @@
 
 use gavel_types::Nanos;
 
-/// A duty cycle that brings this many values is part of a surge. The gateway takes fewer from a
-/// flood while a quiet client is active, so that client does not wait for one.
+/// A duty cycle that brings this many values is part of a surge. The gateway pauses a flood for
+/// one cycle after a quiet client's message, so that client does not wait for one.
 const GROWTH_MIN: usize = 192;
-/// After a duty cycle of this length (ns), [`SLOW_GROWTH_MIN`] values are enough. The gateway's
-/// share of a flood takes less time.
+/// After a duty cycle of this length (ns), [`SLOW_GROWTH_MIN`] values are enough.
 const SLOW_CYCLE_NS: u64 = 100_000;
 const SLOW_GROWTH_MIN: usize = 8;
 /// This many values wait no longer.

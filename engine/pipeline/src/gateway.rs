@@ -163,6 +163,8 @@ pub struct Gateway<P> {
     reads: u64,
     /// The latest arrival that has had its turn.
     sequenced_until: Nanos,
+    /// A connection had all its messages taken in turn, and backlogs have filled each cycle since.
+    served_quiet_client: bool,
     /// How long the commands of the last duty cycle have waited.
     waits: Vec<Waited>,
     budget: InputBudget,
@@ -213,6 +215,7 @@ impl<P: Ingress> Gateway<P> {
             queue: Queue::new(connections),
             reads: 0,
             sequenced_until: Nanos(0),
+            served_quiet_client: false,
             waits: Vec::with_capacity(2 * QUANTUM_MAX),
             budget: InputBudget::new(),
             holds: None,

@@ -50,7 +50,7 @@ pub struct Waited {
 }
 
 impl<P: Ingress> Gateway<P> {
-    /// Runs the three steps. Returns the frames handled, plus one if some wait for a later cut-off.
+    /// Runs the three steps. Returns the frames handled, plus one if the next cycle has more.
     pub(super) fn take_turns(&mut self, now: Now) -> usize {
         self.waits.clear();
         let mut closes_left = CLOSES_PER_CYCLE;
@@ -70,6 +70,10 @@ impl<P: Ingress> Gateway<P> {
         {
             self.with_conn(slot, |this, conn| this.turn(conn, now, cutoff, &mut moved));
         }
+        if self.backlogs_yield() {
+            self.budget.end_cycle(self.counts.commands);
+            return moved + 1;
+        }
         self.budget.reserve_for_backlogs();
         for _ in 0..self.queue.backlogged.len() {
             if !self.may_take() {
@@ -78,8 +82,16 @@ impl<P: Ingress> Gateway<P> {
             let Some(slot) = self.queue.backlogged.pop_front() else { break };
             self.with_conn(slot, |this, conn| this.backlog_turn(conn, now, cutoff, &mut moved));
         }
+        self.served_quiet_client &= !self.queue.backlogged.is_empty();
         self.budget.end_cycle(self.counts.commands);
         moved + usize::from(self.queue.earliest() > Some(cutoff))
+    }
+
+    /// True if the backlogs leave this duty cycle empty, which they do once after a quiet client's
+    /// message. Journal and replicator gather a surge until such a cycle, so that message would
+    /// otherwise wait for the flood behind it. Cycles in which others send are shared as usual.
+    fn backlogs_yield(&mut self) -> bool {
+        self.budget.spent() == 0 && core::mem::take(&mut self.served_quiet_client)
     }
 
     /// Calls `act` for a connection, and then puts the connection where it is to wait.
@@ -166,6 +178,7 @@ impl<P: Ingress> Gateway<P> {
         let next = self.handle_read(conn, now, moved);
         conn.backlog.weight += self.budget.spent() - spent_before;
         conn.backlog.messages += *moved - moved_before;
+        self.served_quiet_client |= next != Next::Turn && self.budget.is_shared(now.mono);
         next
     }
 
@@ -191,9 +204,6 @@ impl<P: Ingress> Gateway<P> {
         cutoff: Nanos,
         moved: &mut usize,
     ) -> Next {
-        if core::mem::take(&mut conn.backlog.skips_turn) {
-            return Next::BacklogTurn;
-        }
         let front = self.queue.earliest().map_or(cutoff, |earliest| earliest.min(cutoff));
         let most = self.budget.backlog_turn(now.mono);
         self.budget.begin_turn(most.min(self.room() / SLOTS_PER_FRAME));
