@@ -1,20 +1,19 @@
 //! Nodes of one process call each other: nothing is serialised, nothing is lost.
 
-use super::Types;
-use openraft::error::{InstallSnapshotError, RPCError, RaftError, RemoteError};
-use openraft::network::{RPCOption, RaftNetwork, RaftNetworkFactory};
+use super::{Node, Types};
+use openraft::EmptyNode;
+use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
+use openraft::network::v2::RaftNetworkV2;
+use openraft::network::{RPCOption, RaftNetworkFactory};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, VoteRequest, VoteResponse,
 };
-use openraft::{EmptyNode, Raft};
+use openraft::type_config::alias::{SnapshotOf, VoteOf};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-pub(super) type Addresses = Rc<RefCell<BTreeMap<u64, Raft<Types>>>>;
-
-type Failed<E> = RPCError<u64, EmptyNode, E>;
+pub(super) type Addresses = Rc<RefCell<BTreeMap<u64, Node>>>;
 
 /// Makes connections.
 pub(super) struct Calls(pub(super) Addresses);
@@ -34,37 +33,40 @@ impl RaftNetworkFactory<Types> for Calls {
 }
 
 impl Connection {
-    fn node(&self) -> Raft<Types> {
+    fn node(&self) -> Node {
         self.addresses.borrow()[&self.target].clone()
-    }
-
-    fn failed<E: std::error::Error>(&self, error: E) -> Failed<E> {
-        RPCError::RemoteError(RemoteError::new(self.target, error))
     }
 }
 
-impl RaftNetwork<Types> for Connection {
+impl RaftNetworkV2<Types> for Connection {
+    type SnapshotData = ();
+
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<Types>,
         _option: RPCOption,
-    ) -> Result<AppendEntriesResponse<u64>, Failed<RaftError<u64>>> {
-        self.node().append_entries(request).await.map_err(|error| self.failed(error))
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
+        let answer = self.node().append_entries(request).await;
+        answer.map_err(|error| Unreachable::new(&error).into())
     }
 
-    async fn install_snapshot(
+    async fn full_snapshot(
         &mut self,
-        request: InstallSnapshotRequest<Types>,
+        vote: VoteOf<Types>,
+        snapshot: SnapshotOf<Types, ()>,
+        _cancel: impl Future<Output = ReplicationClosed> + 'static,
         _option: RPCOption,
-    ) -> Result<InstallSnapshotResponse<u64>, Failed<RaftError<u64, InstallSnapshotError>>> {
-        self.node().install_snapshot(request).await.map_err(|error| self.failed(error))
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+        let answer = self.node().install_full_snapshot(vote, snapshot).await;
+        answer.map_err(|error| Unreachable::new(&error).into())
     }
 
     async fn vote(
         &mut self,
-        request: VoteRequest<u64>,
+        request: VoteRequest<Types>,
         _option: RPCOption,
-    ) -> Result<VoteResponse<u64>, Failed<RaftError<u64>>> {
-        self.node().vote(request).await.map_err(|error| self.failed(error))
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        let answer = self.node().vote(request).await;
+        answer.map_err(|error| Unreachable::new(&error).into())
     }
 }

@@ -8,9 +8,9 @@ mod store;
 
 use crate::Trio;
 use calls::{Addresses, Calls};
+use openraft::impls::OneshotResponder;
 use openraft::{Config, EmptyNode, Raft, SnapshotPolicy};
 use std::collections::BTreeMap;
-use std::io::Cursor;
 use std::sync::Arc;
 use store::{Log, Machine};
 use tokio::runtime::{Builder, Runtime};
@@ -22,13 +22,15 @@ openraft::declare_raft_types!(
         R = (),
         NodeId = u64,
         Node = EmptyNode,
-        SnapshotData = Cursor<Vec<u8>>,
+        Responder<T> = OneshotResponder<Self, T>,
 );
+
+type Node = Raft<Types, Machine>;
 
 pub(crate) struct Cluster {
     runtime: Runtime,
     tasks: LocalSet,
-    leader: Raft<Types>,
+    leader: Node,
     logs: Vec<Log>,
 }
 
@@ -42,7 +44,7 @@ impl Cluster {
 }
 
 /// Three nodes; the first leads.
-async fn start() -> (Raft<Types>, Vec<Log>) {
+async fn start() -> (Node, Vec<Log>) {
     let config = Config {
         heartbeat_interval: 500,
         election_timeout_min: 5_000,
@@ -70,11 +72,13 @@ async fn start() -> (Raft<Types>, Vec<Log>) {
     (nodes.swap_remove(0), logs)
 }
 
-async fn rounds(leader: &Raft<Types>, rounds: u64, entries: u64) {
+async fn rounds(leader: &Node, rounds: u64, entries: u64) {
     let mut answers = Vec::with_capacity(entries as usize);
     for round in 0..rounds {
         for _ in 0..entries {
-            answers.push(leader.client_write_ff(round).await.expect("a leader takes proposals"));
+            let (responder, answer) = OneshotResponder::new_pair();
+            leader.client_write_ff(round, Some(responder)).await.expect("a leader takes proposals");
+            answers.push(answer);
         }
         for answer in answers.drain(..) {
             answer.await.expect("it answers").expect("it commits");
@@ -84,7 +88,7 @@ async fn rounds(leader: &Raft<Types>, rounds: u64, entries: u64) {
 
 impl Trio for Cluster {
     fn name(&self) -> &'static str {
-        "openraft 0.9.25"
+        "openraft 0.10.2"
     }
 
     fn rounds(&mut self, count: u64, entries: u64) {

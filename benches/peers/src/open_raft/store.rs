@@ -3,28 +3,30 @@
 //! Not here: snapshots: none is ever made.
 
 use super::Types;
-use openraft::storage::{LogFlushed, RaftLogStorage, RaftStateMachine};
+use futures_util::{Stream, TryStreamExt};
+use openraft::storage::{EntryResponder, IOFlushed, RaftLogStorage, RaftStateMachine};
+use openraft::type_config::alias::{
+    EntryOf, LogIdOf, SnapshotMetaOf, SnapshotOf, StoredMembershipOf, VoteOf,
+};
 use openraft::{
-    EmptyNode, Entry, EntryPayload, LogId, LogState, OptionalSend, RaftLogReader,
-    RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StoredMembership, Vote,
+    EntryPayload, LogState, OptionalSend, RaftLogReader, RaftSnapshotBuilder, Snapshot,
+    SnapshotMeta, StoredMembership,
 };
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::fmt::Debug;
-use std::io::Cursor;
+use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::rc::Rc;
-
-type Stored<T> = Result<T, StorageError<u64>>;
 
 /// What is in a log.
 #[derive(Debug, Default)]
 struct Kept {
-    vote: Option<Vote<u64>>,
-    purged: Option<LogId<u64>>,
+    vote: Option<VoteOf<Types>>,
+    purged: Option<LogIdOf<Types>>,
     /// The index of the first entry, if there is one.
     first: u64,
-    entries: VecDeque<Entry<Types>>,
+    entries: VecDeque<EntryOf<Types>>,
 }
 
 /// A log, shared by its writer and its readers.
@@ -43,7 +45,7 @@ impl RaftLogReader<Types> for Log {
     async fn try_get_log_entries<R: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: R,
-    ) -> Stored<Vec<Entry<Types>>> {
+    ) -> io::Result<Vec<EntryOf<Types>>> {
         let kept = self.0.borrow();
         let end = kept.first + kept.entries.len() as u64;
         let from = match range.start_bound() {
@@ -60,12 +62,16 @@ impl RaftLogReader<Types> for Log {
         let places = (from - kept.first) as usize..(until.max(from) - kept.first) as usize;
         Ok(kept.entries.range(places).cloned().collect())
     }
+
+    async fn read_vote(&mut self) -> io::Result<Option<VoteOf<Types>>> {
+        Ok(self.0.borrow().vote)
+    }
 }
 
 impl RaftLogStorage<Types> for Log {
     type LogReader = Self;
 
-    async fn get_log_state(&mut self) -> Stored<LogState<Types>> {
+    async fn get_log_state(&mut self) -> io::Result<LogState<Types>> {
         let kept = self.0.borrow();
         let last = kept.entries.back().map(|entry| entry.log_id).or(kept.purged);
         Ok(LogState { last_purged_log_id: kept.purged, last_log_id: last })
@@ -75,18 +81,14 @@ impl RaftLogStorage<Types> for Log {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote<u64>) -> Stored<()> {
+    async fn save_vote(&mut self, vote: &VoteOf<Types>) -> io::Result<()> {
         self.0.borrow_mut().vote = Some(*vote);
         Ok(())
     }
 
-    async fn read_vote(&mut self) -> Stored<Option<Vote<u64>>> {
-        Ok(self.0.borrow().vote)
-    }
-
-    async fn append<I>(&mut self, entries: I, callback: LogFlushed<Types>) -> Stored<()>
+    async fn append<I>(&mut self, entries: I, callback: IOFlushed<Types>) -> io::Result<()>
     where
-        I: IntoIterator<Item = Entry<Types>> + OptionalSend,
+        I: IntoIterator<Item = EntryOf<Types>> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
         let mut kept = self.0.borrow_mut();
@@ -97,18 +99,18 @@ impl RaftLogStorage<Types> for Log {
             kept.entries.push_back(entry);
         }
         drop(kept);
-        callback.log_io_completed(Ok(()));
+        callback.io_completed(Ok(()));
         Ok(())
     }
 
-    async fn truncate(&mut self, from: LogId<u64>) -> Stored<()> {
+    async fn truncate_after(&mut self, last: Option<LogIdOf<Types>>) -> io::Result<()> {
         let mut kept = self.0.borrow_mut();
-        let left = from.index.saturating_sub(kept.first) as usize;
+        let left = last.map_or(0, |last| last.index + 1).saturating_sub(kept.first) as usize;
         kept.entries.truncate(left);
         Ok(())
     }
 
-    async fn purge(&mut self, until: LogId<u64>) -> Stored<()> {
+    async fn purge(&mut self, until: LogIdOf<Types>) -> io::Result<()> {
         let mut kept = self.0.borrow_mut();
         kept.purged = Some(until);
         while kept.entries.front().is_some_and(|entry| entry.log_id.index <= until.index) {
@@ -122,65 +124,61 @@ impl RaftLogStorage<Types> for Log {
 /// A machine that stores only its applied index and the membership.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Machine {
-    applied: Option<LogId<u64>>,
-    members: StoredMembership<u64, EmptyNode>,
+    applied: Option<LogIdOf<Types>>,
+    members: StoredMembershipOf<Types>,
 }
 
 impl RaftSnapshotBuilder<Types> for Machine {
-    async fn build_snapshot(&mut self) -> Stored<Snapshot<Types>> {
-        let meta = SnapshotMeta {
-            last_log_id: self.applied,
-            last_membership: self.members.clone(),
-            snapshot_id: String::from("empty"),
-        };
-        Ok(Snapshot { meta, snapshot: Box::new(Cursor::new(Vec::new())) })
+    type SnapshotData = ();
+
+    async fn build_snapshot(&mut self) -> io::Result<SnapshotOf<Types, ()>> {
+        let meta =
+            SnapshotMeta { last_log_id: self.applied, last_membership: self.members.clone() };
+        Ok(Snapshot { meta, snapshot: () })
     }
 }
 
 impl RaftStateMachine<Types> for Machine {
+    type SnapshotData = ();
     type SnapshotBuilder = Self;
 
     async fn applied_state(
         &mut self,
-    ) -> Stored<(Option<LogId<u64>>, StoredMembership<u64, EmptyNode>)> {
+    ) -> io::Result<(Option<LogIdOf<Types>>, StoredMembershipOf<Types>)> {
         Ok((self.applied, self.members.clone()))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Stored<Vec<()>>
+    async fn apply<S>(&mut self, mut entries: S) -> io::Result<()>
     where
-        I: IntoIterator<Item = Entry<Types>> + OptionalSend,
-        I::IntoIter: OptionalSend,
+        S: Stream<Item = io::Result<EntryResponder<Types>>> + Unpin + OptionalSend,
     {
-        let mut answers = Vec::new();
-        for entry in entries {
+        while let Some((entry, responder)) = entries.try_next().await? {
             self.applied = Some(entry.log_id);
             if let EntryPayload::Membership(members) = entry.payload {
                 self.members = StoredMembership::new(Some(entry.log_id), members);
             }
-            answers.push(());
+            if let Some(responder) = responder {
+                responder.send(());
+            }
         }
-        Ok(answers)
+        Ok(())
     }
 
     async fn get_snapshot_builder(&mut self) -> Self {
         self.clone()
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Stored<Box<Cursor<Vec<u8>>>> {
-        Ok(Box::default())
-    }
-
     async fn install_snapshot(
         &mut self,
-        meta: &SnapshotMeta<u64, EmptyNode>,
-        _snapshot: Box<Cursor<Vec<u8>>>,
-    ) -> Stored<()> {
+        meta: &SnapshotMetaOf<Types>,
+        _snapshot: (),
+    ) -> io::Result<()> {
         self.applied = meta.last_log_id;
         self.members = meta.last_membership.clone();
         Ok(())
     }
 
-    async fn get_current_snapshot(&mut self) -> Stored<Option<Snapshot<Types>>> {
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<SnapshotOf<Types, ()>>> {
         Ok(None)
     }
 }
