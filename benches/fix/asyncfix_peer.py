@@ -17,10 +17,11 @@ from asyncfix import AsyncFIXClient, ConnectionState, FIXMessage, Journaler
 from asyncfix.protocol import FIXProtocol44
 
 
-class Session(AsyncFIXClient):  # type: ignore[misc]
+class Session(AsyncFIXClient):
     async def read_message(self, _: int) -> bytes:
         """Reads a whole message, because the engine drops some that arrive in two parts."""
         reader = self._socket_reader
+        assert reader
         try:
             return bytes(await reader.readuntil(b"\x0110=") + await reader.readexactly(4))
         except asyncio.IncompleteReadError:
@@ -28,12 +29,12 @@ class Session(AsyncFIXClient):  # type: ignore[misc]
 
     async def send_msg(self, message: FIXMessage) -> None:
         """Moves a resend's header fields to the front, because the engine puts them at the end."""
-        for tag in {"43", "122"} & message.tags.keys():
-            message.tags.move_to_end(tag, last=False)
+        header = {tag: message.tags[tag] for tag in ("43", "122") if tag in message.tags}
+        message.tags = header | message.tags
         await super().send_msg(message)
 
     async def on_connect(self) -> None:
-        self._socket_reader.read = self.read_message
+        self._socket_reader.read = self.read_message  # type: ignore[method-assign, union-attr]
         await self.send_msg(FIXMessage("A", {98: 0, 108: self.heartbeat_period, 554: "password"}))
 
     async def on_message(self, message: FIXMessage) -> None:
@@ -54,7 +55,7 @@ async def serve(session: Session, lines: list[str], end: float) -> None:
             kind, text = lines.pop(0).split()
             fields = dict(field.split("=") for field in text.split("|"))
             fields["60"] = time.strftime("%Y%m%d-%H:%M:%S", time.gmtime())
-            await session.send_msg(FIXMessage(kind, fields))
+            await session.send_msg(FIXMessage(kind, dict(fields.items())))
         await asyncio.sleep(0.02)
 
 
@@ -62,7 +63,8 @@ def keep_up(name: str, lines: list[str]) -> None:
     journal, end = Journaler(f"{name}.sqlite"), float(sys.argv[1])
     journal.conn.execute("PRAGMA synchronous = OFF")
     for address in itertools.cycle(sys.argv[2:]):
-        session = Session(FIXProtocol44(), name, "GAVEL", journal, *address.split(":"), 5)
+        host, port = address.split(":")
+        session = Session(FIXProtocol44(), name, "GAVEL", journal, host, port, heartbeat_period=5)
         if time.time() >= end:
             asyncio.run(session.reset_seq_num())
             end += 86_400
