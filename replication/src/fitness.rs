@@ -226,7 +226,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let leader = self.raft.leader().ok_or(TransferRefusal::NotLeader(None))?;
         let head = Note::LeadWanted(self.raft.term()).head(own, leader);
         let is_asked = leader == own || self.peers.send(leader, Lane::Stream, head.bytes(), &[]);
-        is_asked.then_some(()).ok_or(TransferRefusal::NotLeader(None))
+        is_asked.ok_or(TransferRefusal::NotLeader(None))
     }
 
     /// A standby asked for the lead.

@@ -165,7 +165,7 @@ fn assigned(script: &str) -> Vec<(String, String)> {
 /// Extracts the added parameters from the drop-in file's text.
 #[must_use]
 pub fn added(text: &str) -> &str {
-    let line = text.lines().find_map(|line| line.strip_prefix(OPENING)?.strip_suffix('"'));
+    let line = text.lines().find_map(|line| line.strip_circumfix(OPENING, '"'));
     line.unwrap_or_default().trim_start()
 }
 

@@ -79,7 +79,7 @@ impl<'a> Setting<'a> {
     }
 
     fn shown(&self) -> io::Result<String> {
-        Ok(String::from_utf8_lossy(&ethtool(&[self.show, self.card])?.stdout).into_owned())
+        Ok(String::from_utf8_lossy_owned(ethtool(&[self.show, self.card])?.stdout))
     }
 }
 

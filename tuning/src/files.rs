@@ -109,7 +109,7 @@ impl Files for Rooted {
         let read = File::open(self.place(path))
             .and_then(|file| file.take(TEXT_BYTES_MAX).read_to_end(&mut bytes));
         match read {
-            Ok(_) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
+            Ok(_) => Ok(Some(String::from_utf8_lossy_owned(bytes))),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error),
         }

@@ -245,7 +245,7 @@ impl Check<'_> {
         if text == "fast" {
             return Ok(0);
         }
-        let digits = text.strip_prefix("wait_for_restart(").and_then(|rest| rest.strip_suffix(')'));
+        let digits = text.strip_circumfix("wait_for_restart(", ')');
         let ms = digits.and_then(|digits| digits.trim().parse().ok()).ok_or_else(|| {
             let fix = "Write \"fast\", or \"wait_for_restart(2000)\" with a number of milliseconds";
             self.refuse("cluster", 0, "local_failover", format!("is {text:?}"), fix)

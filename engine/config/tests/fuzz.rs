@@ -14,7 +14,7 @@ fn spoil(text: &str, bytes: &[u8]) -> String {
     let mut spoilt = text.as_bytes().to_vec();
     let until = (at + patch.len()).min(spoilt.len());
     spoilt.splice(at..until, patch.iter().copied());
-    String::from_utf8_lossy(&spoilt).into_owned()
+    String::from_utf8_lossy_owned(spoilt)
 }
 
 fn points_inside(line: Option<usize>, text: &str) {

@@ -159,7 +159,7 @@ impl Access {
     /// Refuses a connection that needs TLS and has none.
     pub(crate) fn check_transport(&self, peer: &Peer) -> Result<(), Error> {
         let is_taken = peer.binding.is_some() || self.takes_plaintext();
-        is_taken.then_some(()).ok_or(Error::TlsRequired)
+        is_taken.ok_or(Error::TlsRequired)
     }
 
     pub(crate) fn caller(&self, peer: &Rc<Peer>, credential: Credential) -> Caller {

@@ -16,7 +16,6 @@ use hyper::header::{self, HeaderValue};
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use serde_json::json;
-use std::convert::Infallible;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
@@ -32,7 +31,7 @@ impl<B: Body<Data = Bytes, Error: ToString> + Unpin + 'static> Input for B {}
 pub(crate) async fn serve(hub: &Rc<Hub>, connection: Connection) -> hyper::Result<()> {
     let Connection { reader, writer, peer } = connection;
     let service = hyper::service::service_fn(|request| async {
-        Ok::<_, Infallible>(route(hub, &peer, request).await)
+        Ok::<_, !>(route(hub, &peer, request).await)
     });
     let io = TokioIo::new(tokio::io::join(reader, writer));
     let connection = hyper::server::conn::http1::Builder::new().serve_connection(io, service);
@@ -206,12 +205,12 @@ pub(crate) struct Output<B> {
 
 impl<B: Input> Body for Output<B> {
     type Data = Bytes;
-    type Error = Infallible;
+    type Error = !;
 
     fn poll_frame(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+    ) -> Poll<Option<Result<Frame<Bytes>, !>>> {
         let line = match (self.first.take(), &mut self.rest) {
             (None, Some(post)) => ready!(post.poll_line(cx)).unwrap_or_else(|refusal| {
                 self.rest = None;

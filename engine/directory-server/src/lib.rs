@@ -85,7 +85,7 @@ impl directory_node::Service for Server<'_> {
         let files = files.map_err(|error| format!("{error} Nothing was reloaded."))?;
         let is_done = self.running.order(Order::Reload(self.flags.access(files).into()));
         let late = "The service is busy, and has not taken the new files yet. Reload again.";
-        is_done.then_some(()).ok_or(late.into())
+        is_done.ok_or(late.into())
     }
 
     fn drain(&self) {

@@ -327,7 +327,7 @@ impl Partial {
         self.all.store(all, Relaxed);
         self.own.store(bytes, Relaxed);
         let fits = all <= RECEIVING_BYTES_MAX || bytes <= SMALL_REQUEST_BYTES;
-        fits.then_some(()).ok_or(Error::TooManyRequests)
+        fits.ok_or(Error::TooManyRequests)
     }
 
     /// Counts a buffer's bytes against the limit, and shrinks the buffer after a large request.

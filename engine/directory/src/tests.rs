@@ -12,6 +12,7 @@ use crate::{Bytes, Directory, Error, Quota};
 use gavel_contract::{Machine, Slots};
 use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, LogRecord, Stamp, Term};
+use std::assert_matches;
 
 #[derive(Default)]
 struct Rig {
@@ -238,7 +239,7 @@ fn a_write_waits_until_every_hold_is_released_or_over() {
     rig.call(Call::Hold(hold(2))).unwrap();
     assert_eq!(rig.log(&entry(put("k", "v"))), []);
     rig.restart();
-    assert!(matches!(rig.call(Call::Hold(hold(3))), Ok(Reply::Hold(it)) if it.ttl_ms == 0));
+    assert_matches!(rig.call(Call::Hold(hold(3))), Ok(Reply::Hold(it)) if it.ttl_ms == 0);
     rig.call(Call::Release(hold(1))).unwrap();
     assert_eq!((rig.clock(50), rig.value("k")), (0, None));
     assert_eq!((rig.clock(51), rig.value("k")), (1, Some(Bytes::new("v"))));
@@ -292,7 +293,7 @@ fn a_revision_of_a_lost_history_is_refused_and_not_used_again() {
     rig.restart();
     rig.call(put("new", "2")).unwrap();
     let read = Call::Range(RangeRequest { revision: lost, ..RangeRequest::key("kept") });
-    assert!(matches!(rig.call(read), Err(Error::Compacted)));
+    assert_matches!(rig.call(read), Err(Error::Compacted));
     rig.restart();
     assert_eq!(rig.value("kept"), Some(Bytes::new("1")));
 }

@@ -274,7 +274,7 @@ fn extension_bytes(record: &LogRecord) -> usize {
 fn stamp(image: &[u8], name: BlockName, block: &mut [u8]) {
     let stamp = SectorStamp::new(name);
     let mut pieces = image.chunks(SECTOR_ROOM_BYTES);
-    for sector in block.chunks_exact_mut(SECTOR_BYTES) {
+    for sector in block.as_chunks_mut::<SECTOR_BYTES>().0 {
         stamp.put(sector);
         let piece = pieces.next().unwrap_or(&[]);
         let (used, rest) = sector[STAMP_BYTES..].split_at_mut(piece.len());
@@ -301,14 +301,14 @@ pub(crate) fn strip<'a>(
 ) -> Result<&'a [u8], Damage> {
     assert_eq!(block.len(), fields.block_bytes(), "a block is as long as its header says");
     let stamp = SectorStamp::new(fields.name);
-    let sectors = block.chunks_exact(SECTOR_BYTES);
-    let torn = sectors.clone().filter(|sector| SectorStamp::of(sector) != stamp).count();
+    let (sectors, _) = block.as_chunks::<SECTOR_BYTES>();
+    let torn = sectors.iter().filter(|&sector| SectorStamp::of(sector) != stamp).count();
     if torn > 0 {
         return Err(Damage::Torn { sectors: torn });
     }
     let used = HEADER_BYTES + fields.payload_bytes as usize;
-    let pieces = room.chunks_exact_mut(SECTOR_ROOM_BYTES).take(used.div_ceil(SECTOR_ROOM_BYTES));
-    for (sector, piece) in sectors.zip(pieces) {
+    let (pieces, _) = room.as_chunks_mut::<SECTOR_ROOM_BYTES>();
+    for (sector, piece) in sectors.iter().zip(pieces).take(used.div_ceil(SECTOR_ROOM_BYTES)) {
         piece.copy_from_slice(&sector[STAMP_BYTES..]);
     }
     let payload = &room[HEADER_BYTES..used];

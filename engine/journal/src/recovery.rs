@@ -381,8 +381,8 @@ impl<'r, R: LogReader> Scan<'r, R> {
         let place = self.point.end;
         let expected = self.point.expected();
         let first = view(&mut self.window, &place, UNIT_BYTES, self.segment_bytes)?;
-        let mut torn =
-            first.chunks_exact(SECTOR_BYTES).any(|sector| SectorStamp::of(sector).is_of(expected));
+        let (sectors, _) = first.as_chunks::<SECTOR_BYTES>();
+        let mut torn = sectors.iter().any(|sector| SectorStamp::of(sector).is_of(expected));
         let mut later_blocks = 0;
         for segment in place.segment.0..=self.last_segment.0 {
             let from = if segment == place.segment.0 { place.offset_bytes } else { 0 };

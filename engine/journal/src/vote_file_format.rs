@@ -123,7 +123,7 @@ pub fn encode(record: &VoteRecord<'_>, into: &mut [u8]) {
     };
     copy.crc = crc32c::crc32c(&copy.as_bytes()[..SECTOR_BYTES - 4]).into();
     into.fill(0);
-    for unit in into.chunks_exact_mut(UNIT_BYTES) {
+    for unit in into.as_chunks_mut::<UNIT_BYTES>().0 {
         unit[..SECTOR_BYTES].copy_from_slice(copy.as_bytes());
     }
 }
@@ -161,7 +161,7 @@ struct Slot<'a> {
 
 impl<'a> Slot<'a> {
     fn read(slot: &'a [u8], parity: u64) -> Self {
-        let units = slot.chunks_exact(UNIT_BYTES);
+        let units = slot.as_chunks::<UNIT_BYTES>().0.iter();
         let whole = units.clone().filter_map(|unit| decode(&unit[..SECTOR_BYTES]));
         let own = whole.filter(|record| record.seq % 2 == parity);
         Self {

@@ -349,6 +349,7 @@ mod tests {
     use crate::testing::plan;
     use gavel_contract::SymbolSpec;
     use gavel_types::{Price, Qty};
+    use std::assert_matches;
 
     /// A plan that uses only options of the first release.
     fn first_plan() -> Plan {
@@ -451,7 +452,7 @@ mod tests {
         let said = "book.levels_max is 15 in the configuration and 16 in the log";
         assert!(smaller.to_string().contains(said), "{smaller}");
         let other = judged(|plan| plan.book.symbols[0].tick = Price(50)).unwrap_err();
-        assert!(matches!(other, Difference::Configuration { .. }), "{other}");
+        assert_matches!(other, Difference::Configuration { .. });
     }
 
     #[test]
@@ -485,6 +486,6 @@ mod tests {
         };
         assert_eq!(found(all), Ok(limits));
         let smaller = found(|plan| plan.book.accounts_max -= 1);
-        assert!(matches!(smaller, Err(Difference::Smaller { .. })), "{smaller:?}");
+        assert_matches!(smaller, Err(Difference::Smaller { .. }));
     }
 }

@@ -20,6 +20,7 @@ use gavel_types::{
     NewOrder, Price, Qty, Report, ReportBody, Side, SkipSequence, Stamp, SymbolId, TerminationCode,
     TimeInForce,
 };
+use std::assert_matches;
 
 struct Out {
     reports: VecDeque<Report>,
@@ -200,10 +201,10 @@ fn refusal(reports: &[Report]) -> EstablishmentRejectCode {
 fn established() -> Bench {
     let mut bench = Bench::new(2);
     bench.negotiate(7);
-    assert!(matches!(
+    assert_matches!(
         bench.establish(7, 1, 1, (0, 0))[0].parse(),
         Ok(ReportBody::EstablishmentAccepted(_))
-    ));
+    );
     bench
 }
 
@@ -254,7 +255,7 @@ fn a_session_resumes_on_another_connection_where_it_stopped() {
         refusal(&bench.establish(7, 2, 2, (0, 0))),
         EstablishmentRejectCode::AlreadyEstablished
     );
-    assert!(matches!(bench.disconnect(1)[0].parse(), Ok(ReportBody::ConnectionClosed(_))));
+    assert_matches!(bench.disconnect(1)[0].parse(), Ok(ReportBody::ConnectionClosed(_)));
     let reports = bench.establish(7, 2, 1, (3, 3));
     let ReportBody::EstablishmentAccepted(ack) = reports[0].parse().unwrap() else { panic!() };
     assert_eq!((ack.next_number, ack.expected_seq), (ReportNo(4), SeqNo(2)));

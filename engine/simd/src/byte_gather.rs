@@ -29,7 +29,7 @@ struct Block {
 impl Block {
     #[inline(always)]
     fn changes(&self, lanes: u8x16) -> u8x16 {
-        (lanes ^ self.expected) & u8x16::new(self.checked)
+        (lanes ^ self.expected) & u8x16::from_array(self.checked)
     }
 }
 
@@ -44,7 +44,7 @@ pub struct BytePicker {
 #[inline(always)]
 fn block_of(item: &[u8], nth: usize) -> (usize, u8x16) {
     let start = (nth * LANES).min(item.len() - LANES);
-    (start, u8x16::new(item[start..][..LANES].try_into().expect("a block long")))
+    (start, u8x16::from_array(item[start..][..LANES].try_into().expect("a block long")))
 }
 
 impl BytePicker {
@@ -115,7 +115,7 @@ impl BytePicker {
         let mut at = 0;
         let mut changes = u8x16::ZERO;
         let mut pick = |block: &Block, &lanes: &[u8; LANES]| {
-            changes |= block.changes(u8x16::new(lanes));
+            changes |= block.changes(u8x16::from_array(lanes));
             into[usize::from(at)..][..LANES].copy_from_slice(&shuffle(lanes, block.picked));
             at += block.count;
         };

@@ -14,7 +14,7 @@ use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 const FIELDS_MAX: usize = 512;
 
 /// What may separate the fields of a table with titles, the most usual first.
-pub(crate) const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
+pub(crate) const SEPARATORS: [u8; 4] = *b",;\t|";
 
 /// A spreadsheet's error values. They begin with `#`, but are not comments.
 const ERRORS: &[&str] =

@@ -103,8 +103,8 @@ impl Checkpoint {
         let LastReport { term, index, number } = self.last;
         let mut bytes = [0; Self::BYTES];
         let fields = [self.next_seq.0, term.0, index.0, number.0];
-        for (place, field) in bytes.chunks_exact_mut(8).zip(fields) {
-            place.copy_from_slice(&field.to_le_bytes());
+        for (place, field) in bytes.as_chunks_mut().0.iter_mut().zip(fields) {
+            *place = field.to_le_bytes();
         }
         bytes
     }

@@ -44,6 +44,7 @@ pub(crate) fn is_repeatable(request: &Request, api: Api) -> bool {
     !request.call.needs_session() || api == Api::Binary && !returns_values
 }
 
+#[derive(Debug)]
 pub(crate) enum Verdict {
     Stay,
     /// Change to the endpoint with this index.
@@ -148,6 +149,7 @@ mod tests {
     use super::*;
     use gavel_directory::protobuf::Message;
     use gavel_directory::protocol::{Reply, Response};
+    use std::assert_matches;
     use std::io::Write;
     use std::net::TcpListener;
 
@@ -173,6 +175,6 @@ mod tests {
         assert!(round.poll(&config).is_none());
         let _own = answer(&nodes[0]);
         let verdict = std::iter::repeat_with(|| round.poll(&config)).flatten().next();
-        assert!(matches!(verdict, Some(Verdict::Stay)));
+        assert_matches!(verdict, Some(Verdict::Stay));
     }
 }

@@ -89,7 +89,7 @@ pub(crate) fn accept(gateway: &Arc<Gateway>, listener: &TcpListener) {
     let connections = &gateway.connections;
     let most = gateway.settings.keys.connections_max;
     let mut trouble = Trouble::default();
-    for number in 0.. {
+    for number in 0..=u64::MAX {
         let (socket, peer) = match listener.accept() {
             Ok(_) if gateway.is_stopping() => continue,
             Ok((socket, peer)) => (Arc::new(socket), peer),

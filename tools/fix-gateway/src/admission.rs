@@ -182,7 +182,7 @@ fn identify(
         place.prolong();
         let is_right = gateway.passwords.check((peer.ip(), entry.id), both, || place.is_lost());
         let late = || (Refusal::NotReady, "too many passwords wait for their check".into());
-        is_right.ok_or_else(late)?.then_some(()).ok_or_else(wrong)?;
+        is_right.ok_or_else(late)?.ok_or_else(wrong)?;
     }
     match disabled {
         Some(true) => Err((Refusal::Disabled, "it is disabled".into())),

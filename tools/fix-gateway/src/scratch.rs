@@ -147,6 +147,7 @@ impl Block for Handle {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::assert_matches;
 
     fn noise(seed: u64) -> Vec<u8> {
         let mut random = gavel_types::Random::new(seed);
@@ -161,7 +162,7 @@ mod tests {
         for seed in 1..50 {
             let slot = scratch.slot(noise(seed));
             slot.write();
-            assert!(matches!(*lock(&slot.place), Place::File(..)));
+            assert_matches!(*lock(&slot.place), Place::File(..));
             assert_eq!((slot.read(), first.read()), (noise(seed), noise(0)));
         }
         assert!(scratch.pages.file.metadata().unwrap().len() <= 6 * PAGE_BYTES as u64);

@@ -11,7 +11,6 @@ use gavel_fix::Status;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
@@ -133,7 +132,7 @@ pub(crate) async fn serve(gateway: &Arc<Gateway>, listener: TcpListener) {
         };
         let gateway = Arc::clone(gateway);
         let service = hyper::service::service_fn(move |request| {
-            std::future::ready(Ok::<_, Infallible>(answer(&gateway, &request, peer)))
+            std::future::ready(Ok::<_, !>(answer(&gateway, &request, peer)))
         });
         let connection = hyper::server::conn::http1::Builder::new()
             .keep_alive(false)

@@ -57,7 +57,6 @@ pub fn command() -> clap::Command {
 }
 
 /// Runs the command line.
-#[must_use]
 pub fn run(args: Vec<OsString>) -> ExitCode {
     if let Some(status) = gavel_lab::run_as_node(&args) {
         return status;

@@ -44,12 +44,13 @@ pub fn line(kind: &str, seed: u64, since: &str, why: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::assert_matches;
 
     #[test]
     fn a_line_that_is_printed_can_be_read() {
         let printed = line("cluster-calm", 17, "0123456789", "progress: what\nit said");
         let read_back = read(&format!("# a remark\n\n{printed}\n")).expect("it is read");
-        assert!(matches!(&read_back[..], [(kind, 17)] if kind.name() == "venue-calm"));
+        assert_matches!(&read_back[..], [(kind, 17)] if kind.name() == "venue-calm");
         assert!(read("storm 17 2026-11-26").is_err(), "why is it there?");
         assert!(read("no-such-world 17 2026-11-26 why").is_err());
         assert!(read("storm x 2026-11-26 why").is_err());

@@ -148,7 +148,6 @@ struct Rest {
 }
 
 /// Reads the command line, does what it says, and answers with the exit status.
-#[must_use]
 pub fn main() -> ExitCode {
     match run(Cli::parse().command) {
         Ok(true) => ExitCode::SUCCESS,

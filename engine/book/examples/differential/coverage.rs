@@ -64,7 +64,7 @@ fn name((kind, why): (u8, u8)) -> String {
         ReportKind::Steering => SteeringResult::from_code(why).map(debug),
         ReportKind::Trade => Some(char::from(why).into()),
         ReportKind::MassAction => MassActionResponse::from_code(why).map(debug),
-        _ => Some(why.to_string()).filter(|_| why != 0),
+        _ => (why != 0).then(|| why.to_string()),
     };
     why.map_or_else(|| format!("{kind:?}"), |why| format!("{kind:?} {why}"))
 }

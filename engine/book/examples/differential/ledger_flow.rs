@@ -142,7 +142,8 @@ impl Funds {
             |id: &SymbolId| book.product(*id).is_some_and(|it| !it.contract.funding.is_funded());
         let firm = FirmId(self.random.pick(&[0, 1, 1, 1, 2, 2, 2]));
         let range = AccountRange { first: self.account(), last: self.account() };
-        let rates = Some(self.rates()).filter(|_| !self.random.one_in(3));
+        let rates = self.rates();
+        let rates = (!self.random.one_in(3)).then_some(rates);
         let amendment = match self.random.below(400) {
             0..3 => self.fund(flow.symbol().0, book),
             3..6 => Some(Amendment::Fees(firm, rates)),

@@ -258,5 +258,5 @@ fn are_limits(asked: &SetRisk) -> bool {
 /// Checks the values of risk limits. A session has no position.
 pub(crate) fn check_risk(asked: &SetRisk) -> Result<(), SteeringResult> {
     let has_position = asked.scope == RiskScope::Account || asked.position_max == Qty(0);
-    (are_limits(asked) && has_position).then_some(()).ok_or(SteeringResult::ValueIncorrect)
+    (are_limits(asked) && has_position).ok_or(SteeringResult::ValueIncorrect)
 }

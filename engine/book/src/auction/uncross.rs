@@ -181,7 +181,7 @@ impl Book {
             low = low.max(book.bands.lowest().0);
             high = high.min(book.bands.high.0);
         }
-        let within = Some(reference.0.max(low).min(high)).filter(|_| low <= high)?;
+        let within = (low <= high).then(|| reference.0.clamp(low, high))?;
         let neighbours = [rules.grid.ticks_up(within), rules.ticks(Price(within))];
         let is_allowed = |ticks: &u64| {
             let price = rules.price(*ticks);

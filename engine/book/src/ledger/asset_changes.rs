@@ -41,7 +41,7 @@ impl Book {
         }
         let rows = self.funds.balances.table.len() + more.balances;
         let fits = id <= ASSETS_MAX && rows <= self.regime.limits.balances_max;
-        fits.then_some(()).ok_or(No::NoRoom)
+        fits.ok_or(No::NoRoom)
     }
 
     fn vet_changed_asset(
@@ -62,7 +62,7 @@ impl Book {
         let balances = &self.funds.balances;
         let debts = balances.debts.iter().filter(|key| key.asset() == new.id);
         let owed: i128 = debts.map(|key| -balances.get(*key).available()).sum();
-        (old.supply.abs() + owed <= AMOUNT_MAX / factor).then_some(()).ok_or(No::NoRoom)
+        (old.supply.abs() + owed <= AMOUNT_MAX / factor).ok_or(No::NoRoom)
     }
 
     /// True if a symbol names the asset, or an account has a balance in it.

@@ -191,7 +191,7 @@ impl Book {
             return Err(No::OrderExceedsLimit);
         }
         let missing = self.funds.balances.missing(&pair.keys(order.account));
-        self.has_balance_room(missing).then_some(()).ok_or(No::BookFull)
+        self.has_balance_room(missing).ok_or(No::BookFull)
     }
 
     /// The sum of prices times quantities that an order without a price would pay now.

@@ -106,7 +106,7 @@ impl Book {
         more.lent += lent_by(funds);
         let rows = self.funds.balances.table.len() + more.balances;
         let fits = rows <= self.rows_with_reserve();
-        (fits && self.funds.lent + more.lent <= LENT_MAX).then_some(()).ok_or(No::NoRoom)
+        (fits && self.funds.lent + more.lent <= LENT_MAX).ok_or(No::NoRoom)
     }
 
     pub(crate) fn reverse(&mut self, funds: &TradeFunds, [buyer, seller]: [Account; 2]) {

@@ -144,7 +144,7 @@ impl Book {
             && head.ids <= limits.transfer_ids_max
             && head.trial_reservations <= limits.claims_max().into()
             && head.is_unreconciled <= 1;
-        fits.then_some(()).ok_or(BAD)?;
+        fits.ok_or(BAD)?;
         self.funds.lent = head.lent.get();
         self.funds.is_unreconciled = head.is_unreconciled == 1;
         take_each(from, (Section::Ranges, head.ranges), |RangeRow(firm, range)| {
@@ -242,7 +242,7 @@ impl Book {
             let mut row = SenderRow::new_zeroed();
             from.take(row.as_mut_bytes())?;
             let is_next = row.name.0[0] != 0 && ids.place_of(&row.name, limits) == Some(place);
-            (is_next && row.numbers <= limits.transfer_window()).then_some(()).ok_or(BAD)?;
+            (is_next && row.numbers <= limits.transfer_window()).ok_or(BAD)?;
             let sender = &mut ids.senders[place];
             sender.name = row.name;
             sender.floor = row.floor;

@@ -317,10 +317,10 @@ impl Book {
         } else {
             !new.may_rest() || self.has_level(new, freed)
         };
-        has_room.then_some(()).ok_or(No::BookFull)?;
+        has_room.ok_or(No::BookFull)?;
         let is_paid = !self.is_funded(new.book)
             || self.can_replace(slot, new, self.stop_px_after(slot, asked));
-        is_paid.then_some(()).ok_or(No::RiskNotional)
+        is_paid.ok_or(No::RiskNotional)
     }
 
     /// The StopPx at which an order waits after a replace; null if there is none.

@@ -53,7 +53,9 @@ impl Book {
         let bids = self.top(book, Side::Buy, &mut levels[..depth]);
         let asks = self.top(book, Side::Sell, &mut levels[bids..bids + depth]);
         let parts = (bids + asks).div_ceil(MD_LEVELS_PER_PART).max(1);
-        for (part, chunk) in levels.chunks_exact(MD_LEVELS_PER_PART).take(parts).enumerate() {
+        for (part, chunk) in
+            levels.as_chunks::<MD_LEVELS_PER_PART>().0.iter().take(parts).enumerate()
+        {
             let before = part * MD_LEVELS_PER_PART;
             let mut body = MarketDataPart {
                 md_req_id: asked.md_req_id,

@@ -3,6 +3,7 @@
 use super::*;
 use gavel_contract::SymbolSpec;
 use gavel_types::{ClOrdId, NewOrder, ReportBody, SeqNo, StpInstruction, TimeInForce};
+use std::assert_matches;
 
 fn symbol() -> SymbolSpec {
     SymbolSpec {
@@ -84,6 +85,6 @@ fn a_record_of_an_unknown_kind_only_moves_the_time() {
     let stamp = Stamp { time: Nanos(5), ..book.stamp };
     let mut out = Vec::<Report>::new();
     assert_eq!(book.apply(&LogRecord { stamp, command }, &mut out), StepResult::Done);
-    assert!(matches!(out[0].parse(), Ok(ReportBody::Canceled(_))), "{:?}", out);
+    assert_matches!(out[0].parse(), Ok(ReportBody::Canceled(_)), "{:?}", out);
     assert_eq!(out.len(), 1);
 }

@@ -64,7 +64,7 @@ impl Book {
             ScopedLimits::ALL => asked.qty_max.0 | asked.position_max.0 == 0,
             _ => asked.currency == <_>::default(),
         };
-        has_scope.then_some(()).ok_or(No::ValueIncorrect)?;
+        has_scope.ok_or(No::ValueIncorrect)?;
         if asked.is_unlimited() {
             // A removal tracks nobody, so it needs no place.
             let mut counted = Additions { holder: Some(asked.holder), ..*more };

@@ -165,7 +165,7 @@ impl WorkHead {
             rows.iter()
                 .zip(slots.by_ref())
                 .for_each(|(row, slot)| book.scheduler.deferrals[slot.index()] = *row);
-            rows.iter().all(|row| Deferral(*row).after() <= self.serial).then_some(()).ok_or(bad)
+            rows.iter().all(|row| Deferral(*row).after() <= self.serial).ok_or(bad)
         })?;
         take_rows(from, Section::Listed, self.listed, |rows: &[u32]| {
             rows.iter().try_for_each(|row| {

@@ -19,6 +19,7 @@ use gavel_types::{
     NewOrder, OrdType, OrderId, Report, ReportBody, RiskScope, SeqNo, SetBands, SetPhase, SetRisk,
     Side, Stamp, StpInstruction, Term, TimeInForce, TradingPhase, exec_inst,
 };
+use std::assert_matches;
 
 fn plan() -> BookPlan {
     let spec = |symbol| SymbolSpec {
@@ -97,7 +98,7 @@ impl Harness {
             reserved: [0; 3],
         };
         let reports = self.run(Command::cancel(SessionSlot(session), SeqNo(1), &request));
-        assert!(matches!(reports[0].parse(), Ok(ReportBody::Canceled(_))), "it was live");
+        assert_matches!(reports[0].parse(), Ok(ReportBody::Canceled(_)), "it was live");
     }
 
     /// Runs an administrative command; panics unless the result is Done.
@@ -402,7 +403,7 @@ fn a_symbol_of_the_plan_that_was_changed_is_restored_as_it_was_changed() {
     let mut harness = Harness { book, ..harness };
     let command = Command::new_order(SessionSlot(0), SeqNo(1), &order(100));
     let reports = harness.run(command);
-    assert!(matches!(reports[0].parse(), Ok(ReportBody::Rejected(_))), "100 is no 7 times n");
+    assert_matches!(reports[0].parse(), Ok(ReportBody::Rejected(_)), "100 is no 7 times n");
     harness.enter(0, order(994));
     let bytes = saved(&harness.book);
     assert_eq!(saved(&restored(&plan(), &bytes)), bytes);

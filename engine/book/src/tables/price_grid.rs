@@ -26,7 +26,7 @@ pub(crate) struct Divisor {
 
 impl Divisor {
     pub(crate) fn new(by: u64) -> Self {
-        let shift = u64::BITS - (by - 1).leading_zeros();
+        let shift = (by - 1).bit_width();
         let factor = (1_u128 << (63 + shift)) / u128::from(by) + 1;
         Self { factor: factor as u64, shift }
     }

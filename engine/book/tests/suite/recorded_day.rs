@@ -108,7 +108,8 @@ impl<M: Subject> Replay<M> {
     fn book(&mut self, row: &str, line: &str) {
         let row: Vec<i64> = row.trim_end().split(',').map(|n| n.parse().unwrap()).collect();
         let side = |at: usize| -> Vec<(i64, u64)> {
-            let levels = row.chunks_exact(4).map(|level| (level[at] * UNIT, level[at + 1] as u64));
+            let levels =
+                row.as_chunks::<4>().0.iter().map(|level| (level[at] * UNIT, level[at + 1] as u64));
             levels.filter(|(price, _)| price.abs() != NO_PRICE * UNIT).collect()
         };
         // The rows have only five levels, so request the slow full depth only now and then.

@@ -70,6 +70,7 @@ impl HotKeys {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::assert_matches;
 
     #[test]
     fn one_hot_key_is_found_among_many_and_cools_down() {
@@ -80,7 +81,7 @@ mod tests {
             assert!(keys.counters.len() <= COUNTERS);
         }
         let top = keys.top();
-        assert!(matches!(&top[..], [(key, 4_500..7_000)] if *key == hot), "{top:?}");
+        assert_matches!(&top[..], [(key, 4_500..7_000)] if *key == hot, "{top:?}");
         (1..8).for_each(|period| keys.age(period * HALF_LIFE_MS));
         assert_eq!(keys.top(), []);
     }

@@ -16,7 +16,6 @@ use crate::Report;
 use gavel_types::{ExecBust, ExecId, Index, SessionUuid, Side, Stamp, Term, planted};
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
-use std::convert::Infallible;
 use std::time::Duration;
 
 /// The pause between polls after something was copied. Otherwise it doubles, up to [`POLL_MAX`].
@@ -50,7 +49,7 @@ impl Task {
         let Err(Over) = self.follow(Exchange::new(port, self)).await;
     }
 
-    async fn follow(self, mut exchange: Exchange<impl Port>) -> Result<Infallible, Over> {
+    async fn follow(self, mut exchange: Exchange<impl Port>) -> Result<!, Over> {
         let (mut after, start, due) = self.find_start(&mut exchange).await?;
         let covered = match planted!(self, CopySkipsRestOfRecord) {
             true => Position::end_of(start.index),

@@ -112,7 +112,7 @@ impl<'a> Draft<'a> {
                 return Ok(self.link.is_idle().then(|| self.by_id_if_ended(target)));
             }
             let is_known = || self.order_id().is_some_and(|id| self.fold.order(id).is_some());
-            return Ok(Some(target).filter(|_| !(self.link.may_use(name) && is_known())));
+            return Ok((!(self.link.may_use(name) && is_known())).then_some(target));
         };
         let by_id = Some((ClOrdId(0), order.state.order_id));
         let new_names = self.link.new_names(&order.state);
@@ -398,7 +398,7 @@ impl<'a> Draft<'a> {
         let (account, side) = self.filters()?;
         self.echo.text(tag::SIDE, message.get(tag::SIDE).unwrap_or_default());
         if self.is_for_firm()? {
-            let symbol = Some(symbol).filter(|_| scope == MassActionScope::Security);
+            let symbol = (scope == MassActionScope::Security).then_some(symbol);
             return self.firm_selection(symbol).map(Outcome::MassCancelForFirm);
         }
         Ok(self.marked(

@@ -201,7 +201,7 @@ impl Connected<'_> {
                 .flag(tag::LAST_RPT_REQUESTED, is_last);
         });
         list.sent += 1;
-        self.peer.firm_orders.list = Some(list).filter(|_| !is_last);
+        self.peer.firm_orders.list = (!is_last).then_some(list);
     }
 
     /// Ends the list with one report that has no order. `code` is an OrdRejReason.

@@ -189,7 +189,7 @@ impl Connected<'_> {
             Some(numbers) => {
                 // A number that the operator has not set is 1 if a scheduled reset is due, and else
                 // stays.
-                let first = Some(1).filter(|_| self.reset_time > fold.began && fold.began.0 > 0);
+                let first = (self.reset_time > fold.began && fold.began.0 > 0).then_some(1);
                 let next_in = valid(numbers.next_in).or(first).unwrap_or(fold.next_in);
                 // After lost history, the old outbound numbers cannot go on, so they jump to a safe
                 // one.

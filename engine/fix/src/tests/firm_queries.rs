@@ -6,6 +6,7 @@ use crate::{Config, FillsItem, LastTrade, Version};
 use gavel_contract::VenueMachine;
 use gavel_session::reference_data::Draft;
 use gavel_types::*;
+use std::assert_matches;
 
 const AMZN: SymbolId = SymbolId(1);
 const UNIT: i64 = 1_000_000_000;
@@ -181,7 +182,7 @@ fn a_cancel_of_another_sessions_order_succeeds_only_if_it_cancels() {
         let id = rest_anothers_order(&mut rig);
         rig.order(&format!("F|11=a|41=NONE|37={id}|55=AMZN|54=2")).expect("35=9|11=a|102=1");
         rig.buy(&format!("F|11=b|41=theirs|37={id}")).expect(&format!("150=4|39=4|11=b|37={id}"));
-        assert!(matches!(rig.node.reports[1].last().unwrap().1, crate::Report::Canceled(_)));
+        assert_matches!(rig.node.reports[1].last().unwrap().1, crate::Report::Canceled(_));
         rig.change_gateway();
         rig.send("2|7=3|16=3").expect("43=Y|150=4|11=b|55=AMZN|151=0");
         rig.buy(&format!("F|11=c|41=NONE|37={id}")).expect("35=9|11=c");
@@ -195,7 +196,7 @@ fn another_sessions_order_id_decides_although_an_own_order_has_the_same_cl_ord_i
     let id = rest_anothers_order(&mut rig);
     rig.buy(&format!("G|11=a|41=1|37={id}|38=9|40=2|44=0.5")).expect("35=9|11=a");
     rig.buy(&format!("F|11=b|41=1|37={id}")).expect(&format!("150=4|11=b|37={id}"));
-    assert!(matches!(rig.node.reports[1].last().unwrap().1, crate::Report::Canceled(_)));
+    assert_matches!(rig.node.reports[1].last().unwrap().1, crate::Report::Canceled(_));
     rig.buy(&format!("F|11=c|41=1|37={id}")).expect("35=9|11=c");
     rig.send("H|11=1|55=AMZN|54=1").expect("150=I|39=0|151=5");
     rig.buy("F|11=d|41=1|37=7").expect("150=4|11=d|41=1");

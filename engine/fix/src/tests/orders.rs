@@ -7,6 +7,7 @@ use gavel_types::{
     Command, ExecBust, ExecCanceled, ExecId, ExecRejected, MoveCommand, MoveStep, OrdStatus,
     OrderRejectReason, SeqNo, Side, SymbolId,
 };
+use std::assert_matches;
 
 /// Picks the entry for the rig's version from those for FIX 4.2, 4.4 and 5.0 SP2.
 fn by(rig: &Rig, fields: [&'static str; 3]) -> &'static str {
@@ -202,7 +203,7 @@ fn a_bust_names_its_fill(rig: &mut Rig) {
 fn answer(rig: &mut Rig, request: &str, report: Report) -> super::Received {
     rig.requests_left = 1;
     rig.order(request);
-    assert!(matches!(rig.session.next_request(), Some(crate::Request::Application(_))));
+    assert_matches!(rig.session.next_request(), Some(crate::Request::Application(_)));
     let (stamp, _) = *rig.node.reports[0].last().unwrap();
     rig.node.reports[0].push((stamp, report));
     rig.expect("49=GAVEL")

@@ -5,6 +5,7 @@ use crate::{SECOND_NS, Version};
 use gavel_contract::VenueMachine;
 use gavel_session::reference_data::Draft;
 use gavel_types::*;
+use std::assert_matches;
 
 const AMZN: SymbolId = SymbolId(1);
 const CENT: i64 = 10_000_000;
@@ -107,7 +108,7 @@ fn an_auctions_fill_has_neither_added_nor_removed_liquidity() {
         rig.node.other(Side::Sell, 1, 200);
         rig.turn_to(TradingPhase::Continuous).expect("32=1|39=1").has(liquidity);
         let (_, binary) = rig.node.reports.last().unwrap().last().unwrap();
-        assert!(matches!(binary, crate::Report::Trade(fill, _) if !fill.is_auction()));
+        assert_matches!(binary, crate::Report::Trade(fill, _) if !fill.is_auction());
         rig.node.other(Side::Sell, 1, 200);
         rig.expect("32=1|39=2").has(if version == Version::Fix42 { "851=" } else { "851=1" });
     }

@@ -241,12 +241,13 @@ fn plain(name: &str) -> String {
         bytes.extend(code.or(Some(b'\\')));
         bytes.extend(&piece.as_bytes()[if code.is_some() { 3 } else { 0 }..]);
     }
-    String::from_utf8_lossy(&bytes).into_owned()
+    String::from_utf8_lossy_owned(bytes)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::assert_matches;
 
     fn mount(line: &str) -> Mount {
         parse_line(line).unwrap()
@@ -261,7 +262,7 @@ mod tests {
             "48 28 0:41 / /m rw,relatime - overlay o rw,upperdir=u,workdir=w,fsync=volatile",
         ];
         for line in restart {
-            assert!(matches!(mount(line).keeps(), Keeps::UntilRestart(_)), "{line}");
+            assert_matches!(mount(line).keeps(), Keeps::UntilRestart(_), "{line}");
         }
         for option in ["nobarrier", "barrier=0"] {
             let line = format!("28 1 254:0 / /a\\040b rw,relatime - ext4 /dev/vda rw,{option}");
@@ -312,9 +313,7 @@ mod tests {
         for kept in ["8:0", "7:0", "252:1", "9:9"] {
             assert_eq!(keeps(kept), Keeps::All, "{kept}");
         }
-        assert!(
-            matches!(keeps("8:17"), Keeps::UntilCrash(why) if why.contains("the disk sdb has"))
-        );
-        assert!(matches!(keeps("252:0"), Keeps::UntilRestart(why) if why.contains("zram0")));
+        assert_matches!(keeps("8:17"), Keeps::UntilCrash(why) if why.contains("the disk sdb has"));
+        assert_matches!(keeps("252:0"), Keeps::UntilRestart(why) if why.contains("zram0"));
     }
 }

@@ -114,7 +114,7 @@ fn field<'a>(line: Option<&'a str>, name: &str) -> Result<&'a str, String> {
 pub(super) fn load(directory: &Path) -> Result<Option<Identity>, StoreFault> {
     let path = directory.join(NAME);
     let text = match faults::call(Step::Read, &path, || std::fs::read(&path)) {
-        Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+        Ok(bytes) => String::from_utf8_lossy_owned(bytes),
         Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(e) => return Err(fault("reading", &path, &e)),
     };

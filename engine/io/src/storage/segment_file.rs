@@ -28,7 +28,7 @@ pub fn file_name(segment: SegmentNo) -> String {
 
 /// Number of the segment that a file name stands for, if it is one.
 fn number_of(name: &str) -> Option<SegmentNo> {
-    let digits = name.strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?;
+    let digits = name.strip_circumfix(PREFIX, SUFFIX)?;
     u64::from_str_radix(digits, 16).ok().map(SegmentNo).filter(|it| file_name(*it) == name)
 }
 

@@ -4,6 +4,7 @@
 
 use gavel_contract::{BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentNo, StoreFaultKind};
 use gavel_io::storage::{DurableMode, FileLogStore, Keeps, LogDirectory, StoreOptions};
+use std::assert_matches;
 use std::io::Write;
 use std::path::Path;
 use std::process::Command;
@@ -199,6 +200,6 @@ fn a_disk_in_memory_is_told_from_one_that_keeps_what_is_synced() {
                 mount -o loop,nobarrier \"$1.img\" \"$1\"";
     on(weak, |disk| {
         let medium = LogDirectory::open(&disk.join("log")).unwrap().medium();
-        assert!(matches!(medium.keeps, Keeps::UntilCrash(_)), "{medium:?}");
+        assert_matches!(medium.keeps, Keeps::UntilCrash(_), "{medium:?}");
     });
 }

@@ -5,6 +5,7 @@ use gavel_contract::{BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentNo
 use gavel_io::storage::{
     DurableMode, FileLogStore, LogDirectory, SegmentReader, StoreOptions, Submission, UringFlavour,
 };
+use std::assert_matches;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -113,7 +114,7 @@ mod port {
                 store.submit(page_write(buffer, segment, page, 1));
             }
             while landed < pages {
-                assert!(matches!(wait(store), LogDone::Written(_)));
+                assert_matches!(wait(store), LogDone::Written(_));
                 landed += 1;
             }
             assert_eq!(store.poll(), None, "nothing lands twice");
@@ -167,7 +168,7 @@ mod port {
                         LogDone::Prepared(segment) => {
                             assert_eq!(segment, SegmentNo(2));
                             prepared = true;
-                            assert!(matches!(wait(store), LogDone::Written(_)));
+                            assert_matches!(wait(store), LogDone::Written(_));
                             written += 1;
                         }
                         other => panic!("{other:?}"),
@@ -187,13 +188,13 @@ mod port {
                 for back in 0..3.min(segment) {
                     store.buffer(BufferId(0))[..PAGE].fill(segment as u8);
                     store.submit(page_write(0, segment - back, back as usize, 1));
-                    assert!(matches!(wait(store), LogDone::Written(_)));
+                    assert_matches!(wait(store), LogDone::Written(_));
                 }
             }
             // Segment 1 was closed long ago, so this write reopens it.
             store.buffer(BufferId(0))[..PAGE].fill(77);
             store.submit(page_write(0, 1, 9, 1));
-            assert!(matches!(wait(store), LogDone::Written(_)));
+            assert_matches!(wait(store), LogDone::Written(_));
             for segment in 1..=9u64 {
                 let found = read_segment(place, segment, 10 * PAGE);
                 assert_eq!(found[0], segment as u8);
@@ -214,7 +215,7 @@ mod port {
                 store.submit(page_write(buffer, segment, 0, 1));
             }
             for _ in 0..4 {
-                assert!(matches!(wait(store), LogDone::Written(_)));
+                assert_matches!(wait(store), LogDone::Written(_));
             }
             for segment in 1..=4 {
                 assert_eq!(read_segment(place, segment, PAGE), [segment as u8; PAGE]);
@@ -253,10 +254,10 @@ mod port {
             let elsewhere = std::thread::spawn(move || {
                 prepare(&mut store, 1);
                 store.submit(page_write(0, 1, 0, 1));
-                assert!(matches!(wait(&mut store), LogDone::Written(_)));
+                assert_matches!(wait(&mut store), LogDone::Written(_));
                 prepare(&mut store, 2);
                 store.submit(page_write(0, 2, 0, 1));
-                assert!(matches!(wait(&mut store), LogDone::Written(_)));
+                assert_matches!(wait(&mut store), LogDone::Written(_));
             });
             elsewhere.join().unwrap();
         }

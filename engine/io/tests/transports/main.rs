@@ -14,6 +14,7 @@ use gavel_contract::Ingress;
 use gavel_io::clock::SystemClock;
 use gavel_io::tcp::{self, ListenFault};
 use server_fixture::{Kind, Server};
+use std::assert_matches;
 use std::net::SocketAddr;
 
 #[global_allocator]
@@ -25,7 +26,7 @@ fn a_taken_port_is_named_with_what_to_do() {
     let taken = server.ingress.local_address();
     assert_ne!(taken.port(), 0);
     let Err(refused) = tcp::listen(taken, 1, &SystemClock::new()) else { panic!("taken twice") };
-    assert!(matches!(refused, ListenFault::Taken { address } if address == taken));
+    assert_matches!(refused, ListenFault::Taken { address } if address == taken);
     let said = refused.to_string();
     assert!(
         said.contains(&taken.to_string()) && said.contains("change the listen address"),

@@ -8,6 +8,7 @@ use crate::inspect::{self, Damage};
 use crate::tests::Image;
 use gavel_contract::SegmentNo;
 use gavel_types::Index;
+use std::assert_matches;
 
 #[test]
 fn a_block_s_bytes_are_those_of_version_1() {
@@ -83,7 +84,7 @@ fn a_header_with_another_blocks_stamp_is_invalid() {
     let mut image = Image::new(1);
     image.block(2);
     let mut sector = image.disk.bytes(SegmentNo(1))[..SECTOR_BYTES].to_vec();
-    assert!(matches!(probe(&sector), Probe::Header(_)));
+    assert_matches!(probe(&sector), Probe::Header(_));
     let other = SectorStamp::new(BlockName { incarnation: 1, block_seq: 2 });
     other.put(&mut sector);
     assert_eq!(probe(&sector), Probe::Nothing(other));

@@ -9,6 +9,7 @@ use crate::tests::{Image, Rig, plan, records_of, scan_all};
 use gavel_contract::SegmentNo;
 use gavel_link::LogPosition;
 use gavel_types::{Index, Nanos, Stamp, Term};
+use std::assert_matches;
 use zerocopy::IntoBytes;
 
 const SEGMENT: usize = 64 * 1_024;
@@ -187,11 +188,8 @@ fn a_damaged_header_of_the_expected_block_is_corrupt_wherever_it_lies() {
         let (image, blocks) = three();
         image.rot(&blocks[2], byte);
         let refusal = image.scan().unwrap_err();
-        assert!(
-            matches!(refusal, Refusal::Corrupt { place, how: Corruption::Header }
-                if place.block_seq == 3 && place.index == Index(51)),
-            "{refusal}"
-        );
+        assert_matches!(refusal, Refusal::Corrupt { place, how: Corruption::Header }
+                if place.block_seq == 3 && place.index == Index(51));
     }
 }
 
@@ -201,11 +199,8 @@ fn all_sectors_new_and_a_bad_checksum_is_corrupt_wherever_it_lies() {
         let (image, blocks) = three();
         image.rot(&blocks[which], byte);
         let refusal = image.scan().unwrap_err();
-        assert!(
-            matches!(refusal, Refusal::Corrupt { place, how: Corruption::Payload }
-                if place.block_seq == which as u64 + 1),
-            "{refusal}"
-        );
+        assert_matches!(refusal, Refusal::Corrupt { place, how: Corruption::Payload }
+                if place.block_seq == which as u64 + 1);
     }
 }
 
@@ -231,7 +226,7 @@ fn a_block_of_another_chain_is_refused() {
     image.chain ^= 1;
     image.block(1);
     let refusal = image.scan().unwrap_err();
-    assert!(matches!(refusal, Refusal::Broken { breach: Breach::Chain, .. }), "{refusal}");
+    assert_matches!(refusal, Refusal::Broken { breach: Breach::Chain, .. });
 }
 
 #[test]
@@ -242,11 +237,8 @@ fn an_index_gap_is_refused() {
     image.block(1);
     let refusal = image.scan().unwrap_err();
     let found = Index(53);
-    assert!(
-        matches!(refusal, Refusal::Broken { breach: Breach::Index { found: f }, .. }
-        if f == found),
-        "{refusal}"
-    );
+    assert_matches!(refusal, Refusal::Broken { breach: Breach::Index { found: f }, .. }
+        if f == found);
 }
 
 #[test]
@@ -260,7 +252,7 @@ fn a_term_that_goes_back_is_refused() {
     let before = Term(3);
     let found = Term(2);
     let breach = Breach::Term { before, found };
-    assert!(matches!(refusal, Refusal::Broken { breach: b, .. } if b == breach), "{refusal}");
+    assert_matches!(refusal, Refusal::Broken { breach: b, .. } if b == breach);
 }
 
 #[test]
@@ -269,7 +261,7 @@ fn a_time_that_goes_back_is_refused() {
     image.last.time = Nanos(1);
     image.block(1);
     let refusal = image.scan().unwrap_err();
-    assert!(matches!(refusal, Refusal::Broken { breach: Breach::Time { .. }, .. }), "{refusal}");
+    assert_matches!(refusal, Refusal::Broken { breach: Breach::Time { .. }, .. });
 }
 
 /// Overwrites a block's header with these fields and a good checksum.
@@ -285,7 +277,7 @@ fn a_block_longer_than_its_segment_is_refused() {
     let payload_bytes = plan().segment_bytes as u32;
     forge(&image, &block, BlockFields { payload_bytes, ..block.fields });
     let refusal = image.scan().unwrap_err();
-    assert!(matches!(refusal, Refusal::Broken { breach: Breach::Length { .. }, .. }), "{refusal}");
+    assert_matches!(refusal, Refusal::Broken { breach: Breach::Length { .. }, .. });
 }
 
 #[test]
@@ -299,7 +291,7 @@ fn a_whole_block_whose_records_make_no_sense_is_refused() {
     image.disk.overwrite(block.segment, at as u64, &payload);
     forge(&image, &block, BlockFields { payload_crc: crc32c::crc32c(&payload), ..block.fields });
     let refusal = image.scan().unwrap_err();
-    assert!(matches!(refusal, Refusal::Broken { breach: Breach::Record { .. }, .. }), "{refusal}");
+    assert_matches!(refusal, Refusal::Broken { breach: Breach::Record { .. }, .. });
 }
 
 #[test]
@@ -313,7 +305,7 @@ fn a_newer_format_version_is_refused() {
     header[124..].copy_from_slice(&crc.to_le_bytes());
     image.disk.overwrite(SegmentNo(1), at as u64 + 8, &header);
     let refusal = image.scan().unwrap_err();
-    assert!(matches!(refusal, Refusal::Version { version: 5, .. }), "{refusal}");
+    assert_matches!(refusal, Refusal::Version { version: 5, .. });
     assert!(refusal.to_string().contains("this build reads versions 1 to 4"), "{refusal}");
 }
 
@@ -393,7 +385,7 @@ fn a_first_segment_of_wrong_length_is_refused() {
     let image = Image::new(1);
     image.disk.resize_segment(SegmentNo(1), 4_096);
     let refusal = image.scan().unwrap_err();
-    assert!(matches!(refusal, Refusal::WrongLength { bytes: 4_096, .. }), "{refusal}");
+    assert_matches!(refusal, Refusal::WrongLength { bytes: 4_096, .. });
 }
 
 #[test]
@@ -418,7 +410,7 @@ fn a_segment_of_wrong_length_between_others_is_refused() {
     image.fill_segment();
     image.disk.resize_segment(SegmentNo(2), 0);
     let refusal = image.scan().unwrap_err();
-    assert!(matches!(refusal, Refusal::WrongLength { segment: SegmentNo(2), bytes: 0, .. }));
+    assert_matches!(refusal, Refusal::WrongLength { segment: SegmentNo(2), bytes: 0, .. });
     assert!(refusal.to_string().contains("segment size was changed"), "{refusal}");
 }
 
@@ -427,10 +419,10 @@ fn a_log_that_cannot_be_read_is_refused() {
     let (image, _) = three();
     image.disk.fail_read(SegmentNo(1), 5_000);
     let refusal = image.scan().unwrap_err();
-    assert!(matches!(refusal, Refusal::Fault { segment: Some(SegmentNo(1)), .. }), "{refusal}");
+    assert_matches!(refusal, Refusal::Fault { segment: Some(SegmentNo(1)), .. });
     let (image, _) = three();
     image.disk.fail_list();
-    assert!(matches!(image.scan(), Err(Refusal::Fault { segment: None, .. })));
+    assert_matches!(image.scan(), Err(Refusal::Fault { segment: None, .. }));
 }
 
 #[test]
@@ -478,8 +470,8 @@ fn blocks_left_behind_a_cut_are_not_taken_after_a_block_as_long_as_the_one_cut()
     // The new block 2 takes two units as the old one did: the old block 3 lies right behind it.
     let mut image = cut_and_gone_on(60);
     let old = image.disk.bytes(SegmentNo(1))[image.offset_bytes as usize..].to_vec();
-    assert!(matches!(crate::format::probe(&old), crate::format::Probe::Header(fields)
-        if fields.name == BlockName { incarnation: 1, block_seq: 3 }));
+    assert_matches!(crate::format::probe(&old), crate::format::Probe::Header(fields)
+        if fields.name == BlockName { incarnation: 1, block_seq: 3 });
     let found = image.scan().unwrap();
     assert_eq!((found.records, found.end.block_seq), (70, 3));
     assert_eq!(found.cut, None, "what was left behind is not cut again");

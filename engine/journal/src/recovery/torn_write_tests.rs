@@ -10,6 +10,7 @@
 use super::{Corruption, Recovered, Refusal};
 use crate::tests::{Image, Placed};
 use gavel_contract::SegmentNo;
+use std::assert_matches;
 
 const SECTOR: usize = 512;
 const STAMP: usize = 8;
@@ -200,7 +201,7 @@ fn segments_that_changed_places_are_refused() {
         image.disk.put_segment(SegmentNo(other), a);
         let refusal = image.scan().unwrap_err();
         let text = refusal.to_string();
-        assert!(matches!(decision(&Err(refusal), 0), Decision::Durable), "{one} {other}");
+        assert_matches!(decision(&Err(refusal), 0), Decision::Durable, "{one} {other}");
         assert!(text.contains(&format!("in segment {one} at byte 0 is corrupt")), "{text}");
         assert!(text.contains("Restore the segment from a copy"), "{text}");
     }

@@ -218,7 +218,8 @@ impl Disk {
     /// Writes the sectors that `keep` names, by number.
     fn apply(&mut self, write: &LogWrite, bytes: &[u8], mut keep: impl FnMut(usize) -> bool) {
         let Some(to) = self.room(write, bytes.len()) else { return };
-        let sectors = to.chunks_exact_mut(SECTOR_BYTES).zip(bytes.chunks_exact(SECTOR_BYTES));
+        let (sectors, _) = to.as_chunks_mut::<SECTOR_BYTES>();
+        let sectors = sectors.iter_mut().zip(bytes.as_chunks::<SECTOR_BYTES>().0);
         for (_, (to, from)) in sectors.enumerate().filter(|(n, _)| keep(*n)) {
             to.copy_from_slice(from);
         }

@@ -19,8 +19,8 @@ pub fn heal(bytes: &mut [u8]) -> bool {
     if !matches!(strip(block, &fields, &mut room), Err(Damage::Torn { .. })) {
         return false;
     }
-    let sectors = block.chunks_exact_mut(SECTOR_BYTES);
-    for (sector, piece) in sectors.zip(room.chunks_exact_mut(SECTOR_ROOM_BYTES)) {
+    let (sectors, _) = block.as_chunks_mut::<SECTOR_BYTES>();
+    for (sector, piece) in sectors.iter_mut().zip(room.as_chunks_mut::<SECTOR_ROOM_BYTES>().0) {
         SectorStamp::new(fields.name).put(sector);
         piece.copy_from_slice(&sector[STAMP_BYTES..]);
     }

@@ -2,6 +2,7 @@
 
 use super::{MemoryDisk, MemoryStore, Pace, Random};
 use gavel_contract::{BufferId, LogDone, LogReader, LogStore, LogWrite, SegmentNo, StoreFaultKind};
+use std::assert_matches;
 
 const SEGMENT: u64 = 16_384;
 
@@ -62,7 +63,7 @@ fn a_lying_disk_loses_completed_writes_and_reads_them_until_then() {
     disk.set_lying(true);
     write(&mut store, 0, 0, 1);
     disk.complete_next();
-    assert!(matches!(store.poll(), Some(LogDone::Written(_))));
+    assert_matches!(store.poll(), Some(LogDone::Written(_)));
     let mut read = [0; 4_096];
     assert_eq!(disk.reader().read(SegmentNo(1), 0, &mut read), Ok(4_096));
     assert_eq!(read, [1; 4_096]);
@@ -107,13 +108,13 @@ fn faults_happen_when_they_are_asked_for() {
     disk.fail_write_after(1);
     write(&mut store, 0, 0, 1);
     write(&mut store, 1, 1, 1);
-    assert!(matches!(store.poll(), Some(LogDone::Written(_))));
-    assert!(matches!(store.poll(), Some(LogDone::WriteFailed(_, why))
-        if why.kind == StoreFaultKind::Io));
+    assert_matches!(store.poll(), Some(LogDone::Written(_)));
+    assert_matches!(store.poll(), Some(LogDone::WriteFailed(_, why))
+        if why.kind == StoreFaultKind::Io);
     disk.set_full(1);
     store.prepare(SegmentNo(2), SegmentNo(0));
-    assert!(matches!(store.poll(), Some(LogDone::PrepareFailed(SegmentNo(2), why))
-        if why.kind == StoreFaultKind::Full));
+    assert_matches!(store.poll(), Some(LogDone::PrepareFailed(SegmentNo(2), why))
+        if why.kind == StoreFaultKind::Full);
     store.prepare(SegmentNo(2), SegmentNo(0));
     assert_eq!(store.poll(), Some(LogDone::Prepared(SegmentNo(2))));
     disk.fail_read(SegmentNo(1), 4_095);

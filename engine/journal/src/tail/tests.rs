@@ -7,6 +7,7 @@ use crate::tests::{Image, Placed, Rig, plan, records_of, scan_all};
 use core::cell::Cell;
 use gavel_contract::{JournalPlan, LogReader, SegmentInfo, SegmentNo, StoreFault};
 use gavel_types::{Index, LogRecord};
+use std::assert_matches;
 
 const SEGMENT: u64 = 64 * 1_024;
 
@@ -122,11 +123,8 @@ fn a_damaged_seal_is_found_when_something_behind_it_is_durable() {
         assert_eq!(drain(&mut tail, 51).unwrap().len(), 51);
         image.block(1);
         let refusal = drain(&mut tail, 52).unwrap_err();
-        assert!(
-            matches!(refusal, Refusal::Corrupt { place, how: Corruption::Live { .. } }
-                if place.block_seq == 4),
-            "{refusal}"
-        );
+        assert_matches!(refusal, Refusal::Corrupt { place, how: Corruption::Live { .. } }
+                if place.block_seq == 4);
     }
 }
 
@@ -141,7 +139,7 @@ fn a_block_that_breaks_a_rule_is_refused_and_the_point_stays() {
     image.chain ^= 1;
     // The seal is accepted; the block after it has a wrong chain.
     let refusal = drain(&mut tail, 52).unwrap_err();
-    assert!(matches!(refusal, Refusal::Broken { breach: Breach::Chain, .. }), "{refusal}");
+    assert_matches!(refusal, Refusal::Broken { breach: Breach::Chain, .. });
     assert_eq!(tail.point().end.block_seq, before.end.block_seq + 1);
 }
 

@@ -9,6 +9,7 @@ use crate::tests::Image;
 use gavel_contract::SegmentNo;
 use gavel_link::LogPosition;
 use gavel_types::{Command, Index, LogRecord, Nanos, SeqNo, SessionSlot, Stamp, Term};
+use std::assert_matches;
 
 const BODY: usize = 88;
 
@@ -74,7 +75,7 @@ fn forged(version: u16, name: BlockName) -> Vec<u8> {
     sector[16..18].copy_from_slice(&version.to_le_bytes());
     let crc = crc32c::crc32c(&sector[8..8 + HEADER_BYTES - 4]);
     sector[8 + HEADER_BYTES - 4..8 + HEADER_BYTES].copy_from_slice(&crc.to_le_bytes());
-    assert!(matches!(probe(&sector), Probe::Foreign { .. }));
+    assert_matches!(probe(&sector), Probe::Foreign { .. });
     sector
 }
 

@@ -8,6 +8,7 @@ use crate::recovery::{Corruption, LogPoint, Recovered, Refusal};
 use crate::simulated_disk::Random;
 use gavel_contract::SegmentNo;
 use gavel_types::LogRecord;
+use std::assert_matches;
 
 const SEGMENT: u64 = 64 * 1_024;
 
@@ -134,11 +135,9 @@ fn an_old_block_where_a_durable_one_should_be_is_corrupt() {
         let old = &before[at..at + lost.fields.block_bytes()];
         log.image.disk.overwrite(lost.segment, lost.offset_bytes, old);
         let refusal = log.scan().unwrap_err();
-        assert!(
-            matches!(refusal, Refusal::Corrupt { place, how: Corruption::Durable { .. } }
-                if place.block_seq == lost.fields.name.block_seq),
-            "seed {seed}: {refusal}"
-        );
+        assert_matches!(refusal, Refusal::Corrupt { place, how: Corruption::Durable { .. } }
+                if place.block_seq == lost.fields.name.block_seq,
+            "seed {seed}: {refusal}");
     }
 }
 

@@ -17,6 +17,7 @@ use crate::simulated_disk::MemoryDisk;
 use crate::tail::Tail;
 use gavel_contract::{JournalPlan, LogReader, SegmentNo};
 use gavel_types::{Index, LogRecord};
+use std::assert_matches;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use zerocopy::{FromBytes, IntoBytes};
@@ -292,6 +293,6 @@ fn a_torn_case_is_torn_and_a_recycled_one_holds_old_blocks() {
     let spare = recycled.scan().0.spare_segments;
     assert_eq!(spare, 1);
     let (_, bytes) = recycled.segments().pop().expect("segments");
-    assert!(matches!(crate::format::probe(&bytes), crate::format::Probe::Header(fields)
-        if fields.name.block_seq == 1));
+    assert_matches!(crate::format::probe(&bytes), crate::format::Probe::Header(fields)
+        if fields.name.block_seq == 1);
 }

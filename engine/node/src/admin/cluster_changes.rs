@@ -343,7 +343,7 @@ impl Cluster {
 
 /// Formats a problem as a control socket refusal. Older builds of `gavel` examine this text.
 pub(super) fn socket_text(problem: Problem) -> String {
-    let why = problem.detail.strip_prefix("Refused: ").and_then(|why| why.strip_suffix('.'));
+    let why = problem.detail.strip_circumfix("Refused: ", '.');
     match why {
         _ if problem.code == "not_primary" => {
             refusal_messages::not_leader(problem.leader.map(NodeId))

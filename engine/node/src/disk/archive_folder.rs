@@ -309,7 +309,7 @@ mod tests {
         let root = dir.path().join("new/archive");
         let mut nodes = [1, 2].map(|disk| OwnFolder::new(&root, dir.path(), disk));
         assert_eq!(nodes[0].newest(), Ok(0));
-        for (node, byte) in nodes.iter_mut().zip([b'a', b'b']) {
+        for (node, byte) in nodes.iter_mut().zip(*b"ab") {
             for _ in ["an abandoned draft", "the next"] {
                 node.begin().and_then(|()| node.append(&[byte])).unwrap();
             }

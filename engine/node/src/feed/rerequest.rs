@@ -66,7 +66,7 @@ pub(super) fn serve(
     // One byte more than a request, so that a longer datagram is not taken for one.
     let mut request = [0; HEADER_BYTES + 1];
     let mut packet = PacketWriter::default();
-    for served in 1_u64.. {
+    for served in 1..=u64::MAX {
         let Ok((len, SocketAddr::V4(from))) = socket.recv_from(&mut request) else { continue };
         let outcome = if !settings.serves(*from.ip()) {
             "refused"

@@ -59,17 +59,13 @@ impl ReferenceDataHandle {
             self.require_primary()?;
         }
         let detail = "The ledger needs newer matching rules. Run `gavel cluster upgrade`.";
-        self.has(Feature::Ledger)
-            .then_some(())
-            .ok_or_else(|| Problem::conflict("old_rules", detail))
+        self.has(Feature::Ledger).ok_or_else(|| Problem::conflict("old_rules", detail))
     }
 
     /// Refuses unless the matching rules have reversals.
     pub(crate) fn require_corrections(&self) -> Result<(), Problem> {
         let detail = "A reversal needs newer matching rules. Run `gavel cluster upgrade`.";
-        self.has(Feature::LedgerCorrections)
-            .then_some(())
-            .ok_or_else(|| Problem::conflict("old_rules", detail))
+        self.has(Feature::LedgerCorrections).ok_or_else(|| Problem::conflict("old_rules", detail))
     }
 
     /// Refuses unless the log has this record, which a sender of transfers has seen committed.

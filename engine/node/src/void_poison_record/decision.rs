@@ -46,7 +46,8 @@ impl Decision {
     }
 
     pub(super) fn list(bytes: &[u8]) -> impl Iterator<Item = Self> {
-        let records = bytes.chunks_exact(size_of::<LogRecord>()).filter_map(LogRecord::from_stored);
+        let (records, _) = bytes.as_chunks::<{ size_of::<LogRecord>() }>();
+        let records = records.iter().filter_map(|stored| LogRecord::from_stored(stored));
         records.filter(|it| matches!(it.command.parse(), Ok(Body::Void(_)))).map(Self)
     }
 

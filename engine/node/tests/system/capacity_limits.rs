@@ -5,6 +5,7 @@ use crate::support::{Client, Config, NO_HURRY_MS, NodeDir, OPERATORS, client_fra
 use gavel_types::{OrderRejectReason, SteeringResult, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::SequencedBody;
+use std::assert_matches;
 
 const S: u32 = 1;
 
@@ -89,7 +90,7 @@ fn a_kill_switch_works_in_a_venue_that_is_full() {
     assert_eq!((answer.result, answer.total_affected), (SteeringResult::Done, MAX.into()));
     for client in &mut others {
         let heard = client.hear_report(2);
-        assert!(matches!(heard.report().body, SequencedBody::Canceled(_)), "{heard:?}");
+        assert_matches!(heard.report().body, SequencedBody::Canceled(_), "{heard:?}");
     }
     // The operator can also reconnect.
     operator.end();

@@ -5,6 +5,7 @@ use crate::support::{Client, Config, Heard, Node, NodeDir, WITHIN, client_frames
 use gavel_types::{IntakeReason, IntakeState, ReportNo, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::ServerMessage;
+use std::assert_matches;
 use std::fs::File;
 use std::io::{BufRead, BufReader, ErrorKind, Write};
 use std::path::PathBuf;
@@ -211,7 +212,7 @@ fn intake_stops_and_resumes(mount: &str) {
     assert_eq!((state, reason), (IntakeState::Open, IntakeReason::None));
     // The new client does not wait for the others' whole backlog.
     let frame = comes.hear();
-    assert!(matches!(frame.message(), ServerMessage::NegotiationResponse { .. }), "{frame:?}");
+    assert_matches!(frame.message(), ServerMessage::NegotiationResponse { .. }, "{frame:?}");
     comes.establish(1);
     comes.end();
     for number in heard.len() as u64 + 1..=ORDERS {
@@ -283,7 +284,7 @@ fn a_node_that_is_asked_to_stop_while_its_disk_is_full_tells_its_clients() {
     node.terminate();
     stopped.client.hear_the_end(TerminationCode::ShuttingDown);
     let frame = idle.hear_next();
-    assert!(matches!(frame.message(), ServerMessage::IntakeStatus { .. }), "{frame:?}");
+    assert_matches!(frame.message(), ServerMessage::IntakeStatus { .. }, "{frame:?}");
     idle.hear_the_end(TerminationCode::ShuttingDown);
     node.wait().assert(0, &["INTAKE STOPPED"]);
     disk.make_room();

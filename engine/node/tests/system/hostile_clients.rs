@@ -7,6 +7,7 @@ use crate::support::{
 use gavel_types::{ReportNo, Side, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::{SequencedBody, ServerMessage};
+use std::assert_matches;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::time::{Duration, Instant};
@@ -172,7 +173,7 @@ fn a_whole_session_in_one_write_is_answered_in_order() {
         bytes.extend(client_frames::terminate(S));
         client.send(&bytes);
         let heard = client.hear();
-        assert!(matches!(heard.message(), ServerMessage::NegotiationResponse { .. }), "{heard:?}");
+        assert_matches!(heard.message(), ServerMessage::NegotiationResponse { .. }, "{heard:?}");
         assert_eq!(client.acked(NO_HURRY_MS).next_number, 1);
         for name in 1..=1_000 {
             assert_eq!(client.hear_report(name).answers(), Some(name));
@@ -380,7 +381,7 @@ fn a_reader_that_never_reads_is_cut_off_and_catches_up() {
         }
         let missed = again.hear_again(seen + 1, acked.next_number - seen - 1);
         for heard in missed {
-            assert!(matches!(heard.report().body, SequencedBody::MarketData(_)), "{heard:?}");
+            assert_matches!(heard.report().body, SequencedBody::MarketData(_), "{heard:?}");
         }
         again.end();
     });
@@ -471,7 +472,7 @@ fn a_client_may_disconnect_at_any_point_of_a_retransmission() {
                         last = Some(heard);
                     }
                     let last = last.unwrap();
-                    assert!(matches!(last.message(), ServerMessage::Terminate { .. }), "{last:?}");
+                    assert_matches!(last.message(), ServerMessage::Terminate { .. }, "{last:?}");
                 }
             }
         }
@@ -517,7 +518,7 @@ fn without_a_store_a_retransmission_that_falls_out_of_the_window_ends_the_connec
         query(&mut other, 0);
         other.end();
         let heard = slow.hear_next();
-        assert!(matches!(heard.message(), ServerMessage::Retransmission { .. }), "{heard:?}");
+        assert_matches!(heard.message(), ServerMessage::Retransmission { .. }, "{heard:?}");
         let mut seen = 0;
         while let Some(heard) = before_slow_reader(&mut slow) {
             seen += 1;

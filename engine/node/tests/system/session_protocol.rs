@@ -7,6 +7,7 @@ use gavel_types::{
 };
 use gavel_wire::client::{Credentials, Establish, LastReport};
 use gavel_wire::server::{SequencedBody, ServerMessage};
+use std::assert_matches;
 use std::time::{Duration, Instant};
 
 const S: u32 = 1;
@@ -29,7 +30,7 @@ fn a_session_negotiates_trades_terminates_and_resumes() {
     assert_eq!((bids, book.asks.iter().count()), (vec![(client_frames::ticks(101), Qty(20))], 0));
     client.send(&client_frames::cancel(12, 11));
     let heard = client.hear_report(4);
-    assert!(matches!(heard.report().body, SequencedBody::Canceled(_)), "{heard:?}");
+    assert_matches!(heard.report().body, SequencedBody::Canceled(_), "{heard:?}");
     client.end();
 
     let (mut client, acked) = Client::resume(node.address, S, 5);
@@ -222,7 +223,7 @@ fn reports_are_sent_again_when_asked_for() {
     .concat();
     client.send(&pair);
     let heard = client.hear_next();
-    assert!(matches!(heard.message(), ServerMessage::Retransmission { .. }), "{heard:?}");
+    assert_matches!(heard.message(), ServerMessage::Retransmission { .. }, "{heard:?}");
     let heard = client.hear();
     let ServerMessage::RetransmitReject { code, .. } = heard.message() else { panic!("{heard:?}") };
     assert_eq!(code, RetransmitRejectCode::RequestLimitExceeded);
@@ -281,7 +282,7 @@ fn repeating_establish_on_a_connection_cancels_no_order() {
     let ask = Establish { cod_type: 1, ..client_frames::ask(S, 1) };
     let mut client = Client::connect(node.address, S);
     client.send(&[client_frames::negotiate(S), client_frames::negotiate(S)].concat());
-    assert!(matches!(client.hear().message(), ServerMessage::NegotiationResponse { .. }));
+    assert_matches!(client.hear().message(), ServerMessage::NegotiationResponse { .. });
     let heard = client.hear();
     let ServerMessage::NegotiationReject { code, .. } = heard.message() else {
         panic!("{heard:?}")
@@ -300,7 +301,7 @@ fn repeating_establish_on_a_connection_cancels_no_order() {
     client.send(&client_frames::bid(1));
     client.hear_report(1);
     client.send(&client_frames::establish_as(&Establish { cod_type: 0, keepalive_ms: 1, ..ask }));
-    assert!(matches!(client.hear_next().message(), ServerMessage::EstablishmentReject(_)));
+    assert_matches!(client.hear_next().message(), ServerMessage::EstablishmentReject(_));
     client.send(&client_frames::status_of(1));
     let heard = client.hear_report(2);
     let SequencedBody::Status(status) = heard.report().body else { panic!("{heard:?}") };

@@ -9,6 +9,7 @@ use gavel_types::{
 use gavel_wire::client::{Credentials, Establish, LastReport};
 use gavel_wire::credentials::{Signed, signed_bytes};
 use gavel_wire::server::{SequencedBody, ServerMessage};
+use std::assert_matches;
 use std::time::{Duration, Instant};
 
 const S: u32 = 1;
@@ -217,7 +218,7 @@ fn a_session_that_sends_too_fast_is_refused_and_may_still_cancel() {
     assert_eq!(reject.reason, BusinessRejectReason::ThrottleLimitExceeded);
     assert_eq!((reject.ref_seq, reject.ref_id, reject.ref_template), (SeqNo(3), 3, 100));
     let heard = client.hear_report(4);
-    assert!(matches!(heard.report().body, SequencedBody::Canceled(_)), "{heard:?}");
+    assert_matches!(heard.report().body, SequencedBody::Canceled(_), "{heard:?}");
     drop(client);
     // A new connection shares the session's token bucket, and the rejected message's number stays
     // used.
@@ -365,7 +366,7 @@ fn with_authentication_on_only_key_holders_open_sessions() {
     assert_eq!(reject.reason, BusinessRejectReason::NotAuthorized);
     client.send(&client_frames::market_data(2, 1));
     let heard = client.hear_report(2);
-    assert!(matches!(heard.report().body, SequencedBody::MarketData(_)), "{heard:?}");
+    assert_matches!(heard.report().body, SequencedBody::MarketData(_), "{heard:?}");
     client.end();
     node.stop();
 

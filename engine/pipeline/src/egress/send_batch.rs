@@ -27,7 +27,7 @@ impl<P: Port> Egress<P> {
             [BatchedSend { conn: ConnId::NONE, bytes: &[], sent_bytes: 0 }; BATCH_SENDS_MAX];
         let mut cursors = [Cursor::outside(ReportNo(0)); BATCH_SENDS_MAX];
         let mut count = 0;
-        let rooms = self.scratch.chunks_exact_mut(BATCHED_BYTES_MAX);
+        let (rooms, _) = self.scratch.as_chunks_mut::<BATCHED_BYTES_MAX>();
         for (&at, room) in self.dirty.iter().zip(rooms).take(turns.min(BATCH_SENDS_MAX)) {
             let link = &self.conns[at as usize];
             let output = link.batched_output(now, &self.windows, self.lag_max_bytes, room);

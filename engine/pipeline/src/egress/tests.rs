@@ -23,6 +23,7 @@ use gavel_wire::client::RetransmitRequest;
 use gavel_wire::frame::split_server;
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{ServerMessage, decode};
+use std::assert_matches;
 use std::sync::{Arc, Mutex};
 
 const MS: u64 = 1_000_000;
@@ -353,10 +354,7 @@ fn a_request_for_evicted_reports_is_rejected_with_the_oldest_available_number() 
     assert_eq!(got.len() as u64, 20_001 - oldest + 2, "that one, and all behind it");
     bench.ask(0, 20_000, 2);
     bench.settle();
-    assert!(
-        matches!(bench.got(0)[..], [Got::Reject { .. }]),
-        "what was not sent is not sent again"
-    );
+    assert_matches!(bench.got(0)[..], [Got::Reject { .. }], "what was not sent is not sent again");
 }
 
 #[test]

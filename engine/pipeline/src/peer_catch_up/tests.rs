@@ -8,6 +8,7 @@ use gavel_contract::{FileName, FileStore, StoreFaultKind};
 use gavel_raft::LogId;
 use gavel_replication::{FromReplicator, Part, SnapshotAsk, SnapshotNews, Supply};
 use gavel_types::{Index, LogRecord, Nanos, NodeId, Stamp, Term};
+use std::assert_matches;
 
 const LAST: u64 = 230;
 
@@ -137,12 +138,12 @@ fn a_snapshot_damaged_in_transfer_is_refused() {
     let mut to = MemberRig::new();
     assert_eq!(carry(&mut from, &mut to, mark, true), SnapshotNews::Failed(mark));
     assert!(!to.disk.file_names().contains(&FileName::SnapshotPart(mark.index)));
-    assert!(matches!(carry(&mut from, &mut to, mark, false), SnapshotNews::Whole(_)));
+    assert_matches!(carry(&mut from, &mut to, mark, false), SnapshotNews::Whole(_));
     // The log was not truncated, so a restart keeps the old state and the received file.
     let mut to = to.restart(2);
     assert_eq!(to.applied(), 0);
     let resumed = ask(&mut to, SnapshotAsk::Resume(mark));
-    assert!(matches!(resumed, SnapshotNews::Resumed(_, bytes) if bytes > 0), "{resumed:?}");
+    assert_matches!(resumed, SnapshotNews::Resumed(_, bytes) if bytes > 0);
 }
 
 #[test]
@@ -175,5 +176,5 @@ fn a_transfer_that_cannot_begin_fails_and_can_be_repeated() {
     to.settle();
     to.disk.fail_file_call_after(0, StoreFaultKind::Io);
     assert_eq!(ask(&mut to, SnapshotAsk::Resume(mark)), SnapshotNews::Failed(mark));
-    assert!(matches!(carry(&mut from, &mut to, mark, false), SnapshotNews::Whole(_)));
+    assert_matches!(carry(&mut from, &mut to, mark, false), SnapshotNews::Whole(_));
 }

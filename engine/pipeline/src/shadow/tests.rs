@@ -9,6 +9,7 @@ use gavel_journal::simulated_disk::Random;
 use gavel_types::{ConnId, ReportNo, SessionSlot, Term};
 use gavel_wire::numbers::Numbers;
 use gavel_wire::server::Stamps;
+use std::assert_matches;
 
 fn rig_of(plan: Plan) -> LogRig {
     let mut rig = LogRig::new(plan);
@@ -438,7 +439,7 @@ fn a_fetch_ahead_of_the_shadow_waits_until_it_has_caught_up() {
     wrong.until = ReportNo(end.0 + 1);
     rig.fetches.push(wrong);
     rig.turn();
-    assert!(matches!(rig.fetched.pop().unwrap().answer, Answer::Gone { .. }));
+    assert_matches!(rig.fetched.pop().unwrap().answer, Answer::Gone { .. });
 }
 
 #[test]
@@ -453,7 +454,7 @@ fn a_log_that_is_damaged_live_stops_the_shadow_and_nothing_else() {
     rig.turn();
     assert!(rig.shadow.is_stopped());
     let told = rig.news();
-    assert!(matches!(told.last(), Some(ShadowNews::Stopped { .. })), "{told:?}");
+    assert_matches!(told.last(), Some(ShadowNews::Stopped { .. }), "{told:?}");
     rig.log(order(0, seq + 1, 1));
     rig.journal();
     assert_eq!(rig.durable.read().index, rig.truth.applied(), "orders go on");
@@ -510,7 +511,7 @@ fn whichever_call_of_a_start_fails_orders_go_on() {
         rig.disk.fail_file_call_after(calls, StoreFaultKind::Io);
         rig.turn();
         if rig.shadow.is_stopped() {
-            assert!(matches!(rig.news().last(), Some(ShadowNews::Stopped { .. })));
+            assert_matches!(rig.news().last(), Some(ShadowNews::Stopped { .. }));
         }
         let seq = rig.truth.sessions()[0].expected_seq.0;
         rig.log(order(0, seq, 1));

@@ -209,7 +209,7 @@ fn prepare<M: OrderMachine>(
     if header.machine != MACHINE_VERSION_1 {
         let given = given.instruments();
         let is_same = logged == given;
-        return is_same.then_some(()).ok_or(Difference::Configuration { logged, given });
+        return is_same.ok_or(Difference::Configuration { logged, given });
     }
     let limits = given.limits_of(logged, &given.limits())?;
     machine.assume(limits).expect("limits that are not above those given have room");

@@ -8,6 +8,7 @@ use gavel_contract::{Discard, FileName, Machine, StoreFaultKind};
 use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, Random};
 use gavel_session::Sessioned;
 use gavel_types::{Command, FirmId, LogRecord, Stamp, Term};
+use std::assert_matches;
 use zerocopy::TryFromBytes;
 
 const LARGE: u64 = 1 << 30;
@@ -279,7 +280,7 @@ fn a_fetch_ends_at_the_bound_and_the_rest_counts_as_evicted() {
     fetch(&mut bench, &mut giver);
     bench = Bench::open(bench.disk.crash(1), 1 << 20, 5_000);
     assert!(bench.store.wants().is_empty() && bench.store.stored().evicted().is_some());
-    assert!(matches!(bench.missing()[..], [(1, 2_000..4_000)]));
+    assert_matches!(bench.missing()[..], [(1, 2_000..4_000)]);
 }
 
 #[test]

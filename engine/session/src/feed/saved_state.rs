@@ -97,7 +97,7 @@ impl Publisher {
         let fits = head.instruments as usize <= self.instruments.capacity()
             && head.references as usize <= self.references.capacity()
             && head.next.iter().all(|next| (1..u64::MAX / 2).contains(next));
-        fits.then_some(()).ok_or(BAD)?;
+        fits.ok_or(BAD)?;
         let zone = FeedZone::default();
         let ends_at = crate::NEVER;
         self.status =
@@ -109,7 +109,7 @@ impl Publisher {
             let mut bytes = [0; size_of::<Instrument>()];
             from.take(&mut bytes)?;
             let instrument = Instrument::try_read_from_bytes(&bytes).map_err(|_| BAD)?;
-            (self.store(instrument) == at).then_some(()).ok_or(BAD)?;
+            (self.store(instrument) == at).ok_or(BAD)?;
         }
         self.references.resize(head.references as usize, 0);
         from.take(self.references.as_mut_bytes())?;
@@ -117,9 +117,7 @@ impl Publisher {
         restore_queue(&self.instruments, |it| it.is_stale, &mut self.stale, from)?;
         match has_steps {
             true => self.restore_steps(from),
-            false => {
-                self.instruments.iter().all(|it| it.stage == Stage::Shown).then_some(()).ok_or(BAD)
-            }
+            false => self.instruments.iter().all(|it| it.stage == Stage::Shown).ok_or(BAD),
         }
     }
 
@@ -138,7 +136,7 @@ impl Publisher {
         from.take(words.as_mut_bytes())?;
         self.recheck_at = Nanos(words[0]);
         self.has_calls = words[1] == 1;
-        (self.has_calls || words == [crate::NEVER.0, 0]).then_some(()).ok_or(BAD)
+        (self.has_calls || words == [crate::NEVER.0, 0]).ok_or(BAD)
     }
 
     fn restore_steps(&mut self, from: &mut impl StateSource) -> Result<(), BadState> {
@@ -147,7 +145,7 @@ impl Publisher {
         let fits = head.crosses as usize <= self.crosses.capacity()
             && head.printed <= PRINTED_MAX as u64
             && head.reference_base < u64::MAX / 2;
-        fits.then_some(()).ok_or(BAD)?;
+        fits.ok_or(BAD)?;
         self.reference_base = head.reference_base;
         self.cursor = head.cursor;
         self.status.zone = head.zone;
@@ -167,7 +165,7 @@ impl Publisher {
             from.take(&mut bytes)?;
             self.printed.push_back(Printed::try_read_from_bytes(&bytes).map_err(|_| BAD)?);
         }
-        self.crosses.is_sorted_by(|one, next| one.symbol < next.symbol).then_some(()).ok_or(BAD)
+        self.crosses.is_sorted_by(|one, next| one.symbol < next.symbol).ok_or(BAD)
     }
 }
 

@@ -268,7 +268,6 @@ impl Trail {
         }
         self.latest_day = latest_day;
         (last.checked_sub(dropped) == Some(count) && end == self.bytes.len() && !ends_in_gap)
-            .then_some(())
             .ok_or(bad)
     }
 }

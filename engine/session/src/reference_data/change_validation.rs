@@ -78,7 +78,7 @@ impl<M: OrderMachine> Sessioned<M> {
                     let is_fix = self.has(Feature::Revocation)
                         && (step.table, step.part) == (Table::Fix.code(), 0);
                     let is_known = self.reference_data.rows.first(Table::Fix, step.id).is_some();
-                    (is_fix && is_known && is_valid(step)).then_some(()).ok_or(invalid(step))?;
+                    (is_fix && is_known && is_valid(step)).ok_or(invalid(step))?;
                 }
                 VenueStep::SessionControl
                     if self.has(Feature::EmergencyControls) && steps.len() == 1 =>

@@ -157,7 +157,7 @@ impl<M: OrderMachine> Sessioned<M> {
                 break;
             }
             let symbol = match query.symbol {
-                Some(symbol) => Some(symbol).filter(|_| listed == 0),
+                Some(symbol) => (listed == 0).then_some(symbol),
                 None => self.machine.nth_symbol(listed),
             };
             let Some(notice) = symbol.and_then(|symbol| self.notice_at(symbol, &mut next_row))

@@ -362,13 +362,16 @@ fn text<'a>(rows: impl Iterator<Item = &'a VenueCommand>) -> String {
 }
 
 fn accounts_in(row: &VenueCommand) -> impl Iterator<Item = Account> + '_ {
-    let words = row.payload.chunks_exact(size_of::<Account>());
-    words.flat_map(Account::read_from_bytes).filter(|account| *account != Account(0))
+    let (words, _) = row.payload.as_chunks::<{ size_of::<Account>() }>();
+    words
+        .iter()
+        .flat_map(|word| Account::read_from_bytes(word))
+        .filter(|account| *account != Account(0))
 }
 
 /// The transitions of a row, without its padding; `None` for an invalid one.
 fn transitions_in(row: &VenueCommand) -> impl Iterator<Item = Option<Transition>> + '_ {
-    let used =
-        row.payload.chunks_exact(size_of::<Transition>()).filter(|it| it.iter().any(|b| *b != 0));
+    let (slots, _) = row.payload.as_chunks::<{ size_of::<Transition>() }>();
+    let used = slots.iter().filter(|it| it.iter().any(|b| *b != 0));
     used.map(|bytes| Transition::try_read_from_bytes(bytes).ok())
 }

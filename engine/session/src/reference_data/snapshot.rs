@@ -85,13 +85,13 @@ impl<M: OrderMachine> Sessioned<M> {
             let place = Some((row.table, row.id, row.part));
             let is_sound = row.step == VenueStep::Put && is_valid(&row) && last < place;
             let table = Table::from_code(row.table).filter(|_| is_sound).ok_or(BAD)?;
-            reference_data.rows.append(table, &row, rows_max).then_some(()).ok_or(BAD)?;
+            reference_data.rows.append(table, &row, rows_max).ok_or(BAD)?;
             last = place;
         }
         let staged = &mut reference_data.staged;
         let fits =
             head.steps <= staged.room.0 as u64 + 1 && head.note_bytes <= staged.room.1 as u64;
-        (fits && head.logged < u64::MAX / 2).then_some(()).ok_or(BAD)?;
+        (fits && head.logged < u64::MAX / 2).ok_or(BAD)?;
         staged.request_id = head.request_id;
         staged.logged = head.logged;
         for _ in 0..head.steps {
@@ -104,7 +104,7 @@ impl<M: OrderMachine> Sessioned<M> {
             reference_data.revisions.restore(from)?;
             from.take(self.transitions.last_pass.as_mut_bytes())?;
             from.take(self.balance_notifier.stored.as_mut_bytes())?;
-            (self.balance_notifier.stored < u64::MAX / 2).then_some(()).ok_or(BAD)?;
+            (self.balance_notifier.stored < u64::MAX / 2).ok_or(BAD)?;
             self.rollbacks.restore(from)?;
         }
         if self.regime.rules.has(Feature::RecoveryHalts) {

@@ -55,9 +55,9 @@ impl Closed {
         let bad = BadState::new("the list of closed sessions is invalid");
         let mut count = 0_u64;
         from.take(count.as_mut_bytes())?;
-        (count <= CLOSED_MAX as u64).then_some(()).ok_or(bad)?;
+        (count <= CLOSED_MAX as u64).ok_or(bad)?;
         self.0.resize(count as usize, [0; 2]);
         self.0.iter_mut().try_for_each(|it| from.take(it.as_mut_bytes()))?;
-        self.0.is_sorted().then_some(()).ok_or(bad)
+        self.0.is_sorted().ok_or(bad)
     }
 }

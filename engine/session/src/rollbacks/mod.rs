@@ -162,7 +162,7 @@ impl Rollbacks {
         self.breaks.restore(from)?;
         self.closed.restore(from)?;
         self.list.restore(from)?;
-        self.list.is_sorted_by_key(|it| it.first_index).then_some(()).ok_or(bad)
+        self.list.is_sorted_by_key(|it| it.first_index).ok_or(bad)
     }
 }
 

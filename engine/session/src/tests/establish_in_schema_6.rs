@@ -1,6 +1,7 @@
 //! What the node decides for a client of schema 6, and older clients must work out themselves.
 
 use super::*;
+use std::assert_matches;
 
 fn in_schema_6(ask: EstablishSession) -> EstablishSession {
     EstablishSession { reserved: 1, ..ask }
@@ -19,7 +20,7 @@ fn establish_skips_no_number_so_that_a_client_can_send_again_from_the_acknowledg
 
     bench.disconnect(2);
     let reports = bench.ask(establish(7, 3, 5));
-    assert!(matches!(reports[1].parse(), Ok(ReportBody::NotApplied(_))), "an older client skips");
+    assert_matches!(reports[1].parse(), Ok(ReportBody::NotApplied(_)), "an older client skips");
 }
 
 #[test]

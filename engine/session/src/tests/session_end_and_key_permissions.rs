@@ -5,6 +5,7 @@ use gavel_types::{
     BusinessRejectReason, CancelReason, MassAction, MassActionScope, MassActionType,
     OrderStatusQuery,
 };
+use std::assert_matches;
 
 /// Session 7 in slot 0, established on connection 1 with this cancel-on-disconnect, one live order.
 fn covered(cod_type: u8, window_ms: u64) -> Bench {
@@ -52,7 +53,7 @@ fn a_finished_session_without_orders_can_reconnect_and_is_told_that_it_finished(
     let reports = bench.establish(7, 2, 9, (0, 0));
     let ReportBody::EstablishmentAccepted(ack) = reports[0].parse().unwrap() else { panic!() };
     assert_eq!(ack.finished, 1);
-    assert!(matches!(reports[1].parse(), Ok(ReportBody::FlowFinished(_))));
+    assert_matches!(reports[1].parse(), Ok(ReportBody::FlowFinished(_)));
     assert_eq!(reports.len(), 2, "no number is burnt of a flow that is over");
 }
 
@@ -251,7 +252,7 @@ fn a_session_is_established_by_the_key_that_negotiated_it() {
         assert_eq!((told.next_number, told.expected_seq), (ReportNo(0), SeqNo(0)));
     }
     let reports = bench.ask(EstablishSession { key_id: 5, ..establish(7, 1, 1) });
-    assert!(matches!(reports[0].parse(), Ok(ReportBody::EstablishmentAccepted(_))));
+    assert_matches!(reports[0].parse(), Ok(ReportBody::EstablishmentAccepted(_)));
     let again = bench.apply(negotiate(7, who));
     let ReportBody::NegotiationRefused(refused) = again[0].parse().unwrap() else { panic!() };
     assert_eq!(refused.code, NegotiationRejectCode::DuplicateId, "the same key or another");

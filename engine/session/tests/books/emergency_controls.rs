@@ -7,6 +7,7 @@ use gavel_types::OperatorAction::{Kill, Release, SetLimits};
 use gavel_types::limits::REFERENCE_DATA_ROWS_MAX;
 use gavel_types::*;
 use gavel_wire::client::Application;
+use std::assert_matches;
 
 const FIX: u64 = 5;
 
@@ -105,7 +106,7 @@ fn limits_and_switches_from_before_the_first_logon_check_the_first_order() {
     venue.must(|draft| draft.session_control(limited, SetLimits, small));
     venue.must(|draft| draft.session_control(killed, Kill, zeroed()));
     let refused = venue.change(|draft| draft.session_control(third, Kill, zeroed()));
-    assert!(matches!(refused, Err(ChangeRefusal::Refused { why: SteeringResult::NoRoom, .. })));
+    assert_matches!(refused, Err(ChangeRefusal::Refused { why: SteeringResult::NoRoom, .. }));
     venue.must(|draft| draft.session_control(killed, Release, zeroed()));
     assert_eq!(venue.fast.slot(&killed), None, "its slot is given back");
     venue.must(|draft| draft.session_control(third, Kill, zeroed()));

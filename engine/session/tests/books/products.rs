@@ -9,6 +9,7 @@ use gavel_types::Side::{Buy, Sell};
 use gavel_types::TradingPhase::*;
 use gavel_types::*;
 use gavel_wire::feed::decode_product;
+use std::assert_matches;
 
 const WATCHER: u8 = 3;
 
@@ -169,7 +170,7 @@ fn an_expired_contract_gives_its_place_to_the_next() {
         let bid = NewOrder { symbol: SymbolId(id), ..order(1, Buy, 1, 5) };
         assert_eq!(venue.try_order(1, bid), ["1: new"]);
         let full = venue.change(|draft| list(draft, &like, 99, &until(99)));
-        assert!(matches!(full, Err(ChangeRefusal::Refused { why: SteeringResult::NoRoom, .. })));
+        assert_matches!(full, Err(ChangeRefusal::Refused { why: SteeringResult::NoRoom, .. }));
         venue.tick_at(id.into());
     }
 }

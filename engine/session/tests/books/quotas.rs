@@ -7,6 +7,7 @@ use gavel_session::reference_data::{AuditCause, Draft};
 use gavel_types::limits::{AUDIT_BYTES_MAX, AUDIT_ENTRIES_KEPT, NOTE_BYTES_MAX};
 use gavel_types::*;
 use gavel_wire::client::Application;
+use std::assert_matches;
 
 /// A venue with 16 session slots and default quotas. Each of its two firms has one session.
 pub(crate) fn sharing(plan: BookPlan) -> Cluster {
@@ -107,7 +108,7 @@ fn a_flood_of_requests_or_changes_pushes_only_its_own_entries_out_of_the_audit_t
     });
     assert_eq!(of_rare.map(|it| it.number).collect::<Vec<_>>(), rare);
     assert_eq!(reference_data.audit(last - AUDIT_ENTRIES_KEPT).count() as u64, AUDIT_ENTRIES_KEPT);
-    assert!(matches!(kept.last().unwrap().cause, AuditCause::Refused { key_id: 1, .. }));
+    assert_matches!(kept.last().unwrap().cause, AuditCause::Refused { key_id: 1, .. });
     let large = kept.iter().filter(|it| it.cause == AuditCause::Change(vec![8; NOTE_BYTES_MAX]));
     let halves = large.count() * NOTE_BYTES_MAX * 10 / AUDIT_BYTES_MAX;
     assert!((4..=5).contains(&halves), "the two floods hold about the same: {halves} tenths");

@@ -8,6 +8,7 @@ use gavel_types::Side::Buy;
 use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX};
 use gavel_types::*;
 use gavel_wire::client::Application;
+use std::assert_matches;
 
 fn named(name: &str) -> Draft {
     Draft::default().instrument(SYMBOL, &entry(name, 0, Listing::Listed)).clone()
@@ -63,15 +64,15 @@ fn a_change_beyond_a_limit_is_refused() {
             draft.define(&DefineSymbol { symbol: SymbolId(id), ..old }, false)
         })
     });
-    assert!(matches!(
+    assert_matches!(
         refusal,
         Err(ChangeRefusal::Refused { id: 17, why: SteeringResult::NoRoom, .. })
-    ));
+    );
     let accounts: Vec<Account> = (100..100 + 64 * 256).map(Account).collect();
     assert!(venue.change(|draft| draft.accounts(FirmId(1), &accounts)).is_err());
     venue.must(|draft| draft.accounts(FirmId(1), &accounts[2..]));
     let invalid = venue.change(|draft| draft.accounts(FirmId(4_097), &accounts[..1]));
-    assert!(matches!(invalid, Err(ChangeRefusal::Invalid { .. })));
+    assert_matches!(invalid, Err(ChangeRefusal::Invalid { .. }));
     venue.naive = None;
     let many = |draft| {
         (0..=CHANGE_STEPS_MAX).fold(draft, |draft: Draft, _| {
@@ -94,7 +95,7 @@ fn the_audit_trail_has_notes_and_requests_and_under_rules_4_drops_the_oldest() {
     venue.restart();
     let causes: Vec<_> = venue.fast.reference_data().audit(0).map(|it| it.cause).collect();
     assert_eq!(causes[0], AuditCause::Change(b"ann: because".into()));
-    assert!(matches!(causes[1..], [AuditCause::Request { key_id: 0, .. }]));
+    assert_matches!(causes[1..], [AuditCause::Request { key_id: 0, .. }]);
     for nth in 0..130 {
         venue.commit(&named("A").commands(1, None, &[nth; 2 * NOTE_BYTES_MAX])).unwrap();
     }

@@ -177,7 +177,7 @@ impl Venue {
             plan_phase(&venue, *venue.symbol_settings(symbol)?, &request, self.now).ok()?;
         let is_listed = venue.listing(symbol) == gavel_api::model::Listing::Listed;
         let to = planned.command.phase;
-        let reference = Some(planned.command.reference).filter(|_| request.reference.is_some());
+        let reference = request.reference.is_some().then_some(planned.command.reference);
         let effects =
             PhaseEffects::of(self.machine.machine(), venue.rules, (symbol, to), reference);
         let may_go_on = planned.remark.contains("extends an auction");

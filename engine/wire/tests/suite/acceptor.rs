@@ -8,6 +8,7 @@ use gavel_wire::acceptor::{
 };
 use gavel_wire::client::{Application, ClientMessage, Credentials, Establish, Negotiate};
 use gavel_wire::credentials::Signed;
+use std::assert_matches;
 
 const CONN: ConnId = ConnId(77);
 const SLOT: SessionSlot = SessionSlot(3);
@@ -61,7 +62,7 @@ fn established() -> Acceptor {
 /// A session whose client begins at `next`.
 fn established_at(next: SeqNo) -> Acceptor {
     let mut acceptor = fresh();
-    assert!(matches!(acceptor.on_message(ms(1_001), &establish()), Verdict::Log(_)));
+    assert_matches!(acceptor.on_message(ms(1_001), &establish()), Verdict::Log(_));
     acceptor.on_established(SLOT, 1_000, next, None);
     acceptor
 }
@@ -276,7 +277,7 @@ fn a_repeated_request_is_refused_and_the_connection_stays_open() {
     assert_eq!(acceptor.on_message(ms(1_005), &other), refused, "one session a connection");
     assert_eq!(logged(acceptor.on_message(ms(1_006), &order())).client_seq, SeqNo(1));
     let terminate = ClientMessage::Terminate { uuid, code: TerminationCode::Finished };
-    assert!(matches!(acceptor.on_message(ms(1_007), &terminate), Verdict::Close(_)));
+    assert_matches!(acceptor.on_message(ms(1_007), &terminate), Verdict::Close(_));
     assert_eq!(acceptor.on_message(ms(1_008), &establish()), Verdict::Nothing, "it is closing");
 }
 
@@ -490,7 +491,7 @@ fn a_finished_session_comes_back_for_reports_only() {
     acceptor.on_established(SLOT, 1_000, SeqNo(3), Some(SeqNo(5)));
     assert_eq!(acceptor.on_message(ms(1_002), &sequence(5)), Verdict::Nothing);
     let fetch = ClientMessage::RetransmitRequest(samples::retransmit_request());
-    assert!(matches!(acceptor.on_message(ms(1_002), &fetch), Verdict::Retransmit(_)));
+    assert_matches!(acceptor.on_message(ms(1_002), &fetch), Verdict::Retransmit(_));
     logged(acceptor.clone().on_message(ms(1_003), &finished(4)));
     assert_eq!(acceptor.on_message(ms(1_003), &order()), invalid_state());
 }
@@ -519,7 +520,7 @@ fn without_a_good_key_nothing_reaches_the_log() {
     acceptor.on_negotiated(true);
 
     let message = ClientMessage::Establish(Establish { credentials: signed(), ..self::ask() });
-    assert!(matches!(acceptor.on_message(ms(1_003), &message), Verdict::Verify(_)));
+    assert_matches!(acceptor.on_message(ms(1_003), &message), Verdict::Verify(_));
     let command = logged(acceptor.on_verified(Some(WHO)));
     let Ok(Body::Establish(body)) = command.parse() else { panic!("{command:?}") };
     assert_eq!((body.key_id, body.role), (WHO.key_id, WHO.role));
@@ -532,8 +533,8 @@ fn bad_keys_are_tried_a_bounded_number_of_times() {
     let mut acceptor = guarded();
     let ask = ClientMessage::Establish(Establish { credentials: signed(), ..ask() });
     for _ in 0..REFUSALS_MAX {
-        assert!(matches!(acceptor.on_message(ms(1_001), &ask), Verdict::Verify(_)));
-        assert!(matches!(acceptor.on_verified(None), Verdict::RefuseEstablish { .. }));
+        assert_matches!(acceptor.on_message(ms(1_001), &ask), Verdict::Verify(_));
+        assert_matches!(acceptor.on_verified(None), Verdict::RefuseEstablish { .. });
     }
     assert_eq!(acceptor.on_message(ms(1_001), &ask), invalid_state());
 }
@@ -543,7 +544,7 @@ fn a_disconnect_during_verification_is_not_logged() {
     let end = Close::of(TerminationCode::Finished, DisconnectCause::PeerClosed);
     let mut acceptor = guarded();
     let ask = ClientMessage::Establish(Establish { credentials: signed(), ..ask() });
-    assert!(matches!(acceptor.on_message(ms(1_001), &ask), Verdict::Verify(_)));
+    assert_matches!(acceptor.on_message(ms(1_001), &ask), Verdict::Verify(_));
     assert_eq!(acceptor.on_timer(ms(100_000)), None, "the wait is not the client's");
     assert_eq!(acceptor.on_gone(end), None, "the log never heard of it");
     assert_eq!(acceptor.on_verified(Some(WHO)), Verdict::Nothing, "nothing is logged any more");
@@ -566,7 +567,7 @@ fn a_spare_connection_is_an_operators_alone() {
     for role in [KeyRole::Trade, KeyRole::Read, KeyRole::Admin] {
         let mut acceptor = spare(true);
         let message = ClientMessage::Negotiate(Negotiate { credentials: signed(), ..says_so });
-        assert!(matches!(acceptor.on_message(ms(1_001), &message), Verdict::Verify(_)));
+        assert_matches!(acceptor.on_message(ms(1_001), &message), Verdict::Verify(_));
         match acceptor.on_verified(Some(Identity { key_id: 17, role })) {
             Verdict::Log(_) => assert_eq!(role, KeyRole::Admin),
             verdict => assert!(verdict == Verdict::Close(NO_ROOM) && role != KeyRole::Admin),

@@ -12,6 +12,7 @@ use gavel_wire::frame::{
 };
 use gavel_wire::layout::TEMPLATES;
 use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES};
+use std::assert_matches;
 
 const NEWER: u16 = SCHEMA_VERSION + 1;
 
@@ -211,7 +212,7 @@ fn a_block_that_is_too_short_is_refused_whatever_the_version() {
                         let missing = BusinessRejectReason::ConditionallyRequiredFieldMissing;
                         assert_eq!(reason_of(outcome.unwrap()), missing, "{name}");
                     }
-                    _ => assert!(matches!(outcome, Err(DecodeFault::Size { .. })), "{name}"),
+                    _ => assert_matches!(outcome, Err(DecodeFault::Size { .. }), "{name}"),
                 }
             }
         }
@@ -274,7 +275,7 @@ fn only_a_newer_server_may_send_longer_blocks() {
         assert_eq!(samples::decode_server(&newer), samples::decode_server(&frame), "{name}");
         let equal = resized(&frame, block_bytes + 3, SCHEMA_VERSION);
         let frame = split_server(&equal).unwrap().unwrap();
-        assert!(matches!(server::decode(&frame), Err(DecodeFault::Size { .. })), "{name}");
+        assert_matches!(server::decode(&frame), Err(DecodeFault::Size { .. }), "{name}");
     }
 }
 

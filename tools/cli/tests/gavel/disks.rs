@@ -89,7 +89,7 @@ fn leave(data: &Path) -> Result<(), String> {
     let name = text.lines().find_map(|line| line.strip_prefix("name = ")).unwrap();
     let words = ["cluster", "alone", data.to_str().unwrap(), "--name", name.trim_matches('"')];
     let output = gavel(data, &words);
-    output.status.success().then_some(()).ok_or(String::from_utf8(output.stderr).unwrap())
+    output.status.success().ok_or(String::from_utf8(output.stderr).unwrap())
 }
 
 fn start_alone(data: &Path, config: PathBuf) -> PrivateNode {

@@ -4,6 +4,7 @@ use crate::gavel;
 use crate::venue::{CONFIG, Venue, WITHIN, trade, trade_with};
 use gavel_client::{Client, ClientConfig, Event, FirmOrders, Order, Sequenced, SequencedBody};
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId};
+use std::assert_matches;
 use std::net::SocketAddr;
 
 pub(crate) fn start(node: SocketAddr, session: u8, reads_notices: bool) -> Client {
@@ -59,7 +60,7 @@ fn a_restarted_program_lists_and_cancels_its_orders_without_its_session_id() {
 
     bid(&mut older, 702);
     assert_eq!(settle(&mut older), [701], "the cancel is not taken for the new order's answer");
-    assert!(matches!(list(&mut older, all), Err(gavel_client::ListError::Refused(_))));
+    assert_matches!(list(&mut older, all), Err(gavel_client::ListError::Refused(_)));
 }
 
 #[test]

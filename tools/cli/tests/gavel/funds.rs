@@ -6,6 +6,7 @@ use gavel_client::{
     Amount, Balances, Client, ClientConfig, Key, TransferError, TransferId, TransferRequest,
 };
 use gavel_types::{Account, BusinessRejectReason, SessionUuid, TransferResult};
+use std::assert_matches;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
@@ -81,7 +82,7 @@ fn a_batch_names_each_transfer_that_is_not_done() {
         TransferRequest::move_to(id("h"), own, usd("49"), Account(3)),
     ];
     let outcomes = client.transfer_all(&batch, WITHIN, &mut |_| {}).unwrap_err().outcomes;
-    assert!(matches!(outcomes[1], Err(TransferError::Rejected(_))));
+    assert_matches!(outcomes[1], Err(TransferError::Rejected(_)));
     assert_eq!(outcomes[2], Err(TransferError::Refused(TransferResult::InsufficientFunds)));
     assert_eq!(outcomes.iter().flatten().count(), 5);
     assert_eq!(client.transfer(batch[2], WITHIN, &mut |_| {}), outcomes[2]);
@@ -92,7 +93,7 @@ fn a_batch_names_each_transfer_that_is_not_done() {
 
     let older = start(node.addr(), 2, false).transfer(batch[0], WITHIN, &mut |_| {});
     let unsupported = BusinessRejectReason::UnsupportedMessageType;
-    assert!(matches!(older, Err(TransferError::Rejected(it)) if it.reason == unsupported));
+    assert_matches!(older, Err(TransferError::Rejected(it)) if it.reason == unsupported);
 }
 
 #[test]
@@ -112,10 +113,7 @@ fn a_reading_custodian_passes_the_throttle_and_a_firm_gets_every_page() {
     let mut firm = sign_on(&venue, node.addr(), 2, "--firm broker");
     let all = firm.balances(Balances::all(1), WITHIN, &mut |_| {}).unwrap();
     assert!(all.len() == 500 && all.iter().all(|it| it.available.get() == 40));
-    assert!(matches!(
-        firm.transfer(batch[0], WITHIN, &mut |_| {}),
-        Err(TransferError::Rejected(_))
-    ));
+    assert_matches!(firm.transfer(batch[0], WITHIN, &mut |_| {}), Err(TransferError::Rejected(_)));
 }
 
 #[test]

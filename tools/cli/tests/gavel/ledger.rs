@@ -11,6 +11,7 @@ use gavel_lab::Signal;
 use gavel_lab::node::PrivateNode;
 use gavel_types::Account;
 use serde_json::Value;
+use std::assert_matches;
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -298,7 +299,7 @@ fn a_rehearsal_does_not_answer_for_the_venue() {
     let asked = TransferRequest::withdraw(TransferId::text("binary"), Account(1), usd("1"));
     let answer =
         crate::firm_orders::start(other.addr(), 1, true).transfer(asked, WITHIN, &mut |_| {});
-    assert!(matches!(answer, Err(TransferError::Rejected(_))), "{answer:?}");
+    assert_matches!(answer, Err(TransferError::Rejected(_)));
     (0..10).for_each(|id| {
         _ = venue.json(0, &format!("ledger withdraw 1 2 USD --id {id} --admin other,data"))
     });

@@ -124,6 +124,6 @@ pub(crate) fn said_by(child: Child) -> String {
 }
 
 fn text(output: &Output) -> Result<String, String> {
-    let text = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
+    let text = String::from_utf8_lossy_owned([&output.stdout[..], &output.stderr].concat());
     if output.status.success() { Ok(text) } else { Err(text) }
 }

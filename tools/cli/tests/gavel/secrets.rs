@@ -43,14 +43,14 @@ fn check(venue: &Venue, name: &str, secret: &str) {
         fs::write(venue.path(file), text.replace('X', name)).unwrap();
     }
     let lines = secret.lines().filter(|it| !it.starts_with("-----"));
-    let parts: Vec<_> = lines.flat_map(|it| it.as_bytes().chunks_exact(12)).collect();
+    let parts: Vec<_> = lines.flat_map(|it| it.as_bytes().as_chunks::<12>().0).collect();
     // A secret's hex digits look like a public key, so `--public-key` may repeat them.
     let readers = READERS.into_iter().filter(|it| name != HEX || !it.contains("--public-key"));
     let leaks = readers.filter_map(|line| {
         let words: Vec<_> = line.split(' ').map(|it| if it == "X" { name } else { it }).collect();
         let ended = gavel(&venue.path(""), &words);
         let said = [ended.stdout, ended.stderr].concat();
-        let is_leak = said.windows(12).any(|it| parts.contains(&it));
+        let is_leak = said.array_windows().any(|it| parts.contains(&it));
         is_leak.then(|| format!("{line}: {}", String::from_utf8_lossy(&said)))
     });
     assert_eq!(leaks.collect::<String>(), "");

@@ -106,9 +106,7 @@ impl Client {
         sink: &mut impl FnMut(Event<'_>),
     ) -> Result<(), TransferError> {
         // Once the client is idle, all answers belong to the batch.
-        self.poll_until(timeout, sink, Self::is_idle)?
-            .then_some(())
-            .ok_or(TransferError::Unanswered)?;
+        self.poll_until(timeout, sink, Self::is_idle)?.ok_or(TransferError::Unanswered)?;
         let first = self.checkpoint().next_seq;
         let mut rest = batch.iter();
         let mut on_event = |event: Event<'_>| match event {
@@ -126,7 +124,7 @@ impl Client {
             let has_moved = |it: &Self| it.in_flight() < open || it.is_idle();
             let polled = self.poll_until(timeout, &mut on_event, has_moved);
             self.session.take_transfers(from, &mut answers.reports);
-            polled?.then_some(()).ok_or(TransferError::Unanswered)?;
+            polled?.ok_or(TransferError::Unanswered)?;
         }
         Ok(())
     }

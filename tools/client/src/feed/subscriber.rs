@@ -506,7 +506,7 @@ fn is_end(packet: &[u8]) -> bool {
 /// Checks the lengths of lists of addresses.
 fn check_counts(counts: &[usize]) -> Result<(), FeedError> {
     let fit = counts.iter().all(|count| (1..=64).contains(count));
-    fit.then_some(()).ok_or(FeedError::Addresses)
+    fit.ok_or(FeedError::Addresses)
 }
 
 /// Checks a list of sources for the lines of `config`.

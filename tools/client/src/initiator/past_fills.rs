@@ -81,7 +81,7 @@ impl PastFills {
 
     fn check(&self, request_id: u64) -> Result<(), Close> {
         let is_asked = self.state == State::Asked && request_id == self.request_id;
-        is_asked.then_some(()).ok_or(Close::Protocol("fills that were not asked for"))
+        is_asked.ok_or(Close::Protocol("fills that were not asked for"))
     }
 }
 

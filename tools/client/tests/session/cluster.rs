@@ -6,6 +6,7 @@ use gavel_client::DisconnectReason;
 use gavel_types::{EstablishmentRejectCode, SeqNo, Term};
 use gavel_wire::client::ClientMessage;
 use gavel_wire::server::{self, Primary, TERMS_PER_GENERATION};
+use std::assert_matches;
 use std::net::SocketAddr;
 
 fn node(n: u8) -> SocketAddr {
@@ -77,7 +78,7 @@ fn only_a_log_of_the_newest_term_can_roll_back() {
     // restored older copy.
     client.now.mono.0 += 11_000_000_000;
     assert_eq!(ask(&mut client, &lost), Err(DisconnectReason::RolledBack));
-    assert!(matches!(client.events()[..], [SeenEvent::RolledBack(..)]));
+    assert_matches!(client.events()[..], [SeenEvent::RolledBack(..)]);
 }
 
 /// SAFETY 18: acknowledged orders that were lost are listed, and unacknowledged ones are resent.

@@ -15,6 +15,7 @@ use gavel_types::{
 };
 use gavel_wire::client::{Application, ClientMessage};
 use gavel_wire::server;
+use std::assert_matches;
 
 /// SAFETY 19: an acknowledgement survives exactly if the log's terms say so.
 #[test]
@@ -129,7 +130,7 @@ fn finished_sending_is_repeated_until_it_is_answered() {
     client.initiator.finish();
     assert_eq!(client.initiator.submit(&order(2), Nanos(0)), Err(SubmitError::Finished));
     let sent = client.sent();
-    assert!(matches!(sent[0], ClientMessage::Application(_)));
+    assert_matches!(sent[0], ClientMessage::Application(_));
     assert_eq!(finishes(&sent), [1], "after the last message");
     assert_eq!(client.sent(), []);
     client.pass(2_600).unwrap();
@@ -297,5 +298,5 @@ fn what_a_forgotten_session_may_have_applied_is_not_sent_again() {
     client.submit(&order(1));
     reestablish(&mut client);
     client.receive(&told).unwrap();
-    assert!(matches!(client.sent()[..], [ClientMessage::Negotiate(_)]));
+    assert_matches!(client.sent()[..], [ClientMessage::Negotiate(_)]);
 }

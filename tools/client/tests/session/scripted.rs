@@ -13,6 +13,7 @@ use gavel_types::{
 };
 use gavel_wire::client::{Application, ClientMessage};
 use gavel_wire::server::{self, Envelope, MAX_SERVER_FRAME_BYTES};
+use std::assert_matches;
 
 pub(crate) const SLOT: SessionSlot = SessionSlot(0);
 pub(crate) const CONN: ConnId = ConnId(1);
@@ -171,9 +172,9 @@ pub(crate) fn established() -> ClientSide {
 pub(crate) fn established_with(config: &ClientConfig) -> ClientSide {
     let mut client = ClientSide::new(config);
     client.connect();
-    assert!(matches!(client.sent()[..], [ClientMessage::Negotiate(_)]));
+    assert_matches!(client.sent()[..], [ClientMessage::Negotiate(_)]);
     client.receive(&negotiated()).unwrap();
-    assert!(matches!(client.sent()[..], [ClientMessage::Establish(_)]));
+    assert_matches!(client.sent()[..], [ClientMessage::Establish(_)]);
     client.receive(&ack(1, 1)).unwrap();
     assert_eq!(client.events(), [SeenEvent::Established { next_seq: 1, resent: 0, missing: 0 }]);
     client
@@ -492,7 +493,7 @@ fn a_connection_may_break_in_every_state() {
         client.disconnect(DisconnectReason::PeerClosed);
         client.connect();
         if broken_after < 2 {
-            assert!(matches!(client.sent()[..], [ClientMessage::Negotiate(_)]));
+            assert_matches!(client.sent()[..], [ClientMessage::Negotiate(_)]);
             client.receive(&not_negotiated(NegotiationRejectCode::DuplicateId)).unwrap();
         }
         let expected = if broken_after == 3 { 2 } else { 1 };
@@ -552,11 +553,11 @@ fn a_terminate_says_whether_to_come_back() {
 #[test]
 fn garbage_ends_the_connection_not_the_client() {
     let mut client = established();
-    assert!(matches!(client.receive(&[0xff; 64]), Err(DisconnectReason::Frame(_))));
+    assert_matches!(client.receive(&[0xff; 64]), Err(DisconnectReason::Frame(_)));
     let mut client = established();
     let mut unknown = sequence(1);
     unknown[8..10].copy_from_slice(&999u16.to_le_bytes());
-    assert!(matches!(client.receive(&unknown), Err(DisconnectReason::Decode(_))));
+    assert_matches!(client.receive(&unknown), Err(DisconnectReason::Decode(_)));
     client.disconnect(DisconnectReason::PeerClosed);
     client.connect();
     client.receive(&ack(1, 1)).unwrap();

@@ -8,6 +8,7 @@ use gavel_types::{FEED_MESSAGE_BYTES_MAX, SystemEventCode};
 use gavel_wire::feed::itch;
 use gavel_wire::feed::mold::{HEADER_BYTES, Header, PacketWriter};
 use gavel_wire::feed::soup::Packet;
+use std::assert_matches;
 use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddrV4, TcpListener, TcpStream, UdpSocket};
 use std::process::Command;
@@ -176,10 +177,10 @@ fn a_source_specific_group_is_heard_from_each_of_its_sources_and_from_no_other()
 
     let mut config = venue.subscriber.config().clone();
     config.sources = vec![*group.ip()];
-    assert!(matches!(Subscriber::join(config.clone()), Err(FeedError::InvalidSource(_))));
+    assert_matches!(Subscriber::join(config.clone()), Err(FeedError::InvalidSource(_)));
     config.sources.clear();
-    assert!(matches!(Subscriber::join(config), Err(FeedError::NoSource(line)) if line == group));
-    assert!(matches!(venue.subscriber.set_sources(&[]), Err(FeedError::NoSource(_))));
+    assert_matches!(Subscriber::join(config), Err(FeedError::NoSource(line)) if line == group);
+    assert_matches!(venue.subscriber.set_sources(&[]), Err(FeedError::NoSource(_)));
 }
 
 /// True in a process with a network of its own. Otherwise runs the calling test in such a process.

@@ -231,6 +231,7 @@ impl Pair {
 mod tests {
     use super::super::parse::parse;
     use super::*;
+    use std::assert_matches;
 
     fn one(text: &str) -> Verdict {
         judge(&parse(text).unwrap()[0], None)
@@ -239,7 +240,7 @@ mod tests {
     #[test]
     fn a_case_agrees_or_says_where_it_does_not() {
         let good = "case a\n> NEW 1 B 5@100\n> NEW 2 S 3@100 acct=2\n< T 1 2 3@100\n= 100:2/1 | -";
-        assert!(matches!(one(good), Verdict::Passed(None)), "{:?}", one(good));
+        assert_matches!(one(good), Verdict::Passed(None), "{:?}", one(good));
         let bad = good.replace("3@100\n=", "4@100\n=");
         let Verdict::Failed { line, command, got, want } = one(&bad) else { panic!() };
         assert_eq!((line, command.as_str()), (3, "NEW 2 S 3@100 acct=2"));
@@ -252,13 +253,13 @@ mod tests {
     #[test]
     fn a_failing_case_with_an_unknown_need_is_skipped() {
         let need = |need: &str| one(&format!("case a\nneed {need}\n> CANCEL 1\n< R 1 X"));
-        assert!(matches!(need("ioc, warp"), Verdict::Skipped(need) if need == "warp"));
-        assert!(matches!(need("ioc,nocheck"), Verdict::Failed { .. }));
+        assert_matches!(need("ioc, warp"), Verdict::Skipped(need) if need == "warp");
+        assert_matches!(need("ioc,nocheck"), Verdict::Failed { .. });
         // A case with an unknown need may still pass, and may use unknown commands.
         let agrees = "case a\nneed warp\n> CANCEL 1\n< R 1 UNKNOWN_ORDER";
-        assert!(matches!(one(agrees), Verdict::Passed(None)), "{:?}", one(agrees));
+        assert_matches!(one(agrees), Verdict::Passed(None), "{:?}", one(agrees));
         let strange = "case a\nneed warp\n> WARP 1\n< R 1 UNKNOWN_ORDER";
-        assert!(matches!(one(strange), Verdict::Skipped(need) if need == "warp"));
+        assert_matches!(one(strange), Verdict::Skipped(need) if need == "warp");
     }
 
     #[test]
@@ -266,20 +267,20 @@ mod tests {
         let text = "case a\n> NEW 1 B 5@100 acct=7\n> NEW 1 S 5@90 acct=2\n< R 1 DUPLICATE_ID\n\
             > CANCEL 1 acct=2\n< R 1 UNKNOWN_ORDER\n> CANCEL 9\n< R 9 UNKNOWN_ORDER\n\
             > CANCEL 1\n< X 1 5\n> NEW 1 S 5@90 acct=2\n> CANCEL 1 acct=2\n< X 1 5\n= - | -";
-        assert!(matches!(one(text), Verdict::Passed(None)), "{:?}", one(text));
+        assert_matches!(one(text), Verdict::Passed(None), "{:?}", one(text));
     }
 
     #[test]
     fn a_case_may_ask_for_another_convention() {
         let text = "case a\n> NEW 1 B 5@100\n> REPLACE 1 0@100\n< X 1 5\n= - | -";
-        assert!(matches!(one(text), Verdict::Passed(None)), "as in FIX: {:?}", one(text));
+        assert_matches!(one(text), Verdict::Passed(None), "as in FIX: {:?}", one(text));
         let queue = "case a\nconv others\n> NEW 1 B 5@100\n> NEW 2 B 5@100\n> REPLACE 1 4@100\n\
             > NEW 3 S 1@100\n< T 2 3 1@100";
         let Verdict::Passed(Some(under)) = one(queue) else { panic!("{:?}", one(queue)) };
         assert!(under.requeue_on_decrease);
         let case = &parse(queue).unwrap()[0];
-        assert!(matches!(judge(case, Some(under)), Verdict::Passed(Some(_))));
-        assert!(matches!(judge(case, Some(Conventions::default())), Verdict::Failed { .. }));
+        assert_matches!(judge(case, Some(under)), Verdict::Passed(Some(_)));
+        assert_matches!(judge(case, Some(Conventions::default())), Verdict::Failed { .. });
     }
 
     #[test]
@@ -288,7 +289,7 @@ mod tests {
             > NEW 2 B 5@100 FOK GTD:5\n< R 2 EXPIRED\n> NEW 3 B 5@MKT GTD:4 show=1\n< R 3 EXPIRED\n\
             > NEW 4 B 5@MKT GTD:6 show=1\n< R 4 NO_LIQUIDITY\n> NEW 5 B 5@MKT AON GTD:6\n\
             > TIME 6\n< X 5 5\n= - | -";
-        assert!(matches!(one(text), Verdict::Passed(None)), "{:?}", one(text));
+        assert_matches!(one(text), Verdict::Passed(None), "{:?}", one(text));
     }
 
     #[test]
@@ -302,7 +303,7 @@ mod tests {
         let said = one(&text("conv two of them\n"));
         let Verdict::Passed(Some(under)) = said else { panic!("{said:?}") };
         assert!(under.requeue_on_decrease && under.refuse_stop_beyond_last);
-        assert!(matches!(one(&text("")), Verdict::Failed { .. }), "only if it says so");
+        assert_matches!(one(&text("")), Verdict::Failed { .. }, "only if it says so");
     }
 
     #[test]
@@ -310,6 +311,6 @@ mod tests {
         let text = "case a\n> NEW 1 B 13000000000@1\n> NEW 2 B 99000000000000000@1\n\
             = 1:99000013000000000/2 | -\n> NEW 3 B 9000000000000000000@1\n< R 3 BAD_QTY\n\
             > NEW 4 B 1@0\n< R 4 PRICE\n> NEW 5 B -1@1\n< R 5 BAD_QTY";
-        assert!(matches!(one(text), Verdict::Passed(None)), "{:?}", one(text));
+        assert_matches!(one(text), Verdict::Passed(None), "{:?}", one(text));
     }
 }

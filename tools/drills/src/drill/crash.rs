@@ -187,7 +187,7 @@ impl Traces {
 
 /// Parses the hexadecimal number between `prefix` and `suffix` in a file's name.
 fn number(name: &str, prefix: &str, suffix: &str) -> Option<u64> {
-    let digits = name.strip_prefix(prefix)?.strip_suffix(suffix)?;
+    let digits = name.strip_circumfix(prefix, suffix)?;
     u64::from_str_radix(digits, 16).ok()
 }
 

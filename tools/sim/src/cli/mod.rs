@@ -126,7 +126,6 @@ impl Cli {
 }
 
 /// Runs a command line.
-#[must_use]
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     let mut cli = Cli::parse_from(words);
     if cli.profile.as_ref().is_some_and(|name| name.starts_with("cluster-")) {

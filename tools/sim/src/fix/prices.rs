@@ -140,8 +140,6 @@ impl Screen {
 
     pub(super) fn judge(&self, ticker: &Ticker) -> Verdict {
         let what = "a firm's book is not the market's last";
-        self.shows(ticker.step)
-            .then_some(())
-            .ok_or_else(|| Violation::new("prices", what.to_owned()))
+        self.shows(ticker.step).ok_or_else(|| Violation::new("prices", what.to_owned()))
     }
 }

@@ -200,6 +200,7 @@ pub fn main(mut args: impl Iterator<Item = OsString>) -> Option<ExitCode> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::assert_matches;
 
     #[test]
     fn an_answer_ends_at_an_empty_line() {
@@ -223,7 +224,7 @@ mod tests {
         let expected = format!("{right}propose 2\n----\nrefused\n");
         assert_eq!(play(&expected, None), Ok(()));
         let refused = format!("{right}propose 2\n");
-        assert!(matches!(play(&refused, None), Err(Failure::Disagrees { line: 5, .. })));
+        assert_matches!(play(&refused, None), Err(Failure::Disagrees { line: 5, .. }));
     }
 
     #[test]
@@ -295,7 +296,7 @@ mod tests {
         };
         assert!(what.contains("not in all that time"), "{what}");
         let lost = format!("{text}isolate others\nrun 500ms holding leader!=none\n");
-        assert!(matches!(play(&lost, None), Err(Failure::Disagrees { line: 9, .. })));
+        assert_matches!(play(&lost, None), Err(Failure::Disagrees { line: 9, .. }));
     }
 
     #[test]

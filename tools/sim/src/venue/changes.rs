@@ -286,7 +286,7 @@ impl Clerk {
         let note = format!("{:100}", self.requests);
         self.queue.extend(draft.commands(
             self.requests,
-            Some(revision).filter(|_| !self.random.one_in(4)),
+            (!self.random.one_in(4)).then_some(revision),
             note.as_bytes(),
         ));
     }

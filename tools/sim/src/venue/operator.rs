@@ -99,7 +99,7 @@ impl World {
                 }
                 let roles = [MemberRole::Witness, MemberRole::Learner];
                 let role = roles.get(pick(16, 6)).copied().unwrap_or(MemberRole::Voter);
-                let replaces = Some(other).filter(|_| pick(32, 3) == 0);
+                let replaces = (pick(32, 3) == 0).then_some(other);
                 MemberChange::Add(RosterEntry { role, replaces, ..roster_entry(node.0) })
             }
         };

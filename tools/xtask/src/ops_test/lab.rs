@@ -223,8 +223,7 @@ impl Lab {
         let start = Instant::now();
         let output = command.output()?;
         eprintln!("  {words}: {:.1} s", start.elapsed().as_secs_f64());
-        let printed =
-            String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
+        let printed = String::from_utf8_lossy_owned([output.stderr, output.stdout].concat());
         writeln!(File::options().append(true).open(&self.log)?, "+ {words}\n{printed}")?;
         Ok((output.status.success(), printed))
     }

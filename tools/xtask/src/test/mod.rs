@@ -87,7 +87,7 @@ fn run_cargo_test(cargo: &mut Command) -> Result<(bool, Report)> {
     let mut cargo = cargo.stdout(Stdio::piped()).spawn().context("cannot start cargo")?;
     let mut report = Report::default();
     for line in BufReader::new(cargo.stdout.take().expect("it is piped")).split(b'\n') {
-        let line = String::from_utf8_lossy(&line?).into_owned();
+        let line = String::from_utf8_lossy_owned(line?);
         if report.take_libtest_line(&line) {
             println!("{line}");
         }

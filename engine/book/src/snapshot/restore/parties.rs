@@ -116,7 +116,7 @@ fn take_firms(book: &mut Book, from: &mut impl StateSource) -> Result<(), BadSta
             let firm = Firm { party, is_tracked, has_own_kill_switch, stp };
             let is_sound = is_firm(id) && id.0 > last && FirmRow::of(id.0, &firm, book) == *row;
             let is_needed = if is_tracked { book.risk.is_armed } else { !party.is_somebody() };
-            (is_sound && is_needed).then_some(()).ok_or(bad)?;
+            (is_sound && is_needed).ok_or(bad)?;
             let firms = &mut book.risk.firms;
             *firms.firm_mut(id) = firm;
             firms.set_stp(id, firm.stp);

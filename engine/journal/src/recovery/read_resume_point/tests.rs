@@ -8,6 +8,7 @@ use crate::tests::{Image, plan, scan_all, scan_from};
 use gavel_contract::SegmentNo;
 use gavel_link::LogPosition;
 use gavel_types::{Index, Nanos, Stamp, Term};
+use std::assert_matches;
 use zerocopy::{FromBytes, IntoBytes};
 
 const SEGMENT: u64 = 64 * 1_024;
@@ -106,7 +107,7 @@ fn a_point_that_the_segments_do_not_have_is_refused() {
     let mut point = points(&image)[3];
     point.end.offset_bytes = SEGMENT + 4_096;
     let refusal = scan_from(&image.disk, SEGMENT, &point).unwrap_err();
-    assert!(matches!(refusal, Refusal::PointOutside { .. }), "{refusal}");
+    assert_matches!(refusal, Refusal::PointOutside { .. });
     assert!(refusal.to_string().contains("segment size was changed"), "{refusal}");
 }
 
@@ -118,7 +119,7 @@ fn a_points_own_segment_is_never_made_again() {
     image.disk.drop_segment(SegmentNo(4));
     image.disk.put_segment(SegmentNo(2), vec![0; 4_096]);
     let refusal = scan_from(&image.disk, SEGMENT, &point).unwrap_err();
-    assert!(matches!(refusal, Refusal::WrongLength { segment: SegmentNo(2), .. }), "{refusal}");
+    assert_matches!(refusal, Refusal::WrongLength { segment: SegmentNo(2), .. });
 }
 
 #[test]
@@ -130,10 +131,7 @@ fn a_block_that_does_not_follow_the_point_is_refused() {
     assert!(refusal.to_string().contains("after another block than the one before"), "{refusal}");
     let end = Place { block_seq: point.end.block_seq + 1, ..point.end };
     let refusal = scan_from(&image.disk, SEGMENT, &LogPoint { end, ..point }).unwrap_err();
-    assert!(
-        matches!(refusal, Refusal::Corrupt { how: Corruption::Durable { .. }, .. }),
-        "{refusal}"
-    );
+    assert_matches!(refusal, Refusal::Corrupt { how: Corruption::Durable { .. }, .. });
 }
 
 #[test]

@@ -158,7 +158,7 @@ impl Service {
             from: next_key,
             until: Some(selection.until.0),
             at_ns: Some(at.0),
-            has_bust_rows: Some(selection.has_bust_rows).filter(|_| export == Export::Trades),
+            has_bust_rows: (export == Export::Trades).then_some(selection.has_bust_rows),
             ..query.clone()
         });
         let missing = (!scanned.missing.is_empty()).then(|| named(&scanned.missing));

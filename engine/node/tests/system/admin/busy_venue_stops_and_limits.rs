@@ -4,6 +4,7 @@
 use super::{Api, start};
 use crate::support::{Client, Config, Node, client_frames};
 use serde_json::json;
+use std::assert_matches;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
 fn issues(api: &Api) -> Vec<String> {
@@ -40,7 +41,7 @@ fn a_suspension_overtakes_a_queue_of_other_changes() {
         is_done.store(true, Relaxed);
         (status, changes.load(Relaxed) - before)
     });
-    assert!(matches!(overtaken_by, (200, 0..=8)), "{overtaken_by:?}");
+    assert_matches!(overtaken_by, (200, 0..=8));
 }
 
 #[test]

@@ -9,6 +9,7 @@ use gavel_types::TerminationCode::ShuttingDown;
 use gavel_wire::credentials::Signed;
 use gavel_wire::server::ServerMessage::{NegotiationReject, NegotiationResponse, Terminate};
 use serde_json::json;
+use std::assert_matches;
 use std::fs::Permissions;
 use std::io::Write;
 use std::net::TcpStream;
@@ -227,13 +228,13 @@ fn a_new_primary_refuses_no_key_while_its_shadow_has_missed_changes() {
     hand_over(&members, 2);
     let [early, known] = [&added, &first].map(logon);
     release_shadow(node.id());
-    assert!(matches!(early.message(), Terminate { code: ShuttingDown, .. }), "{early:?}");
-    assert!(matches!(known.message(), NegotiationResponse { .. }), "{known:?}");
+    assert_matches!(early.message(), Terminate { code: ShuttingDown, .. }, "{early:?}");
+    assert_matches!(known.message(), NegotiationResponse { .. }, "{known:?}");
     eventually("an unknown key is refused", || {
         matches!(logon(&unknown).message(), NegotiationReject { code: Credentials, .. })
     });
     // The session exists, which only a valid key is told.
-    assert!(matches!(logon(&added).message(), NegotiationReject { code: DuplicateId, .. }));
+    assert_matches!(logon(&added).message(), NegotiationReject { code: DuplicateId, .. });
 }
 
 #[test]

@@ -5,6 +5,7 @@ use crate::support::{Client, NO_HURRY_MS, client_frames, uuid};
 use gavel_types::{OrderRejectReason, Side, TerminationCode};
 use gavel_wire::server::SequencedBody;
 use serde_json::json;
+use std::assert_matches;
 
 const VENUE: &str = r#"{"scope":"venue"}"#;
 const KILLED: Option<OrderRejectReason> = Some(OrderRejectReason::Killed);
@@ -21,7 +22,7 @@ pub(super) fn bid(client: &mut Client, id: u64, qty: u64) -> Option<OrderRejectR
 
 fn hear_canceled(client: &mut Client) {
     let heard = client.hear_next();
-    assert!(matches!(heard.report().body, SequencedBody::Canceled(_)), "{heard:?}");
+    assert_matches!(heard.report().body, SequencedBody::Canceled(_), "{heard:?}");
 }
 
 #[test]

@@ -8,6 +8,7 @@ use gavel_raft::{LogId, TermRun};
 use gavel_replication::{FromReplicator, Supply};
 use gavel_types::{AckRule, Command, Index, LogRecord, Nanos, Stamp, Term, TerminationCode};
 use gavel_wire::client::{LastReport, encode_ack_rule_request, encode_new_order};
+use std::assert_matches;
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -114,7 +115,7 @@ fn a_damaged_log_is_marked_unsure_with_a_vote_and_refused_without_one() {
     // Corrupt the second block of records; blocks are 4 KiB here.
     disk.flip_bit(gavel_contract::SegmentNo(1), 2 * 4_096 + 200, 0);
     let refused = MemberRig::on(disk.crash(1), 2, None).map(|_| ()).expect_err("it may be lost");
-    assert!(matches!(refused, crate::StartRefusal::Log(Refusal::Corrupt { .. })), "{refused}");
+    assert_matches!(refused, crate::StartRefusal::Log(Refusal::Corrupt { .. }));
     let mut rig = MemberRig::on(disk, 2, Some(vote)).expect("others have copies");
     let found = rig.member.found.clone();
     assert!(found.last < Index(9));

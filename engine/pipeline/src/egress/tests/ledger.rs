@@ -2,6 +2,7 @@
 
 use super::*;
 use gavel_types::*;
+use std::assert_matches;
 
 const SLOT: SessionSlot = SessionSlot(0);
 const ACK: (u16, u16) = (6, 2);
@@ -76,7 +77,7 @@ fn a_transfer_waits_for_its_commit_under_any_rule_and_holds_up_nothing_else() {
         assert_eq!((bench.heads(), bench.got(1).len()), (vec![], 2), "{rule:?}");
         bench.ask(0, 2, 1);
         bench.settle();
-        assert!(matches!(bench.got(0)[..], [Got::Reject { .. }]));
+        assert_matches!(bench.got(0)[..], [Got::Reject { .. }]);
         for index in [first, bench.index] {
             commit(index);
             assert_eq!(bench.heads(), [TRANSFER], "{rule:?}");

@@ -7,6 +7,7 @@ use gavel_raft::limits::TERMS_PER_GENERATION;
 use gavel_types::{ConnId, Index, Term, TerminationCode};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::{Primary, TermRun};
+use std::assert_matches;
 
 const TERMINATED: Heard = Heard::Terminated(TerminationCode::ShuttingDown);
 
@@ -88,7 +89,7 @@ fn a_reelected_leader_redirects_its_clients_to_itself() {
     rig.lead(4, 5);
     rig.settle();
     let heard = rig.net.heard(conn);
-    assert!(matches!(heard[..], [Heard::NewLeader(to, _)] if to == primary(0, 4)), "{heard:?}");
+    assert_matches!(heard[..], [Heard::NewLeader(to, _)] if to == primary(0, 4), "{heard:?}");
 }
 
 #[test]

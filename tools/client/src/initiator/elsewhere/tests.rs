@@ -8,6 +8,7 @@ use gavel_types::{
 };
 use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split_server};
 use gavel_wire::server::{self, Envelope, MAX_SERVER_FRAME_BYTES, TermRun};
+use std::assert_matches;
 
 const UUID: SessionUuid = SessionUuid([4; 16]);
 const SLOT: SessionSlot = SessionSlot(0);
@@ -168,7 +169,7 @@ fn a_new_session_leaves_a_stopped_node_and_negotiates_with_the_leader() {
     session.on_disconnected(crate::DisconnectReason::PeerClosed);
     session.go_over(NOW, &inquiry);
     hear(&mut session, &refusal);
-    assert!(matches!(session.state, State::Negotiating { .. }));
+    assert_matches!(session.state, State::Negotiating { .. });
 }
 
 #[test]

@@ -1,5 +1,6 @@
 use super::*;
 use gavel_types::{KillAction, Side, StpInstruction, TimeInForce, TradingPhase};
+use std::assert_matches;
 
 #[test]
 fn a_case_is_parsed_with_its_needs_seed_events_and_book() {
@@ -29,7 +30,7 @@ case second
     assert_eq!(events.as_deref().unwrap(), ["T 1 20 5@100", "X 20 1"]);
     let book = Step::Book { line: 10, levels: "100:5/1 | -".to_owned() };
     assert_eq!(first.steps[SEED_EC.len() + 1], book);
-    assert!(matches!(&first.steps[0], Step::Do { line: 6, events: None, .. }));
+    assert_matches!(&first.steps[0], Step::Do { line: 6, events: None, .. });
     assert!(!cases[1].has_convention && cases[1].needs.is_empty());
 }
 

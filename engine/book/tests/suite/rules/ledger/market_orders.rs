@@ -1,6 +1,7 @@
 //! Examples of market orders that run out of funds or of their amount.
 
 use super::*;
+use std::assert_matches;
 
 fn a_stop_buys_the_lots_that_it_can_pay_for_and_its_cancel_names_the_funds<M: Subject>() {
     for asks in [&[10][..], &[1; 10]] {
@@ -12,7 +13,7 @@ fn a_stop_buys_the_lots_that_it_can_pay_for_and_its_cancel_names_the_funds<M: Su
         let trigger = of_account(buy(1, 1, 100), C + 1);
         let reports = harness.reports(Command::new_order(SessionSlot(C), SeqNo(1), &trigger));
         let last = reports.last().unwrap().parse();
-        assert!(matches!(last, Ok(ReportBody::Canceled(it)) if it.lacks_funds()), "{last:?}");
+        assert_matches!(last, Ok(ReportBody::Canceled(it)) if it.lacks_funds());
         assert_eq!(harness.has(A), [(9, 0), (97, 0)]);
     }
 }

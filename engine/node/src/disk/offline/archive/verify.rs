@@ -82,7 +82,7 @@ impl Verified {
         }
         if header.kind.is_gap() {
             self.gap_count += 1;
-            self.gaps.extend(Some(*header).filter(|_| self.gap_count <= LISTED_MAX as u64));
+            self.gaps.extend((self.gap_count <= LISTED_MAX as u64).then_some(*header));
         }
     }
 

@@ -9,7 +9,7 @@ pub(super) fn command() -> Result<Option<Command>> {
     let imports = "import cryptography; from gavel import Client";
     let obstacle = match python()?.args(["-c", imports]).output() {
         Ok(probe) if probe.status.success() => None,
-        Ok(probe) => Some(String::from_utf8_lossy(&probe.stderr).into_owned()),
+        Ok(probe) => Some(String::from_utf8_lossy_owned(probe.stderr)),
         Err(error) => Some(error.to_string()),
     };
     if let Some(text) = obstacle {
