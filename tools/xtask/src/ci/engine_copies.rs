@@ -8,7 +8,7 @@ use anyhow::Result;
 const COPIES_MAX: usize = 6;
 
 /// A function that each copy has once, and that is never inlined.
-const FUNCTION: &str = "Book::apply_general";
+const FUNCTION: &str = "<gavel_book::book::Book>::apply_general";
 
 /// False also if no copy is found, since the function then has another name.
 pub(super) fn check(workspace: &Workspace) -> Result<bool> {
