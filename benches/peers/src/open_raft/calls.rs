@@ -1,7 +1,9 @@
 //! Nodes of one process call each other: nothing is serialised, nothing is lost.
 
 use super::{Node, Types};
+use futures_util::{Stream, TryStreamExt};
 use openraft::EmptyNode;
+use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::v2::RaftNetworkV2;
 use openraft::network::{RPCOption, RaftNetworkFactory};
@@ -14,6 +16,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 pub(super) type Addresses = Rc<RefCell<BTreeMap<u64, Node>>>;
+
+type Called<T> = Result<T, RPCError<Types>>;
 
 /// Makes connections.
 pub(super) struct Calls(pub(super) Addresses);
@@ -45,9 +49,23 @@ impl RaftNetworkV2<Types> for Connection {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _option: RPCOption,
-    ) -> Result<AppendResult<Types>, RPCError<Types>> {
+    ) -> Called<AppendResult<Types>> {
         let answer = self.node().append_entries(request).await;
         answer.map_err(|error| Unreachable::new(&error).into())
+    }
+
+    /// Pipelines the requests. The default would wait for each answer.
+    fn stream_append<'s, S>(
+        &'s mut self,
+        requests: S,
+        _option: RPCOption,
+    ) -> BoxFuture<'s, Called<BoxStream<'s, Called<AppendResult<Types>>>>>
+    where
+        S: Stream<Item = AppendEntriesRequest<Types>> + Unpin + 'static,
+    {
+        let answers = self.node().stream_append(requests);
+        let answers = answers.map_err(|error| Unreachable::new(&error).into());
+        Box::pin(std::future::ready(Ok(Box::pin(answers) as BoxStream<'s, _>)))
     }
 
     async fn full_snapshot(
@@ -65,7 +83,7 @@ impl RaftNetworkV2<Types> for Connection {
         &mut self,
         request: VoteRequest<Types>,
         _option: RPCOption,
-    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+    ) -> Called<VoteResponse<Types>> {
         let answer = self.node().vote(request).await;
         answer.map_err(|error| Unreachable::new(&error).into())
     }
