@@ -204,6 +204,9 @@ impl<P: Ingress> Gateway<P> {
         cutoff: Nanos,
         moved: &mut usize,
     ) -> Next {
+        if core::mem::take(&mut conn.backlog.skips_turn) {
+            return Next::BacklogTurn;
+        }
         let front = self.queue.earliest().map_or(cutoff, |earliest| earliest.min(cutoff));
         let most = self.budget.backlog_turn(now.mono);
         self.budget.begin_turn(most.min(self.room() / SLOTS_PER_FRAME));

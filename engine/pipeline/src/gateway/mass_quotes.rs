@@ -25,7 +25,7 @@ impl<P: Ingress> Gateway<P> {
     /// Submits a mass quote to the log, or a rejection if the throttle refuses it.
     pub(super) fn admit_mass_quote(
         &mut self,
-        conn: &Conn,
+        conn: &mut Conn,
         now: Nanos,
         command: Command,
         frame: &Frame<'_>,
@@ -39,5 +39,6 @@ impl<P: Ingress> Gateway<P> {
             self.submit(Command::quote_entries(command.session, SeqNo(0), &part));
         }
         self.submit(command);
+        conn.backlog.skips_turn = self.budget.is_shared(now);
     }
 }

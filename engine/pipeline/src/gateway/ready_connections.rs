@@ -80,6 +80,9 @@ pub(super) struct Backlog {
     at: Nanos,
     pub(super) messages: usize,
     pub(super) weight: usize,
+    /// The last turn has taken a mass quote. An unbroken run of such long duty cycles would be a
+    /// surge, for which the journal holds the other connections' records back.
+    pub(super) skips_turn: bool,
 }
 
 impl Backlog {

@@ -199,20 +199,28 @@ fn a_refresh_and_a_cancel_of_quotes_keep_their_places_behind_mass_quotes() {
 }
 
 #[test]
+fn a_flood_of_mass_quotes_leaves_every_other_cycle_short() {
+    let (mut bench, [maker, taker]) = maker_and_taker();
+    bench.net.deliver(taker, &order());
+    bench.net.deliver(maker, &longest_mass_quote().repeat(40));
+    let taken = Vec::from_iter((0..20).map(|_| bench.round(2).len()));
+    assert!(taken[6..].windows(2).all(|pair| pair.contains(&0)), "{taken:?}");
+    assert!(taken[6..].contains(&51), "{taken:?}");
+}
+
+#[test]
 fn a_flood_pauses_for_one_cycle_after_a_quiet_clients_order() {
-    for flood in [order().repeat(4_000), longest_mass_quote().repeat(40)] {
-        let (mut bench, [loud, quiet]) = maker_and_taker();
-        bench.net.deliver(loud, &flood);
-        for _ in 0..8 {
-            assert!(!bench.round(2).is_empty(), "a flood alone has every cycle");
-        }
-        for _ in 0..3 {
-            bench.net.deliver(quiet, &order());
-            assert!(bench.round(2).len() > 1, "a flood has a share of a cycle that others use");
-        }
-        let is_empty = [(); 4].map(|()| bench.round(2).is_empty());
-        assert_eq!(is_empty, [true, false, false, false]);
+    let (mut bench, [loud, quiet]) = maker_and_taker();
+    bench.net.deliver(loud, &order().repeat(4_000));
+    for _ in 0..8 {
+        assert!(!bench.round(2).is_empty(), "a flood alone has every cycle");
     }
+    for _ in 0..3 {
+        bench.net.deliver(quiet, &order());
+        assert!(bench.round(2).len() > 1, "a flood has a share of a cycle that others use");
+    }
+    let is_empty = [(); 4].map(|()| bench.round(2).is_empty());
+    assert_eq!(is_empty, [true, false, false, false]);
 }
 
 #[test]
