@@ -17,7 +17,7 @@ use std::rc::Rc;
 
 pub(super) type Addresses = Rc<RefCell<BTreeMap<u64, Node>>>;
 
-type Called<T> = Result<T, RPCError<Types>>;
+type RpcResult<T> = Result<T, RPCError<Types>>;
 
 /// Makes connections.
 pub(super) struct Calls(pub(super) Addresses);
@@ -49,7 +49,7 @@ impl RaftNetworkV2<Types> for Connection {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _option: RPCOption,
-    ) -> Called<AppendResult<Types>> {
+    ) -> RpcResult<AppendResult<Types>> {
         let answer = self.node().append_entries(request).await;
         answer.map_err(|error| Unreachable::new(&error).into())
     }
@@ -59,7 +59,7 @@ impl RaftNetworkV2<Types> for Connection {
         &'s mut self,
         requests: S,
         _option: RPCOption,
-    ) -> BoxFuture<'s, Called<BoxStream<'s, Called<AppendResult<Types>>>>>
+    ) -> BoxFuture<'s, RpcResult<BoxStream<'s, RpcResult<AppendResult<Types>>>>>
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + Unpin + 'static,
     {
@@ -83,7 +83,7 @@ impl RaftNetworkV2<Types> for Connection {
         &mut self,
         request: VoteRequest<Types>,
         _option: RPCOption,
-    ) -> Called<VoteResponse<Types>> {
+    ) -> RpcResult<VoteResponse<Types>> {
         let answer = self.node().vote(request).await;
         answer.map_err(|error| Unreachable::new(&error).into())
     }
