@@ -80,8 +80,8 @@ pub(super) struct Backlog {
     at: Nanos,
     pub(super) messages: usize,
     pub(super) weight: usize,
-    /// The last turn has taken a mass quote. An unbroken run of such long duty cycles would be a
-    /// surge, for which the journal holds the other connections' records back.
+    /// The last turn has taken a mass quote while other clients were active. An unbroken run of
+    /// such long duty cycles would be a surge, for which the journal holds their records back.
     pub(super) skips_turn: bool,
 }
 
