@@ -20,7 +20,7 @@
 use crate::builds::READS_PACKED;
 use crate::frame::Head;
 use crate::replicator::Replicator;
-use gavel_contract::{DATAGRAM_BYTES_MAX, Lane, Peers, TailArchive, VoteStore};
+use gavel_contract::{DATAGRAM_BYTES_MAX, DatagramPath, Lane, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{Append, Body, LogId, Message, NodeSet, Progress, Runs, TermRun};
 use gavel_types::{Index, Nanos, NodeId, planted};
@@ -77,7 +77,8 @@ impl DatagramAppends {
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn route(&mut self, to: NodeId, append: &Append) -> Route {
-        let peer = self.raft.peer(to).filter(|_| self.peers.prefers_datagrams(to));
+        let peer =
+            self.raft.peer(to).filter(|_| self.peers.datagram_path(to) != DatagramPath::Lost);
         let Some(received) = peer.map(|peer| peer.received) else { return Route::Stream };
         let flight = &mut self.datagram_appends.flights[usize::from(to.0)];
         let fits = append.last.0 <= received.0 + WINDOW_RECORDS

@@ -13,7 +13,7 @@ use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::{Cell, RefCell};
-use gavel_contract::{DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PeerEvent, Peers};
+use gavel_contract::{DATAGRAM_BYTES_MAX, DatagramPath, Lane, LeaseClocks, PeerEvent, Peers};
 use gavel_link::Lease;
 use gavel_raft::NodeSet;
 use gavel_types::{Index, LogRecord, Nanos, NodeId, Random};
@@ -62,8 +62,7 @@ pub struct Net {
     pub now: Cell<u64>,
     /// The first violated invariant.
     pub broken: RefCell<Option<String>>,
-    /// True if datagrams are the faster lane, as with kernel bypass.
-    pub prefers_datagrams: Cell<bool>,
+    pub datagram_path: Cell<DatagramPath>,
     /// What the next reading of a node's clocks returns, as if the node had stopped just after it.
     pub stale_reading: Cell<Option<LeaseClocks>>,
     state: RefCell<State>,
@@ -123,7 +122,7 @@ impl Net {
         Rc::new(Self {
             now: Cell::new(1_000_000_000),
             broken: RefCell::new(None),
-            prefers_datagrams: Cell::new(false),
+            datagram_path: Cell::default(),
             stale_reading: Cell::new(None),
             state: RefCell::new(state),
         })
@@ -311,8 +310,15 @@ impl Peers for Wire {
         true
     }
 
-    fn prefers_datagrams(&self, _: NodeId) -> bool {
-        self.net.prefers_datagrams.get()
+    fn datagram_path(&self, _: NodeId) -> DatagramPath {
+        self.net.datagram_path.get()
+    }
+
+    fn has_input(&mut self) -> bool {
+        let state = self.net.state.borrow();
+        state.flying[self.id]
+            .first_key_value()
+            .is_some_and(|((at, _), _)| *at <= self.net.now.get())
     }
 
     fn room_bytes(&self, to: NodeId) -> usize {

@@ -2,8 +2,12 @@
 
 use gavel_types::Nanos;
 
-/// One sample of the clocks. The tile (the thread that runs agents in turn) takes one per agent
-/// call.
+/// The answer of [`Agent::due_at`] while input waits.
+pub const AT_ONCE: Nanos = Nanos(0);
+/// The time of a timer that is not set.
+pub const NEVER: Nanos = Nanos(u64::MAX);
+
+/// One sample of the clocks. The tile (the thread that runs agents in turn) takes one per turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Now {
     /// Monotone time since an arbitrary origin: timeouts, keep-alive.
@@ -22,6 +26,16 @@ pub trait Clock {
 pub trait Agent {
     /// Name in topologies, logs and metrics.
     fn name(&self) -> &'static str;
+
+    /// The monotone time from which a duty cycle may do something. A tile skips the agent until
+    /// then, and the simulator checks that this loses nothing.
+    ///
+    /// It is [`AT_ONCE`] while input waits, or while the agent waits for something that it must
+    /// poll, such as room in a socket. Otherwise it is the time of the earliest timer. A tile asks
+    /// in every turn, so the answer takes a few loads and no system call.
+    fn due_at(&mut self, _now: Nanos) -> Nanos {
+        AT_ONCE
+    }
 
     /// Does a bounded amount of work and returns how much it did (0 = idle). An agent on a hot tile
     /// never blocks, and never allocates after init. Housekeeping agents that do either document

@@ -16,6 +16,18 @@ pub enum Lane {
     Datagram,
 }
 
+/// The way that datagrams take to a node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum DatagramPath {
+    /// They are not known to arrive.
+    #[default]
+    Lost,
+    /// Through the kernel. One datagram is cheaper than a write to the stream, and several are not.
+    Kernel,
+    /// Past the kernel. They are always cheaper than the stream.
+    Bypass,
+}
+
 /// Longest frame on [`Lane::Datagram`].
 pub const DATAGRAM_BYTES_MAX: usize = 1_200;
 
@@ -58,10 +70,14 @@ pub trait Peers {
     /// Transmits the frames that [`Peers::send`] has buffered.
     fn flush(&mut self) {}
 
-    /// True while datagrams to this node bypass the kernel and are known to arrive. They are faster
-    /// than the stream then.
-    fn prefers_datagrams(&self, _to: NodeId) -> bool {
-        false
+    /// The way that datagrams take to this node at present.
+    fn datagram_path(&self, _to: NodeId) -> DatagramPath {
+        DatagramPath::Lost
+    }
+
+    /// False if [`Peers::poll`] would return nothing and have no effect. It makes no system call.
+    fn has_input(&mut self) -> bool {
+        true
     }
 
     /// Free bytes in the send buffer of the stream to a node; 0 if there is no stream.

@@ -34,14 +34,14 @@ mod transport;
 mod venue_amendment;
 
 pub use ack_rule::{BadCopyRule, Copies, CopyRule, CopyRuleAt};
-pub use agent::{Agent, Clock, Now};
+pub use agent::{AT_ONCE, Agent, Clock, NEVER, Now};
 pub use capacity_plan::{
     BookPlan, Conventions, FeedPlan, JournalPlan, MemoryLine, Plan, ReportStorePlan,
     RetransmitPlan, RingPlan, SessionPlan, SnapshotPlan, SymbolSpec, TradingHours,
 };
 pub use cluster_io::{
-    DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive,
-    VoteStore,
+    DATAGRAM_BYTES_MAX, DatagramPath, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers,
+    TailArchive, VoteStore,
 };
 pub use cluster_member_config::{
     AckBounds, ClusterPlan, ClusterTiming, MemberAddress, MemberPlan, MemberRole, VerifyPlan,

@@ -4,7 +4,7 @@
 //! the wrong client: the reading agent tells the writing agent that the connection has ended, and
 //! releases it only after the writing agent confirms that it will not send again.
 
-use crate::Now;
+use crate::{AT_ONCE, Now};
 use gavel_types::{ConnId, FeedChannel, Nanos};
 
 /// What happened at the reading half.
@@ -30,6 +30,11 @@ pub enum Received {
 
 /// The reading half. It has a monotone clock of its own for the arrival of bytes.
 pub trait Ingress {
+    /// As [`Agent::due_at`](crate::Agent::due_at): until then a round has no event and no effect.
+    fn due_at(&mut self) -> Nanos {
+        AT_ONCE
+    }
+
     /// The next event of this round, in no particular order. `None` ends the round, which has a
     /// bounded number of events; the next call begins another. Never blocks.
     fn poll(&mut self, now: Now) -> Option<IngressEvent>;

@@ -74,6 +74,14 @@ impl SystemClock {
         Nanos(self.base.load().advanced().mono)
     }
 
+    /// UTC since the Unix epoch.
+    #[must_use]
+    #[inline]
+    pub fn utc(&self) -> Nanos {
+        Nanos(read(libc::CLOCK_REALTIME))
+    }
+
+    #[cold]
     fn rebase(&self) -> Nanos {
         let old = self.base.load();
         let new = old.advanced();
@@ -90,7 +98,7 @@ impl Default for SystemClock {
 
 impl Clock for SystemClock {
     fn now(&self) -> Now {
-        Now { mono: self.mono(), utc: Nanos(read(libc::CLOCK_REALTIME)) }
+        Now { mono: self.mono(), utc: self.utc() }
     }
 }
 
@@ -183,11 +191,12 @@ pub(crate) fn utc_offset_ns() -> u64 {
     }
 }
 
+#[inline]
 fn read(clock: libc::clockid_t) -> u64 {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: the kernel writes one timespec, which is ours.
     let failed = unsafe { libc::clock_gettime(clock, &raw mut time) };
-    assert_eq!(failed, 0, "Linux has this clock");
+    assert!(failed == 0, "Linux has this clock");
     // A UTC before 1970 is taken for 1970.
     u64::try_from(time.tv_sec).unwrap_or(0) * 1_000_000_000 + time.tv_nsec as u64
 }

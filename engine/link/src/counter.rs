@@ -2,6 +2,7 @@
 //!
 //! What the writer did before a change is visible to a reader that sees the change.
 
+use crate::change_count;
 use alloc::sync::Arc;
 use core::marker::PhantomData;
 use core::sync::atomic::{AtomicU64, Ordering};
@@ -42,6 +43,7 @@ impl<T: From<u64> + Into<u64>> CounterWriter<T> {
     /// Adds to the value.
     #[inline]
     pub fn add(&mut self, count: u64) {
+        change_count::note(count > 0);
         self.at += count;
         self.line.0.store(self.at, Ordering::Release);
     }

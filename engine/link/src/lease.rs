@@ -1,5 +1,6 @@
 //! A shared deadline until which a primary may answer clients. Its writer extends or revokes it.
 
+use crate::change_count;
 use alloc::sync::Arc;
 use core::sync::atomic::{AtomicU64, Ordering};
 use gavel_types::Nanos;
@@ -32,6 +33,7 @@ impl LeaseWriter {
     /// Sets the lease's deadline (monotone time).
     #[inline]
     pub fn hold_until(&mut self, until: Nanos) {
+        change_count::note(true);
         self.line.0.store(until.0, Ordering::Release);
     }
 

@@ -15,6 +15,7 @@
 extern crate alloc;
 
 mod batch_under_load;
+mod change_count;
 mod counter;
 mod lease;
 mod overwriting_ring;
@@ -22,6 +23,8 @@ mod ring;
 mod watermark;
 
 pub use batch_under_load::Surge;
+#[cfg(feature = "sim")]
+pub use change_count::changes;
 pub use counter::{Counter, CounterWriter, Flag, FlagWriter, counter, flag};
 pub use gavel_types::LogPosition;
 pub use lease::{Lease, LeaseWriter, lease};

@@ -1,5 +1,6 @@
 //! A bounded ring of one writer and one reader, over rtrb.
 
+use crate::change_count;
 use rtrb::{Consumer, Producer, RingBuffer};
 
 /// A push prefetches the slot of the push this many later. A ring is larger than a core's caches,
@@ -73,6 +74,7 @@ impl<T> Writer<T> {
     /// As [`Writer::push`].
     #[inline]
     pub fn extend(&mut self, values: impl ExactSizeIterator<Item = T>) {
+        change_count::note(values.len() > 0);
         let first_address = self.first_address;
         let mask = self.mask;
         let mut prefetched = self.prefetched;
@@ -115,6 +117,7 @@ impl<T> Writer<T> {
 
     #[inline(always)]
     fn prefetch(&mut self) {
+        change_count::note(true);
         self.prefetched = (self.prefetched + 1) & self.mask;
         gavel_simd::prefetch_next::<T>(self.first_address + self.prefetched * size_of::<T>());
     }
@@ -153,13 +156,20 @@ impl<T> Reader<T> {
         let Ok(chunk) = self.consumer.read_chunk(count) else { return 0 };
         let taken = take(chunk.as_slices().0);
         chunk.commit(taken);
+        change_count::note(taken > 0);
         taken
     }
 
     /// Takes the oldest value.
     #[inline]
     pub fn pop(&mut self) -> Option<T> {
-        self.consumer.pop().ok()
+        self.consumer.pop().ok().inspect(|_| change_count::note(true))
+    }
+
+    /// True if no value waits.
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        self.consumer.is_empty()
     }
 
     /// A lower bound on the queued values; the writer may add more at any time.

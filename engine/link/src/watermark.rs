@@ -1,5 +1,6 @@
 //! A monotone position with one writer and any number of readers.
 
+use crate::change_count;
 use alloc::sync::Arc;
 use core::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use gavel_types::{Index, LogPosition};
@@ -64,6 +65,7 @@ impl WatermarkWriter {
         if to.generation != self.at.generation {
             self.line.newest.store(to.generation, Ordering::Relaxed);
         }
+        change_count::note(to != self.at);
         self.at = to;
         self.line.word.store(pack(to), Ordering::Release);
     }
@@ -88,6 +90,13 @@ impl Watermark {
     #[inline]
     pub fn read(&self) -> LogPosition {
         self.line.load()
+    }
+
+    /// The index of the current position. It is cheaper to read than the whole.
+    #[must_use]
+    #[inline]
+    pub fn index(&self) -> Index {
+        Index(self.line.word.load(Ordering::Acquire) & INDEX_MASK)
     }
 }
 

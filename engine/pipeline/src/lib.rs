@@ -39,6 +39,7 @@ mod state_digests;
 mod store_chunk_files;
 #[cfg(test)]
 mod testing;
+mod timer_scan;
 pub mod trades;
 mod trading_hours;
 

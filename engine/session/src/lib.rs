@@ -90,8 +90,7 @@ pub const AWAITED_NS: u64 = 10_000_000_000;
 /// (ns).
 pub const HANDOVER_GRACE_NS: u64 = 1_000_000_000;
 
-/// The deadline of a timer that is not set.
-pub const NEVER: Nanos = Nanos(u64::MAX);
+pub use gavel_contract::NEVER;
 
 /// A bug that can be planted in the session layer, to test the simulator's checkers.
 #[cfg(feature = "mutate")]

@@ -47,7 +47,8 @@ use buffer::{Incoming, Outgoing};
 use connector::{Connector, News};
 use datagrams::Datagrams;
 use gavel_contract::{
-    Address, DATAGRAM_BYTES_MAX, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent, Peers,
+    Address, DATAGRAM_BYTES_MAX, DatagramPath, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent,
+    Peers,
 };
 use gavel_types::NodeId;
 use mio::unix::SourceFd;
@@ -421,9 +422,13 @@ impl Peers for PeerNet {
         self.peers.iter_mut().for_each(|peer| peer.out.flush());
     }
 
-    fn prefers_datagrams(&self, to: NodeId) -> bool {
-        let peer = self.place(to).map(|place| &self.peers[place]);
-        peer.is_some_and(|it| it.route.is_some() && !it.into.udp.is_lost_outbound)
+    fn datagram_path(&self, to: NodeId) -> DatagramPath {
+        match self.place(to).map(|place| &self.peers[place]) {
+            Some(peer) if peer.route.is_some() && !peer.into.udp.is_lost_outbound => {
+                DatagramPath::Bypass
+            }
+            _ => DatagramPath::Lost,
+        }
     }
 
     fn room_bytes(&self, to: NodeId) -> usize {

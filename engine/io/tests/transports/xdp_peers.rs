@@ -3,7 +3,7 @@
 use crate::server_fixture::TIMEOUT;
 use crate::veth_fixture::{CLIENT, Network, ORDERS, bypass, can_bypass, kernel_count, run};
 use gavel_contract::{
-    Clock, DATAGRAM_BYTES_MAX, Ingress, Lane, PEER_FRAME_BYTES_MAX, PeerEvent, Peers,
+    Clock, DATAGRAM_BYTES_MAX, DatagramPath, Ingress, Lane, PEER_FRAME_BYTES_MAX, PeerEvent, Peers,
 };
 use gavel_io::clock::SystemClock;
 use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions};
@@ -92,14 +92,18 @@ fn datagrams_bypass_the_kernel_and_are_preferred_until_the_link_drops_them() {
     let by_kernel = || ["InDatagrams", "OutDatagrams"].map(|name| kernel_count("Udp:", name));
     // Until the first datagram has shown the route, the node's probes go through the kernel.
     let [_, early_probes] = network.on_server(by_kernel);
-    assert!(pair.nodes[0].prefers_datagrams(NodeId(2)));
-    assert!(!pair.nodes[1].prefers_datagrams(NodeId(1)), "that node has no AF_XDP");
+    assert_eq!(pair.nodes[0].datagram_path(NodeId(2)), DatagramPath::Bypass);
+    assert_ne!(
+        pair.nodes[1].datagram_path(NodeId(1)),
+        DatagramPath::Bypass,
+        "that node has no AF_XDP"
+    );
     pair.send(Lane::Datagram);
     assert_eq!(network.on_server(by_kernel), [0, early_probes]);
     run("ip rule add priority 2 table local");
     run("ip rule add priority 1 ipproto udp blackhole");
     run("ip rule delete priority 0");
-    while pair.nodes[0].prefers_datagrams(NodeId(2)) {
+    while pair.nodes[0].datagram_path(NodeId(2)) == DatagramPath::Bypass {
         pair.round();
     }
     pair.send(Lane::Stream);

@@ -11,6 +11,7 @@ use gavel_io::allocation_guard;
 use gavel_io::peers::PeerNet;
 use gavel_pipeline::Difference;
 use gavel_replication::{Replicator, ReplicatorFault};
+use gavel_types::Nanos;
 use std::sync::Arc;
 
 pub(super) type NodeReplicator = Replicator<PeerNet, VoteFile, OrphanFiles>;
@@ -21,6 +22,11 @@ pub(crate) struct FailStop(pub(crate) NodeReplicator, pub(crate) Arc<ReadyFile>)
 impl Agent for FailStop {
     fn name(&self) -> &'static str {
         self.0.name()
+    }
+
+    #[inline]
+    fn due_at(&mut self, now: Nanos) -> Nanos {
+        self.0.due_at(now)
     }
 
     #[inline]

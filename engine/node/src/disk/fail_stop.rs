@@ -6,6 +6,7 @@ use crate::start::ready_file::ReadyFile;
 use gavel_contract::{Agent, LogStore, Now, StoreFault};
 use gavel_io::allocation_guard;
 use gavel_journal::Journal;
+use gavel_types::Nanos;
 use std::sync::Arc;
 
 /// Wraps the journal so that a storage fault ends the process at once, from the journal's thread.
@@ -14,6 +15,11 @@ pub(crate) struct FailStop<S: LogStore>(pub(crate) Journal<S>, pub(crate) Arc<Re
 impl<S: LogStore> Agent for FailStop<S> {
     fn name(&self) -> &'static str {
         self.0.name()
+    }
+
+    #[inline]
+    fn due_at(&mut self, now: Nanos) -> Nanos {
+        self.0.due_at(now)
     }
 
     #[inline]

@@ -4,7 +4,7 @@
 //! Invariants: no lock, allocation or system call; a sample that finds no room is skipped.
 //! Not here: what each agent's sample holds (hot_thread_counters.rs).
 
-use gavel_contract::{Agent, Now};
+use gavel_contract::{AT_ONCE, Agent, Now};
 use gavel_link::{Reader, Writer, ring};
 use gavel_types::Nanos;
 
@@ -21,9 +21,9 @@ pub(crate) trait Observer<A> {
     /// Runs after every duty cycle, so it must cost a few instructions when nothing is due.
     fn after_cycle(&mut self, agent: &A, now: Nanos);
 
-    /// True while the tile should not sleep because a request waits for this observer.
+    /// True while [`Observer::after_cycle`] has work of its own, such as a query to answer.
     #[inline]
-    fn is_awaited(&self) -> bool {
+    fn has_input(&self) -> bool {
         false
     }
 
@@ -33,7 +33,7 @@ pub(crate) trait Observer<A> {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Sample<T> {
     pub(crate) at: Nanos,
-    /// Total length of the rounds in which the agent had work.
+    /// Total length of the turns in which the agent had work.
     pub(super) busy_ns: u64,
     pub(crate) counts: T,
 }
@@ -82,7 +82,8 @@ pub(crate) struct Probed<A, O, T> {
 impl<A, O: Observer<A, Counts = T>, T> Probed<A, O, T> {
     #[cold]
     fn publish(&mut self, now: Nanos) {
-        self.due = Nanos(now.0 + INTERVAL_NS);
+        // All probes have the same times, so a sleeping tile wakes once for them.
+        self.due = Nanos((now.0 + 1).next_multiple_of(INTERVAL_NS));
         if self.probe.samples.has_room(1) {
             let counts = self.probe.observer.sample(&mut self.agent, now);
             self.probe.samples.push(Sample { at: now, busy_ns: self.busy_ns, counts });
@@ -96,20 +97,26 @@ impl<A: Agent, O: Observer<A, Counts = T>, T> Agent for Probed<A, O, T> {
     }
 
     #[inline]
+    fn due_at(&mut self, now: Nanos) -> Nanos {
+        if let Some(since) = self.busy_since.take_if(|since| *since < now) {
+            self.busy_ns += now.since(since);
+        }
+        if self.probe.observer.has_input() { AT_ONCE } else { self.agent.due_at(now).min(self.due) }
+    }
+
+    #[inline]
     fn duty_cycle(&mut self, now: Now) -> usize {
         let work = self.agent.duty_cycle(now);
-        if self.probe.is_on {
-            if let Some(since) = self.busy_since {
-                self.busy_ns += now.mono.since(since);
-            }
-            self.busy_since = if work > 0 { Some(now.mono) } else { None };
+        if work > 0 {
+            self.busy_since = Some(now.mono);
         }
+        let own_work = usize::from(self.probe.observer.has_input());
         if self.probe.is_on || O::IS_NEEDED {
             self.probe.observer.after_cycle(&self.agent, now.mono);
         }
-        if now.mono.0 >= self.due.0 {
+        if now.mono >= self.due {
             self.publish(now.mono);
         }
-        work + usize::from(self.probe.observer.is_awaited())
+        work + own_work
     }
 }

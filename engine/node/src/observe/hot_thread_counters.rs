@@ -249,8 +249,8 @@ impl Observer<Executor<Book>> for ExecutorObserver {
     }
 
     #[inline]
-    fn is_awaited(&self) -> bool {
-        self.scanner.is_awaited() || self.responder.exporter.has_work()
+    fn has_input(&self) -> bool {
+        self.scanner.is_awaited() || self.responder.is_asked() || self.responder.exporter.has_work()
     }
 
     fn sample(&mut self, executor: &mut Executor<Book>, now: Nanos) -> ExecutorSample {

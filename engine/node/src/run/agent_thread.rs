@@ -1,13 +1,15 @@
 //! A tile: a thread that runs agents in turn.
 //!
 //! Inputs -> outputs: agents and a clock -> their duty cycles, one after the other.
-//! Invariants: the clock is sampled once a round; after start no allocation (the thread is marked
-//! hot).
-//! Not here: what agents do; how a tile waits for work (idle_strategy.rs).
+//! Invariants: after start no allocation (the thread is marked hot).
+//! Not here: which agents a turn runs (agent_schedule.rs); how a tile waits for work
+//! (idle_strategy.rs).
 
+use super::agent_schedule::Schedule;
 use super::idle_strategy::Idler;
 use gavel_config::{Idle, Tile, TileCpu};
-use gavel_contract::{Agent, Clock};
+use gavel_contract::Agent;
+use gavel_io::clock::SystemClock;
 use gavel_io::{allocation_guard, cpu};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -57,8 +59,8 @@ impl Drop for AbortOnPanic {
 /// them on the caller's CPUs.
 pub(super) fn start(
     (tile, any_cpus): (&Tile, Option<Vec<usize>>),
-    mut agents: Vec<Box<dyn Agent + Send>>,
-    clock: impl Clock + Send + 'static,
+    agents: Vec<Box<dyn Agent + Send>>,
+    clock: SystemClock,
     stop: Arc<AtomicBool>,
     mut idler: Idler,
     placed: impl FnOnce(Result<(), String>) + Send + 'static,
@@ -86,26 +88,27 @@ pub(super) fn start(
         if agents.iter().any(|agent| agent.name() == "executor") {
             crate::poison::crash_report::runs_executor();
         }
+        let mut schedule = Schedule::new(agents);
         let _end = AbortOnPanic;
         allocation_guard::mark_hot();
-        run(&mut agents, &clock, &mut idler, &stop, &published);
+        run(&mut schedule, &clock, &mut idler, &stop, &published);
         allocation_guard::mark_cold();
     })?;
     Ok(Running { name: tile.name.clone(), handle, progress })
 }
 
 fn run(
-    agents: &mut [Box<dyn Agent + Send>],
-    clock: &impl Clock,
+    schedule: &mut Schedule,
+    clock: &SystemClock,
     idler: &mut Idler,
     stop: &AtomicBool,
     progress: &AtomicU32,
 ) {
     let mut rounds = 0_u32;
     while !stop.load(Ordering::Acquire) {
-        let now = clock.now();
-        let work = agents.iter_mut().map(|agent| agent.duty_cycle(now)).sum();
-        idler.after_round(work, now.mono);
+        let now = clock.mono();
+        let turn = schedule.turn(now, || clock.utc());
+        idler.after_turn(turn, now);
         rounds = rounds.wrapping_add(1);
         progress.store(rounds, Ordering::Relaxed);
     }

@@ -18,12 +18,13 @@ use crate::observe::health_issues::Diagnosis;
 use crate::observe::{Agents, Examiner};
 use crate::start::Start;
 use crate::{admin, control};
-use gavel_contract::{Agent, CopyRule, Now};
+use gavel_contract::{AT_ONCE, Agent, CopyRule, Now};
 use gavel_directory::Directory;
 use gavel_io::clock::SystemClock;
 use gavel_io::thread_wakeup::Sleeper;
 use gavel_pipeline::{NewMachine, NoOrders, Replica, ReplicaParts, Sequencer};
 use gavel_replication::ReadIndex;
+use gavel_types::{Index, Nanos};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::Waker;
@@ -150,12 +151,16 @@ struct Waking {
     sequencer: Sequencer,
     reads: ReadIndex,
     waker: Waker,
-    seen: (u64, gavel_types::Index),
+    seen: (u64, Index),
 }
 
 impl Agent for Waking {
     fn name(&self) -> &'static str {
         self.sequencer.name()
+    }
+
+    fn due_at(&mut self, now: Nanos) -> Nanos {
+        if self.reads.answered() == self.seen.0 { self.sequencer.due_at(now) } else { AT_ONCE }
     }
 
     fn duty_cycle(&mut self, now: Now) -> usize {

@@ -5,6 +5,7 @@
 use gavel_api::lock;
 use gavel_contract::{Agent, Clock, Now};
 use gavel_io::clock::SystemClock;
+use gavel_types::Nanos;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
@@ -49,6 +50,10 @@ impl Trace {
 impl<A: Agent> Agent for Traced<A> {
     fn name(&self) -> &'static str {
         self.agent.name()
+    }
+
+    fn due_at(&mut self, now: Nanos) -> Nanos {
+        self.agent.due_at(now)
     }
 
     fn duty_cycle(&mut self, now: Now) -> usize {

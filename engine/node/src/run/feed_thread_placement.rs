@@ -8,10 +8,10 @@
 
 use super::idle_strategy::Idler;
 use gavel_config::{Idle, Tile, TileCpu, Topology};
-use gavel_contract::{Agent, Now};
+use gavel_contract::{AT_ONCE, Agent, NEVER, Now};
 use gavel_link::{Lease, Watermark};
 use gavel_pipeline::Handles;
-use gavel_types::Index;
+use gavel_types::{Index, Nanos};
 use std::thread::Thread;
 use std::time::Duration;
 
@@ -49,10 +49,11 @@ impl News {
         Some(Self { commit, applied, lease: handles.feed.as_ref()?.lease.clone(), told: Index(0) })
     }
 
-    fn take(&mut self, now: Now) -> bool {
-        let ready = self.commit.read().index.min(self.applied.read().index);
-        self.lease.as_ref().is_none_or(|lease| lease.until() > now.mono)
-            && std::mem::replace(&mut self.told, ready) != ready
+    /// The last record whose messages may be sent, if the feed has not been woken for it.
+    fn untold(&self, now: Nanos) -> Option<Index> {
+        let ready = self.commit.index().min(self.applied.index());
+        let may_send = || self.lease.as_ref().is_none_or(|lease| lease.until() > now);
+        (ready != self.told && may_send()).then_some(ready)
     }
 }
 
@@ -64,8 +65,13 @@ impl Agent for Waker {
         FEED
     }
 
+    fn due_at(&mut self, now: Nanos) -> Nanos {
+        if self.0.untold(now).is_some() { AT_ONCE } else { NEVER }
+    }
+
     fn duty_cycle(&mut self, now: Now) -> usize {
-        if self.0.take(now) {
+        if let Some(ready) = self.0.untold(now.mono) {
+            self.0.told = ready;
             self.1.unpark();
         }
         0
@@ -94,7 +100,7 @@ mod tests {
         let (mut holder, lease) = lease();
         let mut news =
             News { commit: commit.1, applied: applied.1, lease: Some(lease), told: Index(0) };
-        let mut take = || news.take(Now { mono: Nanos(1), utc: Nanos(1) });
+        let mut take = || news.untold(Nanos(1)).map(|ready| news.told = ready).is_some();
         let at = |index| LogPosition { generation: 0, index: Index(index) };
         commit.0.raise(at(1));
         applied.0.raise(at(1));

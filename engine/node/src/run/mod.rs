@@ -3,6 +3,7 @@
 //! matching_node.rs runs a matching node and directory_node.rs a directory node. Both open and
 //! recover their log by recover.rs, and serve and stop by main_loop.rs.
 
+mod agent_schedule;
 mod agent_thread;
 mod archiving;
 mod authenticator;

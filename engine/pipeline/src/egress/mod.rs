@@ -28,11 +28,14 @@ mod tests;
 
 use crate::connection_events::{FromEgress, ToEgress};
 use crate::counters::{CountingPort, ReportCounts};
+use crate::timer_scan::TimerScan;
 use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 use connection::{Link, LinkState, Pumped};
-use gavel_contract::{Agent, Deadline, Egress as Port, MemberAddress, Now, Plan, RetransmitPlan};
+use gavel_contract::{
+    Agent, Deadline, Egress as Port, MemberAddress, NEVER, Now, Plan, RetransmitPlan,
+};
 use gavel_link::{Reader, Watermark, Writer};
 use gavel_types::limits::{MD_PARTS_MAX, OPERATORS_MAX};
 use gavel_types::{ConnId, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot, Term};
@@ -47,8 +50,11 @@ use stored_report_fetch::Pages;
 pub const REPORTS_PER_CYCLE: usize = 3 * crate::WORK_PER_CYCLE as usize / 2;
 /// Most requests of the gateway handled in one duty cycle.
 pub const REQUESTS_PER_CYCLE: usize = 64;
-/// Connections whose heartbeat is looked at in one duty cycle.
-const BEATS_PER_CYCLE: usize = 64;
+/// Most connections whose heartbeat is looked at in one duty cycle, and most that are sent one.
+const BEAT_SLOTS_PER_CYCLE: usize = 64;
+const BEATS_PER_CYCLE: usize = 4;
+/// Without a lease, a heartbeat is tried again after this time (ns).
+const MUTE_RETRY_NS: u64 = 1_000_000;
 /// How long a closing connection has to read its pending output (ns).
 const DRAIN_NS: u64 = 1_000_000_000;
 /// A client that is catching up and reads nothing for this long is disconnected (ns).
@@ -140,7 +146,9 @@ pub struct Egress<P> {
     on_disk: Vec<u32>,
     has_feed: bool,
     pages: Pages,
-    beat_cursor: usize,
+    beats: TimerScan,
+    /// Connection slots from here on have never had a session.
+    slots_used: usize,
     /// The monotone time of this duty cycle.
     now: Nanos,
     parts: Vec<Report>,
@@ -148,8 +156,6 @@ pub struct Egress<P> {
     #[cfg(feature = "mutate")]
     mutation: Option<crate::Mutation>,
 }
-
-const NEVER: Nanos = Nanos(u64::MAX);
 
 /// What remains to be sent after a connection's turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -202,7 +208,8 @@ impl<P: Port> Egress<P> {
             on_disk: Vec::with_capacity(connections),
             has_feed: plan.feed.is_some(),
             pages,
-            beat_cursor: 0,
+            beats: TimerScan::new(),
+            slots_used: 0,
             now: Nanos(0),
             parts: Vec::with_capacity(MD_PARTS_MAX),
             scratch: vec![0; SCRATCH_BYTES],
@@ -391,24 +398,30 @@ impl<P: Port> Egress<P> {
     }
 
     /// FIXP: Sequence when nothing else was sent within the interval.
+    #[cold]
     fn beat(&mut self, now: Nanos) {
-        if self.is_mute(now) {
-            return;
-        }
-        let count = self.beat_at.len();
-        for _ in 0..BEATS_PER_CYCLE.min(count) {
-            let at = self.beat_cursor;
-            self.beat_cursor = if at + 1 == count { 0 } else { at + 1 };
+        let is_mute = self.is_mute(now);
+        let mut beats = 0;
+        for _ in 0..BEAT_SLOTS_PER_CYCLE {
+            let Some(at) = self.beats.next(self.slots_used, now) else { return };
             if now < self.beat_at[at] {
+                self.beats.note(self.beat_at[at]);
                 continue;
             }
-            self.beat_at[at] = Nanos(now.0 + self.beat_every[at]);
+            let pause_ns = if is_mute { MUTE_RETRY_NS } else { self.beat_every[at] };
+            self.beat_at[at] = Nanos(now.0 + pause_ns);
+            self.beats.note(self.beat_at[at]);
             let link = &self.conns[at];
-            if !link.is_resending()
+            if !is_mute
+                && !link.is_resending()
                 && let Some((slot, cursor)) = link.live
                 && cursor.number == self.windows.next(slot)
             {
                 self.say(at as u32, |out| server::sequence(cursor.number, out));
+                beats += 1;
+                if beats == BEATS_PER_CYCLE {
+                    return;
+                }
             }
         }
     }
@@ -430,7 +443,9 @@ impl<P: Port> Agent for Egress<P> {
         let filled = self.take_pages(now.mono);
         let sent = self.pump_all(now.mono);
         let asked = self.send_pages();
-        self.beat(now.mono);
+        if now.mono >= self.beats.due_at() {
+            self.beat(now.mono);
+        }
         self.tell_need_of_disk();
         requests + reports + filled + sent + asked
     }

@@ -177,6 +177,8 @@ impl<P: Port> Egress<P> {
             let every = u64::from(body.keepalive_ms) * 1_000_000;
             self.beat_every[at as usize] = every;
             self.beat_at[at as usize] = Nanos(now.0 + every);
+            self.beats.note(self.beat_at[at as usize]);
+            self.slots_used = self.slots_used.max(at as usize + 1);
             self.carriers[slot.0 as usize] = Some(at);
         }
         self.links.events.push(FromEgress::Established {

@@ -6,8 +6,8 @@
 use crate::shared::crash::CrashPoint;
 use crate::shared::net::Net;
 use gavel_contract::{
-    BufferId, Deadline, Egress, Lane, LeaseClocks, LogDone, LogStore, LogWrite, PeerEvent, Peers,
-    SegmentNo, Sent, StoreFault, TailArchive, VoteStore,
+    BufferId, DatagramPath, Deadline, Egress, Lane, LeaseClocks, LogDone, LogStore, LogWrite,
+    PeerEvent, Peers, SegmentNo, Sent, StoreFault, TailArchive, VoteStore,
 };
 use gavel_journal::format::DurableMark;
 use gavel_journal::simulated_disk::MemoryStore;
@@ -66,8 +66,12 @@ impl Peers for Crashable<Wire> {
         self.1.call() && self.0.send(to, lane, head, body)
     }
 
-    fn prefers_datagrams(&self, to: NodeId) -> bool {
-        self.0.prefers_datagrams(to)
+    fn datagram_path(&self, to: NodeId) -> DatagramPath {
+        self.0.datagram_path(to)
+    }
+
+    fn has_input(&mut self) -> bool {
+        self.0.has_input()
     }
 
     fn room_bytes(&self, to: NodeId) -> usize {

@@ -22,7 +22,9 @@ use crate::shared::outcome::Setup;
 use crate::shared::reduction::Reduction;
 use crate::shared::timeline::Happened;
 use gavel_client::initiator::Now as ClientNow;
-use gavel_contract::{AckBounds, ClusterPlan, ClusterTiming, CopyRule, Now, Plan, VerifyPlan};
+use gavel_contract::{
+    AckBounds, ClusterPlan, ClusterTiming, CopyRule, DatagramPath, Now, Plan, VerifyPlan,
+};
 use gavel_journal::simulated_disk::Random as DiskRandom;
 use gavel_raft::NodeSet;
 use gavel_replication::Mutation;
@@ -168,7 +170,9 @@ impl World {
         let retain_bytes = [0, 2, 64][random.index(3)] * plan.journal.segment_bytes;
         let cluster = cluster_plan(profile, retain_bytes);
         let wires = Wires::new(random.word());
-        wires.prefers_datagrams.set(profile.bypasses);
+        if profile.bypasses {
+            wires.datagram_path.set(DatagramPath::Bypass);
+        }
         let began = wires.now.get();
         let archives = Archives::new(seed, plan.journal.segment_bytes);
         let setting = Setting { plan, cluster, archives, wires, checkers, planted, orders_max };
