@@ -475,9 +475,14 @@ impl Raft {
         }
         self.tick_handover(out);
         self.on_committed(out);
-        let newest = self.lead.rounds[self.lead.round as usize % ROUNDS_MAX];
-        if self.role == Role::Leader && self.now.most_since(newest) >= timing.heartbeat_ns {
+        let since_ns = self.now.most_since(self.newest_round_at());
+        if self.role == Role::Leader && since_ns >= timing.heartbeat_ns {
             self.begin_round(out);
         }
+    }
+
+    /// When the newest round of heartbeats was sent.
+    pub(crate) fn newest_round_at(&self) -> Now {
+        self.lead.rounds[self.lead.round as usize % ROUNDS_MAX]
     }
 }

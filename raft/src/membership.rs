@@ -150,6 +150,7 @@ impl Raft {
         }
     }
 
+    #[cold]
     fn go_on_with_change(&mut self, out: &mut Output) {
         let at = *self.config_at();
         let is_decided = at.index <= self.commit && self.commit >= self.lead.own_first;

@@ -279,6 +279,16 @@ impl Output {
         self.dropped = None;
     }
 
+    /// True if the host has nothing to carry out.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.send.is_empty()
+            && self.reads.is_empty()
+            && self.hard_state.is_none()
+            && self.want.is_none()
+            && self.fetch.is_none()
+    }
+
     /// True if there is space for another step. Otherwise the host must drain the output first.
     #[must_use]
     #[inline]

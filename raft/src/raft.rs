@@ -171,6 +171,7 @@ impl Raft {
     ///
     /// # Panics
     /// If the output has no room (see [`Output::has_room`]).
+    #[inline]
     pub fn step(&mut self, now: Now, input: Input<'_>, out: &mut Output) {
         assert!(out.has_room(), "the host takes what came out before it asks for more");
         out.begin_step();
@@ -185,6 +186,21 @@ impl Raft {
             Input::Message(msg, configs) => self.on_message(msg, configs, out),
             Input::Appended { term, last, config } => self.on_appended(term, last, config, out),
             Input::Durable(at) => self.on_durable(at, out),
+            _ => self.on_control(input, out),
+        }
+        if self.hard_said < self.hard_version {
+            self.hard_said = self.hard_version;
+            out.hard_state = Some((self.hard_version, self.hard));
+        }
+    }
+
+    /// Handles an input that no entry needs on its way to the commit.
+    #[inline(never)]
+    fn on_control(&mut self, input: Input<'_>, out: &mut Output) {
+        match input {
+            Input::Message(..) | Input::Appended { .. } | Input::Durable(_) => {
+                unreachable!("`step` handles these")
+            }
             Input::HardDurable(point) => self.on_hard_durable(point, out),
             Input::Tick => self.on_tick(out),
             Input::Campaign => self.on_campaign(out),
@@ -205,10 +221,6 @@ impl Raft {
             Input::Bar(node) => self.bar(node),
             Input::RenameDisk(disk) => self.on_rename(disk, out),
             Input::LongestLease(ns) => self.longest_lease_ns = ns,
-        }
-        if self.hard_said < self.hard_version {
-            self.hard_said = self.hard_version;
-            out.hard_state = Some((self.hard_version, self.hard));
         }
     }
 
@@ -266,7 +278,14 @@ impl Raft {
     pub(crate) fn say(&self, to: NodeId, body: Body, out: &mut Output) {
         let is_durable = self.is_hard_durable(self.hard_gate);
         let after = if is_durable { DurablePoint(0) } else { self.hard_gate };
-        let msg = Message {
+        out.push(Send { msg: self.message(to, body), after });
+    }
+
+    /// A message of this node in its current term.
+    #[must_use]
+    #[inline]
+    pub fn message(&self, to: NodeId, body: Body) -> Message {
+        Message {
             from: self.options.id,
             to,
             generation: self.hard.generation,
@@ -274,8 +293,27 @@ impl Raft {
             incarnation: self.incarnation,
             term: self.hard.term,
             body,
-        };
-        out.push(Send { msg, after });
+        }
+    }
+
+    /// How long after the last step [`Input::Tick`] has nothing to do (ns), if the node is
+    /// *steady*: it serves as leader or follows one, and nothing about that is changing. Appends,
+    /// their acknowledgements and [`Input::Durable`] then move only the log and the commit index.
+    ///
+    /// A leader that nobody answers steps down at a heartbeat, which is soon enough: its lease ends
+    /// by itself.
+    #[must_use]
+    pub fn steady_for_ns(&self) -> Option<u64> {
+        match self.role {
+            _ if self.hard.is_superseded || self.leader.is_none() => None,
+            Role::Leader => {
+                let is_changing = self.config().is_joint() || self.is_forced || !self.is_voter();
+                let is_steady = self.is_open() && self.lead.handover.is_none() && !is_changing;
+                let since_ns = self.now.most_since(self.newest_round_at());
+                is_steady.then(|| self.options.timing.heartbeat_ns.saturating_sub(since_ns))
+            }
+            _ => Some(self.waits_ns.saturating_sub(self.now.least_since(self.waits_since))),
+        }
     }
 
     /// The configuration in force: the newest in the log, committed or not (Raft 6).
@@ -329,6 +367,7 @@ impl Raft {
 
     /// The leader of the current term, if known.
     #[must_use]
+    #[inline]
     pub fn leader(&self) -> Option<NodeId> {
         self.leader
     }
@@ -366,6 +405,7 @@ impl Raft {
 
     /// What a leader knows of a member.
     #[must_use]
+    #[inline]
     pub fn peer(&self, node: NodeId) -> Option<&Peer> {
         let is_known = self.role == Role::Leader && node != self.options.id;
         self.peers.get(usize::from(node.0)).filter(|_| is_known)

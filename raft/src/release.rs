@@ -31,12 +31,14 @@ pub struct Released {
 impl Released {
     /// A committed record counts as held too.
     #[must_use]
+    #[inline]
     pub fn new(local: Index, held: Index, quorum: Index) -> Self {
         Self { local, held: held.max(quorum), quorum }
     }
 
     /// The last index released under `rule`. Meeting a stronger rule meets this one too.
     #[must_use]
+    #[inline]
     pub fn under(&self, rule: AckRule) -> Index {
         match rule {
             AckRule::Local => self.local.max(self.held),
@@ -59,6 +61,7 @@ impl Released {
 impl Raft {
     /// The indexes that may be acknowledged to clients now, given a valid lease.
     #[must_use]
+    #[inline]
     pub fn released(&self) -> Released {
         let may = self.has_own_commit() || planted!(self, ReleaseBeforeOwnCommit);
         if self.role != Role::Leader || !may {

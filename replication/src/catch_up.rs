@@ -91,6 +91,11 @@ pub(crate) struct CatchUp {
 }
 
 impl CatchUp {
+    /// True while a snapshot is being fetched or installed, or the core has yet to hear of one.
+    pub(crate) fn is_under_way(&self) -> bool {
+        self.kept.is_some() || self.fetch.is_some() || self.whole.is_some()
+    }
+
     pub(crate) fn new() -> Self {
         Self {
             holds: Holds::default(),

@@ -1,4 +1,5 @@
-//! Sends appends as datagrams alone, where those bypass the kernel and the standby keeps up.
+//! Sends appends as datagrams alone while the standby keeps up. An order then takes one packet in
+//! each direction, and none for TCP's own acknowledgements.
 //!
 //! The consensus core already tolerates appends that are lost, doubled or reordered: a standby
 //! rejects an append behind a gap, and the leader sends the missing records again. That leaves the
@@ -8,22 +9,23 @@
 //! | the standby | its appends go |
 //! |---|---|
 //! | lacks at most [`WINDOW_RECORDS`] | as datagrams, each a whole append that fits the MTU |
+//! | the same, without kernel bypass | as one datagram if that holds it, or else on the stream |
 //! | lacks more | on the stream |
-//! | has yet to receive what the stream carries | on the stream, after a [pause](Flight::pauses) |
+//! | has yet to receive what the stream carries | on the stream; see [`Flight::pauses`] |
 //! | has let [`TIMEOUTS_MAX`] timeouts pass without progress | on the stream, for [`FALLBACK_NS`] |
 //! | is distant, or its build cannot unpack records | on the stream |
 //!
 //! Invariants: the choice of a lane costs time at worst, because the core checks every append.
-//! Not here: authentication, and whether datagrams bypass the kernel (the port).
+//! Not here: authentication, and the way that datagrams take (the port).
 //! Source: RFC 8985, section 7.
 
 use crate::builds::READS_PACKED;
 use crate::frame::Head;
 use crate::replicator::Replicator;
-use gavel_contract::{DATAGRAM_BYTES_MAX, DatagramPath, Lane, Peers, TailArchive, VoteStore};
+use gavel_contract::{DatagramPath, Lane, NEVER, Peers, TailArchive, VoteStore};
 use gavel_raft::limits::NODES_MAX;
-use gavel_raft::{Append, Body, LogId, Message, NodeSet, Progress, Runs, TermRun};
-use gavel_types::{Index, Nanos, NodeId, planted};
+use gavel_raft::{Append, Body, LogId, NodeSet, Progress, Role, Runs};
+use gavel_types::{Index, Nanos, NodeId, Term};
 
 /// Most records that are in flight to one standby as datagrams. Even if they do not pack, they fit
 /// in a socket's default receive buffer.
@@ -37,6 +39,8 @@ const FALLBACK_NS: u64 = 200_000_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Route {
     Datagrams,
+    /// As a datagram if it fits in one, or else on the stream.
+    OneDatagram,
     Stream,
     Later,
 }
@@ -44,8 +48,9 @@ pub(crate) enum Route {
 /// What is in flight to one standby.
 #[derive(Clone, Copy, Debug, Default)]
 struct Flight {
-    /// The last append that went as datagrams. A probe copies its sender and term.
-    last: Option<Message>,
+    /// The last record that went in a datagram, and the term in which it was sent.
+    sent: Index,
+    term: Term,
     /// The standby's progress when the timer was started.
     progress: Progress,
     timeout_at: Nanos,
@@ -69,6 +74,13 @@ impl DatagramAppends {
         Self { flights: alloc::vec![Flight::default(); NODES_MAX].into(), timed: NodeSet::EMPTY }
     }
 
+    /// When the earliest retransmission timer expires (monotone).
+    #[inline]
+    pub(crate) fn due_at(&self) -> Nanos {
+        let timeouts = self.timed.iter().map(|node| self.flights[usize::from(node.0)].timeout_at);
+        timeouts.min().unwrap_or(NEVER)
+    }
+
     /// Notes an append that went on the stream. A datagram must not overtake it.
     pub(crate) fn on_streamed(&mut self, to: NodeId, last: Index) {
         self.flights[usize::from(to.0)].streamed = last;
@@ -77,8 +89,8 @@ impl DatagramAppends {
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn route(&mut self, to: NodeId, append: &Append) -> Route {
-        let peer =
-            self.raft.peer(to).filter(|_| self.peers.datagram_path(to) != DatagramPath::Lost);
+        let path = self.peers.datagram_path(to);
+        let peer = self.raft.peer(to).filter(|_| path != DatagramPath::Lost);
         let Some(received) = peer.map(|peer| peer.received) else { return Route::Stream };
         let flight = &mut self.datagram_appends.flights[usize::from(to.0)];
         let fits = append.last.0 <= received.0 + WINDOW_RECORDS
@@ -86,97 +98,82 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             && self.pings.is_near(to)
             && self.builds.reads(to, READS_PACKED)
             && matches!(append.runs.as_slice(), [run] if run.term == self.raft.term())
-            && self.window.between(append.prev.index.next(), append.last).is_some();
-        match fits {
-            true if received >= flight.streamed => Route::Datagrams,
-            true if flight.pauses(self.mono) => Route::Later,
+            && append.prev.index.next() >= self.window.first();
+        let is_stream_empty = received >= flight.streamed;
+        match path {
+            DatagramPath::Kernel if fits && is_stream_empty => Route::OneDatagram,
+            DatagramPath::Bypass if fits && is_stream_empty => Route::Datagrams,
+            DatagramPath::Bypass if fits && flight.pauses(self.mono) => Route::Later,
             _ => Route::Stream,
         }
     }
 
-    /// Sends an append whose route is [`Route::Datagrams`], and starts the timer.
-    pub(crate) fn send_as_datagrams(&mut self, msg: &Message, append: &Append) {
-        let term = msg.term;
-        let head_bytes = Head::of(msg).bytes().len();
-        let room_bytes =
-            DATAGRAM_BYTES_MAX - if planted!(self, DatagramTooLong) { 0 } else { head_bytes };
-        let mut prev = append.prev;
-        while let Some([records, _]) = self.window.between(prev.index.next(), append.last)
-            && !records.is_empty()
-        {
-            let piece = self.outbox.packed.piece(records, room_bytes);
-            let last = Index(prev.index.0 + piece.records as u64);
-            let runs = Runs::one(TermRun { first_index: prev.index.next(), term });
-            let body = Body::Append(Append { prev, last, runs, ..*append });
-            let head = Head::of(&Message { body, ..*msg }).packed_if(piece.is_packed);
-            self.peers.send(msg.to, Lane::Datagram, head.bytes(), piece.bytes);
-            self.traffic.datagram_bytes += (head_bytes + piece.bytes.len()) as u64;
-            if last == append.last {
-                break;
-            }
-            prev = LogId { term, index: last };
-        }
-        let progress = self.progress_of(msg.to);
+    /// Notes that the records up to `last` went as datagrams, and starts the timer.
+    pub(crate) fn on_datagrams_sent(&mut self, to: NodeId, last: Index) {
+        let progress = self.progress_of(to);
         let DatagramAppends { flights, timed } = &mut self.datagram_appends;
-        let flight = &mut flights[usize::from(msg.to.0)];
-        flight.last = Some(*msg);
-        if !timed.has(msg.to) {
-            timed.insert(msg.to);
+        let flight = &mut flights[usize::from(to.0)];
+        flight.sent = last;
+        flight.term = self.raft.term();
+        if !timed.has(to) {
+            timed.insert(to);
             flight.restart(progress, self.mono);
         }
     }
 
-    /// Runs the retransmission timers.
+    /// Stops a standby's timer if it has all that was sent, or restarts it if it has got further.
     #[inline]
+    pub(crate) fn follow_progress(&mut self, node: NodeId) {
+        let progress = self.progress_of(node);
+        let DatagramAppends { flights, timed } = &mut self.datagram_appends;
+        let flight = &mut flights[usize::from(node.0)];
+        let is_current = self.raft.role() == Role::Leader && flight.term == self.raft.term();
+        // A later append on the stream reveals a gap as well as a probe does.
+        if !is_current || progress.durable >= flight.sent || flight.streamed > flight.sent {
+            *timed = timed.without(NodeSet::one(node));
+        } else if progress != flight.progress {
+            flight.restart(progress, self.mono);
+        }
+    }
+
+    /// Probes the standbys whose retransmission timers have expired.
+    #[cold]
     pub(crate) fn probe_for_losses(&mut self) {
         for node in self.datagram_appends.timed.iter() {
-            if !self.run_timer(node) {
-                let timed = &mut self.datagram_appends.timed;
-                *timed = timed.without(NodeSet::one(node));
+            self.follow_progress(node);
+            let DatagramAppends { flights, timed } = &mut self.datagram_appends;
+            let flight = &mut flights[usize::from(node.0)];
+            if !timed.has(node) || self.mono < flight.timeout_at {
+                continue;
             }
+            flight.timeouts += 1;
+            flight.timeout_at = Nanos(self.mono.0 + (TIMEOUT_NS << flight.timeouts));
+            let mut lane = Lane::Datagram;
+            if flight.timeouts == TIMEOUTS_MAX {
+                flight.fallback_until = Nanos(self.mono.0 + FALLBACK_NS);
+                *timed = timed.without(NodeSet::one(node));
+                lane = Lane::Stream;
+            }
+            let sent = flight.sent;
+            self.send_probe(node, sent, lane);
         }
-    }
-
-    /// Returns false if the timer is to stop.
-    fn run_timer(&mut self, node: NodeId) -> bool {
-        let progress = self.progress_of(node);
-        let at = usize::from(node.0);
-        let last = self.datagram_appends.flights[at].last.filter(|msg| self.is_current(msg));
-        let Some(msg @ Message { body: Body::Append(sent), .. }) = last else { return false };
-        let flight = &mut self.datagram_appends.flights[at];
-        // A later append on the stream reveals a gap as well as a probe does.
-        if progress.durable >= sent.last || flight.streamed > sent.last {
-            return false;
-        }
-        if progress != flight.progress {
-            flight.restart(progress, self.mono);
-        }
-        if self.mono < flight.timeout_at {
-            return true;
-        }
-        flight.timeouts += 1;
-        flight.timeout_at = Nanos(self.mono.0 + (TIMEOUT_NS << flight.timeouts));
-        let falls_back = flight.timeouts == TIMEOUTS_MAX;
-        if falls_back {
-            flight.fallback_until = Nanos(self.mono.0 + FALLBACK_NS);
-        }
-        self.send_probe(&msg, sent.last, if falls_back { Lane::Stream } else { Lane::Datagram });
-        !falls_back
+        self.peers.flush();
     }
 
     /// Sends an empty append behind the last record that was sent, or earlier if the core has gone
     /// back. The standby acknowledges what it has, or rejects the append if it lacks something.
-    fn send_probe(&mut self, like: &Message, sent: Index, lane: Lane) {
-        let Some(peer) = self.raft.peer(like.to) else { return };
+    fn send_probe(&mut self, to: NodeId, sent: Index, lane: Lane) {
+        let Some(peer) = self.raft.peer(to) else { return };
         let index = sent.min(Index(peer.next.0 - 1));
         let Some(term) = self.raft.log().term_at(index) else { return };
         let prev = LogId { term, index };
         let commit = self.raft.commit();
         let body = Body::Append(Append { prev, last: index, runs: Runs::default(), commit });
-        self.peers.send(like.to, lane, Head::of(&Message { body, ..*like }).bytes(), &[]);
+        self.peers.send(to, lane, Head::of(&self.raft.message(to, body)).bytes(), &[]);
         self.traffic.loss_probes += 1;
     }
 
+    #[inline]
     fn progress_of(&self, node: NodeId) -> Progress {
         let peer = self.raft.peer(node);
         peer.map(|it| Progress { received: it.received, durable: it.durable }).unwrap_or_default()

@@ -84,12 +84,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     /// Probes disconnected nodes again. A dead process holds its port until the kernel has freed
-    /// its memory, so the first probe may come too soon.
+    /// its memory, so the first probe may come too soon. Called once per heartbeat interval.
     pub(crate) fn probe_dead(&mut self) {
-        if self.down.is_empty() || self.mono.since(self.probed_at) < self.heartbeat_ns {
-            return;
-        }
-        self.probed_at = self.mono;
         self.down.iter().for_each(|node| self.probe(node));
     }
 
@@ -113,6 +109,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         let is_new = before > Incarnation(0) && self.life_of(msg.from) > before;
         if is_new && self.trusts_refusal && !msg.body.is_of_leader() {
+            self.look_at_clocks();
             self.step(Input::Death(msg.from, before));
         }
     }

@@ -42,7 +42,7 @@ const WORDS_MAX: usize = 5 + 2 * RUNS_PER_MESSAGE;
 pub const HEAD_BYTES_MAX: usize = size_of::<Fixed>() + 8 * WORDS_MAX;
 
 const RECORD_BYTES: usize = size_of::<LogRecord>();
-const PACKED_BYTES_MAX: usize = RECORDS_PER_APPEND * (RECORD_BYTES + GROWTH_BYTES_MAX);
+pub(crate) const PACKED_BYTES_MAX: usize = RECORDS_PER_APPEND * (RECORD_BYTES + GROWTH_BYTES_MAX);
 
 const _: () = assert!(size_of::<Fixed>() == 24);
 const _: () = assert!(HEAD_BYTES_MAX + RECORD_BYTES + GROWTH_BYTES_MAX <= DATAGRAM_BYTES_MAX);
@@ -93,6 +93,12 @@ pub enum BadFrame {
     Records,
 }
 
+/// Addresses an encoded frame to another node.
+#[inline]
+pub(crate) fn set_receiver(frame: &mut [u8], to: NodeId) {
+    frame[offset_of!(Fixed, to)] = to.0;
+}
+
 /// An encoded frame header.
 #[derive(Debug)]
 pub(crate) struct Head {
@@ -120,14 +126,12 @@ impl Head {
         head
     }
 
-    /// Marks the head as that of an append with packed records, if they are.
-    pub(crate) fn packed_if(mut self, is_packed: bool) -> Self {
-        if is_packed {
-            self.bytes[offset_of!(Fixed, version)] = PACKED_VERSION;
-        }
-        self
+    /// Marks the head as that of an append with packed records.
+    pub(crate) fn mark_packed(&mut self) {
+        self.bytes[offset_of!(Fixed, version)] = PACKED_VERSION;
     }
 
+    #[inline]
     pub(crate) fn bytes(&self) -> &[u8] {
         &self.bytes[..self.len]
     }
@@ -243,6 +247,7 @@ impl Words<'_> {
         Ok(Progress { received: self.index()?, durable: self.index()? })
     }
 
+    #[inline(always)]
     fn runs(&mut self) -> Result<Runs, BadFrame> {
         let mut runs = Runs::default();
         for _ in 0..self.next()? {
@@ -254,6 +259,7 @@ impl Words<'_> {
         Ok(runs)
     }
 
+    #[inline(always)]
     fn body(&mut self, kind: u8) -> Result<Body, BadFrame> {
         Ok(match kind {
             PRE_VOTE => Body::PreVote { next_term: self.term()?, last: self.mark()? },
@@ -333,6 +339,7 @@ pub(crate) struct Frame<'a> {
 
 impl<'a> Frame<'a> {
     /// Reads a frame.
+    #[inline]
     pub(crate) fn read(bytes: &[u8], room: &'a mut Unpacked) -> Result<Self, BadFrame> {
         let (fixed, rest) = Fixed::read_from_prefix(bytes).map_err(|_| BadFrame::Length)?;
         let is_packed = (fixed.version, fixed.kind) == (PACKED_VERSION, APPEND);
@@ -427,12 +434,10 @@ pub(crate) struct Piece<'a> {
     pub(crate) is_packed: bool,
 }
 
-/// The records that were packed last, which the next standby usually gets too.
+/// The memory in which the body of an append is made.
 #[derive(Debug)]
 pub(crate) struct Packed {
     packer: Packer,
-    /// The last record and the number of records. By Raft's log matching, these name all of them.
-    holds: (Option<LogId>, usize),
     /// Room for plain records without their extensions.
     bases: Vec<u8>,
 }
@@ -440,7 +445,7 @@ pub(crate) struct Packed {
 impl Packed {
     pub(crate) fn new() -> Self {
         let bases = Vec::with_capacity(RECORDS_PER_APPEND * LogRecord::BASE_BYTES);
-        Self { packer: Packer::new(PACKED_BYTES_MAX), holds: (None, 0), bases }
+        Self { packer: Packer::new(PACKED_BYTES_MAX), bases }
     }
 
     /// The body of an append with these records, not packed.
@@ -458,7 +463,6 @@ impl Packed {
         if records.len() == 1 {
             return Piece { bytes: self.plain_body(records), records: 1, is_packed: false };
         }
-        self.holds = (None, 0);
         self.packer.clear();
         let mut bytes = 0;
         let mut count = 0;
@@ -475,12 +479,9 @@ impl Packed {
 
     /// The body of an append with these records. Marks its head as that of a packed one.
     pub(crate) fn body(&mut self, head: &mut Head, records: &[LogRecord]) -> &[u8] {
-        let last = records.last().map(|it| LogId { term: it.stamp.term, index: it.stamp.index });
-        if core::mem::replace(&mut self.holds, (last, records.len())) != self.holds {
-            self.packer.clear();
-            records.iter().for_each(|it| self.packer.put(it.command.kind.into(), it.as_stored()));
-        }
-        head.bytes[offset_of!(Fixed, version)] = PACKED_VERSION;
+        self.packer.clear();
+        records.iter().for_each(|it| self.packer.put(it.command.kind.into(), it.as_stored()));
+        head.mark_packed();
         self.packer.packed()
     }
 }

@@ -15,6 +15,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if self.raft.role() == Role::Leader && self.successor.is_none() {
             self.successor = Some(to);
             self.is_drained = false;
+            self.unsettle();
         }
     }
 

@@ -50,6 +50,12 @@ impl Inbox {
             holds: None,
         }
     }
+
+    /// True while an append waits.
+    #[inline]
+    pub(crate) fn is_holding(&self) -> bool {
+        self.holds.is_some()
+    }
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
@@ -61,20 +67,36 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         while taken < EVENTS_PER_CYCLE && self.fault.is_none() {
             let Some(event) = self.peers.poll(&mut self.inbox.frame) else { break };
-            self.look_at_clocks();
             taken += 1;
-            match event {
-                PeerEvent::Frame { from, bytes } => {
-                    if !self.take_frame(from, bytes) {
-                        break;
-                    }
+            if let PeerEvent::Frame { from, bytes } = event {
+                let released = self.release_index();
+                if !self.take_frame(from, bytes) || self.has_released_all_since(released) {
+                    break;
                 }
-                PeerEvent::Up(node) => self.on_peer_up(node),
-                PeerEvent::Down(node) => self.on_peer_down(node),
-                PeerEvent::Refused(node) => self.on_probe_refused(node),
+            } else {
+                self.on_connection_event(event);
             }
         }
         taken
+    }
+
+    /// True if a frame has released the leader's last record. The other standbys' acknowledgements
+    /// can then wait until its reports have left. Timers must not be judged without them, though.
+    fn has_released_all_since(&self, before: Index) -> bool {
+        let last = self.window.last();
+        before < last && self.release_index() == last && self.mono < self.control_at
+    }
+
+    #[cold]
+    fn on_connection_event(&mut self, event: PeerEvent) {
+        self.look_at_clocks();
+        self.unsettle();
+        match event {
+            PeerEvent::Up(node) => self.on_peer_up(node),
+            PeerEvent::Down(node) => self.on_peer_down(node),
+            PeerEvent::Refused(node) => self.on_probe_refused(node),
+            PeerEvent::Frame { .. } => unreachable!("a frame is no event of a connection"),
+        }
     }
 
     /// Retries the held append. True if it was handled.
@@ -99,6 +121,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         core::mem::swap(&mut self.inbox.frame, &mut self.inbox.held);
         self.inbox.holds = Some((from, bytes, self.mono));
+        self.unsettle();
         false
     }
 
@@ -109,8 +132,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return true;
         }
         let mut unpacked = self.inbox.unpacked.take().expect("one frame is handled at a time");
-        let is_taken = match Frame::read(bytes, &mut unpacked) {
-            Ok(frame) if frame.msg.from == from => self.on_message(from, &frame),
+        let is_taken = match &Frame::read(bytes, &mut unpacked) {
+            Ok(frame) if frame.msg.from == from => self.on_message(from, frame),
             _ => {
                 self.counts.malformed += 1;
                 true
@@ -124,6 +147,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn on_message(&mut self, from: NodeId, frame: &Frame<'_>) -> bool {
         if self.ignores(&frame.msg) {
             return true;
+        }
+        let is_data = matches!(frame.msg.body, Body::Append(_) | Body::AppendAck(_));
+        if !is_data || frame.has_config || frame.has_rule || !self.is_steady() {
+            self.look_at_clocks();
+            self.unsettle();
         }
         if let Body::Append(append) = &frame.msg.body
             && frame.msg.term >= self.raft.term()
@@ -140,18 +168,12 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         self.traffic.count(&frame.msg, self.mono);
         let before = self.life_of(from);
-        let mut configs = core::mem::take(&mut self.members.heard);
-        configs.clear();
-        if frame.has_config {
-            hear(frame.records.iter().filter_map(config_of), &mut configs);
-        }
-        if !configs.iter().all(|at| is_sound(&at.config)) {
+        if !frame.has_config {
+            self.step(Input::Message(&frame.msg, &[]));
+        } else if !self.step_with_configs(frame) {
             self.counts.malformed += 1;
-            self.members.heard = configs;
             return true;
         }
-        self.step(Input::Message(&frame.msg, &configs));
-        self.members.heard = configs;
         if let Some(accept) = self.out.accept {
             self.accept(&accept, frame);
         }
@@ -165,12 +187,32 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             Some(_) => self.counts.dropped += 1,
             None => self.is_alive(&frame.msg, before),
         }
+        if matches!(frame.msg.body, Body::AppendAck(_)) {
+            self.follow_progress(from);
+            self.publish_if_steady();
+        }
         true
+    }
+
+    /// Gives the core an append with the configurations among its records. False if one is unsound.
+    #[cold]
+    fn step_with_configs(&mut self, frame: &Frame<'_>) -> bool {
+        let mut configs = core::mem::take(&mut self.members.heard);
+        configs.clear();
+        hear(frame.records.iter().filter_map(config_of), &mut configs);
+        let are_sound = configs.iter().all(|at| is_sound(&at.config));
+        if are_sound {
+            self.step(Input::Message(&frame.msg, &configs));
+        }
+        self.members.heard = configs;
+        are_sound
     }
 
     /// Handles a peer's [`Note`].
     #[cold]
     fn on_note(&mut self, from: NodeId, bytes: &[u8]) {
+        self.look_at_clocks();
+        self.unsettle();
         match Note::read(bytes, from, self.raft.id()) {
             Some(Note::Summary(summary)) => self.on_summary(from, summary),
             Some(Note::Hello(hello)) => self.on_hello(from, hello),
@@ -224,6 +266,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if !self.links.inputs.has_room(records + ROLE_SLOTS + 1) {
             return false;
         }
+        if append.prev == self.raft.log().last() {
+            return true;
+        }
         match self.first_cut(append).and_then(|first| self.first_exposed(first)) {
             Some(first) if !planted!(self, TailNotArchived) => self.tail.has(&self.window, first),
             _ => true,
@@ -231,6 +276,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     /// The first record that accepting an append would truncate, if any.
+    #[cold]
     fn first_cut(&self, append: &Append) -> Option<Index> {
         let log = self.raft.log();
         let prev = append.prev;

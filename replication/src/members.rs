@@ -65,7 +65,6 @@ pub(crate) struct Members {
     hellos: [Option<(Hello, Nanos)>; NODES_MAX],
     /// The configuration that the core wants appended, and in which term.
     wanted: Option<(Term, Config)>,
-    looked_at: Nanos,
     /// While a voter waits to lose its vote: the term and index of the record that the remaining
     /// voters must store first.
     trial_write: Option<(Term, Index)>,
@@ -122,7 +121,6 @@ impl Members {
             plan: plan.members.clone(),
             hellos: [None; NODES_MAX],
             wanted: None,
-            looked_at: Nanos(0),
             trial_write: None,
             decided,
             is_unwritten: false,
@@ -176,30 +174,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Proposes a queued configuration, and runs the periodic tasks once per heartbeat interval.
-    #[inline]
-    pub(crate) fn look_at_members(&mut self) {
-        if self.members.wanted.is_some() {
-            self.propose_config();
-        }
-        if self.mono.since(self.members.looked_at) >= self.heartbeat_ns {
-            self.members.looked_at = self.mono;
-            self.note_round();
-            self.repeat_summaries();
-            self.check_incarnations();
-            self.go_on_with_members();
-            self.look_at_digests();
-            self.look_at_impairment();
-            self.look_at_health();
-            self.ping();
-            self.advertise();
-            self.renew_term();
-            self.publish_needed();
-            self.shed_lead();
-        }
+    /// True until the newest configuration is proposed, committed and in the vote file.
+    pub(crate) fn is_changing_members(&self) -> bool {
+        self.members.wanted.is_some()
+            || self.members.is_unwritten
+            || self.raft.config_at().index > self.members.decided
     }
 
-    fn propose_config(&mut self) {
+    pub(crate) fn propose_config(&mut self) {
         let Some((term, config)) = self.members.wanted else { return };
         if self.raft.role() != Role::Leader || self.raft.term() != term || self.successor.is_some()
         {
@@ -211,7 +193,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     #[cold]
-    fn go_on_with_members(&mut self) {
+    pub(crate) fn go_on_with_members(&mut self) {
         let own = self.raft.id();
         self.sync_roster();
         if self.is_uncounted() && self.votes.is_identity_durable() {

@@ -12,7 +12,7 @@
 //! Not here: when a message is made.
 
 use crate::RECORDS_PER_APPEND;
-use crate::frame::Packed;
+use crate::encoded_append::EncodedAppend;
 use crate::links::{Supply, SupplyLinks};
 use crate::window::Window;
 use alloc::collections::VecDeque;
@@ -42,7 +42,7 @@ pub(crate) struct Outbox {
     reads_for: Option<Message>,
     /// A buffer for joining an append's records when they are not contiguous in memory.
     pub(crate) joined: Vec<LogRecord>,
-    pub(crate) packed: Packed,
+    pub(crate) encoded: EncodedAppend,
     /// The term and the durable index of the last acknowledgement that was sent.
     pub(crate) acknowledged: (Term, Index),
     /// By node id: the last commit index that was announced to the node.
@@ -64,7 +64,7 @@ impl Outbox {
             parked_for: NodeSet::EMPTY,
             reads_for: None,
             joined: Vec::with_capacity(RECORDS_PER_APPEND),
-            packed: Packed::new(),
+            encoded: EncodedAppend::new(),
             acknowledged: (Term(0), Index(0)),
             announced: [Index(0); NODES_MAX],
             announces_all: false,
@@ -80,6 +80,11 @@ impl Outbox {
         } else {
             self.dropped += 1;
         }
+    }
+
+    /// True if a message waits for the hard state, or a read from disk is pending.
+    pub(crate) fn is_waiting(&self) -> bool {
+        !self.waiting.is_empty() || self.shelf.is_busy()
     }
 
     /// Returns the next message whose hard state is durable. The core's later messages wait for at

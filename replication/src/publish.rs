@@ -15,6 +15,7 @@ use gavel_link::{LogPosition, WatermarkWriter};
 use gavel_types::{Index, Nanos, planted};
 
 /// Sets a watermark to `index`. Lowering it also raises its generation.
+#[inline]
 fn set(mark: &mut WatermarkWriter, index: Index) {
     let at = mark.at();
     if index > at.index {
@@ -25,30 +26,59 @@ fn set(mark: &mut WatermarkWriter, index: Index) {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
+    /// Publishes all that the rest of the node must know.
     pub(crate) fn publish(&mut self) {
         if self.fault.is_some() {
             return;
         }
         self.publish_lease();
-        let known = self.known().min(self.config_bound());
+        let known = self.known();
+        self.publish_commit(known);
+        self.publish_standing();
+        // Egress must know the current term and leader before records are released.
+        if self.to_egress == self.standing() {
+            self.publish_release(known);
+            self.publish_linger();
+        }
+    }
+
+    /// Publishes what an append, its acknowledgement or a write changes at a steady node.
+    pub(crate) fn publish_progress(&mut self) {
+        if cfg!(any(test, feature = "sim")) && !planted!(self, LeaseUnchecked) {
+            assert!(self.is_published(), "a steady node's leader and generation stay");
+            let until = self.raft.serves_until().filter(|_| self.is_complete());
+            assert_eq!(until, self.lease_until, "a steady node's lease stays");
+        }
+        self.publish_commit(LogPosition::INDEX_MAX);
+        self.publish_release(LogPosition::INDEX_MAX);
+        if self.rules.now().rule == CopyRule::MEMORY {
+            self.publish_linger();
+        }
+    }
+
+    /// True if gateway and egress know the leader, and the journal has every truncation.
+    pub(crate) fn is_published(&self) -> bool {
+        let standing = self.standing();
+        [self.to_gateway, self.to_egress] == [standing; 2] && self.known() == LogPosition::INDEX_MAX
+    }
+
+    #[inline(always)]
+    fn publish_commit(&mut self, known: Index) {
         let is_hasty = planted!(self, AppliesBeforeCommit) && self.leads.is_none();
         let commit = if is_hasty { self.raft.log().last().index } else { self.raft.commit() };
-        let commit = commit.min(known);
+        let commit = commit.min(known).min(self.config_bound());
         let at = self.links.commit.at();
         if commit > at.index {
             self.links.commit.raise(LogPosition { index: commit, ..at });
         }
-        self.publish_standing();
-        // Egress must know the current term and leader before records are released.
-        if self.to_egress != self.standing() {
-            return;
-        }
-        let release = self.release().min(known);
-        let held = self.held().min(self.known());
+    }
+
+    fn publish_release(&mut self, known: Index) {
+        let release = self.release().min(known).min(self.config_bound());
+        let held = self.held().min(known);
         self.append_delay.has_released |= release > self.links.release.at().index;
         set(&mut self.links.held, held);
         set(&mut self.links.release, release);
-        self.publish_linger();
     }
 
     /// The last record that is on one disk and in a majority's memory; at least the commit index.

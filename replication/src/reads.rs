@@ -89,6 +89,14 @@ pub(crate) struct Reads {
     rounds: [u64; INTERVALS_KEPT],
 }
 
+impl Reads {
+    /// True while a ticket is not answered.
+    #[inline]
+    pub(crate) fn are_asked_for(&self) -> bool {
+        self.handle.0.asked.load(SeqCst) != self.answered
+    }
+}
+
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The handle for readers.
     #[must_use]

@@ -121,8 +121,7 @@ impl Exposure {
         let records = last.0.saturating_sub(self.committed.0);
         let age_ns = self.oldest().map_or(0, |(_, then)| now.most_since(then));
         // Shorten the age limit, because the clock may be slow.
-        let slow_ns = (u128::from(bounds.age_ns) * 2 * u128::from(Timing::default().drift_ppm)
-            / 1_000_000) as u64;
+        let slow_ns = bounds.age_ns.saturating_mul(2 * Timing::default().drift_ppm) / 1_000_000;
         let limit_ns = bounds.age_ns - slow_ns;
         if records > bounds.records || age_ns >= limit_ns {
             self.falls += u64::from(!self.is_fallen);

@@ -1,9 +1,11 @@
 //! The agent: a host of the consensus core, without a thread, a socket or a disk of its own.
 //!
 //! ```text
-//! each cycle: stamped records, the durable index, peers' messages -> core
-//!             core -> hard state to its file, role and records to the sequencer,
-//!                     lease, commit, release, and only then messages to peers
+//! data plane:    stamped records, the durable index, appends, acknowledgements -> core
+//!                core -> commit, release, records to the sequencer, messages to peers
+//! control plane: all other inputs, and timers (control_plane.rs) -> core
+//!                core -> hard state to its file, role to the sequencer, lease, commit, release,
+//!                        and only then messages to peers
 //! ```
 //!
 //! Invariants: the clocks are read after any input that may win an election, so a hold-back never
@@ -14,6 +16,7 @@
 use crate::append_delay::AppendDelay;
 use crate::builds::Builds;
 use crate::catch_up::CatchUp;
+use crate::control_plane::Chores;
 use crate::datagram_appends::DatagramAppends;
 use crate::evidence::RestartWait;
 use crate::fitness::Fitness;
@@ -38,8 +41,8 @@ use crate::votes::Votes;
 use crate::window::Window;
 use crate::{INPUTS_SLOTS_MIN, RECORDS_PER_APPEND, ReplicatorLinks, ReplicatorStart, Standing};
 use gavel_contract::{
-    AckBounds, AckRule, Agent, ClusterPlan, LeaseClocks, Now, Peers, StoreFault, TailArchive,
-    VoteStore,
+    AT_ONCE, AckBounds, AckRule, Agent, ClusterPlan, LeaseClocks, Now, Peers, StoreFault,
+    TailArchive, VoteStore,
 };
 use gavel_link::Surge;
 use gavel_raft::limits::NODES_MAX;
@@ -105,7 +108,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) peers: P,
     pub(crate) raft: Raft,
     pub(crate) out: Output,
-    /// Both lease clocks, read after the current input arrived and after `mono`.
+    /// Both lease clocks, read after `mono`, and again after each input of the control plane.
     pub(crate) now: gavel_raft::Now,
     pub(crate) mono: Nanos,
     pub(crate) utc: Nanos,
@@ -163,7 +166,14 @@ pub struct Replicator<P, V, A> {
     pub(crate) to_egress: Standing,
     /// The truncation point, while the truncation has not reached the journal.
     pub(crate) cut_to: Index,
+    /// The last reading of the journal's watermark, and what the core was told of it.
+    durable_seen: LogPosition,
     durable_said: LogPosition,
+    /// When the control plane runs next (monotone); `AT_ONCE` unless the node is steady.
+    pub(crate) control_at: Nanos,
+    pub(crate) chores: Chores,
+    /// When the next duty cycle is due without new input (monotone).
+    timer_at: Nanos,
     pub(crate) is_fit: bool,
     /// Most records of a leader that are not committed.
     pub(crate) uncommitted_max: u64,
@@ -173,7 +183,6 @@ pub struct Replicator<P, V, A> {
     /// Nodes whose streams broke; `probed` has each one's known incarnation at its last probe.
     pub(crate) down: NodeSet,
     pub(crate) probed: [Incarnation; NODES_MAX],
-    pub(crate) probed_at: Nanos,
     pub(crate) restart_wait: RestartWait,
 
     pub(crate) fault: Option<ReplicatorFault>,
@@ -288,14 +297,17 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             to_gateway: Standing::default(),
             to_egress: Standing::default(),
             cut_to: Index(0),
+            durable_seen: durable_said,
             durable_said,
+            control_at: AT_ONCE,
+            chores: Chores::default(),
+            timer_at: AT_ONCE,
             is_fit: true,
             uncommitted_max: plan.window_records as u64 / 2,
             heartbeat_ns: plan.timing.heartbeat_ns,
             trusts_refusal: plan.trusts_refusal,
             down: NodeSet::EMPTY,
             probed: [Incarnation(0); NODES_MAX],
-            probed_at: Nanos(0),
             restart_wait: RestartWait::new(plan.timing.restart_wait_ns),
             traffic: Default::default(),
             counts: ReplicatorCounts::default(),
@@ -349,15 +361,38 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.now = both(self.peers.clocks());
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn step(&mut self, input: Input<'_>) {
         if !self.out.has_room() {
             self.settle();
         }
         self.raft.step(self.now, input, &mut self.out);
+        if self.out.hard_state.is_some() {
+            self.unsettle();
+        }
+    }
+
+    /// At a steady node, publishes how far the log is committed and released.
+    #[inline]
+    pub(crate) fn publish_if_steady(&mut self) {
+        if self.is_steady() {
+            self.publish_progress();
+        }
+    }
+
+    /// At a steady node, sends the core's messages. Otherwise [`Self::settle`] does that.
+    fn send_if_steady(&mut self) {
+        let may_send =
+            !self.out.send.is_empty() || self.has_parked_appends() || self.outbox.announces_all;
+        if may_send && self.is_steady() {
+            self.delay_appends();
+            self.send_all();
+            self.out.clear();
+        }
     }
 
     /// Carries out the core's accumulated output, in the order given in the module header.
+    #[inline(never)]
     pub(crate) fn settle(&mut self) {
         if let Some((point, hard)) = self.out.hard_state {
             if self.promise() < AckRule::Quorum && hard.vote == Some(self.raft.id()) {
@@ -372,6 +407,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.publish();
         }
         self.delay_appends();
+        self.send_waiting();
         self.send_all();
         if planted!(self, LeaseVoidedLate) {
             self.publish();
@@ -391,9 +427,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn fail(&mut self, fault: ReplicatorFault) {
         self.links.lease.void();
         self.fault = Some(fault);
+        self.unsettle();
     }
 
-    fn take_votes(&mut self) -> usize {
+    pub(crate) fn take_votes(&mut self) -> usize {
         match self.votes.poll() {
             Ok(None) => 0,
             Ok(Some(point)) => {
@@ -410,6 +447,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     fn take_durable(&mut self) -> usize {
         let at = self.links.durable.read();
+        self.durable_seen = at;
         let log = self.raft.log();
         // Cap the durable index at the core's last record: the journal may write a record before
         // the replicator has seen it.
@@ -421,7 +459,29 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         self.durable_said = at;
         self.step(Input::Durable(at));
+        self.publish_if_steady();
         1
+    }
+}
+
+impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
+    /// True if an append waits for a node that is connected.
+    #[inline]
+    fn has_parked_appends(&self) -> bool {
+        !self.outbox.parked_for().and(self.builds.connected()).is_empty()
+    }
+
+    /// Runs the retransmission timers, and finds out when the next duty cycle is due.
+    fn set_timer(&mut self) {
+        let mut probe_at = self.datagram_appends.due_at();
+        if probe_at <= self.mono && self.fault.is_none() {
+            self.probe_for_losses();
+            probe_at = self.datagram_appends.due_at();
+        }
+        // Nothing announces that a parked append can leave, so it is polled.
+        if !self.has_parked_appends() {
+            self.timer_at = self.control_at.min(probe_at);
+        }
     }
 }
 
@@ -430,7 +490,24 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         "replicator"
     }
 
+    #[inline]
+    fn due_at(&mut self, now: Nanos) -> Nanos {
+        if self.links.durable.index() != self.durable_seen.index
+            || self.peers.has_input()
+            || self.has_control_input()
+        {
+            return AT_ONCE;
+        }
+        if self.links.records.is_empty() {
+            self.surge.rest(now);
+            return self.timer_at;
+        }
+        // As a timer it runs once in a turn, by when the surge has grown or has ended.
+        if self.surge.is_gathering() { now } else { AT_ONCE }
+    }
+
     fn duty_cycle(&mut self, now: Now) -> usize {
+        self.timer_at = AT_ONCE;
         if self.fault.is_some() || self.fitness.is_halted {
             return 0;
         }
@@ -444,30 +521,29 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         let mut work = self.take_stamped();
         self.append_delay.has_new_records = work > 0;
         work += self.take_durable();
-        work += self.take_votes();
-        work += usize::from(self.tail.poll(&self.window));
-        work += self.take_supply();
-        work += self.take_snapshots();
-        if self.catch_up.is_over() {
-            return work;
+        if work > 0 || self.has_parked_appends() {
+            self.send_if_steady();
         }
-        let heard = self.take_events();
-        if self.fault.is_some() {
-            return work;
+
+        if !self.is_steady() || self.has_control_input() {
+            work += self.take_completions();
+            if self.catch_up.is_over() {
+                return work;
+            }
         }
-        self.send_summaries();
-        self.look_at_fitness();
-        work += self.take_reads();
-        work += self.take_control();
-        self.look_at_handover();
-        self.look_at_members();
-        self.log_markers();
-        self.step(Input::Tick);
-        self.probe_dead();
-        if self.fault.is_none() {
-            self.settle();
+        let mut heard = 0;
+        if self.inbox.is_holding() || self.peers.has_input() {
+            heard = self.take_events();
+            if self.leads.is_none() {
+                self.publish_if_steady();
+            }
+            self.send_if_steady();
+        }
+        if self.mono >= self.control_at && self.fault.is_none() {
+            work += self.run_control_plane();
         }
         work += usize::from(self.append_delay.end_cycle());
+        self.set_timer();
         // Heartbeats alone do not count as work, so an idle cluster's tiles sleep between them.
         let after = (self.raft.term(), self.raft.log().last(), self.raft.commit());
         if before != after || heard == EVENTS_PER_CYCLE {

@@ -71,6 +71,11 @@ impl Rules {
         rules
     }
 
+    /// True until a new rule is committed, and the vote file says what it exposes.
+    pub(crate) fn is_changing(&self) -> bool {
+        self.next.is_some() || self.is_exposure_pending
+    }
+
     /// The rule in force.
     #[inline]
     pub(crate) fn now(&self) -> CopyRuleAt {

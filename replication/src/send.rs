@@ -2,8 +2,8 @@
 //!
 //! | lane | messages |
 //! |---|---|
-//! | stream | appends, unless they bypass the kernel (datagram_appends.rs); read indexes |
-//! | datagram | acknowledgements of appends: the next one replaces a lost one |
+//! | stream | large appends, and those of a standby that is behind; read indexes |
+//! | datagram | other appends (datagram_appends.rs); acknowledgements: the next replaces a lost one |
 //! | both | all others: a full stream must not delay them, and a lost datagram must not lose them |
 //!
 //! Inputs -> outputs: the core's messages -> frames.
@@ -13,10 +13,11 @@
 
 use crate::builds::READS_PACKED;
 use crate::datagram_appends::Route;
-use crate::frame::Head;
+use crate::encoded_append::Layout;
+use crate::frame::{HEAD_BYTES_MAX, Head};
 use crate::replicator::Replicator;
-use gavel_contract::{CopyRule, Lane, Peers, TailArchive, VoteStore};
-use gavel_raft::{Append, Body, LogId, Message, PeerState, Role, Runs};
+use gavel_contract::{CopyRule, DATAGRAM_BYTES_MAX, Lane, Peers, TailArchive, VoteStore};
+use gavel_raft::{Append, Body, LogId, Message, PeerState, Role, Runs, Send};
 use gavel_types::{LogRecord, NodeId, planted};
 
 /// The result of trying to send an append.
@@ -29,37 +30,53 @@ enum Shipped {
     NoRecords,
 }
 
+/// The most bytes that an append takes with its records unpacked.
+fn plain_bytes_max(append: &Append) -> usize {
+    HEAD_BYTES_MAX + (append.last.0 - append.prev.index.0) as usize * size_of::<LogRecord>()
+}
+
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Sends all messages that no longer have to wait.
-    pub(crate) fn send_all(&mut self) {
-        let durable = self.votes.durable();
-        while let Some(msg) = self.outbox.ready(durable) {
+    /// Sends the messages that have waited for the hard state, if it is durable now.
+    pub(crate) fn send_waiting(&mut self) {
+        while let Some(msg) = self.outbox.ready(self.votes.durable()) {
             self.post(&msg);
         }
-        for place in 0..self.out.send.len() {
-            let send = self.out.send[place];
-            if self.is_superseded(place) {
+    }
+
+    /// Sends the core's new messages, and the parked appends that can leave.
+    pub(crate) fn send_all(&mut self) {
+        let durable = self.votes.durable();
+        // The list leaves `self` for a moment, so that its messages can be read in place.
+        let mut sends = core::mem::take(&mut self.out.send);
+        for (place, send) in sends.iter().enumerate() {
+            if self.is_superseded(&send.msg, sends.get(place + 1)) {
                 continue;
             }
             if Some(send.after) <= durable || planted!(self, SendsBeforeVote) {
                 self.post(&send.msg);
             } else {
-                self.outbox.wait(send);
+                self.outbox.wait(*send);
             }
         }
-        if self.append_delay.is_waiting {
-            return self.peers.flush();
+        core::mem::swap(&mut self.out.send, &mut sends);
+        if !self.append_delay.is_waiting {
+            for node in self.outbox.parked_for().iter() {
+                self.ship_parked(node);
+            }
+            if self.outbox.announces_all {
+                self.announce_commit_to_all();
+            }
         }
-        for node in self.outbox.parked_for().iter() {
-            self.ship_parked(node);
-        }
-        self.probe_for_losses();
+        self.peers.flush();
+    }
+
+    #[inline(never)]
+    fn announce_commit_to_all(&mut self) {
         if let Some(append) = self.outbox.last_append {
             for to in self.raft.config().members().iter() {
                 self.announce_commit(&Message { to, ..append });
             }
         }
-        self.peers.flush();
     }
 
     /// From now on standbys learn of each commit at once, and not with the next append or
@@ -70,10 +87,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// True of an acknowledgement that a later one makes redundant: the next message of this cycle,
     /// or under `quorum` the one that follows the journal's write.
-    fn is_superseded(&mut self, place: usize) -> bool {
-        let msg = &self.out.send[place].msg;
+    fn is_superseded(&mut self, msg: &Message, next: Option<&Send>) -> bool {
         let Body::AppendAck(progress) = msg.body else { return false };
-        let is_followed = self.out.send.get(place + 1).is_some_and(|next| {
+        let is_followed = next.is_some_and(|next| {
             matches!(next.msg.body, Body::AppendAck(_)) && next.msg.term == msg.term
         });
         if is_followed {
@@ -109,6 +125,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     /// Sends the receiver of this message an empty append, so that its read does not wait for the
     /// next heartbeat to learn the commit index.
+    #[inline(never)]
     fn announce_commit(&mut self, msg: &Message) {
         let commit = self.raft.commit();
         let peer = self.raft.peer(msg.to);
@@ -150,52 +167,76 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Sends an append with its records. Several are packed, if the receiver can read that.
+    /// Sends an append with its records.
     fn ship(&mut self, msg: &Message, append: &Append) -> Shipped {
-        match self.route(msg.to, append) {
-            Route::Datagrams => {
-                self.send_as_datagrams(msg, append);
-                return Shipped::Sent;
-            }
+        let to = msg.to;
+        let route = self.route(to, append);
+        let layout = match route {
             Route::Later => return Shipped::NoRoom,
-            Route::Stream => {}
-        }
-        let from = append.prev.index.next();
-        let last = append.last;
-        let records: &[LogRecord] = match self.outbox.shelf.with(&self.window, from, last) {
-            Some([all, [], []]) => all,
-            Some(pieces) => {
-                let joined = &mut self.outbox.joined;
-                joined.clear();
-                pieces.iter().for_each(|piece| joined.extend_from_slice(piece));
-                joined
+            // Room is checked first, so that a parked append is not packed again in every cycle.
+            Route::Stream if self.peers.room_bytes(to) < plain_bytes_max(append) => {
+                return Shipped::NoRoom;
             }
-            None => return Shipped::NoRecords,
+            Route::Datagrams => {
+                let surplus = if planted!(self, DatagramTooLong) { HEAD_BYTES_MAX } else { 0 };
+                Layout::Split { frame_bytes_max: DATAGRAM_BYTES_MAX + surplus }
+            }
+            _ if self.builds.reads(to, READS_PACKED) => Layout::Packed,
+            _ => Layout::Plain,
         };
-        let is_ours = |record: &LogRecord| {
-            self.raft.log().term_at(record.stamp.index) == Some(record.stamp.term)
-        };
-        if !records.first().is_some_and(is_ours) || !records.last().is_some_and(is_ours) {
+        if !self.outbox.encoded.holds(msg, append, layout) && !self.encode(msg, append, layout) {
             return Shipped::NoRecords;
         }
-        let mut head = Head::of(msg);
-        // Room is checked first, so that a parked append is not packed again in every cycle.
-        if self.peers.room_bytes(msg.to) < head.bytes().len() + size_of_val(records) {
-            return Shipped::NoRoom;
-        }
-        let body = match records.len() > 1 && self.builds.reads(msg.to, READS_PACKED) {
-            true => self.outbox.packed.body(&mut head, records),
-            false => self.outbox.packed.plain_body(records),
+        let bytes = self.outbox.encoded.total_bytes();
+        let lane = match route {
+            Route::Datagrams => Lane::Datagram,
+            Route::OneDatagram if bytes <= DATAGRAM_BYTES_MAX => Lane::Datagram,
+            _ => Lane::Stream,
         };
-        if !self.peers.send(msg.to, Lane::Stream, head.bytes(), body) {
-            return Shipped::NoRoom;
+        let is_sent =
+            self.outbox.encoded.send_to(to, |frame| self.peers.send(to, lane, frame, &[]));
+        match lane {
+            // A datagram that the port refuses counts as lost on the way.
+            Lane::Datagram => {
+                self.traffic.datagram_bytes += bytes as u64;
+                self.on_datagrams_sent(to, append.last);
+            }
+            Lane::Stream if is_sent => {
+                self.traffic.stream_bytes += bytes as u64;
+                self.datagram_appends.on_streamed(to, append.last);
+            }
+            Lane::Stream => return Shipped::NoRoom,
         }
-        self.traffic.stream_bytes += (head.bytes().len() + body.len()) as u64;
-        self.datagram_appends.on_streamed(msg.to, last);
         Shipped::Sent
     }
 
+    /// Encodes an append. False if its records are not in memory.
+    fn encode(&mut self, msg: &Message, append: &Append, layout: Layout) -> bool {
+        let outbox = &mut self.outbox;
+        let from = append.prev.index.next();
+        let records: &[LogRecord] = match outbox.shelf.with(&self.window, from, append.last) {
+            Some([all, [], []]) => all,
+            Some(pieces) => {
+                outbox.joined.clear();
+                pieces.iter().for_each(|piece| outbox.joined.extend_from_slice(piece));
+                &outbox.joined
+            }
+            None => return false,
+        };
+        // The window is the log's own end, but the disk may hold records that were replaced.
+        let is_ours = |record: &LogRecord| {
+            self.raft.log().term_at(record.stamp.index) == Some(record.stamp.term)
+        };
+        let are_ours = from >= self.window.first()
+            || records.first().is_some_and(is_ours) && records.last().is_some_and(is_ours);
+        if are_ours {
+            outbox.encoded.encode(msg, append, records, layout);
+        }
+        are_ours
+    }
+
     /// Sends a node's parked appends, as far as buffer space and records are available.
+    #[inline(never)]
     fn ship_parked(&mut self, node: NodeId) {
         while let Some(msg) = self.outbox.next_parked(node) {
             let Body::Append(append) = msg.body else { unreachable!("only appends are parked") };

@@ -67,19 +67,33 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
+    /// True if the sequencer knows this node's role, and a leader has its first record.
+    pub(crate) fn is_sequencer_told(&self) -> bool {
+        let leads = (self.raft.role() == Role::Leader).then(|| self.raft.term());
+        self.leads == leads
+            && (leads.is_none() || self.leads_from.is_some())
+            && self.successor.is_none()
+            && self.ends_due == 0
+            && !self.has_late
+    }
+
     /// Truncates the log after `keep` in the rest of the node.
     pub(crate) fn cut(&mut self, keep: Index, generation: u32) {
         self.links.inputs.push(FromReplicator::Cut { keep, generation });
         self.note_cut(keep, generation);
+        self.unsettle();
     }
 
     /// Takes what the sequencer stamped, in one step. A record costs a copy of two cache lines.
     pub(crate) fn take_stamped(&mut self) -> usize {
+        if self.links.records.is_empty() {
+            return 0;
+        }
         if self.takes_more() && self.surge.goes_on(self.links.records.waiting(), self.mono) {
             return 1;
         }
         let mut taken = 0;
-        while taken < STAMPED_PER_CYCLE && self.takes_more() {
+        while !self.links.records.is_empty() && taken < STAMPED_PER_CYCLE && self.takes_more() {
             if let run @ 1.. = self.take_plain_run(STAMPED_PER_CYCLE - taken) {
                 taken += run;
                 continue;
@@ -90,11 +104,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             if stamp.index == Index(0) {
                 assert!(self.ends_due > 0, "a term ends once");
                 self.ends_due -= 1;
+                self.unsettle();
             } else if stamp.term == self.raft.term() && self.raft.role() == Role::Leader {
                 self.window.push(&record);
                 if let Some(at) = rule_of(&record) {
                     self.rules.hear(at);
+                    self.unsettle();
                 } else if is_config(&record) {
+                    self.unsettle();
                     // A configuration must be the last record of a batch given to the core.
                     self.appended(config_of(&record).as_ref());
                 } else if [NEGOTIATE, FINISH].contains(&record.command.kind) {
@@ -102,6 +119,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 }
             } else {
                 self.has_late = true;
+                self.unsettle();
             }
         }
         self.appended(None);

@@ -120,6 +120,10 @@ pub(crate) struct Summaries {
 }
 
 impl Summaries {
+    pub(crate) fn are_due(&self) -> bool {
+        !self.due.is_empty()
+    }
+
     pub(crate) fn new(own_lease_ns: u64) -> Self {
         Self { own_lease_ns, ..Self::default() }
     }

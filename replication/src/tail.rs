@@ -74,6 +74,10 @@ impl<A: TailArchive> Tail<A> {
         self.state = State::Writing { first, next: Index(next.0 + part.len() as u64), last };
     }
 
+    pub(crate) fn is_writing(&self) -> bool {
+        matches!(self.state, State::Writing { .. })
+    }
+
     /// Advances a pending write. True if anything happened.
     pub(crate) fn poll(&mut self, window: &Window) -> bool {
         let State::Writing { first, next, last } = self.state else { return false };

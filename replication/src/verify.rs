@@ -191,6 +191,11 @@ pub(crate) struct Verify {
 }
 
 impl Verify {
+    /// True while the markers of a round are being logged.
+    pub(crate) fn is_logging(&self) -> bool {
+        self.logging.is_some()
+    }
+
     pub(crate) fn new(plan: VerifyPlan) -> Self {
         Self { plan, ..Self::default() }
     }

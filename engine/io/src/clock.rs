@@ -165,6 +165,7 @@ pub fn lease_clocks() -> LeaseClocks {
 }
 
 /// CLOCK_MONOTONIC, on which the transports and the XDP program take the arrival of bytes.
+#[inline]
 pub(crate) fn monotonic() -> Nanos {
     Nanos(read(libc::CLOCK_MONOTONIC))
 }
@@ -177,6 +178,14 @@ pub(crate) fn namespace_offset_ns() -> i64 {
     let seconds = numbers.next().unwrap_or(0);
     let nanoseconds = numbers.next().unwrap_or(0);
     seconds * 1_000_000_000 + nanoseconds
+}
+
+/// True if [`utc_offset_ns`] still has this value. It usually takes one reading less.
+#[inline]
+pub(crate) fn has_utc_offset(offset_ns: u64) -> bool {
+    let utc = read(libc::CLOCK_REALTIME_COARSE);
+    utc.wrapping_sub(read(libc::CLOCK_MONOTONIC_COARSE)) == offset_ns
+        || utc_offset_ns() == offset_ns
 }
 
 /// UTC minus CLOCK_MONOTONIC, modulo 2^64. It changes only when UTC is set. The coarse clocks stand

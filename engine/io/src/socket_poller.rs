@@ -53,9 +53,15 @@ impl SocketPoller {
         self.epoll.as_raw_fd()
     }
 
+    /// True if a poll would return no event. It only reads memory.
+    #[inline]
+    pub(crate) fn is_quiet(&mut self) -> bool {
+        !self.has_more && self.watch.as_mut().is_some_and(Watch::is_quiet)
+    }
+
     /// The events since the last poll. Never blocks.
     pub(crate) fn poll(&mut self) -> &Events {
-        if !self.has_more && self.watch.as_mut().is_some_and(Watch::is_quiet) {
+        if self.is_quiet() {
             self.events.clear();
             return &self.events;
         }
@@ -77,6 +83,7 @@ impl Watch {
     }
 
     /// True if no socket has become ready since [`Watch::rearm`]. It only reads memory.
+    #[inline]
     fn is_quiet(&mut self) -> bool {
         self.is_armed && !self.ring.submission().taskrun()
     }

@@ -50,6 +50,7 @@ pub(crate) struct BlockBuilder {
     count: u32,
     first: Stamp,
     last: Stamp,
+    header_crc: u32,
 }
 
 impl BlockBuilder {
@@ -70,6 +71,7 @@ impl BlockBuilder {
             count: 0,
             first: last,
             last,
+            header_crc: 0,
         }
     }
 
@@ -158,6 +160,11 @@ impl BlockBuilder {
             && payload()[unit - HEADER_BYTES..].starts_with(&MAGIC)
     }
 
+    /// The CRC in the header of the block that was made last.
+    pub(crate) fn header_crc(&self) -> u32 {
+        self.header_crc
+    }
+
     /// The last record taken, or truncated to.
     pub(crate) fn last(&self) -> Stamp {
         self.last
@@ -219,6 +226,7 @@ impl BlockBuilder {
         };
         let header = fields.header();
         assert_eq!(header.fields(), Some(fields), "a block that is issued holds together");
+        self.header_crc = header.crc();
         self.image[..HEADER_BYTES].copy_from_slice(header.as_bytes());
         stamp(&self.image[..self.used], fields.name, &mut into[..fields.block_bytes()]);
         if cfg!(any(feature = "verify", test)) {
@@ -273,15 +281,14 @@ fn extension_bytes(record: &LogRecord) -> usize {
 /// Copies a block's bytes into its sectors after their stamps, and zeroes the rest.
 fn stamp(image: &[u8], name: BlockName, block: &mut [u8]) {
     let stamp = SectorStamp::new(name);
-    let mut pieces = image.chunks(SECTOR_ROOM_BYTES);
-    for sector in block.as_chunks_mut::<SECTOR_BYTES>().0 {
-        stamp.put(sector);
-        let piece = pieces.next().unwrap_or(&[]);
-        let (used, rest) = sector[STAMP_BYTES..].split_at_mut(piece.len());
-        used.copy_from_slice(piece);
-        rest.fill(0);
+    // One fill of the end is cheaper than one for each sector.
+    block[image.len() / SECTOR_ROOM_BYTES * SECTOR_BYTES..].fill(0);
+    let (sectors, _) = block.as_chunks_mut::<SECTOR_BYTES>();
+    assert!(image.len() <= sectors.len() * SECTOR_ROOM_BYTES, "a block has room for its image");
+    for (sector, piece) in sectors.iter_mut().zip(image.chunks(SECTOR_ROOM_BYTES)) {
+        sector[STAMP_BYTES..][..piece.len()].copy_from_slice(piece);
     }
-    assert!(pieces.next().is_none(), "a block has room for all of its image");
+    sectors.iter_mut().for_each(|sector| stamp.put(sector));
 }
 
 /// What is wrong with a block whose header is good.

@@ -27,7 +27,8 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use disk_full::Refused;
 use gavel_contract::{
-    Agent, BufferId, JournalPlan, LogDone, LogStore, LogWrite, Now, SegmentNo, StoreFault,
+    AT_ONCE, Agent, BufferId, JournalPlan, LogDone, LogStore, LogWrite, NEVER, Now, SegmentNo,
+    StoreFault,
 };
 use gavel_link::{Counter, Flag, FlagWriter, LogPosition, Reader, Watermark, WatermarkWriter};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, Term, planted};
@@ -169,6 +170,10 @@ pub struct Journal<S: LogStore> {
     seal_after: Nanos,
     /// When there last was work; None until the first cycle.
     active: Option<Nanos>,
+    /// When the next duty cycle is due without new input (monotone).
+    timer_at: Nanos,
+    /// A completion that was found between two duty cycles.
+    found: Option<LogDone>,
     fault: Option<StoreFault>,
     counts: JournalCounts,
     #[cfg(feature = "mutate")]
@@ -214,6 +219,8 @@ impl<S: LogStore> Journal<S> {
             gathering: Gathering::default(),
             seal_after: millis(plan.seal_after_ms),
             active: None,
+            timer_at: AT_ONCE,
+            found: None,
             fault: None,
             counts: JournalCounts::default(),
             store,
@@ -317,7 +324,10 @@ impl<S: LogStore> Journal<S> {
         let most = self.in_flight.len() + 1;
         let mut work = 0;
         while work < most && self.fault.is_none() {
-            let Some(done) = self.store.poll() else { break };
+            if self.in_flight.is_empty() && self.segments.has_spare() {
+                break;
+            }
+            let Some(done) = self.found.take().or_else(|| self.store.poll()) else { break };
             work += 1;
             match done {
                 LogDone::Written(write) => self.written(write),
@@ -387,7 +397,7 @@ impl<S: LogStore> Journal<S> {
         if room == 0 {
             return 0;
         }
-        if self.truncate_if_due() {
+        if self.truncations.are_pending() && self.truncate_if_due() {
             return 1;
         }
         let waiting = self.links.records.waiting();
@@ -404,7 +414,9 @@ impl<S: LogStore> Journal<S> {
         let mut left = usize::try_from(records_max).unwrap_or(usize::MAX);
         let mut offer =
             |run: &[LogRecord]| run.iter().take_while(|it| self.builder.offer(it)).count();
-        while let taken @ 1.. = self.links.records.take_run(left, &mut offer) {
+        while !self.links.records.is_empty()
+            && let taken @ 1.. = self.links.records.take_run(left, &mut offer)
+        {
             left -= taken;
         }
         let taken = self.builder.count();
@@ -444,7 +456,7 @@ impl<S: LogStore> Journal<S> {
         self.issued = (self.issued.0.max(mark), self.issued.1.max(commit));
         let refused = Refused::Never;
         self.in_flight.push_back(InFlight { write, after, mark, completed: false, refused });
-        self.chain = fields.chain_after();
+        self.chain = fields.chain_with(self.builder.header_crc());
         self.next.block_seq += 1;
         self.counts.blocks += 1;
         self.counts.seals += u64::from(fields.kind == BlockKind::Seal);
@@ -468,6 +480,30 @@ impl<S: LogStore> Journal<S> {
         self.submit(BlockBuilder::close);
         1
     }
+
+    /// When the next duty cycle is due without new input.
+    fn next_timer(&self) -> Nanos {
+        let is_blocked = self.segments.room_bytes() == 0 || self.is_stopped();
+        if !self.in_flight.is_empty() || is_blocked || self.fault.is_some() {
+            return AT_ONCE;
+        }
+        let seal_at = match self.active {
+            Some(since) if self.durable.position > self.marked => {
+                Nanos(since.0 + self.seal_after.0)
+            }
+            _ => NEVER,
+        };
+        seal_at.min(self.segments.wanted_at())
+    }
+
+    /// True if the store has answered the request for a segment.
+    #[inline(never)]
+    fn is_segment_answered(&mut self) -> bool {
+        if self.found.is_none() && self.fault.is_none() {
+            self.found = self.store.poll();
+        }
+        self.found.is_some()
+    }
 }
 
 impl<S: LogStore> Agent for Journal<S> {
@@ -475,19 +511,31 @@ impl<S: LogStore> Agent for Journal<S> {
         "journal"
     }
 
+    #[inline]
+    fn due_at(&mut self, _: Nanos) -> Nanos {
+        if !self.links.records.is_empty() || self.truncations.are_pending() {
+            return AT_ONCE;
+        }
+        let awaits_segment = self.timer_at != AT_ONCE && !self.segments.has_spare();
+        if awaits_segment && self.is_segment_answered() { AT_ONCE } else { self.timer_at }
+    }
+
     fn duty_cycle(&mut self, now: Now) -> usize {
         if self.fault.is_some() {
             return 0;
         }
+        let mut work = 0;
         let is_device_busy = !self.in_flight.is_empty() && self.store.is_serial();
-        let mut work = self.reap(now.mono);
-        if self.fault.is_some() {
-            return work;
+        if !self.in_flight.is_empty() || !self.segments.has_spare() || self.is_stopped() {
+            work += self.reap(now.mono);
+            if self.fault.is_some() {
+                return work;
+            }
+            self.tend_segments(now.mono);
+            work += self.write_again(now.mono);
         }
-        self.tend_segments(now.mono);
-        work += self.write_again(now.mono);
         if let issued @ 1.. = self.issue(is_device_busy, now.mono) {
-            // A write to memory is complete already, and its reports can leave in this round.
+            // A write to memory is complete already, and its reports can leave in this turn.
             work += issued + self.reap(now.mono);
         }
         if work > 0 {
@@ -495,6 +543,7 @@ impl<S: LogStore> Agent for Journal<S> {
         } else {
             work = self.seal_if_idle(now.mono);
         }
+        self.timer_at = self.next_timer();
         work
     }
 }

@@ -41,6 +41,19 @@ impl Surge {
         goes_on
     }
 
+    /// True if the last answer of [`Surge::goes_on`] was to wait.
+    #[must_use]
+    #[inline]
+    pub fn is_gathering(&self) -> bool {
+        self.gathered > 0
+    }
+
+    /// Notes a turn without values, so that the time before it does not count as a slow cycle.
+    #[inline]
+    pub fn rest(&mut self, now: Nanos) {
+        self.asked_at = now;
+    }
+
     /// Notes the values that the reader has left waiting, so that they do not count as new.
     #[inline]
     pub fn leave(&mut self, waiting: usize) {

@@ -73,8 +73,18 @@ impl<T> Writer<T> {
     /// # Panics
     /// As [`Writer::push`].
     #[inline]
-    pub fn extend(&mut self, values: impl ExactSizeIterator<Item = T>) {
-        change_count::note(values.len() > 0);
+    pub fn extend(&mut self, mut values: impl ExactSizeIterator<Item = T>) {
+        match values.len() {
+            0 => {}
+            1 => self.push(values.next().expect("the iterator knows its length")),
+            _ => self.write_run(values),
+        }
+    }
+
+    /// Setting a run up costs more than one push.
+    #[inline(never)]
+    fn write_run(&mut self, values: impl ExactSizeIterator<Item = T>) {
+        change_count::note(true);
         let first_address = self.first_address;
         let mask = self.mask;
         let mut prefetched = self.prefetched;

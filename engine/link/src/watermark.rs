@@ -10,6 +10,7 @@ const INDEX_MASK: u64 = LogPosition::INDEX_MAX.0;
 /// The low bits of the generation, which are packed into the word beside the index.
 const GENERATION_MASK: u32 = (1 << (u64::BITS - INDEX_BITS)) - 1;
 
+#[inline]
 fn pack(at: LogPosition) -> u64 {
     assert!(at.index <= LogPosition::INDEX_MAX, "an index fits in its bits");
     u64::from(at.generation) << INDEX_BITS | at.index.0
@@ -31,6 +32,7 @@ struct Line {
 }
 
 impl Line {
+    #[inline]
     fn load(&self) -> LogPosition {
         let word = self.word.load(Ordering::Acquire);
         let newest = self.newest.load(Ordering::Relaxed);

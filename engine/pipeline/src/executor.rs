@@ -17,7 +17,7 @@ pub(crate) use long_request_completions::{Answered, may_take_steps};
 
 use crate::Occupancy;
 use crate::state_digests::AuditLinks;
-use gavel_contract::{Agent, Machine, Now, OrderMachine, Outbox, StepResult};
+use gavel_contract::{AT_ONCE, Agent, Machine, NEVER, Now, OrderMachine, Outbox, StepResult};
 use gavel_link::{
     Counter, CounterWriter, LogPosition, Reader, Watermark, WatermarkWriter, Writer, counter, ring,
 };
@@ -57,6 +57,8 @@ pub struct Executor<M> {
     answers: Option<Answers>,
     worked: (CounterWriter, Counter),
     paused: bool,
+    /// The last duty cycle has left work that no new record announces.
+    is_unfinished: bool,
     /// The current record is a timer record.
     is_tick: bool,
     /// Links for verification; None on a single node.
@@ -146,6 +148,7 @@ impl<M: OrderMachine> Executor<M> {
             answers: None,
             worked: counter(),
             paused: false,
+            is_unfinished: true,
             is_tick: false,
             audit: None,
             repair: None,
@@ -222,7 +225,10 @@ impl<M: OrderMachine> Executor<M> {
         let mut calls = 0;
         let mut work = 0;
         let mut of_ticks = 0;
-        while work < WORK_PER_CYCLE && self.reports.fit_a_step() {
+        while (self.paused || !self.records.is_empty())
+            && work < WORK_PER_CYCLE
+            && self.reports.fit_a_step()
+        {
             let before = work_of(&self.machine, &self.reports);
             let made = if self.paused {
                 self.machine.probe().inspect(|probe| probe.resume());
@@ -292,10 +298,19 @@ impl<M: OrderMachine> Agent for Executor<M> {
         "executor"
     }
 
+    #[inline]
+    fn due_at(&mut self, _: Nanos) -> Nanos {
+        let is_due = !self.records.is_empty()
+            || self.is_unfinished
+            || self.repair.as_ref().is_some_and(|repair| repair.is_due());
+        if is_due { AT_ONCE } else { NEVER }
+    }
+
     fn duty_cycle(&mut self, now: Now) -> usize {
         self.durable_only.take_if(|(_, until)| now.mono >= *until);
         if let Some(repair) = self.repair.as_mut().filter(|it| it.is_due() && !self.paused) {
             repair.advance(&mut self.machine, &mut self.records, &self.reports.egress);
+            self.is_unfinished = true;
             return 0;
         }
         let calls = self.apply_records();
@@ -307,7 +322,8 @@ impl<M: OrderMachine> Agent for Executor<M> {
             answers.report(index, |session| self.machine.machine().owes_answer(session));
         }
         self.ticks.follow(index, self.reports.made);
-        self.ticks.ask(self.machine.tick_at(), || self.reports.taken());
+        let has_asked = self.ticks.ask(self.machine.tick_at(), || self.reports.taken());
+        self.is_unfinished = self.paused || !has_asked;
         calls
     }
 }

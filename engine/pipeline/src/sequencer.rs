@@ -29,10 +29,9 @@ use alloc::boxed::Box;
 pub use clock_step_guard::StepGuard;
 use cluster_member::Member;
 pub use cluster_member::{MemberLinks, MemberTail, RestartCause, RestartRequest, TailLimits};
-use gavel_contract::{Agent, ClusterTiming, Now, TradingHours};
+use gavel_contract::{AT_ONCE, Agent, ClusterTiming, NEVER, Now, TradingHours};
 use gavel_link::{Counter, CounterWriter, LogPosition, Reader, Writer, counter};
 use gavel_replication::regime_of;
-use gavel_session::NEVER;
 use gavel_types::limits::STALL_NS_MIN;
 use gavel_types::{Command, CommandKind, Feature, Index, LogRecord, Nanos, Stamp, Term};
 
@@ -40,6 +39,9 @@ use gavel_types::{Command, CommandKind, Feature, Index, LogRecord, Nanos, Stamp,
 pub const COMMANDS_PER_CYCLE: usize = 256;
 /// The transfers of the admin API after which waiting clients have a turn.
 const TRANSFERS_PER_TURN: u8 = 32;
+
+/// The longest time between two duty cycles (ns). A much longer one is a stall of the thread.
+const IDLE_NS_MAX: u64 = STALL_NS_MIN / 10;
 
 /// The position at which the log continues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,6 +102,8 @@ pub struct Sequencer {
 
     /// For the gateway: `taken`, and the index of the last record that the executor was given.
     published: [(CounterWriter, Counter); 2],
+    /// When the next duty cycle is due without new input (monotone).
+    timer_at: Nanos,
 }
 
 impl Sequencer {
@@ -127,6 +131,7 @@ impl Sequencer {
             transfers: 0,
             published: [counter(), counter()],
             steps: StepGuard::default(),
+            timer_at: AT_ONCE,
         }
     }
 
@@ -202,8 +207,18 @@ impl Sequencer {
         command
     }
 
+    #[inline]
     fn has_room(&self) -> bool {
         self.links.journal.has_room(1) && self.links.executor.has_room(1)
+    }
+
+    /// True if a command waits to be stamped, other than a timer record.
+    #[inline]
+    fn has_commands(&self) -> bool {
+        !self.links.gateway.is_empty()
+            || !self.links.control.is_empty()
+            || self.stalled_at.is_some()
+            || self.time >= self.calendar_at
     }
 
     /// The report of a stall, or else the next control command, or else the next due phase change
@@ -242,7 +257,7 @@ impl Sequencer {
     /// Runs one duty cycle of a single node.
     fn stamp_alone(&mut self) -> usize {
         let mut stamped = 0;
-        while stamped < COMMANDS_PER_CYCLE && self.has_room() {
+        while self.has_commands() && stamped < COMMANDS_PER_CYCLE && self.has_room() {
             if let Some(command) = self.next_own() {
                 self.append(command);
                 stamped += 1;
@@ -252,10 +267,9 @@ impl Sequencer {
                 break;
             }
         }
-        if self.has_room()
-            && let Some(tick) = self.take_tick()
-        {
-            self.append(tick);
+        if self.is_tick_due() && self.has_room() {
+            self.has_ticked = true;
+            self.append(Command::tick());
             stamped += 1;
         }
         stamped
@@ -277,14 +291,18 @@ impl Sequencer {
             let time = time_of(&commands[..count], self.time, self.time_max);
             self.time = time;
             let received_max = if self.logs_receive_times { time } else { Nanos(0) };
-            for ring in [Some(journal), replicator, Some(executor)].into_iter().flatten() {
-                ring.extend(commands[..count].iter().enumerate().map(|(nth, command)| {
-                    let received = command.received.min(received_max);
-                    let command = Command { received, ..*command };
-                    let index = Index(next.0 + nth as u64);
-                    LogRecord { stamp: Stamp { index, term, time }, command }
-                }));
+            let records = commands[..count].iter().enumerate().map(|(nth, command)| {
+                let command = Command { received: command.received.min(received_max), ..*command };
+                LogRecord {
+                    stamp: Stamp { index: Index(next.0 + nth as u64), term, time },
+                    command,
+                }
+            });
+            if let Some(replicator) = replicator {
+                replicator.extend(records.clone());
             }
+            journal.extend(records.clone());
+            executor.extend(records);
             count
         });
         if stamped > 0 {
@@ -327,18 +345,32 @@ impl Sequencer {
         }
     }
 
-    /// Returns a timer record if one is due. No further timer record is due until the executor
-    /// requests one.
-    fn take_tick(&mut self) -> Option<Command> {
+    /// True if a timer record is due. After it, none is until the executor requests one.
+    #[inline]
+    fn is_tick_due(&mut self) -> bool {
         self.look_at_ticks();
-        if self.time < self.tick_at || self.has_ticked {
-            return None;
+        self.time >= self.tick_at && !self.has_ticked
+    }
+
+    /// When a duty cycle that ends at `now` must be followed by another, without new input. Log
+    /// time is no faster than monotone time, unless the clock is set.
+    fn next_timer(&self, now: Nanos) -> Nanos {
+        let member = self.member.as_deref();
+        if member.is_some_and(Member::is_polling) || self.steps.is_holding() {
+            return AT_ONCE;
         }
-        self.has_ticked = true;
-        Some(Command::tick())
+        if member.is_some_and(Member::follows) {
+            return Nanos(now.0 + IDLE_NS_MAX);
+        }
+        let tick_at = if self.has_ticked { NEVER } else { self.tick_at };
+        match tick_at.min(self.calendar_at).since(self.time) {
+            ns @ 1.. if self.stalled_at.is_none() => Nanos(now.0 + ns.min(IDLE_NS_MAX)),
+            _ => AT_ONCE,
+        }
     }
 
     /// Takes the executor's latest timer record request.
+    #[inline]
     fn look_at_ticks(&mut self) {
         while let Some(tick_at) = self.links.ticks.pop() {
             self.tick_at = tick_at;
@@ -383,6 +415,15 @@ impl Agent for Sequencer {
         "sequencer"
     }
 
+    #[inline]
+    fn due_at(&mut self, now: Nanos) -> Nanos {
+        let SequencerLinks { gateway, control, ticks, .. } = &self.links;
+        if !(gateway.is_empty() && control.is_empty() && ticks.is_empty()) {
+            return AT_ONCE;
+        }
+        self.member.as_ref().map_or(NEVER, |member| member.due_at(now)).min(self.timer_at)
+    }
+
     fn duty_cycle(&mut self, now: Now) -> usize {
         if self.member.as_ref().is_some_and(|member| member.follows()) {
             // A follower resets log time to its last record, so that a wrong clock reading has no
@@ -397,6 +438,7 @@ impl Agent for Sequencer {
             self.published[1].0.raise(given);
             self.published[0].0.raise(self.taken);
         }
+        self.timer_at = self.next_timer(now.mono);
         work
     }
 }

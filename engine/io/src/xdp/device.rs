@@ -17,6 +17,8 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 const DEFERRED_MAX: usize = 256;
+/// How far the reader of TCP looks past UDP frames before it sets them aside.
+const UDP_AHEAD_MAX: usize = 8;
 /// The least MTU that is used: the longest IP and TCP headers.
 const MTU_MIN: usize = 120;
 
@@ -94,14 +96,32 @@ impl Device {
         self.meter().frame_bytes.get()
     }
 
-    /// Has the driver hand over what the card has received, if the card is polled.
-    pub(crate) fn busy_poll(&self) {
+    /// Has the driver hand over what the card has received, if the card is polled. Returns whether
+    /// it is.
+    pub(crate) fn busy_poll(&self) -> bool {
         self.meter().rounds.add(1);
-        if self.meter().is_polled.get() != 0
-            && let Some(socket) = self.lock().sockets.first()
-        {
+        let is_polled = self.meter().is_polled.get() != 0;
+        if is_polled && let Some(socket) = self.lock().sockets.first() {
             socket.run_driver();
         }
+        is_polled
+    }
+
+    /// Polls the card, and returns true if a frame of the peer network waits or one waits to leave.
+    pub(crate) fn has_input(&self) -> bool {
+        self.has_udp_work() || self.busy_poll() && self.has_udp_work()
+    }
+
+    fn has_udp_work(&self) -> bool {
+        let queues = &mut *self.lock();
+        !queues.deferred.is_empty()
+            || queues.has_unsent()
+            || queues.sockets.iter_mut().any(|it| it.peek().is_some_and(|(frame, _)| is_udp(frame)))
+    }
+
+    /// True if a frame of a client may wait.
+    pub(crate) fn has_tcp_frames(&self) -> bool {
+        self.lock().has_tcp_frames()
     }
 
     /// Notes the connections in the loader's file from now on.
@@ -169,6 +189,20 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Queues {
+    /// True unless all that waits is a few UDP frames, which their reader takes without a copy.
+    pub(crate) fn has_tcp_frames(&mut self) -> bool {
+        self.sockets.iter_mut().any(|socket| {
+            socket.peek().is_some()
+                && (socket.waiting(UDP_AHEAD_MAX).is_some()
+                    || (0..).map_while(|nth| socket.waiting(nth).map(is_udp)).any(|is_udp| !is_udp))
+        })
+    }
+
+    /// True if the kernel has yet to take a frame that was queued.
+    pub(crate) fn has_unsent(&self) -> bool {
+        self.sockets.first().is_some_and(Socket::has_unsent)
+    }
+
     pub(crate) fn has_sent_all(&mut self) -> bool {
         self.sockets.first_mut().is_none_or(Socket::has_sent_all)
     }

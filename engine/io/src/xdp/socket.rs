@@ -148,6 +148,18 @@ impl Socket {
         Some(split_prefix(unsafe { self.frames.slice(frame.addr as usize, frame.len as usize) }))
     }
 
+    /// The received frame behind `nth` others, without its timestamp.
+    pub(super) fn waiting(&mut self, nth: usize) -> Option<&[u8]> {
+        let frame = self.receive.peek(nth)?;
+        // SAFETY: the frame is ours until `take` puts it into the fill ring.
+        Some(split_prefix(unsafe { self.frames.slice(frame.addr as usize, frame.len as usize) }).0)
+    }
+
+    /// True if a frame is queued that needs another [`Socket::flush`].
+    pub(super) fn has_unsent(&self) -> bool {
+        self.transmit.len() > 0 && self.transmit.needs_wakeup()
+    }
+
     /// Moves the oldest packet into `into`, which is left empty if its capacity is too small.
     /// Returns its arrival, which is later than that of the packet before; `None` if the packet's
     /// last frame is not there yet.

@@ -74,7 +74,11 @@ impl BlockFields {
     /// The `chain` of the next block. Not cryptographic: it detects accidents, not forgeries.
     #[must_use]
     pub fn chain_after(&self) -> u64 {
-        let header_crc = self.header().header_crc.get();
+        self.chain_with(self.header().crc())
+    }
+
+    /// As [`BlockFields::chain_after`], for a caller that has the header's CRC.
+    pub(crate) fn chain_with(&self, header_crc: u32) -> u64 {
         let word = u64::from(header_crc) << 32 | u64::from(self.payload_crc);
         mix(self.chain.rotate_left(23) ^ word)
     }
@@ -115,6 +119,10 @@ impl BlockFields {
 }
 
 impl BlockHeader {
+    pub(crate) fn crc(&self) -> u32 {
+        self.header_crc.get()
+    }
+
     /// The fields, if they are consistent. The CRC is already checked, so None means a faulty
     /// writer.
     pub(crate) fn fields(&self) -> Option<BlockFields> {

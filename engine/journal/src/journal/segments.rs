@@ -9,7 +9,7 @@
 
 use super::millis;
 use crate::format::UNIT_BYTES;
-use gavel_contract::{JournalPlan, SegmentNo, StoreFault, StoreFaultKind};
+use gavel_contract::{AT_ONCE, JournalPlan, NEVER, SegmentNo, StoreFault, StoreFaultKind};
 use gavel_types::Nanos;
 
 /// Whether records can be taken.
@@ -111,17 +111,29 @@ impl Segments {
         self.asking == Asking::Asked { refused: false } && self.ready.0 < self.segment.0 + spare
     }
 
+    /// True if the segment after the current one is ready, so that none is asked for.
+    #[inline]
+    pub(super) fn has_spare(&self) -> bool {
+        self.ready > self.segment
+    }
+
+    /// When a segment is to be asked for (monotone).
+    #[inline]
+    pub(super) fn wanted_at(&self) -> Nanos {
+        match self.asking {
+            _ if self.has_spare() => NEVER,
+            Asking::Nothing => AT_ONCE,
+            Asking::Asked { .. } => NEVER,
+            Asking::Refused { when } => Nanos(when.0 + self.retry_after.0),
+        }
+    }
+
     /// The segment to ask for now, if any.
     pub(super) fn wanted(&mut self, now: Nanos) -> Option<SegmentNo> {
-        if self.ready > self.segment {
+        if now < self.wanted_at() {
             return None;
         }
-        let refused = match self.asking {
-            Asking::Nothing => false,
-            Asking::Refused { when } if now.since(when) >= self.retry_after.0 => true,
-            Asking::Asked { .. } | Asking::Refused { .. } => return None,
-        };
-        self.asking = Asking::Asked { refused };
+        self.asking = Asking::Asked { refused: self.asking != Asking::Nothing };
         Some(SegmentNo(self.ready.0 + 1))
     }
 

@@ -47,6 +47,11 @@ impl Truncations {
         Self { ring: None, mends, floor, generation: durable.generation, mark: durable }
     }
 
+    #[inline]
+    pub(super) fn are_pending(&self) -> bool {
+        self.mends || self.ring.as_ref().is_some_and(|ring| !ring.is_empty())
+    }
+
     /// Records that may be taken before the next truncation.
     pub(super) fn records_before(&self, taken: u64) -> u64 {
         let next = self.ring.as_ref().and_then(Reader::peek);
@@ -104,6 +109,7 @@ impl<S: LogStore> Journal<S> {
 
     /// Issues the truncation that is due, if any. The caller has checked that a block can be
     /// issued.
+    #[cold]
     pub(super) fn truncate_if_due(&mut self) -> bool {
         let last = self.builder.last();
         let Some(truncation) = self.truncations.due(self.counts.records, last) else {

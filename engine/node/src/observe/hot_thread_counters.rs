@@ -16,6 +16,7 @@ use gavel_link::{Reader, Writer, ring};
 use gavel_pipeline::{
     Egress, Executor, Gateway, GatewayCounts, Occupancy, ReportCounts, Sequencer,
 };
+use gavel_raft::Role;
 use gavel_replication::traffic::Traffic;
 use gavel_replication::{MemberStatus, ReplicatorCounts};
 use gavel_session::reference_data::ChangeReceipt;
@@ -194,8 +195,8 @@ impl<S: LogStore> Observer<Journaling<S>> for JournalObserver {
             self.sample.batch_records.record(records, 1);
         }
         self.sample.counts = counts;
-        self.submitted.reached(journal.0.submitted(), now);
-        self.stamper.reached(durable.position.index, now);
+        self.submitted.reached_at(journal.0.submitted(), now, time);
+        self.stamper.reached_at(durable.position.index, now, time);
     }
 
     fn sample(&mut self, journal: &mut Journaling<S>, _: Nanos) -> JournalSample {
@@ -309,6 +310,7 @@ impl Observer<Replicating> for ReplicatorObserver {
 
     #[inline]
     fn after_cycle(&mut self, agent: &Replicating, now: Nanos) {
+        self.0.set_standby(agent.0.raft().role() != Role::Leader);
         self.0.reached(agent.0.release_index(), now);
     }
 

@@ -18,7 +18,7 @@ use gavel_link::{Reader, Writer, touched_ring};
 use gavel_types::{Index, Nanos};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 const STAGES: [&str; 9] =
     ["total", "gateway", "sequencer", "match", "submit", "journal", "commit", "release", "egress"];
@@ -51,6 +51,8 @@ struct Sampling {
     stride: AtomicU64,
     /// Written by the sequencer.
     offset: AtomicU64,
+    /// Written by the replicator. A standby answers no request, so it samples none.
+    is_standby: AtomicBool,
 }
 
 /// Records the timestamps of one hop, on the hot thread.
@@ -66,7 +68,8 @@ pub(super) struct Stamper {
 }
 
 pub(crate) fn links(clock: &SystemClock) -> ([Stamper; HOPS], Latency) {
-    let sampling = Arc::new(Sampling { stride: 1.into(), offset: 0.into() });
+    let sampling =
+        Arc::new(Sampling { stride: 1.into(), offset: 0.into(), is_standby: false.into() });
     let mut hops = Vec::new();
     let stampers = std::array::from_fn(|_| {
         let (spans, ring) = touched_ring(SPANS_MAX, Span::default());
@@ -127,13 +130,42 @@ impl Stamper {
         self.next = 0;
     }
 
+    /// Tells all hops whether this node is a standby.
+    pub(super) fn set_standby(&self, is_standby: bool) {
+        if self.sampling.is_standby.load(Relaxed) != is_standby {
+            self.sampling.is_standby.store(is_standby, Relaxed);
+        }
+    }
+
+    /// As [`Stamper::reached`], for a caller that has read the clock at the end of the duty cycle.
+    #[inline]
+    pub(super) fn reached_at(&mut self, index: Index, began: Nanos, ended: Nanos) {
+        let first = std::mem::replace(&mut self.position, index.0) + 1;
+        if first != index.0 + 1 && self.is_sampled(index.0) {
+            self.push(first, index.0, began, ended);
+        }
+    }
+
     #[inline]
     fn stamp(&mut self, last: u64, index: u64, began: Nanos) {
         let first = std::mem::replace(&mut self.position, last) + 1;
-        if index >= self.next && self.spans.has_room(1) {
-            let Self { offset, stride, .. } = *self;
-            self.next = (index - index % stride).saturating_add(stride);
-            self.spans.push(Span { first, last, offset, stride, began, ended: self.clock.mono() });
+        if self.is_sampled(index) {
+            self.push(first, index, began, self.clock.mono());
+        }
+    }
+
+    #[inline]
+    fn is_sampled(&self, index: u64) -> bool {
+        index >= self.next && !self.sampling.is_standby.load(Relaxed)
+    }
+
+    /// Pushes the span from `first` to the present position, which is the record at `index`.
+    #[inline(never)]
+    fn push(&mut self, first: u64, index: u64, began: Nanos, ended: Nanos) {
+        let Self { offset, stride, position: last, .. } = *self;
+        self.next = (index - index % stride).saturating_add(stride);
+        if self.spans.has_room(1) {
+            self.spans.push(Span { first, last, offset, stride, began, ended });
         }
     }
 }

@@ -48,16 +48,63 @@ const SENDS_PER_TURN: usize = 4;
 /// Most sends in one turn of a retransmission, which always has full chunks to send.
 const RESENDS_PER_TURN: usize = 2;
 
+/// A connection's life cycle.
+///
+/// | from | on | to |
+/// |---|---|---|
+/// | Free | the first request or answer for a connection | Open |
+/// | Open | a slow reader or a broken socket | Stuck |
+/// | Open | its close | Draining |
+/// | Stuck | its close | Abandoned |
+/// | any | a dismissal | AbandonedTerminating |
+/// | Draining, Abandoned | all output is sent | Terminating, AbandonedTerminating |
+/// | Draining, Terminating | `until` passes, or the reader is slow | Abandoned, AbandonedTerminating |
+/// | Closing | Terminate is sent, the socket breaks, or `until` passes once abandoned | Free |
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LinkState {
     /// No connection uses this slot.
     Free,
     /// Carries frames.
     Open,
-    /// Sends what is left, then Terminate, then FIN; gives up at `until` (monotone).
-    Draining { until: Nanos, code: TerminationCode, said: bool },
     /// Takes no more reports; waits for the gateway to close it.
     Stuck,
+    /// Sends what is left, then Terminate, then FIN. It has time until `until` (monotone).
+    Closing { until: Nanos, step: CloseStep },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum CloseStep {
+    /// Sends its pending output. Terminate will have this code.
+    Draining(TerminationCode),
+    /// Terminate is queued.
+    Terminating,
+    /// Sends only the rest of a partly sent frame. Terminate will have this code.
+    Abandoned(TerminationCode),
+    AbandonedTerminating,
+}
+
+impl LinkState {
+    #[inline]
+    pub(super) fn is_abandoned(self) -> bool {
+        use CloseStep::{Abandoned, AbandonedTerminating};
+        matches!(self, Self::Closing { step: Abandoned(_) | AbandonedTerminating, .. })
+    }
+
+    /// True once Terminate is queued, which no message may follow.
+    pub(super) fn has_terminated(self) -> bool {
+        use CloseStep::{AbandonedTerminating, Terminating};
+        matches!(self, Self::Closing { step: Terminating | AbandonedTerminating, .. })
+    }
+}
+
+/// What a connection waits for, to get stored reports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum PageWait {
+    Nothing,
+    /// Its slot is in the queue for a free page.
+    FreePage,
+    /// The shadow is filling a page for it.
+    Shadow,
 }
 
 /// A range of stored reports that a connection needs.
@@ -94,25 +141,22 @@ pub(super) struct Link {
     pub(super) page: Option<(Flow, Box<Page>)>,
     /// The client's request for fills, until its answer is queued.
     pub(super) fills: Option<FillsAnswer>,
-    /// The shadow is filling a page for this connection.
-    pub(super) is_fetching: bool,
-    /// The connection is queued for a free page.
-    pub(super) is_waiting: bool,
+    pub(super) page_wait: PageWait,
+    /// Its slot is in the scheduler's queue of that name.
     pub(super) is_dirty: bool,
     pub(super) is_deferred: bool,
     /// Live reports were delayed by the node, for example by a retransmission, so the lag limit
     /// does not apply yet.
     pub(super) is_catching_up: bool,
-    /// The remaining output does not depend on the log, so it can be sent without a lease.
-    pub(super) is_free: bool,
-    /// Only the rest of a partly sent frame and Terminate remain to be sent.
-    pub(super) is_abandoned: bool,
+    /// False if the remaining output does not depend on the log.
+    pub(super) needs_lease: bool,
     /// Overrides the logged code in Terminate.
     pub(super) ending: Option<TerminationCode>,
     /// When the socket last accepted bytes (monotone).
     pub(super) moved_at: Nanos,
     retry_at: Nanos,
-    control: [u8; CONTROL_BYTES],
+    /// The buffers lie apart, so that the links of many sessions share few pages and cache lines.
+    control: Box<[u8]>,
     control_used: usize,
     control_sent: usize,
     unfinished: Unfinished,
@@ -140,40 +184,51 @@ enum Step {
 }
 
 impl Link {
-    pub(super) const FREE: Self = Self {
-        conn: ConnId(0),
-        state: LinkState::Free,
-        uuid: SessionUuid([0; 16]),
-        numbers: Numbers::Early,
-        reads_receive_times: false,
-        live: None,
-        live_end: None,
-        gate: None,
-        takes_memory: false,
-        resend: None,
-        behind: None,
-        page: None,
-        fills: None,
-        is_fetching: false,
-        is_waiting: false,
-        is_dirty: false,
-        is_deferred: false,
-        is_catching_up: false,
-        is_free: false,
-        is_abandoned: false,
-        ending: None,
-        moved_at: Nanos(0),
-        retry_at: Nanos(0),
-        control: [0; CONTROL_BYTES],
-        control_used: 0,
-        control_sent: 0,
-        unfinished: Unfinished::NONE,
-    };
+    /// The memory of a link with its buffers.
+    pub(super) const MEMORY_BYTES: usize = size_of::<Self>() + CONTROL_BYTES + Unfinished::BYTES;
+
+    pub(super) fn new() -> Self {
+        // Not zero, so that the pages are touched now and not on the first logon.
+        Self::with_buffers(alloc::vec![0xA5; CONTROL_BYTES].into(), Unfinished::new())
+    }
+
+    fn with_buffers(control: Box<[u8]>, unfinished: Unfinished) -> Self {
+        Self {
+            conn: ConnId(0),
+            state: LinkState::Free,
+            uuid: SessionUuid([0; 16]),
+            numbers: Numbers::Early,
+            reads_receive_times: false,
+            live: None,
+            live_end: None,
+            gate: None,
+            takes_memory: false,
+            resend: None,
+            behind: None,
+            page: None,
+            fills: None,
+            page_wait: PageWait::Nothing,
+            is_dirty: false,
+            is_deferred: false,
+            is_catching_up: false,
+            needs_lease: true,
+            ending: None,
+            moved_at: Nanos(0),
+            retry_at: Nanos(0),
+            control,
+            control_used: 0,
+            control_sent: 0,
+            unfinished,
+        }
+    }
 
     /// Frees the slot. Its queue memberships and its last connection id are kept.
     pub(super) fn let_go(&mut self) {
-        let Self { conn, is_dirty, is_deferred, is_waiting, .. } = *self;
-        *self = Self { conn, is_dirty, is_deferred, is_waiting, ..Self::FREE };
+        self.drop_output();
+        let Self { conn, is_dirty, is_deferred, page_wait, .. } = *self;
+        let free =
+            Self::with_buffers(core::mem::take(&mut self.control), self.unfinished.take_buffer());
+        *self = Self { conn, is_dirty, is_deferred, page_wait, ..free };
     }
 
     /// True if another unsequenced message can be queued.
@@ -214,17 +269,19 @@ impl Link {
     }
 
     /// Drops all unsent output except the rest of a partly sent frame.
-    pub(super) fn abandon(&mut self) {
+    pub(super) fn drop_output(&mut self) {
         self.live = None;
         self.live_end = None;
         self.resend = None;
         self.behind = None;
         self.control_sent = 0;
         self.control_used = 0;
-        self.is_fetching = false;
-        self.is_abandoned = true;
+        if self.page_wait == PageWait::Shadow {
+            self.page_wait = PageWait::Nothing;
+        }
     }
 
+    #[inline]
     pub(super) fn is_in_frame(&self) -> bool {
         !self.unfinished.rest().is_empty()
     }
@@ -247,6 +304,9 @@ impl Link {
         if now < self.retry_at || is_barred {
             return Pumped::Full;
         }
+        if self.has_sent_all(windows) {
+            return Pumped::Idle;
+        }
         let sends = if self.resend.is_some() { RESENDS_PER_TURN } else { SENDS_PER_TURN };
         for _ in 0..sends {
             let mut send = |conn, bytes: &[u8]| match port.send(conn, bytes, deadline) {
@@ -256,11 +316,21 @@ impl Link {
             };
             let turn = self.turn(windows, scratch, &mut send);
             match turn {
-                Step::Sent(_) => self.moved_at = now,
+                Step::Sent(_) => {
+                    self.moved_at = now;
+                    if self.has_sent_all(windows) {
+                        return Pumped::Idle;
+                    }
+                }
                 Step::Stop(pumped) => {
                     if pumped == Pumped::Full {
                         self.retry_at = Nanos(
-                            now.0 + if self.is_abandoned { ABANDONED_RETRY_NS } else { RETRY_NS },
+                            now.0
+                                + if self.state.is_abandoned() {
+                                    ABANDONED_RETRY_NS
+                                } else {
+                                    RETRY_NS
+                                },
                         );
                     }
                     return pumped;
@@ -285,7 +355,7 @@ impl Link {
         scratch: &mut [u8],
         send: &mut impl FnMut(ConnId, &[u8]) -> Step,
     ) -> Step {
-        if self.is_abandoned && self.is_in_frame() && self.control_sent == 0 {
+        if self.state.is_abandoned() && self.is_in_frame() && self.control_sent == 0 {
             let step = send(self.conn, self.unfinished.rest());
             if let Step::Sent(bytes) = step {
                 self.unfinished.advance(bytes);
@@ -382,6 +452,7 @@ impl Link {
         step
     }
 
+    #[inline(never)]
     fn turn_resend(
         &mut self,
         windows: &Windows,
@@ -443,6 +514,7 @@ impl Link {
     }
 
     /// Sends from the connection's page.
+    #[inline(never)]
     fn send_page(
         &mut self,
         cursor: &mut Cursor,
@@ -478,7 +550,14 @@ impl Link {
         (!self.is_resending() && is_out(&live) && live.number < end).then_some(live_want)
     }
 
+    /// True if a turn would find nothing to do.
+    #[inline]
+    fn has_sent_all(&self, windows: &Windows) -> bool {
+        self.is_empty(windows) && self.behind.is_none() && !self.is_in_frame()
+    }
+
     /// True if nothing waits to be sent.
+    #[inline]
     pub(super) fn is_empty(&self, windows: &Windows) -> bool {
         let live = self.live.is_none_or(|(slot, cursor)| {
             cursor.number == self.live_end.unwrap_or_else(|| windows.next(slot))
@@ -520,7 +599,7 @@ mod tests {
         }
         let live = Some((SLOT, cursor));
         let numbers = Numbers::Standard;
-        let mut link = Link { state: LinkState::Open, live, numbers, ..Link::FREE };
+        let mut link = Link { state: LinkState::Open, live, numbers, ..Link::new() };
         let mut port = Greedy(0);
         let mut turns = Vec::new();
         while turns.last() != Some(&Pumped::Idle) {
@@ -549,7 +628,7 @@ mod tests {
         let mut gate = Gate::new(gavel_types::AckRule::Held);
         gate.as_mut().unwrap().cleared = Some((windows.next(SLOT), None));
         let numbers = Numbers::Standard;
-        let mut link = Link { state: LinkState::Open, live, numbers, gate, ..Link::FREE };
+        let mut link = Link { state: LinkState::Open, live, numbers, gate, ..Link::new() };
         let scratch = &mut [0; super::super::SCRATCH_BYTES];
         link.pump(Nanos(0), Deadline::Never, &windows, scratch, &mut Greedy(0));
         assert!(link.is_empty(&windows));

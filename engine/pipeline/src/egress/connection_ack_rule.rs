@@ -98,16 +98,18 @@ impl<P: Port> Egress<P> {
     /// Tells the replicator whether anybody would wait for a journal that lingers.
     pub(super) fn tell_need_of_disk(&mut self) {
         let Some(speaker) = &mut self.links.speaker else { return };
-        self.on_disk.pop_if(|at| {
+        let is_gone = |at: &mut u32| {
             let link = &self.conns[*at as usize];
             link.state != LinkState::Open || link.takes_memory
-        });
+        };
+        while self.on_disk.pop_if(is_gone).is_some() {}
         self.awaited.take_if(|index| *index <= speaker.commit.read().index);
         speaker.needs_disk.set(self.has_feed || self.awaited.is_some() || !self.on_disk.is_empty());
     }
 
     /// Sends on a connection that has a gate. The connection stays scheduled while reports are held
     /// back.
+    #[inline(never)]
     pub(super) fn pump_gated(&mut self, at: u32, now: Nanos) -> Left {
         let release = match planted!(self, GateFollowsRelease) {
             true => self.links.release.read().index,

@@ -20,7 +20,7 @@
 //! Limits: [`RUNS_KEPT`].
 //! Not here: elections; dismissing connections (the gateway).
 
-use super::connection::LinkState;
+use super::connection::{CloseStep, LinkState};
 use super::{DRAIN_NS, Egress, Left};
 use alloc::vec::Vec;
 use gavel_contract::{Deadline, Egress as Port, MemberAddress};
@@ -58,6 +58,14 @@ pub struct SpeakerLinks {
     pub needs_disk: FlagWriter,
 }
 
+impl SpeakerLinks {
+    /// True if a change of leadership or a new term waits to be taken.
+    #[inline]
+    pub(super) fn have_news(&self) -> bool {
+        !self.standing.is_empty() || !self.runs.is_empty()
+    }
+}
+
 /// The configured members' addresses, with room for any that join later.
 pub(super) fn addresses(configured: &[MemberAddress]) -> Vec<MemberAddress> {
     let mut members = Vec::with_capacity(gavel_raft::limits::NODES_MAX);
@@ -84,7 +92,7 @@ impl<P: Port> Egress<P> {
 
     /// Takes leadership changes. Call it after reading `release` and before sending the reports
     /// that it covers.
-    #[inline]
+    #[cold]
     pub(super) fn hear_standing(&mut self) {
         let Some(speaker) = &mut self.links.speaker else { return };
         while let Some(standing) = speaker.standing.pop() {
@@ -136,7 +144,7 @@ impl<P: Port> Egress<P> {
         let link = &mut self.conns[at as usize];
         link.moved_at = now;
         link.is_catching_up |= link.live.is_some();
-        if let LinkState::Draining { until, .. } = &mut link.state {
+        if let LinkState::Closing { until, .. } = &mut link.state {
             *until = (*until).max(Nanos(now.0 + DRAIN_NS));
         }
         Left::Blocked
@@ -172,7 +180,7 @@ impl<P: Port> Egress<P> {
             self.release(at);
             return;
         }
-        link.abandon();
+        link.drop_output();
         let primary = primary.filter(|_| link.numbers != Numbers::Early);
         let said = link.say(|out| match primary {
             None => server::terminate(uuid, code, out),
@@ -186,8 +194,9 @@ impl<P: Port> Egress<P> {
             Some(primary) => server::redirect(uuid, &primary, out),
         });
         assert!(said, "there is room for a word where nothing waits");
-        link.state = LinkState::Draining { until: Nanos(now.0 + DRAIN_NS), code, said };
-        link.is_free = true;
+        let step = CloseStep::AbandonedTerminating;
+        link.state = LinkState::Closing { until: Nanos(now.0 + DRAIN_NS), step };
+        link.needs_lease = false;
         self.mark(at);
     }
 }

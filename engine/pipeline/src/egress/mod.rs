@@ -34,11 +34,11 @@ use alloc::vec;
 use alloc::vec::Vec;
 use connection::{Link, LinkState, Pumped};
 use gavel_contract::{
-    Agent, Deadline, Egress as Port, MemberAddress, NEVER, Now, Plan, RetransmitPlan,
+    AT_ONCE, Agent, Deadline, Egress as Port, MemberAddress, NEVER, Now, Plan, RetransmitPlan,
 };
 use gavel_link::{Reader, Watermark, Writer};
 use gavel_types::limits::{MD_PARTS_MAX, OPERATORS_MAX};
-use gavel_types::{ConnId, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot, Term};
+use gavel_types::{ConnId, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot, Term, planted};
 use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, Stamps, TermRun};
 pub use leadership::SpeakerLinks;
 use resend_window::Windows;
@@ -149,6 +149,8 @@ pub struct Egress<P> {
     beats: TimerScan,
     /// Connection slots from here on have never had a session.
     slots_used: usize,
+    /// When the next duty cycle is due without new input (monotone).
+    timer_at: Nanos,
     /// The monotone time of this duty cycle.
     now: Nanos,
     parts: Vec<Report>,
@@ -194,7 +196,7 @@ impl<P: Port> Egress<P> {
             live_from: if is_alone { Index(0) } else { leadership::NOTHING },
             lag_max_bytes: plan.retransmit.lag_max_bytes as u64,
             windows: Windows::new(&retransmit, sessions, MAX_SERVER_FRAME_BYTES),
-            conns: (0..connections).map(|_| Link::FREE).collect(),
+            conns: (0..connections).map(|_| Link::new()).collect(),
             beat_at: vec![NEVER; connections],
             beat_every: vec![0; connections],
             carriers: vec![None; sessions],
@@ -210,6 +212,7 @@ impl<P: Port> Egress<P> {
             pages,
             beats: TimerScan::new(),
             slots_used: 0,
+            timer_at: AT_ONCE,
             now: Nanos(0),
             parts: Vec::with_capacity(MD_PARTS_MAX),
             scratch: vec![0; SCRATCH_BYTES],
@@ -244,7 +247,7 @@ impl<P: Port> Egress<P> {
     /// Bytes held: (retransmission pool, connections).
     #[must_use]
     pub fn memory_bytes(&self) -> (usize, usize) {
-        let conns = self.conns.capacity() * size_of::<Link>()
+        let conns = self.conns.capacity() * Link::MEMORY_BYTES
             + self.beat_at.capacity() * size_of::<Nanos>()
             + self.beat_every.capacity() * size_of::<u64>()
             + self.carriers.capacity() * size_of::<Option<u32>>()
@@ -255,14 +258,15 @@ impl<P: Port> Egress<P> {
     }
 
     /// The current envelope values. On a single node `commit` equals `release`.
+    #[inline]
     fn stamps(&self, release: Index) -> Stamps {
         let sender_term = self.start.sender_term;
         match &self.links.speaker {
             None => Stamps::alone(sender_term, release),
             Some(speaker) => Stamps {
                 sender_term,
-                commit: speaker.commit.read().index,
-                held: Some(speaker.held.read().index),
+                commit: speaker.commit.index(),
+                held: Some(speaker.held.index()),
                 by_memory: Index(speaker.by_memory.read()),
             },
         }
@@ -291,7 +295,7 @@ impl<P: Port> Egress<P> {
     fn say(&mut self, at: u32, encode: impl FnOnce(&mut [u8]) -> usize) {
         let deadline = self.links.deadline();
         let link = &mut self.conns[at as usize];
-        if matches!(link.state, LinkState::Draining { said: true, .. }) {
+        if link.state.has_terminated() {
             return;
         }
         if !link.has_room() && link.state == LinkState::Open {
@@ -299,7 +303,7 @@ impl<P: Port> Egress<P> {
             // because the connection's next turn meets any error again.
             link.pump(self.now, deadline, &self.windows, &mut self.scratch, &mut self.port);
         }
-        self.conns[at as usize].is_free = false;
+        self.conns[at as usize].needs_lease = true;
         if self.conns[at as usize].say(encode) {
             self.mark(at);
         } else {
@@ -339,7 +343,7 @@ impl<P: Port> Egress<P> {
         if matches!(link.state, LinkState::Free | LinkState::Stuck) {
             return Left::Nothing;
         }
-        if link.is_free {
+        if !link.needs_lease {
             deadline = Deadline::Never;
         }
         if matches!(deadline, Deadline::At(until) if now >= until) {
@@ -367,7 +371,7 @@ impl<P: Port> Egress<P> {
         };
         if let Some(broken) = lost {
             self.cut_off(at, broken);
-            let is_closing = matches!(self.conns[at as usize].state, LinkState::Draining { .. });
+            let is_closing = matches!(self.conns[at as usize].state, LinkState::Closing { .. });
             return if is_closing { Left::More } else { Left::Nothing };
         }
         // The delay is the node's, so it does not count against the client's lag limit.
@@ -388,7 +392,7 @@ impl<P: Port> Egress<P> {
             self.beat_at[at as usize] = Nanos(now.0 + due);
         }
         match self.conns[at as usize].state {
-            LinkState::Draining { .. } => self.drain(at, now, pumped),
+            LinkState::Closing { .. } => self.drain(at, now, pumped),
             _ => match pumped {
                 Pumped::Full => Left::Blocked,
                 Pumped::More => Left::More,
@@ -432,21 +436,44 @@ impl<P: Port> Agent for Egress<P> {
         "egress"
     }
 
+    #[inline]
+    fn due_at(&mut self, _: Nanos) -> Nanos {
+        let is_released = |report: &Report| {
+            report.stamp.index <= self.links.release.index() || planted!(self, ReleaseIgnored)
+        };
+        let has_input = self.links.reports.peek().is_some_and(is_released)
+            || !self.links.requests.is_empty()
+            || self.pages.are_back()
+            || self.links.speaker.as_ref().is_some_and(SpeakerLinks::have_news)
+            || self.resets.as_ref().is_some_and(|resets| !resets.is_empty());
+        if has_input { AT_ONCE } else { self.timer_at }
+    }
+
     fn duty_cycle(&mut self, now: Now) -> usize {
-        self.now = now.mono;
-        let requests = self.take_requests(now.mono);
+        let now = now.mono;
+        self.now = now;
+        let mut work = 0;
+        if !self.links.requests.is_empty() {
+            work += self.take_requests(now);
+        }
         while let Some((slot, next, state)) = self.resets.as_mut().and_then(Reader::pop) {
             self.begin(slot, state);
             self.go_on(slot, next, state);
         }
-        let reports = self.take_reports(now.mono);
-        let filled = self.take_pages(now.mono);
-        let sent = self.pump_all(now.mono);
-        let asked = self.send_pages();
-        if now.mono >= self.beats.due_at() {
-            self.beat(now.mono);
+        work += self.take_reports(now);
+        if self.pages.are_back() {
+            work += self.take_pages(now);
+        }
+        work += self.pump_all(now);
+        work += self.send_pages();
+        if now >= self.beats.due_at() {
+            self.beat(now);
         }
         self.tell_need_of_disk();
-        requests + reports + filled + sent + asked
+        // Nothing announces room in a socket, a lease or a gate that opens, so those are polled.
+        let is_polling =
+            !self.dirty.is_empty() || !self.deferred.is_empty() || self.awaited.is_some();
+        self.timer_at = if is_polling { AT_ONCE } else { self.beats.due_at() };
+        work
     }
 }

@@ -4,6 +4,7 @@
 //! the retransmission window may have dropped the frame, so its rest is copied at the short write.
 
 use super::resend_window::frame_length;
+use alloc::boxed::Box;
 use core::ops::Range;
 use gavel_wire::server::MAX_SERVER_FRAME_BYTES;
 
@@ -12,13 +13,23 @@ const _: () = assert!(super::CONTROL_FRAME_BYTES_MAX <= MAX_SERVER_FRAME_BYTES);
 #[derive(Debug)]
 pub(super) struct Unfinished {
     unsent: Range<usize>,
-    bytes: [u8; MAX_SERVER_FRAME_BYTES],
+    bytes: Box<[u8]>,
 }
 
 impl Unfinished {
-    pub(super) const NONE: Self = Self { unsent: 0..0, bytes: [0; MAX_SERVER_FRAME_BYTES] };
+    pub(super) const BYTES: usize = MAX_SERVER_FRAME_BYTES;
+
+    pub(super) fn new() -> Self {
+        Self { unsent: 0..0, bytes: alloc::vec![0xA5; Self::BYTES].into() }
+    }
+
+    /// Moves the buffer into one that has no unsent bytes.
+    pub(super) fn take_buffer(&mut self) -> Self {
+        Self { unsent: 0..0, bytes: core::mem::take(&mut self.bytes) }
+    }
 
     /// The unsent bytes; empty at a frame boundary.
+    #[inline]
     pub(super) fn rest(&self) -> &[u8] {
         &self.bytes[self.unsent.clone()]
     }

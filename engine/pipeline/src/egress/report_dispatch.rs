@@ -3,7 +3,7 @@
 use super::connection::LinkState;
 use super::resend_window::Windows;
 use super::send_scheduler::PROMPT_REPORTS;
-use super::{Egress, REPORTS_PER_CYCLE};
+use super::{Egress, REPORTS_PER_CYCLE, SpeakerLinks};
 use crate::connection_events::FromEgress;
 use crate::counters::ReportCounts;
 use gavel_contract::Egress as Port;
@@ -31,10 +31,12 @@ impl<P: Port> Egress<P> {
     }
 
     pub(super) fn take_reports(&mut self, now: Nanos) -> usize {
-        let release = self.links.release.read().index;
+        let release = self.links.release.index();
         self.release_max = self.release_max.max(release);
-        self.hear_standing();
-        self.hear_runs();
+        if self.links.speaker.as_ref().is_some_and(SpeakerLinks::have_news) {
+            self.hear_standing();
+            self.hear_runs();
+        }
         // Read after `release`, so that the stamps show every released record as having met its
         // rule.
         let stamps = self.stamps(release);
@@ -56,13 +58,20 @@ impl<P: Port> Egress<P> {
             let mut count = 0;
             while let Some(report) = run.get(count).filter(is_released) {
                 gavel_simd::prefetch_whole(run, count + PREFETCH_REPORTS);
+                if let Some(ahead) = run.get(count + PREFETCH_REPORTS / 2)
+                    && ahead.session != report.session
+                {
+                    self.windows.prefetch_end(ahead.session);
+                }
                 self.take(report, &stamps, now);
                 self.released = Some((first, report.stamp.index));
                 count += 1;
             }
             count
         };
-        while let run @ 1.. = ring.take_run(REPORTS_PER_CYCLE - taken, &mut take) {
+        while !ring.is_empty()
+            && let run @ 1.. = ring.take_run(REPORTS_PER_CYCLE - taken, &mut take)
+        {
             taken += run;
         }
         self.stand_in = Some(core::mem::replace(&mut self.links.reports, ring));
@@ -89,8 +98,14 @@ impl<P: Port> Egress<P> {
                 Some(at) => self.defer(at),
                 None => {}
             }
-            return;
+        } else {
+            self.take_unsequenced(report, stamps, now);
         }
+    }
+
+    /// Takes the machine's answer to a session's request.
+    #[inline(never)]
+    fn take_unsequenced(&mut self, report: &Report, stamps: &Stamps, now: Nanos) {
         self.hear_gateway(now);
         match report.parse().expect("the machine makes only reports that can be read") {
             // The session was created by a symbol's move or the admin API, and has no connection.

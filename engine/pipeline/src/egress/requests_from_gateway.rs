@@ -12,6 +12,7 @@ use gavel_types::{
 use gavel_wire::server;
 
 impl<P: Port> Egress<P> {
+    #[inline(never)]
     pub(super) fn take_requests(&mut self, now: Nanos) -> usize {
         let mut taken = 0;
         while taken < REQUESTS_PER_CYCLE {
@@ -70,7 +71,7 @@ impl<P: Port> Egress<P> {
             ToEgress::Challenge { conn, nonce } => {
                 let Some(at) = self.open(conn) else { return };
                 self.say(at, |out| server::challenge(&nonce, out));
-                self.conns[at as usize].is_free = true;
+                self.conns[at as usize].needs_lease = false;
             }
             ToEgress::Retransmit { conn, request } => self.retransmit(conn, &request, now),
             ToEgress::Fills { conn, query } => self.fetch_fills(conn, query),

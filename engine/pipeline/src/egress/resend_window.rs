@@ -26,6 +26,11 @@ use gavel_types::{ReportNo, SessionSlot};
 
 const NONE: u32 = u32::MAX;
 
+/// About the length of an execution report.
+const USUAL_FRAME_BYTES: usize = 192;
+/// Unused bytes between two chunks. Sessions that send alike write at the same offsets, which would
+/// otherwise all fall into the same sets of the caches.
+const GAP_BYTES: usize = 64;
 /// Offsets ahead of the write position that are prefetched, for a frame a few reports later.
 const PREFETCH_BYTES: [usize; 3] = [1_024, 1_088, 1_152];
 
@@ -149,7 +154,7 @@ impl Windows {
         };
         Self {
             // Not zero, so that the pages are touched now and not on the first order.
-            pool: vec![0xA5; count * plan.chunk_bytes],
+            pool: vec![0xA5; count * (plan.chunk_bytes + GAP_BYTES)],
             chunk_bytes: plan.chunk_bytes,
             frame_bytes_max,
             chunks: (0..count).map(chunk).collect(),
@@ -165,7 +170,25 @@ impl Windows {
             + self.chains.capacity() * size_of::<Chain>()
     }
 
+    /// Where a chunk begins in the pool.
+    #[inline]
+    fn start_of(&self, chunk: u32) -> usize {
+        chunk as usize * (self.chunk_bytes + GAP_BYTES)
+    }
+
+    /// Prefetches the place of a session's next frame, if there is such a session.
+    #[inline]
+    pub(super) fn prefetch_end(&self, slot: SessionSlot) {
+        if let Some(chain) = self.chains.get(slot.0 as usize)
+            && let Some(tail) = self.chunks.get(chain.tail as usize)
+        {
+            let end = self.start_of(chain.tail) + tail.used_bytes as usize;
+            gavel_simd::prefetch_start(&self.pool, end, USUAL_FRAME_BYTES);
+        }
+    }
+
     /// Number of the next report of the session.
+    #[inline]
     pub(super) fn next(&self, slot: SessionSlot) -> ReportNo {
         self.chains[slot.0 as usize].next
     }
@@ -210,7 +233,7 @@ impl Windows {
             && self.chunks[chain.tail as usize].used_bytes as usize + self.frame_bytes_max
                 <= self.chunk_bytes;
         let tail = if room { chain.tail } else { self.grow(slot, number) };
-        let start = tail as usize * self.chunk_bytes;
+        let start = self.start_of(tail);
         let used = self.chunks[tail as usize].used_bytes as usize;
         // Prefetch, because the pool is larger than any CPU cache.
         for ahead in PREFETCH_BYTES {
@@ -333,7 +356,7 @@ impl Windows {
             return Some(&[]);
         }
         self.settle(slot, cursor)?;
-        let start = cursor.chunk as usize * self.chunk_bytes;
+        let start = self.start_of(cursor.chunk);
         let used = self.chunks[cursor.chunk as usize].used_bytes as usize;
         Some(&self.pool[start + (cursor.offset_bytes + cursor.into_bytes) as usize..start + used])
     }
@@ -375,7 +398,7 @@ impl Windows {
             at.offset_bytes += frame as u32;
             at.number.0 += 1;
         }
-        let start = cursor.chunk as usize * self.chunk_bytes + cursor.offset_bytes as usize;
+        let start = self.start_of(cursor.chunk) + cursor.offset_bytes as usize;
         Some(&self.pool[start..start + bytes])
     }
 
@@ -459,7 +482,7 @@ impl Windows {
 
     /// Length of the frame at the cursor.
     fn frame_bytes(&self, cursor: &Cursor) -> usize {
-        let at = cursor.chunk as usize * self.chunk_bytes + cursor.offset_bytes as usize;
+        let at = self.start_of(cursor.chunk) + cursor.offset_bytes as usize;
         frame_length(&self.pool[at..])
     }
 }

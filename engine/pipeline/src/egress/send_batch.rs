@@ -19,8 +19,9 @@ const _: () = assert!(BATCH_SENDS_MAX * BATCHED_BYTES_MAX <= SCRATCH_BYTES);
 impl<P: Port> Egress<P> {
     /// Sends for the first of the next `turns` connections in `dirty`, up to one that needs more
     /// than a plain send. Returns how many connections it has sent for.
+    #[inline(never)]
     pub(super) fn send_batch(&mut self, turns: usize, now: Nanos) -> usize {
-        if turns < 2 || self.is_mute(now) {
+        if self.is_mute(now) {
             return 0;
         }
         let mut batch =

@@ -61,7 +61,7 @@ impl<P: Port> Egress<P> {
         let mut moved = 0;
         let mut batched = 0;
         for turns in (1..=self.dirty.len()).rev() {
-            if batched == 0 {
+            if batched == 0 && turns > 1 {
                 batched = self.send_batch(turns, now);
             }
             batched = batched.saturating_sub(1);

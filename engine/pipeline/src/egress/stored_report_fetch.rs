@@ -6,7 +6,7 @@
 //! Limits: the Plan's number of pages; one per connection at a time.
 //! Not here: disks, files, decompression.
 
-use super::connection::{LinkState, Pumped};
+use super::connection::{LinkState, PageWait, Pumped};
 use super::past_fills::FillsAnswer;
 use super::resend::Announce;
 use super::{Egress, HOLD_NS};
@@ -53,7 +53,14 @@ impl Pages {
         }
     }
 
+    /// True if the shadow has returned a page.
+    #[inline]
+    pub(super) fn are_back(&self) -> bool {
+        self.links.as_ref().is_some_and(|links| !links.fetched.is_empty())
+    }
+
     /// True if the report store is disabled.
+    #[inline]
     pub(super) fn is_off(&self) -> bool {
         self.links.is_none()
     }
@@ -100,8 +107,8 @@ impl<P: Port> Egress<P> {
         if !fits && let Some((_, page)) = link.page.take() {
             self.pages.free.push(page);
         }
-        if want.is_some() && !fits && !link.is_fetching && !link.is_waiting {
-            link.is_waiting = true;
+        if want.is_some() && !fits && link.page_wait == PageWait::Nothing {
+            link.page_wait = PageWait::FreePage;
             self.pages.waiting.push_back(at);
         }
     }
@@ -128,6 +135,7 @@ impl<P: Port> Egress<P> {
     }
 
     /// Hands filled pages to their connections.
+    #[inline(never)]
     pub(super) fn take_pages(&mut self, now: Nanos) -> usize {
         let mut taken = 0;
         while let Some(fetched) = self.pages.links.as_mut().and_then(|links| links.fetched.pop()) {
@@ -143,13 +151,14 @@ impl<P: Port> Egress<P> {
         while !self.pages.free.is_empty()
             && let Some(at) = self.pages.waiting.pop_front()
         {
-            self.conns[at as usize].is_waiting = false;
+            self.conns[at as usize].page_wait = PageWait::Nothing;
             self.fetch(at);
             sent += 1;
         }
         sent
     }
 
+    #[inline(never)]
     fn fetch(&mut self, at: u32) {
         let released = self.links.release.read().index;
         // Stored reports are on a disk, however old the stamps are by the time that they are sent.
@@ -164,7 +173,7 @@ impl<P: Port> Egress<P> {
             }
         };
         let Some(page) = self.pages.free.pop() else { return };
-        link.is_fetching = true;
+        link.page_wait = PageWait::Shadow;
         let fetch = Fetch {
             conn: link.conn,
             flow: want.flow,
@@ -190,11 +199,11 @@ impl<P: Port> Egress<P> {
         let at = conn.0 as u32;
         let link = &mut self.conns[at as usize];
         let is_over = matches!(link.state, LinkState::Free | LinkState::Stuck);
-        if link.conn != conn || is_over || !link.is_fetching {
+        if link.conn != conn || is_over || link.page_wait != PageWait::Shadow {
             self.pages.free.push(page);
             return;
         }
-        link.is_fetching = false;
+        link.page_wait = PageWait::Nothing;
         match answer {
             Answer::Filled => {
                 link.page = Some((flow, page));

@@ -47,6 +47,7 @@ impl TimerRequests {
     }
 
     /// Notes that the machine has applied the log up to `applied`, and has made these outputs.
+    #[inline]
     pub(super) fn follow(&mut self, applied: Index, made: Outputs) {
         if self.tick.take_if(|tick| *tick <= applied).is_some() {
             self.made.rotate_left(1);
@@ -56,19 +57,24 @@ impl TimerRequests {
 
     /// Asks the sequencer for a timer record at `tick_at`. `taken` counts the outputs that egress
     /// and the feed have consumed. If the ring of requests is full, the request is left to a later
-    /// call: blocking could deadlock, because the sequencer waits for the executor.
-    pub(super) fn ask(&mut self, tick_at: Nanos, taken: impl FnOnce() -> Outputs) {
-        if self.told == Some(tick_at) || !self.ring.has_room(1) {
-            return;
+    /// call: blocking could deadlock, because the sequencer waits for the executor. Returns false
+    /// if it is left.
+    pub(super) fn ask(&mut self, tick_at: Nanos, taken: impl FnOnce() -> Outputs) -> bool {
+        if self.told == Some(tick_at) {
+            return true;
+        }
+        if !self.ring.has_room(1) {
+            return false;
         }
         if tick_at == Nanos(0) {
             let taken = taken();
             let oldest = self.made[0];
             if taken.reports < oldest.reports || taken.messages < oldest.messages {
-                return;
+                return false;
             }
         }
         self.told = Some(tick_at);
         self.ring.push(tick_at);
+        true
     }
 }

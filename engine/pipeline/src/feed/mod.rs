@@ -16,7 +16,7 @@ mod tests;
 pub use retransmission_buffer::{FeedHead, FeedHistory, Rerequest};
 
 use alloc::vec::Vec;
-use gavel_contract::{Agent, FeedPlan, Lines, Now};
+use gavel_contract::{AT_ONCE, Agent, FeedPlan, Lines, NEVER, Now};
 use gavel_link::{Lease, Reader, Watermark, Writer, touched_ring};
 use gavel_session::FeedStatus;
 use gavel_types::limits::FEED_BURST;
@@ -143,6 +143,10 @@ pub struct Feed<L> {
     writers: Writers,
     /// Since when a new session has waited for the previous session's last messages to be sent.
     waits_since: Option<Nanos>,
+    /// Whether the node led in the last duty cycle.
+    is_leading: bool,
+    /// When the next duty cycle is due without new input (monotone).
+    timer_at: Nanos,
     #[cfg(feature = "mutate")]
     mutation: Option<crate::Mutation>,
 }
@@ -164,6 +168,8 @@ impl<L: Lines> Feed<L> {
             senders,
             writers: Writers::default(),
             waits_since: None,
+            is_leading: false,
+            timer_at: AT_ONCE,
             #[cfg(feature = "mutate")]
             mutation: None,
         }
@@ -173,6 +179,10 @@ impl<L: Lines> Feed<L> {
     #[cfg(feature = "mutate")]
     pub fn plant(&mut self, mutation: crate::Mutation) {
         self.mutation = Some(mutation);
+    }
+
+    fn leads_at(&self, now: Nanos) -> bool {
+        self.links.lease.as_ref().is_none_or(|lease| lease.until() > now)
     }
 
     /// Moves committed messages into the histories, and returns how many.
@@ -278,6 +288,14 @@ impl Sender {
         }
     }
 
+    /// When there is something to send without a new message. A full outlet is polled.
+    fn timer_at(&self, head: &FeedHead) -> Nanos {
+        if self.cursors.iter().any(|cursor| *cursor < head.next) {
+            return AT_ONCE;
+        }
+        self.last_end.map_or(NEVER, |end| end.pace.due).min(self.heartbeat.due)
+    }
+
     fn is_end_sent(&self) -> bool {
         self.ended.count_ones() as usize == self.cursors.len()
     }
@@ -288,8 +306,17 @@ impl<L: Lines> Agent for Feed<L> {
         "feed"
     }
 
+    fn due_at(&mut self, now: Nanos) -> Nanos {
+        let is_ungated = planted!(self, FeedAheadOfCommit);
+        let is_ready = |it: &FeedMessage| it.index <= self.links.commit.index() || is_ungated;
+        let has_input = self.links.messages.peek().is_some_and(is_ready);
+        if has_input || self.leads_at(now) != self.is_leading { AT_ONCE } else { self.timer_at }
+    }
+
     fn duty_cycle(&mut self, now: Now) -> usize {
-        let is_leading = self.links.lease.as_ref().is_none_or(|lease| lease.until() > now.mono);
+        let is_leading = self.leads_at(now.mono);
+        self.is_leading = is_leading;
+        self.timer_at = NEVER;
         let mut work = self.take(now.mono, is_leading);
         for (sender, recorder) in self.senders.iter_mut().zip(&self.links.recorders) {
             sender.follow(&recorder.head, is_leading);
@@ -302,6 +329,7 @@ impl<L: Lines> Agent for Feed<L> {
             }
             sender.repeat_last_end(now.mono, &mut self.lines);
             sender.signal(recorder, now.mono, &mut self.lines);
+            self.timer_at = self.timer_at.min(sender.timer_at(&recorder.head));
             work += packets;
         }
         work

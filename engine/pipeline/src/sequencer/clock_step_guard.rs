@@ -54,6 +54,11 @@ impl StepGuard {
         self.held = None;
     }
 
+    /// True while a step is held back.
+    pub(super) fn is_holding(&self) -> bool {
+        self.held.is_some()
+    }
+
     /// The largest step that is followed at once.
     pub(super) fn step_max_ns(&self) -> u64 {
         self.step_max_ns

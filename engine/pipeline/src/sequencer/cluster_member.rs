@@ -32,6 +32,7 @@ use super::{COMMANDS_PER_CYCLE, NextRecord, Sequencer};
 use crate::connection_events::spoken_for;
 use alloc::collections::VecDeque;
 use core::cmp::Ordering;
+use gavel_contract::{AT_ONCE, NEVER};
 use gavel_journal::LogTruncation;
 use gavel_link::{Counter, CounterWriter, LogPosition, WatermarkWriter, Writer, counter};
 use gavel_replication::{END_OF_TERM, FromReplicator, SequencerEnds};
@@ -186,15 +187,44 @@ impl Member {
         self.role == Role::Follows
     }
 
+    /// When the replicator has input for a duty cycle. A leader's reports do not wait for its
+    /// sequencer to learn of a commit, so that comes after them, as a timer does.
+    #[inline]
+    pub(super) fn due_at(&self, now: Nanos) -> Nanos {
+        let SequencerEnds { inputs, commit, .. } = &self.links.replicator;
+        if !inputs.is_empty() {
+            AT_ONCE
+        } else if commit.index() > self.commit {
+            if self.follows() { AT_ONCE } else { now }
+        } else {
+            NEVER
+        }
+    }
+
+    /// True while something waits that no input announces: room in a ring, or the time from which
+    /// a leader executes ahead.
+    pub(super) fn is_polling(&self) -> bool {
+        self.heard.is_some()
+            || self
+                .tail
+                .front()
+                .is_some_and(|next| self.role != Role::Follows || next.stamp.index <= self.commit)
+    }
+
     /// Runs one duty cycle; `log` is the sequencer that owns this state.
     pub(super) fn take_part(&mut self, log: &mut Sequencer) -> usize {
         if self.is_over {
             return 0;
         }
+        let mut work = 0;
         self.look_at_commit();
-        let mut work = self.take_inputs(log);
-        self.look_at_commit();
-        work += self.give(log);
+        if !self.links.replicator.inputs.is_empty() {
+            work += self.take_inputs(log);
+            self.look_at_commit();
+        }
+        if !self.tail.is_empty() {
+            work += self.give(log);
+        }
         work += match self.role {
             Role::Leads => self.stamp_commands(log),
             Role::Follows | Role::Begins => self.discard(log),
@@ -203,9 +233,10 @@ impl Member {
         work
     }
 
+    #[inline]
     fn look_at_commit(&mut self) {
         if self.heard.is_none() {
-            let commit = self.links.replicator.commit.read().index;
+            let commit = self.links.replicator.commit.index();
             if commit > self.commit {
                 self.heard = Some((commit, self.links.replicator.inputs.waiting()));
             }
@@ -218,9 +249,12 @@ impl Member {
 
     fn take_inputs(&mut self, log: &mut Sequencer) -> usize {
         let mut taken = 0;
-        while taken < COMMANDS_PER_CYCLE && !self.is_over && self.has_room(log) {
-            let Some(&input) = self.links.replicator.inputs.peek() else { break };
-            match input {
+        while let Some(input) = self.links.replicator.inputs.peek()
+            && taken < COMMANDS_PER_CYCLE
+            && !self.is_over
+            && self.has_room(log)
+        {
+            match *input {
                 FromReplicator::Append(_) => {
                     taken += self.append_run(COMMANDS_PER_CYCLE - taken, log);
                     continue;
@@ -288,6 +322,7 @@ impl Member {
     }
 
     /// Truncates the log after `keep`.
+    #[cold]
     fn cut(&mut self, keep: Index, generation: u32, log: &mut Sequencer) {
         assert!(self.role == Role::Follows, "a leader never cuts its own log");
         assert!(keep < log.end.next, "a log is cut within it");
@@ -308,6 +343,7 @@ impl Member {
 
     /// Truncates the log to continue from a received snapshot. This process takes no further
     /// records; it restarts to load the snapshot.
+    #[cold]
     fn restore(&mut self, last: Stamp, generation: u32) {
         assert!(self.role == Role::Follows, "a leader never gives up its own log");
         assert!(generation == self.generation + 1, "journal and core count the same truncations");
@@ -360,6 +396,7 @@ impl Member {
     }
 
     /// Stamps a command as leader.
+    #[inline(never)]
     fn stamp(&mut self, command: Command, log: &mut Sequencer) {
         let record = log.stamp(command);
         log.links.journal.push(record);
@@ -375,7 +412,7 @@ impl Member {
     /// Stamps client commands, and a timer record if one is due, while all output rings have room.
     fn stamp_commands(&mut self, log: &mut Sequencer) -> usize {
         let mut stamped = 0;
-        while stamped < COMMANDS_PER_CYCLE && self.keeps_up(log) {
+        while log.has_commands() && stamped < COMMANDS_PER_CYCLE && self.keeps_up(log) {
             let own = log.next_own();
             if own.is_none()
                 && let run @ 1.. = self.stamp_run(COMMANDS_PER_CYCLE - stamped, log)
@@ -387,10 +424,9 @@ impl Member {
             self.stamp(command, log);
             stamped += 1;
         }
-        if self.keeps_up(log)
-            && let Some(tick) = log.take_tick()
-        {
-            self.stamp(tick, log);
+        if log.is_tick_due() && self.keeps_up(log) {
+            log.has_ticked = true;
+            self.stamp(Command::tick(), log);
             stamped += 1;
         }
         stamped
@@ -421,6 +457,9 @@ impl Member {
     /// the same numbers.
     fn discard(&mut self, log: &mut Sequencer) -> usize {
         log.look_at_ticks();
+        if log.links.gateway.is_empty() && log.links.control.is_empty() {
+            return 0;
+        }
         let waiting = log.links.gateway.waiting();
         let taken = self.hear_gateway(log);
         assert!(taken.is_none(), "only a leader takes commands");
@@ -434,6 +473,7 @@ impl Member {
 
     /// The gateway's next command for the current term. Commands accepted in earlier terms are
     /// dropped; those of a term that has not begun here stay queued.
+    #[cold]
     fn hear_gateway(&mut self, log: &mut Sequencer) -> Option<Command> {
         for _ in 0..COMMANDS_PER_CYCLE {
             let next = log.links.gateway.peek()?;

@@ -5,6 +5,7 @@ use crate::shared::check::{Verdict, Violation};
 use crate::shared::countdown::Countdown;
 use crate::shared::crash::CrashPoint;
 use crate::shared::ports::{PortContext, SimFiles, StartClock};
+use crate::shared::turns::Turns;
 use crate::venue::ports::{Archive, Crashable, VoteFile, Votes, term};
 use crate::venue::world::Setting;
 use gavel_contract::{Agent, ClusterPlan, MemberPlan, Now};
@@ -63,6 +64,7 @@ pub(super) struct Process {
     pub(super) must_restart: gavel_pipeline::RestartRequest,
     pub(super) replicator: Replicator<Crashable<Wire>, Votes, Archive>,
     agents: [Box<dyn Agent>; 4],
+    pub(super) turns: Turns,
     roster: RosterEnds,
     control: ControlEnds,
 }
@@ -225,6 +227,7 @@ impl Host {
                 Box::new(node.shadow),
                 Box::new(parts.supplier),
             ],
+            turns: Turns::default(),
             roster: parts.roster,
             control: parts.control,
             crash,
@@ -256,7 +259,7 @@ impl Host {
         let others = process.agents.iter_mut().map(Box::as_mut);
         for agent in others.chain([&mut process.replicator as &mut dyn Agent]) {
             if !process.crash.is_dead() && !self.random.one_in(8) {
-                work += agent.duty_cycle(now);
+                work += process.turns.give(agent, now, &process.crash);
             }
         }
         if process.roster.stored.has_room(1)

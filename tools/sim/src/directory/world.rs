@@ -203,6 +203,7 @@ impl World {
             self.note(format!("node {} starts", at + 1));
             return Ok(true);
         };
+        process.turns.violation.take().map_or(Ok(()), Err)?;
         self.history.audit(process, time)?;
         if let Some(news @ ShadowNews::Diverged { .. }) = process.handles.news.pop() {
             return Err(Violation::new("digest", format!("node {}: {news:?}", at + 1)));

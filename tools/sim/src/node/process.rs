@@ -15,6 +15,7 @@ use crate::shared::ports::{
     PortContext, SimEgress, SimFiles, SimIngress, SimReader, SimStore, StartClock,
 };
 use crate::shared::timeline::Happened;
+use crate::shared::turns::Turns;
 use gavel_book::Book;
 use gavel_contract::{Agent, Now, SegmentNo};
 use gavel_journal::simulated_disk::MemoryDisk;
@@ -43,6 +44,7 @@ impl PortTypes for NodePorts {
 pub(crate) struct Node {
     pub(super) assembly: Assembly<SimBook, NodePorts>,
     pub(super) crash: CrashPoint,
+    pub(super) turns: Turns,
     /// The last snapshot that was checked, and the last checked floor (the first log segment still
     /// needed).
     announced: Index,
@@ -116,7 +118,7 @@ impl Node {
         oracle.agree(assembly.executor.machine(), "after recovery")?;
         let announced = Index(0);
         let floor = SegmentNo(0);
-        let mut node = Self { assembly, crash, announced, floor };
+        let mut node = Self { turns: Turns::default(), assembly, crash, announced, floor };
         node.plant(mutation);
         Ok(Some(node))
     }
@@ -163,7 +165,7 @@ impl Node {
             &mut self.assembly;
         let agents: [&mut dyn Agent; AGENTS] =
             [gateway, sequencer, journal, executor, egress, shadow];
-        (agents[agent].name(), agents[agent].duty_cycle(now))
+        (agents[agent].name(), self.turns.give(agents[agent], now, &self.crash))
     }
 
     /// Checks the shadow's announced snapshots and its floor before other agents see them.

@@ -271,6 +271,7 @@ impl World {
             return Ok(false);
         }
         let (name, work) = node.turn(agent, now);
+        node.turns.violation.take().map_or(Ok(()), Err)?;
         self.looked |= 1 << agent;
         if work > 0 {
             let happened = Happened::Worked { agent: name, work: work as u64 };

@@ -20,18 +20,22 @@ enum Fate {
 
 /// When one process crashes. Shared by its ports and the scheduler.
 #[derive(Clone, Debug, Default)]
-pub struct CrashPoint(Rc<Cell<Fate>>);
+pub struct CrashPoint {
+    fate: Rc<Cell<Fate>>,
+    calls: Rc<Cell<u64>>,
+}
 
 impl CrashPoint {
     /// Crashes the process after this many more port calls; at once for 0.
     pub fn set(&self, calls: u64) {
-        self.0.set(if calls == 0 { Fate::Dead } else { Fate::DiesAfter(calls) });
+        self.fate.set(if calls == 0 { Fate::Dead } else { Fate::DiesAfter(calls) });
     }
 
     /// Counts a port call. False if the process is dead, and the call must have no effect.
     #[must_use]
     pub fn call(&self) -> bool {
-        match self.0.get() {
+        self.calls.set(self.calls.get() + 1);
+        match self.fate.get() {
             _ if super::poison::has_killed() => false,
             Fate::Lives => true,
             Fate::Dead => false,
@@ -42,15 +46,21 @@ impl CrashPoint {
         }
     }
 
+    /// The number of port calls so far.
+    #[must_use]
+    pub fn calls(&self) -> u64 {
+        self.calls.get()
+    }
+
     /// True if a crash is pending or has happened.
     #[must_use]
     pub fn is_set(&self) -> bool {
-        self.0.get() != Fate::Lives
+        self.fate.get() != Fate::Lives
     }
 
     #[must_use]
     pub fn is_dead(&self) -> bool {
-        self.0.get() == Fate::Dead
+        self.fate.get() == Fate::Dead
     }
 }
 

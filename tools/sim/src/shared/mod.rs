@@ -17,3 +17,4 @@ pub(crate) mod poison;
 pub mod ports;
 pub mod reduction;
 pub mod timeline;
+pub(crate) mod turns;

@@ -266,6 +266,13 @@ impl Net {
         Some(event)
     }
 
+    /// True if a poll would name an event.
+    #[must_use]
+    pub fn has_events(&self) -> bool {
+        let state = self.0.borrow();
+        !state.events.is_empty() || state.round.is_some()
+    }
+
     /// The time up to which the last round has named all events.
     #[must_use]
     pub fn cutoff(&self) -> Nanos {

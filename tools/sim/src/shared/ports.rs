@@ -12,9 +12,9 @@ use crate::shared::mutation::Mutation;
 use crate::shared::net::Net;
 use crate::shared::timeline::Happened;
 use gavel_contract::{
-    BufferId, Deadline, Egress, FileInfo, FileName, FileStore, Ingress, IngressEvent, JournalPlan,
-    LogDone, LogReader, LogStore, LogWrite, Now, Received, SegmentInfo, SegmentNo, Sent,
-    StoreFault, StoreFaultKind,
+    AT_ONCE, BufferId, Deadline, Egress, FileInfo, FileName, FileStore, Ingress, IngressEvent,
+    JournalPlan, LogDone, LogReader, LogStore, LogWrite, NEVER, Now, Received, SegmentInfo,
+    SegmentNo, Sent, StoreFault, StoreFaultKind,
 };
 use gavel_journal::format::{Probe, UNIT_BYTES, probe};
 use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, heal};
@@ -229,6 +229,10 @@ impl SimIngress {
 }
 
 impl Ingress for SimIngress {
+    fn due_at(&mut self) -> Nanos {
+        if self.net.has_events() { AT_ONCE } else { NEVER }
+    }
+
     fn poll(&mut self, now: Now) -> Option<IngressEvent> {
         self.utc_offset_ns = now.utc.since(self.context.checkers.borrow().timeline.now());
         if self.context.crash.is_dead() { None } else { self.net.poll() }

@@ -14,6 +14,7 @@ use crate::shared::crash::CrashPoint;
 use crate::shared::machine::SimBook;
 use crate::shared::net::Net;
 use crate::shared::ports::{PortContext, SimFiles, SimIngress, StartClock};
+use crate::shared::turns::Turns;
 use gavel_book::Book;
 use gavel_contract::{Agent, ClusterPlan, ClusterTiming, FileName, MemberPlan, Now};
 use gavel_journal::simulated_disk::{MemoryDisk, MemoryReader, MemoryStore};
@@ -71,6 +72,7 @@ pub(super) struct Process {
     pub(super) reads: VecDeque<(ReadTicket, LogId)>,
     pub(super) lease: Lease,
     pub(super) crash: CrashPoint,
+    pub(super) turns: Turns,
     /// By agent: the time (ns) until which it is paused.
     pub(super) asleep_until: [u64; AGENTS],
 }
@@ -303,6 +305,7 @@ impl Member {
             reads: VecDeque::new(),
             lease,
             crash,
+            turns: Turns::default(),
             asleep_until: [0; AGENTS],
         });
         self.net.listen();
@@ -413,16 +416,14 @@ impl Member {
         self.mono.set(now.mono);
         let Some(process) = &mut self.process else { return false };
         let node = &mut process.node;
+        let mut give = |agent: &mut dyn Agent| process.turns.give(agent, now, &process.crash);
         let work = match agent {
-            0 => node.gateway.duty_cycle(now),
-            1 => node.sequencer.duty_cycle(now),
-            2 => node.journal.duty_cycle(now),
-            REPLICATOR => process.replicator.duty_cycle(now),
-            4 => node.executor.duty_cycle(now),
-            5 => {
-                node.egress.duty_cycle(now)
-                    + process.feed.as_mut().map_or(0, |it| it.0.duty_cycle(now))
-            }
+            0 => give(&mut node.gateway),
+            1 => give(&mut node.sequencer),
+            2 => give(&mut node.journal),
+            REPLICATOR => give(&mut process.replicator),
+            4 => give(&mut node.executor),
+            5 => give(&mut node.egress) + process.feed.as_mut().map_or(0, |it| give(&mut it.0)),
             SHADOW => node.shadow.duty_cycle(now),
             ARCHIVER => self.archive_turn(now, setting),
             SUPPLIER => {

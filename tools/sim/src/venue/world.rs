@@ -170,9 +170,11 @@ impl World {
         let retain_bytes = [0, 2, 64][random.index(3)] * plan.journal.segment_bytes;
         let cluster = cluster_plan(profile, retain_bytes);
         let wires = Wires::new(random.word());
-        if profile.bypasses {
-            wires.datagram_path.set(DatagramPath::Bypass);
-        }
+        wires.datagram_path.set(match seed % 4 {
+            _ if profile.bypasses => DatagramPath::Bypass,
+            0 => DatagramPath::Lost,
+            _ => DatagramPath::Kernel,
+        });
         let began = wires.now.get();
         let archives = Archives::new(seed, plan.journal.segment_bytes);
         let setting = Setting { plan, cluster, archives, wires, checkers, planted, orders_max };
@@ -351,6 +353,9 @@ impl World {
                 continue;
             }
             worked |= member.turn(agent, now, &self.setting);
+            if let Some(process) = member.process.as_mut().filter(|_| self.is_checked) {
+                process.turns.violation.take().map_or(Ok(()), Err)?;
+            }
             self.note_poisoning(at);
             if agent == SHADOW {
                 self.carry_history(at);

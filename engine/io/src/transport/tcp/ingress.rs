@@ -7,7 +7,7 @@ use super::receive_timestamps::{self, ArrivalClock, Read, Stream, receive};
 use crate::clock::monotonic;
 use crate::socket_poller::SocketPoller;
 use crate::xdp::Device;
-use gavel_contract::{Ingress, IngressEvent, Now, Received};
+use gavel_contract::{AT_ONCE, Ingress, IngressEvent, NEVER, Now, Received};
 use gavel_types::{ConnId, Nanos};
 use mio::unix::SourceFd;
 use mio::{Interest, Token};
@@ -181,6 +181,7 @@ impl TcpIngress {
         self.clients.get_mut(slot_of(conn))?.as_mut().filter(|client| client.conn == conn)
     }
 
+    #[inline(never)]
     fn ask_epoll(&mut self) {
         for event in self.poller.poll() {
             match event.token() {
@@ -222,6 +223,7 @@ impl TcpIngress {
         None
     }
 
+    #[cold]
     fn admit(&mut self, socket: mio::net::TcpStream, from: SocketAddr) -> Option<ConnId> {
         // This fails only if the connection is gone already, which the next read detects.
         let _ = socket.set_nodelay(true);
@@ -255,6 +257,7 @@ impl TcpIngress {
     }
 
     /// Checks some lingering connections, and closes those that are done.
+    #[cold]
     fn close_lingering(&mut self) {
         for _ in 0..self.lingering.len().min(LINGERING_LOOKS) {
             let Some(dying) = self.lingering.pop_front() else { return };
@@ -281,13 +284,17 @@ impl TcpIngress {
             self.close_lingering();
         }
         // Frames that are polled after the cutoff would wait for the next round.
-        self.device.iter().for_each(Device::busy_poll);
+        if let Some(device) = self.device.as_ref().filter(|device| !device.has_tcp_frames()) {
+            device.busy_poll();
+        }
         self.cutoff = self.clock.now();
         // A send on another thread locks its socket, and hides what arrives there until it returns.
         if let Some(sending_since) = self.slots.in_use_since() {
             self.cutoff = self.cutoff.min(sending_since);
         }
-        self.multishot.iter_mut().for_each(Multishot::begin_round);
+        if let Some(multishot) = &mut self.multishot {
+            multishot.begin_round(self.stack.is_some());
+        }
         if let Some(mut stack) = self.stack.as_ref().map(SharedStack::lock) {
             let taken_until = stack.begin_round(self.now, || {
                 let conn = self.slots.any_free().then(|| self.slots.open(NO_DESCRIPTOR));
@@ -297,11 +304,27 @@ impl TcpIngress {
             });
             self.cutoff = self.cutoff.min(taken_until);
         }
-        self.ask_epoll();
+        if !self.poller.is_quiet() {
+            self.ask_epoll();
+        }
     }
 }
 
 impl Ingress for TcpIngress {
+    #[inline]
+    fn due_at(&mut self) -> Nanos {
+        let is_quiet = !self.in_round
+            && !self.accepting
+            && self.lingering.is_empty()
+            && self.multishot.as_mut().is_none_or(Multishot::is_quiet)
+            && self.poller.is_quiet();
+        match &self.stack {
+            _ if !is_quiet => AT_ONCE,
+            Some(stack) => stack.due_at(),
+            None => NEVER,
+        }
+    }
+
     fn poll(&mut self, now: Now) -> Option<IngressEvent> {
         self.now = now.mono;
         if !self.in_round {
@@ -344,8 +367,9 @@ impl Ingress for TcpIngress {
         }
         let fd = client.socket.as_raw_fd();
         let read = match &mut self.multishot {
+            Some(multishot) if multishot.is_drained(conn) => return Received::Empty,
             Some(multishot) => multishot.recv(conn, fd, into),
-            None if client.stream.is_drained => Read::Empty,
+            None if client.stream.is_drained => return Received::Empty,
             None => receive(fd, into),
         };
         match read {

@@ -45,6 +45,9 @@ pub(super) struct Multishot {
     pages: Mapping,
     page_bytes: usize,
     groups: Box<[Group]>,
+    /// The open connections, and how many of them have a request armed.
+    open: usize,
+    armed: usize,
 }
 
 impl Multishot {
@@ -65,7 +68,8 @@ impl Multishot {
         unsafe { pages.at::<libc::msghdr>(connections_max * page_bytes).write(message_header()) };
         let filled = || VecDeque::with_capacity(BUFFERS.into());
         let group = |_| Group { conn: None, is_armed: false, filled: filled(), tail: 0 };
-        let mut made = Self { ring, pages, page_bytes, groups: (0..=last).map(group).collect() };
+        let groups = (0..=last).map(group).collect();
+        let mut made = Self { ring, pages, page_bytes, groups, open: 0, armed: 0 };
         for slot in 0..=last {
             let page = made.pages.at::<u8>(usize::from(slot) * page_bytes) as u64;
             // SAFETY: the page is unmapped only after every request was cancelled (`drop`).
@@ -81,19 +85,39 @@ impl Multishot {
 
     /// Starts receiving on a connection. Returns false if the request cannot be queued.
     pub(super) fn open(&mut self, conn: ConnId, fd: RawFd) -> bool {
-        self.groups[slot_of(conn)].conn = Some(conn);
-        self.arm(conn, fd)
+        let is_armed = self.arm(conn, fd);
+        self.groups[slot_of(conn)].conn = is_armed.then_some(conn);
+        self.open += usize::from(is_armed);
+        is_armed
     }
 
-    /// Makes a system call only if there is something to submit or to complete.
-    pub(super) fn begin_round(&mut self) {
+    /// True if there is nothing to submit, to complete or to read. It only reads memory.
+    #[inline]
+    pub(super) fn is_quiet(&mut self) -> bool {
+        !self.needs_kernel() && self.ring.completion().is_empty()
+    }
+
+    #[inline]
+    fn needs_kernel(&mut self) -> bool {
         let queue = self.ring.submission();
-        let has_work = !queue.is_empty() || queue.taskrun() || queue.cq_overflow();
-        drop(queue);
-        if has_work {
-            // After a failure the work is still there for the next round.
-            let _ = self.ring.submit();
+        !queue.is_empty() || queue.taskrun() || queue.cq_overflow()
+    }
+
+    /// Has the kernel complete the reads of all bytes that have arrived.
+    ///
+    /// The kernel flags only the first of a thread's rings that has such work. Bytes behind another
+    /// ring's are announced a turn later, which matters only if bytes that take another way could
+    /// overtake them: those of a socket that is read directly, or with `has_bypass` of AF_XDP.
+    pub(super) fn begin_round(&mut self, has_bypass: bool) {
+        let may_be_overtaken = self.armed > 0 && (self.armed < self.open || has_bypass);
+        if may_be_overtaken || self.needs_kernel() {
+            self.submit();
         }
+    }
+
+    fn submit(&self) {
+        // After a failure the work is still there for the next round.
+        let _ = self.ring.submit();
     }
 
     pub(super) fn next_readable(&mut self) -> Option<ConnId> {
@@ -105,7 +129,9 @@ impl Multishot {
             let is_open = group.conn == Some(conn);
             // If the request has ended, a direct read will find the cause (end of file or an
             // error).
-            group.is_armed &= !is_open || cqueue::more(done.flags());
+            if is_open && !cqueue::more(done.flags()) {
+                self.armed -= usize::from(std::mem::take(&mut group.is_armed));
+            }
             match cqueue::buffer_select(done.flags()) {
                 Some(buffer) if is_open && bytes > PAYLOAD_OFFSET => {
                     group.filled.push_back((buffer, PAYLOAD_OFFSET..bytes));
@@ -119,13 +145,18 @@ impl Multishot {
         }
     }
 
+    /// True if a read of this connection would find nothing.
+    #[inline]
+    pub(super) fn is_drained(&self, conn: ConnId) -> bool {
+        let group = &self.groups[slot_of(conn)];
+        group.is_armed && group.filled.is_empty()
+    }
+
     /// Reads from one buffer only, because each has a timestamp of its own.
     pub(super) fn recv(&mut self, conn: ConnId, fd: RawFd, into: &mut [u8]) -> Read {
         let slot = slot_of(conn);
         let Some((buffer, unread)) = self.groups[slot].filled.pop_front() else {
-            if self.groups[slot].is_armed {
-                return Read::Empty;
-            }
+            assert!(!self.groups[slot].is_armed, "a drained connection is not read");
             return match receive(fd, into) {
                 Read::Empty if !self.arm(conn, fd) => Read::Closed,
                 read => read,
@@ -152,7 +183,9 @@ impl Multishot {
     pub(super) fn release(&mut self, conn: ConnId) {
         let slot = slot_of(conn);
         self.groups[slot].conn = None;
+        self.open -= 1;
         if std::mem::take(&mut self.groups[slot].is_armed) {
+            self.armed -= 1;
             // Submit first: a request that is still queued could apply to a reused descriptor.
             while !self.ring.submission().is_empty() && self.ring.submit().is_ok() {}
             // If it stays armed, its completions are discarded until the client closes.
@@ -165,13 +198,14 @@ impl Multishot {
 
     fn arm(&mut self, conn: ConnId, fd: RawFd) -> bool {
         if self.ring.submission().is_full() {
-            self.begin_round();
+            self.submit();
         }
         let header = self.pages.at(self.groups.len() * self.page_bytes);
         let request = opcode::RecvMsgMulti::new(Fd(fd), header, slot_of(conn) as u16).build();
         // SAFETY: the request uses only the mapped pages, which outlive it (`drop`).
         let is_armed = unsafe { self.ring.submission().push(&request.user_data(conn.0)) }.is_ok();
         self.groups[slot_of(conn)].is_armed = is_armed;
+        self.armed += usize::from(is_armed);
         is_armed
     }
 

@@ -6,7 +6,7 @@
 //! Limits: a read has one timestamp, that of its last segment; [`CARD_DELAY_NS_MAX`].
 //! Source: Linux, Documentation/networking/timestamping.rst and net/ipv4/tcp_input.c.
 
-use crate::clock::{monotonic, utc_offset_ns};
+use crate::clock::{has_utc_offset, monotonic, utc_offset_ns};
 use crate::xdp::set_option;
 use gavel_types::Nanos;
 use std::io;
@@ -105,7 +105,7 @@ impl ArrivalClock {
 
     /// Reads the monotonic time, and notices whether UTC has been set.
     pub(super) fn now(&mut self) -> Nanos {
-        if utc_offset_ns() != self.offset_ns {
+        if !has_utc_offset(self.offset_ns) {
             *self = Self::new();
         }
         monotonic()
@@ -130,9 +130,14 @@ impl ArrivalClock {
 /// A segment that arrives beyond a gap keeps its timestamp while it waits for the gap to be filled.
 /// A firm could so send the end of an order early, and the price when it knows it. The kernel
 /// counts such segments, and no timestamp from before the last rise of that count is trusted.
+///
+/// That count costs a system call for each read. Nothing cheaper shows a gap: the timestamp of a
+/// read is that of its last bytes, and a socket becomes ready with its first.
 #[derive(Debug, Default)]
 pub(super) struct Stream {
     read_bytes: u64,
+    /// The bytes that had arrived in order when the kernel was last asked.
+    received_bytes: u64,
     out_of_order_segments: u32,
     trusted_after: Nanos,
     /// The socket has neither bytes nor an end to report until its next readiness event.
@@ -148,14 +153,18 @@ impl Stream {
         timestamps: &Timestamps,
         clock: &mut ArrivalClock,
     ) -> Nanos {
-        let tcp = tcp_info(fd);
-        let now = clock.now();
         self.read_bytes += bytes as u64;
-        self.is_drained =
-            tcp.tcpi_state == TCP_ESTABLISHED && tcp.tcpi_bytes_received == self.read_bytes;
-        if tcp.tcpi_rcv_ooopack != self.out_of_order_segments {
-            self.out_of_order_segments = tcp.tcpi_rcv_ooopack;
-            self.trusted_after = now;
+        // The kernel's last answer covers the bytes that had arrived by then.
+        let tcp = (self.read_bytes >= self.received_bytes).then(|| tcp_info(fd));
+        let now = clock.now();
+        if let Some(tcp) = tcp {
+            self.received_bytes = tcp.tcpi_bytes_received;
+            self.is_drained =
+                tcp.tcpi_state == TCP_ESTABLISHED && self.received_bytes == self.read_bytes;
+            if tcp.tcpi_rcv_ooopack != self.out_of_order_segments {
+                self.out_of_order_segments = tcp.tcpi_rcv_ooopack;
+                self.trusted_after = now;
+            }
         }
         clock.arrival(timestamps, self.trusted_after, now)
     }

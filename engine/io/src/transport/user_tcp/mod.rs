@@ -20,7 +20,7 @@ mod timers;
 use crate::xdp::packet_headers::{MERGED_BYTES_MAX, Packet, Route};
 use crate::xdp::{ClientState, Device, Link, frame_buffer};
 use connections::{Phase, Table};
-use gavel_contract::{IngressEvent, Received, Sent};
+use gavel_contract::{AT_ONCE, IngressEvent, NEVER, Received, Sent};
 use gavel_types::{ConnId, Nanos};
 use loss_detection::LossDetection;
 use smoltcp::iface::{Config, Interface, PollResult, SocketSet};
@@ -47,7 +47,6 @@ const NS_PER_STACK_US: u64 = 200;
 const DISTANCE_MAX: u32 = 1 << 30;
 /// The segment size that every host accepts (RFC 9293).
 const SEGMENT_BYTES_MIN: usize = 536;
-const NEVER: Nanos = Nanos(u64::MAX);
 
 /// Memory of a stack's buffers.
 #[must_use]
@@ -94,6 +93,24 @@ impl SharedStack {
         Self(Arc::new(Mutex::new(Stack { device, frame, withdrawals: 0, tcp })))
     }
 
+    /// Polls the card, and returns when the next round has something to do.
+    #[inline(never)]
+    pub(super) fn due_at(&self) -> Nanos {
+        let Stack { device, tcp, .. } = &*self.lock();
+        let has_frames = || {
+            let queues = &mut *device.lock();
+            queues.has_tcp_frames() || queues.has_unsent()
+        };
+        let meter = device.meter();
+        if has_frames()
+            || device.busy_poll() && has_frames()
+            || meter.withdrawals.get() != meter.withdrawals_answered.get()
+        {
+            return AT_ONCE;
+        }
+        tcp.timers.earliest().max(Nanos(tcp.ticked_at.0 + TICK_NS))
+    }
+
     pub(super) fn lock(&self) -> MutexGuard<'_, Stack> {
         self.0.lock().expect("a panic ends the process")
     }
@@ -132,13 +149,14 @@ impl Stack {
                 tcp.dispatch(at, queues);
             }
         }
-        if tcp.now.since(tcp.ticked_at) >= TICK_NS {
+        if tcp.now >= tcp.timers.earliest() && tcp.now.since(tcp.ticked_at) >= TICK_NS {
             tcp.ticked_at = tcp.now;
             let mut from = 0;
             while let Some(at) = tcp.timers.next_due(from, now) {
                 tcp.dispatch(at, queues);
                 from = at + 1;
             }
+            tcp.timers.find_earliest();
         }
         queues.flush();
         if meter.withdrawals_answered.get() != withdrawals && queues.has_sent_all() {

@@ -3,7 +3,7 @@
 //! A tick must not read thousands of idle entries on the hot thread. So each group of entries has a
 //! lower bound of its timers, and a tick reads only the groups whose bound has passed.
 
-use super::NEVER;
+use gavel_contract::NEVER;
 use gavel_types::Nanos;
 
 const GROUP: usize = 32;
@@ -11,17 +11,30 @@ const GROUP: usize = 32;
 pub(super) struct Timers {
     due: Box<[Nanos]>,
     bounds: Box<[Nanos]>,
+    /// A lower bound of all.
+    earliest: Nanos,
 }
 
 impl Timers {
     pub(super) fn new(entries: usize) -> Self {
         let bounds = vec![NEVER; entries.div_ceil(GROUP)].into();
-        Self { due: vec![NEVER; entries].into(), bounds }
+        Self { due: vec![NEVER; entries].into(), bounds, earliest: NEVER }
     }
 
     pub(super) fn set(&mut self, at: usize, due: Nanos) {
         self.due[at] = due;
         self.bounds[at / GROUP] = self.bounds[at / GROUP].min(due);
+        self.earliest = self.earliest.min(due);
+    }
+
+    /// No timer expires before this time.
+    pub(super) fn earliest(&self) -> Nanos {
+        self.earliest
+    }
+
+    /// Raises [`Timers::earliest`], after the expired timers were set anew.
+    pub(super) fn find_earliest(&mut self) {
+        self.earliest = self.bounds.iter().copied().min().unwrap_or(NEVER);
     }
 
     /// The first entry from `from` on whose timer has expired.

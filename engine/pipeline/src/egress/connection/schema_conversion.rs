@@ -42,6 +42,7 @@ impl Link {
     /// Copies whole frames from the window into `scratch`, from the cursor's frame up to but
     /// excluding `until`. Converts them to the client's schema and applies `stamps`, if given.
     /// Returns None when [`Windows::frames`] does.
+    #[inline(never)]
     pub(super) fn copy<'a>(
         &self,
         windows: &Windows,
