@@ -20,7 +20,7 @@ use crate::egress::{Egress, EgressStart};
 use crate::executor::Executor;
 use crate::feed::FeedLinks;
 use crate::first_record_of_term::admin_start;
-use crate::gateway::{Brake, Gateway, Progress};
+use crate::gateway::{Gateway, Progress, ShadowLagThrottle};
 use crate::restart::{Loaded, MemberLog, Restart, StartRefusal, Vouched, load, take_received};
 use crate::ring_wiring::{Outside, Wires};
 use crate::sequencer::{NextRecord, Sequencer, SequencerLinks};
@@ -109,8 +109,8 @@ pub fn assemble<M: OrderMachine, P: PortTypes>(
     journal.pack_while(shadow.may_pack());
     let [taken, given] = sequencer.counters();
     let worked = executor.worked();
-    let brake = Brake::new(wires.outside.shadowed.clone(), shadow.is_following());
-    gateway.pace_by(Progress { taken, given, applied: applied.clone(), worked, brake });
+    let shadow_lag = ShadowLagThrottle::new(wires.outside.shadowed.clone(), shadow.is_following());
+    gateway.pace_by(Progress { taken, given, applied: applied.clone(), worked, shadow_lag });
     let handles = handles(wires.outside, applied, (restart, recovered), day_orders, memory);
     let handles = Handles { feed, ..handles };
     let mut node =

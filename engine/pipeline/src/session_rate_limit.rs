@@ -43,7 +43,7 @@ impl Throttle {
     /// reduces, mass actions, kill switches and phase changes. So do messages that are already
     /// refused, and transfers, which come in batches of thousands. A status request by OrderID is
     /// free too, because a FIX gateway confirms the cancel of another session's order with it.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn refuses(&mut self, now: Nanos, command: &Command) -> bool {
         if self.full_at.is_empty() {
             return false;
@@ -68,6 +68,7 @@ impl Throttle {
         counts && !is_status_by_order_id(command) && !self.take(now, command.session)
     }
 
+    #[inline]
     fn take(&mut self, now: Nanos, slot: SessionSlot) -> bool {
         let full_at = &mut self.full_at[slot.0 as usize];
         let after = Nanos(full_at.0.max(now.0) + self.interval_ns);
@@ -79,6 +80,7 @@ impl Throttle {
     }
 }
 
+#[inline]
 fn is_status_by_order_id(command: &Command) -> bool {
     command.kind == CommandKind::OrderStatus.code()
         && matches!(command.parse(), Ok(Body::OrderStatus(it)) if it.order_id != OrderId(0))

@@ -158,10 +158,9 @@ pub enum Verdict {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Connected,
-    /// Waiting for the authenticator; `ask` is logged if the signature is valid.
+    /// Waiting for the authenticator.
     Verifying {
         negotiated: bool,
-        ask: Ask,
     },
     Negotiating,
     Negotiated,
@@ -187,10 +186,15 @@ struct Established {
 
 /// The session state machine of one connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
+// An order touches only the first three fields.
+#[repr(C)]
 pub struct Acceptor {
     conn: ConnId,
-    limits: Limits,
+    heard: Nanos,
     state: State,
+    limits: Limits,
+    /// The request that is logged if its signature proves valid.
+    unverified: Option<Ask>,
     uuid: SessionUuid,
     /// Session that the log has bound, or is asked to bind, to this connection.
     bound: Option<SessionSlot>,
@@ -201,7 +205,6 @@ pub struct Acceptor {
     /// The client's schema version has receive times.
     reads_receive_times: bool,
     opened: Nanos,
-    heard: Nanos,
     refusals: u8,
 }
 
@@ -227,6 +230,7 @@ impl Acceptor {
             conn,
             limits,
             state: State::Connected,
+            unverified: None,
             uuid: SessionUuid::default(),
             bound: None,
             is_spare: false,
@@ -253,6 +257,12 @@ impl Acceptor {
         Self { is_spare: true, ..Self::new(conn, limits, now) }
     }
 
+    /// True for one of the spare connections reserved for operators.
+    #[must_use]
+    pub fn is_spare(&self) -> bool {
+        self.is_spare
+    }
+
     /// True for a spare connection on which no operator has established a session yet.
     #[must_use]
     pub fn is_on_trial(&self) -> bool {
@@ -260,6 +270,7 @@ impl Acceptor {
     }
 
     #[must_use]
+    #[inline]
     pub fn conn(&self) -> ConnId {
         self.conn
     }
@@ -272,6 +283,7 @@ impl Acceptor {
 
     /// The session's slot, once established.
     #[must_use]
+    #[inline]
     pub fn slot(&self) -> Option<SessionSlot> {
         match self.state {
             State::Established(session) => Some(session.slot),
@@ -282,6 +294,7 @@ impl Acceptor {
     /// True while an answer of the authenticator or the machine is pending. The gateway does not
     /// read the connection meanwhile.
     #[must_use]
+    #[inline]
     pub fn is_waiting(&self) -> bool {
         let state = self.state;
         matches!(state, State::Verifying { .. } | State::Negotiating | State::Establishing { .. })
@@ -347,7 +360,8 @@ impl Acceptor {
     /// Takes the machine's acceptance of Establish. Has no effect if the connection is closing.
     ///
     /// `client_next_seq` is the first sequence number that the client announced. If the client's
-    /// flow is finished, `ended_at` is the number after its last one, which may be higher.
+    /// flow is finished, `ended_at` is the number after its last one, which may be higher. Call
+    /// [`Acceptor::on_not_read`] too, so that the wait for this answer is not taken for silence.
     ///
     /// # Panics
     /// If no answer to Establish is awaited.
@@ -407,24 +421,35 @@ impl Acceptor {
         self.opened = now;
     }
 
+    /// Notes that the client was heard at a later time than its message was handled with.
+    #[inline]
+    pub fn on_heard(&mut self, at: Nanos) {
+        self.heard = at;
+    }
+
+    /// Postpones the establish timeout by the time that a logon has waited for its turn.
+    pub fn on_delayed(&mut self, since: Nanos, now: Nanos) {
+        self.opened = now.min(Nanos(self.opened.0 + now.since(since)));
+    }
+
+    /// The time at which silence closes the connection (monotonic). `None` while it is closing or
+    /// waits for an answer, which always arrives.
+    #[must_use]
+    pub fn expires_at(&self) -> Option<Nanos> {
+        let last = match self.state {
+            State::Connected | State::Negotiated => {
+                self.opened.0 + ns(self.limits.establish_timeout_ms)
+            }
+            State::Established(session) => self.heard.0 + SILENCE_INTERVALS * session.keepalive_ns,
+            _ => return None,
+        };
+        Some(Nanos(last + 1))
+    }
+
     /// Checks the timeouts at `now` (monotonic). Once this returns `Some`, the connection is
     /// closing.
     pub fn on_timer(&mut self, now: Nanos) -> Option<Close> {
-        let late = match self.state {
-            State::Closing => false,
-            // An answer always arrives, and the connection is not read until then.
-            State::Verifying { .. } | State::Negotiating | State::Establishing { .. } => {
-                self.heard = now;
-                false
-            }
-            State::Connected | State::Negotiated => {
-                now.since(self.opened) > ns(self.limits.establish_timeout_ms)
-            }
-            State::Established(session) => {
-                now.since(self.heard) > SILENCE_INTERVALS * session.keepalive_ns
-            }
-        };
-        if !late {
+        if now < self.expires_at()? {
             return None;
         }
         let was_on_trial = self.is_on_trial();

@@ -3,45 +3,38 @@
 use super::{Gateway, Waited};
 use crate::counters::{GatewayCounts, Occupancy};
 use gavel_contract::Ingress;
-use gavel_types::{Command, ConnId, DisconnectCause, TerminationCode};
+use gavel_types::{ConnId, DisconnectCause, TerminationCode};
 use gavel_wire::acceptor::Close;
 
 impl<P: Ingress> Gateway<P> {
     #[must_use]
     #[inline]
     pub fn counts(&self) -> GatewayCounts {
-        self.counts
+        self.handler.counts
     }
 
     /// How long the commands of the last duty cycle had waited since their arrival.
     #[must_use]
     #[inline]
     pub fn waits(&self) -> &[Waited] {
-        &self.waits
+        &self.handler.waits
     }
 
     /// The transport, for its counters.
     #[must_use]
     pub fn port(&self) -> &P {
-        &self.port
+        &self.handler.port
     }
 
     /// Occupancy of the ring to the sequencer.
     #[must_use]
     pub fn occupancy(&self) -> Occupancy {
-        Occupancy::of(&self.links.commands)
+        Occupancy::of(&self.handler.links.commands)
     }
 
     /// Closes a connection, if it is still open. Cancel-on-disconnect applies; the client may
     /// connect again.
     pub fn disconnect(&mut self, conn: ConnId) {
-        self.lose(conn, Close::of(TerminationCode::OperatorRequest, DisconnectCause::ShuttingDown));
-    }
-
-    /// Counts a command and passes it to the sequencer.
-    #[inline(always)]
-    pub(super) fn submit(&mut self, command: Command) {
-        self.counts.commands += 1;
-        self.links.commands.push(command);
+        self.end(conn, Close::of(TerminationCode::OperatorRequest, DisconnectCause::ShuttingDown));
     }
 }

@@ -14,9 +14,11 @@
 //! (frame_reader.rs).
 //! Source: docs/concepts/guarantees.md, *Order of arrival*.
 
-use super::frame_reader::{Input, LastRead};
+use super::connection::Wait;
+use super::frame_dispatch::Times;
+use super::frame_reader::LastRead;
 use super::input_quota::QUANTUM_MAX;
-use super::{Conn, Gateway};
+use super::{Conn, Gateway, Handler, Life};
 use gavel_contract::{Ingress, Now};
 use gavel_types::limits::GATEWAY_ROOM_MIN;
 use gavel_types::{DisconnectCause, Nanos, TerminationCode, planted};
@@ -26,19 +28,6 @@ use gavel_wire::acceptor::Close;
 const CLOSES_PER_CYCLE: usize = 16;
 /// Most slots that one frame takes in a ring.
 const SLOTS_PER_FRAME: usize = 2;
-
-/// What a connection waits for after the gateway has dealt with it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Next {
-    /// A new event, such as more input.
-    Event,
-    /// The first step of the next duty cycle.
-    Cycle,
-    /// Its turn in the order of arrival.
-    Turn,
-    /// Its turn among the backlogged connections.
-    BacklogTurn,
-}
 
 /// Consecutive commands that arrived together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,214 +40,233 @@ pub struct Waited {
 
 impl<P: Ingress> Gateway<P> {
     /// Runs the three steps. Returns the frames handled, plus one if the next cycle has more.
+    #[inline]
     pub(super) fn take_turns(&mut self, now: Now) -> usize {
-        self.waits.clear();
+        let Self { conns, handler, .. } = self;
+        handler.waits.clear();
         let mut closes_left = CLOSES_PER_CYCLE;
-        for _ in 0..self.woken.len() {
-            let Some(slot) = self.woken.pop_front() else { break };
-            self.with_conn(slot, |this, conn| this.on_event(conn, now.mono, &mut closes_left));
+        for _ in 0..handler.woken.len() {
+            let Some(slot) = handler.woken.pop_front() else { break };
+            handler.on_event(conns.at(slot), now.mono, &mut closes_left);
         }
-        if self.queue.is_empty() || self.intake_stopped {
+        if !handler.has_turns() {
             return 0;
         }
-        let cutoff =
-            if planted!(self, CutoffIgnored) { self.port.time() } else { self.port.cutoff() };
-        let mut moved = 0;
-        self.budget.begin_cycle(self.leader_state.is_leading(), now.mono);
-        while self.may_take()
-            && let Some(slot) = self.queue.pop_until(cutoff)
+        let port = &handler.port;
+        let cutoff = if planted!(handler, CutoffIgnored) { port.time() } else { port.cutoff() };
+        handler.handled = 0;
+        handler.budget.begin_cycle(handler.leader_state.is_leading(), now.mono);
+        while handler.queue.earliest().is_some_and(|earliest| earliest <= cutoff)
+            && let Some(room) = handler.room_for_turn()
+            && let Some(slot) = handler.queue.pop()
         {
-            self.with_conn(slot, |this, conn| this.turn(conn, now, cutoff, &mut moved));
+            let conn = conns.at(slot);
+            let wait = handler.turn(conn, room, now, cutoff);
+            handler.park(conn, wait);
         }
-        if self.backlogs_yield() {
-            self.budget.end_cycle(self.counts.commands);
-            return moved + 1;
+        let backlogs_yield = handler.backlogs_yield();
+        if !backlogs_yield && !handler.queue.backlogged.is_empty() {
+            self.serve_backlogs(now, cutoff);
         }
-        self.budget.reserve_for_backlogs();
-        for _ in 0..self.queue.backlogged.len() {
-            if !self.may_take() {
-                break;
-            }
-            let Some(slot) = self.queue.backlogged.pop_front() else { break };
-            self.with_conn(slot, |this, conn| this.backlog_turn(conn, now, cutoff, &mut moved));
+        let handler = &mut self.handler;
+        handler.served_quiet_client &= !handler.queue.backlogged.is_empty();
+        handler.budget.end_cycle(handler.counts.commands);
+        handler.handled + usize::from(backlogs_yield || handler.queue.earliest() > Some(cutoff))
+    }
+
+    #[inline(never)]
+    fn serve_backlogs(&mut self, now: Now, cutoff: Nanos) {
+        let Self { conns, handler, .. } = self;
+        handler.budget.reserve_for_backlogs();
+        for _ in 0..handler.queue.backlogged.len() {
+            let Some(room) = handler.room_for_turn() else { break };
+            let Some(slot) = handler.queue.backlogged.pop_front() else { break };
+            let conn = conns.at(slot);
+            let wait = handler.backlog_turn(conn, room, now, cutoff);
+            handler.park(conn, wait);
         }
-        self.served_quiet_client &= !self.queue.backlogged.is_empty();
-        self.budget.end_cycle(self.counts.commands);
-        moved + usize::from(self.queue.earliest() > Some(cutoff))
+    }
+}
+
+impl<P: Ingress> Handler<P> {
+    /// True if a connection waits for a turn that it can have.
+    #[inline]
+    pub(super) fn has_turns(&self) -> bool {
+        !self.queue.is_empty() && !self.intake_stopped
     }
 
     /// True if the backlogs leave this duty cycle empty, which they do once after a quiet client's
     /// message. Journal and replicator gather a surge until such a cycle, so that message would
     /// otherwise wait for the flood behind it. Cycles in which others send are shared as usual.
+    #[inline]
     fn backlogs_yield(&mut self) -> bool {
         self.budget.spent() == 0 && core::mem::take(&mut self.served_quiet_client)
     }
 
-    /// Calls `act` for a connection, and then puts the connection where it is to wait.
-    fn with_conn(&mut self, slot: u32, act: impl FnOnce(&mut Self, &mut Conn) -> Next) {
-        let mut conn = self.conns[slot as usize].take().expect("a waiting connection is open");
-        let id = conn.acceptor.conn();
-        let next = act(self, &mut conn);
-        conn.is_queued |= matches!(next, Next::Turn | Next::BacklogTurn);
-        let arrival = conn.arrival;
-        self.conns[slot as usize] = Some(conn);
-        match next {
-            Next::Event => {}
-            Next::Cycle => self.wake(id),
-            Next::Turn => self.queue.push(arrival, slot),
-            Next::BacklogTurn => self.queue.backlogged.push_back(slot),
+    /// Puts a connection that is in no queue where it is to wait.
+    #[inline(always)]
+    fn park(&mut self, conn: &mut Conn, wait: Wait) {
+        conn.wait = wait;
+        match wait {
+            Wait::Event | Wait::Completion => {}
+            Wait::Turn | Wait::SecondTurn => self.queue.push(conn.arrival, conn.slot()),
+            Wait::BacklogTurn => self.queue.backlogged.push_back(conn.slot()),
         }
     }
 
-    pub(super) fn room(&self) -> usize {
-        self.links.commands.free().min(self.links.requests.free())
+    /// The free slots that the rings to the sequencer and to egress both have, up to `most`.
+    #[inline]
+    pub(super) fn room(&self, most: usize) -> usize {
+        self.links.commands.room_for(most).min(self.links.requests.room_for(most))
     }
 
-    fn may_take(&self) -> bool {
-        self.budget.has_budget() && self.room() >= GATEWAY_ROOM_MIN
+    /// How many frames fit downstream. None if no further turn may begin in this duty cycle.
+    #[inline]
+    fn room_for_turn(&self) -> Option<usize> {
+        let room = self.room(SLOTS_PER_FRAME * QUANTUM_MAX);
+        (self.budget.has_budget() && room >= GATEWAY_ROOM_MIN).then_some(room / SLOTS_PER_FRAME)
     }
 
-    fn on_event(&mut self, conn: &mut Conn, now: Nanos, closes_left: &mut usize) -> Next {
+    #[inline]
+    fn on_event(&mut self, conn: &mut Conn, now: Nanos, closes_left: &mut usize) {
         conn.is_woken = false;
-        if conn.gone.is_some() || conn.is_told || conn.is_dismissed {
+        if !conn.is_open() {
             return self.close(conn, now, closes_left);
         }
-        if conn.is_queued {
-            return Next::Event;
+        if conn.wait == Wait::Event
+            && (conn.has_session() || self.may_read_logon(conn, now))
+            && self.read_frame(conn)
+        {
+            self.park(conn, Wait::Turn);
         }
+    }
+
+    /// True if a connection without a session waits for neither authenticator nor machine.
+    #[cold]
+    fn may_read_logon(&mut self, conn: &mut Conn, now: Nanos) -> bool {
         if !self.ask_authenticator(conn) {
             conn.acceptor.on_not_read(now);
-            return Next::Cycle;
+            self.wake(conn);
+            return false;
         }
-        if conn.is_waiting() {
-            return Next::Event;
-        }
-        let mut input = self.take_input(conn);
-        let has_frame = self.read_frame(conn, &mut input);
-        self.keep_input(conn, input);
-        if has_frame { Next::Turn } else { Next::Event }
+        conn.queued_at = now;
+        !conn.acceptor.is_waiting()
     }
 
     /// Takes the next step in closing a connection. Its unhandled input is dropped.
-    fn close(&mut self, conn: &mut Conn, now: Nanos, closes_left: &mut usize) -> Next {
-        self.inputs.extend(conn.unhandled.take());
-        if core::mem::take(&mut conn.is_queued) {
-            self.queue.remove(conn.acceptor.conn().0 as u32);
+    #[cold]
+    fn close(&mut self, conn: &mut Conn, now: Nanos, closes_left: &mut usize) {
+        self.drop_input(conn);
+        if conn.is_queued() {
+            self.queue.remove(conn.slot());
         }
-        if conn.is_told && !conn.is_dismissed {
-            return self.discard(conn);
+        conn.wait = Wait::Event;
+        match conn.life {
+            Life::Open | Life::Draining | Life::Free => unreachable!("it has ended"),
+            Life::Closed(close) => return self.discard(conn, close),
+            _ if *closes_left == 0 || self.room(GATEWAY_ROOM_MIN) < GATEWAY_ROOM_MIN => {
+                return self.wake(conn);
+            }
+            Life::Closing(close) if self.leader_state.is_leading() => self.report_end(conn, close),
+            Life::Closing(close) | Life::Dismissed { close, .. } => self.dismiss(conn, close, now),
         }
-        if *closes_left == 0 || self.room() < GATEWAY_ROOM_MIN {
-            conn.acceptor.on_not_read(now);
-            return Next::Cycle;
-        }
-        let next = match conn.gone {
-            Some(close) if self.serves(conn) => self.tell(conn, close),
-            _ => self.dismiss(conn, now),
-        };
-        *closes_left -= usize::from(conn.is_told);
-        next
+        *closes_left -= usize::from(matches!(conn.life, Life::Closed(_)));
     }
 
     /// Serves the connection whose message arrived first, within its quota.
-    fn turn(&mut self, conn: &mut Conn, now: Now, cutoff: Nanos, moved: &mut usize) -> Next {
-        if conn.acceptor.slot().is_none() {
+    #[inline]
+    fn turn(&mut self, conn: &mut Conn, room: usize, now: Now, cutoff: Nanos) -> Wait {
+        if !conn.has_session() {
             return self.defer_logon(conn);
         }
-        let input = conn.unhandled.as_ref().map_or(&conn.held[..conn.held_used], Input::rest);
-        let quota = conn.backlog.quota_left(input, conn.arrival, cutoff);
+        let quota = conn.backlog.quota_left(&conn.input, conn.arrival, cutoff);
         if quota == 0 {
             self.counts.backlogs += 1;
-            return Next::BacklogTurn;
+            return Wait::BacklogTurn;
         }
         self.sequenced_until = self.sequenced_until.max(conn.arrival.time);
-        self.budget.begin_turn(quota.min(self.room() / SLOTS_PER_FRAME));
+        self.budget.begin_turn(quota.min(room));
         let spent_before = self.budget.spent();
-        let moved_before = *moved;
-        let next = self.handle_read(conn, now, moved);
-        conn.backlog.weight += self.budget.spent() - spent_before;
-        conn.backlog.messages += *moved - moved_before;
-        self.served_quiet_client |= next != Next::Turn && self.budget.is_shared(now.mono);
-        next
+        let handled_before = self.handled;
+        let wait = self.handle_read(conn, now);
+        conn.backlog.add(self.handled - handled_before, self.budget.spent() - spent_before);
+        self.served_quiet_client |= wait != Wait::Turn && self.budget.is_shared(now.mono);
+        wait
     }
 
     /// A logon has no time priority, and many of them must not hold up an order. So it is served
     /// with the backlogs. Before that it queues once more, behind the ends of connections that were
     /// found meanwhile: one may be its own session's, for which it would be refused.
     #[cold]
-    fn defer_logon(&mut self, conn: &mut Conn) -> Next {
-        if core::mem::take(&mut conn.has_queued_again) {
-            return Next::BacklogTurn;
+    fn defer_logon(&mut self, conn: &mut Conn) -> Wait {
+        if conn.wait == Wait::SecondTurn {
+            return Wait::BacklogTurn;
         }
-        conn.has_queued_again = true;
         self.set_arrival(conn, self.port.time());
-        Next::Turn
+        Wait::SecondTurn
     }
 
     /// Serves a backlogged connection. It has caught up, and takes its place in the queue again,
     /// when its next message is younger than another that waits there, or than the cut-off.
-    fn backlog_turn(
-        &mut self,
-        conn: &mut Conn,
-        now: Now,
-        cutoff: Nanos,
-        moved: &mut usize,
-    ) -> Next {
+    fn backlog_turn(&mut self, conn: &mut Conn, room: usize, now: Now, cutoff: Nanos) -> Wait {
         if core::mem::take(&mut conn.backlog.skips_turn) {
-            return Next::BacklogTurn;
+            return Wait::BacklogTurn;
+        }
+        if !conn.has_session() {
+            conn.acceptor.on_delayed(conn.queued_at, now.mono);
+            conn.queued_at = now.mono;
         }
         let front = self.queue.earliest().map_or(cutoff, |earliest| earliest.min(cutoff));
-        let most = self.budget.backlog_turn(now.mono);
-        self.budget.begin_turn(most.min(self.room() / SLOTS_PER_FRAME));
+        self.budget.begin_turn(self.budget.backlog_turn(now.mono).min(room));
         while conn.arrival.time <= front {
             if self.budget.is_turn_over() {
-                return Next::BacklogTurn;
+                return Wait::BacklogTurn;
             }
-            match self.handle_read(conn, now, moved) {
-                Next::Turn => {}
-                next => return next,
+            match self.handle_read(conn, now) {
+                Wait::Turn => {}
+                wait => return wait,
             }
         }
-        Next::Turn
+        Wait::Turn
     }
 
     /// Handles the frames of the connection's last read while the turn lasts, and then reads on to
     /// learn when its next frame arrived.
-    fn handle_read(&mut self, conn: &mut Conn, now: Now, moved: &mut usize) -> Next {
-        conn.is_queued = false;
+    fn handle_read(&mut self, conn: &mut Conn, now: Now) -> Wait {
+        conn.wait = Wait::Event;
         if conn.last_read == LastRead::End {
-            conn.gone = Some(Close::of(TerminationCode::Finished, DisconnectCause::PeerClosed));
-            *moved += 1;
-            return self.close_in_turn(conn, now.mono);
+            conn.end(Close::of(TerminationCode::Finished, DisconnectCause::PeerClosed));
+            self.handled += 1;
+            return self.interrupt_turn(conn, now.mono);
         }
-        conn.received = self.port.utc_of(conn.arrival.time);
+        let received = self.port.utc_of(conn.arrival.time);
         let commands_before = self.counts.commands;
-        let mut input = self.take_input(conn);
-        input.from += self.frames(conn, now.mono, input.rest(), moved);
+        self.frames(conn, Times { now: now.mono, received });
         // If the thread was paused in this cycle, the client was heard later than `now` says.
-        if conn.received > now.utc && conn.acceptor.slot().is_some() {
-            conn.acceptor.on_not_read(Nanos(now.mono.0 + conn.received.since(now.utc)));
+        if received > now.utc && conn.has_session() {
+            conn.acceptor.on_heard(Nanos(now.mono.0 + received.since(now.utc)));
         }
         if self.counts.commands > commands_before {
-            self.budget.hear(conn.acceptor.conn(), now.mono);
-            let waited_ns = now.utc.since(conn.received);
+            self.budget.note_sender(conn.id(), now.mono);
+            let waited_ns = now.utc.since(received);
             self.waits.push(Waited { commands: self.counts.commands, waited_ns });
         }
-        let next = if conn.gone.is_some() || conn.is_waiting() {
-            Next::Cycle
-        } else if self.read_frame(conn, &mut input) {
-            Next::Turn
-        } else {
-            Next::Event
-        };
-        self.keep_input(conn, input);
-        if conn.gone.is_some() { self.close_in_turn(conn, now.mono) } else { next }
+        if !conn.is_ready() {
+            return self.interrupt_turn(conn, now.mono);
+        }
+        if self.read_frame(conn) { Wait::Turn } else { Wait::Event }
     }
 
-    /// Logs the end that a client has caused, before the messages that arrived after it.
+    /// Ends the turn of a connection that awaits an answer or has ended. An end that a client has
+    /// caused is logged before the messages that arrived after it.
     #[cold]
-    fn close_in_turn(&mut self, conn: &mut Conn, now: Nanos) -> Next {
-        self.budget.spend(QUANTUM_MAX / CLOSES_PER_CYCLE);
-        self.close(conn, now, &mut 1)
+    fn interrupt_turn(&mut self, conn: &mut Conn, now: Nanos) -> Wait {
+        if !conn.is_open() {
+            self.budget.spend(QUANTUM_MAX / CLOSES_PER_CYCLE);
+            self.close(conn, now, &mut 1);
+        } else if conn.question.is_some() {
+            self.wake(conn);
+        }
+        conn.wait
     }
 }

@@ -7,10 +7,11 @@
 //! Not here: whose turn it is (arrival_order.rs); what a frame means.
 
 use super::ready_connections::Arrival;
-use super::{Conn, Gateway, HELD_BYTES};
+use super::{Conn, HELD_BYTES, Handler, Life};
 use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
+use core::mem::replace;
 use gavel_contract::{Ingress, Received};
 use gavel_types::{Nanos, planted};
 use gavel_wire::frame;
@@ -29,65 +30,74 @@ pub(super) enum LastRead {
     End,
 }
 
-/// A buffer for one read. The bytes `from..to` are not handled yet.
-#[derive(Debug)]
+/// A connection's buffer. The bytes `from..to` are not handled yet.
+#[derive(Debug, Default)]
 pub(super) struct Input {
     pub(super) bytes: Box<[u8]>,
-    pub(super) from: usize,
-    to: usize,
+    pub(super) from: u32,
+    pub(super) to: u32,
 }
 
 impl Input {
-    /// Makes the read buffers: [`LONG_READS_MAX`] that connections may keep, and one to spare.
-    pub(super) fn pool() -> Vec<Self> {
-        let new = |_| Self { bytes: vec![0xA5; READ_BYTES_MAX].into(), from: 0, to: 0 };
-        (0..=LONG_READS_MAX).map(new).collect()
+    pub(super) fn new() -> Self {
+        Self { bytes: vec![0xA5; HELD_BYTES].into(), from: 0, to: 0 }
     }
 
+    #[inline]
     pub(super) fn rest(&self) -> &[u8] {
-        &self.bytes[self.from..self.to]
+        &self.bytes[self.from as usize..self.to as usize]
+    }
+
+    /// True if it begins with a whole frame, or with bytes that cannot become one.
+    #[inline]
+    fn has_frame(&self) -> bool {
+        let rest = self.rest();
+        rest.first_chunk().is_some_and(|length| {
+            u32::from_be_bytes(*length) as usize <= rest.len() || is_invalid(rest)
+        })
     }
 }
 
-impl<P: Ingress> Gateway<P> {
-    /// A buffer with the connection's unhandled bytes.
-    pub(super) fn take_input(&mut self, conn: &mut Conn) -> Input {
-        conn.unhandled.take().unwrap_or_else(|| {
-            let mut bytes = self.inputs.pop().expect("no connection keeps the last buffer").bytes;
-            bytes[..conn.held_used].copy_from_slice(&conn.held[..conn.held_used]);
-            Input { bytes, from: 0, to: conn.held_used }
-        })
-    }
+#[cold]
+fn is_invalid(partial_frame: &[u8]) -> bool {
+    frame::split(partial_frame).is_err()
+}
 
-    pub(super) fn keep_input(&mut self, conn: &mut Conn, input: Input) {
-        let rest = if conn.gone.is_none() { input.rest() } else { &[] };
-        if rest.len() > HELD_BYTES {
-            conn.unhandled = Some(input);
-            return;
-        }
-        conn.held[..rest.len()].copy_from_slice(rest);
-        conn.held_used = rest.len();
-        self.inputs.push(input);
-    }
+/// Makes the buffer for the next read, and [`LONG_READS_MAX`] that can take its place.
+pub(super) fn long_buffers() -> (Box<[u8]>, Vec<Box<[u8]>>) {
+    let new = || Box::from(vec![0xA5; READ_BYTES_MAX]);
+    (new(), (0..LONG_READS_MAX).map(|_| new()).collect())
+}
 
+impl<P: Ingress> Handler<P> {
     /// Reads until there is something to handle: a whole frame, bytes that cannot become one, or
     /// the end of the stream. Returns false if the transport runs out of bytes before that.
-    pub(super) fn read_frame(&mut self, conn: &mut Conn, input: &mut Input) -> bool {
-        while matches!(frame::split(input.rest()), Ok(None)) {
-            input.bytes.copy_within(input.from..input.to, 0);
-            input.to -= input.from;
-            input.from = 0;
-            // A connection without a session gets no large buffer to keep.
-            let may_keep = conn.acceptor.slot().is_some() && !self.inputs.is_empty();
+    #[inline]
+    pub(super) fn read_frame(&mut self, conn: &mut Conn) -> bool {
+        while !conn.input.has_frame() {
+            if conn.input.from == conn.input.to && conn.input.bytes.len() == HELD_BYTES {
+                conn.input.from = 0;
+                conn.input.to = 0;
+            } else {
+                self.compact(conn);
+            }
+            let held = conn.input.to as usize;
+            // A connection without a session gets no long buffer to keep.
+            let may_keep = conn.has_session() && !self.long_buffers.is_empty();
             let most = if may_keep { READ_BYTES_MAX } else { HELD_BYTES };
-            match self.port.recv(conn.acceptor.conn(), &mut input.bytes[input.to..most]) {
+            match self.port.recv(conn.id(), &mut self.read_buffer[held..most]) {
                 Received::Bytes(bytes, arrived) => {
                     self.counts.received_bytes += bytes as u64;
-                    input.to += bytes;
+                    let end = held + bytes;
+                    conn.input.to = end as u32;
+                    match conn.input.bytes.get_mut(held..end) {
+                        Some(room) => room.copy_from_slice(&self.read_buffer[held..end]),
+                        None => self.keep_read_buffer(conn, held),
+                    }
                     self.note_arrival(conn, arrived);
                     conn.last_read = LastRead::Bytes;
                 }
-                Received::Empty if !conn.is_broken => {
+                Received::Empty if conn.life != Life::Draining => {
                     conn.last_read = LastRead::Nothing;
                     return false;
                 }
@@ -101,9 +111,43 @@ impl<P: Ingress> Gateway<P> {
         true
     }
 
+    /// Gives the connection the buffer of a long read, which began after `held` bytes of its own.
+    #[cold]
+    fn keep_read_buffer(&mut self, conn: &mut Conn, held: usize) {
+        let next = self.long_buffers.pop().expect("a long read is made only if a buffer is left");
+        let mut long = replace(&mut self.read_buffer, next);
+        long[..held].copy_from_slice(&conn.input.bytes[..held]);
+        conn.own_buffer = Some(replace(&mut conn.input.bytes, long));
+    }
+
+    /// Moves a partial frame to the front of the connection's own buffer, and takes back a long one.
+    #[cold]
+    fn compact(&mut self, conn: &mut Conn) {
+        let input = &mut conn.input;
+        let rest = input.from as usize..input.to as usize;
+        if let Some(own) = conn.own_buffer.take() {
+            let long = replace(&mut input.bytes, own);
+            input.bytes[..rest.len()].copy_from_slice(&long[rest]);
+            self.long_buffers.push(long);
+        } else {
+            input.bytes.copy_within(rest, 0);
+        }
+        input.to -= input.from;
+        input.from = 0;
+    }
+
+    /// Drops the connection's unhandled input.
+    pub(super) fn drop_input(&mut self, conn: &mut Conn) {
+        conn.input.from = conn.input.to;
+        self.compact(conn);
+    }
+
+    #[inline]
     fn note_arrival(&mut self, conn: &mut Conn, arrived: Nanos) {
-        let was_caught_up = conn.last_read == LastRead::Nothing && conn.acceptor.slot().is_some();
-        self.counts.late_arrivals += u64::from(was_caught_up && arrived < self.sequenced_until);
+        if arrived < self.sequenced_until {
+            let was_caught_up = conn.last_read == LastRead::Nothing && conn.has_session();
+            self.counts.late_arrivals += u64::from(was_caught_up);
+        }
         if planted!(self, LaterBytesKeepPlace) && conn.last_read == LastRead::Bytes {
             return;
         }
@@ -111,6 +155,7 @@ impl<P: Ingress> Gateway<P> {
         self.set_arrival(conn, arrived);
     }
 
+    #[inline]
     pub(super) fn set_arrival(&mut self, conn: &mut Conn, arrived: Nanos) {
         self.reads += 1;
         conn.arrival = Arrival { time: arrived.max(conn.arrival.time), read: self.reads };

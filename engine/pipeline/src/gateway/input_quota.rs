@@ -11,7 +11,7 @@
 //! Limits: [`QUANTUM_MAX`].
 //! Not here: whose turn it is (arrival_order.rs); refusing a message (session_rate_limit.rs).
 
-use super::Brake;
+use super::ShadowLagThrottle;
 use crate::executor::WORK_PER_CYCLE;
 use alloc::collections::VecDeque;
 use gavel_link::{Counter, Watermark};
@@ -27,6 +27,9 @@ const MASS_WEIGHT: usize = 63;
 const LEVELS_PER_WEIGHT: usize = 8;
 /// However many others wait, backlogged connections get the budget of a cycle divided by this.
 const BACKLOG_PARTS: usize = 8;
+/// While nothing limits the budget, progress is read only once in so much weight. It lies in cache
+/// lines that other agents write, and a lone order should not wait for them.
+const UNMEASURED_MAX: usize = QUANTUM_MAX / 8;
 /// One turn may take the whole quantum once no other connection has sent for this long (ns).
 const ALONE_NS: u64 = 1_000_000_000;
 
@@ -41,14 +44,14 @@ pub(crate) struct Progress {
     pub(crate) applied: Watermark,
     /// The executor's total work so far, without timer records, in the units of [`WORK_PER_CYCLE`].
     pub(crate) worked: Counter,
-    pub(crate) brake: Brake,
+    pub(crate) shadow_lag: ShadowLagThrottle,
 }
 
-/// The commands that the gateway has taken from clients in one duty cycle.
-#[derive(Clone, Copy, Debug)]
+/// The commands that the gateway has taken from clients between two readings of the progress.
+#[derive(Clone, Copy, Debug, Default)]
 struct Batch {
     weight: usize,
-    /// How many commands the gateway had pushed into its ring in all, at the end of the duty cycle.
+    /// How many commands the gateway had pushed into its ring in all, after the last of them.
     pushed: u64,
     /// A log index at or after the batch's last command; `None` until the sequencer has taken that.
     last: Option<u64>,
@@ -57,8 +60,11 @@ struct Batch {
 #[derive(Debug)]
 pub(super) struct InputBudget {
     /// The progress of sequencer and executor. If it is `None`, only the rings bound the backlog.
-    pub(super) progress: Option<Progress>,
-    /// The batches that are not applied yet, oldest first, and their weight.
+    progress: Option<Progress>,
+    /// What was taken since the progress was last read, and the weight at which it is read again.
+    newest: Batch,
+    measure_at: usize,
+    /// The earlier batches that are not applied yet, oldest first, and their weight.
     batches: VecDeque<Batch>,
     unapplied: usize,
     quantum: usize,
@@ -71,13 +77,15 @@ pub(super) struct InputBudget {
     turn_end: usize,
     /// The connection that last sent a command, and the time until which it must share the quantum
     /// because another was active.
-    speaker: (ConnId, Nanos),
+    last_sender: (ConnId, Nanos),
 }
 
 impl InputBudget {
     pub(super) fn new() -> Self {
         Self {
             progress: None,
+            newest: Batch::default(),
+            measure_at: 0,
             batches: VecDeque::with_capacity(2 * QUANTUM_MAX),
             unapplied: 0,
             quantum: QUANTUM_MAX,
@@ -85,7 +93,7 @@ impl InputBudget {
             budget: 0,
             spent: 0,
             turn_end: 0,
-            speaker: (ConnId::NONE, Nanos(0)),
+            last_sender: (ConnId::NONE, Nanos(0)),
         }
     }
 
@@ -93,21 +101,49 @@ impl InputBudget {
         self.batches.capacity() * size_of::<Batch>()
     }
 
-    /// Begins a duty cycle. A node that does not lead logs nothing, so it waits for no executor.
+    pub(super) fn pace_by(&mut self, progress: Progress) {
+        self.progress = Some(progress);
+    }
+
+    /// Call it when the node begins or ceases to lead.
+    pub(super) fn on_new_role(&mut self) {
+        self.measure_at = 0;
+        if let Some(progress) = &mut self.progress {
+            progress.shadow_lag.reset();
+        }
+    }
+
+    #[inline]
     pub(super) fn begin_cycle(&mut self, is_leading: bool, now: Nanos) {
+        self.spent = 0;
+        self.budget = QUANTUM_MAX;
+        if self.newest.weight >= self.measure_at {
+            self.measure(is_leading, now);
+        }
+    }
+
+    /// Fits the budget to the progress. A node that does not lead logs nothing, so it waits for no
+    /// executor.
+    #[inline(never)]
+    fn measure(&mut self, is_leading: bool, now: Nanos) {
+        let newest = core::mem::take(&mut self.newest);
         if !is_leading {
             self.batches.clear();
             self.unapplied = 0;
-        } else if !self.batches.is_empty() {
+        } else if newest.weight > 0 && self.progress.is_some() {
+            self.batches.push_back(newest);
+            self.unapplied += newest.weight;
+        }
+        if !self.batches.is_empty() {
             self.retire();
         }
         let mut room = (self.quantum + self.quantum / 2).saturating_sub(self.unapplied);
-        if let Some(Progress { applied, brake, .. }) = self.progress.as_mut().filter(|_| is_leading)
-        {
-            room = room.min(brake.allowance(applied.read().index, self.spent, now));
+        if is_leading && let Some(Progress { applied, shadow_lag, .. }) = &mut self.progress {
+            room = room.min(shadow_lag.allowance(applied.read().index, newest.weight, now));
         }
         self.budget = room.min(self.quantum);
-        self.spent = 0;
+        let is_unlimited = self.budget == QUANTUM_MAX && room >= QUANTUM_MAX + UNMEASURED_MAX;
+        self.measure_at = if is_unlimited { UNMEASURED_MAX } else { 0 };
     }
 
     /// Forgets the batches that are applied, and fits the quantum to the work that they caused.
@@ -139,11 +175,10 @@ impl InputBudget {
     }
 
     /// Ends a duty cycle. `pushed` is how many commands the gateway has pushed so far in all.
+    #[inline]
     pub(super) fn end_cycle(&mut self, pushed: u64) {
-        if self.spent > 0 && self.progress.is_some() {
-            self.batches.push_back(Batch { weight: self.spent, pushed, last: None });
-            self.unapplied += self.spent;
-        }
+        self.newest.weight += self.spent;
+        self.newest.pushed = pushed;
     }
 
     /// Raises a budget that this cycle has used up, so that backlogged connections do not starve.
@@ -151,18 +186,21 @@ impl InputBudget {
         self.budget = self.budget.max(self.spent + self.budget.div_ceil(BACKLOG_PARTS));
     }
 
+    #[inline]
     pub(super) fn has_budget(&self) -> bool {
         self.spent < self.budget
     }
 
     /// The weight that this duty cycle has taken so far.
+    #[inline]
     pub(super) fn spent(&self) -> usize {
         self.spent
     }
 
     /// True while more than one connection is active.
+    #[inline]
     pub(super) fn is_shared(&self, now: Nanos) -> bool {
-        now < self.speaker.1
+        now < self.last_sender.1
     }
 
     /// The most weight for one turn of a backlogged connection.
@@ -171,6 +209,7 @@ impl InputBudget {
     }
 
     /// Begins a turn that ends with this weight, or with the cycle's budget.
+    #[inline]
     pub(super) fn begin_turn(&mut self, weight: usize) {
         self.turn_end = self.budget.min(self.spent + weight);
     }
@@ -190,9 +229,10 @@ impl InputBudget {
     }
 
     /// Notes that a connection has sent a command.
-    pub(super) fn hear(&mut self, conn: ConnId, now: Nanos) {
-        if conn != self.speaker.0 {
-            self.speaker = (conn, Nanos(now.0 + ALONE_NS));
+    #[inline]
+    pub(super) fn note_sender(&mut self, conn: ConnId, now: Nanos) {
+        if conn != self.last_sender.0 {
+            self.last_sender = (conn, Nanos(now.0 + ALONE_NS));
         }
     }
 }

@@ -11,17 +11,17 @@
 //! and its session state drops duplicates.
 //!
 //! An election takes a few milliseconds. A client that understands redirects is dismissed once the
-//! new leader is known, or [`HEARSAY_NS`] after the old one was lost.
+//! new leader is known, or [`REDIRECT_WAIT_NS`] after the old one was lost.
 //!
 //! Inputs -> outputs: [`Standing`] -> dismissals; to the sequencer, the term of later commands.
 //! Invariants: a command accepted in one term is never stamped in another.
-//! Limits: [`HEARSAY_NS`].
+//! Limits: [`REDIRECT_WAIT_NS`].
 //! Not here: elections; the final message (egress/leadership.rs).
 
 #[cfg(test)]
 mod tests;
 
-use super::{Conn, Gateway, Next};
+use super::{Conn, Gateway, Handler, Life};
 use crate::connection_events::{ToEgress, speak_for};
 use gavel_contract::Ingress;
 use gavel_link::Reader;
@@ -31,7 +31,7 @@ use gavel_wire::acceptor::Close;
 use gavel_wire::numbers::Numbers;
 
 /// How long a client is kept waiting for a redirect after the leader became unknown (ns).
-const HEARSAY_NS: u64 = 20_000_000;
+const REDIRECT_WAIT_NS: u64 = 20_000_000;
 
 /// The close reason when there is no leader to redirect to. Clients of every schema version know
 /// it, and react by reconnecting here or elsewhere.
@@ -50,7 +50,7 @@ pub(super) struct LeaderState {
     /// The leader and its term, if known.
     leader: Option<(NodeId, Term)>,
     /// While the leader is unknown, the time until which clients wait for a redirect (monotone).
-    hearsay_until: Nanos,
+    redirect_until: Nanos,
     /// In later terms than this one, the node may lack keys that a former leader added.
     keys_term: Term,
 }
@@ -59,12 +59,17 @@ impl LeaderState {
     pub(super) fn new(standing: Option<Reader<Standing>>) -> Self {
         let leads = standing.is_none().then_some(Term(0));
         let keys_term = Term(u64::MAX);
-        Self { standing, leads, past: Term(0), leader: None, hearsay_until: Nanos(0), keys_term }
+        Self { standing, leads, past: Term(0), leader: None, redirect_until: Nanos(0), keys_term }
     }
 
     #[inline]
     pub(super) fn is_leading(&self) -> bool {
         self.leads.is_some()
+    }
+
+    #[inline]
+    pub(super) fn has_news(&self) -> bool {
+        self.standing.as_ref().is_some_and(|standing| !standing.is_empty())
     }
 
     pub(super) fn may_lack_keys(&self) -> bool {
@@ -75,81 +80,64 @@ impl LeaderState {
 impl<P: Ingress> Gateway<P> {
     /// The ring to the sequencer, for a service that replaces the gateway.
     pub(crate) fn into_commands(self) -> gavel_link::Writer<gavel_types::Command> {
-        self.links.commands
+        self.handler.links.commands
     }
 
     /// In terms after `term`, a logon with bad credentials is ended and not refused. Clients take a
     /// refusal as final, and the key may be one that this node has yet to learn.
     pub fn trust_keys_through(&mut self, term: Term) {
-        self.leader_state.keys_term = term;
+        self.handler.leader_state.keys_term = term;
     }
 
     /// Takes leadership changes while the sequencer's ring has room for them.
     pub(super) fn follow_standing(&mut self, now: Nanos) {
-        while self.links.commands.has_room(1) {
-            let Some(standing) = self.leader_state.standing.as_mut().and_then(Reader::pop) else {
-                break;
-            };
+        let Self { conns, handler, .. } = self;
+        while handler.links.commands.has_room(1) {
+            let state = &mut handler.leader_state;
+            let Some(standing) = state.standing.as_mut().and_then(Reader::pop) else { break };
             let leader = standing.leader.map(|leader| (leader, standing.term));
-            if leader.is_none() && self.leader_state.leader.is_some() {
-                self.leader_state.hearsay_until = Nanos(now.0 + HEARSAY_NS);
+            if leader.is_none() && state.leader.is_some() {
+                state.redirect_until = Nanos(now.0 + REDIRECT_WAIT_NS);
             }
-            self.leader_state.leader = leader;
+            state.leader = leader;
             let leads = standing.leads_from.map(|_| standing.term);
-            if leads == self.leader_state.leads {
+            if leads == state.leads {
                 continue;
             }
-            if let Some(past) = self.leader_state.leads {
-                self.leader_state.past = past;
-                self.dismiss_all();
+            if let Some(past) = core::mem::replace(&mut state.leads, leads) {
+                state.past = past;
+                for conn in conns.iter_mut() {
+                    conn.dismiss();
+                    handler.wake(conn);
+                }
             }
             if let Some(term) = leads {
-                self.submit(speak_for(term));
-                self.budget.progress.iter_mut().for_each(|progress| progress.brake.reset());
+                handler.submit(speak_for(term));
             }
-            self.leader_state.leads = leads;
+            handler.budget.on_new_role();
         }
     }
+}
 
-    /// Marks every connection for dismissal, including those whose close was about to be logged.
-    fn dismiss_all(&mut self) {
-        for at in 0..self.conns.len() {
-            let Some(conn) = &mut self.conns[at] else { continue };
-            conn.is_dismissed = true;
-            let id = conn.acceptor.conn();
-            self.wake(id);
-        }
-    }
-
-    /// Marks the connection for dismissal. That holds even if this node leads a moment later,
-    /// because the client's request was not logged.
-    #[cold]
-    pub(super) fn turn_away(conn: &mut Conn) {
-        conn.gone.get_or_insert(NOT_LEADING);
-        conn.is_dismissed = true;
-    }
-
+impl<P: Ingress> Handler<P> {
     /// Tells egress to send a redirect or Terminate and release the connection. The caller has
     /// checked that the ring has space.
     #[cold]
-    pub(super) fn dismiss(&mut self, conn: &mut Conn, now: Nanos) -> Next {
-        let close = conn.gone.unwrap_or(NOT_LEADING);
+    pub(super) fn dismiss(&mut self, conn: &mut Conn, close: Close, now: Nanos) {
         // A connection that is closing for another reason gets that reason, not a redirect.
-        let is_sent_on = close == NOT_LEADING && conn.reads.0 != Numbers::Early;
-        let leader = self.leader_state.leader.filter(|_| is_sent_on);
-        let may_hear = leader.is_none() && now < self.leader_state.hearsay_until;
-        if is_sent_on && may_hear && !self.is_stopping {
-            return Next::Cycle;
+        let is_redirected = close == NOT_LEADING && conn.reads.0 != Numbers::Early;
+        let leader = self.leader_state.leader.filter(|_| is_redirected);
+        let may_learn_leader = leader.is_none() && now < self.leader_state.redirect_until;
+        if is_redirected && may_learn_leader && !self.is_stopping {
+            return self.wake(conn);
         }
-        let id = conn.acceptor.conn();
+        let id = conn.id();
         let uuid = conn.acceptor.uuid();
         // Only the leader may write to the log, so drop the disconnect command.
         let _ = conn.acceptor.on_gone(close);
         let code = conn.code_of(close);
         let past = self.leader_state.past;
         self.links.requests.push(ToEgress::Dismiss { conn: id, uuid, code, leader, past });
-        conn.is_dismissed = false;
-        conn.is_told = true;
-        Next::Event
+        conn.life = Life::Closed(close);
     }
 }

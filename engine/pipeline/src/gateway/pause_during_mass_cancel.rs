@@ -5,7 +5,8 @@
 //! durable yet. A held connection is not timed out for silence.
 //! Not here: when a request counts as answered (executor/long_request_completions.rs).
 
-use super::{Conn, Gateway};
+use super::connection::Wait;
+use super::{Conn, Gateway, Handler};
 use crate::executor::{Answered, may_take_steps};
 use alloc::vec;
 use alloc::vec::Vec;
@@ -20,34 +21,43 @@ pub(super) struct Holds {
     awaited: Vec<Option<(SeqNo, ConnId)>>,
 }
 
+impl Holds {
+    #[inline]
+    pub(super) fn has_answers(&self) -> bool {
+        !self.answers.is_empty()
+    }
+}
+
 impl<P: Ingress> Gateway<P> {
     /// Switches holds on: a mass cancel, kill switch or phase change then holds back its
     /// connection's input until the ring `answers` reports it as answered.
     pub(crate) fn hold_for(&mut self, answers: Reader<Answered>, sessions: usize) {
-        self.holds = Some(Holds { answers, awaited: vec![None; sessions] });
-    }
-
-    /// Holds back a connection's input if its command may take several records.
-    pub(super) fn hold(&mut self, conn: &mut Conn, command: &Command) {
-        if let Some(holds) = self.holds.as_mut().filter(|_| may_take_steps(command.kind)) {
-            let request = (command.client_seq, conn.acceptor.conn());
-            (holds.awaited[command.session.0 as usize], conn.is_held) = (Some(request), true);
-        }
+        self.handler.holds = Some(Holds { answers, awaited: vec![None; sessions] });
     }
 
     /// Resumes reading from each held connection whose request has been answered.
     pub(super) fn end_holds(&mut self, now: Nanos) {
-        while let Some(holds) = &mut self.holds
+        while let Some(holds) = &mut self.handler.holds
             && let Some((session, number)) = holds.answers.pop()
         {
             let awaited = holds.awaited.get_mut(session.0 as usize);
             if let Some((_, id)) = awaited.and_then(|it| it.take_if(|it| it.0 == number))
-                && let Some(conn) = self.conn(id)
+                && let Some(conn) = self.conns.get_mut(id)
             {
-                conn.is_held = false;
+                conn.wait = Wait::Event;
                 conn.acceptor.on_not_read(now);
-                self.wake(id);
+                self.handler.wake(conn);
             }
+        }
+    }
+}
+
+impl<P: Ingress> Handler<P> {
+    /// Holds back a connection's input if its command may take several records.
+    pub(super) fn hold(&mut self, conn: &mut Conn, command: &Command) {
+        if let Some(holds) = self.holds.as_mut().filter(|_| may_take_steps(command.kind)) {
+            holds.awaited[command.session.0 as usize] = Some((command.client_seq, conn.id()));
+            conn.wait = Wait::Completion;
         }
     }
 }

@@ -4,9 +4,10 @@
 //! connection whose backlog never exceeds [`BACKLOG_QUOTA`] never loses its place.
 //! Not here: serving the queue (arrival_order.rs); what a message weighs (input_quota.rs).
 
+use super::frame_reader::Input;
 use super::mass_quotes::WEIGHT_PER_ENTRY;
 use alloc::collections::{BinaryHeap, VecDeque};
-use core::cmp::Reverse;
+use core::cmp::Ordering;
 use gavel_types::Nanos;
 use gavel_wire::client::{self, Application, ClientMessage};
 use gavel_wire::frame;
@@ -19,7 +20,7 @@ pub const BACKLOG_QUOTA: usize = 64;
 const QUOTA_OF_ENTRIES: usize = 400;
 
 /// When the bytes of one read arrived.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Arrival {
     /// On the transport's clock.
     pub(super) time: Nanos,
@@ -27,10 +28,33 @@ pub(super) struct Arrival {
     pub(super) read: u64,
 }
 
+/// A connection in the queue. The earliest arrival compares greatest, as the heap gives that first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Queued {
+    arrival: Arrival,
+    slot: u32,
+}
+
+impl Ord for Queued {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        // One wide number compares without a branch. No two connections have the same read.
+        let key = |it: &Self| u128::from(it.arrival.time.0) << 64 | u128::from(it.arrival.read);
+        key(other).cmp(&key(self))
+    }
+}
+
+impl PartialOrd for Queued {
+    #[inline]
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
 /// Connection slots that wait for a turn.
 #[derive(Debug)]
 pub(super) struct Queue {
-    by_arrival: BinaryHeap<Reverse<(Arrival, u32)>>,
+    by_arrival: BinaryHeap<Queued>,
     /// The connections that have exceeded their quota. They are served round robin.
     pub(super) backlogged: VecDeque<u32>,
 }
@@ -44,31 +68,34 @@ impl Queue {
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
-        self.by_arrival.capacity() * size_of::<(Arrival, u32)>()
+        self.by_arrival.capacity() * size_of::<Queued>()
             + self.backlogged.capacity() * size_of::<u32>()
     }
 
+    #[inline]
     pub(super) fn is_empty(&self) -> bool {
         self.by_arrival.is_empty() && self.backlogged.is_empty()
     }
 
+    #[inline]
     pub(super) fn push(&mut self, arrival: Arrival, slot: u32) {
-        self.by_arrival.push(Reverse((arrival, slot)));
+        self.by_arrival.push(Queued { arrival, slot });
     }
 
     /// The earliest arrival among the connections that have kept their place.
+    #[inline]
     pub(super) fn earliest(&self) -> Option<Nanos> {
-        self.by_arrival.peek().map(|Reverse((arrival, _))| arrival.time)
+        self.by_arrival.peek().map(|queued| queued.arrival.time)
     }
 
-    /// Takes the connection with the earliest arrival, unless that is after `cutoff`.
-    pub(super) fn pop_until(&mut self, cutoff: Nanos) -> Option<u32> {
-        self.earliest().filter(|earliest| *earliest <= cutoff)?;
-        self.by_arrival.pop().map(|Reverse((_, slot))| slot)
+    /// Takes the connection with the earliest arrival.
+    #[inline]
+    pub(super) fn pop(&mut self) -> Option<u32> {
+        self.by_arrival.pop().map(|queued| queued.slot)
     }
 
     pub(super) fn remove(&mut self, slot: u32) {
-        self.by_arrival.retain(|Reverse((_, queued))| *queued != slot);
+        self.by_arrival.retain(|queued| queued.slot != slot);
         self.backlogged.retain(|queued| *queued != slot);
     }
 }
@@ -78,8 +105,8 @@ impl Queue {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Backlog {
     at: Nanos,
-    pub(super) messages: usize,
-    pub(super) weight: usize,
+    messages: u32,
+    weight: u32,
     /// The last turn has taken a mass quote while other clients were active. An unbroken run of
     /// such long duty cycles would be a surge, for which the journal holds their records back.
     pub(super) skips_turn: bool,
@@ -88,15 +115,25 @@ pub(super) struct Backlog {
 impl Backlog {
     /// The weight that a turn may take, from the first frame of `input` on. If that arrived
     /// after the time that is being measured, a new measurement begins at `cutoff`.
-    pub(super) fn quota_left(&mut self, input: &[u8], arrival: Arrival, cutoff: Nanos) -> usize {
+    #[inline]
+    pub(super) fn quota_left(&mut self, input: &Input, arrival: Arrival, cutoff: Nanos) -> usize {
         if arrival.time > self.at {
             *self = Self { at: cutoff, ..Self::default() };
         }
-        match BACKLOG_QUOTA.saturating_sub(self.weight) {
+        let weight = self.weight as usize;
+        match BACKLOG_QUOTA.saturating_sub(weight) {
+            0 if self.messages as usize >= BACKLOG_QUOTA => 0,
             // A costly query must not cost the cancel behind it its place.
-            0 => usize::from(self.messages < BACKLOG_QUOTA && keeps_place(input, self.weight)),
-            weight => weight,
+            0 => usize::from(keeps_place(input.rest(), weight)),
+            left => left,
         }
+    }
+
+    /// Counts the messages of a turn, and their weight.
+    #[inline]
+    pub(super) fn add(&mut self, messages: usize, weight: usize) {
+        self.messages += messages as u32;
+        self.weight += weight as u32;
     }
 }
 

@@ -6,7 +6,7 @@
 //!
 //! Inputs -> outputs: the progress of executor and shadow -> the most weight for a duty cycle.
 //! Invariants: clients always get [`FLOOR_PER_S`], so a shadow that hangs cannot stop trading. One
-//! that has stopped for good brakes nothing.
+//! that has stopped for good slows nothing.
 //! Limits: [`LAG_RECORDS_MAX`]. A new primary with a greater lag only keeps it from growing.
 //! Not here: which connection gets the weight (input_quota.rs, arrival_order.rs).
 
@@ -23,7 +23,7 @@ pub(super) const FLOOR_PER_S: u64 = 50_000;
 const FLOOR_NS: u64 = 1_000_000_000 / FLOOR_PER_S;
 
 #[derive(Debug)]
-pub(crate) struct Brake {
+pub(crate) struct ShadowLagThrottle {
     shadowed: Watermark,
     is_following: Flag,
     ceiling: u64,
@@ -31,7 +31,7 @@ pub(crate) struct Brake {
     served_until: Nanos,
 }
 
-impl Brake {
+impl ShadowLagThrottle {
     /// `shadowed` is how far the shadow has applied the log, while `is_following` is set.
     pub(crate) fn new(shadowed: Watermark, is_following: Flag) -> Self {
         Self { shadowed, is_following, ceiling: u64::MAX, served_until: Nanos(0) }

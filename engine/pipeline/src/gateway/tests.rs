@@ -1,13 +1,14 @@
 //! Tests of the gateway alone, with fake clients and rings that the test drains.
 
 mod arrival_order;
+mod timers;
 
 use super::*;
 use crate::testing::Net;
 use gavel_link::{CounterWriter, LogPosition, WatermarkWriter, counter, flag, ring, watermark};
 use gavel_types::{
-    Account, ClOrdId, CommandKind, Index, MarketDataQuery, MassAction, MassActionScope,
-    MassActionType, MdReqId, SeqNo, SessionSlot, SymbolId,
+    Account, BusinessRejectReason, ClOrdId, CommandKind, Index, MarketDataQuery, MassAction,
+    MassActionScope, MassActionType, MdReqId, SeqNo, SessionSlot, SymbolId,
 };
 use gavel_wire::client::{self, LastReport, encode_market_data};
 
@@ -29,10 +30,10 @@ impl Bench {
 
     /// A gateway that follows the progress of [`Bench::round`].
     fn paced() -> Self {
-        Self::braked(Brake::new(watermark(LogPosition::default()).1, flag().1))
+        Self::behind_shadow(ShadowLagThrottle::new(watermark(LogPosition::default()).1, flag().1))
     }
 
-    fn braked(brake: Brake) -> Self {
+    fn behind_shadow(shadow_lag: ShadowLagThrottle) -> Self {
         let mut bench = Self::with_rings(8_192);
         let [taken, given, worked] = [(); 3].map(|()| counter());
         let applied = watermark(LogPosition::default());
@@ -41,7 +42,7 @@ impl Bench {
             given: given.1,
             applied: applied.1,
             worked: worked.1,
-            brake,
+            shadow_lag,
         });
         Self { progress: Some(([taken.0, given.0, worked.0], applied.0)), ..bench }
     }
@@ -230,7 +231,8 @@ fn more_busy_clients_than_buffers_are_all_served_in_full() {
         assert_eq!(command.client_seq.0, next[command.session.0 as usize]);
         next[command.session.0 as usize] += 1;
     }
-    assert_eq!((next, bench.gateway.inputs.len()), (vec![501; conns.len()], LONG_READS_MAX + 1));
+    assert_eq!(next, vec![501; conns.len()]);
+    assert_eq!(bench.gateway.handler.long_buffers.len(), LONG_READS_MAX);
 }
 
 #[test]
@@ -279,7 +281,7 @@ fn a_shadow_that_is_far_behind_slows_clients_down_and_never_stops_them() {
     let mut shadowed = watermark(LogPosition::default());
     let mut is_following = flag();
     is_following.0.set(true);
-    let mut bench = Bench::braked(Brake::new(shadowed.1, is_following.1));
+    let mut bench = Bench::behind_shadow(ShadowLagThrottle::new(shadowed.1, is_following.1));
     let conn = bench.client(0);
     let ([taken, ..], _) = bench.progress.as_mut().unwrap();
     taken.raise(shadow_lag_throttle::LAG_RECORDS_MAX - 300);
@@ -300,8 +302,8 @@ fn a_new_primary_whose_shadow_is_far_behind_trades_at_the_shadows_pace() {
     let mut shadowed = watermark(LogPosition::default());
     let mut is_following = flag();
     is_following.0.set(true);
-    let mut brake = Brake::new(shadowed.1, is_following.1);
-    let mut allowance = |applied| brake.allowance(Index(applied), 0, Nanos(0)) as u64;
+    let mut throttle = ShadowLagThrottle::new(shadowed.1, is_following.1);
+    let mut allowance = |applied| throttle.allowance(Index(applied), 0, Nanos(0)) as u64;
     let applied = 5 * shadow_lag_throttle::LAG_RECORDS_MAX;
     let applied = applied + allowance(applied);
     assert_eq!(allowance(applied), 0);

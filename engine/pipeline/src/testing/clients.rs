@@ -209,6 +209,10 @@ impl Net {
 }
 
 impl Ingress for Net {
+    fn due_at(&mut self) -> Nanos {
+        if self.lock().events.is_empty() { gavel_contract::NEVER } else { gavel_contract::AT_ONCE }
+    }
+
     fn poll(&mut self, _: Now) -> Option<IngressEvent> {
         self.lock().events.pop_front()
     }

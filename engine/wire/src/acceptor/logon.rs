@@ -29,9 +29,9 @@ impl Acceptor {
     /// # Panics
     /// If no verification is pending.
     pub fn on_verified(&mut self, identity: Option<Identity>) -> Verdict {
-        let (negotiated, ask) = match self.state {
-            State::Closing => return Verdict::Nothing,
-            State::Verifying { negotiated, ask } => (negotiated, ask),
+        let (negotiated, ask) = match (self.state, self.unverified.take()) {
+            (State::Closing, _) => return Verdict::Nothing,
+            (State::Verifying { negotiated }, Some(ask)) => (negotiated, ask),
             _ => panic!("a claim is verified once"),
         };
         if let Some(identity) = identity {
@@ -99,7 +99,8 @@ impl Acceptor {
         if !self.limits.needs_credentials {
             return self.ask(negotiated, ask, ANONYMOUS);
         }
-        self.state = State::Verifying { negotiated, ask };
+        self.state = State::Verifying { negotiated };
+        self.unverified = Some(ask);
         Verdict::Verify(claim)
     }
 

@@ -192,6 +192,7 @@ pub(super) fn application_block<'a, T: Template>(frame: &Frame<'a>) -> Result<&'
 }
 
 /// Validates a required id, such as a ClOrdID: 0 and SBE's null count as missing.
+#[inline]
 pub(super) fn name(value: u64, tag: u32) -> Result<u64, Refusal> {
     if value == 0 || value == u64::MAX { Err(missing(tag)) } else { Ok(value) }
 }

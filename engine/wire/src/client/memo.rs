@@ -14,8 +14,7 @@ pub(super) fn decode(frame: &Frame<'_>) -> ClientMessage {
 }
 
 /// The message that is logged instead of a refused memo, so that the client gets a reject.
-#[must_use]
-pub fn refuse_memo(reason: BusinessRejectReason) -> ClientMessage {
+fn refuse_memo(reason: BusinessRejectReason) -> ClientMessage {
     let ref_template = wire::Memo::ID;
     let why = RejectedMessage { ref_template, reason, reserved: 0, ref_tag: 0, ref_id: 0 };
     ClientMessage::Application(Application::Refused(why))

@@ -39,7 +39,7 @@ pub use encode::{
 pub use firm_orders::{encode_firm_cancel, encode_open_orders};
 pub use firm_queries::{encode_fills, encode_limits};
 pub use ledger::{encode_balances, encode_transfer};
-pub use memo::{encode_memo, refuse_memo};
+pub use memo::encode_memo;
 pub use order_validation::{check_form, check_form_with_protection};
 pub use quotes::{
     MASS_QUOTE_TEMPLATE, encode_kill_switch, encode_mass_quote, encode_protection,
@@ -103,11 +103,12 @@ pub enum ClientMessage {
     KillSwitch(KillSwitch),
 }
 
-/// The message that is logged instead of a request for a firm's orders, money, limits or quotes, if
-/// the rules in force or the client's version lack it. `None` for any other message.
+/// The message that is logged instead of a memo or a request for a firm's orders, money, limits or
+/// quotes, if the rules in force or the client's version lack it. `None` for any other message.
 #[must_use]
 pub fn refuse_newer(ref_template: u16, message: &ClientMessage) -> Option<ClientMessage> {
     let ref_id = match message {
+        ClientMessage::Memo(_) => 0,
         ClientMessage::OpenOrders(it) | ClientMessage::FirmCancel(it) => it.request_id,
         ClientMessage::Transfer(it) => it.number,
         ClientMessage::Balances(it) => it.request_id,

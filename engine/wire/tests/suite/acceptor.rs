@@ -433,7 +433,8 @@ fn a_slow_answer_does_not_time_the_client_out() {
         assert_eq!(acceptor.on_timer(ms(now)), None);
     }
     acceptor.on_established(SLOT, 1_000, SeqNo(5), None);
-    assert_eq!(silent_until(&mut acceptor, 90_000), 89_999 + 2_001);
+    acceptor.on_not_read(ms(90_000));
+    assert_eq!(silent_until(&mut acceptor, 90_000), 90_000 + 2_001);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! How a node that does not lead answers clients.
 
-use super::HEARSAY_NS;
+use super::REDIRECT_WAIT_NS;
 use crate::testing::{Heard, MemberRig, orders};
 use crate::{FromAuthenticator, ToAuthenticator};
 use gavel_raft::limits::TERMS_PER_GENERATION;
@@ -49,7 +49,7 @@ fn trading() -> (MemberRig, ConnId, ConnId) {
 }
 
 fn wait(rig: &mut MemberRig) {
-    rig.now.0 += HEARSAY_NS;
+    rig.now.0 += REDIRECT_WAIT_NS;
     rig.settle();
 }
 

@@ -167,9 +167,7 @@ fn a_costly_query_costs_the_next_query_its_place_but_no_order() {
 /// A market maker, which has the session 0, and another firm.
 fn maker_and_taker() -> (Bench, [ConnId; 2]) {
     let (mut bench, conns) = firms();
-    let maker = bench.gateway.conns[0].as_mut().unwrap();
-    maker.takes_firm_orders = true;
-    maker.takes_firm_queries = true;
+    bench.gateway.conns.at(0).messages = decode::MessageSet::FirmQueries;
     (bench, conns)
 }
 
