@@ -70,6 +70,7 @@ fn member(state: &str, links: [Link; 2]) -> Replication {
         link,
         orders: None,
         admin_url: None,
+        unencrypted: false,
     };
     Replication {
         node: 1,

@@ -229,6 +229,9 @@ documents! {
         /// The URL of the member's admin API; null unless the member has told this node one.
         #[serde(default)]
         pub admin_url: Option<String>,
+        /// Frames to the member are not encrypted, because it runs an older build.
+        #[serde(default)]
+        pub unencrypted: bool,
     }
 
     /// The result of an attempt to connect to a member.

@@ -1,36 +1,39 @@
-//! Authenticates peers and frames with the cluster's key.
+//! Authenticates peers with the cluster's key, and agrees on the secrets of a connection.
 //!
 //! ```text
 //! dialler  -> Hello: versions, cluster, from, to, configuration, nonce
-//! acceptor -> Welcome: configuration, nonce, version, a proof for each of its keys
-//! dialler  -> Proof, under a key that both have       proof = keyed digest of role and greetings
-//! then:       length, kind, tag, bytes                tag = keyed digest of these, lane, count
+//! acceptor -> Welcome: configuration, nonce, version, a proof for each of its keys, public key
+//! dialler  -> Reply: a proof under a key that both have, public key
 //! ```
 //!
-//! Version 4 adds the acceptor's second proof, the generation of its history (a restore or a new
-//! cluster begins a new one), its reason for a refusal, and the check of UDP.
+//! A proof is a keyed digest of the role and of all that was said before. The public keys are
+//! X25519's, and serve one handshake. Version 4 has none, and does not encrypt.
 //!
-//! Inputs -> outputs: two greetings -> a session key; bytes -> a tag.
-//! Invariants: a session's key is a function of both nonces, so nothing of one connection can be
-//! played into another; each tag counts once; proofs and tags are compared in constant time.
-//! Limits: tags of [`TAG_BYTES`].
-//! Not here: secrecy: frames are not encrypted (docs/operating/cluster.md).
-//! Source: the BLAKE3 paper, keyed hashing and key derivation.
+//! Inputs -> outputs: the three messages -> a [`Session`].
+//! Invariants: a session's secrets depend on both nonces, so nothing of one connection can be
+//! played into another. They depend on the key exchange too, so a stolen cluster key opens no
+//! recording. The proofs cover the versions, and are compared in constant time.
+//! Not here: frames (encryption.rs).
+//! Source: the BLAKE3 paper, keyed hashing and key derivation; RFC 7748.
 
 use super::cluster_key::{ClusterKey, KEYS_MAX, Key};
+use super::encryption::{Opener, Sealer, Secret};
 use super::refused_connections::Stranger;
 use gavel_types::NodeId;
+use ring::agreement::{EphemeralPrivateKey, UnparsedPublicKey, X25519, agree_ephemeral};
+use ring::rand::SystemRandom;
+use std::io;
 use std::ops::RangeInclusive;
 use subtle::ConstantTimeEq;
-use zerocopy::little_endian::{U32, U64};
+use zerocopy::little_endian::U64;
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, Unaligned};
 use zeroize::Zeroizing;
 
-/// Bytes of a frame's authentication tag (MAC).
-pub(super) const TAG_BYTES: usize = 16;
-
 /// Versions of the frames that this build speaks. A connection uses the newest that both sides do.
-pub(super) const VERSIONS: RangeInclusive<u8> = 3..=4;
+pub(super) const VERSIONS: RangeInclusive<u8> = 4..=5;
+
+/// The first version that encrypts.
+const ENCRYPTED: u8 = 5;
 
 /// Sent in place of a version when the acceptor refuses. `configuration` then holds the reason.
 const REFUSED: u8 = 0;
@@ -39,17 +42,6 @@ const MAGIC: [u8; 4] = *b"GVLP";
 
 /// Ends the nonce of a dialler that wants a connection for calls, and of an acceptor that agrees.
 const CALLS: [u8; 8] = *b"GVLCALLS";
-
-/// Kinds of stream frames: a message, an LZ4-compressed message, or a report for udp_check.rs.
-pub(super) const PLAIN: u8 = 0;
-pub(super) const COMPRESSED: u8 = 1;
-pub(super) const REPORT: u8 = 2;
-
-/// The lanes, or kinds of traffic. The lane is part of each tag, so a frame cannot be replayed on
-/// another lane.
-const STREAM_LANE: u8 = 0;
-pub(super) const DATAGRAM_LANE: u8 = 1;
-pub(super) const PROBE_LANE: u8 = 2;
 
 /// The dialler's first message.
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
@@ -67,14 +59,14 @@ pub(super) struct Hello {
     nonce: [u8; 32],
 }
 
-/// The acceptor's reply without its proofs.
+/// The first part of a [`Welcome`].
 #[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 pub(super) struct Answer {
     /// Digest of the matching configuration.
     pub(super) configuration: U64,
-    /// A random nonce. From version 4 on, the first four bytes of an acceptor's nonce hold the
-    /// generation of its history.
+    /// A random nonce. The first four bytes of an acceptor's nonce hold the generation of its
+    /// history (a restore or a new cluster begins a new one).
     pub(super) nonce: [u8; 32],
     /// The newest version that this side speaks; in a Welcome, that both do.
     pub(super) version: u8,
@@ -85,12 +77,39 @@ pub(super) struct Answer {
 #[repr(C)]
 pub(super) struct Welcome {
     pub(super) answer: Answer,
-    /// One proof per cluster key; version 3 sends only the first.
+    /// One proof per cluster key.
     proofs: [Proof; KEYS_MAX],
+    public_key: PublicKey,
+}
+
+/// The dialler's reply to a [`Welcome`].
+#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
+#[repr(C)]
+pub(super) struct Reply {
+    proof: Proof,
+    public_key: PublicKey,
 }
 
 /// Shows that a side knows a key.
-pub(super) type Proof = [u8; 32];
+type Proof = [u8; 32];
+
+type PublicKey = [u8; 32];
+
+/// One side's X25519 keys for one handshake.
+pub(super) struct KeyPair {
+    private: EphemeralPrivateKey,
+    public: PublicKey,
+}
+
+impl KeyPair {
+    pub(super) fn generate() -> io::Result<Self> {
+        let failed = |_| io::Error::other("the system gives no random bytes");
+        let private =
+            EphemeralPrivateKey::generate(&X25519, &SystemRandom::new()).map_err(failed)?;
+        let public = private.compute_public_key().map_err(failed)?;
+        Ok(Self { private, public: public.as_ref().try_into().expect("it has 32 bytes") })
+    }
+}
 
 impl Answer {
     pub(super) fn with_history(mut self, generation: u32) -> Self {
@@ -105,21 +124,24 @@ impl Answer {
         self
     }
 
-    fn history(&self) -> Option<u32> {
-        self.nonce.first_chunk().filter(|_| self.version >= 4).copied().map(u32::from_le_bytes)
+    /// The part of a public key that this version sends.
+    fn sent<'a>(&self, public_key: &'a PublicKey) -> &'a [u8] {
+        if self.version >= ENCRYPTED { public_key } else { &[] }
     }
+}
 
-    fn proofs(&self) -> usize {
-        match self.version {
-            REFUSED => 0,
-            1..4 => 1,
-            _ => KEYS_MAX,
+impl Welcome {
+    /// The length on the wire, which the answer determines.
+    pub(super) fn bytes(&self) -> usize {
+        if !VERSIONS.contains(&self.answer.version) {
+            return size_of::<Answer>();
         }
+        size_of::<Self>() - size_of::<PublicKey>() + self.answer.sent(&self.public_key).len()
     }
 
-    /// The length of the Welcome that begins with this answer.
-    pub(super) fn welcome_bytes(&self) -> usize {
-        size_of::<Self>() + self.proofs() * size_of::<Proof>()
+    /// The length of the [`Reply`] on the wire.
+    pub(super) fn reply_bytes(&self) -> usize {
+        size_of::<Proof>() + self.answer.sent(&self.public_key).len()
     }
 }
 
@@ -142,14 +164,21 @@ impl Hello {
         self.nonce.ends_with(&CALLS)
     }
 
-    /// A keyed digest of `purpose` and both handshake messages. Only members can compute it.
-    fn derive(&self, key: &Key, purpose: &[u8], answer: &Answer) -> [u8; 32] {
-        key.hasher()
-            .update(purpose)
-            .update(self.as_bytes())
-            .update(answer.as_bytes())
-            .finalize()
-            .into()
+    /// A keyed digest of `purpose`, both greetings and `rest`. Only members can compute it.
+    fn derive(&self, key: &Key, purpose: &[u8], answer: &Answer, rest: &[&[u8]]) -> [u8; 32] {
+        let mut hasher = key.hasher();
+        hasher.update(purpose).update(self.as_bytes()).update(answer.as_bytes());
+        rest.iter().fold(&mut hasher, |hasher, part| hasher.update(part)).finalize().into()
+    }
+
+    fn acceptor_proof(&self, key: &Key, answer: &Answer, public_key: &PublicKey) -> Proof {
+        self.derive(key, b"acceptor", answer, &[answer.sent(public_key)])
+    }
+
+    fn dialler_proof(&self, key: &Key, welcome: &Welcome, public_key: &PublicKey) -> Proof {
+        let answer = &welcome.answer;
+        let public_keys = [answer.sent(&welcome.public_key), answer.sent(public_key)];
+        self.derive(key, b"dialler", answer, &public_keys)
     }
 
     /// The acceptor's answer.
@@ -159,6 +188,7 @@ impl Hello {
         cluster: &str,
         own: NodeId,
         answer: Answer,
+        key_pair: &KeyPair,
     ) -> Result<Welcome, Stranger> {
         if self.magic != MAGIC {
             return Err(Stranger::Protocol);
@@ -173,12 +203,13 @@ impl Hello {
         if self.to != own.0 {
             return Err(Stranger::Address(NodeId(self.to)));
         }
-        let proofs = keys.0.each_ref().map(|key| self.derive(key, b"acceptor", &answer));
-        Ok(Welcome { answer, proofs })
+        let proofs =
+            keys.0.each_ref().map(|key| self.acceptor_proof(key, &answer, &key_pair.public));
+        Ok(Welcome { answer, proofs, public_key: key_pair.public })
     }
 
-    /// The refusal to send in place of a Welcome; `None` if the dialler would not understand it. It
-    /// is unauthenticated, so it only informs the dialler's operator.
+    /// The refusal to send in place of a Welcome, if the cause has one. It is unauthenticated,
+    /// so it only informs the dialler's operator.
     pub(super) fn refusal(&self, why: Stranger, own: NodeId) -> Option<Answer> {
         let code = match why {
             Stranger::Version => 1,
@@ -187,16 +218,17 @@ impl Hello {
             _ => return None,
         };
         let configuration = U64::from_bytes([code, own.0, 0, 0, 0, 0, 0, 0]);
-        (self.version_max >= 4).then_some(Answer { configuration, ..Answer::new_zeroed() })
+        Some(Answer { configuration, ..Answer::new_zeroed() })
     }
 
-    /// The dialler's side: its proof and the session, if the acceptor knows one of the keys. The
+    /// The dialler's side: its reply and the session, if the acceptor knows one of the keys. The
     /// newer key is preferred.
     pub(super) fn accept(
         &self,
         keys: &ClusterKey,
         welcome: &Welcome,
-    ) -> Result<(Proof, Session), Stranger> {
+        key_pair: KeyPair,
+    ) -> Result<(Reply, Session), Stranger> {
         let answer = &welcome.answer;
         if !VERSIONS.contains(&answer.version) {
             return Err(match (answer.version, answer.configuration.to_bytes()) {
@@ -207,32 +239,59 @@ impl Hello {
             });
         }
         let is_shared = |key: &&Key| {
-            let expected = self.derive(key, b"acceptor", answer);
-            welcome.proofs[..answer.proofs()].iter().any(|proof| is_same(proof, &expected))
+            let expected = self.acceptor_proof(key, answer, &welcome.public_key);
+            welcome.proofs.iter().any(|proof| is_same(proof, &expected))
         };
         let key = keys.0.iter().rfind(is_shared).ok_or(Stranger::Key)?;
-        Ok((self.derive(key, b"dialler", answer), Session::new(key, self, answer)))
+        let public_key = key_pair.public;
+        let reply = Reply { proof: self.dialler_proof(key, welcome, &public_key), public_key };
+        let [sending, receiving] = self.secrets(key, answer, key_pair, &welcome.public_key)?;
+        Ok((reply, Session { terms: Terms::new(key, answer), sending, receiving }))
     }
 
     /// The acceptor's session, if the dialler knows one of the keys.
     pub(super) fn admit(
         &self,
         keys: &ClusterKey,
-        Welcome { answer, .. }: &Welcome,
-        proof: &Proof,
+        welcome: &Welcome,
+        reply: &Reply,
+        key_pair: KeyPair,
     ) -> Result<Session, Stranger> {
-        let key = keys.0.iter().find(|key| is_same(proof, &self.derive(key, b"dialler", answer)));
-        key.map(|key| Session::new(key, self, answer)).ok_or(Stranger::Key)
+        let is_proved = |key: &&Key| {
+            is_same(&reply.proof, &self.dialler_proof(key, welcome, &reply.public_key))
+        };
+        let key = keys.0.iter().find(is_proved).ok_or(Stranger::Key)?;
+        let [receiving, sending] =
+            self.secrets(key, &welcome.answer, key_pair, &reply.public_key)?;
+        Ok(Session { terms: Terms::new(key, &welcome.answer), sending, receiving })
+    }
+
+    /// The secrets of the frames from the dialler, and of those from the acceptor.
+    fn secrets(
+        &self,
+        key: &Key,
+        answer: &Answer,
+        own: KeyPair,
+        theirs: &PublicKey,
+    ) -> Result<[Secret; 2], Stranger> {
+        let is_encrypted = answer.version >= ENCRYPTED;
+        let secret = |purpose: &[u8], exchanged: &[u8]| Secret {
+            bytes: Zeroizing::new(self.derive(key, purpose, answer, &[exchanged])),
+            is_encrypted,
+        };
+        if !is_encrypted {
+            return Ok([b"session"; 2].map(|purpose| secret(purpose, &[])));
+        }
+        let both = |exchanged: &[u8]| {
+            [secret(b"from the dialler", exchanged), secret(b"from the acceptor", exchanged)]
+        };
+        agree_ephemeral(own.private, &UnparsedPublicKey::new(&X25519, theirs), both)
+            .map_err(|_| Stranger::Protocol)
     }
 }
 
 fn is_same(one: &Proof, other: &Proof) -> bool {
     one.ct_eq(other).into()
-}
-
-/// Compares two tags in constant time as 128-bit integers, which takes only a few instructions.
-fn is_same_tag(one: [u8; TAG_BYTES], other: [u8; TAG_BYTES]) -> bool {
-    u128::from_ne_bytes(one).ct_eq(&u128::from_ne_bytes(other)).into()
 }
 
 fn name_digest(cluster: &str) -> [u8; 16] {
@@ -241,114 +300,47 @@ fn name_digest(cluster: &str) -> [u8; 16] {
     digest
 }
 
-/// One connection's key, and how many frames went over each lane.
-#[derive(Clone)]
-pub(super) struct Session {
-    key: Zeroizing<[u8; 32]>,
-    /// Fingerprint of the cluster key that the session was derived from.
+/// What the two sides of a connection have agreed on, without the secrets.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Terms {
+    /// Fingerprint of the cluster key that the secrets were derived from.
     pub(super) fingerprint: u64,
-    /// The peer takes part in the check of datagrams.
-    pub(super) checks_udp: bool,
-    /// The generation of the acceptor's history, as sent in the handshake.
-    pub(super) history: Option<u32>,
-    /// Both sides have agreed that the connection is for calls.
+    /// The generation of the acceptor's history.
+    pub(super) history: u32,
     pub(super) is_for_calls: bool,
-    pub(super) stream_frames: u64,
-    /// The last count on the datagram lane and on the probe lane.
-    datagrams: [u64; 2],
+    pub(super) is_encrypted: bool,
 }
 
-/// The header of each frame on a stream.
-#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
-#[repr(C)]
-pub(super) struct FrameHead {
-    pub(super) bytes: U32,
-    /// [`PLAIN`], [`COMPRESSED`] or [`REPORT`].
-    pub(super) kind: u8,
-    pub(super) tag: [u8; TAG_BYTES],
-}
-
-pub(super) const FRAME_HEAD_BYTES: usize = size_of::<FrameHead>();
-
-/// The header of a datagram.
-#[derive(Clone, Copy, Debug, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
-#[repr(C)]
-pub(super) struct DatagramHead {
-    pub(super) from: u8,
-    pub(super) count: U64,
-    pub(super) tag: [u8; TAG_BYTES],
-}
-
-pub(super) const DATAGRAM_HEAD_BYTES: usize = size_of::<DatagramHead>();
-
-impl DatagramHead {
-    pub(super) fn split(bytes: &[u8]) -> Option<(&Self, &[u8])> {
-        Self::ref_from_prefix(bytes).ok()
+impl Terms {
+    fn new(key: &Key, answer: &Answer) -> Self {
+        let [a, b, c, d, ..] = answer.nonce;
+        Self {
+            fingerprint: key.fingerprint(),
+            history: u32::from_le_bytes([a, b, c, d]),
+            is_for_calls: answer.nonce.ends_with(&CALLS),
+            is_encrypted: answer.version >= ENCRYPTED,
+        }
     }
+}
+
+/// The result of a handshake at one side. It cannot be copied: two sealers would repeat nonces.
+pub(super) struct Session {
+    pub(super) terms: Terms,
+    sending: Secret,
+    receiving: Secret,
 }
 
 impl Session {
-    fn new(key: &Key, hello: &Hello, answer: &Answer) -> Self {
-        Self {
-            key: Zeroizing::new(hello.derive(key, b"session", answer)),
-            fingerprint: key.fingerprint(),
-            checks_udp: answer.version >= 4,
-            history: answer.history(),
-            is_for_calls: answer.nonce.ends_with(&CALLS),
-            stream_frames: 0,
-            datagrams: [0; 2],
-        }
+    pub(super) fn into_sealer(self) -> Sealer {
+        Sealer::new(self.sending)
     }
 
-    fn tag(&self, lane: u8, count: u64, head: &[u8], body: &[u8]) -> [u8; TAG_BYTES] {
-        let mut hasher = blake3::Hasher::new_keyed(&self.key);
-        // The frame comes first: BLAKE3 hashes many chunks at once only from an aligned start.
-        hasher.update(head).update(body).update(&[lane]).update(&count.to_le_bytes());
-        let mut tag = [0; TAG_BYTES];
-        tag.copy_from_slice(&hasher.finalize().as_bytes()[..TAG_BYTES]);
-        tag
+    pub(super) fn into_opener(self) -> Opener {
+        Opener::new(self.receiving)
     }
 
-    /// The head of the stream's next frame.
-    pub(super) fn seal_frame(&mut self, frame: &[u8], kind: u8) -> FrameHead {
-        self.stream_frames += 1;
-        let tag = self.tag(STREAM_LANE, self.stream_frames, frame, &[kind]);
-        FrameHead { bytes: (frame.len() as u32).into(), kind, tag }
-    }
-
-    /// True if the tag is valid for the stream's next frame.
-    pub(super) fn opens_frame(&mut self, head: &FrameHead, frame: &[u8]) -> bool {
-        is_same_tag(self.seal_frame(frame, head.kind).tag, head.tag)
-    }
-
-    /// True if the tag is valid for an uncompressed stream frame that arrived as a datagram.
-    pub(super) fn opens_copy(&self, head: &DatagramHead, frame: &[u8]) -> bool {
-        is_same_tag(self.tag(STREAM_LANE, head.count.get(), frame, &[PLAIN]), head.tag)
-    }
-
-    pub(super) fn seal_datagram(
-        &mut self,
-        lane: u8,
-        from: u8,
-        head: &[u8],
-        body: &[u8],
-    ) -> DatagramHead {
-        let sent = &mut self.datagrams[usize::from(lane == PROBE_LANE)];
-        *sent += 1;
-        let count = *sent;
-        DatagramHead { from, count: count.into(), tag: self.tag(lane, count, head, body) }
-    }
-
-    /// True if the datagram has a valid tag and is newer than all earlier ones on its lane.
-    pub(super) fn opens_datagram(&mut self, lane: u8, head: &DatagramHead, frame: &[u8]) -> bool {
-        let count = head.count.get();
-        let at = usize::from(lane == PROBE_LANE);
-        let is_good =
-            count > self.datagrams[at] && is_same_tag(self.tag(lane, count, frame, &[]), head.tag);
-        if is_good {
-            self.datagrams[at] = count;
-        }
-        is_good
+    pub(super) fn into_both(self) -> (Sealer, Opener) {
+        (Sealer::new(self.sending), Opener::new(self.receiving))
     }
 }
 
@@ -368,24 +360,20 @@ mod tests {
         Hello::new("venue", NodeId(1), NodeId(2), answer(3))
     }
 
-    fn welcome(hello: &Hello, keys: &ClusterKey) -> Welcome {
-        hello.welcome(keys, "venue", NodeId(2), answer(4)).unwrap()
+    fn key_pair() -> KeyPair {
+        KeyPair::generate().unwrap()
+    }
+
+    fn welcome(hello: &Hello, keys: &ClusterKey, key_pair: &KeyPair) -> Welcome {
+        hello.welcome(keys, "venue", NodeId(2), answer(4), key_pair).unwrap()
     }
 
     /// The sessions of dialler and acceptor.
     fn shake(hello: Hello, dialler: &ClusterKey, acceptor: &ClusterKey) -> Option<[Session; 2]> {
-        let welcome = welcome(&hello, acceptor);
-        let (proof, session) = hello.accept(dialler, &welcome).ok()?;
-        Some([session, hello.admit(acceptor, &welcome, &proof).ok()?])
-    }
-
-    #[test]
-    fn a_frame_opens_once_and_only_as_it_was_sealed() {
-        let [mut ours, mut theirs] = shake(hello(), &keys(7, 7), &keys(7, 7)).unwrap();
-        let [first, _, third] = [PLAIN, PLAIN, COMPRESSED].map(|kind| ours.seal_frame(b"ab", kind));
-        assert!(theirs.opens_frame(&first, b"ab"));
-        assert!(!theirs.opens_frame(&first, b"ab"), "a tag counts once");
-        assert!(!theirs.opens_frame(&FrameHead { kind: REPORT, ..third }, b"ab"));
+        let own = key_pair();
+        let welcome = welcome(&hello, acceptor, &own);
+        let (reply, session) = hello.accept(dialler, &welcome, key_pair()).ok()?;
+        Some([session, hello.admit(acceptor, &welcome, &reply, own).ok()?])
     }
 
     #[test]
@@ -394,50 +382,65 @@ mod tests {
         for (one, other) in all.into_iter().flat_map(|one| all.map(|other| (one, other))) {
             let is_shared = [one.0, one.1].iter().any(|key| [other.0, other.1].contains(key));
             let sessions = shake(hello(), &keys(one.0, one.1), &keys(other.0, other.1));
-            assert_eq!(sessions.map(|[a, b]| a.key == b.key), is_shared.then_some(true));
+            let agree = |[a, b]: [Session; 2]| {
+                a.sending.bytes == b.receiving.bytes && a.receiving.bytes == b.sending.bytes
+            };
+            assert_eq!(sessions.map(agree), is_shared.then_some(true));
         }
     }
 
     #[test]
+    fn the_cluster_key_and_the_greetings_do_not_determine_a_secret() {
+        let [first, second] = [(); 2].map(|()| shake(hello(), &keys(7, 7), &keys(7, 7)).unwrap());
+        assert!(first[0].sending.bytes != second[0].sending.bytes);
+        assert!(first[0].sending.bytes != first[0].receiving.bytes);
+    }
+
+    #[test]
     fn a_handshake_that_is_changed_reflected_or_replayed_proves_nothing() {
-        let hello = hello();
-        let key = keys(7, 7);
-        let good = welcome(&hello, &key);
-        let mut changed = good;
-        changed.answer.configuration = 8.into();
-        let lowered = welcome(&Hello { version_max: 3, ..hello }, &key);
-        let earlier = welcome(&Hello { nonce: [1; 32], ..hello }, &key);
-        for welcome in [changed, lowered, earlier] {
-            assert_eq!(hello.accept(&key, &welcome).err(), Some(Stranger::Key));
+        let (hello, key, own) = (hello(), keys(7, 7), key_pair());
+        let good = welcome(&hello, &key, &own);
+        let changed = Welcome { answer: Answer { configuration: 8.into(), ..good.answer }, ..good };
+        let exchanged = Welcome { public_key: key_pair().public, ..good };
+        let offered_less = welcome(&Hello { version_max: 4, ..hello }, &key, &own);
+        let chose_less = Welcome { answer: Answer { version: 4, ..good.answer }, ..good };
+        let earlier = welcome(&Hello { nonce: [1; 32], ..hello }, &key, &own);
+        for welcome in [changed, exchanged, offered_less, chose_less, earlier] {
+            assert_eq!(hello.accept(&key, &welcome, key_pair()).err(), Some(Stranger::Key));
         }
-        assert_eq!(hello.admit(&key, &good, &good.proofs[0]).err(), Some(Stranger::Key));
-        let (proof, _) = hello.accept(&key, &good).unwrap();
-        let later = hello.welcome(&key, "venue", NodeId(2), answer(5)).unwrap();
-        assert_eq!(hello.admit(&key, &later, &proof).err(), Some(Stranger::Key));
+        let (reply, _) = hello.accept(&key, &good, key_pair()).unwrap();
+        let reflected = Reply { proof: good.proofs[0], public_key: good.public_key };
+        let exchanged = Reply { public_key: key_pair().public, ..reply };
+        let later = hello.welcome(&key, "venue", NodeId(2), answer(5), &own).unwrap();
+        for (welcome, reply) in [(good, reflected), (good, exchanged), (later, reply)] {
+            assert_eq!(hello.admit(&key, &welcome, &reply, key_pair()).err(), Some(Stranger::Key));
+        }
     }
 
     #[test]
     fn the_newest_version_that_both_sides_speak_is_chosen() {
         let chosen = |version_min, version_max| {
             let hello = Hello { version_min, version_max, ..hello() };
-            let answered = hello.welcome(&keys(7, 7), "venue", NodeId(2), answer(4));
-            answered.map(|welcome| (welcome.answer.version, welcome.answer.welcome_bytes()))
+            let answered = hello.welcome(&keys(7, 7), "venue", NodeId(2), answer(4), &key_pair());
+            answered.map(|it| (it.answer.version, it.bytes(), it.reply_bytes()))
         };
-        assert_eq!(chosen(3, 6), Ok((4, 105)));
-        assert_eq!(chosen(1, 3), Ok((3, 73)));
-        assert_eq!(chosen(5, 6), Err(Stranger::Version));
-        assert_eq!(chosen(1, 2), Err(Stranger::Version));
+        assert_eq!(chosen(4, 6), Ok((5, 137, 64)));
+        assert_eq!(chosen(3, 4), Ok((4, 105, 32)));
+        assert_eq!(chosen(6, 7), Err(Stranger::Version));
+        assert_eq!(chosen(1, 3), Err(Stranger::Version));
     }
 
     #[test]
-    fn a_datagram_counts_once_and_an_older_one_not_at_all() {
-        let [mut ours, mut theirs] = shake(hello(), &keys(7, 7), &keys(7, 7)).unwrap();
-        let first = ours.seal_datagram(DATAGRAM_LANE, 1, b"one", b"");
-        let second = ours.seal_datagram(DATAGRAM_LANE, 1, b"t", b"wo");
-        assert!(!theirs.opens_datagram(PROBE_LANE, &second, b"two"), "another lane");
-        assert!(!theirs.opens_datagram(DATAGRAM_LANE, &second, b"twa"), "another text");
-        assert!(theirs.opens_datagram(DATAGRAM_LANE, &second, b"two"));
-        assert!(!theirs.opens_datagram(DATAGRAM_LANE, &second, b"two"), "twice");
-        assert!(!theirs.opens_datagram(DATAGRAM_LANE, &first, b"one"), "late");
+    fn version_4_has_the_proofs_and_the_secret_of_release_0_5_0() {
+        let (hello, key) = (Hello { version_min: 3, version_max: 4, ..hello() }, keys(7, 7));
+        let welcome = welcome(&hello, &key, &key_pair());
+        let (reply, session) = hello.accept(&key, &welcome, key_pair()).unwrap();
+        let digest = |purpose: &[u8]| -> [u8; 32] {
+            let said = [purpose, hello.as_bytes(), welcome.answer.as_bytes()].concat();
+            key.0[0].hasher().update(&said).finalize().into()
+        };
+        assert_eq!([welcome.proofs[0], reply.proof], [digest(b"acceptor"), digest(b"dialler")]);
+        assert_eq!([*session.sending.bytes, *session.receiving.bytes], [digest(b"session"); 2]);
+        assert!(!session.terms.is_encrypted);
     }
 }

@@ -4,18 +4,15 @@
 //! Invariants: a frame is queued whole or not at all; only frames with a valid authentication tag
 //! are delivered.
 //! Limits: [`OUT_BYTES`] queued for sending; the receive buffer holds two frames of maximum length.
-//! Not here: authentication (authentication.rs).
+//! Not here: encryption (encryption.rs).
 
 use super::advertised_node_text::Label;
-use super::authentication::{
-    COMPRESSED, DATAGRAM_HEAD_BYTES, DatagramHead, FRAME_HEAD_BYTES, FrameHead, PLAIN, PROBE_LANE,
-    REPORT, Session,
-};
+use super::authentication::{Session, Terms};
 use super::compression::{Compressor, decompress};
-use super::udp_check::{PROBE, UdpCheck};
+use super::encryption::{COMPRESSED, FRAME_HEAD_BYTES, FrameHead, Opener, PLAIN, REPORT, Sealer};
+use super::udp_check::UdpCheck;
 use super::{OUT_BYTES, io_bytes};
-use gavel_contract::{DATAGRAM_BYTES_MAX, PEER_FRAME_BYTES_MAX};
-use gavel_types::NodeId;
+use gavel_contract::PEER_FRAME_BYTES_MAX;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use zerocopy::{FromBytes, IntoBytes};
@@ -23,12 +20,12 @@ use zerocopy::{FromBytes, IntoBytes};
 /// Bytes that are read at one time, at most.
 const IN_BYTES: usize = 2 * (PEER_FRAME_BYTES_MAX + FRAME_HEAD_BYTES);
 
-/// A direction's connection.
-type Link = Option<(TcpStream, Session)>;
+/// A direction's connection, with its [`Sealer`] or [`Opener`].
+type Link<End> = Option<(TcpStream, Terms, End)>;
 
 /// What this node sends to another.
 pub(super) struct Outgoing {
-    link: Link,
+    link: Link<Sealer>,
     buffer: Box<[u8]>,
     /// The unsent bytes are `buffer[sent..end]`.
     sent: usize,
@@ -48,7 +45,7 @@ impl Outgoing {
     }
 
     pub(super) fn connect(&mut self, stream: TcpStream, session: Session) {
-        self.link = Some((stream, session));
+        self.link = Some((stream, session.terms, session.into_sealer()));
         self.sent = 0;
         self.end = 0;
         self.is_writable = true;
@@ -60,8 +57,8 @@ impl Outgoing {
         self.is_over = false;
     }
 
-    pub(super) fn session(&self) -> Option<&Session> {
-        self.link.as_ref().map(|(_, session)| session)
+    pub(super) fn terms(&self) -> Option<&Terms> {
+        self.link.as_ref().map(|(_, terms, _)| terms)
     }
 
     pub(super) fn is_connected(&self) -> bool {
@@ -96,15 +93,15 @@ impl Outgoing {
             self.buffer.copy_within(self.sent..self.end, 0);
             (self.sent, self.end) = (0, self.end - self.sent);
         }
-        let Some((_, session)) = &mut self.link else { return false };
+        let Some((.., sealer)) = &mut self.link else { return false };
         let (before, frame) = self.buffer[self.end..].split_at_mut(FRAME_HEAD_BYTES);
         frame[..head.len()].copy_from_slice(head);
         frame[head.len()..bytes].copy_from_slice(body);
         let compressed =
             if kind == PLAIN { self.compressor.compress(&mut frame[..bytes]) } else { None };
-        let frame = &frame[..compressed.unwrap_or(bytes)];
+        let frame = &mut frame[..compressed.unwrap_or(bytes)];
         before.copy_from_slice(
-            session.seal_frame(frame, compressed.map_or(kind, |_| COMPRESSED)).as_bytes(),
+            sealer.seal_frame(frame, compressed.map_or(kind, |_| COMPRESSED)).as_bytes(),
         );
         self.end += FRAME_HEAD_BYTES + frame.len();
         true
@@ -112,7 +109,7 @@ impl Outgoing {
 
     /// Writes as much as the socket accepts.
     pub(super) fn flush(&mut self) {
-        let Some((stream, _)) = &mut self.link else { return };
+        let Some((stream, ..)) = &mut self.link else { return };
         while self.is_writable && self.sent < self.end && !self.is_over {
             match io_bytes(stream.write(&self.buffer[self.sent..self.end])) {
                 Ok(Some(bytes)) => self.sent += bytes,
@@ -129,35 +126,15 @@ impl Outgoing {
         }
     }
 
-    /// Writes a datagram's header and frame to `into`, and returns the length. `None` without a
-    /// connection, because the authentication tag needs the session key.
-    pub(super) fn seal_datagram(
-        &mut self,
-        (own, lane): (NodeId, u8),
-        head: &[u8],
-        body: &[u8],
-        into: &mut [u8; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX],
-    ) -> Option<usize> {
-        let (_, session) = self.link.as_mut()?;
-        let bytes = head.len() + body.len();
-        assert!(bytes <= DATAGRAM_BYTES_MAX, "what is longer travels on the stream");
-        let from = if lane == PROBE_LANE { own.0 | PROBE } else { own.0 };
-        let datagram_head = session.seal_datagram(lane, from, head, body);
-        Some(join(&[datagram_head.as_bytes(), head, body], into))
+    /// The connection's keys also seal datagrams.
+    pub(super) fn sealer(&mut self) -> Option<&mut Sealer> {
+        self.link.as_mut().map(|(.., sealer)| sealer)
     }
-}
-
-/// Copies the parts one behind the other, and returns their length.
-fn join(parts: &[&[u8]], into: &mut [u8]) -> usize {
-    parts.iter().fold(0, |at, part| {
-        into[at..at + part.len()].copy_from_slice(part);
-        at + part.len()
-    })
 }
 
 /// What another node sends to this one.
 pub(super) struct Incoming {
-    link: Link,
+    link: Link<Opener>,
     buffer: Box<[u8]>,
     pub(super) udp: UdpCheck,
     /// The label in the peer's last report. It outlasts the connection.
@@ -190,7 +167,7 @@ impl Incoming {
 
     /// Replaces any older connection: the peer has abandoned that one.
     pub(super) fn connect(&mut self, stream: TcpStream, session: Session) {
-        self.link = Some((stream, session));
+        self.link = Some((stream, session.terms, session.into_opener()));
         self.taken = 0;
         self.end = 0;
         self.is_readable = true;
@@ -204,12 +181,18 @@ impl Incoming {
         self.udp = UdpCheck::default();
     }
 
-    pub(super) fn session(&self) -> Option<&Session> {
-        self.link.as_ref().map(|(_, session)| session)
+    pub(super) fn terms(&self) -> Option<&Terms> {
+        self.link.as_ref().map(|(_, terms, _)| terms)
     }
 
-    pub(super) fn opens_datagram(&mut self, lane: u8, head: &DatagramHead, frame: &[u8]) -> bool {
-        self.link.as_mut().is_some_and(|(_, session)| session.opens_datagram(lane, head, frame))
+    /// The connection's keys also open datagrams.
+    pub(super) fn opener(&mut self) -> Option<&mut Opener> {
+        self.link.as_mut().map(|(.., opener)| opener)
+    }
+
+    /// False if [`Incoming::next`] has nothing to do until epoll signals more.
+    pub(super) fn has_input(&self) -> bool {
+        self.is_readable || self.is_withdrawn || self.taken < self.end
     }
 
     /// The next whole frame's length; its bytes are put into `into`. None if there is none now.
@@ -224,7 +207,7 @@ impl Incoming {
             if let Some(bytes) = self.take(into)? {
                 return Ok(Some(bytes));
             }
-            let Some((stream, _)) = &mut self.link else { return Ok(None) };
+            let Some((stream, ..)) = &mut self.link else { return Ok(None) };
             if !self.is_readable {
                 return Ok(None);
             }
@@ -244,28 +227,30 @@ impl Incoming {
     }
 
     fn take(&mut self, into: &mut [u8]) -> Result<Option<usize>, bool> {
-        let Some((_, session)) = &mut self.link else { return Ok(None) };
-        let (head, frame) = loop {
-            let waiting = &self.buffer[self.taken..self.end];
-            let Ok((head, rest)) = FrameHead::ref_from_prefix(waiting) else { return Ok(None) };
+        let Some((.., opener)) = &mut self.link else { return Ok(None) };
+        loop {
+            let waiting = &mut self.buffer[self.taken..self.end];
+            let Ok((head, rest)) = FrameHead::mut_from_prefix(waiting) else { return Ok(None) };
             let bytes = head.bytes.get() as usize;
             if bytes > PEER_FRAME_BYTES_MAX {
                 return Err(true);
             }
-            let Some(frame) = rest.get(..bytes) else { return Ok(None) };
-            if !session.opens_frame(head, frame) {
+            let Some(frame) = rest.get_mut(..bytes) else { return Ok(None) };
+            if !opener.open_frame(head, frame) {
                 return Err(true);
             }
             self.taken += FRAME_HEAD_BYTES + bytes;
-            if head.kind != REPORT {
-                break (head, frame);
+            match head.kind {
+                REPORT => {
+                    self.udp.on_report(frame);
+                    self.label = Label::of_report(frame);
+                }
+                COMPRESSED => return decompress(frame, into).map(Some).ok_or(true),
+                _ => {
+                    into[..bytes].copy_from_slice(frame);
+                    return Ok(Some(bytes));
+                }
             }
-            self.udp.on_report(frame);
-            self.label = Label::of_report(frame);
-        };
-        if head.kind == COMPRESSED {
-            return decompress(frame, into).map(Some).ok_or(true);
         }
-        Ok(Some(join(&[frame], into)))
     }
 }

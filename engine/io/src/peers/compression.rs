@@ -5,8 +5,7 @@
 //!
 //! Invariants: a compressed frame is shorter than the plain one; no call allocates.
 //! Limits: [`FRAME_BYTES_MIN`], [`AFTER_CONGESTION_BYTES`], [`SKIPPED_AFTER_FAILURE`].
-//! Not here: the frames' authentication tags, which are computed after compression
-//! (authentication.rs).
+//! Not here: encryption, which comes after compression (encryption.rs).
 
 use gavel_contract::PEER_FRAME_BYTES_MAX;
 

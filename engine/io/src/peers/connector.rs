@@ -26,7 +26,7 @@ pub use handshake::{ask_history, connect_for_calls};
 pub use rpc::CallLink;
 
 use super::advertised_node_text::Label;
-use super::authentication::Session;
+use super::authentication::{Session, Terms};
 use super::cluster_key::{ClusterKey, KEYS_MAX, Key};
 use super::refused_connections::{PeerCounts, Refusals};
 use super::{NODES_MAX, Peer, PeerOptions};
@@ -40,10 +40,12 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The longest pause between two attempts to reach a node.
 const PAUSE: Duration = Duration::from_millis(20);
+/// How long a starting node waits for its UDP port.
+const RELEASE: Duration = Duration::from_secs(1);
 /// TCP options of a stream. After a cut in the network, the kernel's doubling retransmission
 /// timeout would keep a stream silent for as long again: the first retries come evenly, and after a
 /// second the stream is dialled anew. Unsent bytes wait in our buffer, where congestion shows.
@@ -122,6 +124,8 @@ struct Shared {
     is_timer_due: AtomicBool,
     refusals: Refusals,
     news: SyncSender<News>,
+    /// Counts what was put into `news`. Reading it is cheaper than asking the channel.
+    news_sent: AtomicU32,
     /// Digest of the matching configuration (instruments and conventions).
     configuration: u64,
 }
@@ -130,6 +134,7 @@ struct Shared {
 pub(super) struct Connector {
     shared: Arc<Shared>,
     news: Receiver<News>,
+    news_taken: u32,
     listener: TcpListener,
     address: SocketAddr,
 }
@@ -144,7 +149,7 @@ impl Connector {
             _ => system("binding")(error),
         })?;
         let bound = listener.local_addr().map_err(system("asking for the port"))?;
-        let udp = UdpSocket::bind(bound).map_err(|error| match error.kind() {
+        let udp = bind_datagrams(bound).map_err(|error| match error.kind() {
             io::ErrorKind::AddrInUse => PeerFault::Taken { address: bound },
             _ => system("binding the datagram socket")(error),
         })?;
@@ -165,6 +170,7 @@ impl Connector {
             is_timer_due: AtomicBool::new(false),
             refusals: Refusals::new(options.refused),
             news: tell,
+            news_sent: AtomicU32::new(0),
             configuration: options.configuration,
         });
         options.others.iter().for_each(|(id, _)| *lock(&shared.slot(*id).has_buffers) = true);
@@ -177,7 +183,7 @@ impl Connector {
         let named = thread::Builder::new().name("gavel-peer-tick".into());
         let ticker = named.spawn(move || control_handle::tick(&ticking));
         lock(&shared.threads).push(ticker.map_err(system("starting a thread"))?);
-        let connector = Self { shared, news, listener, address: bound };
+        let connector = Self { shared, news, news_taken: 0, listener, address: bound };
         let address_of = |node| options.others.iter().find(|it| it.0 == node).map(|it| it.1);
         connector.address_book().update(address_of).map_err(system("starting a thread"))?;
         Ok((connector, udp))
@@ -196,8 +202,8 @@ impl Connector {
     }
 
     /// True if this accepted session was told an older history than this node has now.
-    pub(super) fn is_outdated(&self, session: &Session) -> bool {
-        session.history.is_some_and(|told| told < self.shared.history.load(Ordering::Relaxed))
+    pub(super) fn is_outdated(&self, terms: &Terms) -> bool {
+        terms.history < self.shared.history.load(Ordering::Relaxed)
     }
 
     /// Allows the next [`News::Tick`] to be queued.
@@ -206,8 +212,8 @@ impl Connector {
     }
 
     /// True if the key of this session is no longer accepted.
-    pub(super) fn is_withdrawn(&self, session: &Session) -> bool {
-        self.shared.fingerprints.iter().all(|it| it.load(Ordering::Acquire) != session.fingerprint)
+    pub(super) fn is_withdrawn(&self, terms: &Terms) -> bool {
+        self.shared.fingerprints.iter().all(|it| it.load(Ordering::Acquire) != terms.fingerprint)
     }
 
     /// Publishes whether datagrams from a node, and to it, are dropped.
@@ -235,8 +241,15 @@ impl Connector {
         self.address
     }
 
-    pub(super) fn news(&self) -> Option<News> {
-        self.news.try_recv().ok()
+    #[inline]
+    pub(super) fn has_news(&self) -> bool {
+        self.shared.news_sent.load(Ordering::Acquire) != self.news_taken
+    }
+
+    pub(super) fn news(&mut self) -> Option<News> {
+        let news = self.has_news().then(|| self.news.try_recv().ok())??;
+        self.news_taken = self.news_taken.wrapping_add(1);
+        Some(news)
     }
 
     pub(super) fn counts(&self) -> PeerCounts {
@@ -270,6 +283,20 @@ impl Connector {
     }
 }
 
+/// The kernel ends the io_uring requests of a killed process a moment later, and until then they
+/// hold its UDP port.
+fn bind_datagrams(address: SocketAddr) -> io::Result<UdpSocket> {
+    let began = Instant::now();
+    loop {
+        match UdpSocket::bind(address) {
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse && began.elapsed() < RELEASE => {
+                thread::park_timeout(PAUSE / 20);
+            }
+            bound => return bound,
+        }
+    }
+}
+
 impl Drop for Connector {
     fn drop(&mut self) {
         self.shared.is_over.store(true, Ordering::Release);
@@ -291,6 +318,7 @@ impl Shared {
 
     fn tell(&self, news: News) -> io::Result<()> {
         self.news.try_send(news).map_err(|_| io::ErrorKind::WouldBlock)?;
+        self.news_sent.fetch_add(1, Ordering::Release);
         thread_wakeup::ring();
         Ok(())
     }

@@ -1,8 +1,8 @@
 //! The other nodes of a cluster: streams and datagrams between processes that know one key.
 //!
 //! ```text
-//! connector threads: accept, dial, shake hands, probe  --sockets with a session key-->  PeerNet
-//! PeerNet (hot):  authenticated frames, in buffers that were allocated at the start
+//! connector threads: accept, dial, shake hands, probe  --sockets with their secrets-->  PeerNet
+//! PeerNet (hot):  encrypted frames, in buffers that were allocated at the start
 //! ```
 //!
 //! Each node dials every other one and sends on the connection that it dialled; so between two
@@ -22,9 +22,11 @@ mod buffer;
 mod cluster_key;
 mod compression;
 mod connector;
-mod datagram_batch;
+mod datagram_ring;
 mod datagrams;
 mod dns;
+mod encryption;
+mod peer_set;
 mod refused_connections;
 #[cfg(test)]
 mod tests;
@@ -42,10 +44,10 @@ use crate::clock::lease_clocks;
 use crate::socket_poller::SocketPoller;
 use crate::xdp::Device;
 use crate::xdp::packet_headers::Route;
-use authentication::{DATAGRAM_HEAD_BYTES, DATAGRAM_LANE, DatagramHead, PROBE_LANE};
 use buffer::{Incoming, Outgoing};
 use connector::{Connector, News};
-use datagrams::Datagrams;
+use datagrams::{Datagrams, Received};
+use encryption::{DATAGRAM_LANE, PROBE_LANE};
 use gavel_contract::{
     Address, DATAGRAM_BYTES_MAX, DatagramPath, Lane, LeaseClocks, PEER_FRAME_BYTES_MAX, PeerEvent,
     Peers,
@@ -53,6 +55,7 @@ use gavel_contract::{
 use gavel_types::NodeId;
 use mio::unix::SourceFd;
 use mio::{Interest, Token};
+use peer_set::PeerSet;
 use std::io;
 use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, RawFd};
@@ -66,10 +69,6 @@ pub const NODES_MAX: usize = 32;
 
 /// Most datagrams that are taken in a row before the streams have their turn.
 const DATAGRAMS_PER_ROUND: usize = 64;
-
-/// A flag in a datagram's `from` field. Up to release 0.4.0, a node with AF_XDP sends copies of
-/// short stream frames as datagrams with this flag. They are ignored: the stream brings them too.
-const STREAM_COPY: u8 = 0x80;
 
 const UDP: Token = Token(usize::MAX);
 
@@ -120,14 +119,14 @@ impl Peer {
     /// Sends a datagram. If the socket does not accept it at once, it is dropped.
     fn send_datagram(
         &mut self,
-        udp: &Datagrams,
-        of: (NodeId, u8),
+        udp: &mut Datagrams,
+        (own, lane): (NodeId, u8),
         head: &[u8],
         body: &[u8],
     ) -> bool {
-        let mut datagram = [0; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX];
-        let sealed = self.out.seal_datagram(of, head, body, &mut datagram).zip(self.address);
-        sealed.is_some_and(|(bytes, to)| udp.send(to, self.route, &datagram[..bytes]))
+        let Some((sealer, to)) = self.out.sealer().zip(self.address) else { return false };
+        let from = if lane == PROBE_LANE { own.0 | PROBE } else { own.0 };
+        udp.send((to, self.route), head, body, |frame| sealer.seal_datagram(lane, from, frame))
     }
 }
 
@@ -138,11 +137,16 @@ pub struct PeerNet {
     places: [Option<u8>; NODES_MAX],
     udp: Datagrams,
     datagrams_left: usize,
-    datagram: [u8; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX],
     connector: Connector,
     poller: SocketPoller,
+    /// The last poll has returned an event.
     is_in_round: bool,
-    cursor: usize,
+    /// The peers whose streams may have input, or have broken.
+    unread: PeerSet,
+    /// The peers whose streams may have bytes to write, and room for them.
+    unsent: PeerSet,
+    /// The peers that have not had the present tick yet.
+    unticked: PeerSet,
 }
 
 impl std::fmt::Debug for PeerNet {
@@ -167,11 +171,13 @@ impl PeerNet {
             |doing| move |error| PeerFault::System { address: options.listen, doing, error };
         // Two streams for each other node, and the datagram socket.
         let poller = SocketPoller::new(2 * NODES_MAX).map_err(system("setting epoll up"))?;
-        let fd = udp.as_raw_fd();
-        poller
-            .registry()
-            .register(&mut SourceFd(&fd), UDP, Interest::READABLE)
-            .map_err(system("watching the datagram socket"))?;
+        let udp = Datagrams::new(udp);
+        if let Some(fd) = udp.socket_for_epoll() {
+            poller
+                .registry()
+                .register(&mut SourceFd(&fd), UDP, Interest::READABLE)
+                .map_err(system("watching the datagram socket"))?;
+        }
         let mut places = [None; NODES_MAX];
         for (place, (id, _)) in options.others.iter().enumerate() {
             let slot = &mut places[usize::from(id.0)];
@@ -183,13 +189,14 @@ impl PeerNet {
         Ok(Self {
             peers,
             places,
-            udp: Datagrams::new(udp),
+            udp,
             datagrams_left: 0,
-            datagram: [0; DATAGRAM_HEAD_BYTES + DATAGRAM_BYTES_MAX],
             connector,
             poller,
             is_in_round: false,
-            cursor: 0,
+            unread: PeerSet::EMPTY,
+            unsent: PeerSet::EMPTY,
+            unticked: PeerSet::EMPTY,
         })
     }
 
@@ -214,10 +221,11 @@ impl PeerNet {
         self.connector.counts()
     }
 
-    /// A descriptor that is readable when a peer has sent something. Valid while `self` lives.
+    /// Descriptors of which one is readable when a peer has sent something, from the first poll on.
+    /// Valid while `self` lives.
     #[must_use]
-    pub fn readiness(&self) -> RawFd {
-        self.poller.readiness()
+    pub fn readiness(&self) -> Vec<RawFd> {
+        std::iter::once(self.poller.readiness()).chain(self.udp.readiness()).collect()
     }
 
     /// A handle for changing which nodes are dialled, and where.
@@ -243,6 +251,7 @@ impl PeerNet {
     }
 
     /// Handles messages from the connection threads, until one yields an event.
+    #[cold]
     fn take_news(&mut self) -> Option<PeerEvent> {
         while let Some(news) = self.connector.news() {
             match news {
@@ -253,6 +262,7 @@ impl PeerNet {
                 News::Moved(node) => {
                     let place = self.place(node).expect("it was connected");
                     self.peers[place].out.is_over = true;
+                    self.unread.insert(place);
                 }
                 News::Dialled { node, address, stream, session } => {
                     let place = self.place(node).expect("the connector dials members");
@@ -260,6 +270,7 @@ impl PeerNet {
                     self.peers[place].out.connect(stream, session);
                     self.peers[place].address = Some(address);
                     self.peers[place].route = None;
+                    self.peers[place].into.udp.is_arriving_outbound = false;
                     self.peers[place].is_up = true;
                     return Some(PeerEvent::Up(node));
                 }
@@ -268,6 +279,7 @@ impl PeerNet {
                     self.watch(stream.as_raw_fd(), Token(place * 2 + 1));
                     let peer = &mut self.peers[place];
                     peer.into.connect(stream, session);
+                    self.unread.insert(place);
                     // If only the incoming direction had broken, the peer is up again.
                     if peer.out.is_connected() && !std::mem::replace(&mut peer.is_up, true) {
                         return Some(PeerEvent::Up(node));
@@ -278,59 +290,77 @@ impl PeerNet {
                     return Some(PeerEvent::Refused(node));
                 }
                 News::Refused { .. } => {}
-                News::Tick => self.tick(),
+                News::Tick => {
+                    self.unticked = PeerSet::first(self.peers.len());
+                    self.connector.end_tick();
+                }
             }
         }
         None
     }
 
-    /// Ends the connections of a key that was withdrawn, checks datagrams, and exchanges labels.
+    /// Ends a peer's connections if their key was withdrawn, checks its datagrams, and exchanges
+    /// labels.
     #[cold]
-    fn tick(&mut self) {
-        for peer in &mut self.peers {
-            peer.out.is_over |=
-                peer.out.session().is_some_and(|it| self.connector.is_withdrawn(it));
-            // Drop the connection of a node that gets no frames from us once our history generation
-            // has risen: it learns the new one only from a new handshake.
-            let gets_frames = peer.out.is_connected();
-            peer.into.is_withdrawn = peer.into.session().is_some_and(|it| {
-                self.connector.is_withdrawn(it) || (!gets_frames && self.connector.is_outdated(it))
-            });
-            if peer.out.session().is_some_and(|session| session.checks_udp) {
-                let probe = (self.connector.id(), PROBE_LANE);
-                peer.send_datagram(&self.udp, probe, &[0; DATAGRAM_BYTES_MAX], &[]);
-                peer.out.push_report(&peer.into.udp.tick(), self.connector.own_label());
-            }
-            self.connector.note_label(peer.id, peer.into.label);
-            let check = &peer.into.udp;
-            let lost = [check.is_lost_inbound, check.is_lost_outbound];
-            self.connector.set_udp_lost(peer.id, lost.map(|is_lost| is_lost && peer.is_up));
+    fn tick(&mut self, place: usize) {
+        let peer = &mut self.peers[place];
+        peer.out.is_over |= peer.out.terms().is_some_and(|it| self.connector.is_withdrawn(it));
+        // Drop the connection of a node that gets no frames from us once our history generation
+        // has risen: it learns the new one only from a new handshake.
+        let gets_frames = peer.out.is_connected();
+        peer.into.is_withdrawn = peer.into.terms().is_some_and(|it| {
+            self.connector.is_withdrawn(it) || (!gets_frames && self.connector.is_outdated(it))
+        });
+        if peer.out.is_over || peer.into.is_withdrawn {
+            self.unread.insert(place);
         }
-        self.connector.end_tick();
+        if gets_frames {
+            let probe = (self.connector.id(), PROBE_LANE);
+            peer.send_datagram(&mut self.udp, probe, &[0; DATAGRAM_BYTES_MAX], &[]);
+            peer.out.push_report(&peer.into.udp.tick(), self.connector.own_label());
+            self.unsent.insert(place);
+        }
+        self.connector.note_label(peer.id, peer.into.label);
+        let check = &peer.into.udp;
+        let lost = [check.is_lost_inbound, check.is_lost_outbound];
+        self.connector.set_udp_lost(peer.id, lost.map(|is_lost| is_lost && peer.is_up));
+        self.flush();
     }
 
-    fn begin_round(&mut self) {
-        self.is_in_round = true;
-        self.cursor = 0;
-        self.datagrams_left = DATAGRAMS_PER_ROUND;
-        self.udp.busy_poll();
+    /// Notes what epoll says of the sockets.
+    #[inline(never)]
+    fn poll_sockets(&mut self) {
         for event in self.poller.poll() {
+            let is_closed = event.is_read_closed() || event.is_error();
             match event.token() {
                 UDP => self.udp.is_readable = true,
                 Token(name) if name % 2 == 1 => {
                     let into = &mut self.peers[name / 2].into;
                     into.is_readable = true;
-                    into.is_ending |= event.is_read_closed() || event.is_error();
+                    into.is_ending |= is_closed;
+                    self.unread.insert(name / 2);
                 }
                 Token(name) => {
                     let out = &mut self.peers[name / 2].out;
                     out.is_writable = true;
                     // The peer never writes on this connection, so it is readable only when closed.
-                    out.is_over |= event.is_read_closed() || event.is_error();
+                    out.is_over |= is_closed;
+                    self.unsent.insert(name / 2);
                 }
             }
         }
         self.flush();
+    }
+
+    #[inline(never)]
+    fn flush_streams(&mut self) {
+        while let Some(place) = self.unsent.pop() {
+            let out = &mut self.peers[place].out;
+            out.flush();
+            if out.is_over {
+                self.unread.insert(place);
+            }
+        }
     }
 
     /// Handles a broken connection: reports the peer down once, and redials if it was outgoing.
@@ -345,109 +375,141 @@ impl PeerNet {
 
     fn next_datagram(&mut self, into: &mut [u8]) -> Option<PeerEvent> {
         while self.datagrams_left > 0 {
+            let received = self.udp.receive(into)?;
             self.datagrams_left -= 1;
-            let Some((bytes, route)) = self.udp.receive(&mut self.datagram) else {
-                self.datagrams_left = 0;
-                break;
-            };
-            let split = DatagramHead::split(&self.datagram[..bytes]);
-            let place =
-                split.and_then(|(head, _)| self.place(NodeId(head.from & !(STREAM_COPY | PROBE))));
-            if let Some(((head, frame), place)) = split.zip(place) {
-                let peer = &mut self.peers[place];
-                let is_copy = head.from & STREAM_COPY != 0;
-                if is_copy && peer.into.session().is_some_and(|it| it.opens_copy(head, frame)) {
-                    continue;
-                }
-                let lane = if head.from & PROBE == 0 { DATAGRAM_LANE } else { PROBE_LANE };
-                if !is_copy && peer.into.opens_datagram(lane, head, frame) {
-                    peer.route = route;
-                    if lane == PROBE_LANE {
-                        peer.into.udp.on_probe();
-                        continue;
-                    }
-                    into[..frame.len()].copy_from_slice(frame);
-                    return Some(PeerEvent::Frame { from: peer.id, bytes: frame.len() });
-                }
+            match received.ok().and_then(|it| self.open_datagram(&it, into)) {
+                Some(Opened::Frame(event)) => return Some(event),
+                Some(Opened::Probe) => {}
+                None => self.connector.count_forged(),
             }
-            self.connector.count_forged();
         }
         None
     }
 
+    /// Decrypts a datagram in `into`; `None` unless it is authentic and new.
+    fn open_datagram(&mut self, received: &Received, into: &mut [u8]) -> Option<Opened> {
+        let Received { head, bytes, route } = received;
+        let place = self.place(NodeId(head.from & !PROBE))?;
+        let peer = &mut self.peers[place];
+        let lane = if head.from & PROBE == 0 { DATAGRAM_LANE } else { PROBE_LANE };
+        if !peer.into.opener()?.open_datagram(lane, head, &mut into[..*bytes]) {
+            return None;
+        }
+        peer.route = *route;
+        if lane == PROBE_LANE {
+            peer.into.udp.on_probe();
+            return Some(Opened::Probe);
+        }
+        Some(Opened::Frame(PeerEvent::Frame { from: peer.id, bytes: *bytes }))
+    }
+
+    /// The next event of the peers in `unread`.
+    #[inline(never)]
     fn next_frame(&mut self, into: &mut [u8]) -> Option<PeerEvent> {
-        while self.cursor < self.peers.len() {
-            let peer = &mut self.peers[self.cursor];
-            match peer.into.next(into) {
-                Ok(Some(bytes)) => return Some(PeerEvent::Frame { from: peer.id, bytes }),
-                Ok(None) => {}
+        while let Some(place) = self.unread.pop() {
+            let peer = &mut self.peers[place];
+            let event = match peer.into.next(into) {
+                Ok(Some(bytes)) => {
+                    if peer.into.has_input() || peer.out.is_over {
+                        self.unread.insert(place);
+                    }
+                    Some(PeerEvent::Frame { from: peer.id, bytes })
+                }
+                Ok(None) if peer.out.is_over => self.lose(place),
+                Ok(None) => None,
                 Err(is_forged) => {
                     if is_forged {
                         self.connector.count_forged();
                     }
-                    self.peers[self.cursor].into.disconnect();
-                    if let Some(event) = self.lose(self.cursor) {
-                        return Some(event);
-                    }
+                    peer.into.disconnect();
+                    self.lose(place)
                 }
+            };
+            if event.is_some() {
+                return event;
             }
-            if self.peers[self.cursor].out.is_over
-                && let Some(event) = self.lose(self.cursor)
-            {
-                return Some(event);
-            }
-            self.cursor += 1;
         }
         None
     }
+}
+
+/// What an authentic datagram was.
+enum Opened {
+    Frame(PeerEvent),
+    Probe,
 }
 
 impl Peers for PeerNet {
     fn send(&mut self, to: NodeId, lane: Lane, head: &[u8], body: &[u8]) -> bool {
         let Some(place) = self.place(to) else { return false };
         let peer = &mut self.peers[place];
-        let is_udp_lost = peer.into.udp.is_lost_outbound;
-        match lane {
-            Lane::Stream => peer.out.push(head, body),
-            Lane::Datagram => {
-                let own = (self.connector.id(), DATAGRAM_LANE);
-                peer.send_datagram(&self.udp, own, head, body)
-                    | (is_udp_lost && peer.out.push(head, body))
-            }
+        let own = (self.connector.id(), DATAGRAM_LANE);
+        let is_sent = lane == Lane::Datagram && peer.send_datagram(&mut self.udp, own, head, body);
+        if lane == Lane::Datagram && !peer.into.udp.is_lost_outbound {
+            return is_sent;
+        }
+        self.unsent.insert(place);
+        peer.out.push(head, body) || is_sent
+    }
+
+    #[inline]
+    fn flush(&mut self) {
+        self.udp.flush();
+        if !self.unsent.is_empty() {
+            self.flush_streams();
         }
     }
 
-    fn flush(&mut self) {
-        self.udp.flush();
-        self.peers.iter_mut().for_each(|peer| peer.out.flush());
-    }
-
+    #[inline]
     fn datagram_path(&self, to: NodeId) -> DatagramPath {
         match self.place(to).map(|place| &self.peers[place]) {
             Some(peer) if peer.route.is_some() && !peer.into.udp.is_lost_outbound => {
                 DatagramPath::Bypass
             }
+            Some(peer) if peer.is_up && peer.into.udp.is_arriving_outbound => DatagramPath::Kernel,
             _ => DatagramPath::Lost,
         }
+    }
+
+    #[inline]
+    fn has_input(&mut self) -> bool {
+        !(self.unread | self.unsent | self.unticked).is_empty()
+            || self.udp.has_input()
+            || !self.poller.is_quiet()
+            || self.connector.has_news()
     }
 
     fn room_bytes(&self, to: NodeId) -> usize {
         self.place(to).map_or(0, |place| self.peers[place].out.room_bytes())
     }
 
-    /// Returns `None` at the end of a pass over the sockets; the next call begins another.
+    /// The caller may stop after any event. The first poll after a `None` also flushes.
     fn poll(&mut self, into: &mut [u8]) -> Option<PeerEvent> {
         assert!(into.len() >= PEER_FRAME_BYTES_MAX, "there is room for the longest frame");
-        if let Some(event) = self.take_news() {
+        if self.connector.has_news()
+            && let Some(event) = self.take_news()
+        {
             return Some(event);
         }
+        // One peer in a call, so that no order waits for them all.
+        if let Some(place) = self.unticked.pop() {
+            self.tick(place);
+        }
         if !self.is_in_round {
-            self.begin_round();
+            self.udp.begin_round();
+            self.flush();
         }
-        let event = self.next_datagram(into).or_else(|| self.next_frame(into));
-        if event.is_none() {
-            self.is_in_round = false;
+        if self.unread.is_empty() {
+            self.datagrams_left = DATAGRAMS_PER_ROUND;
+            if !self.poller.is_quiet() {
+                self.poll_sockets();
+            }
         }
+        let mut event = self.next_datagram(into);
+        if event.is_none() && !self.unread.is_empty() {
+            event = self.next_frame(into);
+        }
+        self.is_in_round = event.is_some();
         event
     }
 
@@ -460,7 +522,7 @@ impl Peers for PeerNet {
     }
 
     fn history_of(&self, node: NodeId) -> u32 {
-        self.place(node).and_then(|place| self.peers[place].out.session()?.history).unwrap_or(0)
+        self.place(node).and_then(|place| self.peers[place].out.terms()).map_or(0, |it| it.history)
     }
 
     fn clocks(&self) -> LeaseClocks {

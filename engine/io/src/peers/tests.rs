@@ -2,6 +2,8 @@
 //!
 //! Terms: a *probe* is a connection attempt that checks whether a node's process is alive.
 
+mod on_the_wire;
+
 use super::*;
 use std::time::{Duration, Instant};
 
@@ -34,7 +36,7 @@ fn until(
     let began = Instant::now();
     loop {
         for (place, net) in nets.iter_mut().enumerate() {
-            while let Some(event) = net.poll(into) {
+            while let Some(event) = net.has_input().then(|| net.poll(into)).flatten() {
                 if place == 0 && wanted(&event) {
                     return event;
                 }
@@ -171,6 +173,50 @@ fn more_datagrams_than_a_round_takes_are_all_read() {
 }
 
 #[test]
+fn datagrams_are_offered_once_they_are_known_to_arrive_and_only_while_the_peer_is_up() {
+    let at = [free_address(), free_address()];
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
+    let [mut one, mut two] = [1, 2].map(|id| PeerNet::new(&options(id, at, 7)).unwrap());
+    until(&mut [&mut one, &mut two], &mut into, |event| *event == PeerEvent::Up(NodeId(2)));
+    assert_eq!(one.datagram_path(NodeId(2)), DatagramPath::Lost);
+    poll_until(&mut [&mut one, &mut two], |it| it.datagram_path(NodeId(2)) == DatagramPath::Kernel);
+    drop(two);
+    until(&mut [&mut one], &mut into, |event| *event == PeerEvent::Down(NodeId(2)));
+    assert_eq!(one.datagram_path(NodeId(2)), DatagramPath::Lost);
+}
+
+#[test]
+fn a_frame_on_either_lane_ends_a_sleep() {
+    let mut into = vec![0; PEER_FRAME_BYTES_MAX];
+    let (mut one, mut two) = connected(&mut into);
+    for lane in [Lane::Datagram, Lane::Stream].repeat(10) {
+        while two.poll(&mut into).is_some() {}
+        let watched = |fd| libc::pollfd { fd, events: libc::POLLIN, revents: 0 };
+        let mut watched = Vec::from_iter(two.readiness().into_iter().map(watched));
+        std::thread::scope(|scope| {
+            scope.spawn(|| {
+                assert!(one.send(NodeId(2), lane, b"x", b""));
+                one.flush();
+            });
+            // SAFETY: the list is ours for the call.
+            let ready = unsafe { libc::poll(watched.as_mut_ptr(), watched.len() as _, 20_000) };
+            assert!(ready > 0, "{lane:?}");
+        });
+        until(&mut [&mut two], &mut into, is_frame);
+    }
+}
+
+#[test]
+fn a_udp_port_that_is_released_late_is_waited_for() {
+    let at = [free_address(), free_address()];
+    let holder = std::net::UdpSocket::bind(at[0]).unwrap();
+    let starting = std::thread::spawn(move || PeerNet::new(&options(1, at, 7)).map(drop));
+    while std::net::TcpStream::connect(at[0]).is_err() && !starting.is_finished() {}
+    drop(holder);
+    starting.join().unwrap().unwrap();
+}
+
+#[test]
 fn a_congested_stream_carries_more_than_its_buffers_hold_of_plain_frames() {
     let mut into = vec![0; PEER_FRAME_BYTES_MAX];
     let (mut one, mut two) = connected(&mut into);
@@ -204,7 +250,7 @@ fn a_port_that_closes_just_after_it_took_a_probe_is_reported_as_refused() {
 #[test]
 fn a_refusal_counts_only_for_the_newest_probe() {
     let at = [free_address(), free_address()];
-    let one = PeerNet::new(&options(1, at, 7)).unwrap();
+    let mut one = PeerNet::new(&options(1, at, 7)).unwrap();
     one.connector.probe(NodeId(2));
     let began = Instant::now();
     let probe = loop {
@@ -238,15 +284,20 @@ fn a_node_is_dialled_while_the_address_book_has_it() {
     }
 }
 
-/// Polls all nodes until the first one reports a `wanted` problem.
-fn until_trouble(nets: &mut [&mut PeerNet], wanted: impl Fn(&PeerTrouble) -> bool) {
+/// Polls all nodes until the first one is as `wanted`.
+fn poll_until(nets: &mut [&mut PeerNet], wanted: impl Fn(&PeerNet) -> bool) {
     let began = Instant::now();
     let mut into = vec![0; PEER_FRAME_BYTES_MAX];
-    while !nets[0].peer_watch().troubles().iter().any(&wanted) {
-        nets.iter_mut().for_each(|net| while net.poll(&mut into).is_some() {});
-        assert!(began.elapsed() < Duration::from_secs(20), "the trouble shows");
+    while !wanted(nets[0]) {
+        nets.iter_mut().for_each(|net| while net.has_input() && net.poll(&mut into).is_some() {});
+        assert!(began.elapsed() < Duration::from_secs(20), "the state is reached");
         std::thread::yield_now();
     }
+}
+
+/// Polls all nodes until the first one reports a `wanted` problem.
+fn until_trouble(nets: &mut [&mut PeerNet], wanted: impl Fn(&PeerTrouble) -> bool) {
+    poll_until(nets, |net| net.peer_watch().troubles().iter().any(&wanted));
 }
 
 #[test]
@@ -268,6 +319,8 @@ fn datagrams_that_are_dropped_in_one_direction_are_named_and_take_the_stream() {
     let dropped = |node, inbound| PeerTrouble::UdpDropped { node, inbound, outbound: !inbound };
     until_trouble(&mut [&mut one, &mut two], |trouble| *trouble == dropped(NodeId(2), false));
     until_trouble(&mut [&mut two, &mut one], |trouble| *trouble == dropped(NodeId(1), true));
+    assert_eq!(one.datagram_path(NodeId(2)), DatagramPath::Lost);
+    assert_eq!(two.datagram_path(NodeId(1)), DatagramPath::Kernel);
     assert!(one.send(NodeId(2), Lane::Datagram, b"ack", b""));
     until(&mut [&mut two, &mut one], &mut into, is_frame);
     assert_eq!(&into[..3], b"ack");
@@ -282,7 +335,7 @@ fn a_withdrawn_key_ends_its_connections_and_the_new_one_makes_others() {
     let is_key =
         |it: &PeerTrouble| matches!(it, PeerTrouble::Refused(it) if it.why == Stranger::Key);
     until_trouble(&mut [&mut one, &mut two], is_key);
-    assert!(one.peers[0].into.session().is_none() && one.peers[0].out.session().is_none());
+    assert!(one.peers[0].into.terms().is_none() && one.peers[0].out.terms().is_none());
     assert!(two.peer_watch().set_keys(ClusterKey::pair([7; 32], [8; 32])));
     until(&mut [&mut one, &mut two], &mut into, |event| *event == PeerEvent::Up(NodeId(2)));
 }

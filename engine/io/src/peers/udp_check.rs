@@ -6,7 +6,7 @@
 //!
 //! Invariants: a probe counts as lost only if a report arrived on the stream in the same tick, so a
 //! peer that is down or paused is not mistaken for a firewall.
-//! Limits: [`LOST_TICKS`], [`MENDED_TICKS`]. Both nodes need version 4 of the protocol.
+//! Limits: [`LOST_TICKS`], [`MENDED_TICKS`].
 
 use std::time::Duration;
 
@@ -19,6 +19,11 @@ const LOST_TICKS: u8 = 5;
 /// Ticks in a row with a probe, after which datagrams count as arriving again.
 const MENDED_TICKS: u8 = 20;
 
+/// The first byte of a report. Release 0.5.0 never reports `ARRIVING`, and reads it as `UNKNOWN`.
+const UNKNOWN: u8 = 0;
+const LOST: u8 = 1;
+const ARRIVING: u8 = 2;
+
 const _: () = assert!(super::NODES_MAX <= PROBE as usize);
 
 /// What is known of the datagrams between this node and one peer.
@@ -28,6 +33,10 @@ pub(super) struct UdpCheck {
     pub(super) is_lost_inbound: bool,
     /// The peer reports that this node's datagrams do not arrive.
     pub(super) is_lost_outbound: bool,
+    /// The peer reports that this node's datagrams arrive.
+    pub(super) is_arriving_outbound: bool,
+    /// A probe has come since the peer connected.
+    had_probe: bool,
     has_probe: bool,
     has_report: bool,
     /// Ticks in a row that contradict `is_lost_inbound`.
@@ -36,12 +45,14 @@ pub(super) struct UdpCheck {
 
 impl UdpCheck {
     pub(super) fn on_probe(&mut self) {
+        self.had_probe = true;
         self.has_probe = true;
     }
 
     pub(super) fn on_report(&mut self, report: &[u8]) {
         self.has_report = true;
-        self.is_lost_outbound = report.first() == Some(&1);
+        self.is_lost_outbound = report.first() == Some(&LOST);
+        self.is_arriving_outbound = report.first() == Some(&ARRIVING);
     }
 
     /// Updates `is_lost_inbound` from what came since the last tick. Returns the report to send.
@@ -54,7 +65,11 @@ impl UdpCheck {
             self.is_lost_inbound = !self.is_lost_inbound;
             self.against = 0;
         }
-        [u8::from(self.is_lost_inbound)]
+        match (self.is_lost_inbound, self.had_probe) {
+            (true, _) => [LOST],
+            (false, true) => [ARRIVING],
+            (false, false) => [UNKNOWN],
+        }
     }
 }
 

@@ -32,7 +32,7 @@ use std::sync::Arc;
 /// What a member has beside its hot agents.
 pub(crate) struct Member {
     /// A file descriptor that is readable when a peer has sent something.
-    pub(crate) readiness: RawFd,
+    pub(crate) readiness: Vec<RawFd>,
     /// The agent that reads the log and snapshots from disk for lagging peers, until its thread is
     /// started.
     pub(crate) supplier: Option<Supplier<TailingReader, DataFiles, Zstd>>,

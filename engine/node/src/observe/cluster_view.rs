@@ -138,6 +138,7 @@ fn member(entry: &gavel_replication::RosterEntry) -> ClusterMember {
         link: Link::Unknown,
         orders: (entry.role != MemberRole::Witness).then(|| entry.orders.to_string()),
         admin_url: None,
+        unencrypted: false,
     }
 }
 

@@ -199,6 +199,8 @@ impl Examiner {
             let dial = self.peers.as_ref().and_then(|peers| peers.last_dial(NodeId(member.node)));
             member.link = dial.map_or(Link::Unknown, link);
             member.admin_url = peer_network_maintenance::admin_url(NodeId(member.node));
+            member.unencrypted = peer_network_maintenance::peers()
+                .is_some_and(|peers| peers.is_unencrypted(NodeId(member.node)));
         }
         status.issues.extend(self.start.rehearsal.clone());
         status.issues.extend(self.order_address_issue(&status.replication));

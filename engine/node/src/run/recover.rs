@@ -110,7 +110,7 @@ impl Storage {
                 )?;
                 replicator.set_archive_end(archive_end);
                 replicator.follow_applied(node.handles.applied.clone());
-                readiness.push(member.readiness);
+                readiness.extend(&member.readiness);
                 (node, Some((FailStop(replicator, Arc::clone(&self.ready)), member)))
             }
         };

@@ -35,6 +35,8 @@ pub(super) struct Slot {
     pub(super) lookup_failure: Mutex<Option<String>>,
     /// Whether datagrams are dropped: from the node, and to the node.
     pub(super) udp_lost: [AtomicBool; 2],
+    /// The last handshake with the node chose a version that does not encrypt.
+    pub(super) is_unencrypted: AtomicBool,
     pub(super) label: Mutex<Option<Label>>,
     pub(super) has_buffers: Mutex<bool>,
     pub(super) last_dial: Mutex<Option<DialResult>>,

@@ -72,6 +72,13 @@ impl PeerWatch {
         self.0.slot(node).accepts.load(Ordering::Relaxed)
     }
 
+    /// True if the last connection that this node dialled to `node` was made without encryption,
+    /// because that node runs an older build.
+    #[must_use]
+    pub fn is_unencrypted(&self, node: NodeId) -> bool {
+        self.0.slot(node).is_unencrypted.load(Ordering::Relaxed)
+    }
+
     /// Sets this node's *label*, a short text that its peers are told. Only the first call counts.
     pub fn set_label(&self, text: &str) {
         self.0.label.get_or_init(|| text.to_owned());
@@ -101,10 +108,10 @@ impl PeerWatch {
         let address = lock(&self.0.slot(node).proved_at).ok_or(io::ErrorKind::NotConnected)?;
         let mut stream = TcpStream::connect_timeout(&address, CONNECT)?;
         let (proof, session) = challenge(&self.0, node, &stream, true)?;
-        if !session.is_for_calls {
+        if !session.terms.is_for_calls {
             return Err(io::ErrorKind::Unsupported.into());
         }
-        if session.history != Some(self.0.history.load(Ordering::Relaxed)) {
+        if session.terms.history != self.0.history.load(Ordering::Relaxed) {
             return Err(io::ErrorKind::InvalidData.into());
         }
         stream.write_all(&proof)?;

@@ -127,6 +127,7 @@ impl Dialler<'_> {
         self.proved_at = Some(at);
         self.done.accepts = asked.accepts;
         *lock(&shared.slot(node).proved_at) = Some(at);
+        shared.slot(node).is_unencrypted.store(!session.terms.is_encrypted, Ordering::Relaxed);
         shared.refusals.forget(node);
         if is_dialling {
             stream.write_all(&proof)?;

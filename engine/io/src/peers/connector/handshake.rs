@@ -6,7 +6,7 @@
 //! pending handshakes loses its oldest.
 //! Not here: the messages and their proofs (peers/authentication.rs).
 
-use super::super::authentication::{Answer, Hello, Proof, VERSIONS, Welcome};
+use super::super::authentication::{Answer, Hello, KeyPair, Reply, Session, VERSIONS, Welcome};
 use super::super::dns::resolve;
 use super::super::refused_connections::{REHEARSAL_BITS, Stranger};
 use super::super::{NODES_MAX, PeerOptions};
@@ -77,7 +77,7 @@ pub(super) fn accept(shared: &Arc<Shared>, listener: &TcpListener) {
             forget(&all);
             drop(all);
             let Some((node, session)) = news else { return };
-            if session.is_for_calls {
+            if session.terms.is_for_calls {
                 // After any failure the peer connects again.
                 let _ = CallLink::new(stream, session).and_then(|link| link.serve(&shared));
             } else {
@@ -130,7 +130,7 @@ fn greet(
     shared: &Shared,
     mut stream: &TcpStream,
     address: SocketAddr,
-) -> Option<(NodeId, super::Session)> {
+) -> Option<(NodeId, Session)> {
     let mut timed = Timed::new(stream).ok()?;
     let mut hello = Hello::new_zeroed();
     timed.read_exact(hello.as_mut_bytes()).ok()?;
@@ -140,8 +140,9 @@ fn greet(
     let is_other = (1..NODES_MAX).contains(&usize::from(node.0)) && node != shared.id;
     let answer =
         answer(shared.configuration).ok()?.with_history(shared.history.load(Ordering::Relaxed));
-    let welcome =
-        hello.welcome(&keys, &shared.cluster, shared.id, answer.for_calls(hello.wants_calls()));
+    let answer = answer.for_calls(hello.wants_calls());
+    let key_pair = KeyPair::generate().ok()?;
+    let welcome = hello.welcome(&keys, &shared.cluster, shared.id, answer, &key_pair);
     let welcome = match welcome.and_then(|it| is_other.then_some(it).ok_or(Stranger::Id(node))) {
         Ok(welcome) => welcome,
         Err(why) => {
@@ -150,10 +151,10 @@ fn greet(
             return None;
         }
     };
-    stream.write_all(&welcome.as_bytes()[..welcome.answer.welcome_bytes()]).ok()?;
-    let mut proof = Proof::default();
-    timed.read_exact(&mut proof).ok()?;
-    let session = hello.admit(&keys, &welcome, &proof).map_err(refuse).ok()?;
+    stream.write_all(&welcome.as_bytes()[..welcome.bytes()]).ok()?;
+    let mut reply = Reply::new_zeroed();
+    timed.read_exact(&mut reply.as_mut_bytes()[..welcome.reply_bytes()]).ok()?;
+    let session = hello.admit(&keys, &welcome, &reply, key_pair).map_err(refuse).ok()?;
     compare(shared, node, hello.configuration.get()).map_err(refuse).ok()?;
     Some((node, session))
 }
@@ -163,9 +164,14 @@ fn say_hello(hello: &Hello, mut stream: &TcpStream) -> io::Result<Welcome> {
     stream.write_all(hello.as_bytes())?;
     let mut welcome = Welcome::new_zeroed();
     timed.read_exact(welcome.answer.as_mut_bytes())?;
-    let proofs = size_of::<Answer>()..welcome.answer.welcome_bytes();
-    timed.read_exact(&mut welcome.as_mut_bytes()[proofs])?;
+    let rest = size_of::<Answer>()..welcome.bytes();
+    timed.read_exact(&mut welcome.as_mut_bytes()[rest])?;
     Ok(welcome)
+}
+
+/// The bytes of a reply that the version of `welcome` sends.
+fn encode(reply: &Reply, welcome: &Welcome) -> Vec<u8> {
+    reply.as_bytes()[..welcome.reply_bytes()].to_vec()
 }
 
 /// The generation of the history that a node tells in its handshake, if it is reached and would be
@@ -173,7 +179,7 @@ fn say_hello(hello: &Hello, mut stream: &TcpStream) -> io::Result<Welcome> {
 #[must_use]
 pub fn ask_history(own: &PeerOptions, node: NodeId, address: &Address) -> Option<u32> {
     let (_, _, session) = dial_once(own, node, address, false)?;
-    session.history
+    Some(session.terms.history)
 }
 
 /// Opens a connection for calls without a peer network, if the node is reached and would be
@@ -182,7 +188,7 @@ pub fn ask_history(own: &PeerOptions, node: NodeId, address: &Address) -> Option
 pub fn connect_for_calls(own: &PeerOptions, node: NodeId, address: &Address) -> Option<CallLink> {
     let (mut stream, proof, session) = dial_once(own, node, address, true)?;
     // An older build would take the proof for the start of a replication stream.
-    session.is_for_calls.then_some(())?;
+    session.terms.is_for_calls.then_some(())?;
     stream.write_all(&proof).ok()?;
     CallLink::new(stream, session).ok()
 }
@@ -193,24 +199,25 @@ fn dial_once(
     node: NodeId,
     address: &Address,
     is_for_calls: bool,
-) -> Option<(TcpStream, Proof, super::Session)> {
+) -> Option<(TcpStream, Vec<u8>, Session)> {
     let connect = |at| TcpStream::connect_timeout(&at, CONNECT).ok();
     let stream = resolve(address).ok()?.into_iter().find_map(connect)?;
     let answer = answer(own.configuration).ok()?.for_calls(is_for_calls);
     let hello = Hello::new(&own.cluster, own.id, node, answer);
     let welcome = say_hello(&hello, &stream).ok()?;
-    let (proof, session) = hello.accept(&own.key, &welcome).ok()?;
+    let (reply, session) = hello.accept(&own.key, &welcome, KeyPair::generate().ok()?).ok()?;
+    let proof = encode(&reply, &welcome);
     (welcome.answer.configuration.get() == own.configuration).then_some((stream, proof, session))
 }
 
 /// The dialling node's side of the handshake. Returns its proof, which the caller has yet to send,
-/// and the session with the connection's key.
+/// and the session with the connection's secrets.
 pub(super) fn challenge(
     shared: &Shared,
     node: NodeId,
     mut stream: &TcpStream,
     is_for_calls: bool,
-) -> io::Result<(Proof, super::Session)> {
+) -> io::Result<(Vec<u8>, Session)> {
     let address = stream.peer_addr()?;
     let hello = Hello::new(
         &shared.cluster,
@@ -219,11 +226,15 @@ pub(super) fn challenge(
         answer(shared.configuration)?.for_calls(is_for_calls),
     );
     let welcome = say_hello(&hello, stream)?;
-    let accepted = hello.accept(&lock(&shared.keys), &welcome);
+    let key_pair = KeyPair::generate()?;
+    let keys = lock(&shared.keys).clone();
+    let accepted = hello.accept(&keys, &welcome, key_pair);
     // Send a proof even to a refused acceptor, so that it reports the mismatch too.
-    let proof = accepted.as_ref().map_or(Proof::default(), |(proof, _)| *proof);
+    let reply = accepted.as_ref().map_or(Reply::new_zeroed(), |(reply, _)| *reply);
+    let proof = encode(&reply, &welcome);
     let theirs = welcome.answer.configuration.get();
-    accepted.and_then(|both| compare(shared, node, theirs).map(|()| both)).map_err(|why| {
+    let agreed = accepted.and_then(|(_, session)| compare(shared, node, theirs).map(|()| session));
+    agreed.map(|session| (proof.clone(), session)).map_err(|why| {
         let _ = stream.write_all(&proof);
         shared.refusals.add(address, node, why);
         if why == Stranger::Rehearsal {

@@ -1,0 +1,129 @@
+//! Receives the datagrams of a kernel socket through io_uring, with one multishot request.
+//!
+//! The kernel copies a datagram when the thread next leaves a system call or an interrupt. Until
+//! then a flag shows that one waits. So a datagram takes one system call at most, and often none.
+//!
+//! Invariants: datagrams come in the socket's order. While all buffers are full, the request ends
+//! and the socket keeps the rest.
+//! Limits: Linux 6.0; [`BUFFERS`]. A datagram that is too long is cut, and then fails its check.
+//! Source: io_uring_prep_recv_multishot(3), io_uring_register_buf_ring(3).
+
+use super::datagrams::PACKET_BYTES_MAX;
+use crate::kernel_shared_memory::Mapping;
+use io_uring::types::{BufRingEntry, CancelBuilder, Fd};
+use io_uring::{IoUring, cqueue, opcode};
+use std::io;
+use std::os::fd::{AsRawFd, RawFd};
+use std::sync::atomic::{AtomicU16, Ordering};
+
+const BUFFERS: u16 = 32;
+const BUFFER_BYTES: usize = PACKET_BYTES_MAX.next_multiple_of(64);
+/// The mapping begins with the ring of free buffers; the buffers follow.
+const RING_BYTES: usize = BUFFERS as usize * size_of::<BufRingEntry>();
+const TAIL_OFFSET: usize = 14;
+const GROUP: u16 = 0;
+
+pub(super) struct DatagramRing {
+    ring: IoUring,
+    memory: Mapping,
+    socket: RawFd,
+    tail: u16,
+    /// The request is submitted by the thread that receives, because that thread completes it.
+    is_armed: bool,
+}
+
+impl DatagramRing {
+    /// The socket must stay open while the ring lives.
+    pub(super) fn new(socket: RawFd) -> io::Result<Self> {
+        let mut builder = IoUring::builder();
+        builder.setup_coop_taskrun().setup_taskrun_flag().setup_cqsize(2 * u32::from(BUFFERS));
+        let ring = builder.build(1)?;
+        // Detects multishot receive, which has no probe: synchronous cancel came in the same
+        // kernel.
+        cancel(&ring)?;
+        let memory = Mapping::anonymous(offset(BUFFERS))?;
+        let entries = memory.at::<u8>(0) as u64;
+        // SAFETY: the memory is unmapped only after the request was cancelled (`drop`).
+        unsafe { ring.submitter().register_buf_ring_with_flags(entries, BUFFERS, GROUP, 0) }?;
+        let mut made = Self { ring, memory, socket, tail: 0, is_armed: false };
+        (0..BUFFERS).for_each(|buffer| made.provide(buffer));
+        Ok(made)
+    }
+
+    /// A descriptor that is readable while a datagram waits.
+    pub(super) fn readiness(&self) -> RawFd {
+        self.ring.as_raw_fd()
+    }
+
+    /// False if [`DatagramRing::receive`] has nothing to do. It only reads memory.
+    #[inline]
+    pub(super) fn has_input(&mut self) -> bool {
+        // The flag comes first: an interrupt in between clears it, and adds the completion.
+        !self.is_armed || self.ring.submission().taskrun() || !self.ring.completion().is_empty()
+    }
+
+    /// Passes the next datagram to `read`.
+    pub(super) fn receive<R>(&mut self, read: impl FnOnce(&[u8]) -> R) -> Option<R> {
+        if self.ring.completion().is_empty() {
+            self.enter();
+        }
+        let done = self.ring.completion().next()?;
+        self.is_armed = cqueue::more(done.flags());
+        let Some(buffer) = cqueue::buffer_select(done.flags()) else {
+            // The request has ended: the buffers were full, or a datagram was empty.
+            self.enter();
+            return None;
+        };
+        // SAFETY: a completed buffer is ours until it is provided again.
+        let datagram = unsafe { self.memory.slice(offset(buffer), done.result().max(0) as usize) };
+        let result = read(datagram);
+        self.provide(buffer);
+        Some(result)
+    }
+
+    /// Lets the kernel complete what has arrived, and submits the request if it has ended.
+    fn enter(&mut self) {
+        let mut queue = self.ring.submission();
+        if !self.is_armed && queue.is_empty() {
+            let request = opcode::RecvMulti::new(Fd(self.socket), GROUP).build();
+            // SAFETY: the request uses only the mapping, which outlives it (`drop`).
+            unsafe { queue.push(&request) }.expect("the queue is empty");
+        }
+        let has_work = !queue.is_empty() || queue.taskrun();
+        drop(queue);
+        // After a failure the work is still there for the next call.
+        if has_work && self.ring.submit().is_ok_and(|submitted| submitted > 0) {
+            self.is_armed = true;
+        }
+    }
+
+    fn provide(&mut self, buffer: u16) {
+        let entry = usize::from(self.tail % BUFFERS) * size_of::<BufRingEntry>();
+        // SAFETY: the ring has an entry for each buffer, and this buffer is not in it.
+        let entry = unsafe { &mut *self.memory.at::<BufRingEntry>(entry) };
+        entry.set_addr(self.memory.at::<u8>(offset(buffer)) as u64);
+        entry.set_len(PACKET_BYTES_MAX as u32);
+        entry.set_bid(buffer);
+        self.tail = self.tail.wrapping_add(1);
+        // SAFETY: the tail field is mapped, and the kernel only reads it.
+        let shared = unsafe { AtomicU16::from_ptr(self.memory.at(TAIL_OFFSET)) };
+        shared.store(self.tail, Ordering::Release);
+    }
+}
+
+impl Drop for DatagramRing {
+    fn drop(&mut self) {
+        cancel(&self.ring).expect("no request outlives its buffers");
+    }
+}
+
+fn offset(buffer: u16) -> usize {
+    RING_BYTES + usize::from(buffer) * BUFFER_BYTES
+}
+
+fn cancel(ring: &IoUring) -> io::Result<()> {
+    match ring.submitter().register_sync_cancel(None, CancelBuilder::any()) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        cancelled => cancelled,
+    }
+}
