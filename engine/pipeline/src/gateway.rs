@@ -36,7 +36,7 @@ pub use arrival_order::Waited;
 pub use authentication::AuthenticatorRings;
 pub use frame_reader::READ_BYTES_MAX;
 pub(crate) use input_quota::Progress;
-pub use ready_connections::BACKLOG_QUOTA;
+pub use ready_connections::{BACKLOG_QUOTA, CANCEL_QUOTA, HOLD_UP_NS_MAX};
 pub(crate) use shadow_lag_throttle::ShadowLagThrottle;
 
 use crate::connection_events::{FromEgress, ToAuthenticator, ToEgress};

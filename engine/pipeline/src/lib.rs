@@ -61,7 +61,8 @@ pub use egress::{
 pub use executor::{Executor, WORK_PER_CYCLE};
 pub use feed::{Feed, FeedHead, FeedHistory, FeedLinks, Rerequest};
 pub use gateway::{
-    AuthenticatorRings, BACKLOG_QUOTA, Gateway, GatewayLinks, HELD_BYTES, READ_BYTES_MAX, Waited,
+    AuthenticatorRings, BACKLOG_QUOTA, CANCEL_QUOTA, Gateway, GatewayLinks, HELD_BYTES,
+    HOLD_UP_NS_MAX, READ_BYTES_MAX, Waited,
 };
 pub use gavel_wire::server::decode_receive_time;
 pub use peer_catch_up::Supplier;

@@ -1,8 +1,8 @@
 //! Mass cancels that take more than one machine step. The executor, the shadow and recovery agree.
 
 use crate::snapshot::wait_for_snapshots;
-use crate::support::{Client, Config, NO_HURRY_MS, NodeDir, client_frames};
-use gavel_types::{CancelReason, ClOrdId, OrdStatus};
+use crate::support::{Client, Config, NO_HURRY_MS, Node, NodeDir, client_frames};
+use gavel_types::{Account, CancelReason, ClOrdId, OrdStatus, Side};
 use gavel_wire::client::Establish;
 use gavel_wire::server::SequencedBody;
 
@@ -107,4 +107,60 @@ fn many_orders_of_a_lost_session_are_cancelled_followed_and_replayed() {
     }
     client.end();
     node.stop();
+}
+
+/// The maker bids once for each of these accounts. While the node is stopped, it cancels the bids
+/// account by account, the last one by `last_cancel`. Then an offer arrives that could trade.
+fn assert_cancels_precede_a_later_order(bids_by_account: &[u64], last_cancel: fn(u64) -> Vec<u8>) {
+    let place = NodeDir::new(&Config::default());
+    let node = place.start();
+    let [mut maker, mut taker] = [1, 2].map(|session| Client::begin(node.address, session));
+    let price = client_frames::ticks(1);
+    let mut bids = 0;
+    let mut cancels = Vec::new();
+    for (account, count) in (1..).map(Account).zip(bids_by_account) {
+        let ids = bids + 1..=bids + count;
+        let bid = |id| client_frames::order_for(account, id, Side::Buy, price, 1);
+        maker.send(&ids.clone().flat_map(bid).collect::<Vec<u8>>());
+        ids.for_each(|number| drop(maker.hear_report(number)));
+        bids += count;
+        cancels.push(client_frames::cancel_of_account(1_000_000 + bids, account));
+    }
+    maker.send(&client_frames::bid(bids + 1));
+    maker.hear_report(bids + 1);
+    cancels.push(last_cancel(bids + 1));
+    while_stopped(&node, || {
+        maker.send(&cancels.concat());
+        taker.send(&client_frames::order(1, Side::Sell, price, 1));
+    });
+    let mut answers = Vec::new();
+    for number in bids + 2.. {
+        let heard = maker.hear_report(number);
+        match heard.report().body {
+            SequencedBody::MassAction(answer) => answers.push(u64::from(answer.total_affected)),
+            SequencedBody::Canceled(exec) if exec.order.cl_ord_id == ClOrdId(bids + 1) => {
+                assert!(heard.report().stamp.index < taker.hear_report(1).report().stamp.index);
+                break;
+            }
+            SequencedBody::Canceled(_) => {}
+            _ => panic!("the offer has overtaken a cancel: {heard:?}"),
+        }
+    }
+    assert_eq!(answers, bids_by_account, "the answers come in the order of the requests");
+}
+
+fn while_stopped(node: &Node, send: impl FnOnce()) {
+    node.signal("STOP");
+    send();
+    node.signal("CONT");
+}
+
+#[test]
+fn hundreds_of_mass_cancels_precede_an_order_that_arrived_after_them() {
+    assert_cancels_precede_a_later_order(&[1; 200], |id| client_frames::cancel_all(id + 1));
+}
+
+#[test]
+fn a_cancel_behind_a_mass_cancel_of_many_steps_precedes_an_order_that_arrived_after_it() {
+    assert_cancels_precede_a_later_order(&[1_000], |id| client_frames::cancel(id + 1, id));
 }

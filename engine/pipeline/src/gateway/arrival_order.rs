@@ -7,8 +7,8 @@
 //!    because the transport may not have announced an earlier one yet.
 //! 3. Logons, and connections that have exceeded their quota, share what the cycle has left.
 //!
-//! Invariants: a request is overtaken only while its own connection is backlogged, or waits for an
-//! answer (pause_during_mass_cancel.rs, authentication.rs).
+//! Invariants: an order or a cancel is overtaken only while its own connection is backlogged, or has
+//! no session yet. Step 2 ends at a connection that is held (pause_during_mass_cancel.rs).
 //! Limits: [`CLOSES_PER_CYCLE`].
 //! Not here: the budget of a cycle (input_quota.rs); the quota (ready_connections.rs); reading
 //! (frame_reader.rs).
@@ -17,7 +17,7 @@
 use super::connection::Wait;
 use super::frame_dispatch::Times;
 use super::frame_reader::LastRead;
-use super::input_quota::QUANTUM_MAX;
+use super::input_quota::{MASS_WEIGHT, QUANTUM_MAX};
 use super::{Conn, Gateway, Handler, Life};
 use gavel_contract::{Ingress, Now};
 use gavel_types::limits::GATEWAY_ROOM_MIN;
@@ -61,8 +61,12 @@ impl<P: Ingress> Gateway<P> {
             && let Some(slot) = handler.queue.pop()
         {
             let conn = conns.at(slot);
+            let was_held = conn.is_held;
             let wait = handler.turn(conn, room, now, cutoff);
             handler.park(conn, wait);
+            if was_held && wait == Wait::Turn {
+                break;
+            }
         }
         let backlogs_yield = handler.backlogs_yield();
         if !backlogs_yield && !handler.queue.backlogged.is_empty() {
@@ -133,7 +137,10 @@ impl<P: Ingress> Handler<P> {
         if !conn.is_open() {
             return self.close(conn, now, closes_left);
         }
-        if conn.wait == Wait::Event
+        if conn.wait == Wait::Completion {
+            let wait = self.read_while_held(conn);
+            self.park(conn, wait);
+        } else if conn.wait == Wait::Event
             && (conn.has_session() || self.may_read_logon(conn, now))
             && self.read_frame(conn)
         {
@@ -180,16 +187,22 @@ impl<P: Ingress> Handler<P> {
             return self.defer_logon(conn);
         }
         let quota = conn.backlog.quota_left(&conn.input, conn.arrival, cutoff);
-        if quota == 0 {
+        if quota == 0 || conn.is_held && !conn.backlog.may_hold_up(cutoff) {
             self.counts.backlogs += 1;
             return Wait::BacklogTurn;
+        }
+        if conn.is_held {
+            return Wait::Turn;
         }
         self.sequenced_until = self.sequenced_until.max(conn.arrival.time);
         self.budget.begin_turn(quota.min(room));
         let spent_before = self.budget.spent();
         let handled_before = self.handled;
         let wait = self.handle_read(conn, now);
-        conn.backlog.add(self.handled - handled_before, self.budget.spent() - spent_before);
+        // A mass cancel counts as one message, or it would cost the next its place.
+        let uncounted = if conn.is_held { MASS_WEIGHT } else { 0 };
+        let weight = self.budget.spent() - spent_before - uncounted;
+        conn.backlog.add(self.handled - handled_before, weight);
         self.served_quiet_client |= wait != Wait::Turn && self.budget.is_shared(now.mono);
         wait
     }
@@ -219,7 +232,7 @@ impl<P: Ingress> Handler<P> {
         let front = self.queue.earliest().map_or(cutoff, |earliest| earliest.min(cutoff));
         self.budget.begin_turn(self.budget.backlog_turn(now.mono).min(room));
         while conn.arrival.time <= front {
-            if self.budget.is_turn_over() {
+            if self.budget.is_turn_over() || conn.is_held {
                 return Wait::BacklogTurn;
             }
             match self.handle_read(conn, now) {
@@ -264,9 +277,11 @@ impl<P: Ingress> Handler<P> {
         if !conn.is_open() {
             self.budget.spend(QUANTUM_MAX / CLOSES_PER_CYCLE);
             self.close(conn, now, &mut 1);
+        } else if conn.is_held {
+            return self.read_while_held(conn);
         } else if conn.question.is_some() {
             self.wake(conn);
         }
-        conn.wait
+        Wait::Event
     }
 }

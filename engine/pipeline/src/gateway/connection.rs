@@ -5,7 +5,7 @@
 //! | from                 | when                                       | to        |
 //! |----------------------|--------------------------------------------|-----------|
 //! | Free                 | the transport opens it                     | Open      |
-//! | Open                 | sending to it fails                        | Draining  |
+//! | Open                 | sending fails, or the client hangs up      | Draining  |
 //! | Open, Draining       | the client, a timeout or the node ends it  | Closing   |
 //! | any but Free         | the node does not lead (leadership.rs)     | Dismissed |
 //! | Closing, Dismissed   | its end is reported to the log or egress   | Closed    |
@@ -21,8 +21,9 @@
 //! | SecondTurn              | its turn comes                                | BacklogTurn |
 //! | Turn, BacklogTurn       | its frames are handled, and another is read   | Turn        |
 //! | Turn, BacklogTurn       | its frames are handled, and no other is there | Event       |
-//! | Turn, BacklogTurn       | its request may take several records          | Completion  |
-//! | Completion              | the machine has answered                      | Event       |
+//! | Turn, BacklogTurn       | it is held, and no order or cancel follows    | Completion  |
+//! | Completion              | it is woken, and an order or cancel is read   | Turn        |
+//! | Completion              | its hold ends                                 | Event       |
 //! | any                     | it ends                                       | Event       |
 //!
 //! Not here: the session protocol (the acceptor).
@@ -45,7 +46,7 @@ use gavel_wire::numbers::Numbers;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Life {
     Open,
-    /// Sending has failed. The connection ends once its input is handled, which may hold cancels.
+    /// It is broken. The connection ends once its input is handled, which may hold cancels.
     Draining,
     /// It has ended, and that is still to be reported to the log or egress.
     Closing(Close),
@@ -71,7 +72,7 @@ pub(super) enum Wait {
     SecondTurn,
     /// Its turn among the backlogged connections.
     BacklogTurn,
-    /// The machine's answer to its last request (pause_during_mass_cancel.rs).
+    /// The end of its hold, or an order or cancel with which to queue.
     Completion,
 }
 
@@ -88,6 +89,8 @@ pub(super) struct Conn {
     pub(super) last_read: LastRead,
     /// The connection is in [`Handler::woken`](super::Handler::woken).
     pub(super) is_woken: bool,
+    /// Its frames wait for the answer to its last request (pause_during_mass_cancel.rs).
+    pub(super) is_held: bool,
     pub(super) acceptor: Acceptor,
     /// The connection's own buffer, while `input` has a long one.
     pub(super) own_buffer: Option<Box<[u8]>>,
@@ -116,6 +119,7 @@ impl Conn {
             wait: Wait::Event,
             last_read: LastRead::Nothing,
             is_woken: false,
+            is_held: false,
             acceptor,
             own_buffer: None,
             messages: MessageSet::Orders,
@@ -161,7 +165,7 @@ impl Conn {
     /// True if its next frame need not wait for an answer, and will not be dropped.
     #[inline]
     pub(super) fn is_ready(&self) -> bool {
-        self.is_open() && self.wait != Wait::Completion && !self.acceptor.is_waiting()
+        self.is_open() && !self.is_held && !self.acceptor.is_waiting()
     }
 
     /// When silence ends it (monotone).

@@ -1,7 +1,7 @@
 //! Reads a connection up to its next whole frame, and keeps the bytes until they are handled.
 //!
-//! Invariants: a connection is read only while it has no whole frame. So all of its whole frames
-//! end in its last read, and have that read's arrival.
+//! Invariants: a connection is read only while it has no whole order or cancel. So each of those
+//! ends in the last read, and has that read's arrival.
 //! Limits: [`READ_BYTES_MAX`]. At most [`LONG_READS_MAX`] connections keep a large buffer of
 //! unhandled input; while that many do, the others read at most [`HELD_BYTES`].
 //! Not here: whose turn it is (arrival_order.rs); what a frame means.
@@ -75,39 +75,50 @@ impl<P: Ingress> Handler<P> {
     #[inline]
     pub(super) fn read_frame(&mut self, conn: &mut Conn) -> bool {
         while !conn.input.has_frame() {
-            if conn.input.from == conn.input.to && conn.input.bytes.len() == HELD_BYTES {
-                conn.input.from = 0;
-                conn.input.to = 0;
-            } else {
-                self.compact(conn);
-            }
-            let held = conn.input.to as usize;
-            // A connection without a session gets no long buffer to keep.
-            let may_keep = conn.has_session() && !self.long_buffers.is_empty();
-            let most = if may_keep { READ_BYTES_MAX } else { HELD_BYTES };
-            match self.port.recv(conn.id(), &mut self.read_buffer[held..most]) {
-                Received::Bytes(bytes, arrived) => {
-                    self.counts.received_bytes += bytes as u64;
-                    let end = held + bytes;
-                    conn.input.to = end as u32;
-                    match conn.input.bytes.get_mut(held..end) {
-                        Some(room) => room.copy_from_slice(&self.read_buffer[held..end]),
-                        None => self.keep_read_buffer(conn, held),
-                    }
-                    self.note_arrival(conn, arrived);
-                    conn.last_read = LastRead::Bytes;
-                }
-                Received::Empty if conn.life != Life::Draining => {
-                    conn.last_read = LastRead::Nothing;
-                    return false;
-                }
-                Received::Empty | Received::Closed => {
+            if !self.read(conn) {
+                if conn.life == Life::Draining {
                     self.note_arrival(conn, self.port.time());
                     conn.last_read = LastRead::End;
                     break;
                 }
+                conn.last_read = LastRead::Nothing;
+                return false;
             }
         }
+        true
+    }
+
+    /// Adds the bytes of one read to input that is shorter than [`HELD_BYTES`]. False if there were
+    /// none.
+    #[inline]
+    pub(super) fn read(&mut self, conn: &mut Conn) -> bool {
+        if conn.input.from == conn.input.to && conn.input.bytes.len() == HELD_BYTES {
+            conn.input.from = 0;
+            conn.input.to = 0;
+        } else {
+            self.compact(conn);
+        }
+        let held = conn.input.to as usize;
+        // A connection without a session gets no long buffer to keep.
+        let may_keep = conn.has_session() && !self.long_buffers.is_empty();
+        let most = if may_keep { READ_BYTES_MAX } else { HELD_BYTES };
+        let (bytes, arrived) = match self.port.recv(conn.id(), &mut self.read_buffer[held..most]) {
+            Received::Bytes(bytes, arrived) => (bytes, arrived),
+            Received::Empty => return false,
+            Received::Closed => {
+                conn.life = Life::Draining;
+                return false;
+            }
+        };
+        self.counts.received_bytes += bytes as u64;
+        let end = held + bytes;
+        conn.input.to = end as u32;
+        match conn.input.bytes.get_mut(held..end) {
+            Some(room) => room.copy_from_slice(&self.read_buffer[held..end]),
+            None => self.keep_read_buffer(conn, held),
+        }
+        self.note_arrival(conn, arrived);
+        conn.last_read = LastRead::Bytes;
         true
     }
 
@@ -120,7 +131,7 @@ impl<P: Ingress> Handler<P> {
         conn.own_buffer = Some(replace(&mut conn.input.bytes, long));
     }
 
-    /// Moves a partial frame to the front of the connection's own buffer, and takes back a long one.
+    /// Moves short input to the front of the connection's own buffer, and takes back a long one.
     #[cold]
     fn compact(&mut self, conn: &mut Conn) {
         let input = &mut conn.input;

@@ -22,7 +22,7 @@ pub(super) const QUANTUM_MAX: usize = 256;
 /// The weight of a logon, a retransmission or a change of a setting, beyond that of its frame.
 pub(super) const SESSION_WEIGHT: usize = 47;
 /// The weight of a request that may end many orders, beyond that of its frame.
-const MASS_WEIGHT: usize = 63;
+pub(super) const MASS_WEIGHT: usize = 63;
 /// A depth query weighs 1 more for every this many price levels that it asks for.
 const LEVELS_PER_WEIGHT: usize = 8;
 /// However many others wait, backlogged connections get the budget of a cycle divided by this.

@@ -1,12 +1,18 @@
 //! Holds a connection's input back while the machine works on its mass cancel, kill switch or phase
-//! change. A client may rely on such a request being finished before its next one.
+//! change. Clients match answers to requests by their order, and the machine answers such a request
+//! only when its work is done, which may take many records.
+//!
+//! A held connection that has an order or a cancel waiting keeps its place in the queue, so what
+//! has arrived later waits too. One that has only queries, memos or heartbeats lets the others pass.
 //!
 //! Invariants: a hold ends when the executor has answered the request, even if the record is not
 //! durable yet. A held connection is not timed out for silence.
+//! Limits: the quotas and the time for which others wait (ready_connections.rs).
 //! Not here: when a request counts as answered (executor/long_request_completions.rs).
 
 use super::connection::Wait;
-use super::{Conn, Gateway, Handler};
+use super::ready_connections::has_order_or_cancel;
+use super::{Conn, Gateway, HELD_BYTES, Handler};
 use crate::executor::{Answered, may_take_steps};
 use alloc::vec;
 use alloc::vec::Vec;
@@ -35,7 +41,7 @@ impl<P: Ingress> Gateway<P> {
         self.handler.holds = Some(Holds { answers, awaited: vec![None; sessions] });
     }
 
-    /// Resumes reading from each held connection whose request has been answered.
+    /// Goes on with each held connection whose request has been answered.
     pub(super) fn end_holds(&mut self, now: Nanos) {
         while let Some(holds) = &mut self.handler.holds
             && let Some((session, number)) = holds.answers.pop()
@@ -44,7 +50,10 @@ impl<P: Ingress> Gateway<P> {
             if let Some((_, id)) = awaited.and_then(|it| it.take_if(|it| it.0 == number))
                 && let Some(conn) = self.conns.get_mut(id)
             {
-                conn.wait = Wait::Event;
+                conn.is_held = false;
+                if conn.wait == Wait::Completion {
+                    conn.wait = Wait::Event;
+                }
                 conn.acceptor.on_not_read(now);
                 self.handler.wake(conn);
             }
@@ -57,7 +66,18 @@ impl<P: Ingress> Handler<P> {
     pub(super) fn hold(&mut self, conn: &mut Conn, command: &Command) {
         if let Some(holds) = self.holds.as_mut().filter(|_| may_take_steps(command.kind)) {
             holds.awaited[command.session.0 as usize] = Some((command.client_seq, conn.id()));
-            conn.wait = Wait::Completion;
+            conn.is_held = true;
         }
+    }
+
+    /// Reads a held connection up to its next order or cancel, which may come behind other messages.
+    #[cold]
+    pub(super) fn read_while_held(&mut self, conn: &mut Conn) -> Wait {
+        while !has_order_or_cancel(&conn.input) {
+            if conn.input.rest().len() >= HELD_BYTES || !self.read(conn) {
+                return Wait::Completion;
+            }
+        }
+        Wait::Turn
     }
 }

@@ -1,7 +1,9 @@
 //! The connections that have a message for the log, in the order in which those messages arrived.
 //!
 //! Invariants: a connection is queued at most once, by the arrival of its oldest message. A
-//! connection whose backlog never exceeds [`BACKLOG_QUOTA`] never loses its place.
+//! connection whose backlog never exceeds [`BACKLOG_QUOTA`] keeps its place, and so does a cancel
+//! within [`CANCEL_QUOTA`].
+//! Limits: [`HOLD_UP_NS_MAX`].
 //! Not here: serving the queue (arrival_order.rs); what a message weighs (input_quota.rs).
 
 use super::frame_reader::Input;
@@ -15,6 +17,14 @@ use gavel_wire::frame;
 /// How many waiting messages of a connection keep their place. A query loses its place as soon as
 /// the messages before it weigh as much as this many orders.
 pub const BACKLOG_QUOTA: usize = 64;
+
+/// The quota for cancels, and for the memos and heartbeats between them. A market maker may pull
+/// its quotes with one request for each instrument.
+pub const CANCEL_QUOTA: usize = 1_024;
+
+/// For so long the messages of one measurement keep their place while their connection is held,
+/// and so keep later ones waiting (ns).
+pub const HOLD_UP_NS_MAX: u64 = 500_000_000;
 
 /// A mass quote keeps its place while the messages before it weigh less than this many entries.
 const QUOTA_OF_ENTRIES: usize = 400;
@@ -120,13 +130,31 @@ impl Backlog {
         if arrival.time > self.at {
             *self = Self { at: cutoff, ..Self::default() };
         }
-        let weight = self.weight as usize;
-        match BACKLOG_QUOTA.saturating_sub(weight) {
-            0 if self.messages as usize >= BACKLOG_QUOTA => 0,
+        match BACKLOG_QUOTA.saturating_sub(self.weight as usize) {
             // A costly query must not cost the cancel behind it its place.
-            0 => usize::from(keeps_place(input.rest(), weight)),
+            0 => usize::from(self.keeps_place(input)),
             left => left,
         }
+    }
+
+    /// True if the first frame keeps its place although the messages before it weigh a quota.
+    #[cold]
+    fn keeps_place(&self, input: &Input) -> bool {
+        let messages = self.messages as usize;
+        match kinds(input).next() {
+            Some(Kind::Cancel | Kind::Upkeep) => messages < CANCEL_QUOTA,
+            Some(Kind::Order) => messages < BACKLOG_QUOTA,
+            Some(Kind::MassQuote) => {
+                let entries = self.weight as usize / WEIGHT_PER_ENTRY;
+                messages < BACKLOG_QUOTA && entries < QUOTA_OF_ENTRIES
+            }
+            Some(Kind::Other) | None => false,
+        }
+    }
+
+    /// True while a held connection may still keep others waiting.
+    pub(super) fn may_hold_up(&self, cutoff: Nanos) -> bool {
+        cutoff.since(self.at) < HOLD_UP_NS_MAX
     }
 
     /// Counts the messages of a turn, and their weight.
@@ -137,26 +165,48 @@ impl Backlog {
     }
 }
 
-/// True if the first frame keeps its place behind messages of this weight. That is so if it enters,
-/// changes or cancels orders or quotes, or is a heartbeat or a memo.
-#[cold]
-fn keeps_place(input: &[u8], weight: usize) -> bool {
-    use Application::{Cancel, MassAction, NewOrder, Reduce, Replace};
-    let Ok(Some(frame)) = frame::split(input) else { return false };
-    match client::decode(&frame) {
-        Ok(ClientMessage::MassQuote(_)) => weight < QUOTA_OF_ENTRIES * WEIGHT_PER_ENTRY,
-        Ok(
-            ClientMessage::Application(
-                NewOrder(_) | Cancel(_) | Replace(_) | Reduce(_) | MassAction(_),
-            )
-            | ClientMessage::FirmCancel(_)
-            | ClientMessage::QuoteCancel(_)
-            | ClientMessage::KillSwitch(_)
-            | ClientMessage::Protection(_)
-            | ClientMessage::Memo(_)
-            | ClientMessage::Sequence { .. }
-            | ClientMessage::UnsequencedHeartbeat,
-        ) => true,
-        _ => false,
-    }
+/// The kinds of messages that time priority tells apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    /// It only ends or reduces orders or quotes.
+    Cancel,
+    /// It enters or changes an order, or a protection.
+    Order,
+    MassQuote,
+    /// A memo or a heartbeat.
+    Upkeep,
+    Other,
+}
+
+/// The kinds of the whole frames at the front of a connection's input.
+fn kinds(input: &Input) -> impl Iterator<Item = Kind> {
+    use Application::{Cancel, Kill, MassAction, NewOrder, Reduce, Replace};
+    let mut rest = input.rest();
+    core::iter::from_fn(move || {
+        let frame = frame::split(rest).ok()??;
+        rest = &rest[frame.whole_bytes..];
+        Some(match client::decode(&frame) {
+            Ok(
+                ClientMessage::Application(Cancel(_) | Reduce(_) | MassAction(_) | Kill(_))
+                | ClientMessage::FirmCancel(_)
+                | ClientMessage::QuoteCancel(_)
+                | ClientMessage::KillSwitch(_),
+            ) => Kind::Cancel,
+            Ok(
+                ClientMessage::Application(NewOrder(_) | Replace(_)) | ClientMessage::Protection(_),
+            ) => Kind::Order,
+            Ok(ClientMessage::MassQuote(_)) => Kind::MassQuote,
+            Ok(
+                ClientMessage::Memo(_)
+                | ClientMessage::Sequence { .. }
+                | ClientMessage::UnsequencedHeartbeat,
+            ) => Kind::Upkeep,
+            _ => Kind::Other,
+        })
+    })
+}
+
+/// True if one of the first [`BACKLOG_QUOTA`] frames enters, changes or cancels orders or quotes.
+pub(super) fn has_order_or_cancel(input: &Input) -> bool {
+    kinds(input).take(BACKLOG_QUOTA).any(|kind| !matches!(kind, Kind::Upkeep | Kind::Other))
 }

@@ -1,14 +1,15 @@
 //! Tests of the gateway alone, with fake clients and rings that the test drains.
 
 mod arrival_order;
+mod mass_cancels;
 mod timers;
 
 use super::*;
 use crate::testing::Net;
 use gavel_link::{CounterWriter, LogPosition, WatermarkWriter, counter, flag, ring, watermark};
 use gavel_types::{
-    Account, BusinessRejectReason, ClOrdId, CommandKind, Index, MarketDataQuery, MassAction,
-    MassActionScope, MassActionType, MdReqId, SeqNo, SessionSlot, SymbolId,
+    BusinessRejectReason, ClOrdId, CommandKind, Index, MarketDataQuery, MdReqId, SeqNo,
+    SessionSlot, SymbolId,
 };
 use gavel_wire::client::{self, LastReport, encode_market_data};
 
@@ -243,37 +244,6 @@ fn what_a_client_sent_before_its_connection_broke_is_logged_before_the_disconnec
     bench.events.push(FromEgress::Stuck { conn, broken: true });
     let taken: Vec<_> = (0..20).flat_map(|_| bench.round(2)).collect();
     assert_eq!((taken.len(), taken[1_000].kind), (1_001, CommandKind::Disconnect.code()));
-}
-
-#[test]
-fn a_request_does_not_overtake_its_clients_mass_cancel() {
-    let mut bench = Bench::paced();
-    let (mut answered, answers) = ring(4);
-    bench.gateway.hold_for(answers, 4);
-    let conn = bench.client(0);
-    let other = bench.client(1);
-    let cancel = MassAction {
-        cl_ord_id: ClOrdId(1),
-        symbol: SymbolId(1),
-        account: Account(0),
-        action: MassActionType::CancelOrders,
-        scope: MassActionScope::Security,
-        side: 0,
-        reserved: [0; 5],
-    };
-    bench.net.say(conn, |out| client::encode_mass_action(&cancel, out));
-    bench.ask(conn);
-    assert_eq!(bench.round(2).len(), 1);
-    bench.ask(other);
-    answered.push((SessionSlot(0), SeqNo(7)));
-    assert_eq!(bench.round(2).len(), 1, "others go on");
-    bench.events.push(FromEgress::Stuck { conn: other, broken: false });
-    bench.round(2);
-    // Longer than the keep-alive allows.
-    bench.now.0 += 600_000_000_000;
-    assert_eq!((0..20).flat_map(|_| bench.round(2)).count(), 0);
-    answered.push((SessionSlot(0), SeqNo(1)));
-    assert_eq!(bench.round(2)[0].kind, CommandKind::MarketData.code());
 }
 
 #[test]

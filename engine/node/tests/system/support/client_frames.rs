@@ -160,10 +160,15 @@ pub(crate) fn replace(cl_ord_id: u64, orig_cl_ord_id: u64, price: Price, qty: u6
 
 /// Cancels all orders of the session.
 pub(crate) fn cancel_all(cl_ord_id: u64) -> Vec<u8> {
+    cancel_of_account(cl_ord_id, Account(0))
+}
+
+/// Cancels the session's orders for an account; 0 means all.
+pub(crate) fn cancel_of_account(cl_ord_id: u64, account: Account) -> Vec<u8> {
     let request = MassAction {
         cl_ord_id: ClOrdId(cl_ord_id),
         symbol: SymbolId(0),
-        account: Account(0),
+        account,
         action: MassActionType::CancelOrders,
         scope: MassActionScope::AllOrders,
         side: 0,

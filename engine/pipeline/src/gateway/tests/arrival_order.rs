@@ -6,18 +6,18 @@ use gavel_types::{
     Price, Qty, QuoteEntry, QuoteSide, Random, Side,
 };
 
-fn frame(encode: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
+pub(super) fn frame(encode: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
     let mut bytes = [0; MAX_CLIENT_FRAME_BYTES];
     let length = encode(&mut bytes);
     bytes[..length].into()
 }
 
-fn order() -> Vec<u8> {
+pub(super) fn order() -> Vec<u8> {
     let order = NewOrder::limit(ClOrdId(1), SymbolId(1), Side::Buy, Qty(1), Price(1));
     frame(|out| client::encode_new_order(&order, Nanos(0), out))
 }
 
-fn firms<const N: usize>() -> (Bench, [ConnId; N]) {
+pub(super) fn firms<const N: usize>() -> (Bench, [ConnId; N]) {
     let mut bench = Bench::paced();
     let conns = core::array::from_fn(|slot| bench.client(slot as u32));
     (bench, conns)
@@ -165,7 +165,7 @@ fn a_costly_query_costs_the_next_query_its_place_but_no_order() {
 }
 
 /// A market maker, which has the session 0, and another firm.
-fn maker_and_taker() -> (Bench, [ConnId; 2]) {
+pub(super) fn maker_and_taker() -> (Bench, [ConnId; 2]) {
     let (mut bench, conns) = firms();
     bench.gateway.conns.at(0).messages = decode::MessageSet::FirmQueries;
     (bench, conns)
@@ -226,7 +226,8 @@ fn a_flood_of_heartbeats_counts_against_the_quota() {
     let (mut bench, [loud, quiet]) = firms();
     bench.net.deliver(loud, &frame(|out| client::encode_sequence(SeqNo(1), out)).repeat(5_000));
     bench.net.deliver(quiet, &order());
-    assert_eq!(bench.round(2).len(), 1);
+    let rounds = CANCEL_QUOTA / QUANTUM_MAX + 1;
+    assert_eq!((0..rounds).flat_map(|_| bench.round(2)).count(), 1);
 }
 
 #[test]

@@ -1,14 +1,16 @@
-//! Orders, cancels and replaces are in the log in the order in which they reached the node's host.
+//! Orders, replaces, cancels and mass cancels are in the log in the order in which they reached the
+//! node's host.
 //!
 //! A request may be overtaken only if its own connection can have held it back: since the node last
-//! found that connection empty, it has sent a quota of messages, or one that weighs more than an
-//! order. Even such a request overtakes none that was not held back.
+//! found that connection empty, it has sent a quota of messages, or one of another kind. So may a
+//! request that has waited too long behind a mass cancel. Even such a request overtakes none that
+//! was not held back.
 //!
 //! Inputs -> outputs: the bytes that the network delivered, and when; the log -> a verdict.
 //! Source: docs/concepts/guarantees.md, *Order of arrival*.
 
 use super::{Sights, Verdict, Violation};
-use gavel_pipeline::BACKLOG_QUOTA;
+use gavel_pipeline::{BACKLOG_QUOTA, HOLD_UP_NS_MAX};
 use gavel_types::{Body, ClOrdId, Index, LogRecord, Nanos, SessionUuid};
 use gavel_wire::client::{self, Application, ClientMessage};
 use gavel_wire::frame;
@@ -23,6 +25,7 @@ pub struct Captured {
     id: RequestId,
     arrived: Nanos,
     may_wait: bool,
+    is_behind_mass_cancel: bool,
 }
 
 /// Reads the incoming bytes of one connection, as a tap on the wire would.
@@ -32,6 +35,10 @@ pub struct Tap {
     session: Option<SessionUuid>,
     /// An upper bound on the weight of the messages that the node has not handled.
     backlog: usize,
+    /// Those messages include a mass cancel.
+    has_mass_cancel: bool,
+    /// The node may be reading ahead for an order or a cancel, with earlier messages unhandled.
+    may_be_held: bool,
 }
 
 impl Tap {
@@ -41,36 +48,58 @@ impl Tap {
         let mut used = 0;
         while let Ok(Some(frame)) = frame::split(&self.partial[used..]) {
             used += frame.whole_bytes;
-            let cl_ord_id = match client::decode(&frame) {
+            let message = client::decode(&frame);
+            let cl_ord_id = match message {
                 Ok(ClientMessage::Application(Application::NewOrder(it))) => Some(it.cl_ord_id),
                 Ok(ClientMessage::Application(Application::Cancel(it))) => Some(it.cl_ord_id),
                 Ok(ClientMessage::Application(Application::Replace(it))) => Some(it.cl_ord_id),
+                Ok(
+                    ClientMessage::Application(Application::MassAction(it))
+                    | ClientMessage::QuoteCancel(it),
+                ) => Some(it.cl_ord_id),
                 Ok(ClientMessage::Establish(establish)) => {
                     self.session = Some(establish.uuid);
                     None
                 }
                 _ => None,
             };
-            let may_wait = self.backlog >= BACKLOG_QUOTA;
             captured.extend(self.session.zip(cl_ord_id).map(|id| Captured {
                 id,
                 arrived,
-                may_wait,
+                may_wait: self.backlog >= BACKLOG_QUOTA,
+                is_behind_mass_cancel: self.has_mass_cancel,
             }));
             self.backlog += if cl_ord_id.is_some() { 1 } else { BACKLOG_QUOTA };
+            let holds = message.is_ok_and(|message| holds_its_connection(&message));
+            self.has_mass_cancel |= holds;
+            self.may_be_held = holds || self.may_be_held && cl_ord_id.is_none();
         }
         self.partial.drain(..used);
     }
 
     /// The node has asked for more bytes, and there were none.
     pub fn on_empty(&mut self) {
-        self.backlog = 0;
+        if !self.may_be_held {
+            self.backlog = 0;
+            self.has_mass_cancel = false;
+        }
     }
 }
 
-/// The orders, cancels and replaces of a log.
+fn holds_its_connection(message: &ClientMessage) -> bool {
+    use Application::{Kill, MassAction, SetPhase};
+    matches!(
+        message,
+        ClientMessage::Application(MassAction(_) | Kill(_) | SetPhase(_))
+            | ClientMessage::FirmCancel(_)
+            | ClientMessage::QuoteCancel(_)
+            | ClientMessage::KillSwitch(_)
+    )
+}
+
+/// The orders, replaces and cancels of a log, each with the time from its arrival to its record (ns).
 #[derive(Debug, Default)]
-pub struct Priority(Vec<(RequestId, Index)>);
+pub struct Priority(Vec<(RequestId, Index, u64)>);
 
 impl Priority {
     /// Takes the next record of the log, which belongs to `session`.
@@ -79,9 +108,11 @@ impl Priority {
             Ok(Body::NewOrder(it)) => it.cl_ord_id,
             Ok(Body::Cancel(it)) => it.cl_ord_id,
             Ok(Body::Replace(it)) => it.cl_ord_id,
+            Ok(Body::MassAction(it) | Body::QuoteCancel(it)) => it.cl_ord_id,
             _ => return,
         };
-        self.0.push(((session, cl_ord_id), record.stamp.index));
+        let waited_ns = record.stamp.time.since(record.command.received);
+        self.0.push(((session, cl_ord_id), record.stamp.index, waited_ns));
     }
 
     /// Compares the log with what all taps have captured. Of a request that was sent several times,
@@ -93,9 +124,13 @@ impl Priority {
         let mut copies = BTreeMap::<RequestId, Vec<&Captured>>::new();
         captured.iter().for_each(|it| copies.entry(it.id).or_default().push(it));
         let mut latest = (Nanos(0), Index(0));
-        for (id, index) in &self.0 {
+        for (id, index, waited_ns) in &self.0 {
             let Some(copies) = copies.get(id) else { continue };
-            let fitting = copies.iter().filter(|it| it.may_wait || it.arrived >= latest.0);
+            // Log time may run at half speed.
+            let is_overdue = *waited_ns >= HOLD_UP_NS_MAX / 2;
+            let fitting = copies.iter().filter(|it| {
+                it.may_wait || it.is_behind_mass_cancel && is_overdue || it.arrived >= latest.0
+            });
             let Some(copy) = fitting.min_by_key(|it| it.arrived) else {
                 let (time, ahead) = latest;
                 let what =
