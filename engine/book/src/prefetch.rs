@@ -35,16 +35,24 @@ pub(crate) struct PrefetchThresholds {
     orders_many: u32,
     /// The number of symbols from which their books are prefetched too.
     books_many: usize,
+    /// The number of sessions from which their histories of ended orders are prefetched.
+    sessions_many: u32,
 }
 
 impl PrefetchThresholds {
     /// Roughly measured with a 512 KiB L2 cache (bench `book`). Prefetching gains at a thousand
     /// live orders. Prefetching their neighbours too loses at ten thousand and gains at a million;
-    /// the break-even point was not measured.
-    pub(crate) const MEASURED: Self =
-        Self { records_min: 4, orders_min: 256, orders_many: 16_384, books_many: 64 };
+    /// the break-even point was not measured, nor was that of the sessions.
+    pub(crate) const MEASURED: Self = Self {
+        records_min: 4,
+        orders_min: 256,
+        orders_many: 16_384,
+        books_many: 64,
+        sessions_many: 64,
+    };
     #[cfg(feature = "test-hooks")]
-    const ALWAYS: Self = Self { records_min: 1, orders_min: 1, orders_many: 1, books_many: 1 };
+    const ALWAYS: Self =
+        Self { records_min: 1, orders_min: 1, orders_many: 1, books_many: 1, sessions_many: 1 };
 }
 
 /// Iterates over the records that satisfy `wanted`, without a branch per record.
@@ -73,6 +81,9 @@ impl Book {
             return;
         }
         let records = &records[..records.len().min(AHEAD)];
+        if self.session_orders.used >= self.prefetch_from.sessions_many {
+            self.prefetch_histories(records);
+        }
         let mut slots = [Slot(0); AHEAD];
         let slots = self.prefetch_orders(records, &mut slots);
         if self.risk.is_armed {
@@ -90,6 +101,13 @@ impl Book {
     #[cfg(feature = "test-hooks")]
     pub fn look_ahead_always(&mut self) {
         self.prefetch_from = PrefetchThresholds::ALWAYS;
+    }
+
+    /// Prefetches the place for the next ended order of each record's session. With many sessions,
+    /// what a session's last order has prefetched is evicted before its next one comes.
+    #[inline(never)]
+    fn prefetch_histories(&self, records: &[LogRecord]) {
+        records.iter().for_each(|record| self.ended.prefetch(record.command.session));
     }
 
     /// Prefetches the account risk state for new orders and for the orders in `slots`.

@@ -171,23 +171,18 @@ impl<M: OrderMachine> Sessioned<M> {
         record: Option<&LogRecord>,
         out: &mut O,
     ) -> StepResult {
-        if O::HAS_OWN_CODE {
-            self.step_inlined(record, out)
-        } else {
-            self.step_shared(record, DynOutbox::new(out))
+        match record {
+            _ if !O::HAS_OWN_CODE => self.step_shared(record, DynOutbox::new(out)),
+            Some(record) => self.apply_unpublished(record, out),
+            None => self.resume_unpublished(out),
         }
     }
 
     #[inline(never)]
     fn step_shared(&mut self, record: Option<&LogRecord>, mut out: DynOutbox<'_>) -> StepResult {
-        self.step_inlined(record, &mut out)
-    }
-
-    #[inline(always)]
-    fn step_inlined(&mut self, record: Option<&LogRecord>, out: &mut impl Outbox) -> StepResult {
         match record {
-            Some(record) => self.apply_unpublished(record, out),
-            None => self.resume_unpublished(out),
+            Some(record) => self.apply_unpublished(record, &mut out),
+            None => self.resume_unpublished(&mut out),
         }
     }
 

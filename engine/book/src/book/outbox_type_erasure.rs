@@ -3,6 +3,7 @@
 
 use super::{Book, Step};
 use crate::reports::Emit;
+use core::hint::cold_path;
 use gavel_contract::{Amendment, DynOutbox, Outbox, Quote, StepResult};
 use gavel_types::{LogRecord, SessionSlot, Stamp};
 
@@ -62,7 +63,11 @@ impl Book {
         self.now = record.stamp.time;
         if self.timers.due() > self.now && self.activity.takes_fast_path() {
             self.begin_metering();
-            return self.apply_fast(record, out);
+            if self.risk.is_armed {
+                cold_path();
+                return self.apply_by_kind::<true, false>(record, out);
+            }
+            return self.apply_by_kind::<false, false>(record, out);
         }
         assert!(self.paused.is_none(), "a paused record is finished before another one enters");
         if self.funds.is_on

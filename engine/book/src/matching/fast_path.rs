@@ -95,15 +95,6 @@ impl Book {
 
     /// Applies a record on the fast path. No order may be due to expire, and no work be left.
     #[inline(always)]
-    pub(crate) fn apply_fast(&mut self, record: &LogRecord, out: &mut impl Outbox) -> StepResult {
-        if self.risk.is_armed {
-            cold_path();
-            return self.apply_by_kind::<true, false>(record, out);
-        }
-        self.apply_by_kind::<false, false>(record, out)
-    }
-
-    #[inline(always)]
     pub(crate) fn apply_by_kind<const RISK: bool, const FUNDS: bool>(
         &mut self,
         record: &LogRecord,
@@ -121,7 +112,7 @@ impl Book {
     }
 
     /// Compiled once per command kind: plain, with risk checks, and with the ledger too. So each
-    /// copy gets its own reference data allocation.
+    /// copy gets its own register allocation.
     #[inline(never)]
     fn apply_kind<const KIND: u8, const RISK: bool, const FUNDS: bool>(
         &mut self,

@@ -191,6 +191,16 @@ impl Ended {
         gavel_simd::prefetch(&ring.entries, at + 2);
     }
 
+    /// Prefetches what the session's next [`Self::push`] writes. Any session is harmless.
+    #[inline(always)]
+    pub(crate) fn prefetch(&self, session: SessionSlot) {
+        let Some(ring) = self.rings.get(session.0 as usize) else { return };
+        let at = place(ring.count);
+        gavel_simd::prefetch(&ring.name_tags, at);
+        gavel_simd::prefetch(&ring.id_tags, at);
+        gavel_simd::prefetch_whole(&ring.entries, at);
+    }
+
     /// The session's newest entry that matches `sought`.
     pub(crate) fn find(&self, session: SessionSlot, sought: &Sought) -> Option<&EndedOrder> {
         let ring = self.rings.get(session.0 as usize)?;
