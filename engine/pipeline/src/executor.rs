@@ -323,7 +323,8 @@ impl<M: OrderMachine> Agent for Executor<M> {
         }
         self.ticks.follow(index, self.reports.made);
         let has_asked = self.ticks.ask(self.machine.tick_at(), || self.reports.taken());
-        self.is_unfinished = self.paused || !has_asked;
+        self.is_unfinished =
+            self.paused || !has_asked || self.answers.as_ref().is_some_and(Answers::is_blocked);
         calls
     }
 }

@@ -48,6 +48,12 @@ impl Answers {
         }
     }
 
+    /// True if [`Self::report`] may have left an answer out for lack of room.
+    #[inline]
+    pub(super) fn is_blocked(&self) -> bool {
+        !self.open.is_empty() && !self.ring.has_room(1)
+    }
+
     /// Tells the gateway which requests have been answered, as far as the ring has room.
     #[inline]
     pub(super) fn report(&mut self, applied: Index, owes_answer: impl Fn(SessionSlot) -> bool) {
