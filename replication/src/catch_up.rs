@@ -141,7 +141,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             && self.catch_up.whole.is_none()
             && self.links.snapshots.asks.has_room(1)
         {
-            self.links.snapshots.asks.push(SnapshotAsk::Resume(mark));
+            self.links.snapshots.asks.push_and_wake(SnapshotAsk::Resume(mark));
             self.catch_up.fetch = Some(Fetch {
                 from,
                 mark,
@@ -260,7 +260,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         {
             part.mark = mark;
             part.offset_bytes = offset_bytes;
-            self.links.snapshots.asks.push(SnapshotAsk::Read(from, part));
+            self.links.snapshots.asks.push_and_wake(SnapshotAsk::Read(from, part));
         }
     }
 
@@ -306,7 +306,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             part.file_bytes = file_bytes;
             part.bytes.clear();
             part.bytes.extend_from_slice(bytes);
-            self.links.snapshots.asks.push(SnapshotAsk::Write(part));
+            self.links.snapshots.asks.push_and_wake(SnapshotAsk::Write(part));
             fetch.next_bytes = None;
             fetch.is_asked = false;
             fetch.file_bytes = file_bytes;

@@ -205,7 +205,7 @@ impl Shelf {
     /// Requests the records `from..=last`. No other read may be pending.
     fn ask(&mut self, links: &mut SupplyLinks, from: Index, last: Index) {
         assert!(!self.is_busy(), "one question at a time");
-        links.asks.push(Supply { from, count: (last.0 - from.0 + 1) as u32 });
+        links.asks.push_and_wake(Supply { from, count: (last.0 - from.0 + 1) as u32 });
         self.records.clear();
         self.next = from;
         self.ends = Some(last);

@@ -7,7 +7,7 @@
 //! Invariants: one writer per link, by type (writers are not Clone); a watermark never falls within
 //! a generation, and a newer generation compares first.
 //! Limits: a ring's depth, a power of two, fixed when it is made.
-//! Not here: any other atomic of the core; blocking, waiting, waking.
+//! Not here: any other atomic of the core; blocking and waiting.
 //! Source: rtrb for the ring; LMAX's Sequence for the watermark.
 #![no_std]
 #![forbid(unsafe_code)]

@@ -1,6 +1,7 @@
 //! A bounded ring of one writer and one reader, over rtrb.
 
 use crate::change_count;
+use core::task::Waker;
 use rtrb::{Consumer, Producer, RingBuffer};
 
 /// A push prefetches the slot of the push this many later. A ring is larger than a core's caches,
@@ -19,7 +20,7 @@ pub fn ring<T>(depth_slots: usize) -> (Writer<T>, Reader<T>) {
     let first_address = first.as_mut_slices().0.as_ptr().addr();
     let mask = depth_slots - 1;
     let prefetched = PREFETCH_SLOTS - 1;
-    (Writer { producer, first_address, mask, prefetched }, Reader { consumer })
+    (Writer { producer, first_address, mask, prefetched, waker: None }, Reader { consumer })
 }
 
 /// Makes a ring with pre-faulted memory by writing every slot once. A page fault on the hot path
@@ -46,6 +47,7 @@ pub struct Writer<T> {
     mask: usize,
     /// The slot that was prefetched last.
     prefetched: usize,
+    waker: Option<Waker>,
 }
 
 impl<T> Writer<T> {
@@ -107,6 +109,23 @@ impl<T> Writer<T> {
         self.prefetch();
         let pushed = self.producer.push(value).is_ok();
         assert!(pushed, "a writer looks for room before it takes input");
+    }
+
+    /// Sets how [`Writer::push_and_wake`] wakes the reader's thread.
+    pub fn set_waker(&mut self, waker: Waker) {
+        self.waker = Some(waker);
+    }
+
+    /// Appends a value for a reader that may sleep. It can cost a system call, so it is not for the
+    /// way of an order.
+    ///
+    /// # Panics
+    /// As [`Writer::push`].
+    pub fn push_and_wake(&mut self, value: T) {
+        self.push(value);
+        if let Some(waker) = &self.waker {
+            waker.wake_by_ref();
+        }
     }
 
     /// Appends a value that `write` makes in its slot, out of the default one.

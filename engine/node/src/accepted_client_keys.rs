@@ -3,13 +3,13 @@
 use crate::events::event;
 use gavel_api::Refusals;
 use gavel_contract::SessionKey;
+use gavel_io::thread_wakeup::Unparker;
 use gavel_pipeline::{LogonFault, RefusedLogon};
 use gavel_types::Term;
 use gavel_venue::VenueState;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
-use std::thread::Thread;
 use std::time::{Duration, Instant};
 
 /// Longest wait for the gateway to learn of withdrawn keys. A gateway that is blocked longer, for
@@ -76,7 +76,7 @@ impl Admitted {
 /// force by dropping the `Sender<()>` that comes with them.
 pub(crate) struct KeySender {
     pub(crate) keys: Sender<(Arc<Admitted>, Sender<()>)>,
-    pub(crate) thread: Thread,
+    pub(crate) thread: Arc<Unparker>,
 }
 
 impl KeySender {

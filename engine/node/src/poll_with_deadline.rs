@@ -1,4 +1,4 @@
-//! Polling with a deadline: hot threads never wake another thread.
+//! Polling with a deadline: a hot thread wakes no thread that waits for its answer.
 
 use std::time::{Duration, Instant};
 

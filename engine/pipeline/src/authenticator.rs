@@ -157,6 +157,13 @@ impl<V: Verifier> Authenticator<V> {
         !self.withdrawn.is_empty() || self.required.is_some()
     }
 
+    /// True while there is something to tell the gateway. After a duty cycle without work, that
+    /// waits for room in the ring.
+    #[must_use]
+    pub fn has_backlog(&self) -> bool {
+        self.is_withdrawing() || self.current.is_some() || self.links.questions.peek().is_some()
+    }
+
     /// True if the claim would begin a session to whose id only other firms' keys are tied. Who may
     /// establish a session that exists is for the machine to say.
     fn takes_reserved_id(&self, claim: &Claim) -> bool {

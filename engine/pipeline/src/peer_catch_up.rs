@@ -203,6 +203,7 @@ impl<R: LogReader, F: FileStore, C: Codec> Agent for Supplier<R, F, C> {
             }
             (None, None) => return work,
         };
+        let first = answer.next;
         for _ in 0..BLOCKS_PER_CYCLE {
             if answer.is_over {
                 break;
@@ -217,9 +218,9 @@ impl<R: LogReader, F: FileStore, C: Codec> Agent for Supplier<R, F, C> {
         if answer.is_over && self.records.has_room(1) {
             let end = LogRecord { stamp: Stamp::default(), command: Command::tick() };
             self.records.push(end);
-            return work;
+            return work + 1;
         }
         self.answer = (answer.left > 0).then_some(answer);
-        work
+        work + usize::from(answer.next != first)
     }
 }

@@ -44,7 +44,8 @@ pub struct RosterUpdate {
 /// The replicator's ends of the roster links.
 #[derive(Debug)]
 pub struct RosterLinks {
-    updates: Writer<RosterUpdate>,
+    /// To the thread that stores rosters.
+    pub updates: Writer<RosterUpdate>,
     stored: Reader<RosterVersion>,
     resolved: Reader<(NodeId, SocketAddr)>,
 }
@@ -138,7 +139,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let dialled = self.dialled();
         let wanted = Some((version, dialled));
         if self.members.sync.handed != wanted && self.links.roster.updates.has_room(1) {
-            self.links.roster.updates.push(RosterUpdate { roster: self.members.roster, dialled });
+            self.links
+                .roster
+                .updates
+                .push_and_wake(RosterUpdate { roster: self.members.roster, dialled });
             self.members.sync.handed = wanted;
         }
         self.down = self.down.and(dialled);

@@ -233,6 +233,7 @@ fn work(shared_state: &SharedState, site: &Site, mut zeros: Buffers) {
         let answer = make(site, wanted, zeros.bytes(BufferId(0)), shared_state);
         *shared_state.answer.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer);
         shared_state.state.store(ANSWERED, Ordering::Release);
+        crate::thread_wakeup::ring();
         // A failed cleanup is retried after the next segment.
         let _ = remove_surplus(site, free_below, shared_state);
     }

@@ -36,6 +36,7 @@ impl Service {
         self.forget_dry_runs();
         if self.wants_snapshot.swap(false, Relaxed) {
             handles.snapshot_asked.add(1);
+            self.reference_handle.wake_shadow();
         }
     }
 }
@@ -74,6 +75,7 @@ impl Node for Service {
             && let Some(generation) = peers().and_then(|it| it.proven_history(proof))
         {
             replicator.history.note_proven(generation);
+            gavel_io::thread_wakeup::ring();
         }
     }
 

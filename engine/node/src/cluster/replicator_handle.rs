@@ -37,6 +37,7 @@ impl ReplicatorHandle {
             return None;
         }
         ends.requests.push(request);
+        gavel_io::thread_wakeup::ring();
         let until = Instant::now() + TIMEOUT;
         while Instant::now() < until {
             if let Some(answer) = ends.answers.pop() {

@@ -8,29 +8,35 @@ use crate::control::membership_requests::Member;
 use crate::disk::members_file::{NAME, write};
 use crate::events::event;
 use gavel_io::peers::{AddressBook, PeerNet};
+use gavel_io::thread_wakeup::{self, Unparker};
 use gavel_replication::{Roster, RosterEnds, RosterUpdate};
 use std::path::Path;
+use std::sync::Arc;
+use std::task::Waker;
 use std::time::Duration;
 use std::{io, thread};
 
-/// The interval at which roster updates are polled.
-const POLL: Duration = Duration::from_millis(10);
+/// The interval at which lookups of host names are polled. An update wakes the thread.
+const POLL: Duration = Duration::from_millis(100);
 
 /// The pause before a failed update is retried.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// Starts the thread. `stored` is the roster that the node started with.
+/// Starts the thread, and returns its waker. `stored` is the roster that the node started with.
 pub(super) fn start(
     data: &Path,
     mut stored: Roster,
     mut ends: RosterEnds,
     peers: &PeerNet,
-) -> io::Result<()> {
+) -> io::Result<Waker> {
     let data = data.to_owned();
     let book = peers.address_book();
     let mut orders = OrderAddresses::new(peers);
     let mut pending = None;
+    let unparker = Arc::<Unparker>::default();
+    let waker = unparker.waker();
     let run = move || {
+        unparker.register();
         loop {
             orders.refresh(&stored, &mut ends.resolved);
             thread::park_timeout(POLL);
@@ -47,9 +53,10 @@ pub(super) fn start(
             stored = update.roster;
             pending = None;
             ends.stored.push(stored.version);
+            thread_wakeup::ring();
         }
     };
-    thread::Builder::new().name("gavel-members".into()).spawn(run).map(drop)
+    thread::Builder::new().name("gavel-members".into()).spawn(run).map(|_| waker)
 }
 
 fn apply(data: &Path, old: &Roster, update: &RosterUpdate, book: &AddressBook) -> io::Result<()> {

@@ -21,6 +21,7 @@ use gavel_io::close_sockets_on_kill::MemoryHolder;
 use gavel_io::file_store::DataFiles;
 use gavel_io::peers::{ClusterKey, PeerNet, PeerOptions, REHEARSAL_BITS, listen_address};
 use gavel_io::storage::TailingReader;
+use gavel_io::thread_wakeup::Unparker;
 use gavel_io::zstd_codec::Zstd;
 use gavel_pipeline::{Given, MemberPorts, NewMachine, ReplicatorInputs, StartMode, Supplier};
 use gavel_raft::Incarnation;
@@ -29,13 +30,15 @@ use std::os::fd::RawFd;
 use std::path::Path;
 use std::sync::Arc;
 
+type NodeSupplier = Supplier<TailingReader, DataFiles, Zstd>;
+
 /// What a member has beside its hot agents.
 pub(crate) struct Member {
     /// A file descriptor that is readable when a peer has sent something.
     pub(crate) readiness: Vec<RawFd>,
     /// The agent that reads the log and snapshots from disk for lagging peers, until its thread is
-    /// started.
-    pub(crate) supplier: Option<Supplier<TailingReader, DataFiles, Zstd>>,
+    /// started, and what wakes that thread.
+    pub(crate) supplier: Option<(NodeSupplier, Arc<Unparker>)>,
     /// Set when this process must restart.
     pub(crate) must_restart: gavel_pipeline::RestartRequest,
     /// The handle for requests to the replicator.
@@ -95,7 +98,11 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
     if let Some(former) = former.map_err(Failure::directory)? {
         member.found.comes_from(former);
     }
-    roster_updates::start(data, roster, member.roster, &peers).map_err(Failure::usage)?;
+    let waker = roster_updates::start(data, roster, member.roster, &peers);
+    member.links.roster.updates.set_waker(waker.map_err(Failure::usage)?);
+    let supplier_thread = Arc::<Unparker>::default();
+    member.links.supply.asks.set_waker(supplier_thread.waker());
+    member.links.snapshots.asks.set_waker(supplier_thread.waker());
     let named = member.found.belong(&vote.body);
     if vote_file::is_still_outside(data, &vote.body) {
         member.found.belong(&[]);
@@ -120,7 +127,7 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
         ReplicatorHandle::new(member.control, replicator.read_index(), replicator.history_handle());
     let member = Member {
         readiness,
-        supplier: Some(member.supplier),
+        supplier: Some((member.supplier, supplier_thread)),
         must_restart: member.must_restart,
         control,
         peers: Arc::new(address_book),

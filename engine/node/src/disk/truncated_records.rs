@@ -58,6 +58,7 @@ pub(crate) fn open(directory: &Path) -> io::Result<OrphanFiles> {
             if results.send((records, kept)).is_err() {
                 return;
             }
+            gavel_io::thread_wakeup::ring();
         }
     })?;
     Ok(OrphanFiles { buffer: Some(Vec::with_capacity(RECORDS_MAX)), requests, done })

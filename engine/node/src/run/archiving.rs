@@ -98,7 +98,8 @@ impl Archiving {
     /// Starts the archiver's thread, which runs until the process ends.
     pub(super) fn start(&mut self, clock: &SystemClock) -> Result<(), Failure> {
         let Some(archiver) = self.archiver.take() else { return Ok(()) };
-        background_agent_thread::start(archiver, AfterWork::Yield, clock.clone(), Arc::default())
+        let (unparker, stop) = (Arc::default(), Arc::default());
+        background_agent_thread::start(archiver, AfterWork::Yield, unparker, clock.clone(), stop)
             .map_err(no_thread)
     }
 

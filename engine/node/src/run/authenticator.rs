@@ -2,7 +2,7 @@
 //!
 //! Inputs -> outputs: an authenticator, and the keys in force -> answers and events of refused
 //! logons, until the node stops.
-//! Limits: an idle thread polls every [`IDLE`].
+//! Limits: a request or a change of keys wakes the thread; otherwise it sleeps for [`IDLE`].
 //! Not here: the credential rules (gavel-pipeline), the signature algorithm (gavel-io).
 
 use crate::accepted_client_keys::{Admitted, KeySender, log_refusal};
@@ -10,6 +10,7 @@ use gavel_api::Refusals;
 use gavel_contract::{Agent, Clock, Verifier};
 use gavel_io::clock::SystemClock;
 use gavel_io::cpu;
+use gavel_io::thread_wakeup::{self, Unparker};
 use gavel_pipeline::{Authenticator, AuthenticatorLinks};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,11 +18,10 @@ use std::sync::mpsc::channel;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-/// How long an idle authenticator sleeps. This keeps an idle node cheap, and adds up to a
-/// millisecond to opening a session.
-const IDLE: Duration = Duration::from_millis(1);
-/// How long the authenticator sleeps while authentication is off. New keys wake it.
-const UNUSED: Duration = Duration::from_secs(1);
+/// The sleep of an idle authenticator.
+const IDLE: Duration = Duration::from_secs(1);
+/// The sleep while it waits for room in its ring to the gateway, which wakes no thread.
+const BLOCKED: Duration = Duration::from_millis(1);
 
 /// Handle of the authenticator thread.
 pub(crate) struct Running(JoinHandle<()>);
@@ -48,7 +48,10 @@ pub(crate) fn start(
 ) -> std::io::Result<(Running, KeySender)> {
     let valid = |admitted: &Admitted| admitted.keys.values().cloned().collect();
     let (keys, newer) = channel();
+    let unparker = Arc::<Unparker>::default();
+    let sender = KeySender { keys, thread: Arc::clone(&unparker) };
     let thread = thread::Builder::new().name("gavel-auth".into()).spawn(move || {
+        unparker.register();
         if !housekeeping.is_empty() {
             // Keep running even if the CPU affinity cannot be set.
             let _ = cpu::confine_current(&housekeeping);
@@ -65,18 +68,16 @@ pub(crate) fn start(
                 authenticator.require(admitted.is_required);
                 authenticator.confirm(admitted.term);
             }
-            if authenticator.duty_cycle(clock.now()) == 0 {
-                thread::park_timeout(if admitted.is_required || pending.is_some() {
-                    IDLE
-                } else {
-                    UNUSED
-                });
+            if authenticator.duty_cycle(clock.now()) > 0 {
+                thread_wakeup::ring();
+            } else {
+                let waits = authenticator.has_backlog() || pending.is_some();
+                thread::park_timeout(if waits { BLOCKED } else { IDLE });
             }
             for refused in authenticator.refused().iter() {
                 log_refusal(&mut refusals, || admitted.explain(refused));
             }
         }
     })?;
-    let sender = KeySender { keys, thread: thread.thread().clone() };
     Ok((Running(thread), sender))
 }

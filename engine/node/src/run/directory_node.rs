@@ -21,7 +21,7 @@ use crate::{admin, control};
 use gavel_contract::{AT_ONCE, Agent, CopyRule, Now};
 use gavel_directory::Directory;
 use gavel_io::clock::SystemClock;
-use gavel_io::thread_wakeup::Sleeper;
+use gavel_io::thread_wakeup::{self, Sleeper};
 use gavel_pipeline::{NewMachine, NoOrders, Replica, ReplicaParts, Sequencer};
 use gavel_replication::ReadIndex;
 use gavel_types::{Index, Nanos};
@@ -92,8 +92,9 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
         &format!("  recovery    {}", lifecycle_messages::recovered(&node.handles)),
     );
     let reads = replicator.0.read_index();
-    let ReplicaParts { replica, sequencer, journal, shadow, mut handles } =
+    let ReplicaParts { replica, sequencer, journal, mut shadow, mut handles } =
         node.into_replica(reads.clone());
+    shadow.wake_tile_by(thread_wakeup::tile_waker());
     let (probes, readers) = crate::observe::probes(&clock, false);
     let probed = (readers, Agents::Hosted);
     let diagnosis = Arc::clone(&watch.diagnosis);

@@ -3,7 +3,7 @@
 //! Invariants: the ready file exists only while the node serves.
 
 use super::archiving::Archiving;
-use super::background_agent_thread::AfterWork::{GoOn, Yield};
+use super::background_agent_thread::AfterWork::{WakeTile, Yield};
 use super::clock_and_disk_monitor::Watch;
 use super::signals::{Signal, Signals};
 use super::systemd::Supervisor;
@@ -21,6 +21,7 @@ use gavel_contract::{Agent, Clock};
 use gavel_io::clock::SystemClock;
 use gavel_io::close_sockets_on_kill::MemoryHolder;
 use gavel_io::cpu;
+use gavel_io::thread_wakeup::{self, Unparker};
 use gavel_pipeline::Handles;
 use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
@@ -34,6 +35,8 @@ pub(super) struct Life<'a> {
     pub(super) clock: SystemClock,
     /// Set to end the threads of all agents.
     pub(super) stop: Arc<AtomicBool>,
+    /// Wakes the shadow's thread.
+    pub(super) shadow: Arc<Unparker>,
     pub(super) signals: Signals,
     supervisor: Supervisor,
 }
@@ -58,7 +61,8 @@ impl<'a> Life<'a> {
         let signals = Signals::install().map_err(no_thread)?;
         let supervisor = Supervisor::start().map_err(no_thread)?;
         config_warnings::log(start);
-        Ok(Self { start, clock: SystemClock::new(), stop: Arc::default(), signals, supervisor })
+        let (stop, shadow) = Default::default();
+        Ok(Self { start, clock: SystemClock::new(), stop, shadow, signals, supervisor })
     }
 
     /// Reports the node as ready, starts its background agents, and serves until a signal asks for
@@ -73,10 +77,12 @@ impl<'a> Life<'a> {
         let clock = &self.clock;
         let stop = &self.stop;
         let shadow = WatchedShadow(shadow, Arc::clone(&node.watch.diagnosis));
-        background_agent_thread::start(shadow, Yield, clock.clone(), Arc::clone(stop))
+        let unparker = Arc::clone(&self.shadow);
+        background_agent_thread::start(shadow, Yield, unparker, clock.clone(), Arc::clone(stop))
             .map_err(no_thread)?;
-        if let Some(supplier) = node.member.as_mut().and_then(|member| member.supplier.take()) {
-            background_agent_thread::start(supplier, GoOn, clock.clone(), Arc::clone(stop))
+        if let Some((supplier, unparker)) = node.member.as_mut().and_then(|it| it.supplier.take()) {
+            let stop = Arc::clone(stop);
+            background_agent_thread::start(supplier, WakeTile, unparker, clock.clone(), stop)
                 .map_err(no_thread)?;
         }
         node.archive.as_mut().map_or(Ok(()), |archive| archive.start(clock))?;
@@ -89,7 +95,10 @@ impl<'a> Life<'a> {
         loop {
             let signal = self.signals.wait(Watch::EVERY);
             match signal {
-                Some(Signal::Snapshot) => node.handles.snapshot_asked.add(1),
+                Some(Signal::Snapshot) => {
+                    node.handles.snapshot_asked.add(1);
+                    self.shadow.unpark();
+                }
                 Some(Signal::Reload) => reload_result::run(node.reload),
                 Some(Signal::Pause) => lifecycle_messages::pause_ignored(),
                 Some(Signal::Stop) | None => {}
@@ -126,6 +135,7 @@ impl<'a> Life<'a> {
     /// Ends the threads of all agents, and waits for the tiles.
     pub(super) fn end(&self, tiles: Vec<agent_thread::Running>) {
         self.stop.store(true, Ordering::Release);
+        thread_wakeup::ring();
         tiles.into_iter().for_each(agent_thread::Running::join);
         crate::poison::applied_high_water_mark::note(&self.start.settings.data_dir);
     }

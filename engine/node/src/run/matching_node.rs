@@ -39,7 +39,7 @@ use gavel_config::{HotAlloc, Tile};
 use gavel_contract::{Agent, Clock};
 use gavel_io::ed25519_auth::Ed25519;
 use gavel_io::tcp::{TcpEgress, TcpIngress};
-use gavel_io::thread_wakeup::Sleeper;
+use gavel_io::thread_wakeup::{self, Sleeper};
 use gavel_io::{allocation_guard, cpu, memory_locking};
 use gavel_pipeline::{Assembly, Handles, NewMachine};
 use gavel_types::Nanos;
@@ -136,6 +136,9 @@ fn run(
     (address, listener, feed): (SocketAddr, Option<Listener>, Option<feed::Sockets>),
 ) -> Result<(), Failure> {
     let found = follow_reference_data(&life, &mut node);
+    let (authenticator, keys) = authenticate(&life, &mut node, &found)?;
+    node.egress.wake_shadow_by(life.shadow.waker());
+    node.shadow.wake_tile_by(thread_wakeup::tile_waker());
     let Assembly { gateway, sequencer, journal, executor, egress, shadow, mut handles, .. } = node;
     let start = life.start;
     let (replicator, mut member) = member.unzip();
@@ -153,7 +156,6 @@ fn run(
     let feed = feed.zip(handles.feed.take()).map(|(sockets, links)| sockets.attach(links, address));
     let (feed, servers) = feed.unzip();
     agents.extend(feed.map(|it| boxed(it, trace.as_ref())));
-    let (authenticator, keys) = authenticate(&life, &mut handles, &found)?;
     // A sleeper lets a tile wait for I/O readiness. Without one, an idle tile polls for work at
     // short intervals.
     let sleeper = (start.topology.tiles.len() == 1).then(|| Sleeper::new(&readiness).ok());
@@ -171,7 +173,8 @@ fn run(
     let probed = (readers, if member.is_some() { Agents::Member } else { Agents::Single });
     let mut examiner = Examiner::new(start, probed, &handles, member.as_ref(), &watch.diagnosis);
     examiner.feed = servers.as_ref().map(|it| Arc::clone(&it.figures));
-    let (shadow, asker) = crate::venue::shadow_query_server::answering(shadow.paced());
+    let (shadow, asker) =
+        crate::venue::shadow_query_server::answering(shadow.paced(), Arc::clone(&life.shadow));
     let control = admin::control(examiner, member.as_ref());
     let service =
         admin::start(&control, listener, &mut handles, (asker, keys), found).map_err(no_thread)?;
@@ -194,6 +197,7 @@ fn run(
     events::announce(Kind::Stopping, "Stopping: telling clients.");
     member.iter().for_each(|member| member.control.step_down());
     handles.stop.set(true);
+    thread_wakeup::ring();
     wait_for_clients(&life.signals);
     let written = member.iter().try_for_each(|member| wait_for_log(member, handles, &life.signals));
     if archive.is_some() {
@@ -285,16 +289,19 @@ fn boxed(agent: impl Agent + Send + 'static, trace: Option<&Trace>) -> Box<dyn A
 /// Starts the authenticator thread on the housekeeping CPUs.
 fn authenticate(
     Life { start, clock, stop, .. }: &Life<'_>,
-    handles: &mut Handles,
+    node: &mut Node<Book, TcpIngress, TcpEgress>,
     found: &Found,
 ) -> Result<(authenticator::Running, KeySender), Failure> {
     let verifier = Ed25519::new()
         .map_err(|error| Failure::usage(format!("randomness for challenges: {error}")))?;
-    let links = handles.authenticator.take().expect("one authenticator is started");
+    let links = node.handles.authenticator.take().expect("one authenticator is started");
     let cpus = start.topology.housekeeping.clone();
     let admitted = Arc::clone(&found.admitted);
-    authenticator::start((links, verifier), admitted, clock.clone(), cpus, Arc::clone(stop))
-        .map_err(no_thread)
+    let (running, keys) =
+        authenticator::start((links, verifier), admitted, clock.clone(), cpus, Arc::clone(stop))
+            .map_err(no_thread)?;
+    node.gateway.wake_authenticator_by(keys.thread.waker());
+    Ok((running, keys))
 }
 
 /// Reads the recovered reference data, and sets up two agents before they run: the gateway learns

@@ -5,6 +5,7 @@
 //! here waits for the shadow.
 //! Limits: each wait, for room in the log or for the commit, lasts at most [`CHANGE_TIMEOUT`].
 
+use super::control_ring::ControlRing;
 use super::reference_data_handle::ReferenceDataHandle;
 use crate::observe::api_conversions::old_rules;
 use crate::observe::executor_queries::Query;
@@ -13,7 +14,6 @@ use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait_closely};
 use gavel_api::model::{Consistency, Note};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
-use gavel_link::Writer;
 use gavel_session::reference_data::{ChangeReceipt, ChangeRefusal, Draft};
 use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REFERENCE_DATA_ROWS_MAX};
 use gavel_types::{Command, Feature, RulesVersion, Stamp, SteeringResult, SymbolId, VenueStep};
@@ -110,7 +110,7 @@ impl ReferenceDataHandle {
     /// while a full ring pauses it within a record, and a kill switch must be confirmed under load.
     pub(crate) fn log<R>(
         &self,
-        ring: &mut Writer<Command>,
+        ring: &mut ControlRing,
         commands: impl IntoIterator<Item = Command>,
         receipt_in: impl Fn(&ExecutorSample) -> Option<(Stamp, R)>,
     ) -> Result<R, Problem> {
@@ -168,12 +168,12 @@ impl ReferenceDataHandle {
 }
 
 fn push(
-    ring: &mut Writer<Command>,
+    ring: &mut ControlRing,
     commands: impl IntoIterator<Item = Command>,
 ) -> Result<(), Problem> {
     for command in commands {
         // Giving up midway is safe: a change has no effect without its last record.
-        wait_closely(CHANGE_TIMEOUT, || ring.has_room(1).then_some(()))
+        wait_closely(CHANGE_TIMEOUT, || ring.has_room().then_some(()))
             .ok_or_else(|| Problem::conflict("busy", "The log takes no records. See /healthz."))?;
         ring.push(command);
     }

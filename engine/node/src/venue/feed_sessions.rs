@@ -101,7 +101,7 @@ impl ReferenceDataHandle {
         let Some(day) = self.feed_day(now) else { return };
         let command = FeedCommand::new(ends, day, self.feed_zone(now).unwrap_or_default());
         let mut ring = lock(&self.commands);
-        if ring.has_room(1) {
+        if ring.has_room() {
             ring.push(Command::feed(&FeedCommand { keeps_session, ..command }));
         }
     }

@@ -129,9 +129,9 @@ impl ReferenceDataHandle {
             if is_deposed() {
                 return None;
             }
-            let with_room = || Some(lock(&self.commands)).filter(|it| it.has_room(1));
+            let with_room = || Some(lock(&self.commands)).filter(|it| it.has_room());
             let mut ring = wait_closely(CHANGE_TIMEOUT, with_room)?;
-            while pushed < commands.len() && ring.has_room(1) {
+            while pushed < commands.len() && ring.has_room() {
                 ring.push(commands[pushed]);
                 pushed += 1;
             }

@@ -16,6 +16,7 @@ use crate::observe::executor_queries::{Answer, Queries, Query};
 use crate::poll_with_deadline::wait_briefly;
 use gavel_api::model::Consistency;
 use gavel_api::{Problem, lock};
+use gavel_io::thread_wakeup;
 
 impl ReferenceDataHandle {
     /// True once a newer history has replaced this node's (SAFETY 16).
@@ -40,6 +41,7 @@ impl ReferenceDataHandle {
         };
         self.refuse_if_superseded()?;
         let ticket = replicator.reads.ask();
+        thread_wakeup::ring();
         let mut index = None;
         let is_applied = || {
             index = index.or_else(|| replicator.reads.poll(ticket));
@@ -57,6 +59,7 @@ impl ReferenceDataHandle {
                 if let Some(query) = unsent.take_if(|_| queries.has_room(1)) {
                     queries.push(query);
                 }
+                thread_wakeup::ring();
                 // Discard late answers to earlier queries.
                 answers.pop().filter(|answer| answer.number == *asked)
             })

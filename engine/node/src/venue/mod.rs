@@ -13,6 +13,7 @@ pub(crate) mod audit_trail;
 pub(crate) mod bust_window;
 pub(crate) mod commit_change;
 pub(crate) mod configured_reference_data;
+mod control_ring;
 mod feed_sessions;
 mod fetch_history_from_peers;
 mod fix_sessions_closed_by_rollback;

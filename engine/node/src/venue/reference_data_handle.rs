@@ -5,6 +5,7 @@
 //! Invariants: every wait has a deadline; the monitor is not locked while waiting.
 
 use super::configured_reference_data::{Files, Found};
+use super::control_ring::ControlRing;
 use super::shadow_query_server::Asker;
 use crate::cluster::replicator_handle::ReplicatorHandle;
 use crate::observe::Examiner;
@@ -17,9 +18,8 @@ use gavel_api::model::Replication;
 use gavel_api::{Problem, lock};
 use gavel_contract::{SessionKey, SymbolSpec};
 use gavel_io::clock::SystemClock;
-use gavel_link::{Watermark, Writer};
+use gavel_link::Watermark;
 use gavel_pipeline::Handles;
-use gavel_types::Command;
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -44,8 +44,7 @@ pub(crate) struct ReferenceDataHandle {
     /// The handle for requests to the replicator; `None` on a single node.
     pub(crate) replicator: Option<Arc<ReplicatorHandle>>,
     pub(crate) clock: SystemClock,
-    /// The control ring to the sequencer.
-    pub(crate) commands: Mutex<Writer<Command>>,
+    pub(crate) commands: Mutex<ControlRing>,
     /// Held from drafting a change to its commit, so that no other draft makes it out of date.
     pub(crate) planning: Mutex<()>,
     /// Held while transfers are logged and their outcomes read. It has the next free tag.
@@ -78,13 +77,14 @@ impl ReferenceDataHandle {
             let readers = &examiner.monitor().readers;
             (readers.clock.clone(), Arc::clone(&readers.queries))
         };
+        let control = std::mem::replace(&mut handles.control, gavel_link::ring(1).0);
         Self {
             start: examiner.start.clone(),
             configured: examiner.start.settings.plan.book.symbols.as_slice().into(),
             examiner,
             replicator,
             clock,
-            commands: Mutex::new(std::mem::replace(&mut handles.control, gavel_link::ring(1).0)),
+            commands: Mutex::new(ControlRing(control)),
             planning: Mutex::default(),
             transferring: Mutex::default(),
             asker,

@@ -26,6 +26,10 @@ pub(crate) const SHADOW_WAIT: Duration = Duration::from_millis(500);
 type ErasedRead = Box<dyn FnOnce(&mut dyn Committed) -> Box<dyn Any + Send> + Send>;
 
 impl ReferenceDataHandle {
+    pub(crate) fn wake_shadow(&self) {
+        self.asker.thread.unpark();
+    }
+
     /// Runs `read` on the committed state, at any node. For a linearizable read, call `catch_up`
     /// first.
     pub(crate) fn ask<T: Send + 'static>(
@@ -99,7 +103,7 @@ impl ReferenceDataHandle {
         };
         // If the shadow's thread has ended, the question is dropped, which ends the wait below.
         let _ = self.asker.questions.send(question);
-        self.asker.thread.get().inspect(|thread| thread.unpark());
+        self.wake_shadow();
         answered.recv_timeout(timeout).map_err(|why| {
             let detail = match why {
                 RecvTimeoutError::Timeout => {

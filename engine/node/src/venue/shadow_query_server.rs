@@ -4,14 +4,14 @@
 use gavel_api::lock;
 use gavel_book::Book;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now};
+use gavel_io::thread_wakeup::Unparker;
 use gavel_pipeline::trades::{Cursor, StoredTrades};
 use gavel_pipeline::{HistoryState, ReportsFrom, Shadow, StoredReports};
 use gavel_raft::NodeSet;
 use gavel_session::Sessioned;
 use gavel_types::{Index, NodeId, SessionSlot};
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, Mutex, OnceLock};
-use std::thread::{self, Thread};
+use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 /// The shadow's machine and stores, all after the same record.
@@ -84,8 +84,7 @@ pub(super) struct Question {
 /// The handle by which other threads send their reads to the shadow.
 pub(crate) struct Asker {
     pub(super) questions: Sender<Question>,
-    /// The shadow's thread, once it runs.
-    pub(super) thread: Arc<OnceLock<Thread>>,
+    pub(super) thread: Arc<Unparker>,
     /// The state of the stores after the last duty cycle; `None` until they are open.
     pub(super) history: Arc<Mutex<Option<HistoryState>>>,
 }
@@ -96,15 +95,17 @@ pub(crate) struct Answering<R, F, C> {
     questions: Receiver<Question>,
     waiting: Vec<Question>,
     history: Arc<Mutex<Option<HistoryState>>>,
-    thread: Arc<OnceLock<Thread>>,
 }
 
-pub(crate) fn answering<R, F, C>(shadow: Shadow<Book, R, F, C>) -> (Answering<R, F, C>, Asker) {
+/// `thread` wakes the thread that is to run the shadow.
+pub(crate) fn answering<R, F, C>(
+    shadow: Shadow<Book, R, F, C>,
+    thread: Arc<Unparker>,
+) -> (Answering<R, F, C>, Asker) {
     let (sender, questions) = channel();
-    let thread = Arc::default();
-    let asker = Asker { questions: sender, thread: Arc::clone(&thread), history: Arc::default() };
+    let asker = Asker { questions: sender, thread, history: Arc::default() };
     let history = Arc::clone(&asker.history);
-    (Answering { shadow, questions, waiting: Vec::new(), history, thread }, asker)
+    (Answering { shadow, questions, waiting: Vec::new(), history }, asker)
 }
 
 impl<R: LogReader, F: FileStore, C: Codec> Agent for Answering<R, F, C> {
@@ -113,7 +114,6 @@ impl<R: LogReader, F: FileStore, C: Codec> Agent for Answering<R, F, C> {
     }
 
     fn duty_cycle(&mut self, now: Now) -> usize {
-        self.thread.get_or_init(thread::current);
         self.waiting.extend(self.questions.try_iter());
         self.waiting.retain(|it| !self.shadow.is_stopped() && Instant::now() < it.deadline);
         self.shadow.hurry(!self.waiting.is_empty());

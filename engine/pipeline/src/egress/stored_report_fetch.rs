@@ -78,7 +78,7 @@ impl Pages {
     /// Sends a page to the shadow.
     pub(super) fn send(&mut self, fetch: Fetch) {
         if let Some(links) = &mut self.links {
-            links.fetches.push(fetch);
+            links.fetches.push_and_wake(fetch);
         }
     }
 
@@ -89,6 +89,13 @@ impl Pages {
 }
 
 impl<P: Port> Egress<P> {
+    /// Sets how a page that is to be filled wakes the shadow's thread.
+    pub fn wake_shadow_by(&mut self, waker: core::task::Waker) {
+        if let Some(links) = &mut self.pages.links {
+            links.fetches.set_waker(waker);
+        }
+    }
+
     /// After a connection's turn, returns a page that it no longer needs, and queues it for a page
     /// if it needs one.
     pub(super) fn provide(&mut self, at: u32, pumped: Pumped) {

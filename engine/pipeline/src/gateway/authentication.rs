@@ -34,6 +34,13 @@ pub(super) fn is_for_credentials(verdict: &Verdict) -> bool {
 }
 
 impl<P: Ingress> Gateway<P> {
+    /// Sets how a request wakes the authenticator's thread.
+    pub fn wake_authenticator_by(&mut self, waker: core::task::Waker) {
+        if let Some(rings) = &mut self.handler.links.authenticator {
+            rings.questions.set_waker(waker);
+        }
+    }
+
     /// Turns authentication on or off. Connections that were opened the other way are ended.
     #[cold]
     pub fn require_keys(&mut self, is_on: bool) {
@@ -79,7 +86,7 @@ impl<P: Ingress> Handler<P> {
     pub(super) fn ask_authenticator(&mut self, conn: &mut Conn) -> bool {
         let Some(rings) = &mut self.links.authenticator else { return true };
         if let Some(question) = conn.question.take_if(|_| rings.questions.has_room(1)) {
-            rings.questions.push(question);
+            rings.questions.push_and_wake(question);
         }
         conn.question.is_none()
     }

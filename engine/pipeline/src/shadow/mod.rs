@@ -311,6 +311,13 @@ where
         Self { pace: Some(Pace::default()), ..self }
     }
 
+    /// Sets how a filled page or a result of verification wakes the tile that takes it. Applying
+    /// the log wakes no tile.
+    pub fn wake_tile_by(&mut self, waker: core::task::Waker) {
+        self.context.auditor.iter_mut().for_each(|auditor| auditor.wake_replicator_by(&waker));
+        self.report_server.fetched.set_waker(waker);
+    }
+
     /// While somebody waits for its state, a paced shadow follows the log without a pause.
     pub fn hurry(&mut self, is_hurried: bool) {
         self.is_hurried = is_hurried;

@@ -24,7 +24,7 @@ const FILLS_INTERVAL_NS: u64 = 5_000_000;
 #[derive(Debug)]
 pub(super) struct ReportServer {
     fetches: Reader<Fetch>,
-    fetched: Writer<Fetched>,
+    pub(super) fetched: Writer<Fetched>,
     /// Requests for records that the shadow has not applied yet.
     waiting: Vec<Fetch>,
     /// Requests for a firm's fills, oldest first, and when the next may be served (monotone).
@@ -186,7 +186,7 @@ impl ReportServer {
 
     fn give_back(&mut self, fetch: Fetch, answer: Answer) {
         let Fetch { conn, flow, page, .. } = fetch;
-        self.fetched.push(Fetched { conn, flow, page, answer });
+        self.fetched.push_and_wake(Fetched { conn, flow, page, answer });
     }
 
     /// Answers every request with Gone. Used once the shadow has stopped.

@@ -85,6 +85,11 @@ impl Auditor {
         (auditor, ends.slices)
     }
 
+    pub(super) fn wake_replicator_by(&mut self, waker: &core::task::Waker) {
+        self.verdicts.set_waker(waker.clone());
+        self.own_slices.set_waker(waker.clone());
+    }
+
     /// True if a digest of the executor waits to be compared.
     pub(super) fn is_behind_executor(&mut self) -> bool {
         self.from_executor.peek().is_some()
@@ -96,13 +101,13 @@ impl Auditor {
         self.pending.clear();
         self.next_slice = 0;
         self.is_in_doubt = false;
-        self.verdicts.push(Verdict::Repaired(index));
+        self.verdicts.push_and_wake(Verdict::Repaired(index));
     }
 
     /// Reports that the shadow stopped at a block that it cannot read.
     pub(super) fn on_unreadable_log(&mut self) {
         if self.verdicts.has_room(1) {
-            self.verdicts.push(Verdict::LogUnreadable);
+            self.verdicts.push_and_wake(Verdict::LogUnreadable);
         }
     }
 
@@ -147,10 +152,10 @@ impl Auditor {
                     tell(ShadowNews::Diverged { index, what });
                 }
                 self.is_in_doubt = true;
-                self.verdicts.push(Verdict::ExecutorDiffers);
+                self.verdicts.push_and_wake(Verdict::ExecutorDiffers);
             }
             if let Some(digest) = ours.node_digest.filter(|_| is_in_turn) {
-                self.verdicts.push(Verdict::Digest { index, digest });
+                self.verdicts.push_and_wake(Verdict::Digest { index, digest });
             }
             if theirs.index <= index {
                 self.from_executor.pop();
@@ -169,7 +174,7 @@ impl Auditor {
         while self.own_slices.has_room(1)
             && let Some(at) = self.unsent.next()
         {
-            self.own_slices.push(self.compared[at].digest.sums());
+            self.own_slices.push_and_wake(self.compared[at].digest.sums());
         }
         while let Some((node, SliceSums { index, sums })) = self.peer_slices.pop() {
             let ours = self.compared.iter().find(|it| it.digest.index == index);

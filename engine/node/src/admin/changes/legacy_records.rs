@@ -152,7 +152,7 @@ impl Service {
 
     fn push(&self, command: Command) -> Result<(), Problem> {
         let mut ring = lock(&self.reference_handle.commands);
-        if !ring.has_room(1) {
+        if !ring.has_room() {
             return Err(Problem::conflict("busy", "The log takes no records. See /healthz."));
         }
         ring.push(command);

@@ -86,7 +86,7 @@ impl Service {
         if due <= utc
             && self.reference_handle.is_primary()
             && let Ok(mut ring) = self.reference_handle.commands.try_lock()
-            && ring.has_room(1)
+            && ring.has_room()
         {
             ring.push(Command::move_symbol(&thaw));
         }
@@ -117,7 +117,7 @@ impl Service {
         let request_id = (self.clock.now().utc.0 / 1_000) as u32;
         let request_id = request_id ^ u32::from(request_id == last.request_id);
         for command in commands {
-            wait_briefly(|| ring.has_room(1).then_some(())).ok_or_else(unconfirmed)?;
+            wait_briefly(|| ring.has_room().then_some(())).ok_or_else(unconfirmed)?;
             ring.push(Command::move_symbol(&MoveCommand { request_id, ..*command }));
         }
         let applied = |how| {
