@@ -4,6 +4,7 @@
 
 mod deployed;
 mod qualify;
+mod schema;
 
 use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
 use rustix::process::{Pid, Signal, kill_process};
@@ -15,6 +16,7 @@ use std::process::{Child, Command, Stdio};
 
 /// This file name would be HTML markup if the report did not escape it.
 const CONFIG: &str = "<b>small.toml";
+const SMALL: &str = "\u{feff}[journal]\r\nsegment_mib = 4\r\n[book]\r\norders_max = 65536\r\n";
 
 struct Run {
     dir: tempfile::TempDir,
@@ -27,8 +29,7 @@ fn folder() -> tempfile::TempDir {
 }
 
 fn command(dir: &Path, args: &str) -> Command {
-    let small = "\u{feff}[journal]\r\nsegment_mib = 4\r\n[book]\r\norders_max = 65536\r\n";
-    fs::write(dir.join(CONFIG), small).unwrap();
+    fs::write(dir.join(CONFIG), SMALL).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_gavel-load"));
     command.current_dir(dir).args(args.split(' '));
     command.args([
