@@ -5,6 +5,7 @@ use super::log_reader::Source;
 use super::report_server::ReportServer;
 use super::report_store::ReportStore;
 use super::scrub::{Damage, Files, Scrubber};
+use super::snapshot_interval::Interval;
 use super::snapshot_retention::{Kept, KeptList};
 use super::start::{Restored, clean_up, restore};
 use super::{BLOCKS_PER_CYCLE, Context, ShadowNews, Sizes, TruncationLinks};
@@ -57,6 +58,7 @@ pub(super) struct Following<M, R> {
     pub(super) trades: Option<TradeStore>,
     given: Given,
     kept: KeptList,
+    interval: Interval,
     /// A start could still replay the log from its first record.
     has_origin: bool,
     scrubber: Scrubber,
@@ -149,6 +151,11 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             trades,
             given: sizes.given.clone(),
             kept,
+            interval: Interval {
+                records: sizes.snapshot.every_records,
+                segment_bytes: sizes.segment_bytes,
+                snapshot_bytes: 0,
+            },
             has_origin: has_first && !begins_log,
             scrubber: Scrubber::new(sizes.snapshot.scrub_bytes_per_s),
             asked: 0,
@@ -314,7 +321,9 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         if is_checked {
             self.check_at = Nanos(now.mono.0 + LEDGER_CHECK_NS);
         }
-        let is_due = (plan.every_records > 0 && since >= plan.every_records)
+        let began = self.kept.all().first().map_or(LogPoint::ORIGIN, |it| it.point).end.segment;
+        let segments = self.tail.point().end.segment.0.saturating_sub(began.0);
+        let is_due = self.interval.is_over(since, segments)
             || is_damaged
             || has_fetched
             || is_checked && self.check_ledger().is_err();
@@ -330,6 +339,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         {
             Ok(written) => {
                 self.failures = 0;
+                self.interval.snapshot_bytes = written.raw_bytes;
                 context.counts.snapshots += 1;
                 context.links.tell(ShadowNews::Snapshot {
                     index: self.applied(),

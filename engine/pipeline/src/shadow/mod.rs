@@ -35,6 +35,7 @@ mod report_server;
 pub(crate) mod report_store;
 mod scrub;
 pub(crate) mod scrub_and_repair_stores;
+mod snapshot_interval;
 mod snapshot_retention;
 mod start;
 mod state_comparison;

@@ -182,6 +182,20 @@ fn fetched_reports_that_are_newer_than_the_last_snapshot_cause_another() {
 }
 
 #[test]
+fn lone_orders_free_segments_long_before_the_count_of_records() {
+    let mut plan = plan();
+    plan.snapshot.every_records = 1_000;
+    let mut rig = rig_of(plan);
+    for seq in 1..=400 {
+        rig.log(order(0, seq, 1));
+        rig.settle();
+    }
+    assert_eq!(snapshots(&rig).len(), 2);
+    assert!(rig.floor.read() > LogPoint::ORIGIN.end.segment);
+    assert_snapshots_true(&rig);
+}
+
+#[test]
 fn the_shadow_applies_only_durable_records() {
     let mut rig = rig_of(plan());
     orders(&mut rig, 10);
