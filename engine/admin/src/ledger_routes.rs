@@ -29,7 +29,7 @@ pub(crate) fn summary(api: &Api, call: &Call) -> Result<Reply, Problem> {
     if consistency(call)? != Consistency::Stale {
         api.node.catch_up()?;
     }
-    ok(&api.node.venue()?.ledger)
+    ok(&api.node.venue(crate::Tables::Ledger)?.ledger)
 }
 
 pub(crate) fn balances(api: &Api, call: &Call, lists_reservations: bool) -> Result<Reply, Problem> {

@@ -40,5 +40,5 @@ pub use control_socket_adapter::LocalRequest;
 pub use gavel_api::{
     Problem, Refusals, Text, URL_FILE, client, histogram, lock, model, tls, unix_seconds,
 };
-pub use node_trait::{Caller, Node, Pending, Progress};
+pub use node_trait::{Caller, Node, Pending, Progress, Tables};
 pub use server::serve;

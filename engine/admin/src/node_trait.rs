@@ -73,6 +73,16 @@ impl Progress {
     }
 }
 
+/// The tables of the venue that a read needs. The others stay empty.
+#[derive(Clone, Copy, Debug)]
+pub enum Tables {
+    All,
+    /// Sessions, accounts, scoped limits and protections.
+    Limits,
+    Ledger,
+    Symbols,
+}
+
 /// The node behind the API. Every method but `access` and `report_denial` may block.
 pub trait Node: Send + Sync {
     /// The users and certificates in force.
@@ -84,7 +94,7 @@ pub trait Node: Send + Sync {
     /// The state of the node, sampled after the call began.
     fn status(&self) -> Status;
 
-    /// As `status`, but cheaper for the executor: the result's field `venue` may be a second old.
+    /// As `status`, but it reads no table: the result's field `venue` may be a second old.
     fn health(&self) -> Status;
 
     /// True if this node runs a restored copy that is not the venue.
@@ -118,7 +128,7 @@ pub trait Node: Send + Sync {
     ///
     /// # Errors
     /// If the executor does not answer.
-    fn venue(&self) -> Result<Arc<Venue>, Problem>;
+    fn venue(&self, tables: Tables) -> Result<Venue, Problem>;
 
     /// The risk limits of `member`: an account, or a session that exists or is in the reference
     /// data.

@@ -3,6 +3,7 @@
 use crate::authenticated_request::{Call, Reply, ok};
 use crate::handler_state::Api;
 use crate::health_rules::{self, ProbeKind};
+use crate::node_trait::Tables;
 use crate::route_definition::{Parameter, Values};
 use base64::Engine;
 use gavel_api::Problem;
@@ -68,7 +69,7 @@ pub(crate) fn version(_: &Api, _: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn latency(api: &Api, _: &Call) -> Result<Reply, Problem> {
-    ok(&Latency { stages: api.node.status().latency })
+    ok(&Latency { stages: api.node.health().latency })
 }
 
 pub(crate) fn sessions(api: &Api, call: &Call) -> Result<Reply, Problem> {
@@ -104,7 +105,7 @@ fn confirm_if_asked(api: &Api, call: &Call) -> Result<(), Problem> {
 
 pub(crate) fn symbols(api: &Api, call: &Call) -> Result<Reply, Problem> {
     confirm_if_asked(api, call)?;
-    ok(&Symbols { symbols: api.node.venue()?.symbols.clone() })
+    ok(&Symbols { symbols: api.node.venue(Tables::Symbols)?.symbols })
 }
 
 pub(crate) fn symbol(api: &Api, call: &Call) -> Result<Reply, Problem> {
@@ -113,14 +114,14 @@ pub(crate) fn symbol(api: &Api, call: &Call) -> Result<Reply, Problem> {
 
 pub(crate) fn kill_switches(api: &Api, call: &Call) -> Result<Reply, Problem> {
     confirm_if_asked(api, call)?;
-    let venue = api.node.venue()?;
+    let venue = api.node.venue(Tables::All)?;
     let own_kill_switches = venue.own_kill_switches.clone();
     ok(&KillSwitches { kill_switches: venue.kill_switches(), own_kill_switches })
 }
 
 pub(crate) fn all_limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
     confirm_if_asked(api, call)?;
-    let venue = api.node.venue()?;
+    let venue = api.node.venue(Tables::Limits)?;
     let mut unlisted = venue.protections.clone();
     venue.members.iter().for_each(|it| _ = unlisted.remove(&it.account));
     let accounts = (venue.members.iter().map(|it| (it.account, it.limits.clone())))

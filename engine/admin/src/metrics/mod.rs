@@ -271,4 +271,6 @@ fn host(page: &mut Text, Status { host, totals, .. }: &Status) {
     .optional(host.certificate_expiry_time);
     page.counter("gavel_log_events_dropped_total", "Events lost because their queue was full.")
         .value(totals.events_dropped);
+    page.counter("gavel_executor_rows_read_total", "Table rows copied by the matching thread.")
+        .value(totals.executor_rows_read);
 }

@@ -54,5 +54,8 @@ documents! {
         pub state_hash_mismatches: u64,
         /// Log events that were dropped because a queue was full or a write failed.
         pub events_dropped: u64,
+        /// Table rows that the matching thread has copied for operators and for the status.
+        #[serde(default)]
+        pub executor_rows_read: u64,
     }
 }

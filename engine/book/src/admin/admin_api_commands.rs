@@ -195,6 +195,12 @@ impl Book {
         self.risk.accounts.get(nth).map(|(account, party)| (*account, controls(party)))
     }
 
+    /// The `nth` for which [`Self::account_controls`] gives this account.
+    #[must_use]
+    pub fn account_rank(&self, account: Account) -> Option<usize> {
+        self.risk.account(account).map(|it| it.index())
+    }
+
     /// A firm's controls, and its live orders if they are counted.
     #[must_use]
     pub fn firm_controls(&self, firm: FirmId) -> (Controls, Option<u32>) {
@@ -272,6 +278,12 @@ impl Book {
     #[must_use]
     pub fn check_definition(&self, definition: &DefineSymbol) -> SteeringResult {
         self.checked_rules(definition).err().unwrap_or(SteeringResult::Done)
+    }
+
+    /// The `nth` for which [`Self::symbol_summary`] gives this symbol.
+    #[must_use]
+    pub fn symbol_rank(&self, symbol: SymbolId) -> Option<usize> {
+        self.book_of(symbol).map(|it| it.index())
     }
 
     /// The n-th symbol, in the order of definition.

@@ -222,6 +222,12 @@ impl Book {
         self.protections.list.get(nth).map(Protection::report)
     }
 
+    /// The `nth` for which [`Self::nth_protection`] gives this account's.
+    #[must_use]
+    pub fn protection_rank(&self, account: Account) -> Option<usize> {
+        self.protections.place(account).ok()
+    }
+
     /// The number of live quotes and protected orders.
     #[must_use]
     pub fn protected_orders(&self) -> u32 {

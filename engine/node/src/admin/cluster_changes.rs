@@ -13,6 +13,7 @@ use crate::control::{
 };
 use crate::observe::api_conversions::not_primary;
 use crate::observe::status_builder::Examiner;
+use crate::observe::table_rows::Selection;
 use crate::poll_with_deadline::OPERATION_TIMEOUT;
 use gavel_admin::Progress;
 use gavel_api::Problem;
@@ -308,7 +309,9 @@ impl Cluster {
             return Applied::new(changed, "This single node is the primary.");
         }
         let mut summary = format!("Node {leader} is the primary.");
-        if self.examiner.has_venue && self.examiner.venue().is_ok_and(|venue| venue.stopped) {
+        if self.examiner.has_venue
+            && self.examiner.look_up(Selection::Venue).is_ok_and(|venue| venue.stopped)
+        {
             summary += " Order entry is still stopped: POST /admin/start_accepting_orders there.";
         }
         Applied { leader: Some(leader), ..Applied::new(changed, summary) }

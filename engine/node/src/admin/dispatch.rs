@@ -3,10 +3,11 @@
 use super::service::Service;
 use crate::cluster::peer_network_maintenance::peers;
 use crate::events::event;
+use crate::observe::table_rows::Selection;
 use crate::observe::{host_metrics, reload_result};
 use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use gavel_admin::access_control::Access;
-use gavel_admin::{Caller, Node, Progress};
+use gavel_admin::{Caller, Node, Progress, Tables};
 use gavel_api::client::OLDER_HISTORY;
 use gavel_api::model::{
     BalancePage, BalancePageQuery, Calendars, Firms, Keys, VenueAudit, VenueFile,
@@ -51,13 +52,14 @@ impl Node for Service {
     }
 
     fn status(&self) -> Status {
-        let mut status = self.examine(true);
+        self.reference_handle.refresh_tables();
+        let mut status = self.examine();
         self.describe_host(&mut status.host);
         status
     }
 
     fn health(&self) -> Status {
-        self.examine(false)
+        self.examine()
     }
 
     fn is_rehearsal(&self) -> bool {
@@ -98,12 +100,17 @@ impl Node for Service {
         self.reference_handle.catch_up(Consistency::Linearizable)
     }
 
-    fn venue(&self) -> Result<Arc<Venue>, Problem> {
-        self.examiner.venue()
+    fn venue(&self, tables: Tables) -> Result<Venue, Problem> {
+        self.reference_handle.read_tables(match tables {
+            Tables::All => Selection::All,
+            Tables::Limits => Selection::Limits,
+            Tables::Ledger => Selection::Ledger,
+            Tables::Symbols => Selection::Symbols,
+        })
     }
 
     fn limits(&self, member: &str) -> Result<gavel_api::model::MemberLimits, Problem> {
-        Ok(self.venue_expecting(member)?.limits(member)?.1)
+        Ok(self.look_up_member(member, Selection::AccountLimits)?.limits(member)?.1)
     }
 
     fn book(&self, symbol: &str, depth: u8, how: Consistency) -> Result<Book, Problem> {
@@ -255,6 +262,9 @@ impl Node for Service {
                 Ok(applied)
             }
         };
+        if !dry_run {
+            self.reference_handle.note_change();
+        }
         applied.map(Progress::from)
     }
 }

@@ -102,10 +102,10 @@ impl Service {
         }
     }
 
-    /// Builds the status with its health issues. If `with_tables`, recounts sessions and orders.
-    pub(super) fn examine(&self, with_tables: bool) -> Status {
+    /// Builds the status with its health issues.
+    pub(super) fn examine(&self) -> Status {
         let loaded = self.examiner.loaded();
-        let asked = self.examiner.await_samples(with_tables);
+        let asked = self.examiner.await_samples();
         let mut status = self.examiner.figures(asked);
         status.host.certificate_expiry_time =
             loaded.access.tls.as_ref().and_then(|tls| tls.expiry_time);

@@ -15,6 +15,7 @@ use gavel_types::{
     ClOrdId, DefineSymbol, FirmId, Index, MdLevel, OrderState, Price, Qty, SeqNo, SessionSlot,
     SessionUuid, SetBands, Side, Stamp, SteeringResult, SymbolId,
 };
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 #[derive(Clone, Copy)]
@@ -24,7 +25,7 @@ pub(crate) enum Query {
     Session(SessionUuid),
     Symbol(SymbolId),
     Firm(FirmId),
-    /// Has the executor copy its reference data into [`Queries::copy`].
+    /// Has the executor copy its reference data into [`Queries::copy`], a part in each duty cycle.
     ReferenceData,
     /// Checks an instrument's definition without applying it.
     Define(DefineSymbol),
@@ -47,6 +48,38 @@ pub(crate) enum Query {
 pub(crate) enum Owner {
     Slot(SessionSlot),
     Uuid(SessionUuid),
+}
+
+impl Owner {
+    pub(super) fn slot(self, machine: &Sessioned<Book>) -> Option<SessionSlot> {
+        match self {
+            Self::Slot(slot) => Some(slot),
+            Self::Uuid(uuid) => machine.slot(&uuid),
+        }
+    }
+}
+
+/// Tells the executor's thread to look at its rings of queries and rows. An idle turn so reads one
+/// flag in place of all those rings.
+#[derive(Clone, Default)]
+pub(crate) struct Doorbell(Arc<AtomicBool>);
+
+impl Doorbell {
+    /// Call it after a request, and after making room for answers.
+    pub(crate) fn ring(&self) {
+        self.set(true);
+        gavel_io::thread_wakeup::ring();
+    }
+
+    #[inline]
+    pub(super) fn is_set(&self) -> bool {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    /// A swap, so that the thread that clears the flag sees what was done before it was set.
+    pub(super) fn set(&self, is_set: bool) {
+        self.0.swap(is_set, Ordering::AcqRel);
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -91,10 +124,11 @@ pub(crate) struct Queries {
     pub(crate) exported: Reader<Exported>,
     pub(crate) copy: SharedCopy,
     pub(crate) outcomes: SharedOutcomes,
+    pub(crate) doorbell: Doorbell,
     pub(crate) asked: u64,
 }
 
-pub(super) fn links() -> (Responder, Queries) {
+pub(super) fn links(doorbell: &Doorbell) -> (Responder, Queries) {
     let queries = ring(1);
     let answers = ring(1);
     let (exporter, exported) = symbol_move_export::links();
@@ -109,7 +143,15 @@ pub(super) fn links() -> (Responder, Queries) {
     };
     (
         responder,
-        Queries { queries: queries.0, answers: answers.1, exported, copy, outcomes, asked: 0 },
+        Queries {
+            queries: queries.0,
+            answers: answers.1,
+            exported,
+            copy,
+            outcomes,
+            doorbell: doorbell.clone(),
+            asked: 0,
+        },
     )
 }
 
@@ -121,6 +163,9 @@ impl Responder {
 
     #[cold]
     pub(crate) fn answer(&mut self, machine: &Sessioned<Book>) {
+        if matches!(self.queries.peek(), Some((_, Query::ReferenceData))) && !self.copy(machine) {
+            return;
+        }
         let Some((number, query)) = self.queries.pop() else { return };
         let mut answer = Answer {
             number,
@@ -148,11 +193,7 @@ impl Responder {
                 answer.sides = side(Side::Buy).zip(side(Side::Sell)).map(Into::into);
             }
             Query::Order(session, cl_ord_id) => {
-                let slot = match session {
-                    Owner::Slot(slot) => Some(slot),
-                    Owner::Uuid(uuid) => machine.slot(&uuid),
-                };
-                let slot = slot.filter(|slot| {
+                let slot = session.slot(machine).filter(|slot| {
                     machine.sessions().get(slot.0 as usize).is_some_and(|it| it.is_negotiated())
                 });
                 answer.order = slot.and_then(|slot| machine.machine().order_state(slot, cl_ord_id));
@@ -166,11 +207,6 @@ impl Responder {
                 answer.symbol = settings.map(|settings| (settings, machine.move_state(symbol).0));
             }
             Query::Firm(firm) => answer.firm = Some(machine.machine().firm_controls(firm).0),
-            Query::ReferenceData => {
-                if let Ok(Some(copy)) = self.copy.try_lock().as_deref_mut() {
-                    copy.copy_entries(machine.reference_data());
-                }
-            }
             Query::Define(new) => answer.definition = machine.machine().check_definition(&new),
             Query::Bands(bands, ranges, phase) => {
                 answer.beyond_bands =
@@ -187,9 +223,16 @@ impl Responder {
             Query::Change => answer.change = machine.change_receipt(),
             Query::Transfers(tag, count) => answer.transferred = self.outcomes(machine, tag, count),
             Query::HoldsRecord(record) => answer.holds_record = machine.holds_record(record),
-            Query::Position => {}
+            Query::ReferenceData | Query::Position => {}
         }
         self.answers.push(answer);
+    }
+
+    /// Copies a part of the reference data. True once the copy is whole, or no longer wanted.
+    fn copy(&self, machine: &Sessioned<Book>) -> bool {
+        self.copy.try_lock().is_ok_and(|mut copy| {
+            copy.as_mut().is_none_or(|copy| copy.copy_entries(machine.reference_data()))
+        })
     }
 
     fn outcomes(&self, machine: &Sessioned<Book>, first: SeqNo, count: usize) -> Option<Stamp> {

@@ -1,8 +1,8 @@
 //! What the probe of each hot agent reads. All of this runs on hot threads.
 
 use super::agent_probe::{Feed, Observer, Probe, probe};
-use super::executor_queries::{self, Queries, Responder};
-use super::executor_state_paging::{self, Scanner, Tables};
+use super::executor_queries::{self, Doorbell, Queries, Responder};
+use super::executor_state_paging::{self, PageReader, Pager};
 use super::latency::{self, Latency, Stamper};
 use crate::cluster::fail_stop::FailStop as Replicating;
 use crate::disk::fail_stop::FailStop as Journaling;
@@ -22,7 +22,7 @@ use gavel_replication::{MemberStatus, ReplicatorCounts};
 use gavel_session::reference_data::ChangeReceipt;
 use gavel_types::{ConnId, Index, MoveCommand, Nanos, RulesVersion, Term};
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
 /// Most in-flight log writes that are timed at once.
@@ -50,7 +50,7 @@ pub(crate) struct Readers {
     pub(super) egress: Feed<(ReportCounts, u64)>,
     pub(crate) replicator: Feed<Option<ReplicatorSample>>,
     pub(super) latency: Latency,
-    pub(crate) tables: Tables,
+    pub(super) pages: Arc<PageReaders>,
     pub(crate) queries: Arc<Mutex<Queries>>,
     pub(crate) disconnects: Writer<ConnId>,
     /// Set to make the sequencer stop logging `[[hours]]`.
@@ -58,13 +58,23 @@ pub(crate) struct Readers {
     pub(crate) clock: SystemClock,
 }
 
+/// The ways to the executor's table rows. There are two, so that an emergency control never waits
+/// behind a scan.
+pub(super) struct PageReaders {
+    pub(super) lookups: Mutex<PageReader>,
+    pub(super) scans: Mutex<PageReader>,
+    pub(super) rows_read: AtomicU64,
+}
+
 /// Creates all probes. Unless `is_on`, they still publish samples but do not time duty cycles or
 /// requests.
 pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
     let ([read, sequenced, matched, submitted, written, replicated, sent], latency) =
         latency::links(clock);
-    let (scanner, tables) = executor_state_paging::links();
-    let (responder, queries) = executor_queries::links();
+    let doorbell = Doorbell::default();
+    let (lookups, lookup_reader) = executor_state_paging::links(&doorbell);
+    let (scans, scan_reader) = executor_state_paging::links(&doorbell);
+    let (responder, queries) = executor_queries::links(&doorbell);
     let (disconnects, requests) = ring(8);
     let journal = JournalObserver {
         submitted,
@@ -79,7 +89,8 @@ pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
     let is_founded = Arc::<AtomicBool>::default();
     let sequencer = probe(SequencerObserver(sequenced, Arc::clone(&is_founded)), is_on);
     let journal = probe(journal, is_on);
-    let executor = probe(ExecutorObserver { stamper: matched, scanner, responder }, is_on);
+    let executor = ExecutorObserver { stamper: matched, doorbell, lookups, scans, responder };
+    let executor = probe(executor, is_on);
     let egress = probe(EgressObserver(sent), is_on);
     let replicator = probe(ReplicatorObserver(replicated), is_on);
     let probes = Probes {
@@ -98,7 +109,11 @@ pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
         egress: egress.1,
         replicator: replicator.1,
         latency,
-        tables,
+        pages: Arc::new(PageReaders {
+            lookups: lookup_reader.into(),
+            scans: scan_reader.into(),
+            rows_read: 0.into(),
+        }),
         queries: Arc::new(Mutex::new(queries)),
         disconnects,
         is_founded,
@@ -228,35 +243,58 @@ pub(crate) struct ExecutorSample {
 
 pub(crate) struct ExecutorObserver {
     stamper: Stamper,
-    scanner: Scanner,
+    doorbell: Doorbell,
+    lookups: Pager,
+    scans: Pager,
     responder: Responder,
+}
+
+impl ExecutorObserver {
+    /// Does one piece of what other threads have asked for, the most urgent first.
+    #[cold]
+    fn serve(&mut self, executor: &Executor<Book>) {
+        let Self { doorbell, lookups, scans, responder, .. } = self;
+        let machine = executor.machine();
+        doorbell.set(false);
+        if lookups.has_work() {
+            lookups.advance(machine);
+        } else if responder.is_asked() && executor.is_between_records() {
+            responder.answer(machine);
+        } else if responder.exporter.has_work() && executor.is_between_records() {
+            responder.exporter.advance(machine);
+        } else if scans.has_work() {
+            scans.advance(machine);
+        }
+        if lookups.has_work()
+            || responder.is_asked()
+            || responder.exporter.has_work()
+            || scans.has_work()
+        {
+            doorbell.set(true);
+        }
+    }
 }
 
 impl Observer<Executor<Book>> for ExecutorObserver {
     type Counts = ExecutorSample;
-    /// Health issues about the venue need the session and symbol tables.
+    /// Health issues and the sync thread need its answers too.
     const IS_NEEDED: bool = true;
 
     #[inline]
     fn after_cycle(&mut self, executor: &Executor<Book>, now: Nanos) {
         self.stamper.reached(executor.machine().applied(), now);
-        self.scanner.advance(executor.machine());
-        if self.responder.is_asked() && executor.is_between_records() {
-            self.responder.answer(executor.machine());
-        }
-        if self.responder.exporter.has_work() && executor.is_between_records() {
-            self.responder.exporter.advance(executor.machine());
+        if self.doorbell.is_set() {
+            self.serve(executor);
         }
     }
 
     #[inline]
     fn has_input(&self) -> bool {
-        self.scanner.is_awaited() || self.responder.is_asked() || self.responder.exporter.has_work()
+        self.doorbell.is_set()
     }
 
-    fn sample(&mut self, executor: &mut Executor<Book>, now: Nanos) -> ExecutorSample {
+    fn sample(&mut self, executor: &mut Executor<Book>, _: Nanos) -> ExecutorSample {
         self.stamper.refresh();
-        self.scanner.begin_if_due(now);
         let machine = executor.machine();
         ExecutorSample {
             applied: machine.applied(),

@@ -11,18 +11,19 @@ use crate::events::event;
 use crate::start::Start;
 use gavel_api::Refusals;
 use gavel_api::model::{
-    AgentLoad, Rates, Replication, Ring, SharedTable, Status, Storage, TableUse, Totals,
+    AgentLoad, Rates, Replication, Ring, SharedTable, Status, Storage, TableUse, Totals, Venue,
     VenueSummary,
 };
 use gavel_link::Watermark;
 use gavel_pipeline::Occupancy;
 use gavel_types::{Index, Nanos, OrderRejectReason};
-use gavel_venue::{VenueState, snake_case};
+use gavel_venue::snake_case;
 use std::cmp::Reverse;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, SystemTime};
 
 /// An agent without a sample for this long is stalled.
-pub(super) const STALL: Duration = Duration::from_secs(2);
+pub(crate) const STALL: Duration = Duration::from_secs(2);
 const RATE_INTERVAL_NS: u64 = 1_000_000_000;
 const BUSIEST_SESSIONS: usize = 10;
 const AGENTS: [&str; 6] = ["gateway", "sequencer", "journal", "executor", "egress", "replicator"];
@@ -84,7 +85,7 @@ impl Monitor {
         monitor
     }
 
-    pub(crate) fn drain(&mut self, venue: &VenueState, admitted: &Admitted) {
+    pub(crate) fn drain(&mut self, admitted: &Admitted) {
         let Self { readers, rings, cluster, applied, refusals, .. } = self;
         let mut note = |nth: usize, ring: Occupancy| {
             rings[nth] =
@@ -118,7 +119,6 @@ impl Monitor {
                 cluster.take(counts, sample.at, applied.read().index);
             }
         });
-        readers.tables.drain(&admitted.names, venue);
     }
 
     /// Called ten times a second.
@@ -139,7 +139,7 @@ impl Monitor {
     }
 
     /// An agent that was last sampled before `asked` counts as stalled.
-    pub(crate) fn status(&self, start: &Start, asked: Nanos) -> Status {
+    pub(crate) fn status(&self, start: &Start, venue: &Venue, asked: Nanos) -> Status {
         let journal = &self.readers.journal.last.counts;
         let ring = |(name, (ring, full_samples)): (&str, (Occupancy, u64))| Ring {
             name: name.into(),
@@ -149,7 +149,7 @@ impl Monitor {
         };
         Status {
             replication: self.replication(start),
-            venue: self.venue(start),
+            venue: self.venue(start, venue),
             rates: self.rates(),
             totals: self.totals(),
             latency: self.readers.latency.report(),
@@ -218,8 +218,7 @@ impl Monitor {
         }
     }
 
-    fn venue(&self, start: &Start) -> VenueSummary {
-        let venue = &self.readers.tables.venue;
+    fn venue(&self, start: &Start, venue: &Venue) -> VenueSummary {
         let mut sessions: Vec<_> = venue.sessions.iter().collect();
         sessions
             .sort_by_key(|session| (session.connection.is_none(), Reverse(session.messages_in)));
@@ -306,6 +305,7 @@ impl Monitor {
             ack_fallbacks: replicator.map_or(0, |sample| sample.counts.falls),
             state_hash_mismatches: replicator.map_or(0, |last| last.status.verification.mismatches),
             events_dropped: crate::events::dropped(),
+            executor_rows_read: self.readers.pages.rows_read.load(Relaxed),
         }
     }
 

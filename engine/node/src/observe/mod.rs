@@ -14,7 +14,7 @@ pub(crate) mod api_conversions;
 mod cluster_view;
 pub(crate) mod duty_probes;
 pub(crate) mod executor_queries;
-pub(crate) mod executor_state_paging;
+mod executor_state_paging;
 mod health_events;
 pub mod health_issues;
 pub(crate) mod host_metrics;
@@ -25,6 +25,8 @@ pub(crate) mod metrics_collector;
 pub(crate) mod reload_result;
 pub(crate) mod status_builder;
 pub(crate) mod symbol_move_export;
+pub(crate) mod table_documents;
+pub(crate) mod table_rows;
 mod table_usage;
 pub(crate) mod xdp_status;
 

@@ -6,15 +6,16 @@
 
 use super::api_conversions::old_rules;
 use super::health_issues::Diagnosis;
-use super::hot_thread_counters::Readers;
+use super::hot_thread_counters::{PageReaders, Readers};
 use super::member_storage_status::ids;
 use super::metrics_collector::{Agents, Monitor, STALL};
-use super::{host_metrics, reload_result, xdp_status};
+use super::table_rows::{Row, Selection};
+use super::{host_metrics, reload_result, table_documents, xdp_status};
 use crate::accepted_client_keys::Admitted;
 use crate::cluster::peer_network_maintenance;
 use crate::cluster::start_member::Member;
 use crate::control::health_fault_messages::failed_duties;
-use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait, wait_eagerly};
+use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use crate::start::Start;
 use crate::start::admin_credentials::AdminFiles;
 use gavel_admin::health_rules;
@@ -28,7 +29,7 @@ use gavel_types::{FeedSession, Nanos, NodeId};
 use gavel_venue::VenueState;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 pub(crate) struct Examiner {
     pub(crate) start: Start,
@@ -38,11 +39,14 @@ pub(crate) struct Examiner {
     /// accepts.
     pub(crate) in_force: Mutex<Arc<VenueState>>,
     pub(crate) admitted: Mutex<Arc<Admitted>>,
+    /// The tables that the status sums up. `venue` keeps them current.
+    pub(crate) tables: Mutex<Arc<Venue>>,
     pub(crate) is_in_maintenance: AtomicBool,
     /// False on a directory node, which has no instruments, orders or trading sessions.
     pub(crate) has_venue: bool,
     clock: SystemClock,
     monitor: Mutex<Monitor>,
+    pages: Arc<PageReaders>,
     /// The state of the connections to peers; `None` on a single node.
     peers: Option<Arc<AddressBook>>,
     commit: Watermark,
@@ -63,6 +67,7 @@ impl Examiner {
         let peers = member.map(|it| Arc::clone(&it.peers));
         let diagnosis = Arc::clone(diagnosis);
         let clock = readers.clock.clone();
+        let pages = Arc::clone(&readers.pages);
         let monitor = Mutex::new(Monitor::new(readers, agents, handles.applied.clone()));
         let commit = handles.commit.clone();
         let shadowed = handles.shadowed.clone();
@@ -71,10 +76,12 @@ impl Examiner {
             loaded: Mutex::new(Arc::new(start.admin.clone())),
             in_force: Mutex::default(),
             admitted: Mutex::default(),
+            tables: Mutex::default(),
             is_in_maintenance: false.into(),
             has_venue: !matches!(agents, Agents::Hosted),
             clock,
             monitor,
+            pages,
             peers,
             commit,
             shadowed,
@@ -85,7 +92,7 @@ impl Examiner {
 
     /// The status of a directory node.
     pub(crate) fn status(&self) -> Status {
-        let mut status = self.figures(self.await_samples(false));
+        let mut status = self.figures(self.await_samples());
         health_rules::assess(&mut status, f64::from(self.loaded().settings.lag_ms_max) / 1e3);
         status
     }
@@ -96,51 +103,60 @@ impl Examiner {
 
     /// Role, term and lag, from samples taken after this call began.
     pub(crate) fn replication(&self) -> Replication {
-        self.await_samples(false);
+        self.await_samples();
         self.monitor().replication(&self.start)
     }
 
-    /// The figures of the venue's instruments and sessions, from a new scan by the executor.
-    pub(crate) fn venue(&self) -> Result<Arc<Venue>, Problem> {
-        let asked = self.clock.mono();
-        self.monitor().readers.tables.request_scan(asked);
-        let scanned = wait_eagerly(CHANGE_TIMEOUT, || {
-            let tables = &self.monitor().readers.tables;
-            (tables.began >= asked).then(|| Arc::clone(&tables.venue))
-        });
-        scanned.ok_or_else(|| Problem::new(503, "agent_stalled", "The executor does not answer."))
+    /// The rows of one party, or of the venue itself, as the executor has them now.
+    pub(crate) fn look_up(&self, selection: Selection) -> Result<Venue, Problem> {
+        let rows = lock(&self.pages.lookups).read(selection, CHANGE_TIMEOUT);
+        self.count(rows).map(|rows| self.document(rows))
+    }
+
+    /// Whole tables from the executor. That takes time from matching, so ask the shadow first.
+    pub(crate) fn scan(
+        &self,
+        selection: Selection,
+        timeout: Duration,
+    ) -> Result<Vec<Row>, Problem> {
+        self.count(lock(&self.pages.scans).read(selection, timeout))
+    }
+
+    fn count(&self, rows: Option<Vec<Row>>) -> Result<Vec<Row>, Problem> {
+        let stalled = || Problem::new(503, "agent_stalled", "The executor does not answer.");
+        let rows = rows.ok_or_else(stalled)?;
+        self.pages.rows_read.fetch_add(rows.len() as u64, Relaxed);
+        Ok(rows)
+    }
+
+    /// Rows with the names that are in force.
+    pub(crate) fn document(&self, rows: Vec<Row>) -> Venue {
+        let in_force = Arc::clone(&lock(&self.in_force));
+        let admitted = Arc::clone(&lock(&self.admitted));
+        table_documents::venue(rows, &admitted.names, &in_force)
     }
 
     /// Locks the monitor and drains all pending samples into it.
     pub(crate) fn monitor(&self) -> MutexGuard<'_, Monitor> {
-        let venue = Arc::clone(&lock(&self.in_force));
         let admitted = Arc::clone(&lock(&self.admitted));
         let mut monitor = lock(&self.monitor);
-        monitor.drain(&venue, &admitted);
+        monitor.drain(&admitted);
         monitor
     }
 
     /// Waits for the next samples, so that an answer reflects everything that happened before the
-    /// request. If `with_tables`, also waits for a new count of sessions and orders. Returns the
-    /// time at which the wait began.
-    pub(crate) fn await_samples(&self, with_tables: bool) -> Nanos {
+    /// request. Returns the time at which the wait began.
+    pub(crate) fn await_samples(&self) -> Nanos {
         let asked = self.clock.mono();
-        if with_tables {
-            self.monitor().readers.tables.request_scan(asked);
-        }
-        let is_sampled = || {
-            let monitor = self.monitor();
-            let has_tables = !with_tables || monitor.readers.tables.began >= asked;
-            (has_tables && monitor.is_current(asked)).then_some(())
-        };
-        let _ = if with_tables { wait_eagerly(STALL, is_sampled) } else { wait(STALL, is_sampled) };
+        let _ = wait(STALL, || self.monitor().is_current(asked).then_some(()));
         asked
     }
 
     /// The status before the health rules are applied. An agent not sampled since `asked` counts as
     /// stalled.
     pub(crate) fn figures(&self, asked: Nanos) -> Status {
-        let mut status = self.monitor().status(&self.start, asked);
+        let tables = Arc::clone(&lock(&self.tables));
+        let mut status = self.monitor().status(&self.start, &tables, asked);
         let facts = self.diagnosis.facts();
         status.version = gavel_text::version().into();
         status.time = unix_seconds(SystemTime::now());

@@ -1,6 +1,6 @@
-//! How full each table that all firms use is, from one scan of the executor's state.
+//! How full each table that all firms use is, from the rows of a machine's tables.
 //!
-//! Not here: the scan itself (executor_state_paging.rs); when a table is a health issue
+//! Not here: reading the rows (table_rows.rs); when a table is a health issue
 //! (gavel-admin).
 
 use gavel_api::model::{self, LedgerSummary, SharedTable, TableUse};
@@ -19,9 +19,9 @@ use gavel_venue::fix_sessions::FIX_SESSIONS_MAX;
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// The counts that the executor has at hand, without a scan.
+/// The counts that a machine has at hand, without a scan.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Counts {
+pub(crate) struct Counts {
     limits: VenueLimits,
     book: Usage,
     ledger: LedgerStatus,
@@ -33,7 +33,7 @@ pub(super) struct Counts {
     is_undecided: bool,
 }
 
-/// The counts that are added up while the executor's sessions, firms and symbols are scanned.
+/// The counts that are added up over the rows of sessions, firms and symbols.
 #[derive(Default)]
 pub(super) struct Tally {
     /// By firm: sessions that cannot be evicted, connections and live orders.

@@ -52,16 +52,19 @@ impl ReferenceDataHandle {
 
     pub(crate) fn query(&self, query: Query, how: Consistency) -> Result<Answer, Problem> {
         let answer = {
-            let Queries { queries, answers, asked, .. } = &mut *lock(&self.queries);
+            let Queries { queries, answers, doorbell, asked, .. } = &mut *lock(&self.queries);
             *asked += 1;
             let mut unsent = Some((*asked, query));
             wait_briefly(|| {
                 if let Some(query) = unsent.take_if(|_| queries.has_room(1)) {
                     queries.push(query);
                 }
-                thread_wakeup::ring();
                 // Discard late answers to earlier queries.
-                answers.pop().filter(|answer| answer.number == *asked)
+                let answer = answers.pop().filter(|answer| answer.number == *asked);
+                if answer.is_none() {
+                    doorbell.ring();
+                }
+                answer
             })
         };
         let stalled = || Problem::new(503, "agent_stalled", "The executor does not answer.");

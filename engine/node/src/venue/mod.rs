@@ -26,6 +26,7 @@ mod reference_data_handle;
 mod reference_data_sync;
 pub(crate) mod shadow_queries;
 pub(crate) mod shadow_query_server;
+mod table_reads;
 
 pub(crate) use ledger_transfers::SentTransfer;
 pub(crate) use reference_data_handle::ReferenceDataHandle;
@@ -36,8 +37,8 @@ use crate::observe::Examiner;
 use gavel_pipeline::Handles;
 use std::sync::Arc;
 
-/// Starts the threads of reference_data_sync.rs and fetch_history_from_peers.rs on the caller's
-/// CPUs. A primary logs `admin_url` for its peers.
+/// Starts the threads of reference_data_sync.rs, fetch_history_from_peers.rs and table_reads.rs on
+/// the caller's CPUs. A primary logs `admin_url` for its peers.
 pub(crate) fn start(
     node: (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
     handles: &mut Handles,
@@ -50,5 +51,6 @@ pub(crate) fn start(
         Arc::new(ReferenceDataHandle::new(node, handles, (asker, keeper), found));
     reference_data_sync::start(&reference_handle, authenticator, admin_url, requests)?;
     fetch_history_from_peers::start(&reference_handle)?;
+    table_reads::start(&reference_handle)?;
     Ok(reference_handle)
 }

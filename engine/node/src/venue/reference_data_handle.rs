@@ -7,6 +7,7 @@
 use super::configured_reference_data::{Files, Found};
 use super::control_ring::ControlRing;
 use super::shadow_query_server::Asker;
+use super::table_reads::Freshness;
 use crate::cluster::replicator_handle::ReplicatorHandle;
 use crate::observe::Examiner;
 use crate::observe::api_conversions::not_primary;
@@ -20,6 +21,7 @@ use gavel_contract::{SessionKey, SymbolSpec};
 use gavel_io::clock::SystemClock;
 use gavel_link::Watermark;
 use gavel_pipeline::Handles;
+use gavel_types::RulesVersion;
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -50,6 +52,7 @@ pub(crate) struct ReferenceDataHandle {
     /// Held while transfers are logged and their outcomes read. It has the next free tag.
     pub(super) transferring: Mutex<u64>,
     pub(super) asker: Asker,
+    pub(super) freshness: Freshness,
     pub(crate) queries: Arc<Mutex<Queries>>,
     pub(crate) applied: Watermark,
     pub(crate) commit: Watermark,
@@ -88,6 +91,7 @@ impl ReferenceDataHandle {
             planning: Mutex::default(),
             transferring: Mutex::default(),
             asker,
+            freshness: Freshness::default(),
             queries,
             applied: handles.applied.clone(),
             commit: handles.commit.clone(),
@@ -107,10 +111,13 @@ impl ReferenceDataHandle {
         self.examiner.replication()
     }
 
-    pub(crate) fn require_primary(&self) -> Result<Replication, Problem> {
+    pub(crate) fn require_primary(&self) -> Result<(), Problem> {
+        if self.is_still_primary() {
+            return Ok(());
+        }
         let view = self.replication();
         if view.primary {
-            return Ok(view);
+            return Ok(());
         }
         let mut problem = not_primary(view.node, view.leader);
         let other = view.leader.filter(|leader| *leader != view.node);
@@ -120,6 +127,19 @@ impl ReferenceDataHandle {
             problem.detail += &format!(" Its admin API is {url}{host}.");
         }
         Err(problem)
+    }
+
+    /// True if the next samples could show no other role, term or matching rules than the last. An
+    /// emergency control then need not wait for them.
+    fn is_still_primary(&self) -> bool {
+        let view = self.monitor().replication(&self.start);
+        let serves = |replicator: &Arc<ReplicatorHandle>| {
+            replicator.status().is_some_and(|now| now.serves && now.term == view.term)
+        };
+        view.primary
+            && self.rules() == RulesVersion::CURRENT
+            && self.has_reference_data()
+            && self.replicator.as_ref().is_none_or(serves)
     }
 
     /// Whether this node was the primary at the last sample.

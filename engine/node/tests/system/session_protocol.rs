@@ -268,8 +268,7 @@ fn a_client_that_knows_more_than_the_log_is_told_that_it_was_rolled_back() {
     }
     let mut client = Client::connect(node.address, S);
     assert_eq!(client.establish_with(NO_HURRY_MS, 2, known).next_number, 2);
-    client.end();
-    node.stop();
+    node.wait_until_said("A client was told of a rollback");
 }
 
 /// A client repeats Negotiate and Establish because the answer is late. Its connection stays open,

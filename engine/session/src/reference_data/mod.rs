@@ -92,15 +92,15 @@ impl ReferenceData {
     /// An empty reference data with the room that [`Self::copy_entries`] needs.
     #[must_use]
     pub fn for_copy() -> Self {
-        let mut rows = Rows::new(REFERENCE_DATA_ROWS_MAX + EMERGENCY_ROWS_MAX);
-        rows.touch();
+        let rows = Rows::for_copy(REFERENCE_DATA_ROWS_MAX + EMERGENCY_ROWS_MAX);
         Self { rows, ..Self::new(false) }
     }
 
-    /// Copies the entries and the revision of another register, without allocating.
-    pub fn copy_entries(&mut self, other: &Self) {
-        self.rows.copy_from(&other.rows);
+    /// Copies the revision and a few more entries of `other`, without allocating. Returns true once
+    /// the copy equals `other` as it is now.
+    pub fn copy_entries(&mut self, other: &Self) -> bool {
         self.trail.last = other.trail.last;
+        self.rows.copy_part(&other.rows)
     }
 
     /// Rises with every change and every administrative request: the number of the newest audit

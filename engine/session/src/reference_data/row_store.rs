@@ -12,6 +12,9 @@ use alloc::vec::Vec;
 use core::ops::Range;
 use gavel_types::{Table, VenueCommand, VenueStep};
 
+/// Most rows that one call adds to a copy.
+const COPIED_ROWS_MAX: usize = 64;
+
 /// Rows, each kept as the Put step that stored it.
 #[derive(Clone, Debug)]
 pub(super) struct Rows {
@@ -20,27 +23,36 @@ pub(super) struct Rows {
     sorted: Vec<u32>,
     gap: Range<usize>,
     free: Vec<u32>,
+    /// Counts the edits, so that a copy that is made in parts notices one.
+    edits: u64,
 }
 
 impl Rows {
     pub(super) fn new(capacity: usize) -> Self {
         let slab = Vec::with_capacity(capacity);
         let free = Vec::with_capacity(capacity);
-        Self { slab, sorted: vec![0; capacity], gap: 0..capacity, free }
+        Self { slab, sorted: vec![0; capacity], gap: 0..capacity, free, edits: 0 }
     }
 
-    /// Maps all the memory, so that [`Self::copy_from`] meets no page fault.
-    pub(super) fn touch(&mut self) {
-        self.sorted.fill(u32::MAX);
-        self.slab.resize(self.sorted.len(), VenueCommand::new(VenueStep::Put, 1, &[]));
+    /// An empty store for [`Self::copy_part`]. Its memory is mapped, so that meets no page fault.
+    pub(super) fn for_copy(capacity: usize) -> Self {
+        let mut rows = Self::new(capacity);
+        rows.sorted = (0..capacity as u32).collect();
+        rows.slab.resize(capacity, VenueCommand::new(VenueStep::Put, 1, &[]));
+        rows.slab.clear();
+        rows
     }
 
-    /// Replaces the rows by those of `other`. It allocates nothing unless `other` is larger.
-    pub(super) fn copy_from(&mut self, other: &Self) {
-        self.slab.clone_from(&other.slab);
-        self.sorted.clone_from(&other.sorted);
-        self.free.clone_from(&other.free);
-        self.gap = other.gap.clone();
+    /// Copies the next rows of `other`, and starts over if that was edited since the last call.
+    /// Returns true once the copy is whole.
+    pub(super) fn copy_part(&mut self, other: &Self) -> bool {
+        if core::mem::replace(&mut self.edits, other.edits) != other.edits {
+            self.slab.clear();
+        }
+        let first = self.slab.len();
+        self.slab.extend(other.within(first..other.len().min(first + COPIED_ROWS_MAX)));
+        self.gap.start = self.slab.len();
+        self.len() == other.len()
     }
 
     pub(super) fn len(&self) -> usize {
@@ -95,6 +107,7 @@ impl Rows {
     pub(super) fn revise(&mut self, table: Table, row: &VenueCommand) {
         if let Some(place) = self.place_of(table, row.id) {
             self.slab[place].payload = row.payload;
+            self.edits += 1;
         }
     }
 
@@ -113,6 +126,7 @@ impl Rows {
         self.move_gap(entry.end);
         self.sorted[self.gap.start] = place;
         self.gap.start += 1;
+        self.edits += 1;
         true
     }
 
@@ -121,6 +135,7 @@ impl Rows {
         self.move_gap(entry.end);
         self.gap.start = entry.start;
         self.free.extend(&self.sorted[entry]);
+        self.edits += 1;
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
@@ -205,5 +220,21 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn a_copy_is_made_in_parts_and_starts_over_after_an_edit() {
+        let mut rows = Rows::new(200);
+        for id in (0..150).rev() {
+            let row = VenueCommand::new(VenueStep::Put, id, &[]);
+            let row = VenueCommand { table: Table::Key.code(), ..row };
+            assert!(rows.append(Table::Key, &row, usize::MAX));
+        }
+        let mut copy = Rows::for_copy(200);
+        assert!(!copy.copy_part(&rows));
+        rows.remove(Table::Key, 3);
+        assert_eq!([(); 3].map(|()| copy.copy_part(&rows)), [false, false, true]);
+        assert!(copy.all().eq(rows.all()));
+        assert!(copy.first(Table::Key, 3).is_none() && copy.first(Table::Key, 149).is_some());
     }
 }

@@ -4,6 +4,7 @@
 //! most.
 
 use crate::admin::service::Service;
+use crate::observe::table_rows::Selection;
 use crate::venue::commit_change::refusal;
 use crate::venue::shadow_queries::STOP_WAIT;
 use gavel_api::Problem;
@@ -38,7 +39,7 @@ impl Service {
 
     /// A sentence with the number of a symbol's live orders. It needs no shadow.
     pub(super) fn resting_in(&self, symbol: SymbolId) -> Result<String, Problem> {
-        let venue = self.examiner.venue()?;
+        let venue = self.examiner.look_up(Selection::Symbol(symbol))?;
         let orders = venue.symbols.iter().find(|it| it.id == symbol.0).map_or(0, |it| it.orders);
         Ok(format!(" Resting orders: {orders}."))
     }

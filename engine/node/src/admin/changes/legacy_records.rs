@@ -8,6 +8,7 @@
 
 use crate::admin::service::Service;
 use crate::observe::executor_queries::Query;
+use crate::observe::table_rows::Selection;
 use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use crate::venue::commit_change::not_committed;
 use gavel_api::model::Consistency;
@@ -114,7 +115,8 @@ impl Service {
 
     fn reusable(&self, uuid: SessionUuid) -> Option<(SessionUuid, SessionSlot, SeqNo)> {
         let slots = self.start.settings.plan.session.sessions_max as usize;
-        let has_room = self.examiner.venue().ok()?.sessions.len() + FREE_SLOTS_MIN <= slots;
+        let sessions = self.reference_handle.read_tables(Selection::Sessions).ok()?.sessions;
+        let has_room = sessions.len() + FREE_SLOTS_MIN <= slots;
         let (slot, session) =
             self.reference_handle.query(Query::Session(uuid), Consistency::Stale).ok()?.session?;
         let soon = Nanos(self.clock.now().utc.0 + MARGIN_NS);

@@ -2,23 +2,26 @@
 //!
 //! Invariants: success is reported only once the record is committed in the term that wrote it,
 //! whatever the acknowledgement rule; one command is under way at a time. None waits for the
-//! shadow, or is refused because the reference data has changed meanwhile.
+//! shadow, or is refused because the reference data has changed meanwhile. Each reads only its
+//! target's row from the executor.
 
 use super::dry_run_counts::UNCOUNTED;
 use crate::admin::service::Service;
-use crate::observe::executor_state_paging;
+use crate::observe::executor_queries::Owner;
+use crate::observe::table_documents;
+use crate::observe::table_rows::Selection;
 use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use crate::venue::commit_change::{UNFINISHED, refusal};
 use gavel_admin::Caller;
 use gavel_api::Problem;
-use gavel_api::model::{Applied, Limits, Note, Scope, Session, Target, Venue};
+use gavel_api::model::{Applied, Limits, Note, Scope, Session, SharedTable, Target, Venue};
 use gavel_session::reference_data::Draft;
 use gavel_types::{
-    ConnId, Feature, FirmId, KillScope, OperatorAction, Price, Qty, RiskLimits, SessionSlot,
-    SessionUuid, SymbolId,
+    Account, ConnId, Feature, FirmId, KillScope, OperatorAction, Price, Qty, RiskLimits,
+    SessionSlot, SessionUuid, SymbolId,
 };
 use gavel_venue::{COUNTING, VenueState};
-use std::sync::Arc;
+use std::num::NonZeroU32;
 
 /// The venue, firm, account, session or symbol that a scope refers to, with its current state.
 struct Resolved {
@@ -63,10 +66,7 @@ impl Service {
             // node's view of the switches is current.
             self.reference_handle.catch_up(gavel_api::model::Consistency::Linearizable)?;
         }
-        let venue = match scope {
-            Scope::Session { target } => self.venue_expecting(&target.to_string())?,
-            _ => self.examiner.venue()?,
-        };
+        let venue = self.look_up_scope(scope)?;
         let found = self.resolve(&venue, scope)?;
         let (changed, mut summary) = describe(action, &found)?;
         let cancels = matches!(action, OperatorAction::Kill | OperatorAction::MassCancel);
@@ -108,21 +108,20 @@ impl Service {
             // view of the limits is current.
             self.reference_handle.catch_up(gavel_api::model::Consistency::Linearizable)?;
         }
-        let venue = self.venue_expecting(member)?;
+        let venue = self.look_up_member(member, Selection::Account)?;
         let (scope, before) = venue.limits(member)?;
         let found = self.resolve(&venue, &scope)?;
         if found.scope == KillScope::Session && limits.position_max != Qty(0) {
             return Err(Problem::invalid("Only an account can have position_max, not a session."));
         }
-        let changed = before.limits != executor_state_paging::limits(&limits);
+        let changed = before.limits != table_documents::limits(&limits);
         let mut applied = Applied::new(changed, format!("The limits of {scope} are set."));
         if limits.position_max != Qty(0) {
             applied.summary += &format!(" {COUNTING}");
         }
         applied.summary.extend(self.remark_on(&scope));
         if !dry_run && (changed || limits != RiskLimits::default()) {
-            let changes =
-                vec![serde_json::json!(executor_state_paging::limits(&limits)).to_string()];
+            let changes = vec![serde_json::json!(table_documents::limits(&limits)).to_string()];
             let note = Note { changes, ..caller.note(&applied.summary) };
             applied.index =
                 Some(self.submit(OperatorAction::SetLimits, &found, limits, &note)?.index);
@@ -136,7 +135,8 @@ impl Service {
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         self.reference_handle.require_primary()?;
-        let session = self.examiner.venue()?.session(target)?.clone();
+        let look_up = || self.examiner.look_up(session_named(&target.to_string()));
+        let session = look_up()?.session(target)?.clone();
         if let Some(connection) = session.connection.filter(|_| !dry_run) {
             {
                 let ring = &mut self.examiner.monitor().readers.disconnects;
@@ -148,28 +148,60 @@ impl Service {
             let is_closed = |venue: &Venue| {
                 venue.sessions.iter().all(|each| each.connection != Some(connection))
             };
-            wait(CHANGE_TIMEOUT, || self.examiner.venue().ok().filter(|venue| is_closed(venue)))
+            wait(CHANGE_TIMEOUT, || look_up().ok().filter(|venue| is_closed(venue)))
                 .ok_or_else(|| Problem::unconfirmed("The connection is not closed yet."))?;
         }
         let summary = format!("Session {} is disconnected; it may connect again.", session.id);
         Ok(Applied::new(session.connection.is_some(), summary))
     }
 
-    /// The current state of the venue's symbols, accounts and sessions. If `word` is the UUID of a
-    /// session that the reference data names and that has not logged on, that session is added.
-    pub(in crate::admin) fn venue_expecting(&self, word: &str) -> Result<Arc<Venue>, Problem> {
-        let mut venue = self.examiner.venue()?;
+    /// The venue with the row of the scope's target, if it has one.
+    fn look_up_scope(&self, scope: &Scope) -> Result<Venue, Problem> {
+        self.examiner.look_up(match scope {
+            Scope::Venue {} => Selection::Venue,
+            Scope::Firm { target } => {
+                self.reference_handle.require_reference_data()?;
+                Selection::Firm(self.reference_handle.firm_id(target)?)
+            }
+            Scope::Member { target } => Selection::Account(Account(target.get())),
+            Scope::Session { target } => return self.look_up_session(&target.to_string()),
+            Scope::Symbol { target } => Selection::Symbol(self.symbol_named(target)?),
+        })
+    }
+
+    fn symbol_named(&self, target: &Target) -> Result<SymbolId, Problem> {
+        match target {
+            Target::Number(id) => Ok(SymbolId(*id)),
+            Target::Name(word) => self.reference_handle.symbol_id(word),
+        }
+    }
+
+    /// The venue with the rows of `member`, which is an account's number or a session's UUID.
+    pub(in crate::admin) fn look_up_member(
+        &self,
+        member: &str,
+        of_account: fn(Account) -> Selection,
+    ) -> Result<Venue, Problem> {
+        match member.parse::<NonZeroU32>() {
+            Ok(account) => self.examiner.look_up(of_account(Account(account.get()))),
+            Err(_) => self.look_up_session(member),
+        }
+    }
+
+    /// The venue with the session that has this slot or UUID. That may be a session which the
+    /// reference data names, and which has not logged on.
+    fn look_up_session(&self, word: &str) -> Result<Venue, Problem> {
+        let mut venue = self.examiner.look_up(session_named(word))?;
+        if !venue.sessions.is_empty() {
+            return Ok(venue);
+        }
         let expected = self
             .reference_handle
             .in_force()
             .expected_session(word)
             .filter(|_| self.reference_handle.has(Feature::EmergencyControls));
-        if let Some(id) = expected.map(|uuid| uuid.to_string())
-            && venue.sessions.iter().all(|it| it.id != id)
-        {
-            let absent = Session { id, slot: SessionSlot::NONE.0, ..Session::default() };
-            Arc::make_mut(&mut venue).sessions.push(absent);
-        }
+        let absent = |id| Session { id, slot: SessionSlot::NONE.0, ..Session::default() };
+        venue.sessions.extend(expected.map(|uuid| absent(uuid.to_string())));
         Ok(venue)
     }
 
@@ -181,7 +213,7 @@ impl Service {
         limits: RiskLimits,
         note: &Note,
     ) -> Result<Done, Problem> {
-        let done = if self.reference_handle.has_reference_data() {
+        Ok(if self.reference_handle.has_reference_data() {
             let mut draft = Draft::default();
             match found.session {
                 Some(session) => draft.session_control(session, action, limits),
@@ -195,9 +227,7 @@ impl Service {
         } else {
             let receipt = self.log_control((found.scope, found.target), action, limits)?;
             Done { index: receipt.stamp.index.0, cancelled: Some(receipt.cancelled.into()) }
-        };
-        // Rescan the tables, so that the next status shows the change.
-        self.examiner.venue().map(|_| done)
+        })
     }
 
     fn remark_on(&self, scope: &Scope) -> Option<String> {
@@ -211,11 +241,11 @@ impl Service {
         let has_own_kill_switch =
             matches!(scope, Scope::Firm { target } if venue.own_kill_switches.contains(target));
         let mut session = None;
-        let all = venue.symbols.iter().map(|symbol| symbol.orders).sum();
+        let orders = venue.tables.iter().find(|it| it.table == SharedTable::Orders);
+        let all = orders.map_or(0, |it| it.used as u32);
         let (scope, target, is_killed, is_stopped, orders) = match scope {
             Scope::Venue {} => (KillScope::Venue, 0, venue.killed, Some(venue.stopped), Some(all)),
             Scope::Firm { target } => {
-                self.reference_handle.require_reference_data()?;
                 let own = venue.blocked_firms.iter().find(|firm| firm.name == *target);
                 let (is_killed, is_stopped) =
                     own.map_or((false, false), |it| (it.killed, it.stopped));
@@ -247,10 +277,7 @@ impl Service {
                 )
             }
             Scope::Symbol { target } => {
-                let id = match target {
-                    Target::Number(id) => SymbolId(*id),
-                    Target::Name(word) => self.reference_handle.symbol_id(word)?,
-                };
+                let id = self.symbol_named(target)?;
                 let found = venue.symbols.iter().find(|symbol| symbol.id == id.0);
                 let found = found.ok_or_else(|| VenueState::unknown_symbol(&target.to_string()))?;
                 label = format!("instrument {}", self.reference_handle.in_force().label(id));
@@ -270,6 +297,13 @@ impl Service {
             venue_orders: u64::from(all),
         })
     }
+}
+
+/// Selects the session with this slot or UUID, and none for any other word.
+fn session_named(word: &str) -> Selection {
+    let slot = word.parse().ok().map(|slot| Owner::Slot(SessionSlot(slot)));
+    let uuid = || gavel_config::parse_sessions(&[word.to_ascii_lowercase()]).ok()?.pop();
+    slot.or_else(|| uuid().map(Owner::Uuid)).map_or(Selection::Venue, Selection::Session)
 }
 
 /// Returns whether the action changes a stop of order entry or kill switch, and a description of

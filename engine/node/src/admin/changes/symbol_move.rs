@@ -150,7 +150,11 @@ impl Service {
             self.reference_handle.query(Query::Export(symbol, number), Consistency::Stale)?.number;
         let mut rows = Vec::new();
         let outcome = loop {
-            let next = wait_briefly(|| lock(&self.reference_handle.queries).exported.pop());
+            let next = wait_briefly(|| {
+                let queries = &mut *lock(&self.reference_handle.queries);
+                queries.doorbell.ring();
+                queries.exported.pop()
+            });
             match next.ok_or_else(|| Problem::unconfirmed("The executor does not answer."))? {
                 (query, _) if query != own => {}
                 (_, ControlFlow::Continue(row)) => rows.push(row),

@@ -11,6 +11,8 @@ use crate::feed::name_of;
 use crate::history::resolve_trade_request::{lacks, named};
 use crate::history::trade_store_scan::{Days, Selection, Store};
 use crate::observe::api_conversions::old_rules;
+use crate::observe::executor_queries::Owner;
+use crate::observe::table_rows;
 use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use base64::Engine;
 use gavel_api::model::{
@@ -148,7 +150,7 @@ impl Service {
         let asked =
             self.reference_handle.ask_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
         asked.ok().or_else(|| {
-            let since = self.examiner.await_samples(false);
+            let since = self.examiner.await_samples();
             let monitor = self.examiner.monitor();
             monitor
                 .is_current(since)
@@ -168,12 +170,14 @@ impl Service {
                  on. Run `gavel fix disconnect`.",
             )
         };
-        let names: BTreeSet<_> =
-            ids.iter().map(|id| SessionUuid::of_fix(*id).to_string()).collect();
         let connections = || -> Option<BTreeSet<_>> {
-            let venue = self.examiner.venue().ok()?;
-            let named = venue.sessions.iter().filter(|it| names.contains(&it.id));
-            Some(named.filter_map(|it| it.connection).collect())
+            let mut open = BTreeSet::new();
+            for id in ids {
+                let session = table_rows::Selection::Session(Owner::Uuid(SessionUuid::of_fix(*id)));
+                let found = self.examiner.look_up(session).ok()?.sessions;
+                open.extend(found.iter().filter_map(|it| it.connection));
+            }
+            Some(open)
         };
         let open = connections().ok_or_else(late)?;
         for connection in &open {

@@ -3,6 +3,7 @@
 use crate::admin::service::Service;
 use crate::observe::api_conversions::price;
 use crate::observe::executor_queries::{Owner, Query};
+use crate::observe::table_rows::Selection;
 use gavel_api::Problem;
 use gavel_api::model::{self, Consistency, Level, Sessions};
 use gavel_fix::number_of;
@@ -86,7 +87,7 @@ impl Service {
 
     pub(in crate::admin) fn read_sessions(&self, how: Consistency) -> Result<Sessions, Problem> {
         self.reference_handle.catch_up(how)?;
-        let sessions = self.examiner.venue()?.sessions.clone();
+        let sessions = self.reference_handle.read_tables(Selection::Sessions)?.sessions;
         self.reference_handle.query(Query::Position, how).map(|_| Sessions { sessions })
     }
 

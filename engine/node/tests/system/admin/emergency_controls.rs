@@ -79,6 +79,25 @@ fn changes_of_a_firms_limits_add_up_while_the_shadow_stands_still() {
     assert_eq!((&limits["qty_max"], &limits["orders_max"]), (&json!(5), &json!(7)));
 }
 
+#[test]
+fn the_status_shows_each_control_while_the_shadow_stands_still() {
+    let (_place, node, api) = start("");
+    let control = || {
+        hold_shadow(node.id()).then(|| {
+            let switches = [1, 2].map(|target| json!({ "scope": "member", "target": target }));
+            for (nth, switch) in switches.iter().enumerate() {
+                api.ok("POST /admin/kill_switch", &switch.to_string());
+                let active = json!(switches[..=nth]);
+                assert_eq!(api.ok("GET /admin/status", "")["venue"]["kill_switches"], active);
+                assert_eq!(api.ok("GET /admin/kill_switch", "")["kill_switches"], active);
+            }
+        })
+    };
+    if std::thread::scope(|scope| scope.spawn(control).join().unwrap()).is_none() {
+        eprintln!("SKIPPED: a child cannot be traced");
+    }
+}
+
 /// Starts three members, the first as the primary. `started` is called with each node before the
 /// next one starts.
 fn cluster(config: &Config, mut started: impl FnMut(&Node)) -> [(NodeDir, Node, Api); 3] {

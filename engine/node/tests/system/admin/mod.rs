@@ -12,6 +12,7 @@ mod market_status;
 mod orders_during_pause;
 mod roles;
 mod symbols;
+mod table_reads;
 mod third_party_tools;
 mod trades;
 mod venue_changes;
