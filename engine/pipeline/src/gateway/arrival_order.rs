@@ -7,8 +7,8 @@
 //!    because the transport may not have announced an earlier one yet.
 //! 3. Logons, and connections that have exceeded their quota, share what the cycle has left.
 //!
-//! Invariants: an order or a cancel is overtaken only while its own connection is backlogged, or has
-//! no session yet. Step 2 ends at a connection that is held (pause_during_mass_cancel.rs).
+//! Invariants: an order or a cancel is overtaken only while its own connection is backlogged, or
+//! has no session yet. Step 2 ends at a connection that is held (pause_during_mass_cancel.rs).
 //! Limits: [`CLOSES_PER_CYCLE`].
 //! Not here: the budget of a cycle (input_quota.rs); the quota (ready_connections.rs); reading
 //! (frame_reader.rs).

@@ -3,7 +3,7 @@
 //! only when its work is done, which may take many records.
 //!
 //! A held connection that has an order or a cancel waiting keeps its place in the queue, so what
-//! has arrived later waits too. One that has only queries, memos or heartbeats lets the others pass.
+//! has arrived later waits too. One that has only queries, memos or heartbeats lets others pass.
 //!
 //! Invariants: a hold ends when the executor has answered the request, even if the record is not
 //! durable yet. A held connection is not timed out for silence.
@@ -70,7 +70,7 @@ impl<P: Ingress> Handler<P> {
         }
     }
 
-    /// Reads a held connection up to its next order or cancel, which may come behind other messages.
+    /// Reads a held connection up to its next order or cancel, which may follow other messages.
     #[cold]
     pub(super) fn read_while_held(&mut self, conn: &mut Conn) -> Wait {
         while !has_order_or_cancel(&conn.input) {

@@ -97,7 +97,7 @@ fn holds_its_connection(message: &ClientMessage) -> bool {
     )
 }
 
-/// The orders, replaces and cancels of a log, each with the time from its arrival to its record (ns).
+/// The orders, replaces and cancels of a log, each with the time from arrival to record (ns).
 #[derive(Debug, Default)]
 pub struct Priority(Vec<(RequestId, Index, u64)>);
 
