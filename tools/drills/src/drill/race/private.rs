@@ -36,7 +36,7 @@ impl PrivateVenue {
             // Child processes inherit the CPUs of this thread.
             cpu::confine_current(&other_cpus)?;
         }
-        let receive = if args.transport == Some(Transport::IoUring) { "io_uring" } else { "epoll" };
+        let receive = if args.transport == Some(Transport::Epoll) { "epoll" } else { "io_uring" };
         let file = gavel_lab::config::temporary(&format!("[orders]\nreceive = {receive:?}\n"))?;
         let config = Some(file.path().into());
         let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir: None, config };
