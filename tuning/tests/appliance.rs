@@ -113,17 +113,17 @@ fn tiles_take_whole_cores_on_the_numa_node_of_the_card() {
         (4, Smt::Apart, 1, "0", "2-3 | 6-7 | 0-1,4-5"),
         (4, Smt::Adjacent, 1, "-1", "4,6 | 5,7 | 0-3"),
         (4, Smt::Off, 2, "1", "2-3 |  | 0-1"),
-        (8, Smt::Off, 1, "-1", "4-7 |  | 0-3"),
-        (8, Smt::Apart, 1, "0", "4-7 | 12-15 | 0-3,8-11"),
+        (8, Smt::Off, 1, "-1", "5-7 |  | 0-4"),
+        (8, Smt::Apart, 1, "0", "5-7 | 13-15 | 0-4,8-12"),
         (8, Smt::Off, 2, "0", "2-3 |  | 0-1"),
         (8, Smt::Adjacent, 2, "1", "12,14 | 13,15 | 8-11"),
-        (16, Smt::Off, 1, "0", "11-15 |  | 0-10"),
-        (16, Smt::Apart, 1, "0", "11-15 | 27-31 | 0-10,16-26"),
-        (16, Smt::Off, 2, "0", "4-7 |  | 0-3"),
-        (16, Smt::Apart, 2, "1", "12-15 | 28-31 | 8-11,24-27"),
-        (16, Smt::Off, 2, "-1", "4-7 |  | 0-3"),
+        (16, Smt::Off, 1, "0", "13-15 |  | 0-12"),
+        (16, Smt::Apart, 1, "0", "13-15 | 29-31 | 0-12,16-28"),
+        (16, Smt::Off, 2, "0", "5-7 |  | 0-4"),
+        (16, Smt::Apart, 2, "1", "13-15 | 29-31 | 8-12,24-28"),
+        (16, Smt::Off, 2, "-1", "5-7 |  | 0-4"),
         // The card's NUMA node has no CPUs.
-        (16, Smt::Off, 2, "2", "4-7 |  | 0-3"),
+        (16, Smt::Off, 2, "2", "5-7 |  | 0-4"),
     ];
     for (cores, smt, numa_nodes, card_node, expected) in hosts {
         let host = MockHost::new(cores, smt, numa_nodes);
@@ -147,19 +147,14 @@ fn tiles_take_whole_cores_on_the_numa_node_of_the_card() {
 }
 
 #[test]
-fn agents_that_share_a_device_share_a_tile_and_more_cores_split_the_others() {
-    let two_cards = [
-        "gateway sequencer replicator egress | journal executor",
-        "gateway sequencer egress | journal | replicator | executor",
-        "gateway egress | journal | replicator | executor | sequencer",
-    ];
-    let whole = "gateway replicator egress | journal | executor | sequencer";
-    let one_card = [two_cards[0], whole, whole];
-    let whole = "gateway egress | journal | executor | sequencer";
+fn the_way_from_packet_to_packet_stays_on_one_tile_however_many_cores_there_are() {
+    let whole = "gateway sequencer replicator egress | journal | executor";
+    let member = ["gateway sequencer replicator egress | journal executor", whole, whole];
+    let whole = "gateway sequencer egress | journal | executor";
     let single = ["gateway sequencer egress | journal executor", whole, whole];
     let configurations = [
-        (format!("{SINGLE}peers = 'eth1'\n{CLUSTER}"), two_cards),
-        (format!("{SINGLE}peers = 'eth0'\n{CLUSTER}"), one_card),
+        (format!("{SINGLE}peers = 'eth1'\n{CLUSTER}"), member),
+        (format!("{SINGLE}peers = 'eth0'\n{CLUSTER}"), member),
         (SINGLE.to_owned(), single),
     ];
     let two_cores = MockHost::new(2, Smt::Off, 1);
@@ -177,9 +172,9 @@ fn agents_that_share_a_device_share_a_tile_and_more_cores_split_the_others() {
 }
 
 #[test]
-fn the_feed_gets_a_tile_once_every_other_agent_has_one() {
-    let whole = "gateway egress | journal | executor | sequencer";
-    for (cores, feed) in [(8, ""), (10, " | feed")] {
+fn the_feed_gets_a_tile_once_the_executor_has_one() {
+    let whole = "gateway sequencer egress | journal | executor";
+    for (cores, feed) in [(6, ""), (8, " | feed")] {
         let host = MockHost::new(cores, Smt::Off, 1);
         host.put("/gavel.toml", &format!("{SINGLE}[feed]\nenabled = true"));
         assert_eq!(host.agents(), format!("{whole}{feed}"));
@@ -195,10 +190,11 @@ fn cpus_that_an_operator_isolated_are_used_and_stay_isolated() {
     host.net("eth0/device/numa_node", "0");
     host.cpu("isolated", "1-3,9-15");
     assert_eq!(host.cpus(), "1-3 | 9-15 | 0,4-7");
-    assert_eq!(host.agents(), "gateway sequencer egress | journal executor | replicator");
+    assert_eq!(host.agents(), "gateway sequencer replicator egress | journal | executor");
     assert_eq!(host.placement().unwrap().isolated.to_string(), "1-3,9-15");
     host.net("eth0/device/numa_node", "-1");
-    assert_eq!(host.cpus(), "11-15 | 1-3,9-10 | 8", "without a card's node, the most cores win");
+    host.cpu("isolated", "1-2,9-15");
+    assert_eq!(host.cpus(), "13-15 | 1-2,9-12 | 8", "without a card's node, the most cores win");
 }
 
 #[test]
@@ -207,8 +203,8 @@ fn too_few_isolated_cores_are_refused_with_a_cure_that_works() {
     let hosts = [
         (4, Smt::Off, 1, "3", "(3) make 1", "2,3"),
         (4, Smt::Apart, 1, "2-3", "(2,3) make 0", "2,3,6,7"),
-        (8, Smt::Adjacent, 1, "14-15", "(14,15) make 1", "8,9,10,11,12,13,14,15"),
-        (16, Smt::Off, 2, "12-15", "(12,13,14,15) make 0", "4,5,6,7"),
+        (8, Smt::Adjacent, 1, "14-15", "(14,15) make 1", "10,11,12,13,14,15"),
+        (16, Smt::Off, 2, "12-15", "(12,13,14,15) make 0", "5,6,7"),
     ];
     for (cores, smt, numa_nodes, isolated, found, remedy) in hosts {
         let host = MockHost::new(cores, smt, numa_nodes);
@@ -275,14 +271,14 @@ fn tiles_avoid_efficiency_cores_and_prefer_one_cache() {
     for cpu in 0..8 {
         host.cpu(&format!("cpu{cpu}/cpu_capacity"), if cpu < 6 { "1024" } else { "600" });
     }
-    assert_eq!(host.cpus(), "2-5 |  | 0-1,6-7");
+    assert_eq!(host.cpus(), "3-5 |  | 0-2,6-7");
 
     let host = MockHost::new(8, Smt::Off, 1);
     for cpu in 0..8 {
-        let sharers = if cpu < 5 { "0-4" } else { "5-7" };
+        let sharers = if cpu < 6 { "0-5" } else { "6-7" };
         host.cpu(&format!("cpu{cpu}/cache/index3/shared_cpu_list"), sharers);
     }
-    assert_eq!(host.cpus(), "1-4 |  | 0,5-7");
+    assert_eq!(host.cpus(), "3-5 |  | 0-2,6-7");
 }
 
 #[test]

@@ -2,9 +2,10 @@
 //!
 //! Inputs -> outputs: a node's settings and the host's [`Hardware`] -> a [`Topology`], or a refusal
 //! with its remedy.
-//! Invariants: agents that share an AF_XDP device share a tile. If a host without isolated CPUs is
-//! rebooted with the chosen CPUs isolated, the same CPUs are chosen again.
-//! Limits: [`TILES_MIN`] to six tiles, all on one NUMA node.
+//! Invariants: an order goes from its packet to the appends, and from their acknowledgement to its
+//! report, on one tile. So agents that share an AF_XDP device share a tile too. If a host without
+//! isolated CPUs is rebooted with the chosen CPUs isolated, the same CPUs are chosen again.
+//! Limits: [`TILES_MIN`] to four tiles, all on one NUMA node.
 //! Not here: reading the host, and isolating CPUs (gavel-tuning).
 
 use crate::thread_topology::REPLICATOR;
@@ -76,14 +77,9 @@ impl Appliance {
     pub fn named(name: &str, settings: &Settings) -> Option<Self> {
         let trial = TRIALS.into_iter().find(|trial| trial.0 == name);
         let name = trial.map(|trial| trial.0).or((name == NAME).then_some(NAME))?;
-        let transport = &settings.transport;
         let is_member = settings.cluster.is_some();
-        let shares_device = transport.peers_interface.is_some()
-            && transport.peers_interface == transport.orders_interface;
-        // The replicator is the first agent to get its own tile, because its system calls are the
-        // largest load on the gateway's tile.
-        let mut splits = Vec::from_iter((is_member && !shares_device).then_some(REPLICATOR));
-        splits.extend(["executor", "sequencer"]);
+        // A hop between cores pays only for work that runs while the appends are on their way.
+        let mut splits = vec!["executor"];
         splits.extend(settings.feed.is_some().then_some("feed"));
         Some(Self { name, trial_cores: trial.map(|trial| trial.1), is_member, splits })
     }
@@ -208,8 +204,8 @@ impl Appliance {
         (cores / 2).clamp(TILES_MIN, self.tiles_max())
     }
 
-    /// Divides the agents among `count` tiles, each named after its first agent. With two tiles the
-    /// journal writes a record while the replicator sends it.
+    /// Divides the agents among `count` tiles, each named after its first agent. The journal writes
+    /// a record while the replicator sends it.
     fn tiles(&self, count: usize, cpus: &[usize], idle: Idle) -> Vec<Tile> {
         let alone = &self.splits[..count - TILES_MIN];
         let mut groups =

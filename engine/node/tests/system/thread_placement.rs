@@ -45,7 +45,7 @@ fn a_trial_of_the_appliance_trades_and_keeps_all_other_threads_on_housekeeping_c
     let mut threads = threads(node.id());
     node.stop();
     assert_eq!(threads.remove("gavel-gateway"), Some(second.clone()));
-    for tile in ["gavel-sequencer", "gavel-journal", "gavel-executor"] {
+    for tile in ["gavel-journal", "gavel-executor"] {
         let cpus = threads.remove(tile).unwrap();
         assert_eq!(cpus.replace('-', ","), format!("{first},{second}"), "{tile}");
     }
