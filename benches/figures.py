@@ -102,7 +102,9 @@ def bypass() -> Rows:
 def budget() -> Rows:
     """The baseline that CI holds every build to."""
     for name, it in json.loads((ROOT / "benches/packet_budget.json").read_text()).items():
-        counts = len(it["system_calls"]), it["packets"], it["wake_ups"], it["instructions"]
+        keys = "packets wake_ups hops clock_readings code_lines instructions"
+        keys += " to_first_send to_report largest_turn"
+        counts = len(it["system_calls"]), *(it[key] for key in keys.split())
         yield [name, *map(figure, counts)]
 
 

@@ -51,6 +51,15 @@ impl Flow {
         let mut config = ClientConfig::new(first, SessionUuid([number; 16]));
         config.addrs = addresses.to_vec();
         config.in_flight_max = in_flight_max;
+        Self::connect(config)
+    }
+
+    /// As [`Flow::open`], with all settings of the client.
+    ///
+    /// # Errors
+    /// If no node accepts the session.
+    pub fn connect(config: ClientConfig) -> Result<Self> {
+        let in_flight_max = config.in_flight_max;
         let mut client = Client::connect(config)?;
         client.use_schema_6();
         let began = Instant::now();

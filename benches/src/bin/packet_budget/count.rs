@@ -1,151 +1,236 @@
-//! Counts what one lone order costs a cluster of three with one transport.
+//! Counts what orders and idle time cost a node.
 //!
-//! Each node has a network namespace, one hot thread that polls, and its log in memory. For a
-//! traced order the hot threads take turns, each until it is idle, so no count depends on a race.
-//! Packets are counted while the nodes run freely, because the kernel's timers cannot be stopped.
+//! The tiles poll. For a traced order they take turns, each until it is idle, so no count depends
+//! on a race. Packets are counted while the nodes run freely, because the kernel's timers cannot be
+//! stopped.
 
 use crate::Counts;
-use crate::tracer::{Burst, HotThread, StoppedClock, name_of, stop_background};
+use crate::cluster::{Cluster, Setup, TRANSPORTS, Tiles};
+use crate::tracer::{Background, Burst, Node, StoppedClock, Target, name_of};
 use anyhow::{Context, Result, ensure};
-use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use gavel_io::cpu;
-use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
-use gavel_lab::hosts::{Net, Network, move_in};
 use gavel_lab::load::Sessions;
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
-const NODES: u8 = 3;
 /// The traced orders. The cheapest one counts, because a timer may have been due during the others.
 const TRIALS: usize = 3;
 const UNTRACED_ORDERS: usize = 1_000;
-/// The members probe each other's order ports. The kernel completes such a handshake 200 ms after
-/// the probing thread was stopped, and the hot thread then accepts the connection.
-const PORT_PROBES_END: Duration = Duration::from_millis(300);
+/// The sessions that send an order at once.
+const SESSIONS: u8 = 32;
+/// Ticks of the peer network before the counts. In them the members find out that datagrams arrive.
+/// They also outlast the members' probes of each other's order ports: the kernel completes such a
+/// handshake 200 ms after the probing thread was stopped, and the gateway then accepts it.
+const FIRST_TICKS: usize = 5;
+const TICKS_PER_SECOND: u32 = 10;
+/// The stopped clock advances in steps of 2 ms through an idle second.
+const STEPS_PER_SECOND: u32 = 500;
 /// An order is answered within this many turns of each node.
 const TURNS_MAX: usize = 20;
-/// The time in which the members find out that datagrams arrive.
+/// The time in which the members find out that datagrams bypass the kernel.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// The members must bear with a traced order, which can take seconds.
-const PATIENCE: &str = "heartbeat_ms = 100
-lease_ms = 30_000
+/// The members must bear with being traced, which can take seconds.
+const PATIENCE: &str = "lease_ms = 30_000
 election_ms = 30_000
 election_ms_max = 30_000
 ";
-const TOPOLOGY: &str = "name = 'polling'
-[[tile]]
-name = 'hot'
-agents = ['gateway', 'sequencer', 'replicator', 'journal', 'executor', 'egress']
-cpu = 'any'
-idle = 'yield'
-";
+const ROLES: [&str; 2] = ["primary", "standby"];
 
-/// The counts of the primary and of a standby, under the names of their rows.
-pub(crate) fn count(transport: &str) -> Result<Vec<(String, Counts)>> {
-    move_in()?;
+/// Counts under the names of their rows.
+type Rows = Vec<(String, Counts)>;
+
+/// Counts all cases whose name contains `only`.
+pub(crate) fn count(gaveld: &Path, only: &str) -> Result<Rows> {
     // A step is several times as fast if tracer and nodes share a CPU.
     cpu::pin_current(*cpu::allowed_cpus().first().context("no CPU")?)?;
-    let folder = node::folder(Some(Path::new("/dev/shm")), "packet-budget-")?;
-    let cluster = start(transport, folder.path())?;
-    let mut flow = Flow::open_any(&cluster.addrs(), 1, 1)?;
-    flow.sleep_from_now_on();
-    let mut addresses = cluster.addrs();
-    addresses.sort_by_key(|address| Some(*address) != flow.address());
-    let processes = addresses.iter().map(|address| cluster.process(*address).context("no node"));
-    let processes = processes.collect::<Result<Vec<_>>>()?;
-    let began = Instant::now();
-    while transport == "xdp" && !bypasses(&mut flow, &processes)? {
-        ensure!(began.elapsed() < TIMEOUT, "the appends do not bypass the kernel");
-    }
-    let _stopped = processes.iter().copied().map(stop_background).collect::<Result<Vec<_>>>()?;
-    let stopped_at = Instant::now();
-    while stopped_at.elapsed() < PORT_PROBES_END {
-        flow.one_at_a_time(2, drop)?;
-    }
-    let packets = per_order(&mut flow, &processes, packets_of)?;
-    let trials = (0..TRIALS).map(|_| trace_order(&mut flow, &processes));
-    let trials = trials.collect::<Result<Vec<_>>>()?;
-    let idle = trace_idle(&processes)?;
+    let timing = &format!("heartbeat_ms = 100\n{PATIENCE}");
+    let usual =
+        Setup { gaveld, transport: "io_uring", nodes: 3, tiles: Tiles::One("yield"), timing };
+    let appliance = |name| Setup { transport: "xdp", tiles: Tiles::Named(name), ..usual };
+    type Count = fn(&mut Traced) -> Result<Rows>;
+    let mut cases =
+        Vec::from_iter(TRANSPORTS.map(|transport| {
+            (transport, Setup { transport, ..usual }, 1, order_and_idle as Count)
+        }));
+    cases.extend([
+        ("single node", Setup { nodes: 1, ..usual }, 1, order_and_idle as Count),
+        ("32 orders at once", usual, SESSIONS, orders),
+        ("appliance of 4 cores", appliance("appliance-trial-4"), 1, orders),
+        ("appliance of 8 cores", appliance("appliance-trial-8"), 1, orders),
+        // With the default interval of heartbeats.
+        ("idle second", Setup { timing: PATIENCE, ..usual }, 1, idle_second),
+    ]);
     let mut rows = Vec::new();
-    for (at, role) in ["primary", "standby"].into_iter().enumerate() {
-        let orders = trials.iter().map(|trial| sum(&trial[at]));
-        let order = orders.min_by_key(|it| (it.system_calls.len(), it.instructions));
-        let order = Counts { packets: packets[at], ..order.unwrap_or_default() };
-        rows.push((format!("{transport}, {role}"), order));
-        let idle = Counts { wake_ups: 0, ..sum(&idle[at..=at]) };
-        rows.push((format!("{transport}, idle {role}"), idle));
+    for (case, setup, sessions, count) in cases.into_iter().filter(|case| case.0.contains(only)) {
+        let found =
+            Traced::start(setup, sessions).and_then(|mut it| count(&mut it)).context(case)?;
+        rows.extend(found.into_iter().map(|(role, counts)| (format!("{case}, {role}"), counts)));
     }
     Ok(rows)
 }
 
-fn start(transport: &str, folder: &Path) -> Result<PrivateCluster> {
-    let (network, receive) = match transport {
-        "xdp" => (Network::Xdp, "epoll"),
-        other => (Network::Veth, other),
-    };
-    let topology = folder.join("topology.toml");
-    fs::write(&topology, TOPOLOGY)?;
-    let config = folder.join("nodes.toml");
-    fs::write(&config, format!("node.topology = {topology:?}\norders.receive = {receive:?}\n"))?;
-    let dir = Some(folder.join("nodes"));
-    let setup = ClusterSetup { nodes: NODES, ack: "quorum".into(), dir, config: Some(config) };
-    let hosts = network.hosts(NODES)?;
-    // Under AF_XDP a stopped node acknowledges nothing, and the client must not send again.
-    for node in 1..=NODES {
-        let mut route = Command::new("ip");
-        route.args(["route", "replace", &Net::Orders.address(node).to_string()]);
-        route.args(["dev", Net::Orders.name(), "rto_min", "60s"]);
-        ensure!(route.status()?.success(), "`ip route` has failed");
+/// Nodes whose background threads are stopped, and sessions with the primary.
+struct Traced {
+    flows: Vec<Flow>,
+    /// The primary's is first.
+    processes: Vec<u32>,
+    targets: Vec<Target>,
+    backgrounds: Vec<Background>,
+    _cluster: Cluster,
+}
+
+impl Traced {
+    fn start(setup: Setup<'_>, sessions: u8) -> Result<Self> {
+        let cluster = Cluster::start(setup)?;
+        let flows = (1..=sessions).map(|number| cluster.session(number));
+        let mut flows = flows.collect::<Result<Vec<_>>>()?;
+        let flow = &mut flows[0];
+        let processes = cluster.processes(flow)?;
+        let began = Instant::now();
+        flow.one_at_a_time(UNTRACED_ORDERS, drop)?;
+        while setup.transport == "xdp" && !bypasses(flow, &processes)? {
+            ensure!(began.elapsed() < TIMEOUT, "the appends do not bypass the kernel");
+        }
+        let backgrounds = processes.iter().copied().map(Background::stop);
+        let backgrounds = backgrounds.collect::<Result<Vec<_>>>()?;
+        for _ in 0..FIRST_TICKS {
+            backgrounds.iter().try_for_each(Background::tick)?;
+            flow.one_at_a_time(100, drop)?;
+        }
+        let targets = processes.iter().copied().map(Target::find).collect::<Result<_>>()?;
+        Ok(Self { flows, processes, targets, backgrounds, _cluster: cluster })
     }
-    PrivateCluster::start_with(&std::env::current_exe()?, &setup, hosts, PATIENCE)
+
+    fn stop_nodes(&self) -> Result<Vec<Node>> {
+        self.targets.iter().map(Target::stop_when_idle).collect()
+    }
+
+    /// What each node does for one resting order of each session.
+    fn trace_orders(&mut self) -> Result<Vec<Vec<WakeUp>>> {
+        // The timers that have expired during the last trial run now.
+        let warm_up = (100 / self.flows.len()).next_multiple_of(2);
+        self.flows.iter_mut().try_for_each(|flow| flow.one_at_a_time(warm_up, drop))?;
+        let mut nodes = self.stop_nodes()?;
+        for flow in &mut self.flows {
+            ensure!(flow.submit(Instant::now())?, "the session has no room");
+            flow.flush();
+        }
+        let clock = StoppedClock::now()?;
+        let mut wake_ups: Vec<_> = nodes.iter().map(|_| Vec::new()).collect();
+        for (turn, at) in (0..nodes.len()).cycle().enumerate() {
+            ensure!(turn < TURNS_MAX * nodes.len(), "the traced order gets no answer");
+            let bursts = nodes[at].run_until_idle(&clock)?;
+            wake_ups[at].extend((!bursts.is_empty()).then_some(bursts));
+            self.flows.iter_mut().try_for_each(|flow| flow.poll(&mut drop).map(drop))?;
+            if self.flows.iter().all(|flow| flow.waiting() == 0) {
+                break;
+            }
+        }
+        drop(nodes);
+        self.flows.iter_mut().try_for_each(|flow| flow.one_at_a_time(1, drop))?;
+        Ok(wake_ups)
+    }
 }
 
-fn stop_hot_threads(processes: &[u32]) -> Result<Vec<HotThread>> {
-    processes.iter().copied().map(HotThread::stop_when_idle).collect()
+/// The bursts of a node's tiles, from finding packets until all are idle.
+type WakeUp = Vec<Burst>;
+
+fn orders(traced: &mut Traced) -> Result<Rows> {
+    let is_lone = traced.flows.len() == 1;
+    let packets = is_lone.then(|| per_order(&mut traced.flows[0], &traced.processes, packets_of));
+    let packets = packets.transpose()?;
+    let trials = (0..TRIALS).map(|_| traced.trace_orders()).collect::<Result<Vec<_>>>()?;
+    let row = |(at, role): (usize, &str)| {
+        let counts = trials.iter().map(|trial| of_order(&trial[at], is_lone));
+        let least = counts.min_by_key(|it| (it.system_calls.len(), it.instructions));
+        let packets = packets.as_ref().map_or(0.0, |packets| packets[at]);
+        (role.to_owned(), Counts { packets, ..least.unwrap_or_default() })
+    };
+    Ok(ROLES.into_iter().take(traced.processes.len()).enumerate().map(row).collect())
 }
 
-/// Each node's bursts for one order that rests in the book. The first process is the primary's.
-fn trace_order(flow: &mut Flow, processes: &[u32]) -> Result<Vec<Vec<Burst>>> {
-    // The timers that have expired during the last trial run now.
-    flow.one_at_a_time(100, drop)?;
-    let mut threads = stop_hot_threads(processes)?;
-    ensure!(flow.submit(Instant::now())?, "the session has no room");
-    flow.flush();
+fn order_and_idle(traced: &mut Traced) -> Result<Rows> {
+    let mut rows = orders(traced)?;
+    let mut nodes = traced.stop_nodes()?;
     let clock = StoppedClock::now()?;
-    let mut bursts: Vec<_> = threads.iter().map(|_| Vec::new()).collect();
-    for (turn, at) in (0..threads.len()).cycle().enumerate() {
-        ensure!(turn < TURNS_MAX * threads.len(), "the traced order gets no answer");
-        bursts[at].push(threads[at].run_until_idle(&clock)?);
-        if at == 0 && turn > 0 && flow.poll(&mut drop)? > 0 {
-            break;
+    settle(&mut nodes, &clock)?;
+    for (node, role) in nodes.iter_mut().zip(ROLES) {
+        rows.push((format!("idle {role}"), sum(&[&node.run_first_tile(&clock)?])));
+    }
+    Ok(rows)
+}
+
+/// The work of timers in one second without orders, beyond that of idle turns.
+fn idle_second(traced: &mut Traced) -> Result<Rows> {
+    let mut nodes = traced.stop_nodes()?;
+    let mut clock = StoppedClock::now()?;
+    settle(&mut nodes, &clock)?;
+    let idle = nodes.iter_mut().map(|node| Ok(node.run_first_tile(&clock)?.instructions));
+    let idle = idle.collect::<Result<Vec<_>>>()?;
+    let mut turns = vec![Vec::new(); nodes.len()];
+    for step in 0..STEPS_PER_SECOND {
+        clock.advance(Duration::from_secs(1) / STEPS_PER_SECOND);
+        if step.is_multiple_of(STEPS_PER_SECOND / TICKS_PER_SECOND) {
+            traced.backgrounds.iter().try_for_each(Background::tick)?;
+        }
+        turns.iter_mut().zip(settle(&mut nodes, &clock)?).for_each(|(all, more)| all.extend(more));
+    }
+    let row = |((role, turns), idle): ((&str, Vec<u64>), u64)| {
+        let instructions = turns.iter().map(|turn| turn.saturating_sub(idle)).sum();
+        let largest_turn = turns.into_iter().max().unwrap_or(0);
+        (role.to_owned(), Counts { instructions, largest_turn, ..Counts::default() })
+    };
+    Ok(ROLES.into_iter().zip(turns).zip(idle).map(row).collect())
+}
+
+/// Steps nodes of one tile until none has work. Returns the instructions of each node's turns.
+fn settle(nodes: &mut [Node], clock: &StoppedClock) -> Result<Vec<Vec<u64>>> {
+    let mut turns = vec![Vec::new(); nodes.len()];
+    let mut idle_in_a_row = 0;
+    for at in (0..nodes.len()).cycle().take(TURNS_MAX * nodes.len()) {
+        let burst = nodes[at].run_first_tile(clock)?;
+        idle_in_a_row = if burst.has_worked() { 0 } else { idle_in_a_row + 1 };
+        turns[at].extend(burst.turns);
+        if idle_in_a_row == nodes.len() {
+            return Ok(turns);
         }
     }
-    drop(threads);
-    flow.one_at_a_time(1, drop)?;
-    Ok(bursts)
+    anyhow::bail!("the nodes keep each other busy")
 }
 
-/// One idle duty cycle of each node.
-fn trace_idle(processes: &[u32]) -> Result<Vec<Burst>> {
-    let mut threads = stop_hot_threads(processes)?;
-    let clock = StoppedClock::now()?;
-    let mut turn = || threads.iter_mut().map(|it| it.run_until_idle(&clock)).collect::<Result<_>>();
-    // A heartbeat may be due, which takes two turns with its answers.
-    turn()?;
-    turn()?;
-    turn()
+fn of_order(wake_ups: &[WakeUp], is_lone: bool) -> Counts {
+    let bursts = Vec::from_iter(wake_ups.iter().flatten());
+    let mut counts = Counts { wake_ups: wake_ups.len() as u64, ..sum(&bursts) };
+    counts.hops = (bursts.len() - wake_ups.len()) as u64;
+    if let (true, [first, later @ ..]) = (is_lone, wake_ups) {
+        counts.to_first_send = sends(first).first().copied().unwrap_or(0);
+        counts.to_report = later.last().and_then(|last| sends(last).pop()).unwrap_or(0);
+    }
+    counts
 }
 
-fn sum(bursts: &[Burst]) -> Counts {
+/// The instructions of all tiles from a wake-up to each of its sends.
+fn sends(wake_up: &[Burst]) -> Vec<u64> {
+    let (mut sends, mut before) = (Vec::new(), 0);
+    for burst in wake_up {
+        sends.extend(burst.sends().map(|instructions| before + instructions));
+        before += burst.instructions;
+    }
+    sends
+}
+
+fn sum(bursts: &[&Burst]) -> Counts {
     let calls = bursts.iter().flat_map(|burst| &burst.system_calls);
+    let code_lines = BTreeSet::from_iter(bursts.iter().flat_map(|burst| &burst.code_lines));
     Counts {
-        system_calls: calls.copied().map(name_of).collect(),
-        packets: 0.0,
-        wake_ups: bursts.len(),
+        system_calls: calls.map(|(number, _)| name_of(*number)).collect(),
+        clock_readings: bursts.iter().map(|burst| burst.clock_readings).sum(),
+        code_lines: code_lines.len() as u64,
         instructions: bursts.iter().map(|burst| burst.instructions).sum(),
+        ..Counts::default()
     }
 }
 

@@ -1,11 +1,14 @@
-//! `packet_budget`: counts what one lone order and one idle duty cycle cost, against a baseline.
+//! `packet_budget`: counts what orders and idle time cost a node, against a baseline.
 //!
 //! Unlike times, these counts carry over to other hardware.
 //! Not here: the kernel's instructions, and the work of the shadow.
 #![forbid(unsafe_code)]
 
+mod cluster;
 #[cfg(target_arch = "x86_64")]
 mod count;
+mod own_time;
+mod threads;
 #[cfg(target_arch = "x86_64")]
 mod tracer;
 
@@ -16,78 +19,131 @@ use count::count;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 const BASELINE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/packet_budget.json");
-const TRANSPORTS: [&str; 3] = ["epoll", "io_uring", "xdp"];
-/// Checksums and copies choose their code by the CPU, so instructions differ between machines.
-const INSTRUCTIONS_GROWTH_MAX: f64 = 1.1;
+/// Checksums, ciphers and copies choose their code by the CPU, so it differs between machines.
+const CODE_GROWTH_MAX: f64 = 1.1;
 /// The kernel decides when TCP acknowledges, so packets vary a little.
 const PACKETS_GROWTH_MAX: f64 = 0.5;
+/// The system calls of a row that are printed by name.
+const NAMED_CALLS_MAX: usize = 12;
 
-/// Fails if a lone order or an idle duty cycle costs more than its baseline. It needs root.
+/// Fails if an order or idle time costs more than its baseline. It needs root.
 #[derive(Debug, Parser)]
 #[command(name = "packet_budget")]
 struct Args {
     /// Make this build's counts the baseline.
-    #[arg(long)]
+    #[arg(long, conflicts_with_all = ["only", "gaveld", "time"])]
     accept: bool,
+    /// Count only the cases whose name contains this text.
+    #[arg(long, conflicts_with = "time")]
+    only: Option<String>,
+    /// Measure this gaveld, such as an earlier release's, in place of this build.
+    #[arg(long)]
+    gaveld: Option<PathBuf>,
+    /// Count nothing, and time a primary that spins alone on a CPU, from packet in to packet out.
+    #[arg(long)]
+    time: bool,
 }
 
-/// The costs at one node.
+/// The costs at one node. A count that does not apply to a row is 0.
 #[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
 struct Counts {
     /// In the order in which they were made.
     system_calls: Vec<String>,
     /// Received and sent.
     packets: f64,
-    /// How often an idle hot thread finds work. One that sleeps must be woken so often.
-    wake_ups: usize,
+    /// How often an idle node finds work. One that sleeps must be woken so often.
+    wake_ups: u64,
+    /// How often a tile finds work that another tile has left for it.
+    hops: u64,
+    clock_readings: u64,
+    /// The cache lines that the instructions lie in.
+    code_lines: u64,
     instructions: u64,
+    /// Instructions until the primary's first append, a standby's acknowledgement, or a single
+    /// node's report leaves.
+    to_first_send: u64,
+    /// Instructions from the wake-up by the acknowledgements until the report leaves.
+    to_report: u64,
+    /// Instructions of the longest turn of an idle second.
+    largest_turn: u64,
 }
 
 impl Counts {
+    /// The counts that must not exceed the baseline at all.
+    fn events(&self) -> [u64; 4] {
+        [self.system_calls.len() as u64, self.wake_ups, self.hops, self.clock_readings]
+    }
+
+    /// The counts that may grow by [`CODE_GROWTH_MAX`].
+    fn code(&self) -> [u64; 5] {
+        [self.code_lines, self.instructions, self.to_first_send, self.to_report, self.largest_turn]
+    }
+
     fn is_within(&self, baseline: &Self) -> bool {
-        self.system_calls.len() <= baseline.system_calls.len()
-            && self.packets <= baseline.packets + PACKETS_GROWTH_MAX
-            && self.wake_ups <= baseline.wake_ups
-            && self.instructions as f64 <= baseline.instructions as f64 * INSTRUCTIONS_GROWTH_MAX
+        let mut events = self.events().into_iter().zip(baseline.events());
+        let mut code = self.code().into_iter().zip(baseline.code());
+        self.packets <= baseline.packets + PACKETS_GROWTH_MAX
+            && events.all(|(found, allowed)| found <= allowed)
+            && code.all(|(found, allowed)| found as f64 <= allowed as f64 * CODE_GROWTH_MAX)
+    }
+
+    fn print_heading() {
+        println!(
+            "{:<30} packets   calls wake-ups    hops  clocks code lines instructions first send \
+             to report largest turn",
+            ""
+        );
     }
 
     fn print(&self, name: &str) {
-        let Self { system_calls, packets, wake_ups, instructions } = self;
-        let calls = system_calls.len();
-        let names = system_calls.join(" ");
-        println!("{name:<24} {packets:>7.1} {wake_ups:>8} {instructions:>12} {calls:>12}  {names}");
+        let [calls, wake_ups, hops, clocks] = self.events();
+        let [lines, instructions, first_send, report, turn] = self.code();
+        let names = self.system_calls[..self.system_calls.len().min(NAMED_CALLS_MAX)].join(" ");
+        println!(
+            "{name:<30} {:>7.1} {calls:>7} {wake_ups:>8} {hops:>7} {clocks:>7} {lines:>10} \
+             {instructions:>12} {first_send:>10} {report:>9} {turn:>12}  {names}",
+            self.packets
+        );
     }
 }
 
 fn main() -> ExitCode {
-    gavel_benches::node::main("packet_budget", || compare(Args::parse().accept))
+    gavel_benches::node::main("packet_budget", || {
+        let args = Args::parse();
+        gavel_lab::hosts::move_in()?;
+        let gaveld = args.gaveld.clone().map_or_else(std::env::current_exe, Ok)?;
+        if args.time { own_time::measure(&gaveld).map(|()| true) } else { compare(&gaveld, &args) }
+    })
 }
 
 #[cfg(not(target_arch = "x86_64"))]
-fn count(_transport: &str) -> Result<Vec<(String, Counts)>> {
+fn count(_gaveld: &Path, _only: &str) -> Result<Vec<(String, Counts)>> {
     anyhow::bail!("it needs an x86-64 machine")
 }
 
-fn compare(accepts: bool) -> Result<bool> {
-    let rows = TRANSPORTS.into_iter().map(count).collect::<Result<Vec<_>>>()?;
-    let found: BTreeMap<_, _> = rows.into_iter().flatten().collect();
-    if accepts {
+fn compare(gaveld: &Path, args: &Args) -> Result<bool> {
+    let found = BTreeMap::from_iter(count(gaveld, args.only.as_deref().unwrap_or_default())?);
+    anyhow::ensure!(!found.is_empty(), "no case has such a name");
+    if args.accept {
         fs::write(BASELINE, serde_json::to_string_pretty(&found)? + "\n")?;
     }
     let baseline: BTreeMap<String, Counts> =
         serde_json::from_slice(&fs::read(BASELINE).context(BASELINE)?)?;
     let mut is_good = true;
-    println!("{:<24} packets wake-ups instructions system calls", "");
+    Counts::print_heading();
     for (name, counts) in &found {
         counts.print(name);
-        let allowed = baseline.get(name).with_context(|| format!("no baseline for {name}"))?;
-        if !counts.is_within(allowed) {
-            allowed.print("  FAILED; the baseline");
-            is_good = false;
+        match baseline.get(name) {
+            Some(allowed) if counts.is_within(allowed) => continue,
+            Some(allowed) => allowed.print("  FAILED; the baseline"),
+            None => println!("  FAILED; it has no baseline"),
         }
+        is_good = false;
     }
     Ok(is_good)
 }
