@@ -308,6 +308,16 @@ fn majority_value(voters: NodeSet, value: &impl Fn(NodeId) -> u64) -> u64 {
 
 #[inline]
 fn majority_progress(voters: NodeSet, copy: &impl Fn(NodeId) -> Progress) -> Progress {
+    // Three voters are usual, and their median needs no sorting.
+    let mut nodes = voters.iter();
+    if let [Some(a), Some(b), Some(c), None] = core::array::from_fn(|_| nodes.next()) {
+        let median = |a: Index, b: Index, c: Index| a.min(b).max(a.max(b).min(c));
+        let (a, b, c) = (copy(a), copy(b), copy(c));
+        return Progress {
+            received: median(a.received, b.received, c.received),
+            durable: median(a.durable, b.durable, c.durable),
+        };
+    }
     let mut received = Sorted::new();
     let mut durable = Sorted::new();
     for node in voters.iter() {

@@ -17,7 +17,7 @@ use gavel_contract::{
     AckBounds, AckRule, BadCopyRule, CopyRule, CopyRuleAt, MemberRole, Peers, TailArchive,
     VoteStore,
 };
-use gavel_link::{Reader, Writer, ring};
+use gavel_link::{Reader, Writer, announced, ring};
 use gavel_raft::limits::MEMBERS_MAX;
 use gavel_raft::{Input, NodeSet, PeerState, Role};
 use gavel_types::{Index, NodeId, RulesVersion, Term, planted};
@@ -217,7 +217,7 @@ pub struct ControlEnds {
 /// Creates the rings for control requests and answers.
 #[must_use]
 pub fn control_links() -> (ControlEnds, ControlLinks) {
-    let (requests_in, requests) = ring(REQUESTS_MAX);
+    let (requests_in, requests) = announced(ring(REQUESTS_MAX));
     let (answers_in, answers) = ring(REQUESTS_MAX);
     (ControlEnds { requests: requests_in, answers }, ControlLinks { requests, answers: answers_in })
 }

@@ -54,11 +54,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// True if another agent or thread has something for the control plane.
     #[inline]
     pub(crate) fn has_control_input(&self) -> bool {
-        !self.links.control.requests.is_empty()
-            || !self.links.snapshots.news.is_empty()
-            || self.reads.are_asked_for()
-            || self.links.intake.is_set() != self.fitness.is_disk_full
-            || self.links.needs_disk.changes() != self.chores.disk_need_changes
+        let look = || {
+            self.links.control.requests.has_news()
+                || self.links.snapshots.news.has_news()
+                || self.links.intake.is_set() != self.fitness.is_disk_full
+                || self.links.needs_disk.changes() != self.chores.disk_need_changes
+        };
+        self.control_watch.has_input(look) || self.reads.are_asked_for()
     }
 
     /// Takes what the disks and the supplier have finished.

@@ -44,7 +44,7 @@ use gavel_contract::{
     AT_ONCE, AckBounds, AckRule, Agent, ClusterPlan, LeaseClocks, Now, Peers, StoreFault,
     TailArchive, VoteStore,
 };
-use gavel_link::Surge;
+use gavel_link::{ControlWatch, Surge};
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{
     Config, ConfigAt, Deadline, Incarnation, Input, LogId, LogPosition, NodeSet, Output, Raft,
@@ -172,6 +172,7 @@ pub struct Replicator<P, V, A> {
     /// When the control plane runs next (monotone); `AT_ONCE` unless the node is steady.
     pub(crate) control_at: Nanos,
     pub(crate) chores: Chores,
+    pub(crate) control_watch: ControlWatch,
     /// When the next duty cycle is due without new input (monotone).
     timer_at: Nanos,
     pub(crate) is_fit: bool,
@@ -301,6 +302,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             durable_said,
             control_at: AT_ONCE,
             chores: Chores::default(),
+            control_watch: ControlWatch::default(),
             timer_at: AT_ONCE,
             is_fit: true,
             uncommitted_max: plan.window_records as u64 / 2,

@@ -17,7 +17,7 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::sync::atomic::{AtomicU64, Ordering};
-use gavel_link::{Reader, Writer, ring};
+use gavel_link::{Reader, Writer, announced, ring};
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{LogId, LogPosition};
 use gavel_types::{Index, NodeId, Stamp};
@@ -157,7 +157,7 @@ pub struct SnapshotEnds {
 #[must_use]
 pub fn snapshot_links() -> (SnapshotEnds, SnapshotLinks) {
     let (asks_in, asks) = ring(SLOTS);
-    let (news_in, news) = ring(SLOTS);
+    let (news_in, news) = announced(ring(SLOTS));
     let needed = Needed::default();
     (
         SnapshotEnds { asks, news: news_in, needed: needed.clone() },

@@ -12,66 +12,56 @@
 use gavel_contract::{Clock, LeaseClocks, Now};
 use gavel_types::Nanos;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering, fence};
+use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+use std::sync::atomic::{AtomicI64, AtomicU64};
 
 /// How long a `Base` is used before it is renewed. The two clocks are not read at the same
 /// instant; that error, about 50 ns, is added once per base, so it stays below 1 part in 10
 /// million.
 pub const REBASE_NS: u64 = 1_000_000_000;
 
-/// A reference point: readings of both kernel clocks, and the monotonic time at that moment.
-#[derive(Clone, Copy)]
+/// What is added to each kernel clock to give monotone time. Both offsets only rise, so any mix of
+/// older and newer values gives a time that does not fall.
 struct Base {
-    mono: u64,
-    raw: u64,
-    boot: u64,
-}
-
-/// A [`Base`] behind a seqlock: `version` is odd while a thread replaces it.
-struct SharedBase {
-    version: AtomicU64,
-    mono: AtomicU64,
-    raw: AtomicU64,
-    boot: AtomicU64,
+    raw_offset: AtomicI64,
+    boot_offset: AtomicI64,
+    /// The reading of CLOCK_MONOTONIC_RAW from which the offsets are renewed.
+    until: AtomicU64,
 }
 
 /// The host's clocks. Clones share one monotonic time; the times of separately created clocks are
 /// unrelated.
 #[derive(Clone)]
 pub struct SystemClock {
-    base: Arc<SharedBase>,
+    base: Arc<Base>,
 }
 
 impl SystemClock {
     /// A clock whose monotone time begins at zero, now.
     #[must_use]
     pub fn new() -> Self {
-        let base = SharedBase {
-            version: AtomicU64::new(0),
-            mono: AtomicU64::new(0),
-            raw: AtomicU64::new(read(libc::CLOCK_MONOTONIC_RAW)),
-            boot: AtomicU64::new(read(libc::CLOCK_BOOTTIME)),
-        };
-        Self { base: Arc::new(base) }
+        let raw = read(libc::CLOCK_MONOTONIC_RAW);
+        Self { base: Arc::new(Base::new(raw, read(libc::CLOCK_BOOTTIME))) }
     }
 
     /// Monotone time. If the machine was suspended less than a [`REBASE_NS`] ago it may still lag
     /// behind [`SystemClock::latest`]: a lease counted from it ends early, never late.
     #[must_use]
+    #[inline]
     pub fn mono(&self) -> Nanos {
-        let base = self.base.load();
-        let passed = read(libc::CLOCK_MONOTONIC_RAW).saturating_sub(base.raw);
-        if passed >= REBASE_NS {
+        let raw = read(libc::CLOCK_MONOTONIC_RAW);
+        if raw >= self.base.until.load(Acquire) {
             return self.rebase();
         }
-        Nanos(base.mono + passed)
+        Nanos(raw.wrapping_add_signed(self.base.raw_offset.load(Relaxed)))
     }
 
     /// An upper bound of the current monotonic time: reads both clocks and uses the one that
     /// advanced more.
     #[must_use]
     pub fn latest(&self) -> Nanos {
-        Nanos(self.base.load().advanced().mono)
+        let raw = read(libc::CLOCK_MONOTONIC_RAW);
+        Nanos(self.base.time_at(raw, read(libc::CLOCK_BOOTTIME)))
     }
 
     /// UTC since the Unix epoch.
@@ -83,10 +73,8 @@ impl SystemClock {
 
     #[cold]
     fn rebase(&self) -> Nanos {
-        let old = self.base.load();
-        let new = old.advanced();
-        self.base.replace(old, new);
-        Nanos(new.mono)
+        let raw = read(libc::CLOCK_MONOTONIC_RAW);
+        Nanos(self.base.renew(raw, read(libc::CLOCK_BOOTTIME)))
     }
 }
 
@@ -103,56 +91,27 @@ impl Clock for SystemClock {
 }
 
 impl Base {
-    fn advanced(self) -> Self {
-        self.advanced_to(read(libc::CLOCK_MONOTONIC_RAW), read(libc::CLOCK_BOOTTIME))
-    }
-
-    fn advanced_to(self, raw: u64, boot: u64) -> Self {
-        let passed = raw.saturating_sub(self.raw).max(boot.saturating_sub(self.boot));
-        Self { mono: self.mono + passed, raw, boot }
-    }
-}
-
-impl SharedBase {
-    fn load(&self) -> Base {
-        loop {
-            let version = self.version.load(Ordering::Acquire);
-            let base = Base {
-                mono: self.mono.load(Ordering::Relaxed),
-                raw: self.raw.load(Ordering::Relaxed),
-                boot: self.boot.load(Ordering::Relaxed),
-            };
-            fence(Ordering::Acquire);
-            let unchanged = self.version.load(Ordering::Relaxed) == version;
-            if unchanged && version.is_multiple_of(2) {
-                return base;
-            }
-            std::hint::spin_loop();
+    fn new(raw: u64, boot: u64) -> Self {
+        Self {
+            raw_offset: AtomicI64::new(-raw.cast_signed()),
+            boot_offset: AtomicI64::new(-boot.cast_signed()),
+            until: AtomicU64::new(raw + REBASE_NS),
         }
     }
 
-    /// Replaces the base, unless another thread has already replaced `old` or is doing so.
-    fn replace(&self, old: Base, new: Base) {
-        let version = self.version.load(Ordering::Relaxed);
-        if !version.is_multiple_of(2) {
-            return;
-        }
-        let taken = self.version.compare_exchange(
-            version,
-            version + 1,
-            Ordering::Acquire,
-            Ordering::Relaxed,
-        );
-        if taken.is_err() {
-            return;
-        }
-        fence(Ordering::Release);
-        if self.raw.load(Ordering::Relaxed) == old.raw {
-            self.mono.store(new.mono, Ordering::Relaxed);
-            self.raw.store(new.raw, Ordering::Relaxed);
-            self.boot.store(new.boot, Ordering::Relaxed);
-        }
-        self.version.store(version + 2, Ordering::Release);
+    /// The time by the clock that has advanced more.
+    fn time_at(&self, raw: u64, boot: u64) -> u64 {
+        let by_raw = raw.wrapping_add_signed(self.raw_offset.load(Relaxed));
+        by_raw.max(boot.wrapping_add_signed(self.boot_offset.load(Relaxed)))
+    }
+
+    /// Makes both clocks go on from that time, and returns it.
+    fn renew(&self, raw: u64, boot: u64) -> u64 {
+        let time = self.time_at(raw, boot);
+        self.raw_offset.fetch_max(time.wrapping_sub(raw).cast_signed(), Relaxed);
+        self.boot_offset.fetch_max(time.wrapping_sub(boot).cast_signed(), Relaxed);
+        self.until.fetch_max(raw + REBASE_NS, Release);
+        time
     }
 }
 
@@ -214,16 +173,18 @@ fn read(clock: libc::clockid_t) -> u64 {
 mod tests {
     use super::*;
 
-    const BASE: Base = Base { mono: 1_000, raw: 500, boot: 800 };
-
     #[test]
     fn the_greater_of_the_two_clocks_counts() {
-        // Suspended for 70: only CLOCK_BOOTTIME saw it.
-        assert_eq!(BASE.advanced_to(510, 880).mono, 1_080);
+        let base = Base::new(500, 800);
         // Slewed back: CLOCK_MONOTONIC_RAW is unaffected.
-        assert_eq!(BASE.advanced_to(510, 809).mono, 1_010);
+        assert_eq!(base.time_at(510, 809), 10);
+        // Suspended for 70: only CLOCK_BOOTTIME saw it.
+        assert_eq!(base.renew(510, 880), 80);
         // And a suspension once counted stays counted.
-        assert_eq!(BASE.advanced_to(510, 880).advanced_to(520, 890).mono, 1_090);
+        assert_eq!(base.time_at(520, 881), 90);
+        // So does a slew, when a suspension follows.
+        assert_eq!(base.renew(610, 970), 180);
+        assert_eq!(base.time_at(611, 1_020), 230);
     }
 
     #[test]

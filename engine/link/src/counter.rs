@@ -2,7 +2,7 @@
 //!
 //! What the writer did before a change is visible to a reader that sees the change.
 
-use crate::change_count;
+use crate::{change_count, control_watch};
 use alloc::sync::Arc;
 use core::marker::PhantomData;
 use core::sync::atomic::{AtomicU64, Ordering};
@@ -91,6 +91,7 @@ impl FlagWriter {
     pub fn set(&mut self, is_set: bool) {
         if is_set != self.is_set() {
             self.changes.add(1);
+            control_watch::announce();
         }
     }
 

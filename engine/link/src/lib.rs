@@ -16,6 +16,7 @@ extern crate alloc;
 
 mod batch_under_load;
 mod change_count;
+mod control_watch;
 mod counter;
 mod lease;
 mod overwriting_ring;
@@ -25,9 +26,10 @@ mod watermark;
 pub use batch_under_load::Surge;
 #[cfg(feature = "sim")]
 pub use change_count::changes;
+pub use control_watch::ControlWatch;
 pub use counter::{Counter, CounterWriter, Flag, FlagWriter, counter, flag};
 pub use gavel_types::LogPosition;
 pub use lease::{Lease, LeaseWriter, lease};
 pub use overwriting_ring::{Recent, RecentWriter, recent};
-pub use ring::{Reader, Writer, ring, touched_ring};
+pub use ring::{Reader, Writer, announced, ring, touched_ring};
 pub use watermark::{Watermark, WatermarkWriter, watermark};

@@ -1,6 +1,6 @@
 //! A bounded ring of one writer and one reader, over rtrb.
 
-use crate::change_count;
+use crate::{change_count, control_watch};
 use core::task::Waker;
 use rtrb::{Consumer, Producer, RingBuffer};
 
@@ -20,7 +20,15 @@ pub fn ring<T>(depth_slots: usize) -> (Writer<T>, Reader<T>) {
     let first_address = first.as_mut_slices().0.as_ptr().addr();
     let mask = depth_slots - 1;
     let prefetched = PREFETCH_SLOTS - 1;
-    (Writer { producer, first_address, mask, prefetched, waker: None }, Reader { consumer })
+    let is_announced = false;
+    let writer = Writer { producer, first_address, mask, prefetched, is_announced, waker: None };
+    (writer, Reader { consumer, is_announced })
+}
+
+/// Makes a ring one of the control plane, which a [`ControlWatch`](crate::ControlWatch) can watch.
+#[must_use]
+pub fn announced<T>((writer, reader): (Writer<T>, Reader<T>)) -> (Writer<T>, Reader<T>) {
+    (Writer { is_announced: true, ..writer }, Reader { is_announced: true, ..reader })
 }
 
 /// Makes a ring with pre-faulted memory by writing every slot once. A page fault on the hot path
@@ -47,6 +55,7 @@ pub struct Writer<T> {
     mask: usize,
     /// The slot that was prefetched last.
     prefetched: usize,
+    is_announced: bool,
     waker: Option<Waker>,
 }
 
@@ -97,6 +106,7 @@ impl<T> Writer<T> {
             prefetched = (prefetched + 1) & mask;
             gavel_simd::prefetch_next::<T>(first_address + prefetched * size_of::<T>());
         }));
+        self.announce();
     }
 
     /// Appends a value, visible to the reader at once.
@@ -109,6 +119,14 @@ impl<T> Writer<T> {
         self.prefetch();
         let pushed = self.producer.push(value).is_ok();
         assert!(pushed, "a writer looks for room before it takes input");
+        self.announce();
+    }
+
+    #[inline(always)]
+    fn announce(&self) {
+        if self.is_announced {
+            control_watch::announce();
+        }
     }
 
     /// Sets how [`Writer::push_and_wake`] wakes the reader's thread.
@@ -142,6 +160,7 @@ impl<T> Writer<T> {
         let mut slot = slot.expect("a writer looks for room before it takes input");
         write(&mut slot.as_mut_slices().0[0]);
         slot.commit_all();
+        self.announce();
     }
 
     #[inline(always)]
@@ -168,6 +187,7 @@ impl<T> Writer<T> {
 #[derive(Debug)]
 pub struct Reader<T> {
     consumer: Consumer<T>,
+    is_announced: bool,
 }
 
 impl<T> Reader<T> {
@@ -199,6 +219,16 @@ impl<T> Reader<T> {
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.consumer.is_empty()
+    }
+
+    /// True if a value waits. For the look of a [`ControlWatch`](crate::ControlWatch).
+    ///
+    /// # Panics
+    /// If the ring is not [`announced`]: the watch would miss its values.
+    #[must_use]
+    pub fn has_news(&self) -> bool {
+        assert!(self.is_announced, "a ring that is watched is announced");
+        !self.is_empty()
     }
 
     /// A lower bound on the queued values; the writer may add more at any time.

@@ -19,7 +19,8 @@ use crate::Occupancy;
 use crate::state_digests::AuditLinks;
 use gavel_contract::{AT_ONCE, Agent, Machine, NEVER, Now, OrderMachine, Outbox, StepResult};
 use gavel_link::{
-    Counter, CounterWriter, LogPosition, Reader, Watermark, WatermarkWriter, Writer, counter, ring,
+    Counter, CounterWriter, LogPosition, Reader, Watermark, WatermarkWriter, Writer, announced,
+    counter, ring,
 };
 use gavel_replication::marker_slice;
 use gavel_session::Sessioned;
@@ -178,7 +179,7 @@ impl<M: OrderMachine> Executor<M> {
 
     /// The ring on which the gateway hears of answered requests, for so many sessions.
     pub(crate) fn tell_answers(&mut self, sessions: usize) -> Reader<Answered> {
-        let (writer, reader) = ring(sessions.next_power_of_two());
+        let (writer, reader) = announced(ring(sessions.next_power_of_two()));
         self.answers = Some(Answers::new(writer, sessions));
         reader
     }

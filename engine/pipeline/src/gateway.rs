@@ -49,7 +49,7 @@ use alloc::vec::Vec;
 use connection::{Conn, Connections, Life};
 use frame_reader::{LONG_READS_MAX, long_buffers};
 use gavel_contract::{AT_ONCE, Agent, Ingress, IngressEvent, Now, SessionPlan};
-use gavel_link::{Flag, Reader, Writer};
+use gavel_link::{ControlWatch, Flag, Reader, Writer};
 use gavel_replication::Standing;
 use gavel_types::limits::{GATEWAY_ROOM_MIN, SPARE_CONNECTIONS};
 use gavel_types::{Command, ConnId, Nanos};
@@ -126,6 +126,7 @@ struct Handler<P> {
     long_buffers: Vec<Box<[u8]>>,
     throttle: Throttle,
     counts: GatewayCounts,
+    control_watch: ControlWatch,
     intake_stopped: bool,
     is_stopping: bool,
     is_rehearsal: bool,
@@ -167,6 +168,7 @@ impl<P: Ingress> Gateway<P> {
             long_buffers,
             throttle: Throttle::new(plan),
             counts: GatewayCounts::default(),
+            control_watch: ControlWatch::default(),
             intake_stopped: false,
             is_stopping: false,
             is_rehearsal: false,
@@ -270,12 +272,14 @@ impl<P: Ingress> Handler<P> {
     #[inline(always)]
     fn has_control_input(&self) -> bool {
         let links = &self.links;
-        !links.events.is_empty()
-            || links.authenticator.as_ref().is_some_and(|rings| !rings.answers.is_empty())
-            || self.holds.as_ref().is_some_and(Holds::has_answers)
-            || self.leader_state.has_news()
-            || links.intake.is_set() != self.intake_stopped
-            || links.stop.is_set() && !self.is_stopping
+        self.control_watch.has_input(|| {
+            links.events.has_news()
+                || links.authenticator.as_ref().is_some_and(|rings| rings.answers.has_news())
+                || self.holds.as_ref().is_some_and(Holds::has_answers)
+                || self.leader_state.has_news()
+                || links.intake.is_set() != self.intake_stopped
+                || links.stop.is_set() && !self.is_stopping
+        })
     }
 
     /// Has the next duty cycle look at a connection.

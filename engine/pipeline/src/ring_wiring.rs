@@ -18,7 +18,7 @@ use gavel_contract::{Plan, ReportStorePlan, RingPlan, SegmentNo};
 use gavel_journal::{JournalLinks, LogPoint, LogTruncation};
 use gavel_link::{
     Counter, CounterWriter, Flag, FlagWriter, LogPosition, Reader, Watermark, WatermarkWriter,
-    Writer, counter, flag, lease, ring, touched_ring, watermark,
+    Writer, announced, counter, flag, lease, ring, touched_ring, watermark,
 };
 use gavel_replication::{
     ControlEnds, FromReplicator, INPUTS_SLOTS_MIN, ReplicatorLinks, RosterEnds, SequencerEnds,
@@ -157,9 +157,9 @@ impl Wires {
         let (decided_in, decided) = mark();
         let (lease_in, lease) = lease();
         let (must_restart_in, must_restart) = crate::RestartRequest::new();
-        let (to_gateway_in, to_gateway) = ring(STANDINGS_DEPTH);
-        let (to_egress_in, standing) = ring(STANDINGS_DEPTH);
-        let (runs_in, runs) = ring(TRUNCATIONS_DEPTH);
+        let (to_gateway_in, to_gateway) = announced(ring(STANDINGS_DEPTH));
+        let (to_egress_in, standing) = announced(ring(STANDINGS_DEPTH));
+        let (runs_in, runs) = announced(ring(TRUNCATIONS_DEPTH));
         let (truncations_in, truncations) = ring(TRUNCATIONS_DEPTH);
         let (supplied_in, supplied) = touched_ring(SUPPLY_DEPTH, no_record());
         let (control_ends, control) = control_links();
@@ -318,8 +318,14 @@ impl Rings {
             to_journal: touched_ring(depth.sequencer_to_journal, record),
             to_executor: touched_ring(depth.sequencer_to_executor, record),
             reports: touched_ring(depth.executor_to_egress, report),
-            requests: touched_ring(depth.gateway_to_egress, ToEgress::Intake { stopped: false }),
-            events: touched_ring(depth.egress_to_gateway, FromEgress::Released { conn: ConnId(0) }),
+            requests: announced(touched_ring(
+                depth.gateway_to_egress,
+                ToEgress::Intake { stopped: false },
+            )),
+            events: announced(touched_ring(
+                depth.egress_to_gateway,
+                FromEgress::Released { conn: ConnId(0) },
+            )),
             ticks: touched_ring(TICKS_DEPTH, Nanos(0)),
         }
     }
@@ -360,7 +366,7 @@ fn shadow_links(
     // Each ring can hold every page, so neither ever overflows.
     let depth = plan.pages.next_power_of_two();
     let (fetches_in, fetches) = ring(depth);
-    let (fetched_in, fetched) = ring(depth);
+    let (fetched_in, fetched) = announced(ring(depth));
     let stored = FetchLinks { fetches: fetches_in, fetched };
     let links = ShadowLinks {
         durable: durable.clone(),
@@ -388,7 +394,8 @@ fn authenticator_rings(plan: &Plan) -> (AuthenticatorRings, AuthenticatorLinks) 
     let depth = if plan.session.needs_credentials { depth } else { depth.min(SPARE_SLOTS) };
     let conn = ConnId(0);
     let questions = touched_ring(depth, ToAuthenticator::Challenge { conn });
-    let answers = touched_ring(depth, FromAuthenticator::Verified { conn, identity: None });
+    let answers =
+        announced(touched_ring(depth, FromAuthenticator::Verified { conn, identity: None }));
     let gateway = AuthenticatorRings { questions: questions.0, answers: answers.1 };
     (gateway, AuthenticatorLinks { questions: questions.1, answers: answers.0 })
 }

@@ -291,13 +291,16 @@ impl Sequencer {
             let time = time_of(&commands[..count], self.time, self.time_max);
             self.time = time;
             let received_max = if self.logs_receive_times { time } else { Nanos(0) };
-            let records = commands[..count].iter().enumerate().map(|(nth, command)| {
-                let command = Command { received: command.received.min(received_max), ..*command };
-                LogRecord {
-                    stamp: Stamp { index: Index(next.0 + nth as u64), term, time },
-                    command,
-                }
-            });
+            let record_of = |(nth, command): (usize, &Command)| LogRecord {
+                stamp: Stamp { index: Index(next.0 + nth as u64), term, time },
+                command: Command { received: command.received.min(received_max), ..*command },
+            };
+            if let [lone] = &commands[..count] {
+                let record = record_of((0, lone));
+                replicator.into_iter().chain([journal, executor]).for_each(|it| it.push(record));
+                return 1;
+            }
+            let records = commands[..count].iter().enumerate().map(record_of);
             if let Some(replicator) = replicator {
                 replicator.extend(records.clone());
             }

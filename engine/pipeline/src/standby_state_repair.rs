@@ -18,7 +18,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use gavel_contract::{Machine, OrderMachine};
-use gavel_link::{Counter, Reader, Writer, ring};
+use gavel_link::{Counter, Reader, Writer, announced, ring};
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogRecord, Report, ReportNo, SessionSlot};
 
@@ -34,7 +34,7 @@ pub(crate) fn links<M>(asked: Counter) -> (Target<M>, Source<M>, Reader<Reset>) 
     let stopped = ring(1);
     let copies = ring(1);
     let spent = ring(1);
-    let resets = ring(RESET_SLOTS);
+    let resets = announced(ring(RESET_SLOTS));
     let target = Target {
         asked,
         done: 0,

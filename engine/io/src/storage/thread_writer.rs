@@ -122,7 +122,7 @@ fn work(
             rest(&jobs, shared, habits.spin);
             continue;
         }
-        let (written, stopped) = write_all(&batch);
+        let (written, stopped) = write_all::<GATHER_MAX>(&batch);
         let unsynced = if habits.syncs { sync(batch[0].file).err() } else { None };
         let first = batch[0].offset_bytes;
         for job in batch.drain(..) {
@@ -171,16 +171,16 @@ fn gather(jobs: &mut rtrb::Consumer<Job>, batch: &mut Vec<Job>) {
     }
 }
 
-/// Writes contiguous jobs. Returns how many bytes are durable, and the errno that stopped the
-/// write, if any. A short write is resumed where it stopped.
-pub(super) fn write_all(batch: &[Job]) -> (u64, Option<i32>) {
-    let mut jobs = [batch[0]; GATHER_MAX];
+/// Writes up to `MOST` contiguous jobs. Returns how many bytes are durable, and the errno that
+/// stopped the write, if any. A short write is resumed where it stopped.
+pub(super) fn write_all<const MOST: usize>(batch: &[Job]) -> (u64, Option<i32>) {
+    let mut jobs = [batch[0]; MOST];
     let jobs = &mut jobs[..batch.len()];
     jobs.copy_from_slice(batch);
     let mut done = 0;
     let mut written = 0;
     while done < jobs.len() {
-        let mut bytes = match write(&jobs[done..]) {
+        let mut bytes = match write::<MOST>(&jobs[done..]) {
             Ok(bytes) => bytes - bytes % ALIGNMENT_BYTES as u32,
             Err(errno) => return (written, Some(errno)),
         };
@@ -199,8 +199,8 @@ pub(super) fn write_all(batch: &[Job]) -> (u64, Option<i32>) {
     (written, None)
 }
 
-fn write(batch: &[Job]) -> Result<u32, i32> {
-    let mut pieces = [libc::iovec { iov_base: std::ptr::null_mut(), iov_len: 0 }; GATHER_MAX];
+fn write<const MOST: usize>(batch: &[Job]) -> Result<u32, i32> {
+    let mut pieces = [libc::iovec { iov_base: std::ptr::null_mut(), iov_len: 0 }; MOST];
     for (piece, job) in pieces.iter_mut().zip(batch) {
         piece.iov_base = job.address.cast_mut().cast();
         piece.iov_len = job.len_bytes as usize;

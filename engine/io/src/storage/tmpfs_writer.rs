@@ -19,7 +19,7 @@ impl Inline {
     }
 
     pub(super) fn submit(&mut self, job: Job) {
-        let (written, stopped) = write_all(&[job]);
+        let (written, stopped) = write_all::<1>(&[job]);
         let result = stopped.map_or(written as i32, |errno| -errno);
         self.landed.push_back(Landed { buffer: job.buffer, result, deed: Deed::Write });
     }

@@ -288,7 +288,7 @@ impl Observer<Executor<Book>> for ExecutorObserver {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn has_input(&self) -> bool {
         self.doorbell.is_set()
     }

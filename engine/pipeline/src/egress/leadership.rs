@@ -62,7 +62,7 @@ impl SpeakerLinks {
     /// True if a change of leadership or a new term waits to be taken.
     #[inline]
     pub(super) fn have_news(&self) -> bool {
-        !self.standing.is_empty() || !self.runs.is_empty()
+        self.standing.has_news() || self.runs.has_news()
     }
 }
 

@@ -36,7 +36,7 @@ use connection::{Link, LinkState, Pumped};
 use gavel_contract::{
     AT_ONCE, Agent, Deadline, Egress as Port, MemberAddress, NEVER, Now, Plan, RetransmitPlan,
 };
-use gavel_link::{Reader, Watermark, Writer};
+use gavel_link::{ControlWatch, Reader, Watermark, Writer};
 use gavel_types::limits::{MD_PARTS_MAX, OPERATORS_MAX};
 use gavel_types::{ConnId, Index, Nanos, Report, ReportBody, ReportNo, SessionSlot, Term, planted};
 use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, Stamps, TermRun};
@@ -151,6 +151,7 @@ pub struct Egress<P> {
     slots_used: usize,
     /// When the next duty cycle is due without new input (monotone).
     timer_at: Nanos,
+    control_watch: ControlWatch,
     /// The monotone time of this duty cycle.
     now: Nanos,
     parts: Vec<Report>,
@@ -213,6 +214,7 @@ impl<P: Port> Egress<P> {
             beats: TimerScan::new(),
             slots_used: 0,
             timer_at: AT_ONCE,
+            control_watch: ControlWatch::default(),
             now: Nanos(0),
             parts: Vec::with_capacity(MD_PARTS_MAX),
             scratch: vec![0; SCRATCH_BYTES],
@@ -431,6 +433,18 @@ impl<P: Port> Egress<P> {
     }
 }
 
+impl<P: Port> Egress<P> {
+    #[inline(always)]
+    fn has_control_input(&self) -> bool {
+        self.control_watch.has_input(|| {
+            self.links.requests.has_news()
+                || self.pages.are_back()
+                || self.links.speaker.as_ref().is_some_and(SpeakerLinks::have_news)
+                || self.resets.as_ref().is_some_and(Reader::has_news)
+        })
+    }
+}
+
 impl<P: Port> Agent for Egress<P> {
     fn name(&self) -> &'static str {
         "egress"
@@ -441,11 +455,8 @@ impl<P: Port> Agent for Egress<P> {
         let is_released = |report: &Report| {
             report.stamp.index <= self.links.release.index() || planted!(self, ReleaseIgnored)
         };
-        let has_input = self.links.reports.peek().is_some_and(is_released)
-            || !self.links.requests.is_empty()
-            || self.pages.are_back()
-            || self.links.speaker.as_ref().is_some_and(SpeakerLinks::have_news)
-            || self.resets.as_ref().is_some_and(|resets| !resets.is_empty());
+        let has_input =
+            self.links.reports.peek().is_some_and(is_released) || self.has_control_input();
         if has_input { AT_ONCE } else { self.timer_at }
     }
 
@@ -453,15 +464,16 @@ impl<P: Port> Agent for Egress<P> {
         let now = now.mono;
         self.now = now;
         let mut work = 0;
-        if !self.links.requests.is_empty() {
+        let has_control_input = self.has_control_input();
+        if has_control_input {
             work += self.take_requests(now);
-        }
-        while let Some((slot, next, state)) = self.resets.as_mut().and_then(Reader::pop) {
-            self.begin(slot, state);
-            self.go_on(slot, next, state);
+            while let Some((slot, next, state)) = self.resets.as_mut().and_then(Reader::pop) {
+                self.begin(slot, state);
+                self.go_on(slot, next, state);
+            }
         }
         work += self.take_reports(now);
-        if self.pages.are_back() {
+        if has_control_input && self.pages.are_back() {
             work += self.take_pages(now);
         }
         work += self.pump_all(now);

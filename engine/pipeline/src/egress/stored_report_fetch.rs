@@ -56,7 +56,7 @@ impl Pages {
     /// True if the shadow has returned a page.
     #[inline]
     pub(super) fn are_back(&self) -> bool {
-        self.links.as_ref().is_some_and(|links| !links.fetched.is_empty())
+        self.links.as_ref().is_some_and(|links| links.fetched.has_news())
     }
 
     /// True if the report store is disabled.

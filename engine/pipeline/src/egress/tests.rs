@@ -13,7 +13,7 @@ use crate::snapshot::Plain;
 use crate::testing::{plan, report, sessions, uuid};
 use gavel_contract::{BatchedSend, Deadline, Sent};
 use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, Random};
-use gavel_link::{LogPosition, WatermarkWriter, ring, watermark};
+use gavel_link::{LogPosition, WatermarkWriter, announced, ring, watermark};
 use gavel_types::{
     EstablishmentAccepted, ExecNew, ExecRestated, Index, InstrumentNotice, Listing, Name, Price,
     Product, Qty, ReportNo, RetransmitRejectCode, SeqNo, SessionSlot, Stamp, StpInstruction,
@@ -110,11 +110,11 @@ impl Bench {
     /// Each session's window holds at least 16 KiB (hundreds of reports); `plan` sizes the store.
     fn new(plan: &Plan) -> Self {
         let (reports, reports_out) = ring(4_096);
-        let (requests, requests_out) = ring(64);
+        let (requests, requests_out) = announced(ring(64));
         let (events_in, events) = ring(64);
         let (release, release_out) = watermark(LogPosition::default());
         let (fetches_in, fetches) = ring(plan.reports.pages.next_power_of_two());
-        let (fetched, fetched_out) = ring(plan.reports.pages.next_power_of_two());
+        let (fetched, fetched_out) = announced(ring(plan.reports.pages.next_power_of_two()));
         let stored = FetchLinks { fetches: fetches_in, fetched: fetched_out };
         let links = EgressLinks {
             reports: reports_out,

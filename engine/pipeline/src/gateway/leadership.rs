@@ -69,7 +69,7 @@ impl LeaderState {
 
     #[inline]
     pub(super) fn has_news(&self) -> bool {
-        self.standing.as_ref().is_some_and(|standing| !standing.is_empty())
+        self.standing.as_ref().is_some_and(Reader::has_news)
     }
 
     pub(super) fn may_lack_keys(&self) -> bool {

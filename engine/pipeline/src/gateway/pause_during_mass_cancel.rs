@@ -30,7 +30,7 @@ pub(super) struct Holds {
 impl Holds {
     #[inline]
     pub(super) fn has_answers(&self) -> bool {
-        !self.answers.is_empty()
+        self.answers.has_news()
     }
 }
 

@@ -6,7 +6,9 @@ mod timers;
 
 use super::*;
 use crate::testing::Net;
-use gavel_link::{CounterWriter, LogPosition, WatermarkWriter, counter, flag, ring, watermark};
+use gavel_link::{
+    CounterWriter, LogPosition, WatermarkWriter, announced, counter, flag, ring, watermark,
+};
 use gavel_types::{
     BusinessRejectReason, ClOrdId, CommandKind, Index, MarketDataQuery, MdReqId, SeqNo,
     SessionSlot, SymbolId,
@@ -63,7 +65,7 @@ impl Bench {
     fn with_rings(slots: usize) -> Self {
         let (to_sequencer, commands) = ring(slots);
         let (to_egress, requests) = ring(slots);
-        let (events, from_egress) = ring(16);
+        let (events, from_egress) = announced(ring(16));
         let links = GatewayLinks {
             commands: to_sequencer,
             requests: to_egress,

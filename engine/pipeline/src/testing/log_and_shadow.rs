@@ -12,7 +12,8 @@ use gavel_journal::recovery::{self, LogPoint, Place};
 use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, Pace};
 use gavel_journal::{Journal, JournalLinks};
 use gavel_link::{
-    Counter, CounterWriter, LogPosition, Reader, Watermark, Writer, counter, flag, ring, watermark,
+    Counter, CounterWriter, LogPosition, Reader, Watermark, Writer, announced, counter, flag, ring,
+    watermark,
 };
 use gavel_session::Sessioned;
 use gavel_types::{
@@ -167,7 +168,7 @@ impl LogRig {
         let (snapshot_in, newest) = watermark(LogPosition::default());
         let (news_in, news) = ring(crate::NEWS_MAX);
         let (fetches, fetches_out) = ring(plan.reports.pages.next_power_of_two());
-        let (fetched_in, fetched) = ring(plan.reports.pages.next_power_of_two());
+        let (fetched_in, fetched) = announced(ring(plan.reports.pages.next_power_of_two()));
         let links = ShadowLinks {
             durable: durable.clone(),
             commit: durable.clone(),

@@ -1,6 +1,7 @@
 //! Funded fills for clients of every schema, and transfers that wait for their commit.
 
 use super::*;
+use gavel_link::announced;
 use gavel_types::*;
 use std::assert_matches;
 
@@ -47,8 +48,8 @@ impl Bench {
         let (mut grant, lease) = gavel_link::lease();
         grant.hold_until(Nanos(1 << 60));
         self.egress.links.speaker = Some(SpeakerLinks {
-            standing: ring(1).1,
-            runs: ring(1).1,
+            standing: announced(ring(1)).1,
+            runs: announced(ring(1)).1,
             lease,
             commit,
             held: watermark(LogPosition { generation: 0, index: Index(1 << 20) }).1,

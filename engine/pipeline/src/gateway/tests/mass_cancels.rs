@@ -3,6 +3,7 @@
 use super::arrival_order::{firms, frame, order};
 use super::*;
 use crate::executor::{Answered, may_take_steps};
+use gavel_link::announced;
 use gavel_types::{
     Account, CancelOrder, KillSwitch, MassAction, MassActionScope, MassActionType, Memo, OrderId,
     OrderSelection, Side,
@@ -66,7 +67,7 @@ struct Venue {
 impl Venue {
     fn new() -> Self {
         let (mut bench, conns) = firms();
-        let (answers, reader) = ring(4);
+        let (answers, reader) = announced(ring(4));
         bench.gateway.hold_for(reader, 4);
         for conn in bench.gateway.conns.iter_mut() {
             conn.messages = decode::MessageSet::FirmQueries;

@@ -37,7 +37,10 @@ impl PrivateVenue {
             // Child processes inherit the CPUs of this thread.
             cpu::confine_current(&other_cpus)?;
         }
-        let receive = match args.transport { None | Some(Transport::IoUring) => "io_uring", Some(Transport::Epoll | Transport::Xdp) => "epoll" };
+        let receive = match args.transport {
+            None | Some(Transport::IoUring) => "io_uring",
+            Some(Transport::Epoll | Transport::Xdp) => "epoll",
+        };
         let file = gavel_lab::config::temporary(&format!("[orders]\nreceive = {receive:?}\n"))?;
         let config = Some(file.path().into());
         let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir: None, config };
@@ -47,7 +50,13 @@ impl PrivateVenue {
             true => PrivateGateways::start(&binary, &node, None)?,
             false => PrivateGateways::default(),
         };
-        let venue = Self { gateways, node, transport: args.transport, queues: args.queues.into(), _config: file };
+        let venue = Self {
+            gateways,
+            node,
+            transport: args.transport,
+            queues: args.queues.into(),
+            _config: file,
+        };
         venue.check_transport()?;
         Ok(venue)
     }
