@@ -7,6 +7,7 @@
 //! - Accepted Establish: the session's timer stops.
 //! - Disconnect: the timer starts, if the session's type covers the cause.
 //! - AdminStart: the timer restarts, if it ran or the session was connected with type 1 or 3.
+//!   From version 6 of the rules on, a window of 0 ends with that record.
 //! - Tick: the orders of sessions that are due are condemned. They are cancelled within
 //!   [`TICKS_MAX`] Ticks, and no others. Until then they trade only in an uncross.
 //! - Negotiate into a used slot: a timer record must have found the old session expired, or all
@@ -18,7 +19,7 @@
 use super::{Verdict, Violation};
 use gavel_session::HANDOVER_GRACE_NS;
 use gavel_types::{
-    AdminStart, Body, CancelReason, ConnId, DisconnectCause, EstablishSession, ExecTrade,
+    AdminStart, Body, CancelReason, ConnId, DisconnectCause, EstablishSession, ExecTrade, Feature,
     LogRecord, Nanos, Report, ReportBody, SessionSlot, TrdMatchId,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -94,6 +95,9 @@ impl Absence {
                     known.away_since = now;
                 }
                 self.condemn_quotes(|_| true);
+                if start.regime.rules.has(Feature::OutageAuctions) {
+                    self.condemn_due();
+                }
             }
             Ok(Body::Establish(ask)) => self.asked = Some(*ask),
             Ok(Body::Disconnect(gone)) => {
@@ -118,15 +122,19 @@ impl Absence {
             }
             Ok(Body::Tick) => {
                 self.ticks += 1;
-                for (slot, known) in &mut self.sessions {
-                    if known.due.take_if(|due| *due <= now).is_some() {
-                        for (order, _) in self.live.iter().filter(|(_, owner)| *owner == slot) {
-                            self.condemned.entry(*order).or_insert((self.ticks, now));
-                        }
-                    }
-                }
+                self.condemn_due();
             }
             _ => {}
+        }
+    }
+
+    fn condemn_due(&mut self) {
+        for (slot, known) in &mut self.sessions {
+            if known.due.take_if(|due| *due <= self.time).is_some() {
+                for (order, _) in self.live.iter().filter(|(_, owner)| *owner == slot) {
+                    self.condemned.entry(*order).or_insert((self.ticks, self.time));
+                }
+            }
         }
     }
 
@@ -403,6 +411,19 @@ mod tests {
         assert!(idle.finish(Nanos(12 * S + LATE_NS + 1)).is_err(), "the work has stopped");
         assert!(lost().finish(Nanos(11 * S)).is_ok());
         assert!(lost().finish(Nanos(12 * S + LATE_NS + 1)).is_err(), "nobody ticks");
+    }
+
+    #[test]
+    fn a_window_of_zero_ends_at_a_start_under_the_rules_that_say_so() {
+        for (rules, is_right) in [(5, false), (6, true)] {
+            let mut absence = lost();
+            absence.sessions.get_mut(&SLOT.0).unwrap().window_ns = 0;
+            let mut regime = gavel_types::StoredRegime::default();
+            regime.rules = gavel_types::RulesVersion(rules);
+            let start = AdminStart { incarnation: 2, configuration: 0, idle_expiry_ms: 0, regime };
+            let start = Command::admin_start(SessionSlot::NONE, SeqNo(0), &start);
+            assert_eq!(apply(&mut absence, 11 * S, start, &[canceled()]).is_ok(), is_right);
+        }
     }
 
     #[test]
