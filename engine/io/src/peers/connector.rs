@@ -19,6 +19,7 @@ mod cross_site_history_proof;
 mod dialler;
 pub(super) mod handshake;
 mod rpc;
+mod udp_port;
 
 pub use address_book::{AddressBook, DialResult};
 pub use control_handle::{PeerTrouble, PeerWatch};
@@ -40,12 +41,10 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The longest pause between two attempts to reach a node.
 const PAUSE: Duration = Duration::from_millis(20);
-/// How long a starting node waits for its UDP port.
-const RELEASE: Duration = Duration::from_secs(1);
 /// TCP options of a stream. After a cut in the network, the kernel's doubling retransmission
 /// timeout would keep a stream silent for as long again: the first retries come evenly, and after a
 /// second the stream is dialled anew. Unsent bytes wait in our buffer, where congestion shows.
@@ -149,7 +148,7 @@ impl Connector {
             _ => system("binding")(error),
         })?;
         let bound = listener.local_addr().map_err(system("asking for the port"))?;
-        let udp = bind_datagrams(bound).map_err(|error| match error.kind() {
+        let udp = udp_port::bind(bound).map_err(|error| match error.kind() {
             io::ErrorKind::AddrInUse => PeerFault::Taken { address: bound },
             _ => system("binding the datagram socket")(error),
         })?;
@@ -280,20 +279,6 @@ impl Connector {
         let slot = self.shared.slot(node);
         which(slot).fetch_add(1, Ordering::Release);
         slot.wake();
-    }
-}
-
-/// The kernel ends the io_uring requests of a killed process a moment later, and until then they
-/// hold its UDP port.
-fn bind_datagrams(address: SocketAddr) -> io::Result<UdpSocket> {
-    let began = Instant::now();
-    loop {
-        match UdpSocket::bind(address) {
-            Err(error) if error.kind() == io::ErrorKind::AddrInUse && began.elapsed() < RELEASE => {
-                thread::park_timeout(PAUSE / 20);
-            }
-            bound => return bound,
-        }
     }
 }
 
