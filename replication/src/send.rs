@@ -3,7 +3,7 @@
 //! | lane | messages |
 //! |---|---|
 //! | stream | large appends, and those of a standby that is behind; read indexes |
-//! | datagram | other appends (datagram_appends.rs); acknowledgements: the next replaces a lost one |
+//! | datagram | other appends (datagram_appends.rs); acknowledgements, of which the last counts |
 //! | both | all others: a full stream must not delay them, and a lost datagram must not lose them |
 //!
 //! Inputs -> outputs: the core's messages -> frames.

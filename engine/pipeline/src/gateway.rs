@@ -247,7 +247,7 @@ impl<P: Ingress> Gateway<P> {
             match event {
                 IngressEvent::Opened(id) => self.open(id, now.mono),
                 IngressEvent::Readable(id) => {
-                    if let Some(conn) = self.conns.get_mut(id) {
+                    if let Some(conn) = self.conns.find(id) {
                         self.handler.wake(conn);
                     }
                 }

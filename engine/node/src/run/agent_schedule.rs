@@ -52,36 +52,18 @@ impl Schedule {
         let mut now = || Now { mono, utc: *utc.get_or_insert_with(&read_utc) };
         let mut work = 0;
         let mut timer = (NEVER, 0);
-        let mut next = 0;
-        while let Some(at) = self.first_with_input(next, mono, &mut timer) {
-            work += self.run(at, now());
-            next = at + 1;
+        for at in 0..self.agents.len() {
+            match self.agents[at].due_at(mono) {
+                AT_ONCE => work += self.run(at, now()),
+                due_at if due_at < timer.0 => timer = (due_at, at),
+                _ => {}
+            }
         }
         let (timer_at, at) = timer;
         if timer_at <= mono {
             work += self.run(at, now());
         }
         Turn { work, has_run: utc.is_some(), timer_at }
-    }
-
-    /// The first agent from `next` on that has input. It notes the earliest timer of those before.
-    #[inline(always)]
-    fn first_with_input(
-        &mut self,
-        next: usize,
-        mono: Nanos,
-        timer: &mut (Nanos, usize),
-    ) -> Option<usize> {
-        for (at, agent) in (next..).zip(&mut self.agents[next..]) {
-            let due_at = agent.due_at(mono);
-            if due_at < timer.0 {
-                if due_at == AT_ONCE {
-                    return Some(at);
-                }
-                *timer = (due_at, at);
-            }
-        }
-        None
     }
 
     #[inline(never)]

@@ -1,9 +1,10 @@
 //! What a tile does between turns without work.
 //!
 //! A tile that may park keeps polling for a while, because a wake-up costs tens of microseconds,
-//! and then sleeps until its next timer. If its CPU is contended it sleeps at once: a thread that yields waits out the
-//! other threads' whole time slices, while a thread that is woken does not. It also sleeps at once
-//! under a flood, where one wake-up serves many orders, and the shadow needs the CPU.
+//! and then sleeps until its next timer. If its CPU is contended it sleeps at once: a thread that
+//! yields waits out the other threads' whole time slices, while a thread that is woken does not. It
+//! also sleeps at once under a flood, where one wake-up serves many orders, and the shadow needs
+//! the CPU.
 //!
 //! Limits: [`SLEEP_NS_MAX`], [`POLLED_SLEEP_NS`], [`NAP`].
 //! Not here: what wakes a tile (gavel-io, thread_wakeup.rs).

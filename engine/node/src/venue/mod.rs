@@ -26,6 +26,7 @@ mod reference_data_handle;
 mod reference_data_sync;
 pub(crate) mod shadow_queries;
 pub(crate) mod shadow_query_server;
+mod table_freshness;
 mod table_reads;
 
 pub(crate) use ledger_transfers::SentTransfer;

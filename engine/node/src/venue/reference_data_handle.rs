@@ -7,7 +7,7 @@
 use super::configured_reference_data::{Files, Found};
 use super::control_ring::ControlRing;
 use super::shadow_query_server::Asker;
-use super::table_reads::Freshness;
+use super::table_freshness::Freshness;
 use crate::cluster::replicator_handle::ReplicatorHandle;
 use crate::observe::Examiner;
 use crate::observe::api_conversions::not_primary;

@@ -7,15 +7,14 @@
 
 use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_queries::STOP_WAIT;
-use crate::accepted_client_keys::Admitted;
+use super::table_freshness::Source;
 use crate::observe::metrics_collector::STALL;
 use crate::observe::table_rows::{self, Row, Selection};
 use crate::poll_with_deadline::CHANGE_TIMEOUT;
 use gavel_api::model::Venue;
 use gavel_api::{Problem, lock};
 use gavel_types::Index;
-use gavel_venue::VenueState;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -23,30 +22,6 @@ use std::time::{Duration, Instant};
 const REFRESH_EVERY: Duration = Duration::from_secs(1);
 /// The tables of an idle log are read again after this time, because some health issues expire.
 const EXPIRY: Duration = Duration::from_secs(60);
-
-/// How current the status's tables are.
-#[derive(Default)]
-pub(super) struct Freshness {
-    last: Mutex<Option<Source>>,
-    /// The record that was applied when an operator's change last ended at this node.
-    changed: Mutex<Index>,
-    /// Held while the executor is asked, so that requests that come together share its answer.
-    scanning: Mutex<()>,
-}
-
-/// What tables were made from. They show at least the record `index`.
-struct Source {
-    index: Index,
-    at: Instant,
-    in_force: Arc<VenueState>,
-    admitted: Arc<Admitted>,
-}
-
-impl Source {
-    fn has_names_of(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.in_force, &other.in_force) && Arc::ptr_eq(&self.admitted, &other.admitted)
-    }
-}
 
 /// Starts the thread that refreshes the status's tables.
 pub(super) fn start(reference_handle: &Arc<ReferenceDataHandle>) -> std::io::Result<()> {

@@ -58,7 +58,7 @@ const RESENDS_PER_TURN: usize = 2;
 /// | Stuck | its close | Abandoned |
 /// | any | a dismissal | AbandonedTerminating |
 /// | Draining, Abandoned | all output is sent | Terminating, AbandonedTerminating |
-/// | Draining, Terminating | `until` passes, or the reader is slow | Abandoned, AbandonedTerminating |
+/// | Draining, Terminating | `until` passes, or a slow reader | Abandoned, AbandonedTerminating |
 /// | Closing | Terminate is sent, the socket breaks, or `until` passes once abandoned | Free |
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LinkState {

@@ -61,12 +61,12 @@ impl<P: Ingress> Gateway<P> {
             taken += 1;
             match answer {
                 FromAuthenticator::Challenge { conn: id, nonce } => {
-                    if self.conns.get_mut(id).is_some_and(|conn| !conn.was_closed()) {
+                    if self.conns.find(id).is_some_and(|conn| !conn.was_closed()) {
                         self.handler.links.requests.push(ToEgress::Challenge { conn: id, nonce });
                     }
                 }
                 FromAuthenticator::Verified { conn: id, identity } => {
-                    let Some(conn) = self.conns.get_mut(id) else { continue };
+                    let Some(conn) = self.conns.find(id) else { continue };
                     let verdict = conn.acceptor.on_verified(identity);
                     let received = self.handler.port.utc_of(conn.arrival.time);
                     self.handler.carry_out(conn, verdict, Times { now, received });

@@ -240,7 +240,7 @@ impl Connections {
 
     /// The connection, unless it has been released.
     #[inline]
-    pub(super) fn get_mut(&mut self, id: ConnId) -> Option<&mut Conn> {
+    pub(super) fn find(&mut self, id: ConnId) -> Option<&mut Conn> {
         let conn = self.slots.get_mut(id.0 as u32 as usize)?;
         (conn.id() == id && conn.life != Life::Free).then_some(conn)
     }
@@ -263,7 +263,7 @@ impl Connections {
     /// Frees a connection's slot, and returns what the connection was.
     pub(super) fn release(&mut self, id: ConnId) -> &Conn {
         self.open_count -= 1;
-        let conn = self.get_mut(id).expect("egress releases a connection once");
+        let conn = self.find(id).expect("egress releases a connection once");
         assert!(conn.was_closed(), "egress lets go of what the gateway has closed");
         conn.life = Life::Free;
         conn

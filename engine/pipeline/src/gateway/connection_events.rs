@@ -16,7 +16,7 @@ impl<P: Ingress> Gateway<P> {
             taken += 1;
             match event {
                 FromEgress::Negotiated { conn: id, accepted } => {
-                    let Some(conn) = self.conns.get_mut(id) else { continue };
+                    let Some(conn) = self.conns.find(id) else { continue };
                     conn.acceptor.on_negotiated(accepted);
                     self.resume(id);
                 }
@@ -31,7 +31,7 @@ impl<P: Ingress> Gateway<P> {
                     has_firm_queries,
                     expected_seq,
                 } => {
-                    let Some(conn) = self.conns.get_mut(id) else { continue };
+                    let Some(conn) = self.conns.find(id) else { continue };
                     conn.messages = MessageSet::of(conn.version, |set| match set {
                         MessageSet::Orders => true,
                         MessageSet::Memos => takes_memos,
@@ -46,12 +46,12 @@ impl<P: Ingress> Gateway<P> {
                     self.resume(id);
                 }
                 FromEgress::EstablishRefused { conn: id } => {
-                    let Some(conn) = self.conns.get_mut(id) else { continue };
+                    let Some(conn) = self.conns.find(id) else { continue };
                     conn.acceptor.on_establish_refused();
                     self.resume(id);
                 }
                 FromEgress::Stuck { conn: id, broken: true } => {
-                    let Some(conn) = self.conns.get_mut(id) else { continue };
+                    let Some(conn) = self.conns.find(id) else { continue };
                     if conn.life == Life::Open {
                         conn.life = Life::Draining;
                     }
@@ -69,7 +69,7 @@ impl<P: Ingress> Gateway<P> {
 
     /// Goes on with a connection that has its answer: it is read, and can time out, again.
     pub(super) fn resume(&mut self, id: ConnId) {
-        if let Some(conn) = self.conns.get_mut(id) {
+        if let Some(conn) = self.conns.find(id) {
             self.timers.note(conn.expires_at());
             self.handler.wake(conn);
         }
@@ -77,7 +77,7 @@ impl<P: Ingress> Gateway<P> {
 
     /// As [`Handler::end`], unless the connection has been released.
     pub(super) fn end(&mut self, id: ConnId, close: Close) {
-        if let Some(conn) = self.conns.get_mut(id) {
+        if let Some(conn) = self.conns.find(id) {
             self.handler.end(conn, close);
         }
     }

@@ -48,7 +48,7 @@ impl<P: Ingress> Gateway<P> {
         {
             let awaited = holds.awaited.get_mut(session.0 as usize);
             if let Some((_, id)) = awaited.and_then(|it| it.take_if(|it| it.0 == number))
-                && let Some(conn) = self.conns.get_mut(id)
+                && let Some(conn) = self.conns.find(id)
             {
                 conn.is_held = false;
                 if conn.wait == Wait::Completion {

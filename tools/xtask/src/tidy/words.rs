@@ -40,6 +40,7 @@ const SLEEPERS: &[(&str, &str)] = &[
         "engine/io/tests/transports/conformance.rs",
         "real time between a real socket's events is what is tested",
     ),
+    ("engine/node/src/venue/table_reads.rs", "the period at which the status's tables are read"),
     ("tuning/src/measure/probe.rs", "a sleep and an idle connection are what it measures"),
     ("tools/xtask/src/hosts/mod.rs", "the interval at which a condition on a host is polled"),
     ("tools/client/src/client/event_loop.rs", "the pause between two attempts to connect"),
