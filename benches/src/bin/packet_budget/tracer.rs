@@ -66,7 +66,8 @@ impl StoppedClock {
     }
 }
 
-/// All threads of a node but its tiles, stopped. Their timers would give the tiles work.
+/// A node's background threads, stopped. Their timers would give the tiles work. The writer of the
+/// vote file runs on: a member writes it once a second, and polls until that is done.
 pub(crate) struct Background {
     /// The thread that paces the peer network's checks; a single node has none.
     ticker: Option<Thread>,
@@ -77,8 +78,9 @@ impl Background {
     pub(crate) fn stop(process: u32) -> Result<Self> {
         let tiles = tiles_of(process)?;
         let ticker = threads::named(process, "gavel-peer-tick")?;
+        let spared = [ticker, threads::named(process, "gavel-votes")?];
         let others = threads::all(process)?.into_iter();
-        let others = others.filter(|id| !tiles.contains(id) && Some(*id) != ticker);
+        let others = others.filter(|id| !tiles.contains(id) && !spared.contains(&Some(*id)));
         // A thread may have ended meanwhile.
         let _others = others.flat_map(Thread::stop).collect();
         Ok(Self { ticker: ticker.map(Thread::stop).transpose()?, _others })
