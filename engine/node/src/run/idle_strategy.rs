@@ -159,10 +159,10 @@ mod tests {
 
     #[test]
     fn under_a_flood_a_tile_sleeps_at_once_if_its_ports_can_wake_it() {
-        let turns = [(FLOOD_WORK, 10), (0, 10), (1, 12), (0, 12)];
-        assert_eq!(steps(None, turns), [AGAIN, Yield, AGAIN, Yield]);
+        let turns = [(FLOOD_WORK, 10), (0, 10), (0, 11), (1, 12), (0, 12)];
+        assert_eq!(steps(None, turns), [AGAIN, Yield, Yield, AGAIN, Yield]);
         let sleeper = Sleeper::new(&[]).unwrap();
-        assert_eq!(steps(Some(sleeper), turns), [AGAIN, LONG_SLEEP, AGAIN, Yield]);
+        assert_eq!(steps(Some(sleeper), turns), [AGAIN, LONG_SLEEP, LONG_SLEEP, AGAIN, Yield]);
     }
 
     #[test]
