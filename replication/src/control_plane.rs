@@ -109,7 +109,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             || !self.out.is_empty()
             || !self.is_sequencer_told()
             || !self.is_published()
-            || !self.votes.are_settled()
+            || self.votes.are_awaited()
             || self.is_changing_members()
             || self.rules.is_changing()
             || self.inbox.is_holding()

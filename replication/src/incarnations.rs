@@ -232,18 +232,24 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if is_barred && self.raft.config().disk_of(own) == self.raft.disk() {
             self.rename_disk();
         }
-        if self.mono.since(self.incarnations_stored_at) >= WRITE_EVERY_NS {
-            self.store_incarnations();
+        if self.mono.since(self.incarnations_stored_at) >= WRITE_EVERY_NS
+            && self.must_store_incarnations()
+        {
+            self.votes.write_in_background(self.raft.hard_state(), self.exposed_terms);
         }
     }
 
-    /// Writes the vote file if its data on peers is out of date. Skipped on a full disk, because a
-    /// failed write of the vote file ends the process.
     pub(crate) fn store_incarnations(&mut self) {
-        self.incarnations_stored_at = self.mono;
-        if self.votes.have_incarnations_changed() && !self.fitness.is_disk_full {
+        if self.must_store_incarnations() {
             self.votes.write_again(self.raft.hard_state(), self.exposed_terms);
         }
+    }
+
+    /// True if the vote file's data on peers is out of date. False on a full disk, because a failed
+    /// write of the vote file ends the process.
+    fn must_store_incarnations(&mut self) -> bool {
+        self.incarnations_stored_at = self.mono;
+        self.votes.have_incarnations_changed() && !self.fitness.is_disk_full
     }
 
     fn rename_disk(&mut self) {

@@ -527,7 +527,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
             self.send_if_steady();
         }
 
-        if !self.is_steady() || self.has_control_input() {
+        let polls_votes = self.mono >= self.control_at && !self.votes.are_settled();
+        if !self.is_steady() || polls_votes || self.has_control_input() {
             work += self.take_completions();
             if self.catch_up.is_over() {
                 return work;

@@ -47,6 +47,8 @@ pub(crate) struct Votes<V> {
     written_incarnations: [u8; VOTE_BYTES - INCARNATIONS_AT],
     /// The first write that has this node's current disk id and the random token of this start.
     identity_seq: u64,
+    /// The last write that something waits for.
+    awaited_seq: u64,
 }
 
 impl<V: VoteStore> Votes<V> {
@@ -70,6 +72,7 @@ impl<V: VoteStore> Votes<V> {
             incarnations,
             written_incarnations: [0; _],
             identity_seq: seq + 1,
+            awaited_seq: 0,
         };
         votes.write(newest, hard, exposed_terms);
         votes
@@ -93,6 +96,11 @@ impl<V: VoteStore> Votes<V> {
     /// True if nothing is left to be written.
     pub(crate) fn are_settled(&self) -> bool {
         self.writing.is_none() && self.next.is_none()
+    }
+
+    /// True while something waits for a write.
+    pub(crate) fn are_awaited(&self) -> bool {
+        self.seq - u64::from(self.writing.is_some()) < self.awaited_seq
     }
 
     /// True once this start's random token and the disk id are durable, so peers may be told them.
@@ -135,6 +143,13 @@ impl<V: VoteStore> Votes<V> {
         self.write(self.newest, hard, exposed_terms);
     }
 
+    /// As [`Votes::write_again`], for data that nothing waits for.
+    pub(crate) fn write_in_background(&mut self, hard: &HardState, exposed_terms: ExposedTerms) {
+        let awaited_seq = self.awaited_seq;
+        self.write_again(hard, exposed_terms);
+        self.awaited_seq = awaited_seq;
+    }
+
     /// Writes a version, now or when the disk is done with the one before.
     pub(crate) fn write(
         &mut self,
@@ -150,6 +165,7 @@ impl<V: VoteStore> Votes<V> {
         self.written_incarnations = self.stored_incarnations();
         bytes[INCARNATIONS_AT..].copy_from_slice(&self.written_incarnations);
         self.next = Some((point, bytes));
+        self.awaited_seq = self.seq + 1;
         self.submit();
     }
 
@@ -174,5 +190,40 @@ impl<V: VoteStore> Votes<V> {
         self.durable = self.writing.take();
         self.submit();
         Ok(self.durable)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Finishes each write at the next poll.
+    struct Disk(Option<u64>);
+
+    impl VoteStore for Disk {
+        fn submit(&mut self, seq: u64, _: &[u8]) {
+            self.0 = Some(seq);
+        }
+
+        fn poll(&mut self) -> Result<Option<u64>, StoreFault> {
+            Ok(self.0.take())
+        }
+    }
+
+    #[test]
+    fn a_write_in_the_background_is_not_awaited_but_one_behind_it_is() {
+        let (hard, terms) = (HardState::default(), ExposedTerms::default());
+        let peers = Incarnations::begin(&[], &Config::default(), Incarnation(1), 1);
+        let mut votes = Votes::new(Disk(None), 0, (&hard, terms), (Membership::default(), peers));
+        assert!(votes.are_awaited());
+        votes.poll().unwrap();
+        votes.write_in_background(&hard, terms);
+        assert!(!votes.are_awaited() && !votes.are_settled());
+        votes.write(DurablePoint(1), &hard, terms);
+        votes.write_in_background(&hard, terms);
+        votes.poll().unwrap();
+        assert!(votes.are_awaited());
+        assert_eq!(votes.poll().unwrap(), Some(DurablePoint(1)));
+        assert!(!votes.are_awaited());
     }
 }

@@ -67,7 +67,7 @@ impl StoppedClock {
 }
 
 /// A node's background threads, stopped. Their timers would give the tiles work. The writer of the
-/// vote file runs on: a member writes it once a second, and polls until that is done.
+/// vote file runs on: a member writes it once a second, and is unfit if that never ends.
 pub(crate) struct Background {
     /// The thread that paces the peer network's checks; a single node has none.
     ticker: Option<Thread>,
