@@ -14,13 +14,14 @@ const ZEROS: [u8; 48] = [0; 48];
 
 /// The bytes of one direction of a connection, and the length of the handshake among them.
 type Recording = (Arc<Mutex<Vec<u8>>>, usize);
+type Connection = (TcpStream, [Recording; 2]);
 
 struct Relay {
     address: SocketAddr,
     to: SocketAddr,
     udp: UdpSocket,
     datagrams: Vec<Vec<u8>>,
-    connections: Arc<Mutex<Vec<(TcpStream, [Recording; 2])>>>,
+    connections: Arc<Mutex<Vec<Connection>>>,
 }
 
 impl Relay {
