@@ -28,7 +28,7 @@ section!(Orders {
     listen: String = "127.0.0.1:9010".into(),
     connections_max: u32 = 2048,
     establish_timeout_ms: u32 = 10_000,
-    receive: String = "io_uring".into(),
+    receive: String = "epoll".into(),
     card_timestamps: bool = false,
 });
 section!(Xdp {

@@ -42,7 +42,7 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(crate) fn start(setup: Setup<'_>) -> Result<Self> {
         let (network, receive) = match setup.transport {
-            "xdp" => (Network::Xdp, "io_uring"),
+            "xdp" => (Network::Xdp, "epoll"),
             other => (Network::Veth, other),
         };
         let folder = node::folder(Some(Path::new("/dev/shm")), "packet-budget-")?;

@@ -47,8 +47,7 @@ pub(crate) fn count(gaveld: &Path, only: &str) -> Result<Rows> {
     // A step is several times as fast if tracer and nodes share a CPU.
     cpu::pin_current(*cpu::allowed_cpus().first().context("no CPU")?)?;
     let timing = &format!("heartbeat_ms = 100\n{PATIENCE}");
-    let usual =
-        Setup { gaveld, transport: "io_uring", nodes: 3, tiles: Tiles::One("yield"), timing };
+    let usual = Setup { gaveld, transport: "epoll", nodes: 3, tiles: Tiles::One("yield"), timing };
     let appliance = |name| Setup { transport: "xdp", tiles: Tiles::Named(name), ..usual };
     type Count = fn(&mut Traced) -> Result<Rows>;
     let mut cases =

@@ -43,7 +43,7 @@ const SPREAD_ATTEMPTS_MAX: usize = 50;
 /// Arguments of `gavel lab drill race`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct RaceArgs {
-    /// How the private node receives orders; by default with io_uring. xdp needs root.
+    /// How the private node receives orders; by default with epoll. xdp needs root.
     #[arg(long, value_enum)]
     transport: Option<Transport>,
     /// Number of receive queues, with --transport xdp.

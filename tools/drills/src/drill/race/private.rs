@@ -20,8 +20,7 @@ const HOST: u8 = 1;
 pub(super) struct PrivateVenue {
     gateways: PrivateGateways,
     node: PrivateCluster,
-    /// The transport that was asked for. Without one, any will do.
-    transport: Option<Transport>,
+    uses_xdp: bool,
     queues: usize,
     _config: tempfile::NamedTempFile,
 }
@@ -37,10 +36,7 @@ impl PrivateVenue {
             // Child processes inherit the CPUs of this thread.
             cpu::confine_current(&other_cpus)?;
         }
-        let receive = match args.transport {
-            None | Some(Transport::IoUring) => "io_uring",
-            Some(Transport::Epoll | Transport::Xdp) => "epoll",
-        };
+        let receive = if args.transport == Some(Transport::IoUring) { "io_uring" } else { "epoll" };
         let file = gavel_lab::config::temporary(&format!("[orders]\nreceive = {receive:?}\n"))?;
         let config = Some(file.path().into());
         let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir: None, config };
@@ -50,13 +46,7 @@ impl PrivateVenue {
             true => PrivateGateways::start(&binary, &node, None)?,
             false => PrivateGateways::default(),
         };
-        let venue = Self {
-            gateways,
-            node,
-            transport: args.transport,
-            queues: args.queues.into(),
-            _config: file,
-        };
+        let venue = Self { gateways, node, uses_xdp, queues: args.queues.into(), _config: file };
         venue.check_transport()?;
         Ok(venue)
     }
@@ -85,11 +75,10 @@ impl PrivateVenue {
     /// frames.
     pub(super) fn check_transport(&self) -> Result<()> {
         let events = flight_recorder::read(self.node.dir())?.events;
-        let fallback = events.iter().find(|it| it.id == Kind::TransportFallback.id());
-        if let Some(event) = fallback.filter(|_| self.transport.is_some()) {
+        if let Some(event) = events.iter().find(|it| it.id == Kind::TransportFallback.id()) {
             bail!("the node fell back to another transport: {}", event.message);
         }
-        if self.transport != Some(Transport::Xdp) {
+        if !self.uses_xdp {
             return Ok(());
         }
         let bypass: Bypass = self.node.with_admin(self.addr(), |admin| {
