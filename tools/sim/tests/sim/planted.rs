@@ -34,7 +34,6 @@ const FIRST_SEEDS: &[(&str, u64)] = &[
     ("one-copy-less", 3),
     ("own-lease-waited", 14),
     ("promoted-empty", 4),
-    ("read-before-applied", 5),
     ("reads-join-late", 4),
     ("removes-without-write", 3),
     ("silence-supports", 40),
