@@ -25,9 +25,10 @@ const SESSIONS: u8 = 32;
 /// They also outlast the members' probes of each other's order ports: the kernel completes such a
 /// handshake 200 ms after the probing thread was stopped, and the gateway then accepts it.
 const FIRST_TICKS: usize = 5;
-const TICKS_PER_SECOND: u32 = 10;
-/// The stopped clock advances in steps of 2 ms through an idle second.
-const STEPS_PER_SECOND: u32 = 500;
+/// The idle time that is traced. It holds one tick of the peer network and ten heartbeats; a whole
+/// second takes minutes to step through.
+const IDLE_TIME: Duration = Duration::from_millis(100);
+const IDLE_STEPS: u32 = 50;
 /// An order is answered within this many turns of each node.
 const TURNS_MAX: usize = 20;
 /// The time in which the members find out that datagrams bypass the kernel.
@@ -60,7 +61,7 @@ pub(crate) fn count(gaveld: &Path, only: &str) -> Result<Rows> {
         ("appliance of 4 cores", appliance("appliance-trial-4"), 1, orders),
         ("appliance of 8 cores", appliance("appliance-trial-8"), 1, orders),
         // With the default interval of heartbeats.
-        ("idle second", Setup { timing: PATIENCE, ..usual }, 1, idle_second),
+        ("idle 100 ms", Setup { timing: PATIENCE, ..usual }, 1, idle_time),
     ]);
     let mut rows = Vec::new();
     for (case, setup, sessions, count) in cases.into_iter().filter(|case| case.0.contains(only)) {
@@ -162,19 +163,17 @@ fn order_and_idle(traced: &mut Traced) -> Result<Rows> {
     Ok(rows)
 }
 
-/// The work of timers in one second without orders, beyond that of idle turns.
-fn idle_second(traced: &mut Traced) -> Result<Rows> {
+/// The work of timers in [`IDLE_TIME`] without orders, beyond that of idle turns.
+fn idle_time(traced: &mut Traced) -> Result<Rows> {
     let mut nodes = traced.stop_nodes()?;
     let mut clock = StoppedClock::now()?;
     settle(&mut nodes, &clock)?;
     let idle = nodes.iter_mut().map(|node| Ok(node.run_first_tile(&clock)?.instructions));
     let idle = idle.collect::<Result<Vec<_>>>()?;
     let mut turns = vec![Vec::new(); nodes.len()];
-    for step in 0..STEPS_PER_SECOND {
-        clock.advance(Duration::from_secs(1) / STEPS_PER_SECOND);
-        if step.is_multiple_of(STEPS_PER_SECOND / TICKS_PER_SECOND) {
-            traced.backgrounds.iter().try_for_each(Background::tick)?;
-        }
+    traced.backgrounds.iter().try_for_each(Background::tick)?;
+    for _ in 0..IDLE_STEPS {
+        clock.advance(IDLE_TIME / IDLE_STEPS);
         turns.iter_mut().zip(settle(&mut nodes, &clock)?).for_each(|(all, more)| all.extend(more));
     }
     let row = |((role, turns), idle): ((&str, Vec<u64>), u64)| {

@@ -69,7 +69,7 @@ struct Counts {
     to_first_send: u64,
     /// Instructions from the wake-up by the acknowledgements until the report leaves.
     to_report: u64,
-    /// Instructions of the longest turn of an idle second.
+    /// Instructions of the longest turn while there are no orders.
     largest_turn: u64,
 }
 
