@@ -2,7 +2,7 @@
 //! descriptors of its ports and on a doorbell (an eventfd) that the process's other threads ring. A
 //! housekeeping thread parks, and an [`Unparker`] wakes it.
 //!
-//! Invariants: a call of [`ring`] before a sleep ends that sleep at once; neither call allocates.
+//! Invariants: [`ring()`] before a sleep ends that sleep at once; neither call allocates.
 //! Waking a thread that is awake takes no system call.
 //! Limits: one sleeper per process. Work that neither a descriptor nor the doorbell announces waits
 //! for the timeout.
@@ -36,7 +36,7 @@ pub fn ring() {
     }
 }
 
-/// A waker that calls [`ring`].
+/// A waker that calls [`ring()`].
 #[must_use]
 pub fn tile_waker() -> Waker {
     struct Doorbell;
