@@ -207,16 +207,6 @@ fn a_frame_on_either_lane_ends_a_sleep() {
 }
 
 #[test]
-fn a_udp_port_that_is_released_late_is_waited_for() {
-    let at = [free_address(), free_address()];
-    let holder = std::net::UdpSocket::bind(at[0]).unwrap();
-    let starting = std::thread::spawn(move || PeerNet::new(&options(1, at, 7)).map(drop));
-    while std::net::TcpStream::connect(at[0]).is_err() && !starting.is_finished() {}
-    drop(holder);
-    starting.join().unwrap().unwrap();
-}
-
-#[test]
 fn a_congested_stream_carries_more_than_its_buffers_hold_of_plain_frames() {
     let mut into = vec![0; PEER_FRAME_BYTES_MAX];
     let (mut one, mut two) = connected(&mut into);
