@@ -163,18 +163,29 @@ fn order_and_idle(traced: &mut Traced) -> Result<Rows> {
     Ok(rows)
 }
 
-/// The work of timers in [`IDLE_TIME`] without orders, beyond that of idle turns.
+/// The lesser counts of two periods, because work that is due once a second may fall into one.
 fn idle_time(traced: &mut Traced) -> Result<Rows> {
     let mut nodes = traced.stop_nodes()?;
     let mut clock = StoppedClock::now()?;
     settle(&mut nodes, &clock)?;
-    let idle = nodes.iter_mut().map(|node| Ok(node.run_first_tile(&clock)?.instructions));
+    let mut rows = idle_period(traced, &mut nodes, &mut clock)?;
+    for ((_, least), (_, next)) in rows.iter_mut().zip(idle_period(traced, &mut nodes, &mut clock)?)
+    {
+        least.instructions = least.instructions.min(next.instructions);
+        least.largest_turn = least.largest_turn.min(next.largest_turn);
+    }
+    Ok(rows)
+}
+
+/// The work of timers in [`IDLE_TIME`] without orders, beyond that of idle turns.
+fn idle_period(traced: &Traced, nodes: &mut [Node], clock: &mut StoppedClock) -> Result<Rows> {
+    let idle = nodes.iter_mut().map(|node| Ok(node.run_first_tile(clock)?.instructions));
     let idle = idle.collect::<Result<Vec<_>>>()?;
     let mut turns = vec![Vec::new(); nodes.len()];
     traced.backgrounds.iter().try_for_each(Background::tick)?;
     for _ in 0..IDLE_STEPS {
         clock.advance(IDLE_TIME / IDLE_STEPS);
-        turns.iter_mut().zip(settle(&mut nodes, &clock)?).for_each(|(all, more)| all.extend(more));
+        turns.iter_mut().zip(settle(nodes, clock)?).for_each(|(all, more)| all.extend(more));
     }
     let row = |((role, turns), idle): ((&str, Vec<u64>), u64)| {
         let instructions = turns.iter().map(|turn| turn.saturating_sub(idle)).sum();

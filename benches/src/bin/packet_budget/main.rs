@@ -25,6 +25,10 @@ use std::process::ExitCode;
 const BASELINE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/packet_budget.json");
 /// Checksums, ciphers and copies choose their code by the CPU, so it differs between machines.
 const CODE_GROWTH_MAX: f64 = 1.1;
+/// A node times a sample of its orders, and the slower the host, the larger the sample.
+const CLOCK_READINGS_GROWTH_MAX: f64 = 1.3;
+/// Timers and heartbeats of several nodes may fall into one turn.
+const LARGEST_TURN_GROWTH_MAX: u64 = 2;
 /// The kernel decides when TCP acknowledges, so packets vary a little.
 const PACKETS_GROWTH_MAX: f64 = 0.5;
 /// The system calls of a row that are printed by name.
@@ -75,19 +79,22 @@ struct Counts {
 
 impl Counts {
     /// The counts that must not exceed the baseline at all.
-    fn events(&self) -> [u64; 4] {
-        [self.system_calls.len() as u64, self.wake_ups, self.hops, self.clock_readings]
+    fn events(&self) -> [u64; 3] {
+        [self.system_calls.len() as u64, self.wake_ups, self.hops]
     }
 
     /// The counts that may grow by [`CODE_GROWTH_MAX`].
-    fn code(&self) -> [u64; 5] {
-        [self.code_lines, self.instructions, self.to_first_send, self.to_report, self.largest_turn]
+    fn code(&self) -> [u64; 4] {
+        [self.code_lines, self.instructions, self.to_first_send, self.to_report]
     }
 
     fn is_within(&self, baseline: &Self) -> bool {
         let mut events = self.events().into_iter().zip(baseline.events());
         let mut code = self.code().into_iter().zip(baseline.code());
         self.packets <= baseline.packets + PACKETS_GROWTH_MAX
+            && self.clock_readings as f64
+                <= baseline.clock_readings as f64 * CLOCK_READINGS_GROWTH_MAX
+            && self.largest_turn <= baseline.largest_turn * LARGEST_TURN_GROWTH_MAX
             && events.all(|(found, allowed)| found <= allowed)
             && code.all(|(found, allowed)| found as f64 <= allowed as f64 * CODE_GROWTH_MAX)
     }
@@ -101,8 +108,10 @@ impl Counts {
     }
 
     fn print(&self, name: &str) {
-        let [calls, wake_ups, hops, clocks] = self.events();
-        let [lines, instructions, first_send, report, turn] = self.code();
+        let [calls, wake_ups, hops] = self.events();
+        let clocks = self.clock_readings;
+        let [lines, instructions, first_send, report] = self.code();
+        let turn = self.largest_turn;
         let names = self.system_calls[..self.system_calls.len().min(NAMED_CALLS_MAX)].join(" ");
         println!(
             "{name:<30} {:>7.1} {calls:>7} {wake_ups:>8} {hops:>7} {clocks:>7} {lines:>10} \
