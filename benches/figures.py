@@ -102,10 +102,16 @@ def bypass() -> Rows:
 def budget() -> Rows:
     """The baseline that CI holds every build to."""
     for name, it in json.loads((ROOT / "benches/packet_budget.json").read_text()).items():
-        keys = "packets wake_ups hops clock_readings code_lines instructions"
-        keys += " to_first_send to_report largest_turn"
-        counts = len(it["system_calls"]), *(it[key] for key in keys.split())
-        yield [name, *map(figure, counts)]
+        it["system_calls"] = len(it["system_calls"])
+        events = ["system_calls", "packets", "wake_ups", "hops", "clock_readings"]
+        code = ["code_lines", "instructions", "to_first_send", "to_report", "largest_turn"]
+        # The baseline has 0 for what a case does not count.
+        counted = {key for key in events + code if it[key]}
+        if "idle" not in name:
+            counted.add("hops")
+        elif not it["largest_turn"]:
+            counted.add("system_calls")
+        yield [name, *(figure(it[key]) if key in counted else "" for key in events + code)]
 
 
 def rates() -> Rows:
