@@ -1,7 +1,7 @@
 //! The replicator's control plane: all that an order does not need, and when it runs.
 //!
 //! A node is *steady* while it leads with a lease or follows a leader, and nothing is under way:
-//! no election, handover, change of members or rule, write of the vote, read, snapshot or
+//! no election, handover, change of members or rule, awaited write of the vote, read, snapshot or
 //! truncation. Its control plane then runs only for an input of its own or a timer, and appends,
 //! acknowledgements and writes take the short way through the data plane. Any other input
 //! *unsettles* the node. The control plane then runs in every duty cycle until it is steady again.
@@ -20,7 +20,7 @@ use gavel_types::Nanos;
 /// How long a chore gives way to the core's messages (ns).
 const CHORE_DELAY_NS_MAX: u64 = 1_000_000;
 
-/// The work that is due once in a heartbeat interval, in pieces of a few thousand instructions.
+/// The work that is due once in a heartbeat interval, in pieces that each take one duty cycle.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Chore {
     #[default]
