@@ -26,6 +26,7 @@ mod kernel_shared_memory;
 pub mod memory_locking;
 pub mod open_file_limit;
 pub mod peers;
+mod provided_buffers;
 pub mod resource_limits;
 pub mod service_user;
 pub mod signals;

@@ -10,24 +10,22 @@
 
 use super::datagrams::PACKET_BYTES_MAX;
 use crate::kernel_shared_memory::Mapping;
-use io_uring::types::{BufRingEntry, CancelBuilder, Fd};
+use crate::provided_buffers::{BufferRing, cancel};
+use io_uring::types::{CancelBuilder, Fd};
 use io_uring::{IoUring, cqueue, opcode};
 use std::io;
 use std::os::fd::{AsRawFd, RawFd};
-use std::sync::atomic::{AtomicU16, Ordering};
 
 const BUFFERS: u16 = 32;
-const BUFFER_BYTES: usize = PACKET_BYTES_MAX.next_multiple_of(64);
-/// The mapping begins with the ring of free buffers; the buffers follow.
-const RING_BYTES: usize = BUFFERS as usize * size_of::<BufRingEntry>();
-const TAIL_OFFSET: usize = 14;
 const GROUP: u16 = 0;
+
+type Buffers = BufferRing<BUFFERS, PACKET_BYTES_MAX>;
 
 pub(super) struct DatagramRing {
     ring: IoUring,
     memory: Mapping,
     socket: RawFd,
-    tail: u16,
+    buffers: Buffers,
     /// The request is submitted by the thread that receives, because that thread completes it.
     is_armed: bool,
 }
@@ -40,14 +38,11 @@ impl DatagramRing {
         let ring = builder.build(1)?;
         // Detects multishot receive, which has no probe: synchronous cancel came in the same
         // kernel.
-        cancel(&ring)?;
-        let memory = Mapping::anonymous(offset(BUFFERS))?;
-        let entries = memory.at::<u8>(0) as u64;
+        cancel(&ring, CancelBuilder::any())?;
+        let memory = Mapping::anonymous(Buffers::BYTES)?;
         // SAFETY: the memory is unmapped only after the request was cancelled (`drop`).
-        unsafe { ring.submitter().register_buf_ring_with_flags(entries, BUFFERS, GROUP, 0) }?;
-        let mut made = Self { ring, memory, socket, tail: 0, is_armed: false };
-        (0..BUFFERS).for_each(|buffer| made.provide(buffer));
-        Ok(made)
+        let buffers = unsafe { Buffers::register(&ring, GROUP, &memory, 0) }?;
+        Ok(Self { ring, memory, socket, buffers, is_armed: false })
     }
 
     /// A descriptor that is readable while a datagram waits.
@@ -74,10 +69,11 @@ impl DatagramRing {
             self.enter();
             return None;
         };
+        let offset = self.buffers.offset(buffer);
         // SAFETY: a completed buffer is ours until it is provided again.
-        let datagram = unsafe { self.memory.slice(offset(buffer), done.result().max(0) as usize) };
+        let datagram = unsafe { self.memory.slice(offset, done.result().max(0) as usize) };
         let result = read(datagram);
-        self.provide(buffer);
+        self.buffers.provide(&self.memory, buffer);
         Some(result)
     }
 
@@ -96,34 +92,10 @@ impl DatagramRing {
             self.is_armed = true;
         }
     }
-
-    fn provide(&mut self, buffer: u16) {
-        let entry = usize::from(self.tail % BUFFERS) * size_of::<BufRingEntry>();
-        // SAFETY: the ring has an entry for each buffer, and this buffer is not in it.
-        let entry = unsafe { &mut *self.memory.at::<BufRingEntry>(entry) };
-        entry.set_addr(self.memory.at::<u8>(offset(buffer)) as u64);
-        entry.set_len(PACKET_BYTES_MAX as u32);
-        entry.set_bid(buffer);
-        self.tail = self.tail.wrapping_add(1);
-        // SAFETY: the tail field is mapped, and the kernel only reads it.
-        let shared = unsafe { AtomicU16::from_ptr(self.memory.at(TAIL_OFFSET)) };
-        shared.store(self.tail, Ordering::Release);
-    }
 }
 
 impl Drop for DatagramRing {
     fn drop(&mut self) {
-        cancel(&self.ring).expect("no request outlives its buffers");
-    }
-}
-
-fn offset(buffer: u16) -> usize {
-    RING_BYTES + usize::from(buffer) * BUFFER_BYTES
-}
-
-fn cancel(ring: &IoUring) -> io::Result<()> {
-    match ring.submitter().register_sync_cancel(None, CancelBuilder::any()) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        cancelled => cancelled,
+        cancel(&self.ring, CancelBuilder::any()).expect("no request outlives its buffers");
     }
 }

@@ -10,33 +10,33 @@
 use super::super::connection_slots::slot_of;
 use super::receive_timestamps::{Read, Timestamps, message_header, receive};
 use crate::kernel_shared_memory::Mapping;
+use crate::provided_buffers::{BufferRing, cancel};
 use gavel_types::ConnId;
-use io_uring::types::{BufRingEntry, CancelBuilder, Fd, RecvMsgOut};
+use io_uring::types::{CancelBuilder, Fd, RecvMsgOut};
 use io_uring::{IoUring, cqueue, opcode};
 use std::collections::VecDeque;
 use std::io;
 use std::ops::Range;
 use std::os::fd::{AsRawFd, RawFd};
-use std::sync::atomic::{AtomicU16, Ordering};
 use zerocopy::{FromBytes, FromZeros};
 
 const BUFFERS: u16 = 8;
 const BUFFER_BYTES: usize = 496;
 /// A buffer begins with `struct io_uring_recvmsg_out` and the timestamps; received bytes follow.
 const PAYLOAD_OFFSET: usize = 16 + size_of::<Timestamps>();
-/// A connection's page begins with its ring; the buffers fill the rest.
-const RING_BYTES: usize = BUFFERS as usize * size_of::<BufRingEntry>();
-const TAIL_OFFSET: usize = 14;
 const SUBMISSIONS: u32 = 256;
 
-const _: () = assert!(RING_BYTES + BUFFERS as usize * BUFFER_BYTES <= 4_096);
+/// A connection's buffers, which fit into one page.
+type Buffers = BufferRing<BUFFERS, BUFFER_BYTES>;
+
+const _: () = assert!(Buffers::BYTES <= 4_096);
 
 struct Group {
     conn: Option<ConnId>,
     is_armed: bool,
     /// Buffers that hold received bytes, and which of those are unread.
     filled: VecDeque<(u16, Range<usize>)>,
-    tail: u16,
+    buffers: Buffers,
 }
 
 pub(super) struct Multishot {
@@ -66,17 +66,15 @@ impl Multishot {
         let pages = Mapping::anonymous((connections_max + 1) * page_bytes)?;
         // SAFETY: the last page is ours, and no request names it yet.
         unsafe { pages.at::<libc::msghdr>(connections_max * page_bytes).write(message_header()) };
-        let filled = || VecDeque::with_capacity(BUFFERS.into());
-        let group = |_| Group { conn: None, is_armed: false, filled: filled(), tail: 0 };
-        let groups = (0..=last).map(group).collect();
-        let mut made = Self { ring, pages, page_bytes, groups, open: 0, armed: 0 };
-        for slot in 0..=last {
-            let page = made.pages.at::<u8>(usize::from(slot) * page_bytes) as u64;
+        let group = |slot: u16| {
+            let page = usize::from(slot) * page_bytes;
             // SAFETY: the page is unmapped only after every request was cancelled (`drop`).
-            unsafe { made.ring.submitter().register_buf_ring_with_flags(page, BUFFERS, slot, 0) }?;
-            (0..BUFFERS).for_each(|buffer| made.provide(slot.into(), buffer));
-        }
-        Ok(made)
+            let buffers = unsafe { Buffers::register(&ring, slot, &pages, page) }?;
+            let filled = VecDeque::with_capacity(BUFFERS.into());
+            Ok(Group { conn: None, is_armed: false, filled, buffers })
+        };
+        let groups = (0..=last).map(group).collect::<io::Result<_>>()?;
+        Ok(Self { ring, pages, page_bytes, groups, open: 0, armed: 0 })
     }
 
     pub(super) fn readiness(&self) -> RawFd {
@@ -162,7 +160,7 @@ impl Multishot {
                 read => read,
             };
         };
-        let offset = self.offset(slot, buffer);
+        let offset = self.groups[slot].buffers.offset(buffer);
         // SAFETY: a completed buffer is ours until it is provided again.
         let filled = unsafe { self.pages.slice(offset, unread.end) };
         let message = RecvMsgOut::parse(filled, &message_header()).expect("it has a payload");
@@ -209,35 +207,13 @@ impl Multishot {
         is_armed
     }
 
-    fn offset(&self, slot: usize, buffer: u16) -> usize {
-        slot * self.page_bytes + RING_BYTES + usize::from(buffer) * BUFFER_BYTES
-    }
-
     fn provide(&mut self, slot: usize, buffer: u16) {
-        let page = slot * self.page_bytes;
-        let tail = self.groups[slot].tail;
-        let entry = page + usize::from(tail % BUFFERS) * size_of::<BufRingEntry>();
-        // SAFETY: the ring has an entry for each buffer, and this buffer is not in it.
-        let entry = unsafe { &mut *self.pages.at::<BufRingEntry>(entry) };
-        entry.set_addr(self.pages.at::<u8>(self.offset(slot, buffer)) as u64);
-        entry.set_len(BUFFER_BYTES as u32);
-        entry.set_bid(buffer);
-        self.groups[slot].tail = tail.wrapping_add(1);
-        // SAFETY: the tail field is mapped, and the kernel only reads it.
-        let shared = unsafe { AtomicU16::from_ptr(self.pages.at(page + TAIL_OFFSET)) };
-        shared.store(self.groups[slot].tail, Ordering::Release);
+        self.groups[slot].buffers.provide(&self.pages, buffer);
     }
 }
 
 impl Drop for Multishot {
     fn drop(&mut self) {
         cancel(&self.ring, CancelBuilder::any()).expect("no request outlives its buffers");
-    }
-}
-
-fn cancel(ring: &IoUring, which: CancelBuilder) -> io::Result<()> {
-    match ring.submitter().register_sync_cancel(None, which) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        cancelled => cancelled,
     }
 }
