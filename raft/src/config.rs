@@ -357,6 +357,21 @@ mod tests {
         Config::of_voters(NodeSet::of(nodes), DISK)
     }
 
+    #[test]
+    fn the_median_of_three_voters_is_what_sorting_gives() {
+        let nodes = NodeSet::of(&[1, 2, 3]);
+        for digits in 0..3_u64.pow(6) {
+            let digit = |place: u8| digits / 3_u64.pow(place.into()) % 3;
+            let received = |node: NodeId| digit(node.0 - 1);
+            let durable = |node: NodeId| digit(node.0 + 2);
+            let copy =
+                |node| Progress { received: Index(received(node)), durable: Index(durable(node)) };
+            let found = majority_progress(nodes, &copy);
+            assert_eq!(found.received.0, majority_value(nodes, &received));
+            assert_eq!(found.durable.0, majority_value(nodes, &durable));
+        }
+    }
+
     fn change() -> Change {
         Change { disks: [DISK; NODES_MAX], ..Change::default() }
     }
