@@ -128,6 +128,8 @@ fn checkers_of(bug: &venue::Bug) -> &'static [&'static str] {
         "feed-misses-midnight" | "feed-forgets-crosses" => &["feed", "divergence"],
         name if name.starts_with("feed-") => &["feed"],
         _ if bug.profile == "venue-partial" => &["duties"],
+        // A disk that loses a synced vote file looks like an old copy.
+        "cluster-lying-disk" => &["kept", "recovery", "liveness", "disks"],
         _ if bug.profile == "venue-disks" => &["kept", "recovery", "liveness"],
         _ => &[],
     }
