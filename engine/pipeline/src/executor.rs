@@ -13,7 +13,7 @@ mod long_request_completions;
 mod tests;
 mod timer_requests;
 
-pub(crate) use long_request_completions::{Answered, may_take_steps};
+pub(crate) use long_request_completions::{Answered, Stage, may_take_steps};
 
 use crate::Occupancy;
 use crate::state_digests::AuditLinks;
@@ -299,7 +299,7 @@ impl<M: OrderMachine> Agent for Executor<M> {
         "executor"
     }
 
-    #[inline]
+    #[inline(always)]
     fn due_at(&mut self, _: Nanos) -> Nanos {
         let is_due = !self.records.is_empty()
             || self.is_unfinished
@@ -319,13 +319,11 @@ impl<M: OrderMachine> Agent for Executor<M> {
         if index > self.applied.at().index {
             self.applied.raise(LogPosition { index, ..self.applied.at() });
         }
-        if let Some(answers) = &mut self.answers {
-            answers.report(index, |session| self.machine.machine().owes_answer(session));
-        }
+        let owes_answer = |session| self.machine.machine().owes_answer(session);
+        let has_told = self.answers.as_mut().is_none_or(|it| it.report(index, owes_answer));
         self.ticks.follow(index, self.reports.made);
         let has_asked = self.ticks.ask(self.machine.tick_at(), || self.reports.taken());
-        self.is_unfinished =
-            self.paused || !has_asked || self.answers.as_ref().is_some_and(Answers::is_blocked);
+        self.is_unfinished = self.paused || !has_asked || !has_told;
         calls
     }
 }

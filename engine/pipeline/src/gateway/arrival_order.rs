@@ -187,7 +187,7 @@ impl<P: Ingress> Handler<P> {
             return self.defer_logon(conn);
         }
         let quota = conn.backlog.quota_left(&conn.input, conn.arrival, cutoff);
-        if quota == 0 || conn.is_held && !conn.backlog.may_hold_up(cutoff) {
+        if quota == 0 || conn.is_held && !conn.may_hold_up(cutoff) {
             self.counts.backlogs += 1;
             return Wait::BacklogTurn;
         }

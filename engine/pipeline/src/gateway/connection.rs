@@ -91,6 +91,8 @@ pub(super) struct Conn {
     pub(super) is_woken: bool,
     /// Its frames wait for the answer to its last request (pause_during_mass_cancel.rs).
     pub(super) is_held: bool,
+    /// That request has outlasted its own record.
+    pub(super) is_held_long: bool,
     pub(super) acceptor: Acceptor,
     /// The connection's own buffer, while `input` has a long one.
     pub(super) own_buffer: Option<Box<[u8]>>,
@@ -120,6 +122,7 @@ impl Conn {
             last_read: LastRead::Nothing,
             is_woken: false,
             is_held: false,
+            is_held_long: false,
             acceptor,
             own_buffer: None,
             messages: MessageSet::Orders,

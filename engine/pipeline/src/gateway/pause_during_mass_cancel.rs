@@ -4,6 +4,7 @@
 //!
 //! A held connection that has an order or a cancel waiting keeps its place in the queue, so what
 //! has arrived later waits too. One that has only queries, memos or heartbeats lets others pass.
+//! Behind a request that takes several records, only a cancel keeps its place.
 //!
 //! Invariants: a hold ends when the executor has answered the request, even if the record is not
 //! durable yet. A held connection is not timed out for silence.
@@ -11,9 +12,9 @@
 //! Not here: when a request counts as answered (executor/long_request_completions.rs).
 
 use super::connection::Wait;
-use super::ready_connections::has_order_or_cancel;
+use super::ready_connections::{has_cancel_first, has_order_or_cancel};
 use super::{Conn, Gateway, HELD_BYTES, Handler};
-use crate::executor::{Answered, may_take_steps};
+use crate::executor::{Answered, Stage, may_take_steps};
 use alloc::vec;
 use alloc::vec::Vec;
 use gavel_contract::Ingress;
@@ -44,12 +45,17 @@ impl<P: Ingress> Gateway<P> {
     /// Goes on with each held connection whose request has been answered.
     pub(super) fn end_holds(&mut self, now: Nanos) {
         while let Some(holds) = &mut self.handler.holds
-            && let Some((session, number)) = holds.answers.pop()
+            && let Some((session, number, stage)) = holds.answers.pop()
         {
-            let awaited = holds.awaited.get_mut(session.0 as usize);
-            if let Some((_, id)) = awaited.and_then(|it| it.take_if(|it| it.0 == number))
+            if let Some(awaited) = holds.awaited.get_mut(session.0 as usize)
+                && let Some((_, id)) = awaited.filter(|it| it.0 == number)
                 && let Some(conn) = self.conns.find(id)
             {
+                conn.is_held_long = stage == Stage::InSteps;
+                if conn.is_held_long {
+                    continue;
+                }
+                *awaited = None;
                 conn.is_held = false;
                 if conn.wait == Wait::Completion {
                     conn.wait = Wait::Event;
@@ -58,6 +64,14 @@ impl<P: Ingress> Gateway<P> {
                 self.handler.wake(conn);
             }
         }
+    }
+}
+
+impl Conn {
+    /// True while a held connection may keep later messages of others waiting.
+    #[cold]
+    pub(super) fn may_hold_up(&self, cutoff: Nanos) -> bool {
+        self.backlog.may_hold_up(cutoff) && (!self.is_held_long || has_cancel_first(&self.input))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::arrival_order::{firms, frame, order};
 use super::*;
-use crate::executor::{Answered, may_take_steps};
+use crate::executor::{Answered, Stage, may_take_steps};
 use gavel_link::announced;
 use gavel_types::{
     Account, CancelOrder, KillSwitch, MassAction, MassActionScope, MassActionType, Memo, OrderId,
@@ -85,7 +85,11 @@ impl Venue {
         for Command { session, kind, client_seq, .. } in &commands {
             assert!(*kind != CommandKind::Rejected.code());
             assert!(self.unanswered.iter().all(|it| it.0 != *session), "answers keep their order");
-            self.unanswered.extend(may_take_steps(*kind).then_some((*session, *client_seq)));
+            self.unanswered.extend(may_take_steps(*kind).then_some((
+                *session,
+                *client_seq,
+                Stage::Answered,
+            )));
         }
         commands.iter().map(|command| command.session.0).collect()
     }
@@ -152,6 +156,20 @@ fn a_firms_cancel_does_not_pass_an_earlier_order_behind_a_mass_cancel() {
 }
 
 #[test]
+fn behind_a_mass_cancel_of_several_records_only_a_cancel_keeps_others_waiting() {
+    for (next, passing) in [(order(), vec![TAKER]), (cancel(), vec![])] {
+        let mut venue = Venue::new();
+        venue.send(MAKER, &[mass_cancel(), memo(), next].concat());
+        venue.send(TAKER, &order());
+        assert_eq!(venue.logged_meanwhile(), [MAKER]);
+        let (session, number, _) = venue.unanswered[0];
+        venue.answers.push((session, number, Stage::InSteps));
+        assert_eq!(venue.logged_meanwhile(), passing);
+        assert_eq!(venue.logged()[..2], [MAKER, MAKER]);
+    }
+}
+
+#[test]
 fn a_long_mass_cancel_keeps_others_waiting_for_a_limited_time() {
     let mut venue = Venue::new();
     venue.send(MAKER, &[mass_cancel(), cancel()].concat());
@@ -181,7 +199,7 @@ fn a_held_connection_neither_times_out_nor_loses_its_input_by_hanging_up() {
     venue.send(MAKER, &[mass_cancel(), memo()].concat());
     venue.bench.net.hang_up(venue.conns[MAKER as usize]);
     assert_eq!(venue.logged_meanwhile(), [MAKER]);
-    venue.answers.push((SessionSlot(MAKER), SeqNo(7)));
+    venue.answers.push((SessionSlot(MAKER), SeqNo(7), Stage::Answered));
     // Longer than the keep-alive allows.
     venue.bench.now.0 += 600_000_000_000;
     assert_eq!(venue.logged_meanwhile(), [TAKER], "only the silent session ends");

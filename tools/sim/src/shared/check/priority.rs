@@ -2,9 +2,9 @@
 //! node's host.
 //!
 //! A request may be overtaken only if its own connection can have held it back: since the node last
-//! found that connection empty, it has sent a quota of messages, or one of another kind. So may a
-//! request that has waited too long behind a mass cancel. Even such a request overtakes none that
-//! was not held back.
+//! found that connection empty, it has sent a quota of messages, one of another kind, or an order
+//! behind a mass cancel. So may a request that has waited too long behind a mass cancel. Even such
+//! a request overtakes none that was not held back.
 //!
 //! Inputs -> outputs: the bytes that the network delivered, and when; the log -> a verdict.
 //! Source: docs/concepts/guarantees.md, *Order of arrival*.
@@ -63,6 +63,14 @@ impl Tap {
                 }
                 _ => None,
             };
+            let is_order = matches!(
+                message,
+                Ok(ClientMessage::Application(Application::NewOrder(_) | Application::Replace(_)))
+            );
+            // It loses its place if the mass cancel takes several records.
+            if is_order && self.has_mass_cancel {
+                self.backlog += BACKLOG_QUOTA;
+            }
             captured.extend(self.session.zip(cl_ord_id).map(|id| Captured {
                 id,
                 arrived,
