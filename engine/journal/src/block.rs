@@ -16,7 +16,7 @@ pub(crate) use decoder::{Decoded, Decoder};
 use crate::format::{
     BlockFields, BlockKind, BlockName, DurableMark, HEADER_BYTES, MAGIC, PACKED_RECORDS_MAX,
     RECORD_HEAD_BYTES, RecordHead, SECTOR_BYTES, SECTOR_ROOM_BYTES, STAMP_BYTES, SectorStamp,
-    TRUNCATION_BYTES, TruncationBytes, TruncationFields, UNIT_BYTES, UNIT_ROOM_BYTES,
+    TRUNCATION_BYTES, TruncationBytes, TruncationFields, UNIT_BYTES, UNIT_ROOM_BYTES, checksum,
     record_room_bytes,
 };
 use alloc::boxed::Box;
@@ -79,6 +79,7 @@ impl BlockBuilder {
     ///
     /// # Panics
     /// If the previous block has records and was not closed.
+    #[inline]
     pub(crate) fn begin(&mut self, block_bytes: usize) {
         assert_eq!(self.count, 0, "a block is closed before the next begins");
         self.limit = HEADER_BYTES + record_room_bytes(block_bytes);
@@ -94,6 +95,7 @@ impl BlockBuilder {
         self.is_packed = true;
     }
 
+    #[inline]
     pub(crate) fn count(&self) -> u32 {
         self.count
     }
@@ -161,11 +163,13 @@ impl BlockBuilder {
     }
 
     /// The CRC in the header of the block that was made last.
+    #[inline]
     pub(crate) fn header_crc(&self) -> u32 {
         self.header_crc
     }
 
     /// The last record taken, or truncated to.
+    #[inline]
     pub(crate) fn last(&self) -> Stamp {
         self.last
     }
@@ -194,6 +198,7 @@ impl BlockBuilder {
     ///
     /// # Panics
     /// If the block is larger than `into`.
+    #[inline]
     pub(crate) fn close(&mut self, frame: &BlockFrame, into: &mut [u8]) -> BlockFields {
         let kind = match (self.count, self.is_packed) {
             (0, _) => BlockKind::Seal,
@@ -222,10 +227,10 @@ impl BlockBuilder {
             durable: frame.durable,
             commit: frame.commit,
             chain: frame.chain,
-            payload_crc: crc32c::crc32c(records),
+            payload_crc: checksum(records),
         };
         let header = fields.header();
-        assert_eq!(header.fields(), Some(fields), "a block that is issued holds together");
+        assert!(fields.hold_together(), "a block that is issued holds together");
         self.header_crc = header.crc();
         self.image[..HEADER_BYTES].copy_from_slice(header.as_bytes());
         stamp(&self.image[..self.used], fields.name, &mut into[..fields.block_bytes()]);
@@ -285,8 +290,12 @@ fn stamp(image: &[u8], name: BlockName, block: &mut [u8]) {
     block[image.len() / SECTOR_ROOM_BYTES * SECTOR_BYTES..].fill(0);
     let (sectors, _) = block.as_chunks_mut::<SECTOR_BYTES>();
     assert!(image.len() <= sectors.len() * SECTOR_ROOM_BYTES, "a block has room for its image");
-    for (sector, piece) in sectors.iter_mut().zip(image.chunks(SECTOR_ROOM_BYTES)) {
-        sector[STAMP_BYTES..][..piece.len()].copy_from_slice(piece);
+    let (whole, rest) = image.as_chunks::<SECTOR_ROOM_BYTES>();
+    for (sector, piece) in sectors.iter_mut().zip(whole) {
+        sector[STAMP_BYTES..].copy_from_slice(piece);
+    }
+    if let Some(sector) = sectors.get_mut(whole.len()) {
+        sector[STAMP_BYTES..][..rest.len()].copy_from_slice(rest);
     }
     sectors.iter_mut().for_each(|sector| stamp.put(sector));
 }
@@ -319,5 +328,5 @@ pub(crate) fn strip<'a>(
         piece.copy_from_slice(&sector[STAMP_BYTES..]);
     }
     let payload = &room[HEADER_BYTES..used];
-    if crc32c::crc32c(payload) == fields.payload_crc { Ok(payload) } else { Err(Damage::Rotten) }
+    if checksum(payload) == fields.payload_crc { Ok(payload) } else { Err(Damage::Rotten) }
 }

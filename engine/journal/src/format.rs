@@ -283,6 +283,7 @@ pub fn probe(sector: &[u8]) -> Probe {
 
 /// Bytes of records that a block of `block_bytes` bytes can hold.
 #[must_use]
+#[inline]
 pub const fn record_room_bytes(block_bytes: usize) -> usize {
     assert!(block_bytes > 0 && block_bytes.is_multiple_of(UNIT_BYTES), "blocks are whole units");
     block_bytes / SECTOR_BYTES * SECTOR_ROOM_BYTES - HEADER_BYTES
@@ -290,6 +291,16 @@ pub const fn record_room_bytes(block_bytes: usize) -> usize {
 
 /// The size of the smallest block that holds `payload_bytes` bytes of records.
 #[must_use]
+#[inline]
 pub const fn block_bytes_for(payload_bytes: usize) -> usize {
-    (HEADER_BYTES + payload_bytes).div_ceil(UNIT_ROOM_BYTES) * UNIT_BYTES
+    match HEADER_BYTES + payload_bytes {
+        ..=UNIT_ROOM_BYTES => UNIT_BYTES,
+        bytes => bytes.div_ceil(UNIT_ROOM_BYTES) * UNIT_BYTES,
+    }
+}
+
+/// The CRC32C of a block's header or payload.
+#[inline]
+pub(crate) fn checksum(bytes: &[u8]) -> u32 {
+    gavel_simd::short_crc32c(bytes).unwrap_or_else(|| crc32c::crc32c(bytes))
 }

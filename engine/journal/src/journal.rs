@@ -327,21 +327,31 @@ impl<S: LogStore> Journal<S> {
             if self.in_flight.is_empty() && self.segments.has_spare() {
                 break;
             }
-            let Some(done) = self.found.take().or_else(|| self.store.poll()) else { break };
-            work += 1;
+            let done = if self.found.is_some() { self.found.take() } else { self.store.poll() };
             match done {
-                LogDone::Written(write) => self.written(write),
-                LogDone::Prepared(segment) => self.segments.prepared(segment),
-                LogDone::PrepareFailed(segment, why) => {
-                    self.fault = self.segments.failed(segment, why, now);
-                }
-                LogDone::NoRoom(write) => self.found_no_room(write, now),
-                LogDone::WriteFailed(_, why) => self.fault = Some(why),
+                Some(LogDone::Written(write)) => self.written(write),
+                Some(done) => self.take_completion(done, now),
+                None => break,
             }
+            work += 1;
         }
         work
     }
 
+    #[cold]
+    fn take_completion(&mut self, done: LogDone, now: Nanos) {
+        match done {
+            LogDone::Written(write) => self.written(write),
+            LogDone::Prepared(segment) => self.segments.prepared(segment),
+            LogDone::PrepareFailed(segment, why) => {
+                self.fault = self.segments.failed(segment, why, now);
+            }
+            LogDone::NoRoom(write) => self.found_no_room(write, now),
+            LogDone::WriteFailed(_, why) => self.fault = Some(why),
+        }
+    }
+
+    #[inline(always)]
     fn written(&mut self, write: LogWrite) {
         let block = self.in_flight.iter_mut().find(|block| block.write == write);
         let block = block.expect("what completes was in flight");
@@ -375,6 +385,7 @@ impl<S: LogStore> Journal<S> {
     }
 
     /// Asks for the segment that is wanted next; opens or stops intake.
+    #[inline(never)]
     fn tend_segments(&mut self, now: Nanos) {
         if let Some(segment) = self.segments.wanted(now) {
             let free_below = self.links.floor.read();
@@ -392,29 +403,34 @@ impl<S: LogStore> Journal<S> {
     }
 
     /// Submits a block of the waiting records, if there are any, and disk space and a buffer.
+    #[inline(always)]
     fn issue(&mut self, is_device_busy: bool, now: Nanos) -> usize {
         let room = self.room_bytes();
         if room == 0 {
             return 0;
         }
-        if self.truncations.are_pending() && self.truncate_if_due() {
-            return 1;
-        }
+        // A truncation is queued before the records behind it. So the records are counted first,
+        // and none that comes later is taken.
         let waiting = self.links.records.waiting();
+        let mut left = waiting;
+        if self.truncations.are_pending() {
+            if self.truncate_if_due() {
+                return 1;
+            }
+            left = self.truncations.records_before(self.counts.records).min(left as u64) as usize;
+        }
         match self.gathering.due(waiting, is_device_busy, now) {
             Due::Now => {}
             Due::NextCycle => return 1,
             Due::Later => return 0,
         }
-        let records_max = self.truncations.records_before(self.counts.records);
         match waiting >= PACKED_RECORDS_MIN && self.may_pack.as_ref().is_some_and(Flag::is_set) {
             true => self.builder.begin_packed(room),
             false => self.builder.begin(room),
         }
-        let mut left = usize::try_from(records_max).unwrap_or(usize::MAX);
         let mut offer =
             |run: &[LogRecord]| run.iter().take_while(|it| self.builder.offer(it)).count();
-        while !self.links.records.is_empty()
+        while left > 0
             && let taken @ 1.. = self.links.records.take_run(left, &mut offer)
         {
             left -= taken;
@@ -469,6 +485,7 @@ impl<S: LogStore> Journal<S> {
 
     /// Writes one seal block when the log has gone idle, to record how far it is durable (SAFETY
     /// 3).
+    #[inline(never)]
     fn seal_if_idle(&mut self, now: Nanos) -> usize {
         let since = *self.active.get_or_insert(now);
         let unmarked = self.durable.position > self.marked;
@@ -511,7 +528,7 @@ impl<S: LogStore> Agent for Journal<S> {
         "journal"
     }
 
-    #[inline]
+    #[inline(always)]
     fn due_at(&mut self, _: Nanos) -> Nanos {
         if !self.links.records.is_empty() || self.truncations.are_pending() {
             return AT_ONCE;
@@ -520,6 +537,7 @@ impl<S: LogStore> Agent for Journal<S> {
         if awaits_segment && self.is_segment_answered() { AT_ONCE } else { self.timer_at }
     }
 
+    #[inline(always)]
     fn duty_cycle(&mut self, now: Now) -> usize {
         if self.fault.is_some() {
             return 0;

@@ -11,10 +11,12 @@
 
 mod byte_gather;
 mod cpu_feature_detection;
+mod short_crc;
 mod tag_search;
 
 pub use byte_gather::{BytePicker, PickedBytes};
 pub use cpu_feature_detection::Isa;
+pub use short_crc::short_crc32c;
 
 /// The size of a cache line.
 const LINE_BYTES: usize = 64;

@@ -6,7 +6,7 @@
 
 use super::{
     BLOCK_BYTES_MAX, BlockHeader, BlockKind, BlockName, EXTENDED_VERSION, HEADER_CRC_AT, MAGIC,
-    PACKED_RECORDS_MAX, RECORD_HEAD_BYTES, TRUNCATION_BYTES, block_bytes_for,
+    PACKED_RECORDS_MAX, RECORD_HEAD_BYTES, TRUNCATION_BYTES, block_bytes_for, checksum,
 };
 use gavel_link::LogPosition;
 use gavel_types::{Index, Nanos, Term};
@@ -89,6 +89,7 @@ impl BlockFields {
     }
 
     /// The header, with its CRC.
+    #[inline(always)]
     pub(crate) fn header(&self) -> BlockHeader {
         let mut header = BlockHeader {
             magic: MAGIC,
@@ -113,7 +114,7 @@ impl BlockFields {
             payload_crc: self.payload_crc.into(),
             header_crc: 0.into(),
         };
-        header.header_crc = crc32c::crc32c(&header.as_bytes()[..HEADER_CRC_AT]).into();
+        header.header_crc = checksum(&header.as_bytes()[..HEADER_CRC_AT]).into();
         header
     }
 }
@@ -158,7 +159,8 @@ impl BlockHeader {
 }
 
 impl BlockFields {
-    fn hold_together(&self) -> bool {
+    #[inline]
+    pub(crate) fn hold_together(&self) -> bool {
         let records = match self.kind {
             BlockKind::Data => {
                 (1..=self.payload_bytes / RECORD_HEAD_BYTES as u32).contains(&self.count)

@@ -81,6 +81,7 @@ impl Segments {
     }
 
     /// Reserves space for a block, and returns its segment and offset.
+    #[inline]
     pub(super) fn place(&mut self, len_bytes: usize) -> (SegmentNo, u64) {
         assert!(len_bytes <= self.room_bytes(), "a block is made to fit");
         let place = (self.segment, self.offset_bytes);

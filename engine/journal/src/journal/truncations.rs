@@ -69,6 +69,7 @@ impl Truncations {
     }
 
     /// Clears `floor` once the log has regained the length that it had before the damage.
+    #[inline]
     pub(super) fn pass(&mut self, last: Stamp) {
         if LogId::from(last) >= self.floor {
             self.floor = LogId::ORIGIN;

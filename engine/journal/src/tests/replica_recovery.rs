@@ -412,3 +412,30 @@ fn a_member_s_log_survives_crashes_at_any_moment() {
         }
     }
 }
+
+#[test]
+fn a_truncation_that_another_thread_queues_during_a_duty_cycle_is_not_passed() {
+    const ROUNDS: u64 = 3_000;
+    let Member { mut journal, disk, mut ring, mut truncations, durable, .. } = Member::fresh();
+    let sequencer = std::thread::spawn(move || {
+        let mut random = Random::new(7);
+        for term in 1..=ROUNDS {
+            ring.push(record(stamp(1, 2 * term)));
+            (0..random.below(300)).for_each(|_| core::hint::spin_loop());
+            let cut = LogTruncation { after_records: 0, last: stamp(0, 0), behind_snapshot: false };
+            truncations.push(LogTruncation { after_records: 2 * term - 1, ..cut });
+            ring.push(record(stamp(1, 2 * term + 1)));
+            truncations.push(LogTruncation { after_records: 2 * term, ..cut });
+            while !truncations.has_room(truncations.depth()) {
+                std::thread::yield_now();
+            }
+        }
+    });
+    while u64::from(durable.read().generation) < 2 * ROUNDS {
+        if journal.duty_cycle(Now { mono: Nanos(0), utc: Nanos(0) }) == 0 && !disk.complete_next() {
+            std::thread::yield_now();
+        }
+    }
+    sequencer.join().unwrap();
+    assert_eq!(journal.counts().records, 2 * ROUNDS);
+}

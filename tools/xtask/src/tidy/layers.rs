@@ -67,7 +67,7 @@ const ROOMS: &[Room] = &[
     room("engine/delta", Layer::Parts, "simd"),
     room("engine/book", Layer::Parts, "types contract simd"),
     room("engine/directory", Layer::Parts, "types contract simd"),
-    room("engine/journal", Layer::Log, "types contract link delta"),
+    room("engine/journal", Layer::Log, "types contract link simd delta"),
     room("replication", Layer::Log, "types contract link raft delta"),
     room("engine/session", Layer::Log, "types contract wire"),
     room("engine/pipeline", Layer::Pipeline, PIPELINE),
