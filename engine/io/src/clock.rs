@@ -159,14 +159,16 @@ pub(crate) fn utc_offset_ns() -> u64 {
     }
 }
 
-#[inline]
+#[inline(always)]
 fn read(clock: libc::clockid_t) -> u64 {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: the kernel writes one timespec, which is ours.
     let failed = unsafe { libc::clock_gettime(clock, &raw mut time) };
     assert!(failed == 0, "Linux has this clock");
-    // A UTC before 1970 is taken for 1970.
-    u64::try_from(time.tv_sec).unwrap_or(0) * 1_000_000_000 + time.tv_nsec as u64
+    // Only UTC can lie before its origin, and is then taken for 1970.
+    let is_utc = matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE);
+    let seconds = if is_utc { time.tv_sec.max(0) } else { time.tv_sec };
+    seconds as u64 * 1_000_000_000 + time.tv_nsec as u64
 }
 
 #[cfg(test)]

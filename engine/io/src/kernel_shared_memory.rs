@@ -37,6 +37,7 @@ impl Mapping {
     }
 
     /// An aligned pointer to a `T` that lies within the mapping.
+    #[inline(always)]
     pub(crate) fn at<T>(&self, offset: usize) -> *mut T {
         assert!(offset < self.bytes && size_of::<T>() <= self.bytes - offset, "it is mapped");
         assert!(offset.is_multiple_of(align_of::<T>()), "it is aligned");
@@ -45,6 +46,7 @@ impl Mapping {
 
     /// # Safety
     /// The kernel must not use these bytes while they are borrowed.
+    #[inline(always)]
     pub(crate) unsafe fn slice(&mut self, offset: usize, bytes: usize) -> &mut [u8] {
         let start = self.at(offset);
         assert!(bytes <= self.bytes - offset, "the slice is mapped");

@@ -37,6 +37,7 @@ pub mod thread_progress;
 pub mod thread_wakeup;
 pub mod transport;
 pub mod uncached_file_appender;
+mod uring_flags;
 pub mod xdp;
 pub mod zstd_codec;
 

@@ -10,6 +10,7 @@
 //! asks epoll.
 //! Source: io_uring_setup(2), IORING_SETUP_DEFER_TASKRUN and IORING_SETUP_TASKRUN_FLAG.
 
+use crate::uring_flags::has_task_work;
 use io_uring::types::Fd;
 use io_uring::{EnterFlags, IoUring, cqueue, opcode};
 use mio::{Events, Poll, Registry};
@@ -54,7 +55,7 @@ impl SocketPoller {
     }
 
     /// True if a poll would return no event. It only reads memory.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn is_quiet(&mut self) -> bool {
         !self.has_more && self.watch.as_mut().is_some_and(Watch::is_quiet)
     }
@@ -83,9 +84,9 @@ impl Watch {
     }
 
     /// True if no socket has become ready since [`Watch::rearm`]. It only reads memory.
-    #[inline]
+    #[inline(always)]
     fn is_quiet(&mut self) -> bool {
-        self.is_armed && !self.ring.submission().taskrun()
+        self.is_armed && !has_task_work(&mut self.ring)
     }
 
     /// Clears the flag, and submits the request if it is not running.

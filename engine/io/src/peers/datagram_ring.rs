@@ -11,6 +11,7 @@
 use super::datagrams::PACKET_BYTES_MAX;
 use crate::kernel_shared_memory::Mapping;
 use crate::provided_buffers::{BufferRing, cancel};
+use crate::uring_flags::{has_completions, has_task_work};
 use io_uring::types::{CancelBuilder, Fd};
 use io_uring::{IoUring, cqueue, opcode};
 use std::io;
@@ -51,16 +52,16 @@ impl DatagramRing {
     }
 
     /// False if [`DatagramRing::receive`] has nothing to do. It only reads memory.
-    #[inline]
+    #[inline(always)]
     pub(super) fn has_input(&mut self) -> bool {
         // The flag comes first: an interrupt in between clears it, and adds the completion.
-        !self.is_armed || self.ring.submission().taskrun() || !self.ring.completion().is_empty()
+        !self.is_armed || has_task_work(&mut self.ring) || has_completions(&mut self.ring)
     }
 
     /// Passes the next datagram to `read`.
     pub(super) fn receive<R>(&mut self, read: impl FnOnce(&[u8]) -> R) -> Option<R> {
-        if self.ring.completion().is_empty() {
-            self.enter();
+        if !has_completions(&mut self.ring) {
+            self.has_input().then(|| self.enter())?;
         }
         let done = self.ring.completion().next()?;
         self.is_armed = cqueue::more(done.flags());
@@ -78,6 +79,7 @@ impl DatagramRing {
     }
 
     /// Lets the kernel complete what has arrived, and submits the request if it has ended.
+    #[inline(never)]
     fn enter(&mut self) {
         let mut queue = self.ring.submission();
         if !self.is_armed && queue.is_empty() {

@@ -9,6 +9,7 @@ use crate::xdp::packet_headers::{Packet, Route};
 use crate::xdp::{Device, UDP_FRAME_BYTES, frame_buffer};
 use gavel_contract::DATAGRAM_BYTES_MAX;
 use rustix::net::sockopt::{set_socket_recv_buffer_size, set_socket_send_buffer_size};
+use rustix::net::{SendFlags, sendto};
 use std::net::{SocketAddr, SocketAddrV4, UdpSocket};
 use std::os::fd::{AsRawFd, RawFd};
 use zerocopy::{FromBytes, IntoBytes};
@@ -81,7 +82,7 @@ impl Datagrams {
         self.ring.as_ref().map(DatagramRing::readiness)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn has_input(&mut self) -> bool {
         self.ring.as_mut().map_or(self.is_readable, DatagramRing::has_input)
             || self.bypass.as_ref().is_some_and(|(device, _)| device.has_input())
@@ -89,18 +90,23 @@ impl Datagrams {
 
     /// Takes the next datagram, and puts its frame into `into`.
     pub(super) fn receive(&mut self, into: &mut [u8]) -> Option<Result<Received, Malformed>> {
-        self.receive_from_kernel(into).or_else(|| self.receive_from_device(into))
+        let received = self.receive_from_kernel(into);
+        if received.is_some() || self.bypass.is_none() {
+            return received;
+        }
+        self.receive_from_device(into)
     }
 
     fn receive_from_kernel(&mut self, into: &mut [u8]) -> Option<Result<Received, Malformed>> {
         if let Some(ring) = &mut self.ring {
-            return ring.has_input().then(|| ring.receive(|packet| split(packet, None, into)))?;
+            return ring.receive(|packet| split(packet, None, into));
         }
         let bytes = self.is_readable.then(|| self.socket.recv(&mut self.packet[..]).ok())?;
         self.is_readable = bytes.is_some();
         Some(split(&self.packet[..bytes?], None, into))
     }
 
+    #[inline(never)]
     fn receive_from_device(&mut self, into: &mut [u8]) -> Option<Result<Received, Malformed>> {
         if !self.bypass.as_ref()?.0.lock().receive_udp(&mut self.frame) {
             return None;
@@ -113,28 +119,32 @@ impl Datagrams {
     /// the AF_XDP device leaves with the next flush, and any other at once.
     pub(super) fn send(
         &mut self,
-        (to, route): (SocketAddr, Option<Route>),
+        (to, route): (&SocketAddr, &Option<Route>),
         head: &[u8],
         body: &[u8],
-        seal: impl FnOnce(&mut [u8]) -> DatagramHead,
+        seal: impl FnOnce(&mut [u8], usize) -> DatagramHead,
     ) -> bool {
         let bytes = head.len() + body.len();
         assert!(bytes <= DATAGRAM_BYTES_MAX, "what is longer travels on the stream");
-        let packet = &mut self.packet[..DATAGRAM_HEAD_BYTES + bytes];
-        let (before, frame) = packet.split_at_mut(DATAGRAM_HEAD_BYTES);
-        frame[..head.len()].copy_from_slice(head);
-        frame[head.len()..].copy_from_slice(body);
-        before.copy_from_slice(seal(frame).as_bytes());
+        let (before, room) = self.packet.split_at_mut(DATAGRAM_HEAD_BYTES);
+        room[..head.len()].copy_from_slice(head);
+        if !body.is_empty() {
+            room[head.len()..bytes].copy_from_slice(body);
+        }
+        let sealed = seal(room, bytes);
+        before.copy_from_slice(sealed.as_bytes());
+        let packet = &self.packet[..DATAGRAM_HEAD_BYTES + bytes + sealed.padding_bytes()];
         if let (Some((device, own)), Some(route), SocketAddr::V4(to)) = (&self.bypass, route, to)
-            && device.lock().transmit_udp(route, (*own, to), packet)
+            && device.lock().transmit_udp(*route, (*own, *to), packet)
         {
             self.has_queued = true;
             return true;
         }
-        self.socket.send_to(packet, to).is_ok()
+        sendto(&self.socket, packet, SendFlags::empty(), to).is_ok()
     }
 
     /// Polls the card unless a datagram waits, and sends what an earlier flush has left behind.
+    #[inline(always)]
     pub(super) fn begin_round(&self) {
         if let Some((device, _)) = &self.bypass
             && device.has_input()
@@ -143,12 +153,17 @@ impl Datagrams {
         }
     }
 
+    #[inline(always)]
     pub(super) fn flush(&mut self) {
-        if std::mem::take(&mut self.has_queued)
-            && let Some((device, _)) = &self.bypass
-        {
-            device.lock().flush();
+        if self.has_queued {
+            self.flush_device();
         }
+    }
+
+    #[inline(never)]
+    fn flush_device(&mut self) {
+        self.has_queued = false;
+        self.bypass.iter().for_each(|(device, _)| device.lock().flush());
     }
 }
 
@@ -170,7 +185,7 @@ mod tests {
             let sent = Vec::from_iter((1..80).map(|nth| vec![nth; 2 * usize::from(nth)]));
             let head = DatagramHead { from: 1, count: 1.into(), tag: [0; 16] };
             udp.socket.send_to(&[], own).unwrap();
-            assert!(sent.iter().all(|frame| udp.send((own, None), frame, &[], |_| head)));
+            assert!(sent.iter().all(|frame| udp.send((&own, &None), frame, &[], |_, _| head)));
             let (mut received, began) = (Vec::new(), Instant::now());
             while received.len() < sent.len() {
                 assert!(began.elapsed() < Duration::from_secs(20), "{}", received.len());

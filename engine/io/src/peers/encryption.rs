@@ -5,6 +5,9 @@
 //! datagram:  sender, count, tag, ciphertext     key = keyed digest of lane and count / 2^24
 //! ```
 //!
+//! A datagram is padded to whole blocks, because a partial one costs as much as ten whole ones. The
+//! top four bits of its count give the padding's length, which takes the kind's place in the nonce.
+//!
 //! Version 4 of the protocol has the same layout, with plain text and a keyed BLAKE3 digest as tag.
 //!
 //! Terms: a *lane* is a kind of traffic with a count and keys of its own.
@@ -24,6 +27,11 @@ use zeroize::Zeroizing;
 
 /// Bytes of a frame's authentication tag.
 const TAG_BYTES: usize = 16;
+
+const BLOCK_BYTES: usize = 16;
+const COUNT_BITS: u32 = 60;
+
+const _: () = assert!(gavel_contract::DATAGRAM_BYTES_MAX.is_multiple_of(BLOCK_BYTES));
 
 /// Counts of a lane that share a key.
 const FRAMES_PER_KEY: u64 = 1 << 24;
@@ -58,6 +66,14 @@ pub(super) struct DatagramHead {
     pub(super) from: u8,
     pub(super) count: U64,
     pub(super) tag: Tag,
+}
+
+impl DatagramHead {
+    /// The bytes that follow the frame in the ciphertext.
+    #[inline]
+    pub(super) fn padding_bytes(&self) -> usize {
+        (self.count.get() >> COUNT_BITS) as usize
+    }
 }
 
 pub(super) const DATAGRAM_HEAD_BYTES: usize = size_of::<DatagramHead>();
@@ -125,6 +141,7 @@ impl Direction {
     }
 
     /// Raises a lane's count by one, and returns it.
+    #[inline(always)]
     fn advance(&mut self, lane: u8) -> u64 {
         let Lane { count, key } = &mut self.lanes[usize::from(lane)];
         *count += 1;
@@ -148,10 +165,19 @@ impl Sealer {
         FrameHead { bytes: (frame.len() as u32).into(), kind, tag }
     }
 
-    /// Encrypts a lane's next datagram, and returns its header.
-    pub(super) fn seal_datagram(&mut self, lane: u8, from: u8, frame: &mut [u8]) -> DatagramHead {
-        let (count, tag) = self.seal(lane, PLAIN, frame);
-        DatagramHead { from, count: count.into(), tag }
+    /// Encrypts a lane's next datagram, which is the first `bytes` of `room`, and returns its
+    /// header.
+    #[inline]
+    pub(super) fn seal_datagram(
+        &mut self,
+        (lane, from): (u8, u8),
+        room: &mut [u8],
+        bytes: usize,
+    ) -> DatagramHead {
+        let padding =
+            if self.0.secret.is_encrypted { bytes.wrapping_neg() % BLOCK_BYTES } else { 0 };
+        let (count, tag) = self.seal(lane, padding as u8, &mut room[..bytes + padding]);
+        DatagramHead { from, count: (count | (padding as u64) << COUNT_BITS).into(), tag }
     }
 
     /// Leaves a count of the stream unused.
@@ -159,6 +185,7 @@ impl Sealer {
         self.0.advance(STREAM_LANE);
     }
 
+    #[inline(always)]
     fn seal(&mut self, lane: u8, kind: u8, frame: &mut [u8]) -> (u64, Tag) {
         let count = self.0.advance(lane);
         let Some(key) = &self.0.lanes[usize::from(lane)].key else {
@@ -182,15 +209,21 @@ impl Opener {
         self.open(STREAM_LANE, head.kind, count, head.tag, frame)
     }
 
-    /// Decrypts a datagram, if it is authentic and newer than all earlier ones of its lane.
-    #[must_use]
+    /// Decrypts a datagram, if it is authentic and newer than all earlier ones of its lane. Returns
+    /// the length of its frame.
+    #[inline]
     pub(super) fn open_datagram(
         &mut self,
         lane: u8,
         head: &DatagramHead,
-        frame: &mut [u8],
-    ) -> bool {
-        self.open(lane, PLAIN, head.count.get(), head.tag, frame)
+        sealed: &mut [u8],
+    ) -> Option<usize> {
+        // The tags of version 4 do not cover a padding.
+        let padding =
+            Some(head.padding_bytes()).filter(|it| *it == 0 || self.0.secret.is_encrypted)?;
+        let bytes = sealed.len().checked_sub(padding)?;
+        let count = head.count.get() & ((1 << COUNT_BITS) - 1);
+        self.open(lane, padding as u8, count, head.tag, sealed).then_some(bytes)
     }
 
     /// Leaves a count of the stream unused.
@@ -199,6 +232,7 @@ impl Opener {
     }
 
     /// Anybody can claim any count, so the lane changes only after the tag was checked.
+    #[inline(always)]
     fn open(&mut self, lane: u8, kind: u8, count: u64, tag: Tag, frame: &mut [u8]) -> bool {
         let Direction { secret, lanes } = &mut self.0;
         let last = &mut lanes[usize::from(lane)];
@@ -212,6 +246,7 @@ impl Opener {
         let is_authentic = match &mut last.key {
             Some(key) if count / FRAMES_PER_KEY == last.count / FRAMES_PER_KEY => open_with(key),
             Some(key) => {
+                core::hint::cold_path();
                 let next = secret.key(lane, count);
                 let is_authentic = open_with(&next);
                 if is_authentic {
@@ -245,15 +280,16 @@ mod tests {
         (Sealer::new(secret(is_encrypted)), Opener::new(secret(is_encrypted)))
     }
 
-    fn datagram(sealer: &mut Sealer) -> (DatagramHead, [u8; 20]) {
-        let mut frame = TEXT;
-        (sealer.seal_datagram(DATAGRAM_LANE, 1, &mut frame), frame)
+    fn datagram(sealer: &mut Sealer) -> (DatagramHead, [u8; 32]) {
+        let mut room = [0; 32];
+        room[..TEXT.len()].copy_from_slice(&TEXT);
+        (sealer.seal_datagram((DATAGRAM_LANE, 1), &mut room, TEXT.len()), room)
     }
 
-    fn opens(opener: &mut Opener, lane: u8, (head, mut frame): (DatagramHead, [u8; 20])) -> bool {
-        let is_authentic = opener.open_datagram(lane, &head, &mut frame);
-        assert!(!is_authentic || frame == TEXT);
-        is_authentic
+    fn opens(opener: &mut Opener, lane: u8, (head, mut room): (DatagramHead, [u8; 32])) -> bool {
+        let sealed_bytes = if opener.0.secret.is_encrypted { 32 } else { TEXT.len() };
+        let bytes = opener.open_datagram(lane, &head, &mut room[..sealed_bytes]);
+        bytes.inspect(|bytes| assert_eq!(room[..*bytes], TEXT)).is_some()
     }
 
     #[test]
@@ -278,7 +314,10 @@ mod tests {
             let (mut sealer, mut opener) = ends(is_encrypted);
             let [first, second] = [datagram(&mut sealer), datagram(&mut sealer)];
             assert!(!opens(&mut opener, PROBE_LANE, second), "another lane");
-            assert!(!opens(&mut opener, DATAGRAM_LANE, (second.0, [0; 20])), "another text");
+            assert!(!opens(&mut opener, DATAGRAM_LANE, (second.0, [0; 32])), "another text");
+            let count = (second.0.count.get() ^ 1 << COUNT_BITS).into();
+            let shortened = (DatagramHead { count, ..second.0 }, second.1);
+            assert!(!opens(&mut opener, DATAGRAM_LANE, shortened), "another padding");
             assert!(opens(&mut opener, DATAGRAM_LANE, second));
             assert!(!opens(&mut opener, DATAGRAM_LANE, second), "twice");
             assert!(!opens(&mut opener, DATAGRAM_LANE, first), "late");

@@ -124,9 +124,11 @@ impl Peer {
         head: &[u8],
         body: &[u8],
     ) -> bool {
-        let Some((sealer, to)) = self.out.sealer().zip(self.address) else { return false };
+        let Some((sealer, to)) = self.out.sealer().zip(self.address.as_ref()) else { return false };
         let from = if lane == PROBE_LANE { own.0 | PROBE } else { own.0 };
-        udp.send((to, self.route), head, body, |frame| sealer.seal_datagram(lane, from, frame))
+        udp.send((to, &self.route), head, body, |room, bytes| {
+            sealer.seal_datagram((lane, from), room, bytes)
+        })
     }
 }
 
@@ -240,6 +242,7 @@ impl PeerNet {
         self.connector.watch()
     }
 
+    #[inline]
     fn place(&self, id: NodeId) -> Option<usize> {
         self.places.get(usize::from(id.0)).copied().flatten().map(usize::from)
     }
@@ -392,15 +395,13 @@ impl PeerNet {
         let place = self.place(NodeId(head.from & !PROBE))?;
         let peer = &mut self.peers[place];
         let lane = if head.from & PROBE == 0 { DATAGRAM_LANE } else { PROBE_LANE };
-        if !peer.into.opener()?.open_datagram(lane, head, &mut into[..*bytes]) {
-            return None;
-        }
+        let bytes = peer.into.opener()?.open_datagram(lane, head, &mut into[..*bytes])?;
         peer.route = *route;
         if lane == PROBE_LANE {
             peer.into.udp.on_probe();
             return Some(Opened::Probe);
         }
-        Some(Opened::Frame(PeerEvent::Frame { from: peer.id, bytes: *bytes }))
+        Some(Opened::Frame(PeerEvent::Frame { from: peer.id, bytes }))
     }
 
     /// The next event of the peers in `unread`.
@@ -440,6 +441,7 @@ enum Opened {
 }
 
 impl Peers for PeerNet {
+    #[inline]
     fn send(&mut self, to: NodeId, lane: Lane, head: &[u8], body: &[u8]) -> bool {
         let Some(place) = self.place(to) else { return false };
         let peer = &mut self.peers[place];
@@ -471,7 +473,7 @@ impl Peers for PeerNet {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn has_input(&mut self) -> bool {
         !(self.unread | self.unsent | self.unticked).is_empty()
             || self.udp.has_input()
@@ -525,6 +527,7 @@ impl Peers for PeerNet {
         self.place(node).and_then(|place| self.peers[place].out.terms()).map_or(0, |it| it.history)
     }
 
+    #[inline]
     fn clocks(&self) -> LeaseClocks {
         lease_clocks()
     }

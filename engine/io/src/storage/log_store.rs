@@ -98,6 +98,7 @@ pub(super) enum Engine {
 }
 
 impl Engine {
+    #[inline(always)]
     pub(super) fn submit(&mut self, job: Job) {
         match self {
             Self::Uring(uring) => uring.submit(job),
@@ -106,6 +107,7 @@ impl Engine {
         }
     }
 
+    #[inline(always)]
     pub(super) fn poll(&mut self) -> Option<Landed> {
         match self {
             Self::Uring(uring) => uring.poll(),
@@ -114,6 +116,7 @@ impl Engine {
         }
     }
 
+    #[cold]
     pub(super) fn install(&mut self, slot: usize, file: RawFd) -> io::Result<()> {
         match self {
             Self::Uring(uring) => uring.install(slot, file),
@@ -274,6 +277,7 @@ impl FileLogStore {
     }
 
     /// Returns the slot of a segment, and opens the segment if it has none.
+    #[inline]
     fn open_for(&mut self, segment: SegmentNo) -> Result<usize, StoreFault> {
         if let Some(slot) = self.slot_of(segment) {
             return Ok(slot);
@@ -285,6 +289,7 @@ impl FileLogStore {
     }
 
     /// The error that a test injects into this step of a write, if any.
+    #[inline(always)]
     fn failpoint(&self, step: Step, segment: SegmentNo) -> Option<io::Error> {
         if !faults::armed() {
             return None;
@@ -292,6 +297,7 @@ impl FileLogStore {
         faults::call(step, &self.path(segment), || Ok(())).err()
     }
 
+    #[inline(always)]
     fn finish(&mut self, landed: &Landed) -> LogDone {
         let (write, slot) = self.writes[landed.buffer.0].take().expect("a job lands once");
         self.buffers.land(landed.buffer);
@@ -301,6 +307,11 @@ impl FileLogStore {
         if failed.is_none() && landed.result as i64 == write.len_bytes as i64 {
             return LogDone::Written(write);
         }
+        self.not_written(write, landed, failed)
+    }
+
+    #[cold]
+    fn not_written(&self, write: LogWrite, landed: &Landed, failed: Option<io::Error>) -> LogDone {
         let no_room = failed.as_ref().map(|e| e.kind() == io::ErrorKind::StorageFull);
         if no_room.unwrap_or(landed.found_no_room()) {
             return LogDone::NoRoom(write);
@@ -321,6 +332,7 @@ impl FileLogStore {
         LogDone::WriteFailed(write, fault(&doing, &self.path(write.segment), &error))
     }
 
+    #[cold]
     fn prepared(&mut self, segment: SegmentNo, file: Result<File, StoreFault>) -> LogDone {
         assert_eq!(self.preparing.take(), Some(segment), "the answer is to what was asked");
         // The segment may have existed and been open before it was requested.
@@ -381,10 +393,12 @@ impl LogStore for FileLogStore {
         self.site.segment_bytes
     }
 
+    #[inline]
     fn is_serial(&self) -> bool {
         self.is_serial
     }
 
+    #[inline]
     fn buffer(&mut self, id: BufferId) -> &mut [u8] {
         self.buffers.bytes(id)
     }
@@ -435,6 +449,7 @@ impl LogStore for FileLogStore {
         self.preparer.ask(Wanted { segment, free_below });
     }
 
+    #[inline(always)]
     fn poll(&mut self) -> Option<LogDone> {
         if let Some(landed) = self.engine.poll() {
             return Some(self.finish(&landed));

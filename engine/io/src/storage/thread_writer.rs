@@ -62,6 +62,7 @@ impl Writer {
         Ok((Self { jobs, landed, shared, thread: Some(thread) }, refused))
     }
 
+    #[inline(never)]
     pub(super) fn submit(&mut self, job: Job) {
         let pushed = self.jobs.push(job).is_ok();
         assert!(pushed, "the job ring holds a job for every buffer");
@@ -72,6 +73,7 @@ impl Writer {
         }
     }
 
+    #[inline(never)]
     pub(super) fn poll(&mut self) -> Option<Landed> {
         self.landed.pop().ok()
     }
@@ -173,6 +175,7 @@ fn gather(jobs: &mut rtrb::Consumer<Job>, batch: &mut Vec<Job>) {
 
 /// Writes up to `MOST` contiguous jobs. Returns how many bytes are durable, and the errno that
 /// stopped the write, if any. A short write is resumed where it stopped.
+#[inline(always)]
 pub(super) fn write_all<const MOST: usize>(batch: &[Job]) -> (u64, Option<i32>) {
     let mut jobs = [batch[0]; MOST];
     let jobs = &mut jobs[..batch.len()];
@@ -208,13 +211,16 @@ fn write<const MOST: usize>(batch: &[Job]) -> Result<u32, i32> {
     let first = &batch[0];
     loop {
         // SAFETY: the pieces name buffers in flight, which the store neither touches nor unmaps
-        // until their results are out; the file is open as long.
+        // until their results are out; the file is open as long. libc's own wrapper is a
+        // cancellation point, which costs two locked instructions.
         let bytes = unsafe {
-            libc::pwritev2(
+            libc::syscall(
+                libc::SYS_pwritev2,
                 first.file,
                 pieces.as_ptr(),
-                batch.len() as libc::c_int,
-                first.offset_bytes as libc::off_t,
+                batch.len(),
+                first.offset_bytes,
+                0_u64,
                 libc::RWF_DSYNC,
             )
         };

@@ -18,12 +18,14 @@ impl Inline {
         Self { landed: VecDeque::with_capacity(jobs_max) }
     }
 
+    #[inline(always)]
     pub(super) fn submit(&mut self, job: Job) {
         let (written, stopped) = write_all::<1>(&[job]);
         let result = stopped.map_or(written as i32, |errno| -errno);
         self.landed.push_back(Landed { buffer: job.buffer, result, deed: Deed::Write });
     }
 
+    #[inline]
     pub(super) fn poll(&mut self) -> Option<Landed> {
         self.landed.pop_front()
     }

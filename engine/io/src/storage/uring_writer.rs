@@ -125,6 +125,7 @@ impl Uring {
         self.ring.submitter().register_files_update(slot as u32, &[file]).map(|_| ())
     }
 
+    #[inline(never)]
     pub(super) fn submit(&mut self, job: Job) {
         if !self.greeted {
             self.greeted = true;
@@ -173,6 +174,7 @@ impl Uring {
     }
 
     /// The next completed job. Costs two loads when there is none.
+    #[inline(never)]
     pub(super) fn poll(&mut self) -> Option<Landed> {
         if let Some(errno) = self.broken {
             return self.land_broken(errno);

@@ -43,6 +43,7 @@ impl Buffers {
     }
 
     /// The buffer's first byte, for the kernel.
+    #[inline]
     pub(super) fn address(&self, id: BufferId) -> NonNull<u8> {
         assert!(id.0 < self.count(), "a buffer's number is below the count");
         let mapping = self.mapping.as_ref().expect("leaked buffers are not used");
@@ -50,6 +51,7 @@ impl Buffers {
     }
 
     /// The buffer's bytes, for the journal.
+    #[inline]
     pub(super) fn bytes(&mut self, id: BufferId) -> &mut [u8] {
         assert!(!self.in_flight[id.0], "a buffer in flight is not touched");
         let address = self.address(id);
@@ -63,6 +65,7 @@ impl Buffers {
         self.in_flight[id.0] = true;
     }
 
+    #[inline(always)]
     pub(super) fn land(&mut self, id: BufferId) {
         assert!(self.in_flight[id.0], "only a buffer in flight lands");
         self.in_flight[id.0] = false;

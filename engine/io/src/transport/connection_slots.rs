@@ -124,6 +124,7 @@ impl SlotUser {
     /// Calls `act` with the connection's descriptor, which stays open meanwhile; `None` if the
     /// connection is closed. Costs one locked instruction and a reading of the clock (30 ns); a
     /// system call takes 200 ns or more.
+    #[inline(always)]
     pub(super) fn with<T>(&mut self, conn: ConnId, act: impl FnOnce(RawFd) -> T) -> Option<T> {
         self.using(conn.0, |table| table.descriptor_of(conn).map(act))
     }
@@ -137,6 +138,7 @@ impl SlotUser {
         self.using(ANY_CONN, |table| act(&|conn| table.descriptor_of(conn)))
     }
 
+    #[inline(always)]
     fn using<T>(&mut self, conn: u64, act: impl FnOnce(&Table) -> T) -> T {
         self.table.in_use_since.store(monotonic().0, Ordering::Relaxed);
         self.table.in_use.store(conn, Ordering::SeqCst);

@@ -98,6 +98,7 @@ impl Device {
 
     /// Has the driver hand over what the card has received, if the card is polled. Returns whether
     /// it is.
+    #[inline]
     pub(crate) fn busy_poll(&self) -> bool {
         self.meter().rounds.add(1);
         let is_polled = self.meter().is_polled.get() != 0;
@@ -108,6 +109,7 @@ impl Device {
     }
 
     /// Polls the card, and returns true if a frame of the peer network waits or one waits to leave.
+    #[inline]
     pub(crate) fn has_input(&self) -> bool {
         self.has_udp_work() || self.busy_poll() && self.has_udp_work()
     }
@@ -132,10 +134,12 @@ impl Device {
         Ok(())
     }
 
+    #[inline]
     pub(crate) fn meter(&self) -> &Meter {
         &self.0.meter
     }
 
+    #[inline]
     pub(crate) fn lock(&self) -> MutexGuard<'_, Queues> {
         lock(&self.0.queues)
     }
@@ -184,6 +188,7 @@ impl Device {
     }
 }
 
+#[inline(always)]
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().expect("a panic ends the process")
 }
@@ -192,13 +197,15 @@ impl Queues {
     /// True unless all that waits is a few UDP frames, which their reader takes without a copy.
     pub(crate) fn has_tcp_frames(&mut self) -> bool {
         self.sockets.iter_mut().any(|socket| {
-            socket.peek().is_some()
-                && (socket.waiting(UDP_AHEAD_MAX).is_some()
-                    || (0..).map_while(|nth| socket.waiting(nth).map(is_udp)).any(|is_udp| !is_udp))
+            let Some((first, _)) = socket.peek() else { return false };
+            !is_udp(first)
+                || socket.received() > UDP_AHEAD_MAX
+                || !(1..).map_while(|nth| socket.waiting(nth).map(is_udp)).all(|is_udp| is_udp)
         })
     }
 
     /// True if the kernel has yet to take a frame that was queued.
+    #[inline]
     pub(crate) fn has_unsent(&self) -> bool {
         self.sockets.first().is_some_and(Socket::has_unsent)
     }
@@ -212,6 +219,7 @@ impl Queues {
     pub(crate) fn receive_tcp(&mut self, into: &mut Vec<u8>) -> Option<Nanos> {
         let arrived = self.receive(into, |_| true)?;
         if is_udp(into) {
+            core::hint::cold_path();
             if self.deferred.len() < DEFERRED_MAX && into.len() <= UDP_FRAME_BYTES {
                 let mut frame = [0; UDP_FRAME_BYTES];
                 frame[..into.len()].copy_from_slice(into);
@@ -237,13 +245,22 @@ impl Queues {
 
     /// Takes the oldest wanted frame at the head of a queue, and returns when it arrived. Leaves
     /// `into` empty for a frame that exceeds its capacity.
-    fn receive(&mut self, into: &mut Vec<u8>, is_wanted: fn(&[u8]) -> bool) -> Option<Nanos> {
-        let first = self.next.min(self.sockets.len());
-        let heads = (first..self.sockets.len()).chain(0..first).filter_map(|queue| {
-            let (frame, timestamp) = self.sockets[queue].peek()?;
-            is_wanted(frame).then_some((queue, timestamp))
-        });
-        let (queue, timestamp) = heads.min_by_key(|(_, timestamp)| *timestamp)?;
+    #[inline]
+    fn receive(&mut self, into: &mut Vec<u8>, is_wanted: impl Fn(&[u8]) -> bool) -> Option<Nanos> {
+        let mut oldest: Option<(usize, Option<Nanos>)> = None;
+        for (queue, socket) in self.sockets.iter_mut().enumerate() {
+            // Among equal timestamps the queues take turns.
+            let precedes = |timestamp, (other, its): (usize, Option<Nanos>)| {
+                timestamp < its || timestamp == its && other < self.next && queue >= self.next
+            };
+            if let Some((frame, timestamp)) = socket.peek()
+                && is_wanted(frame)
+                && oldest.is_none_or(|oldest| precedes(timestamp, oldest))
+            {
+                oldest = Some((queue, timestamp));
+            }
+        }
+        let (queue, timestamp) = oldest?;
         self.next = queue + 1;
         self.meter.lacks_timestamps.set(timestamp.is_none().into());
         let arrived = self.sockets[queue].take(into)?;
@@ -251,6 +268,7 @@ impl Queues {
         Some(arrived)
     }
 
+    #[inline]
     pub(crate) fn flush(&mut self) {
         if let Some(socket) = self.sockets.first_mut() {
             socket.flush();

@@ -36,14 +36,19 @@ impl Route {
 }
 
 /// The length of a frame's Ethernet header, with its VLAN tags.
+#[inline(always)]
 fn header_bytes(frame: &[u8]) -> usize {
-    let is_tag = |nth: &usize| {
-        let kind = frame.get(12 + nth * TAG_BYTES..).and_then(<[u8]>::first_chunk);
-        matches!(kind.copied().map(u16::from_be_bytes), Some(DOT1Q | DOT1AD))
-    };
-    ETHERNET_BYTES + TAG_BYTES * (0..TAGS_MAX).take_while(is_tag).count()
+    let mut bytes = ETHERNET_BYTES;
+    while bytes < HEADER_BYTES_MAX
+        && let Some(&[high, low]) = frame.get(bytes - 2..bytes)
+        && matches!(u16::from_be_bytes([high, low]), DOT1Q | DOT1AD)
+    {
+        bytes += TAG_BYTES;
+    }
+    bytes
 }
 
+#[inline]
 pub(super) fn is_udp(frame: &[u8]) -> bool {
     frame.get(header_bytes(frame) + 9) == Some(&IpProtocol::Udp.into())
 }
@@ -74,8 +79,10 @@ impl<'a> Packet<'a> {
         let (header, rest) = frame.split_at_checked(header_bytes(frame))?;
         let ip = Ipv4Packet::new_checked(rest).ok()?;
         let mut route = Route::default();
-        route.0[..header.len()].copy_from_slice(header);
-        route.0[..12].rotate_left(6);
+        route.0[..6].copy_from_slice(&header[6..12]);
+        route.0[6..12].copy_from_slice(&header[..6]);
+        // What follows the header is copied too, and not used. An IP header is longer than that.
+        route.0[12..].copy_from_slice(&frame[12..HEADER_BYTES_MAX]);
         let is_host = |a: Ipv4Addr| !(a.is_multicast() || a.is_broadcast() || a.is_unspecified());
         let is_unicast = (header[0] | header[6]) & 1 == 0 && is_host(ip.src_addr());
         (is_unicast && ip.verify_checksum()).then_some(Self { route, ip })
@@ -168,7 +175,8 @@ impl Queues {
         transmit_ip(self, route, (from, to), content, |room| {
             let from = (*from.ip()).into();
             let to = (*to.ip()).into();
-            let sums = ChecksumCapabilities::default();
+            // Peers authenticate every datagram, and over IPv4 the checksum is optional.
+            let sums = ChecksumCapabilities::ignored();
             let write = |room: &mut [u8]| room.copy_from_slice(payload);
             udp.emit(&mut UdpPacket::new_unchecked(room), &from, &to, payload.len(), write, &sums);
         })

@@ -13,7 +13,6 @@ use libc::{xdp_desc, xdp_ring_offset};
 use rustix::io::Errno;
 use rustix::net::{SendFlags, send};
 use std::io;
-use std::marker::PhantomData;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -137,6 +136,7 @@ impl Socket {
     }
 
     /// The first frame of the oldest received packet, and its timestamp if it has one.
+    #[inline(always)]
     pub(super) fn peek(&mut self) -> Option<(&[u8], Option<Nanos>)> {
         let Some(frame) = self.receive.peek(0) else {
             if self.fill.needs_wakeup() {
@@ -148,7 +148,14 @@ impl Socket {
         Some(split_prefix(unsafe { self.frames.slice(frame.addr as usize, frame.len as usize) }))
     }
 
+    /// The number of received frames.
+    #[inline(always)]
+    pub(super) fn received(&self) -> usize {
+        self.receive.len()
+    }
+
     /// The received frame behind `nth` others, without its timestamp.
+    #[inline(always)]
     pub(super) fn waiting(&mut self, nth: usize) -> Option<&[u8]> {
         let frame = self.receive.peek(nth)?;
         // SAFETY: the frame is ours until `take` puts it into the fill ring.
@@ -156,6 +163,7 @@ impl Socket {
     }
 
     /// True if a frame is queued that needs another [`Socket::flush`].
+    #[inline(always)]
     pub(super) fn has_unsent(&self) -> bool {
         self.transmit.len() > 0 && self.transmit.needs_wakeup()
     }
@@ -192,6 +200,7 @@ impl Socket {
         Some(self.arrived)
     }
 
+    #[inline]
     pub(super) fn can_transmit(&mut self) -> bool {
         while let Some(offset) = self.completion.pop() {
             self.free.push(offset);
@@ -229,6 +238,7 @@ impl Socket {
 }
 
 /// Separates a packet's first frame from the timestamp in front of it.
+#[inline(always)]
 fn split_prefix(frame: &[u8]) -> (&[u8], Option<Nanos>) {
     match <[u64; PREFIX_BYTES / 8]>::read_from_prefix(frame) {
         Ok(([timestamp, 0], packet)) => (packet, Some(Nanos(timestamp))),
@@ -253,12 +263,18 @@ pub(super) fn option(socket: &OwnedFd, (level, option): (i32, i32)) -> i32 {
 
 /// A ring shared with the kernel. This process is either its only producer or its only consumer.
 struct Ring<T> {
-    memory: Mapping,
-    offsets: xdp_ring_offset,
+    /// The pointers lie in this memory.
+    _memory: Mapping,
+    producer: *mut u32,
+    consumer: *mut u32,
+    flags: *mut u32,
+    entries: *mut T,
     /// The number of entries, a power of two, less one.
     mask: usize,
-    entries: PhantomData<T>,
 }
+
+// SAFETY: the pointers belong to the mapping, which any thread may use.
+unsafe impl<T: Send> Send for Ring<T> {}
 
 impl<T: Copy> Ring<T> {
     /// A ring that holds `frames`. `option` makes it, and `page` is where it is mapped from.
@@ -273,48 +289,64 @@ impl<T: Copy> Ring<T> {
             .map_err(doing("creating a ring"))?;
         let memory = Mapping::of(fd, page, offsets.desc as usize + size * size_of::<T>());
         let memory = memory.map_err(doing("mapping a ring"))?;
-        Ok(Self { memory, offsets, mask: size - 1, entries: PhantomData })
+        Ok(Self {
+            producer: memory.at(offsets.producer as usize),
+            consumer: memory.at(offsets.consumer as usize),
+            flags: memory.at(offsets.flags as usize),
+            entries: memory.at(offsets.desc as usize),
+            mask: size - 1,
+            _memory: memory,
+        })
     }
 
-    fn word(&self, offset: u64) -> &AtomicU32 {
+    /// One of the ring's own three words.
+    #[inline(always)]
+    fn word(&self, word: *mut u32) -> &AtomicU32 {
         // SAFETY: it is mapped while `self` lives, and the kernel accesses it atomically too.
-        unsafe { AtomicU32::from_ptr(self.memory.at(offset as usize)) }
+        unsafe { AtomicU32::from_ptr(word) }
     }
 
-    fn load(&self, offset: u64) -> u32 {
-        self.word(offset).load(Ordering::Acquire)
+    #[inline(always)]
+    fn load(&self, word: *mut u32) -> u32 {
+        self.word(word).load(Ordering::Acquire)
     }
 
-    fn advance(&mut self, cursor: u64) {
+    #[inline(always)]
+    fn advance(&mut self, cursor: *mut u32) {
         self.word(cursor).store(self.load(cursor).wrapping_add(1), Ordering::Release);
     }
 
-    fn entry(&self, cursor: u64, ahead: usize) -> *mut T {
-        let index = (self.load(cursor) as usize + ahead) & self.mask;
-        self.memory.at(self.offsets.desc as usize + index * size_of::<T>())
+    #[inline(always)]
+    fn entry(&self, cursor: *mut u32, ahead: usize) -> *mut T {
+        self.entries.wrapping_add((self.load(cursor) as usize + ahead) & self.mask)
     }
 
+    #[inline(always)]
     fn len(&self) -> usize {
-        self.load(self.offsets.producer).wrapping_sub(self.load(self.offsets.consumer)) as usize
+        self.load(self.producer).wrapping_sub(self.load(self.consumer)) as usize
     }
 
+    #[inline(always)]
     fn needs_wakeup(&self) -> bool {
-        self.load(self.offsets.flags) & libc::XDP_RING_NEED_WAKEUP != 0
+        self.load(self.flags) & libc::XDP_RING_NEED_WAKEUP != 0
     }
 
+    #[inline(always)]
     fn push(&mut self, entry: T) {
         // SAFETY: we hold one of the ring's frames, so the kernel has read this entry's last value.
-        unsafe { self.entry(self.offsets.producer, 0).write(entry) };
-        self.advance(self.offsets.producer);
+        unsafe { self.entry(self.producer, 0).write(entry) };
+        self.advance(self.producer);
     }
 
+    #[inline(always)]
     fn peek(&self, nth: usize) -> Option<T> {
         // SAFETY: the kernel has published the entry and leaves it until the consumer advances.
-        (self.len() > nth).then(|| unsafe { self.entry(self.offsets.consumer, nth).read() })
+        (self.len() > nth).then(|| unsafe { self.entry(self.consumer, nth).read() })
     }
 
+    #[inline(always)]
     fn pop(&mut self) -> Option<T> {
-        self.peek(0).inspect(|_| self.advance(self.offsets.consumer))
+        self.peek(0).inspect(|_| self.advance(self.consumer))
     }
 }
 

@@ -6,8 +6,9 @@ use super::send_ring::SendRing;
 use crate::clock::SystemClock;
 use gavel_contract::{BATCH_SENDS_MAX, BatchedSend, Deadline, Egress, Sent};
 use gavel_types::{ConnId, Nanos};
-use std::io;
-use std::os::fd::RawFd;
+use rustix::io::Errno;
+use rustix::net::SendFlags;
+use std::os::fd::{BorrowedFd, RawFd};
 
 /// A batch must begin this long before its deadline (ns), because the clocks are not read between
 /// its packets. Closer to the deadline, the caller sends one by one.
@@ -28,16 +29,23 @@ impl TcpEgress {
     }
 
     /// Sends on a kernel socket at once. A segment of the AF_XDP stack waits for a flush.
+    #[inline(always)]
     fn queue(&mut self, conn: ConnId, bytes: &[u8], not_after: Deadline) -> Sent {
         assert!(!bytes.is_empty(), "who sends has something to send");
         let is_late = || is_past(&self.clock, not_after);
         let by_kernel = |fd| if is_late() { Sent::TooLate } else { send(fd, bytes) };
         let sent = self.stack.as_ref().and_then(|stack| stack.lock().send(conn, bytes, is_late));
-        sent.or_else(|| self.slots.with(conn, by_kernel)).unwrap_or(Sent::Closed)
+        match sent {
+            Some(sent) => sent,
+            None => self.slots.with(conn, by_kernel).unwrap_or(Sent::Closed),
+        }
     }
 
+    #[inline(always)]
     fn flush(&self) {
-        self.stack.iter().for_each(|stack| stack.lock().flush());
+        if let Some(stack) = &self.stack {
+            stack.lock().flush();
+        }
     }
 }
 
@@ -90,14 +98,11 @@ fn is_past(clock: &SystemClock, deadline: Deadline) -> bool {
 }
 
 fn send(fd: RawFd, bytes: &[u8]) -> Sent {
-    let flags = libc::MSG_DONTWAIT | libc::MSG_NOSIGNAL;
-    // SAFETY: the kernel reads the bytes named, borrowed for the call; the descriptor stays open.
-    let sent = unsafe { libc::send(fd, bytes.as_ptr().cast(), bytes.len(), flags) };
-    if let Ok(sent @ 1..) = usize::try_from(sent) {
-        return Sent::Bytes(sent);
-    }
-    match io::Error::last_os_error().raw_os_error() {
-        Some(libc::EAGAIN | libc::EINTR | libc::ENOBUFS | libc::ENOMEM) => Sent::Full,
-        _ => Sent::Closed,
+    // SAFETY: the descriptor stays open for the call.
+    let socket = unsafe { BorrowedFd::borrow_raw(fd) };
+    match rustix::net::send(socket, bytes, SendFlags::DONTWAIT | SendFlags::NOSIGNAL) {
+        Ok(sent @ 1..) => Sent::Bytes(sent),
+        Ok(0) | Err(Errno::AGAIN | Errno::INTR | Errno::NOBUFS | Errno::NOMEM) => Sent::Full,
+        Err(_) => Sent::Closed,
     }
 }

@@ -177,6 +177,7 @@ impl TcpIngress {
         self.poller.readiness()
     }
 
+    #[inline]
     fn client(&mut self, conn: ConnId) -> Option<&mut Client> {
         self.clients.get_mut(slot_of(conn))?.as_mut().filter(|client| client.conn == conn)
     }
@@ -192,6 +193,7 @@ impl TcpIngress {
     }
 
     /// The next connection that epoll or io_uring named and that is still of interest.
+    #[inline]
     fn next_told(&mut self) -> Option<ConnId> {
         while let Some(conn) =
             self.told.pop_front().or_else(|| self.multishot.as_mut()?.next_readable())
@@ -204,6 +206,7 @@ impl TcpIngress {
         None
     }
 
+    #[cold]
     fn accept(&mut self) -> Option<ConnId> {
         while self.accepting && self.accepts_left > 0 {
             self.accepts_left -= 1;
@@ -277,6 +280,36 @@ impl TcpIngress {
         }
     }
 
+    fn read(&mut self, conn: ConnId, into: &mut [u8]) -> Received {
+        let client = self.clients.get_mut(slot_of(conn)).and_then(Option::as_mut);
+        let Some(client) = client.filter(|client| client.conn == conn) else {
+            let received = self.stack.as_ref().and_then(|stack| stack.lock().recv(conn, into));
+            return received.unwrap_or(Received::Closed);
+        };
+        if client.over {
+            return Received::Closed;
+        }
+        let fd = client.socket.as_raw_fd();
+        let read = match &mut self.multishot {
+            Some(multishot) if multishot.is_drained(conn) => return Received::Empty,
+            Some(multishot) => multishot.recv(conn, fd, into),
+            None => receive(fd, into),
+        };
+        match read {
+            Read::Bytes(bytes, timestamps) => {
+                self.counters.card_timestamps += u64::from(timestamps.card_delay_ns().is_some());
+                let arrived = client.stream.on_read(fd, bytes, &timestamps, &mut self.clock);
+                Received::Bytes(bytes, arrived)
+            }
+            Read::Empty => Received::Empty,
+            Read::Closed => {
+                client.over = true;
+                Received::Closed
+            }
+        }
+    }
+
+    #[inline(never)]
     fn begin_round(&mut self) {
         self.in_round = true;
         self.accepts_left = ACCEPTS_MAX;
@@ -287,7 +320,9 @@ impl TcpIngress {
         if let Some(device) = self.device.as_ref().filter(|device| !device.has_tcp_frames()) {
             device.busy_poll();
         }
-        self.cutoff = self.clock.now();
+        // A read of a kernel socket notices by itself that UTC was set.
+        let will_read = self.stack.is_none() && !self.poller.is_quiet();
+        self.cutoff = if will_read { monotonic() } else { self.clock.now() };
         // A send on another thread locks its socket, and hides what arrives there until it returns.
         if let Some(sending_since) = self.slots.in_use_since() {
             self.cutoff = self.cutoff.min(sending_since);
@@ -311,7 +346,7 @@ impl TcpIngress {
 }
 
 impl Ingress for TcpIngress {
-    #[inline]
+    #[inline(always)]
     fn due_at(&mut self) -> Nanos {
         let is_quiet = !self.in_round
             && !self.accepting
@@ -325,6 +360,7 @@ impl Ingress for TcpIngress {
         }
     }
 
+    #[inline]
     fn poll(&mut self, now: Now) -> Option<IngressEvent> {
         self.now = now.mono;
         if !self.in_round {
@@ -336,54 +372,38 @@ impl Ingress for TcpIngress {
         if let Some(conn) = self.next_told() {
             return Some(IngressEvent::Readable(conn));
         }
-        if let Some(conn) = self.accept() {
+        if self.accepting
+            && let Some(conn) = self.accept()
+        {
             return Some(IngressEvent::Opened(conn));
         }
         self.in_round = false;
         None
     }
 
+    #[inline]
     fn cutoff(&self) -> Nanos {
         self.cutoff
     }
 
+    #[inline]
     fn time(&self) -> Nanos {
         monotonic()
     }
 
+    #[inline]
     fn utc_of(&self, time: Nanos) -> Nanos {
         self.clock.utc_of(time)
     }
 
+    #[inline]
     fn recv(&mut self, conn: ConnId, into: &mut [u8]) -> Received {
         assert!(!into.is_empty(), "who reads has room");
-        let client = self.clients.get_mut(slot_of(conn)).and_then(Option::as_mut);
-        let Some(client) = client.filter(|client| client.conn == conn) else {
-            let received = self.stack.as_ref().and_then(|stack| stack.lock().recv(conn, into));
-            return received.unwrap_or(Received::Closed);
-        };
-        if client.over {
-            return Received::Closed;
+        let is_drained = |client: &mut Client| client.stream.is_drained && !client.over;
+        if self.multishot.is_none() && self.client(conn).is_some_and(is_drained) {
+            return Received::Empty;
         }
-        let fd = client.socket.as_raw_fd();
-        let read = match &mut self.multishot {
-            Some(multishot) if multishot.is_drained(conn) => return Received::Empty,
-            Some(multishot) => multishot.recv(conn, fd, into),
-            None if client.stream.is_drained => return Received::Empty,
-            None => receive(fd, into),
-        };
-        match read {
-            Read::Bytes(bytes, timestamps) => {
-                self.counters.card_timestamps += u64::from(timestamps.card_delay_ns().is_some());
-                let arrived = client.stream.on_read(fd, bytes, &timestamps, &mut self.clock);
-                Received::Bytes(bytes, arrived)
-            }
-            Read::Empty => Received::Empty,
-            Read::Closed => {
-                client.over = true;
-                Received::Closed
-            }
-        }
+        self.read(conn, into)
     }
 
     fn release(&mut self, conn: ConnId) {

@@ -64,7 +64,8 @@ pub(super) fn receive(fd: RawFd, into: &mut [u8]) -> Read {
     header.msg_iovlen = 1;
     header.msg_control = (&raw mut timestamps).cast();
     // SAFETY: the kernel writes to the header and to the memory that it names, which is all ours.
-    let got = unsafe { libc::recvmsg(fd, &raw mut header, libc::MSG_DONTWAIT) };
+    // libc's own wrapper is a cancellation point, which costs two locked instructions.
+    let got = unsafe { libc::syscall(libc::SYS_recvmsg, fd, &raw mut header, libc::MSG_DONTWAIT) };
     match usize::try_from(got) {
         Ok(0) => Read::Closed,
         Ok(bytes) => Read::Bytes(bytes, timestamps),
@@ -104,6 +105,7 @@ impl ArrivalClock {
     }
 
     /// Reads the monotonic time, and notices whether UTC has been set.
+    #[inline]
     pub(super) fn now(&mut self) -> Nanos {
         if !has_utc_offset(self.offset_ns) {
             *self = Self::new();
@@ -111,6 +113,7 @@ impl ArrivalClock {
         monotonic()
     }
 
+    #[inline]
     pub(super) fn utc_of(&self, arrival: Nanos) -> Nanos {
         Nanos(arrival.0.wrapping_add(self.offset_ns))
     }

@@ -45,6 +45,8 @@ pub(super) struct Connection {
     pub(super) is_announced: bool,
     /// True once the node has written its last byte.
     pub(super) is_finished: bool,
+    /// Only a little input has come since the last dispatch, and its acknowledgement can wait.
+    pub(super) delays_ack: bool,
 }
 
 impl Connection {
@@ -68,9 +70,11 @@ impl Connection {
             arrivals: Arrivals::new(),
             is_announced: false,
             is_finished: false,
+            delays_ack: false,
         }
     }
 
+    #[inline(always)]
     pub(super) fn socket(&mut self) -> &mut Socket<'static> {
         self.set.get_mut(self.handle)
     }
@@ -88,10 +92,15 @@ impl Connection {
 
 pub(super) struct Table {
     pub(super) entries: Box<[Connection]>,
-    by_client: HashMap<SocketAddrV4, usize>,
+    by_client: HashMap<u64, usize>,
     by_slot: Box<[usize]>,
     free: Vec<usize>,
     last_evicted: usize,
+}
+
+/// One word is hashed much faster than an address.
+fn key_of(client: SocketAddrV4) -> u64 {
+    u64::from(client.ip().to_bits()) << u16::BITS | u64::from(client.port())
 }
 
 impl Table {
@@ -109,7 +118,7 @@ impl Table {
     }
 
     pub(super) fn of_client(&self, client: SocketAddrV4) -> Option<usize> {
-        self.by_client.get(&client).copied()
+        self.by_client.get(&key_of(client)).copied()
     }
 
     pub(super) fn named(&self, conn: ConnId) -> Option<usize> {
@@ -131,9 +140,10 @@ impl Table {
         entry.route = route;
         entry.is_announced = false;
         entry.is_finished = false;
+        entry.delays_ack = false;
         entry.phase = Phase::Handshake { until };
         entry.arrivals.clear();
-        self.by_client.insert(client, at);
+        self.by_client.insert(key_of(client), at);
         at
     }
 
@@ -145,7 +155,7 @@ impl Table {
     /// Unmaps the client's address, so that a new connection can use it.
     pub(super) fn forget_client(&mut self, at: usize) {
         if let Some(client) = self.entries[at].client.take() {
-            self.by_client.remove(&client);
+            self.by_client.remove(&key_of(client));
         }
     }
 

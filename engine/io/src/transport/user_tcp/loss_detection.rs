@@ -165,6 +165,7 @@ impl LossDetection {
 }
 
 /// Where the blocks of a segment's selective acknowledgement end.
+#[inline(always)]
 fn selective_ends(segment: &TcpPacket<&[u8]>) -> [Option<TcpSeqNumber>; 3] {
     if usize::from(segment.header_len()) == TCP_HEADER_LEN {
         return [None; 3];

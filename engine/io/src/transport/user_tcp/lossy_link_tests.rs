@@ -96,7 +96,7 @@ impl Connection {
         tcp.emit(&mut segment, &src_addr.into(), &dst_addr.into(), &sums);
         let at = self.server.process(&frame, self.server.now, &mut self.link).unwrap();
         self.server.announce(at, || Some(CONN));
-        self.server.dispatch(at, &mut self.link);
+        self.server.answer(at, &mut self.link);
     }
 
     fn in_sequence(&self) -> usize {

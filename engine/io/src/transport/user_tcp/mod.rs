@@ -43,6 +43,8 @@ const TICK_NS: u64 = 100_000;
 /// smoltcp's least retransmission timeout is fixed at 1 s. Its clock runs five times as fast, which
 /// gives Linux's 200 ms, and delays an acknowledgement by 2 ms at most.
 const NS_PER_STACK_US: u64 = 200;
+/// smoltcp's delay of an acknowledgement, by that clock.
+const ACK_DELAY_NS: u64 = 10_000 * NS_PER_STACK_US;
 /// Segments further from the window are dropped: smoltcp can panic on one that is 2^31 away.
 const DISTANCE_MAX: u32 = 1 << 30;
 /// The segment size that every host accepts (RFC 9293).
@@ -111,6 +113,7 @@ impl SharedStack {
         tcp.timers.earliest().max(Nanos(tcp.ticked_at.0 + TICK_NS))
     }
 
+    #[inline]
     pub(super) fn lock(&self) -> MutexGuard<'_, Stack> {
         self.0.lock().expect("a panic ends the process")
     }
@@ -146,7 +149,7 @@ impl Stack {
             taken_until = arrived;
             if let Some(at) = tcp.process(&self.frame, arrived, queues) {
                 tcp.announce(at, &mut admit);
-                tcp.dispatch(at, queues);
+                tcp.answer(at, queues);
             }
         }
         if tcp.now >= tcp.timers.earliest() && tcp.now.since(tcp.ticked_at) >= TICK_NS {
@@ -165,6 +168,7 @@ impl Stack {
         taken_until
     }
 
+    #[inline]
     pub(super) fn next_event(&mut self) -> Option<IngressEvent> {
         let event = self.tcp.events.pop_front()?;
         self.device.meter().connections.add(u64::from(matches!(event, IngressEvent::Opened(_))));
@@ -189,7 +193,9 @@ impl Stack {
             }
             Ok(bytes) => {
                 // Reading may have opened the TCP receive window, so send any window update.
-                self.dispatch(at);
+                if !entry.delays_ack {
+                    self.dispatch(at);
+                }
                 self.device.meter().received_bytes.add(bytes as u64);
                 Received::Bytes(bytes, arrived)
             }
@@ -351,8 +357,16 @@ impl Tcp {
             let mut wire = Wire { link, route, received, sent: &mut entry.sent };
             self.interface.poll_ingress_single(clock, &mut wire, &mut entry.set);
         }
+        entry.delays_ack = false;
         if let Some(bytes @ 1..) = entry.socket().recv_queue().checked_sub(unread) {
             entry.expected += bytes;
+            let little = SEGMENT_BYTES_MIN.min(entry.socket().recv_capacity() / 2);
+            entry.delays_ack = unread == 0
+                && entry.expected + 1 < entry.sent.ack + little
+                && matches!(entry.phase, Phase::Open(_))
+                && !entry.is_finished
+                && entry.socket().state() == State::Established
+                && entry.socket().send_queue() == 0;
             entry.arrivals.push(bytes, arrived);
             // Take the return route from this packet, in case the router changed. Only in-sequence
             // data may change it.
@@ -408,10 +422,20 @@ impl Tcp {
         entry.phase = Phase::Closing { until: Nanos(self.now.0 + LINGER_NS) };
     }
 
+    /// Follows a segment. After a lone order smoltcp has nothing to send, so it is not asked: the
+    /// report will carry the acknowledgement, or else the timer sends one.
+    fn answer(&mut self, at: usize, link: &mut impl Link) {
+        match self.table.entries[at].delays_ack {
+            true => self.timers.advance(at, Nanos(self.now.0 + ACK_DELAY_NS)),
+            false => self.dispatch(at, link),
+        }
+    }
+
     /// Sends what a connection has to send, sets its timer, and frees it at its end.
     fn dispatch(&mut self, at: usize, link: &mut impl Link) {
         let clock = self.clock();
         let entry = &mut self.table.entries[at];
+        entry.delays_ack = false;
         let until = match entry.phase {
             Phase::Free | Phase::Open(_) => NEVER,
             Phase::Handshake { until } => until,
@@ -431,7 +455,9 @@ impl Tcp {
             entry.socket().close();
         }
         // Bounded: smoltcp can repeat a window probe without end. The next tick sends what is left.
-        let segments_max = 2 + entry.socket().send_queue() / SEGMENT_BYTES_MIN;
+        let queued = entry.socket().send_queue();
+        let segments_max = 2 + queued / SEGMENT_BYTES_MIN;
+        let (sent_before, end) = (entry.sent.seq, entry.losses.acknowledged + queued);
         let mut wire = Wire { link, route: entry.route, received: None, sent: &mut entry.sent };
         for _ in 0..segments_max {
             // Check for a free transmit frame first, or smoltcp would drop a fast retransmission.
@@ -441,6 +467,10 @@ impl Tcp {
                 break;
             }
             entry.losses.on_send(wire.sent.seq);
+            // New bytes leave last, and carry the acknowledgement.
+            if wire.sent.seq == end && sent_before != end && until == NEVER && !entry.is_finished {
+                break;
+            }
         }
         if entry.socket().is_active()
             && let Some(client) = entry.client

@@ -82,7 +82,7 @@ impl Client {
         tcp.fill_checksum(&src_addr.into(), &dst_addr.into());
         if let Some(at) = server.process(&frame, server.now, self) {
             server.announce(at, || (flags == ACK && self.segments == 1).then_some(CONN));
-            server.dispatch(at, self);
+            server.answer(at, self);
         }
     }
 
@@ -149,4 +149,18 @@ fn a_client_that_lost_its_state_connects_again_from_the_same_port() {
     server.dispatch(at, &mut client);
     let at = Client { seq: 70_000, ..Client::default() }.connect(&mut server);
     assert!(server.table.entries[at].socket().may_send());
+}
+
+#[test]
+fn an_order_that_gets_no_report_is_acknowledged_by_the_timer() {
+    let mut client = Client::default();
+    let mut server = Tcp::new(&mut client, SERVER, 1, BUFFER_BYTES);
+    let at = client.connect(&mut server);
+    let before = client.seq;
+    client.send(&mut server, ACK, (0, 0), 20);
+    assert!(server.table.entries[at].delays_ack && client.seq == before);
+    server.now.0 += ACK_DELAY_NS;
+    assert_eq!(server.timers.next_due(0, server.now), Some(at));
+    server.dispatch(at, &mut client);
+    assert_eq!(client.seq, before + 20);
 }

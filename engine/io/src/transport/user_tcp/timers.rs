@@ -27,6 +27,11 @@ impl Timers {
         self.earliest = self.earliest.min(due);
     }
 
+    /// Sets the entry's timer, unless it expires sooner.
+    pub(super) fn advance(&mut self, at: usize, due: Nanos) {
+        self.set(at, due.min(self.due[at]));
+    }
+
     /// No timer expires before this time.
     pub(super) fn earliest(&self) -> Nanos {
         self.earliest
