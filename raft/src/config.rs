@@ -296,9 +296,25 @@ impl Sorted {
     }
 }
 
+/// The voters, if they are three. That is usual, and their median needs no sorting.
+#[inline(always)]
+fn three_of(voters: NodeSet) -> Option<[NodeId; 3]> {
+    let mut nodes = voters.iter();
+    let three = [nodes.next()?, nodes.next()?, nodes.next()?];
+    nodes.next().is_none().then_some(three)
+}
+
+#[inline(always)]
+fn median<T: Ord + Copy>([a, b, c]: [T; 3]) -> T {
+    a.min(b).max(a.max(b).min(c))
+}
+
 /// The greatest value that more than half of the voters have reached.
 #[inline]
 fn majority_value(voters: NodeSet, value: &impl Fn(NodeId) -> u64) -> u64 {
+    if let Some(three) = three_of(voters) {
+        return median(three.map(value));
+    }
     let mut sorted = Sorted::new();
     for node in voters.iter() {
         sorted.insert(value(node));
@@ -308,14 +324,11 @@ fn majority_value(voters: NodeSet, value: &impl Fn(NodeId) -> u64) -> u64 {
 
 #[inline]
 fn majority_progress(voters: NodeSet, copy: &impl Fn(NodeId) -> Progress) -> Progress {
-    // Three voters are usual, and their median needs no sorting.
-    let mut nodes = voters.iter();
-    if let [Some(a), Some(b), Some(c), None] = core::array::from_fn(|_| nodes.next()) {
-        let median = |a: Index, b: Index, c: Index| a.min(b).max(a.max(b).min(c));
-        let (a, b, c) = (copy(a), copy(b), copy(c));
+    if let Some([a, b, c]) = three_of(voters) {
+        let [a, b, c] = [copy(a), copy(b), copy(c)];
         return Progress {
-            received: median(a.received, b.received, c.received),
-            durable: median(a.durable, b.durable, c.durable),
+            received: median([a.received, b.received, c.received]),
+            durable: median([a.durable, b.durable, c.durable]),
         };
     }
     let mut received = Sorted::new();

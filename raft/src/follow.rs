@@ -15,6 +15,7 @@ use gavel_types::{Index, LogId, LogPosition, NodeId, TermRun, planted};
 
 impl Raft {
     /// Accepts the sender of a leader's message in the current term as the leader.
+    #[inline(always)]
     pub(crate) fn acknowledge_leader(
         &mut self,
         msg: &Message,
@@ -67,6 +68,7 @@ impl Raft {
         Ok(())
     }
 
+    #[inline(always)]
     pub(crate) fn on_append(
         &mut self,
         from: NodeId,
@@ -74,14 +76,26 @@ impl Raft {
         configs: &[ConfigAt],
         out: &mut Output,
     ) -> Result<(), Dropped> {
+        let Some(taken) = self.take_next(append, configs, out) else {
+            return self.on_other_append(from, append, configs, out);
+        };
+        self.settle_unsure();
+        self.verified = taken;
+        self.advance_commit(append.commit);
+        self.acknowledge(out);
+        Ok(())
+    }
+
+    /// Handles an append that does not simply continue the log.
+    #[inline(never)]
+    fn on_other_append(
+        &mut self,
+        from: NodeId,
+        append: &Append,
+        configs: &[ConfigAt],
+        out: &mut Output,
+    ) -> Result<(), Dropped> {
         let Append { prev, last, runs, commit } = *append;
-        if let Some(taken) = self.take_next(append, configs, out) {
-            self.settle_unsure();
-            self.verified = taken;
-            self.advance_commit(commit);
-            self.acknowledge(out);
-            return Ok(());
-        }
         let is_sound = prev.index <= last
             && last.0 <= NUMBER_MAX
             && runs.are_sound(prev.index.next(), last, prev.term, self.hard.term);
@@ -205,12 +219,14 @@ impl Raft {
     }
 
     /// Reports this node's progress to the leader.
+    #[inline]
     pub(crate) fn acknowledge(&self, out: &mut Output) {
         if let Some(leader) = self.leader {
             self.say(leader, Body::AppendAck(self.progress()), out);
         }
     }
 
+    #[inline(always)]
     pub(crate) fn on_durable(&mut self, at: LogPosition, out: &mut Output) {
         let mut at = at;
         if planted!(self, OldCompletionCounts) {

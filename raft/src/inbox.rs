@@ -15,8 +15,22 @@ use crate::set::is_id;
 use gavel_types::{Index, NodeId, Term, planted};
 
 impl Raft {
+    #[inline(never)]
     pub(crate) fn on_message(&mut self, msg: &Message, configs: &[ConfigAt], out: &mut Output) {
         out.dropped = match self.admit(msg, out) {
+            Ok(())
+                if let Body::AppendAck(progress) = msg.body
+                    && msg.term == self.hard.term =>
+            {
+                self.on_append_ack(msg.from, progress, out).err()
+            }
+            Ok(())
+                if let Body::Append(append) = &msg.body
+                    && msg.term == self.hard.term =>
+            {
+                let from_leader = self.acknowledge_leader(msg, out);
+                from_leader.and_then(|()| self.on_append(msg.from, append, configs, out)).err()
+            }
             Ok(()) => match self.settle_term(msg, out) {
                 Ok(()) => self.dispatch(msg, configs, out).err(),
                 Err(dropped) => Some(dropped),
@@ -61,6 +75,7 @@ impl Raft {
     }
 
     /// SAFETY 16: a lower generation is refused once a higher one was seen.
+    #[cold]
     fn on_other_generation(
         &mut self,
         msg: &Message,
@@ -94,6 +109,7 @@ impl Raft {
     }
 
     /// Records a member's restart. SAFETY 6: entries that it had received but not written are lost.
+    #[cold]
     fn on_new_life(&mut self, from: NodeId, incarnation: Incarnation) {
         self.hard.seen[usize::from(from.0)] = incarnation;
         self.hard_noted();
@@ -103,6 +119,7 @@ impl Raft {
     }
 
     /// Raft 5.1: adopts a newer term, and rejects a message of an older one.
+    #[inline(never)]
     fn settle_term(&mut self, msg: &Message, out: &mut Output) -> Result<(), Dropped> {
         if msg.body == Body::LeaseReleased {
             self.on_lease_released(msg);
@@ -142,6 +159,7 @@ impl Raft {
         Err(Dropped::Old)
     }
 
+    #[inline(never)]
     fn dispatch(
         &mut self,
         msg: &Message,

@@ -123,6 +123,7 @@ impl Raft {
         self.lead.own_first > Index(0) && self.commit >= self.lead.own_first
     }
 
+    #[inline(always)]
     pub(crate) fn on_appended(
         &mut self,
         term: Term,
@@ -166,23 +167,28 @@ impl Raft {
     }
 
     fn send_to_all(&mut self, out: &mut Output) {
-        for node in self.others(self.config().replicas()) {
-            self.send_to(node, out);
+        for node in self.others(self.config().replicas().without(self.hard.barred)) {
+            self.send_to_replica(node, out);
         }
     }
 
     /// Sends what the peer's state and window allow.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn send_to(&mut self, node: NodeId, out: &mut Output) {
-        let last = self.log.last().index;
         // The common case: the peer has been sent everything.
-        if self.has_all(node, last) || !self.is_replica(node) {
-            return;
+        if !self.has_all(node, self.log.last().index) && self.is_replica(node) {
+            self.send_to_replica(node, out);
         }
-        for _ in 0..APPENDS_PER_STEP {
-            if !self.send_one(node, out) || self.has_all(node, last) {
-                return;
-            }
+    }
+
+    #[inline]
+    fn send_to_replica(&mut self, node: NodeId, out: &mut Output) {
+        let mut appends = 1;
+        while self.send_one(node, out)
+            && !self.has_all(node, self.log.last().index)
+            && appends < APPENDS_PER_STEP
+        {
+            appends += 1;
         }
     }
 
@@ -197,7 +203,7 @@ impl Raft {
     }
 
     /// Sends one append, if there are entries to send and the window allows. True if it did.
-    #[inline]
+    #[inline(never)]
     fn send_one(&mut self, node: NodeId, out: &mut Output) -> bool {
         let last = self.log.last().index;
         let window = self.options.window;
@@ -249,6 +255,7 @@ impl Raft {
         self.log.runs_between(prev, until)
     }
 
+    #[cold]
     pub(crate) fn send_snapshot(&mut self, node: NodeId, out: &mut Output) {
         if self.snapshot.index >= self.log.base().index && self.snapshot.index > Index(0) {
             self.peers[usize::from(node.0)].wait_for_snapshot(self.snapshot.index);
@@ -256,6 +263,7 @@ impl Raft {
         }
     }
 
+    #[inline(always)]
     pub(crate) fn on_append_ack(
         &mut self,
         from: NodeId,

@@ -46,6 +46,7 @@ impl Runs {
 
     /// True if the runs cover `first..=last`, with rising terms between `after` and `until`.
     #[must_use]
+    #[inline]
     pub fn are_sound(&self, first: Index, last: Index, after: Term, until: Term) -> bool {
         let runs = self.as_slice();
         let begins = match runs.first() {

@@ -298,7 +298,7 @@ impl Output {
 
     /// Adds a message. An acknowledgement takes the place of an older one to the same node in the
     /// same term: it says all that the older one said.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn push(&mut self, send: Send) {
         if matches!(send.msg.body, Body::AppendAck(_)) {
             let older = self.ack.map(|place| &mut self.send[place]);

@@ -171,7 +171,7 @@ impl Raft {
     ///
     /// # Panics
     /// If the output has no room (see [`Output::has_room`]).
-    #[inline]
+    #[inline(always)]
     pub fn step(&mut self, now: Now, input: Input<'_>, out: &mut Output) {
         assert!(out.has_room(), "the host takes what came out before it asks for more");
         out.begin_step();
@@ -189,6 +189,7 @@ impl Raft {
             _ => self.on_control(input, out),
         }
         if self.hard_said < self.hard_version {
+            core::hint::cold_path();
             self.hard_said = self.hard_version;
             out.hard_state = Some((self.hard_version, self.hard));
         }
@@ -274,7 +275,7 @@ impl Raft {
     }
 
     /// Queues a message. It waits until the newest term and vote are durable (Raft 5.2).
-    #[inline]
+    #[inline(always)]
     pub(crate) fn say(&self, to: NodeId, body: Body, out: &mut Output) {
         let is_durable = self.is_hard_durable(self.hard_gate);
         let after = if is_durable { DurablePoint(0) } else { self.hard_gate };

@@ -38,7 +38,7 @@ impl NodeSet {
     #[must_use]
     #[inline]
     pub fn has(self, node: NodeId) -> bool {
-        is_id(node) && self.0 & (1 << node.0) != 0
+        self.0.unbounded_shr(node.0.into()) & 1 != 0
     }
 
     /// Adds a node.
@@ -116,9 +116,9 @@ impl NodeSet {
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
         let mut left = self.0;
         core::iter::from_fn(move || {
-            let id = left.trailing_zeros();
-            left &= left.wrapping_sub(1);
-            (id < u32::BITS).then_some(NodeId(id as u8))
+            let id = core::num::NonZero::new(left)?.trailing_zeros();
+            left &= left - 1;
+            Some(NodeId(id as u8))
         })
     }
 }

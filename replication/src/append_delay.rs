@@ -34,20 +34,24 @@ impl AppendDelay {
     }
 
     /// Ends a duty cycle. Returns true if appends wait, so that the next cycle must follow at once.
+    #[inline]
     pub(crate) fn end_cycle(&mut self) -> bool {
-        let is_waiting = self.is_waiting;
-        *self = Self { cycles: if is_waiting { self.cycles + 1 } else { 0 }, ..Self::default() };
-        is_waiting
+        let ended = core::mem::take(self);
+        if ended.is_waiting {
+            core::hint::cold_path();
+            self.cycles = ended.cycles + 1;
+        }
+        ended.is_waiting
     }
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Decides whether appends are to wait now.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn delay_appends(&mut self) {
-        self.append_delay.is_waiting = self.append_delay.has_reason()
+        self.append_delay.is_waiting = self.rules.now().rule == CopyRule::LOCAL
+            && self.append_delay.has_reason()
             && self.leads.is_some()
-            && self.rules.now().rule == CopyRule::LOCAL
             && self.promise_now() == AckRule::Local
             && !self.exposure.is_fallen()
             && self.raft.log().last().index.0 <= self.raft.commit().0 + UNCOMMITTED_MAX;

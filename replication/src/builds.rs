@@ -48,6 +48,8 @@ const REPEAT_HEARTBEATS: u64 = 16;
 pub(crate) struct Builds {
     connected: NodeSet,
     adverts: [Option<Advert>; NODES_MAX],
+    /// The nodes that have ever sent one.
+    heard: NodeSet,
     /// This node's last advert, when it was sent, and the peers that it was sent to.
     sent: Option<Advert>,
     sent_at: Nanos,
@@ -69,14 +71,15 @@ impl Builds {
 
     pub(crate) fn hear(&mut self, node: NodeId, advert: Advert) {
         self.adverts[usize::from(node.0)] = Some(advert);
+        self.heard.insert(node);
     }
 
     fn nodes(&self, matches: impl Fn(Advert) -> bool) -> NodeSet {
-        let all = self.adverts.iter().enumerate().filter(|(_, it)| it.is_some_and(&matches));
-        NodeSet::from_word(all.fold(0, |word, (id, _)| word | 1 << id))
+        self.heard.filter(|node| self.adverts[usize::from(node.0)].is_some_and(&matches))
     }
 
     /// True if the node has advertised at least this support level.
+    #[inline]
     pub(crate) fn reads(&self, node: NodeId, reads: u64) -> bool {
         self.adverts[usize::from(node.0)].is_some_and(|advert| advert.reads >= reads)
     }
@@ -92,6 +95,7 @@ impl Builds {
     }
 
     /// The nodes with an open stream.
+    #[inline]
     pub(crate) fn connected(&self) -> NodeSet {
         self.connected
     }

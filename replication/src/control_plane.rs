@@ -77,6 +77,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[inline(never)]
     pub(crate) fn run_control_plane(&mut self) -> usize {
         self.unsettle();
+        self.look_at_clocks();
         self.chores.disk_need_changes = self.links.needs_disk.changes();
         self.send_summaries();
         self.look_at_fitness();

@@ -124,6 +124,10 @@ impl EncodedAppend {
     /// Addresses each frame to `to`, and hands it to `send`. False if `send` has refused one.
     #[inline]
     pub(crate) fn send_to(&mut self, to: NodeId, mut send: impl FnMut(&[u8]) -> bool) -> bool {
+        if self.ends.len() == 1 {
+            set_receiver(&mut self.bytes, to);
+            return send(&self.bytes);
+        }
         let mut begin = 0;
         self.ends.iter().all(|&end| {
             let frame = &mut self.bytes[core::mem::replace(&mut begin, end)..end];

@@ -108,7 +108,7 @@ pub(crate) struct Head {
 
 impl Head {
     /// Encodes a message's frame header.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn of(msg: &Message) -> Self {
         let mut head = Self { bytes: [0; HEAD_BYTES_MAX], len: size_of::<Fixed>() };
         let kind = head.put_body(&msg.body);
@@ -144,11 +144,13 @@ impl Head {
         }
     }
 
+    #[inline]
     fn put_runs(&mut self, runs: &Runs) {
         self.put([runs.as_slice().len() as u64]);
         runs.as_slice().iter().for_each(|run| self.put([run.first_index.0, run.term.0]));
     }
 
+    #[inline(always)]
     fn put_body(&mut self, body: &Body) -> u8 {
         match body {
             Body::PreVote { next_term, last } => {
@@ -235,14 +237,17 @@ impl Words<'_> {
         if index <= NUMBER_MAX { Ok(Index(index)) } else { Err(BadFrame::Value) }
     }
 
+    #[inline]
     fn term(&mut self) -> Result<Term, BadFrame> {
         self.next().map(Term)
     }
 
+    #[inline]
     fn mark(&mut self) -> Result<LogId, BadFrame> {
         Ok(LogId { term: self.term()?, index: self.index()? })
     }
 
+    #[inline]
     fn progress(&mut self) -> Result<Progress, BadFrame> {
         Ok(Progress { received: self.index()?, durable: self.index()? })
     }
@@ -260,7 +265,14 @@ impl Words<'_> {
     }
 
     #[inline(always)]
-    fn body(&mut self, kind: u8) -> Result<Body, BadFrame> {
+    fn append(&mut self) -> Result<Append, BadFrame> {
+        let prev = self.mark()?;
+        Ok(Append { prev, last: self.index()?, commit: self.index()?, runs: self.runs()? })
+    }
+
+    /// The body of any message but an append and its acknowledgement.
+    #[inline(never)]
+    fn other_body(&mut self, kind: u8) -> Result<Body, BadFrame> {
         Ok(match kind {
             PRE_VOTE => Body::PreVote { next_term: self.term()?, last: self.mark()? },
             PRE_VOTE_ANSWER => {
@@ -268,13 +280,6 @@ impl Words<'_> {
             }
             VOTE => Body::Vote { last: self.mark()?, is_transfer: self.flag()? },
             VOTE_ANSWER => Body::VoteAnswer { granted: self.flag()?, lease_term: self.term()? },
-            APPEND => Body::Append(Append {
-                prev: self.mark()?,
-                last: self.index()?,
-                commit: self.index()?,
-                runs: self.runs()?,
-            }),
-            APPEND_ACK => Body::AppendAck(self.progress()?),
             APPEND_REJECT => Body::AppendReject {
                 prev: self.index()?,
                 last: self.index()?,
@@ -329,7 +334,7 @@ impl Words<'_> {
 /// A decoded frame.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Frame<'a> {
-    pub(crate) msg: Message,
+    pub(crate) msg: &'a Message,
     pub(crate) records: &'a [LogRecord],
     /// There is a configuration among the records.
     pub(crate) has_config: bool,
@@ -347,26 +352,28 @@ impl<'a> Frame<'a> {
             return Err(BadFrame::Version(fixed.version));
         }
         let mut words = Words(rest);
-        let body = words.body(fixed.kind)?;
-        let msg = Message {
-            from: NodeId(fixed.from),
-            to: NodeId(fixed.to),
-            generation: ClusterGeneration(fixed.generation),
-            disk: DiskId(fixed.disk),
-            incarnation: Incarnation(fixed.incarnation),
-            term: Term(fixed.term),
-            body,
-        };
+        let Unpacked { msg, records } = room;
+        match fixed.kind {
+            APPEND => msg.body = Body::Append(words.append()?),
+            APPEND_ACK => msg.body = Body::AppendAck(words.progress()?),
+            kind => msg.body = words.other_body(kind)?,
+        }
+        msg.from = NodeId(fixed.from);
+        msg.to = NodeId(fixed.to);
+        msg.generation = ClusterGeneration(fixed.generation);
+        msg.disk = DiskId(fixed.disk);
+        msg.incarnation = Incarnation(fixed.incarnation);
+        msg.term = Term(fixed.term);
         let mut frame = Self { msg, records: &[], has_config: false, has_rule: false };
-        match &msg.body {
+        match &frame.msg.body {
             Body::Append(append @ Append { prev, last, runs, .. }) => {
                 let is_sound = prev.index <= *last
-                    && runs.are_sound(prev.index.next(), *last, prev.term, msg.term);
+                    && runs.are_sound(prev.index.next(), *last, prev.term, frame.msg.term);
                 if !is_sound {
                     return Err(BadFrame::Value);
                 }
                 let count = (last.0 - prev.index.0) as usize;
-                frame.records = room.fill(words.0, count, is_packed).ok_or(BadFrame::Length)?;
+                frame.records = records.fill(words.0, count, is_packed).ok_or(BadFrame::Length)?;
                 frame.check_records(append)?;
             }
             _ if words.0.is_empty() => {}
@@ -395,21 +402,36 @@ impl<'a> Frame<'a> {
     }
 }
 
-/// The memory that the records of a received append are read into.
+/// The memory that a received frame is read into.
 #[derive(Debug)]
 pub(crate) struct Unpacked {
-    unpacker: Unpacker,
-    records: Vec<LogRecord>,
+    msg: Message,
+    records: Records,
 }
 
 impl Unpacked {
     pub(crate) fn new() -> Self {
-        Self {
-            unpacker: Unpacker::default(),
-            records: alloc::vec![END_OF_TERM; RECORDS_PER_APPEND],
-        }
+        let msg = Message {
+            from: NodeId(0),
+            to: NodeId(0),
+            generation: ClusterGeneration(0),
+            disk: DiskId::NONE,
+            incarnation: Incarnation(0),
+            term: Term(0),
+            body: Body::TermOver,
+        };
+        let records = alloc::vec![END_OF_TERM; RECORDS_PER_APPEND];
+        Self { msg, records: Records { unpacker: Unpacker::default(), records } }
     }
+}
 
+#[derive(Debug)]
+struct Records {
+    unpacker: Unpacker,
+    records: Vec<LogRecord>,
+}
+
+impl Records {
     /// `None` unless `body` holds exactly `count` records.
     fn fill(&mut self, body: &[u8], count: usize, is_packed: bool) -> Option<&[LogRecord]> {
         let records = self.records.get_mut(..count)?;

@@ -32,23 +32,24 @@ pub const HOLD_NS: u64 = 1_000_000;
 /// Buffers for incoming frames.
 #[derive(Debug)]
 pub(crate) struct Inbox {
-    frame: Vec<u8>,
-    held: Vec<u8>,
-    /// `None` while a frame is handled.
-    unpacked: Option<Box<Unpacked>>,
+    /// `None` while frames are handled.
+    buffers: Option<Box<Buffers>>,
     /// The held frame's sender, length and arrival time.
     holds: Option<(NodeId, usize, Nanos)>,
 }
 
+#[derive(Debug)]
+struct Buffers {
+    frame: Vec<u8>,
+    held: Vec<u8>,
+    unpacked: Unpacked,
+}
+
 impl Inbox {
     pub(crate) fn new() -> Self {
-        let buffer = || alloc::vec![0; PEER_FRAME_BYTES_MAX];
-        Self {
-            frame: buffer(),
-            held: buffer(),
-            unpacked: Some(Box::new(Unpacked::new())),
-            holds: None,
-        }
+        let [frame, held] = [(); 2].map(|()| alloc::vec![0; PEER_FRAME_BYTES_MAX]);
+        let buffers = Buffers { frame, held, unpacked: Unpacked::new() };
+        Self { buffers: Some(Box::new(buffers)), holds: None }
     }
 
     /// True while an append waits.
@@ -60,17 +61,32 @@ impl Inbox {
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Handles peers' frames and connection events.
+    #[inline]
     pub(crate) fn take_events(&mut self) -> usize {
-        let mut taken = usize::from(self.take_held());
-        if self.inbox.holds.is_some_and(|(_, _, since)| self.mono.since(since) < HOLD_NS) {
-            return taken;
+        let mut buffers = self.inbox.buffers.take().expect("one frame is handled at a time");
+        let taken = self.take_events_into(&mut buffers);
+        assert!(self.inbox.buffers.replace(buffers).is_none(), "their place has stayed empty");
+        taken
+    }
+
+    #[inline]
+    fn take_events_into(&mut self, buffers: &mut Buffers) -> usize {
+        let mut taken = 0;
+        if let Some((from, bytes, since)) = self.inbox.holds {
+            core::hint::cold_path();
+            if self.on_frame(from, &buffers.held[..bytes], &mut buffers.unpacked) {
+                self.inbox.holds = None;
+                taken = 1;
+            } else if self.mono.since(since) < HOLD_NS {
+                return 0;
+            }
         }
         while taken < EVENTS_PER_CYCLE && self.fault.is_none() {
-            let Some(event) = self.peers.poll(&mut self.inbox.frame) else { break };
+            let Some(event) = self.peers.poll(&mut buffers.frame) else { break };
             taken += 1;
             if let PeerEvent::Frame { from, bytes } = event {
                 let released = self.release_index();
-                if !self.take_frame(from, bytes) || self.has_released_all_since(released) {
+                if !self.take_frame(from, bytes, buffers) || self.has_released_all_since(released) {
                     break;
                 }
             } else {
@@ -99,63 +115,49 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
-    /// Retries the held append. True if it was handled.
-    fn take_held(&mut self) -> bool {
-        let Some((from, bytes, _)) = self.inbox.holds else { return false };
-        let frame = core::mem::take(&mut self.inbox.held);
-        let is_taken = self.on_frame(from, &frame[..bytes]);
-        self.inbox.held = frame;
-        if is_taken {
-            self.inbox.holds = None;
-        }
-        is_taken
-    }
-
     /// Handles the frame that was just read. False if it is now held.
-    fn take_frame(&mut self, from: NodeId, bytes: usize) -> bool {
-        let frame = core::mem::take(&mut self.inbox.frame);
-        let is_taken = self.on_frame(from, &frame[..bytes]);
-        self.inbox.frame = frame;
+    #[inline]
+    fn take_frame(&mut self, from: NodeId, bytes: usize, buffers: &mut Buffers) -> bool {
+        let is_taken = self.on_frame(from, &buffers.frame[..bytes], &mut buffers.unpacked);
         if is_taken || self.inbox.holds.is_some() {
             return true;
         }
-        core::mem::swap(&mut self.inbox.frame, &mut self.inbox.held);
+        core::hint::cold_path();
+        core::mem::swap(&mut buffers.frame, &mut buffers.held);
         self.inbox.holds = Some((from, bytes, self.mono));
         self.unsettle();
         false
     }
 
     /// Handles one frame. False if the frame must wait.
-    fn on_frame(&mut self, from: NodeId, bytes: &[u8]) -> bool {
+    fn on_frame(&mut self, from: NodeId, bytes: &[u8], unpacked: &mut Unpacked) -> bool {
         if Note::is_one(bytes) {
             self.on_note(from, bytes);
             return true;
         }
-        let mut unpacked = self.inbox.unpacked.take().expect("one frame is handled at a time");
-        let is_taken = match &Frame::read(bytes, &mut unpacked) {
+        match &Frame::read(bytes, unpacked) {
             Ok(frame) if frame.msg.from == from => self.on_message(from, frame),
             _ => {
                 self.counts.malformed += 1;
                 true
             }
-        };
-        self.inbox.unpacked = Some(unpacked);
-        is_taken
+        }
     }
 
     /// Handles a consensus message. False if it must wait.
     fn on_message(&mut self, from: NodeId, frame: &Frame<'_>) -> bool {
-        if self.ignores(&frame.msg) {
+        if self.ignores(frame.msg) {
             return true;
         }
         let is_data = matches!(frame.msg.body, Body::Append(_) | Body::AppendAck(_));
         if !is_data || frame.has_config || frame.has_rule || !self.is_steady() {
+            core::hint::cold_path();
             self.look_at_clocks();
             self.unsettle();
         }
         if let Body::Append(append) = &frame.msg.body
             && frame.msg.term >= self.raft.term()
-            && !self.can_take(&frame.msg, append)
+            && !self.can_take(frame.msg, append)
         {
             return false;
         }
@@ -166,10 +168,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.fetch(from, mark);
             return true;
         }
-        self.traffic.count(&frame.msg, self.mono);
+        self.traffic.count(frame.msg, self.mono);
         let before = self.life_of(from);
         if !frame.has_config {
-            self.step(Input::Message(&frame.msg, &[]));
+            self.step(Input::Message(frame.msg, &[]));
         } else if !self.step_with_configs(frame) {
             self.counts.malformed += 1;
             return true;
@@ -185,7 +187,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 self.fail(ReplicatorFault::Contradiction(from));
             }
             Some(_) => self.counts.dropped += 1,
-            None => self.is_alive(&frame.msg, before),
+            None => self.is_alive(frame.msg, before),
         }
         if matches!(frame.msg.body, Body::AppendAck(_)) {
             self.follow_progress(from);
@@ -202,7 +204,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         hear(frame.records.iter().filter_map(config_of), &mut configs);
         let are_sound = configs.iter().all(|at| is_sound(&at.config));
         if are_sound {
-            self.step(Input::Message(&frame.msg, &configs));
+            self.step(Input::Message(frame.msg, &configs));
         }
         self.members.heard = configs;
         are_sound
@@ -313,6 +315,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     /// Takes an append's records into the log.
+    #[inline(never)]
     fn accept(&mut self, accept: &Accept, frame: &Frame<'_>) {
         let Body::Append(append) = &frame.msg.body else { return };
         if self.window.last() > accept.keep {

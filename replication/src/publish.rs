@@ -43,12 +43,26 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     /// Publishes what an append, its acknowledgement or a write changes at a steady node.
+    #[inline]
     pub(crate) fn publish_progress(&mut self) {
         if cfg!(any(test, feature = "sim")) && !planted!(self, LeaseUnchecked) {
             assert!(self.is_published(), "a steady node's leader and generation stay");
             let until = self.raft.serves_until().filter(|_| self.is_complete());
             assert_eq!(until, self.lease_until, "a steady node's lease stays");
         }
+        let published = [&self.links.commit, &self.links.release].map(|mark| mark.at().index);
+        let is_known =
+            published == [self.raft.commit(); 2] && self.held() == self.links.held.at().index;
+        if !is_known
+            || self.rules.now().rule != CopyRule::QUORUM
+            || planted!(self, AppliesBeforeCommit)
+        {
+            self.publish_new_progress();
+        }
+    }
+
+    #[inline(never)]
+    fn publish_new_progress(&mut self) {
         self.publish_commit(LogPosition::INDEX_MAX);
         self.publish_release(LogPosition::INDEX_MAX);
         if self.rules.now().rule == CopyRule::MEMORY {
@@ -73,6 +87,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
+    #[inline(always)]
     fn publish_release(&mut self, known: Index) {
         let release = self.release().min(known).min(self.config_bound());
         let held = self.held().min(known);
@@ -135,6 +150,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// The last record whose reports may be sent now. Until an entry of its own term is committed,
     /// a leader releases only committed records, like a follower. A leader never takes a release
     /// back, even if a member that held the record has died since.
+    #[inline(always)]
     fn release(&mut self) -> Index {
         let may = self.raft.released();
         let commit = self.raft.commit();
@@ -142,6 +158,16 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.released = commit;
             return commit;
         }
+        if self.rules.stays_quorum() {
+            self.exposure.settle(commit);
+            self.released = self.released.max(commit);
+            return self.released;
+        }
+        self.release_by_rule(may, commit)
+    }
+
+    #[inline(never)]
+    fn release_by_rule(&mut self, may: Released, commit: Index) -> Index {
         let rule = self.rules.now().rule;
         let promise = self.promise_now();
         let counted = match rule {

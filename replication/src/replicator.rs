@@ -41,7 +41,7 @@ use crate::votes::Votes;
 use crate::window::Window;
 use crate::{INPUTS_SLOTS_MIN, RECORDS_PER_APPEND, ReplicatorLinks, ReplicatorStart, Standing};
 use gavel_contract::{
-    AT_ONCE, AckBounds, AckRule, Agent, ClusterPlan, LeaseClocks, Now, Peers, StoreFault,
+    AT_ONCE, AckBounds, AckRule, Agent, ClusterPlan, CopyRule, LeaseClocks, Now, Peers, StoreFault,
     TailArchive, VoteStore,
 };
 use gavel_link::{ControlWatch, Surge};
@@ -108,7 +108,8 @@ pub struct Replicator<P, V, A> {
     pub(crate) peers: P,
     pub(crate) raft: Raft,
     pub(crate) out: Output,
-    /// Both lease clocks, read after `mono`, and again after each input of the control plane.
+    /// Both lease clocks. The control plane reads them after `mono` and after each of its inputs.
+    /// Under `quorum` the data plane needs them only for timeouts, and reads none.
     pub(crate) now: gavel_raft::Now,
     pub(crate) mono: Nanos,
     pub(crate) utc: Nanos,
@@ -366,6 +367,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[inline(always)]
     pub(crate) fn step(&mut self, input: Input<'_>) {
         if !self.out.has_room() {
+            core::hint::cold_path();
+            self.look_at_clocks();
             self.settle();
         }
         self.raft.step(self.now, input, &mut self.out);
@@ -383,6 +386,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     /// At a steady node, sends the core's messages. Otherwise [`Self::settle`] does that.
+    #[inline(always)]
     fn send_if_steady(&mut self) {
         let may_send =
             !self.out.send.is_empty() || self.has_parked_appends() || self.outbox.announces_all;
@@ -447,6 +451,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
     }
 
+    /// False if the core knows all that the journal has made durable.
+    #[inline]
+    fn may_have_durable(&self) -> bool {
+        !self.is_steady()
+            || self.links.durable.read() != self.durable_seen
+            || self.durable_seen.index != self.durable_said.index
+    }
+
+    #[inline(always)]
     fn take_durable(&mut self) -> usize {
         let at = self.links.durable.read();
         self.durable_seen = at;
@@ -473,7 +486,22 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         !self.outbox.parked_for().and(self.builds.connected()).is_empty()
     }
 
+    /// Takes the peers' events, and answers them. Heartbeats alone do not count as work, so an idle
+    /// cluster's tiles sleep between them.
+    #[inline(always)]
+    fn hear_peers(&mut self) -> usize {
+        let progress = |raft: &Raft| (raft.term(), raft.log().last().index, raft.commit());
+        let before = progress(&self.raft);
+        let heard = self.take_events();
+        if self.leads.is_none() {
+            self.publish_if_steady();
+        }
+        self.send_if_steady();
+        if progress(&self.raft) != before || heard == EVENTS_PER_CYCLE { heard } else { 0 }
+    }
+
     /// Runs the retransmission timers, and finds out when the next duty cycle is due.
+    #[inline(always)]
     fn set_timer(&mut self) {
         let mut probe_at = self.datagram_appends.due_at();
         if probe_at <= self.mono && self.fault.is_none() {
@@ -492,22 +520,25 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         "replicator"
     }
 
-    #[inline]
+    #[inline(always)]
     fn due_at(&mut self, now: Nanos) -> Nanos {
-        if self.links.durable.index() != self.durable_seen.index
+        let has_records = !self.links.records.is_empty();
+        if has_records && !self.surge.is_gathering()
+            || self.links.durable.read() != self.durable_seen
             || self.peers.has_input()
             || self.has_control_input()
         {
             return AT_ONCE;
         }
-        if self.links.records.is_empty() {
-            self.surge.rest(now);
-            return self.timer_at;
-        }
         // As a timer it runs once in a turn, by when the surge has grown or has ended.
-        if self.surge.is_gathering() { now } else { AT_ONCE }
+        if has_records {
+            return now;
+        }
+        self.surge.rest(now);
+        self.timer_at
     }
 
+    #[inline(always)]
     fn duty_cycle(&mut self, now: Now) -> usize {
         self.timer_at = AT_ONCE;
         if self.fault.is_some() || self.fitness.is_halted {
@@ -518,40 +549,35 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         }
         self.mono = now.mono;
         self.utc = now.utc;
-        self.look_at_clocks();
-        let before = (self.raft.term(), self.raft.log().last(), self.raft.commit());
-        let mut work = self.take_stamped();
+        if self.mono >= self.control_at || self.rules.now().rule != CopyRule::QUORUM {
+            self.look_at_clocks();
+        }
+        let mut work = if self.links.records.is_empty() { 0 } else { self.take_stamped() };
         self.append_delay.has_new_records = work > 0;
-        work += self.take_durable();
+        if self.may_have_durable() {
+            work += self.take_durable();
+        }
         if work > 0 || self.has_parked_appends() {
             self.send_if_steady();
         }
 
         let polls_votes = self.mono >= self.control_at && !self.votes.are_settled();
         if !self.is_steady() || polls_votes || self.has_control_input() {
+            core::hint::cold_path();
             work += self.take_completions();
             if self.catch_up.is_over() {
                 return work;
             }
         }
-        let mut heard = 0;
         if self.inbox.is_holding() || self.peers.has_input() {
-            heard = self.take_events();
-            if self.leads.is_none() {
-                self.publish_if_steady();
-            }
-            self.send_if_steady();
+            work += self.hear_peers();
         }
         if self.mono >= self.control_at && self.fault.is_none() {
+            core::hint::cold_path();
             work += self.run_control_plane();
         }
         work += usize::from(self.append_delay.end_cycle());
         self.set_timer();
-        // Heartbeats alone do not count as work, so an idle cluster's tiles sleep between them.
-        let after = (self.raft.term(), self.raft.log().last(), self.raft.commit());
-        if before != after || heard == EVENTS_PER_CYCLE {
-            work += heard;
-        }
         work
     }
 }

@@ -52,7 +52,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let acknowledged = |node| raft.peer(node).map(|peer| peer.durable);
         let reached = |node| self.pings.durable(node).max(acknowledged(node).unwrap_or_default());
         let mut held = LogPosition::INDEX_MAX;
-        for (node, place) in (0..).map(NodeId).zip(&mut self.catch_up.holds.0) {
+        let places = (0..).map(NodeId).zip(&mut self.catch_up.holds.0);
+        for (node, place) in places.filter(|(_, place)| place.is_some()) {
             let durable = acknowledged(node).filter(|_| others.has(node));
             *place = place.zip(durable).and_then(|(hold, durable)| {
                 let progressed_at =

@@ -83,6 +83,7 @@ impl Rules {
     }
 
     /// True if the rule in force is `quorum`, and no other is on its way.
+    #[inline]
     pub(crate) fn stays_quorum(&self) -> bool {
         self.next.iter().chain([&self.now]).all(|it| it.rule == CopyRule::QUORUM)
     }

@@ -55,6 +55,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             if Some(send.after) <= durable || planted!(self, SendsBeforeVote) {
                 self.post(&send.msg);
             } else {
+                core::hint::cold_path();
                 self.outbox.wait(*send);
             }
         }
@@ -110,6 +111,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 }
                 let is_due = !self.outbox.parked_for().has(msg.to) && !self.append_delay.is_waiting;
                 if self.is_current(msg) && !(is_due && self.ship(msg, append) == Shipped::Sent) {
+                    core::hint::cold_path();
                     self.outbox.park(*msg);
                 }
             }
@@ -149,8 +151,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         self.raft.role() == Role::Leader && msg.term == self.raft.term()
     }
 
+    #[inline(never)]
     fn say(&mut self, msg: &Message) {
-        let head = Head::of(msg);
+        let head = &Head::of(msg);
         let lanes = match msg.body {
             Body::Append(_) | Body::Read { .. } | Body::ReadAnswer { .. } => {
                 [Some(Lane::Stream), None]

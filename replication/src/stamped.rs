@@ -85,10 +85,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     /// Takes what the sequencer stamped, in one step. A record costs a copy of two cache lines.
+    #[inline(always)]
     pub(crate) fn take_stamped(&mut self) -> usize {
-        if self.links.records.is_empty() {
-            return 0;
-        }
         if self.takes_more() && self.surge.goes_on(self.links.records.waiting(), self.mono) {
             return 1;
         }
@@ -98,6 +96,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 taken += run;
                 continue;
             }
+            core::hint::cold_path();
             let Some(record) = self.links.records.pop() else { break };
             taken += 1;
             let stamp = record.stamp;

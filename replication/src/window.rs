@@ -60,12 +60,25 @@ impl Window {
         Index(self.next - 1)
     }
 
+    #[inline]
     pub(crate) fn push(&mut self, record: &LogRecord) {
-        self.extend(core::slice::from_ref(record));
+        assert!(record.stamp.index.0 == self.next, "a log has no gap");
+        let place = self.place(self.next);
+        self.slots[place] = *record;
+        self.next += 1;
+        self.first += u64::from(self.next - self.first > self.slots.len() as u64);
     }
 
     /// Appends consecutive records.
-    pub(crate) fn extend(&mut self, mut records: &[LogRecord]) {
+    #[inline]
+    pub(crate) fn extend(&mut self, records: &[LogRecord]) {
+        match records {
+            [lone] => self.push(lone),
+            _ => self.copy_runs(records),
+        }
+    }
+
+    fn copy_runs(&mut self, mut records: &[LogRecord]) {
         while !records.is_empty() {
             let place = self.place(self.next);
             let (run, rest) = records.split_at(records.len().min(self.slots.len() - place));

@@ -181,7 +181,7 @@ fn any_bytes_are_understood_or_refused() {
             bytes.truncate(usize::from(cut) % bytes.len() + 1);
         }
         if let Ok(frame) = Frame::read(&bytes, &mut Unpacked::new()) {
-            let head = Head::of(&frame.msg);
+            let head = Head::of(frame.msg);
             let (read, body) = bytes.split_at(head.bytes().len());
             assert_eq!(head.bytes()[1..], read[1..]);
             assert!(read[0] == PACKED_VERSION || Packed::new().plain_body(frame.records) == body);

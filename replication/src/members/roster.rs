@@ -88,6 +88,8 @@ pub struct Roster {
     /// The higher version wins.
     pub version: RosterVersion,
     entries: [Option<RosterEntry>; NODES_MAX],
+    /// The nodes that have an entry. The places of the others are large, and need not be read.
+    listed: NodeSet,
 }
 
 impl FromIterator<RosterEntry> for Roster {
@@ -118,7 +120,7 @@ impl Roster {
 
     /// All entries, by rising id.
     pub fn entries(&self) -> impl Iterator<Item = &RosterEntry> {
-        self.entries.iter().flatten()
+        self.listed.iter().filter_map(|node| self.entry(node))
     }
 
     /// The nodes whose entries match.
@@ -136,6 +138,7 @@ impl Roster {
     pub(crate) fn put(&mut self, entry: RosterEntry) {
         assert!(is_id(entry.node), "an entry has a valid id");
         self.entries[usize::from(entry.node.0)] = Some(entry);
+        self.listed.insert(entry.node);
     }
 
     /// Encodes the roster into `buffer` and returns the part that was used.
